@@ -33,7 +33,7 @@ export async function startNode(init: NodeInit): Promise<RunningNode> {
   const runtime = new Runtime({ ...init, paths: applyConfiguredPaths(init.paths, init.config) })
   const { features } = runtime
 
-  const stored = await openStorage(runtime)
+  const stored = await openStorage(runtime, init.passphrase)
   const connected = { ...stored, ...(await startNetwork(runtime, stored)) }
   const inCell = { ...connected, ...(await startCell(runtime, connected)) }
   const agreeing = { ...inCell, chain: await startChain(runtime, inCell) }
@@ -49,6 +49,7 @@ export async function startNode(init: NodeInit): Promise<RunningNode> {
   await features.start(context)
 
   const url = await api.start()
+  await runtime.life.create('the counter of the TPM', async () => stored.sealing?.started())
   runtime.started.resolve()
   const { self, meshId } = stored.membership
   runtime.events.publish('node', { state: 'started' })

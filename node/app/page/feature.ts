@@ -4,6 +4,7 @@ import { ERRORS } from './errors.ts'
 /** The mesh in a browser: the page at `/`, and who is signed in there. */
 export const page = defineFeature({
   name: 'page',
+  secretStores: ['page'],
   verbs: { ui: () => import('./cli.ts') },
   otherNames: { webui: 'ui', dashboard: 'ui' },
   errors: ERRORS,

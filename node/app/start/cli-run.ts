@@ -32,10 +32,8 @@ export const register: Register = (program, io) => {
   examples(command, 'kairos run', 'kairos run --log-level debug')
 }
 
-async function start(
-  { flags, env }: Io,
-  overrides: Record<string, unknown>,
-): Promise<{ node: RunningNode; config: Config }> {
+async function start(io: Io, overrides: Record<string, unknown>): Promise<{ node: RunningNode; config: Config }> {
+  const { flags, env } = io
   const [{ loadConfig }, { resolvePaths }, { createLog }, { startNode }] = await Promise.all([
     import('../../base/config/node-config.ts'),
     import('../../base/config/paths.ts'),
@@ -44,11 +42,13 @@ async function start(
   ])
   const { cachePublicKeys } = await import('../../mesh/network/index.ts')
   const { checkConfig } = await import('../../sensing/coherence/index.ts')
+  const { passphraseFrom } = await import('../../base/sealing/node-key.ts')
   const paths = resolvePaths({ path: flags.path, env })
   const { config } = await loadConfig({ path: paths.config, env, flags: overrides })
   checkConfig(config)
   cachePublicKeys()
-  return { node: await startNode({ paths, config, log: createLog(config.logging) }), config }
+  const node = await startNode({ paths, config, log: createLog(config.logging), passphrase: passphraseFrom(io) })
+  return { node, config }
 }
 
 /**

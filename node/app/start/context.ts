@@ -36,7 +36,9 @@ export function earlyContext(runtime: Runtime, services: Agreeing): EarlyContext
     metrics,
     use: (feature) => runtime.features.use(feature),
     load: (feature) => runtime.features.load(feature),
-    store: (name) => database.sublevel(UNPREFIXED_STORES.includes(name) ? name : `feature-${name}`),
+    store: (name) =>
+      services.sealing?.stores.get(name) ??
+      database.sublevel(UNPREFIXED_STORES.includes(name) ? name : `feature-${name}`),
     judge,
     fatal,
     stop: () => void runtime.stop(),

@@ -10,6 +10,7 @@ import { Lifecycle } from '../../base/host/lifecycle.ts'
 import { Scheduler } from '../../base/host/scheduler.ts'
 import { machineTime, type WallClock } from '../../base/host/wall-clock.ts'
 import { pinCounters } from '../../files/pins/metrics.ts'
+import type { AskPassphrase } from '../../base/sealing/node-key.ts'
 import type { Log, NodeLog } from '../../base/telemetry/log.ts'
 import { createMetrics, type Metrics } from '../../base/telemetry/metrics.ts'
 import { allFeatures, declaredList, declaredTable } from '../../base/host/catalog.ts'
@@ -20,6 +21,8 @@ export interface NodeInit {
   log: NodeLog
   /** Returns the time of day in Unix milliseconds. The default is the machine's clock. Timers are not affected. */
   now?: () => number
+  /** Returns the passphrase of the node key. It is called only if the key is sealed with one. */
+  passphrase?: AskPassphrase
 }
 
 /** Services that an earlier service calls back. Each is undefined until it has started. */

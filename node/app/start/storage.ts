@@ -8,6 +8,8 @@ import { openIdentity } from '../../mesh/membership/identity.ts'
 import type { Membership } from '../../mesh/membership/membership.ts'
 import { mendMembershipFiles } from '../../mesh/membership/spare-files.ts'
 import { cacheKeys } from '../../mesh/network/key-cache.ts'
+import { openNodeKey, SEALED_STORES, sealOf, type AskPassphrase } from '../../base/sealing/node-key.ts'
+import type { Sealing } from '../../base/sealing/start.ts'
 import { openDatabase, type Database } from '../../base/storage/database.ts'
 import { acquireLock } from '../../base/storage/lock.ts'
 import { mainDatabaseRemedy } from '../../base/storage/storage-error.ts'
@@ -19,6 +21,8 @@ export interface Stored {
   clock: NodeClock
   privateKey: Ed25519PrivateKey
   membership: Membership
+  /** Undefined unless the key is sealed, or was until this start. */
+  sealing: Sealing | undefined
   /** Hands the cell's agreed state to admission, which consults it from then on. */
   onCellRecord: (record: CellRecord) => void
 }
@@ -26,7 +30,7 @@ export interface Stored {
 const nothingToRelease = async (): Promise<void> => undefined
 
 /** Locks the node's directory and opens its database, clock and identity. */
-export async function openStorage(runtime: Runtime): Promise<Stored> {
+export async function openStorage(runtime: Runtime, passphrase?: AskPassphrase): Promise<Stored> {
   const { life, paths, config, fatal } = runtime
   await life.hold(
     'lock',
@@ -47,16 +51,30 @@ export async function openStorage(runtime: Runtime): Promise<Stored> {
   )
   runtime.late.clock = clock
   const cellRecord = Promise.withResolvers<CellRecord>()
-  const { privateKey, membership } = await life.hold(
+  const privateKey = await life.hold('key', () => openNodeKey(paths.key, passphrase), nothingToRelease)
+  const membership = await life.hold(
     'identity',
     async () => {
       for (const file of await mendMembershipFiles(paths, database.sublevel('spare-files')))
         runtime.main.warn('a file was missing or damaged and is written again from its copy in the database', { file })
       const store = database.sublevel('admission')
-      return openIdentity({ paths, config, store, now: clock.now, cell: cellRecord.promise, fatal })
+      return openIdentity({ paths, privateKey, config, store, now: clock.now, cell: cellRecord.promise, fatal })
     },
     nothingToRelease,
   )
+  const sealing = await life.hold(
+    'seal',
+    () => openSealing(paths.key, privateKey, database),
+    async (open) => open?.stop(),
+  )
   cacheKeys(privateKey)
-  return { database, clock, privateKey, membership, onCellRecord: cellRecord.resolve }
+  return { database, clock, privateKey, membership, sealing, onCellRecord: cellRecord.resolve }
+}
+
+async function openSealing(file: string, key: Ed25519PrivateKey, database: Database): Promise<Sealing | undefined> {
+  const seal = await sealOf(file)
+  let isNeeded = seal !== undefined
+  for await (const _ of database.sublevel(SEALED_STORES).keys({ limit: 1 })) isNeeded = true
+  if (!isNeeded) return undefined
+  return (await import('../../base/sealing/start.ts')).startSealing(file, seal, key, database)
 }

@@ -23,7 +23,7 @@ export function allFeatures(): readonly Feature[] {
 }
 
 /** Joins the lists that all features declare under this key. */
-export function declaredList(key: 'events' | 'actions'): string[] {
+export function declaredList(key: 'events' | 'actions' | 'secretStores'): string[] {
   return allFeatures().flatMap((feature) => feature[key] ?? [])
 }
 

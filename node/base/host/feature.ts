@@ -47,6 +47,8 @@ export interface Feature<Provided = unknown> {
   eventRights?: Readonly<Record<string, EventRight>>
   /** The actions that no route of the feature has as its `action`, such as those that only an `OtherNeed` names. */
   actions?: readonly string[]
+  /** The names of its local stores that hold secrets. Their values are encrypted while the node key is sealed. */
+  secretStores?: readonly string[]
   /** The topics of `kairos query` that the running feature `answers`. */
   queries?: Readonly<Record<string, QueryDeclaration>>
   /** The gossip topics that the running feature handles. Only the roles that run the feature forward them. */

@@ -12,6 +12,8 @@ import { isMissing } from './storage-error.ts'
  * protobuf in base64 – what kubo keeps as Identity.PrivKey, so a key moves between the two.
  */
 const HEADER = '# Kairos node key. Whoever reads it is this node: keep it secret, mode 0600.\n'
+/** A sealed key has this line instead, and then a line of JSON (docs/sealing.md). */
+export const SEALED_HEADER = '# Kairos node key, sealed. `kairos key unseal` stores it unencrypted again.\n'
 const KEY_REMEDY =
   'copy the file that `kairos key export` wrote to its place, or run `kairos restore FILE --key-only` with a backup that has secrets'
 
@@ -33,16 +35,26 @@ export async function createNodeKey(file: string): Promise<Ed25519PrivateKey> {
   return guard(key)
 }
 
-/** @throws {CodedError} E_KEY_MISSING, E_KEY_INVALID, E_MODE_TOO_WIDE */
-export async function loadNodeKey(file: string): Promise<Ed25519PrivateKey> {
-  const text = await readSecretFile(file).catch((error: unknown) => {
+/**
+ * @param unseal - opens the key if it is sealed
+ * @throws {CodedError} E_KEY_MISSING, E_KEY_INVALID, E_MODE_TOO_WIDE
+ */
+export async function loadNodeKey(file: string, unseal?: () => Promise<Ed25519PrivateKey>): Promise<Ed25519PrivateKey> {
+  const text = await readKeyFile(file)
+  return unseal !== undefined && isSealed(text) ? unseal() : parseNodeKey(text, file)
+}
+
+export const isSealed = (text: string): boolean => text.startsWith(SEALED_HEADER)
+
+/** @throws {CodedError} E_KEY_MISSING, E_MODE_TOO_WIDE */
+export function readKeyFile(file: string): Promise<string> {
+  return readSecretFile(file).catch((error: unknown) => {
     if (!isMissing((error as { cause?: unknown }).cause)) throw error
     const hint = existsSync(join(dirname(file), 'genesis'))
       ? `this node had one, so ${KEY_REMEDY}`
       : 'kairos init makes one'
     throw new CodedError('E_KEY_MISSING', `no node key at ${file}`, { hint })
   })
-  return parseNodeKey(text, file)
 }
 
 /** The text of a key file: for `key export` and nothing else. */
@@ -73,7 +85,7 @@ function decode(base64: string) {
 }
 
 /** Keeps the bytes out of logs: `console.log`, `inspect` and `JSON.stringify` show the public key only. */
-function guard(key: Ed25519PrivateKey): Ed25519PrivateKey {
+export function guard(key: Ed25519PrivateKey): Ed25519PrivateKey {
   const shown = () => `Ed25519PrivateKey(${key.publicKey.toString()})`
   Object.defineProperty(key, 'raw', { enumerable: false })
   Object.defineProperty(key, 'toJSON', { value: shown })

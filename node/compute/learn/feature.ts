@@ -7,6 +7,7 @@ export const USED_KEY = 'used'
 /** Operators train one model together without showing each other their data. */
 export const learn = defineFeature({
   name: 'learn',
+  secretStores: ['learn'],
   roles: ['full'],
   verbs: { data: () => import('./cli-data.ts'), learn: () => import('./cli.ts') },
   errors: ERRORS,

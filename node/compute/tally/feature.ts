@@ -5,6 +5,7 @@ import { ERRORS } from './errors.ts'
 /** Sums of counters whose single contributions nobody can read. */
 export const tally = defineFeature({
   name: 'tally',
+  secretStores: ['tally'],
   roles: ['full', 'light'],
   verbs: { tally: () => import('./cli.ts') },
   errors: ERRORS,

@@ -4,12 +4,12 @@ import { CID } from 'multiformats/cid'
 import { initialState, stateOf, withWholeLog, type State } from '../../../consensus/cell-state/index.ts'
 import { checkChain, meshIdOf, type Genesis, type Member } from '../../../protocols/admission/index.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
-import { peerIdFromPrivateKey } from '@libp2p/peer-id'
+import { peerIdFromString } from '@libp2p/peer-id'
 import type { Io } from '../../base/cli/io.ts'
 import { loadConfig } from '../../base/config/node-config.ts'
 import { applyConfiguredPaths, resolvePaths } from '../../base/config/paths.ts'
 import { requireMembership } from '../membership/index.ts'
-import { loadNodeKey } from '../../base/storage/key-file.ts'
+import { peerIdOfKey } from '../../base/sealing/node-key.ts'
 import { acquireLock } from '../../base/storage/lock.ts'
 import { finishSwap } from './directory-swap.ts'
 import { openStoredState } from './log-behind.ts'
@@ -46,7 +46,7 @@ export async function withStoppedCell<T>(
   const paths = applyConfiguredPaths(given, (await loadConfig({ path: given.config, env })).config)
   const { genesis, chain } = await requireMembership(paths)
   // The time is 0 because a node whose certificate has expired still has its state.
-  const self = checkChain(genesis, chain, peerIdFromPrivateKey(await loadNodeKey(paths.key)), 0, () => true)
+  const self = checkChain(genesis, chain, peerIdFromString(await peerIdOfKey(paths.key)), 0, () => true)
   if (self.role !== 'full')
     throw new CodedError('E_NOT_IN_ROLE', `a ${self.role} node has no copy of its cell's state`, {
       hint: 'run the command on a full node of the cell',

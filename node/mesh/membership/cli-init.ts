@@ -63,7 +63,7 @@ async function init(io: Io, place: Workplace, flags: Flags): Promise<void> {
     'node.role': adopted?.founder.role ?? flags.role,
     'node.cell': adopted?.founder.cell ?? flags.cell,
   })
-  const { peerId } = await ensureKey(place)
+  const peerId = await ensureKey(place)
   const entry: Founder = { peerId, name: config.name, role: config.node.role, cell: config.node.cell }
   const mesh = flags.founder === undefined ? (adopted?.genesis ?? meshOfOne(entry, config, flags)) : undefined
   await writeConfig(place, changes)
@@ -85,7 +85,7 @@ function meshOfOne(entry: Founder, config: Config, flags: Flags): Genesis | unde
 /** @throws {CodedError} E_NOT_FOUNDER, E_ALREADY_MEMBER, E_GENESIS_INVALID */
 async function adopt(place: Workplace, file: string): Promise<{ genesis: Genesis; founder: Founder }> {
   const genesis = parseGenesis(await readText(file))
-  const { peerId } = await ensureKey(place)
+  const peerId = await ensureKey(place)
   const founder = founderOf(genesis, peerId)
   if (founder === undefined)
     throw new CodedError('E_NOT_FOUNDER', `${file} does not list this node (${peerId}) as a founder`, {

@@ -55,6 +55,7 @@ async function join(io: Io, pasted: string, flags: Flags): Promise<void> {
     import('../../base/config/node-config.ts'),
   ])
   const { readPeerAddress } = await import('../network/index.ts')
+  const { openNodeKey, passphraseFrom } = await import('../../base/sealing/node-key.ts')
   const ticket = ticketIn(pasted)
   const parsed = parseTicket(ticket)
   const { mesh, role, cell, allow } = parsed
@@ -71,7 +72,8 @@ async function join(io: Io, pasted: string, flags: Flags): Promise<void> {
       'node.cell': cell,
     }
     const { config, changes } = await setup.planConfig(place, wanted)
-    const { key, peerId } = await setup.ensureKey(place)
+    const peerId = await setup.ensureKey(place)
+    const key = await openNodeKey(place.paths.key, passphraseFrom(io))
     const { name } = config
     const { transport } = config.security
     const joined = await redeemTicket({ privateKey: key, name, ticket, transport, at, signal: io.signal })

@@ -8,11 +8,11 @@ import { requireMembership } from './files.ts'
 import { MeshRevocations } from './revocations.ts'
 import { createMembership, type Membership } from './membership.ts'
 import { ROLES } from '../../base/host/roles.ts'
-import { loadNodeKey } from '../../base/storage/key-file.ts'
 import type { Sublevel } from '../../base/storage/sublevel.ts'
 
 export interface IdentityInit {
   paths: Paths
+  privateKey: Ed25519PrivateKey
   config: Config
   store: Sublevel
   now: () => number
@@ -22,16 +22,13 @@ export interface IdentityInit {
 }
 
 /**
- * Loads this node's key and membership.
+ * Loads this node's membership.
  *
- * @throws {CodedError} E_CONFIG_INVALID if the configured role or cell differs from the membership's; errors of the key
- * and membership files
+ * @throws {CodedError} E_CONFIG_INVALID if the configured role or cell differs from the membership's; errors of the
+ * membership files
  */
-export async function openIdentity({ paths, config, store, now, cell, fatal }: IdentityInit): Promise<{
-  privateKey: Ed25519PrivateKey
-  membership: Membership
-}> {
-  const privateKey = await loadNodeKey(paths.key)
+export async function openIdentity(init: IdentityInit): Promise<Membership> {
+  const { paths, privateKey, config, store, now, cell, fatal } = init
   const membership = createMembership({
     privateKey,
     ...(await requireMembership(paths)),
@@ -44,7 +41,7 @@ export async function openIdentity({ paths, config, store, now, cell, fatal }: I
     ...(ROLES[config.node.role].cellConsensus === 'voter' ? { cell } : {}),
   })
   checkPlace(config, membership.self)
-  return { privateKey, membership }
+  return membership
 }
 
 /** The configured role and cell must match the membership, because every peer would disconnect otherwise. */

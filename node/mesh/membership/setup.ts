@@ -1,4 +1,3 @@
-import type { Ed25519PrivateKey } from '@libp2p/interface'
 import { access } from 'node:fs/promises'
 import { hostname } from 'node:os'
 import { CodedError } from '../../../protocols/shared/errors.ts'
@@ -7,16 +6,17 @@ import { applyConfiguredPaths } from '../../base/config/paths.ts'
 import type { Config } from '../../base/config/schema.ts'
 import { isMeshOfOne, readMembership, type MembershipFiles } from './files.ts'
 import { hasRedemptions } from './ticket-ledger.ts'
-import { createNodeKey, loadNodeKey } from '../../base/storage/key-file.ts'
+import { peerIdOfKey } from '../../base/sealing/node-key.ts'
+import { createNodeKey } from '../../base/storage/key-file.ts'
 import type { Workplace } from '../../base/cli/workplace.ts'
 
 /** New values by dotted key. A key whose value is undefined stays unchanged. */
 type Changes = Record<string, string | undefined>
 
-/** @returns the node's key, created if there is none; its peer id is the multihash of its public key */
-export async function ensureKey({ paths }: Workplace): Promise<{ key: Ed25519PrivateKey; peerId: string }> {
-  const key = await ((await exists(paths.key)) ? loadNodeKey(paths.key) : createNodeKey(paths.key))
-  return { key, peerId: key.publicKey.toString() }
+/** Creates the node's key if there is none. @returns its peer id, which is the multihash of its public key */
+export async function ensureKey({ paths }: Workplace): Promise<string> {
+  if (!(await exists(paths.key))) await createNodeKey(paths.key)
+  return peerIdOfKey(paths.key)
 }
 
 /**

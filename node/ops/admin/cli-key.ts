@@ -16,14 +16,20 @@ function registerShow(key: Command, io: Io): void {
     .command('show')
     .description('its public part')
     .action(async () => {
-      const { key, file } = await ownKey(io)
-      const publicKey = Buffer.from(key.publicKey.raw).toString('hex')
-      await io.document({ peerId: key.publicKey.toString(), type: key.type, publicKey, file }, () =>
+      const { peerIdFromString } = await import('@libp2p/peer-id')
+      const { peerIdOfKey, sealOf } = await import('../../base/sealing/node-key.ts')
+      const file = await keyFile(io)
+      const [peerId, seal] = [await peerIdOfKey(file), await sealOf(file)]
+      const { type, raw } = peerIdFromString(peerId).publicKey!
+      const publicKey = Buffer.from(raw).toString('hex')
+      const sealed = seal && `with ${(await import('../../base/sealing/seal-file.ts')).sealText(seal)}`
+      await io.document({ peerId, type, publicKey, file, sealed: seal?.with ?? null }, () =>
         list([
-          ['peer', key.publicKey.toString()],
-          ['type', key.type],
+          ['peer', peerId],
+          ['type', type],
           ['public', publicKey],
           ['file', file],
+          ['sealed', sealed ?? 'no'],
         ]),
       )
     })
@@ -37,7 +43,8 @@ function registerExport(key: Command, io: Io): void {
     .option('-o, --output <file>', 'write to a new file (mode 0600) instead of stdout')
     .action(async ({ output = STDOUT }: { output?: string }) => {
       const { formatNodeKey } = await import('../../base/storage/key-file.ts')
-      const text = formatNodeKey((await ownKey(io)).key)
+      const { openNodeKey, passphraseFrom } = await import('../../base/sealing/node-key.ts')
+      const text = formatNodeKey(await openNodeKey(await keyFile(io), passphraseFrom(io)))
       if (isStdout(output)) return io.document({ key: text }, () => text)
       await writeOutput(io, output, [Buffer.from(text)], { mode: 0o600 })
       io.note(`wrote ${output}: keep it secret`)
@@ -45,9 +52,7 @@ function registerExport(key: Command, io: Io): void {
   examples(command, 'kairos key export -o node-key.backup')
 }
 
-async function ownKey({ flags, env }: Io) {
+async function keyFile({ flags, env }: Io): Promise<string> {
   const { resolvePaths } = await import('../../base/config/paths.ts')
-  const { loadNodeKey } = await import('../../base/storage/key-file.ts')
-  const { key: file } = resolvePaths({ path: flags.path, env })
-  return { key: await loadNodeKey(file), file }
+  return resolvePaths({ path: flags.path, env }).key
 }

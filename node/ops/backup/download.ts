@@ -4,7 +4,8 @@ import { createClient } from '../../base/cli/client.ts'
 import { advise, type Io } from '../../base/cli/io.ts'
 import { writeOutput } from '../../base/cli/output.ts'
 import { resolvePaths, type Paths } from '../../base/config/paths.ts'
-import { formatNodeKey, loadNodeKey } from '../../base/storage/key-file.ts'
+import { openNodeKey, passphraseFrom } from '../../base/sealing/node-key.ts'
+import { formatNodeKey } from '../../base/storage/key-file.ts'
 import { ArchiveReader, fileRow } from './archive.ts'
 import { encodeFrames, type Frame } from './frames.ts'
 import { readOptional } from './places.ts'
@@ -21,7 +22,7 @@ export interface BackupFlags {
 export async function download(io: Io, output: string, flags: BackupFlags): Promise<void> {
   const { secrets = false, content = false, stale = false } = flags
   const paths = resolvePaths({ path: io.flags.path, env: io.env })
-  const key = secrets ? await loadNodeKey(paths.key) : undefined
+  const key = secrets ? await openNodeKey(paths.key, passphraseFrom(io)) : undefined
   const client = createClient(io)
   const served = client.bytes(makeBackup, { content, stale, stores: secrets })
   const reader = new ArchiveReader()

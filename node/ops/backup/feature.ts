@@ -11,6 +11,7 @@ export const backup = defineFeature({
     'snapshot status': 'backup verify FILE',
     'snapshot restore': 'restore FILE',
   },
+  subcommands: { key: () => import('./cli-seal.ts') },
   errors: ERRORS,
   routes: () => import('./routes.ts'),
   service: () => import('./service.ts'),

@@ -6,7 +6,8 @@ import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import type { Config } from '../../base/config/schema.ts'
 import type { Paths } from '../../base/config/paths.ts'
 import { genesisText, readMembership } from '../../mesh/membership/index.ts'
-import { formatNodeKey, loadNodeKey, parseNodeKey } from '../../base/storage/key-file.ts'
+import { peerIdOfKey, sealOf } from '../../base/sealing/node-key.ts'
+import { formatNodeKey, parseNodeKey } from '../../base/storage/key-file.ts'
 import { readText } from '../../base/storage/text-file.ts'
 import type { Verified } from './verify.ts'
 
@@ -34,7 +35,7 @@ const UNREADABLE = new Set(['E_KEY_MISSING', 'E_KEY_INVALID', 'E_MEMBERSHIP_CORR
 export async function identityFor(backup: Verified, paths: Paths, config: Config, keyFile?: string): Promise<Identity> {
   const { header, files } = backup
   const [own, membership] = [
-    await unlessUnreadable(loadNodeKey(paths.key)),
+    await unlessUnreadable(peerIdOfKey(paths.key)),
     await unlessUnreadable(readMembership(paths)),
   ]
   const given = await givenKey(backup, keyFile)
@@ -42,19 +43,18 @@ export async function identityFor(backup: Verified, paths: Paths, config: Config
     throw foreign(
       `the backup is of the mesh ${header.meshId}, but ${paths.root} belongs to ${meshIdOf(membership.genesis)}`,
     )
-  const ownId = own?.publicKey.toString()
-  if (ownId !== undefined && ownId !== header.peerId) {
+  if (own !== undefined && own !== header.peerId) {
     if (membership === undefined || config.node.role !== 'full' || config.node.cell !== header.cell)
       throw foreign(`the node in ${paths.root} is not a full node of the cell ${header.cell}, which the backup is of`)
-    return { kind: 'member', peerId: ownId, meshId: header.meshId, isOwnDirectory: true, files: {} }
+    return { kind: 'member', peerId: own, meshId: header.meshId, isOwnDirectory: true, files: {} }
   }
   if (own === undefined && membership !== undefined && existsSync(paths.config) && config.name !== header.name)
     throw foreign(`${paths.root} is the directory of ${config.name}, but ${header.name} made the backup`)
-  const key = own ?? given
-  if (key === undefined && (membership !== undefined || existsSync(paths.key))) throw keyNeeded(paths)
-  if (key === undefined) return newMesh(backup)
+  const hasKey = (own ?? given) !== undefined
+  if (!hasKey && (membership !== undefined || existsSync(paths.key))) throw keyNeeded(paths)
+  if (!hasKey) return newMesh(backup)
   const lacking = {
-    ...(own === undefined && { key: formatNodeKey(key) }),
+    ...(own === undefined && { key: formatNodeKey(given!) }),
     ...(files.certificate !== undefined && own === undefined && { certificate: files.certificate }),
     ...(files.certificate !== undefined && !membership?.chain.length && { certificate: files.certificate }),
     ...(membership === undefined && { genesis: files.genesis! }),
@@ -75,7 +75,11 @@ export async function identityFor(backup: Verified, paths: Paths, config: Config
  * @throws {CodedError} E_KEY_EXISTS, E_KEY_MISSING, E_BACKUP_FOREIGN
  */
 export async function lostKeyOf(backup: Verified, paths: Paths, config: Config): Promise<string> {
-  if ((await unlessUnreadable(loadNodeKey(paths.key))) !== undefined)
+  if ((await unlessUnreadable(sealOf(paths.key))) !== undefined)
+    throw new CodedError('E_KEY_EXISTS', `${paths.key} is sealed, and a key is never replaced`, {
+      hint: 'if the seal does not open, run `kairos key unseal --backup FILE`',
+    })
+  if ((await unlessUnreadable(peerIdOfKey(paths.key))) !== undefined)
     throw new CodedError('E_KEY_EXISTS', `${paths.key} is whole, and a key is never replaced`, {
       hint: 'start the node with `kairos run`',
     })

@@ -9,6 +9,7 @@ import { list, printable } from '../../base/cli/text.ts'
 import { loadConfig } from '../../base/config/node-config.ts'
 import { applyConfiguredPaths, resolvePaths } from '../../base/config/paths.ts'
 import { atWorkplace, type Workplace } from '../../base/cli/workplace.ts'
+import { sealOf } from '../../base/sealing/node-key.ts'
 import { writeFileDurable } from '../../base/storage/files.ts'
 import { temporaryParent } from '../../base/storage/temporary.ts'
 import { ScratchTree } from '../../mesh/cell/index.ts'
@@ -79,6 +80,8 @@ async function restoreAt(io: Io, { paths: given, env }: Workplace, request: Requ
   )
   for (const note of notesOn(backup, identity)) advise(io, note)
   reportIncomplete(io, backup)
+  const seal = await sealOf(paths.key)
+  if (seal?.with === 'tpm') await (await import('./run-seal.ts')).countRestore(io, paths.key, seal)
 }
 
 /** SIGTERM and SIGHUP would end the process at once. Here they abort the work as Ctrl-C does, so that it cleans up. */

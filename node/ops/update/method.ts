@@ -7,6 +7,7 @@ import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import type { Paths } from '../../base/config/paths.ts'
 import { isOwnProcess } from '../../base/host/own-process.ts'
 import { packageFile } from '../../base/host/version.ts'
+import { sealOf } from '../../base/sealing/node-key.ts'
 import type { UpdateConfig } from './config.ts'
 
 const ASK_MS = 10_000
@@ -28,8 +29,8 @@ export interface Surroundings {
 }
 
 /** Whether somebody must type a passphrase when the node starts. */
-async function needsPassphrase(_paths: Pick<Paths, 'key'>): Promise<boolean> {
-  return false
+async function needsPassphrase({ key }: Pick<Paths, 'key'>): Promise<boolean> {
+  return (await sealOf(key))?.with === 'passphrase'
 }
 
 let ownAdvice: Promise<string | undefined> | undefined

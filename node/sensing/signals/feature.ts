@@ -9,6 +9,7 @@ export const signalsTopic = (meshId: string): string => `/kairos/signals/1/${mes
 /** Named signals, which the sites of a mesh compare on shared slots of time. */
 export const signals = defineFeature<Signals>({
   name: 'signals',
+  secretStores: ['signals'],
   roles: ['full', 'light'],
   verbs: { signal: () => import('./cli.ts') },
   routes: () => import('./routes.ts'),

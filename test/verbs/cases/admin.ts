@@ -13,6 +13,16 @@ export const CASES: Cases = {
   'config validate': { says: /: valid/, has: 'valid' },
   'key show': { says: /12D3Koo/, has: 'publicKey' },
   'key export': { args: ['-o', '-'], says: /\S{32}/, has: 'key' },
+  'key seal': {
+    async args(scene) {
+      scene.node = await scene.founder()
+      return ['--tpm', `swtpm:path=${await scene.file()}`, '--backup', await scene.saved('key', 'export')]
+    },
+    says: /E_TPM_UNAVAILABLE/,
+    has: false,
+    codes: [2],
+  },
+  'key unseal': { args: async (s) => ((s.node = await s.founder()), []), says: /is not sealed/, has: 'sealed' },
   'log tail': { args: ['--no-follow'], says: /node started/, has: 'msg' },
   'log level': { args: ['info'], says: /COMPONENT/, has: 'levels' },
   completion: { args: ['bash'], says: /complete /, has: false },

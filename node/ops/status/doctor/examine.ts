@@ -9,7 +9,7 @@ import type { Config } from '../../../base/config/schema.ts'
 import { checkConfiguredAddresses, requireMembership } from '../../../mesh/membership/index.ts'
 import type { Finding } from '../../../base/host/findings.ts'
 import { ensureDirectory, readSecretFile } from '../../../base/storage/files.ts'
-import { loadNodeKey } from '../../../base/storage/key-file.ts'
+import { peerIdOfKey, sealOf } from '../../../base/sealing/node-key.ts'
 import { lockHolder } from '../../../base/storage/lock.ts'
 import { createClient } from '../../../base/cli/client.ts'
 import type { Io } from '../../../base/cli/io.ts'
@@ -27,7 +27,7 @@ export async function examine(io: Io): Promise<Finding[]> {
   const local: Promise<Finding>[] = [
     checked('configuration', () => checkConfiguration(paths, io.env)),
     checked('directory', () => checkDirectory(paths)),
-    checked('key', async () => `${(await loadNodeKey(paths.key)).publicKey.toString()}`),
+    checked('key', () => checkKey(paths)),
     checked('mesh', async () => `member of ${(await requireMembership(paths)).genesis.name}`),
     checked('disk', () => checkDisk(config === undefined ? paths : applyConfiguredPaths(paths, config))),
   ]
@@ -63,6 +63,11 @@ function badNews(check: string, error: unknown): Finding {
 async function checkConfiguration(paths: Paths, env: NodeJS.ProcessEnv): Promise<string> {
   checkConfig((await loadConfig({ path: paths.config, env })).config)
   return `${paths.config} is valid`
+}
+
+async function checkKey({ key }: Paths): Promise<string> {
+  const seal = await sealOf(key)
+  return seal === undefined ? peerIdOfKey(key) : (await import('../../../base/sealing/doctor.ts')).checkSeal(seal)
 }
 
 async function checkDirectory({ root }: Paths): Promise<string> {

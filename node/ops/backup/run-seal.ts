@@ -1,0 +1,189 @@
+// `kairos key seal` and `kairos key unseal`. They belong to backups, because a backup is their condition and way back.
+import { existsSync } from 'node:fs'
+import { lstat, open, readdir, readFile, realpath } from 'node:fs/promises'
+import { basename, join, sep } from 'node:path'
+import type { Ed25519PrivateKey } from '@libp2p/interface'
+import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
+import { readSource } from '../../base/cli/input.ts'
+import { advise, type Io } from '../../base/cli/io.ts'
+import { atWorkplace, type Workplace } from '../../base/cli/workplace.ts'
+import { loadConfig } from '../../base/config/node-config.ts'
+import { applyConfiguredPaths, type Paths } from '../../base/config/paths.ts'
+import { EXIT } from '../../base/host/error-kinds.ts'
+import { advanceCounter, compareCounter, putBack, removeCounter, requireCurrent } from '../../base/sealing/counter.ts'
+import { passphraseFrom, peerIdOfKey, sealOf } from '../../base/sealing/node-key.ts'
+import { choosePassphrase } from '../../base/sealing/passphrase.ts'
+import { sealText, writeSeal, type Seal, type TpmSeal } from '../../base/sealing/seal-file.ts'
+import { openSeal, sealWithPassphrase, sealWithTpm } from '../../base/sealing/seal.ts'
+import { eraseReplaced, settleStores } from '../../base/sealing/stores.ts'
+import { openDatabase } from '../../base/storage/database.ts'
+import { writeFileDurable } from '../../base/storage/files.ts'
+import { formatNodeKey, isSealed, parseNodeKey } from '../../base/storage/key-file.ts'
+import { mainDatabaseRemedy } from '../../base/storage/storage-error.ts'
+import { textOf } from '../../base/storage/text-file.ts'
+import { finishRestore } from './commit.ts'
+import { verifyBackup } from './verify.ts'
+
+export interface UnsealFlags {
+  backup?: string
+  force?: true
+}
+
+export interface SealFlags extends UnsealFlags {
+  backup: string
+  /** Without a TPM, the key is sealed with a passphrase. */
+  tpm?: string
+  pcrs?: number[]
+}
+
+/** The state of Secure Boot, which an update of the system does not change. */
+const DEFAULT_PCRS = [7]
+/** An exported key is shorter than this, and every backup is longer. */
+const MAX_KEY_BYTES = 512
+
+/** The key comes from the backup, so a sealed key is sealed anew without ever being written unencrypted. */
+export function runSeal(io: Io, { backup, force, tpm, pcrs = DEFAULT_PCRS }: SealFlags): Promise<void> {
+  return atWorkplace(io, async (place) => {
+    const { paths } = place
+    await finishRestore(paths.root)
+    const old = await sealOf(paths.key)
+    const key = await keyInBackup(io, backup, await peerIdOfKey(paths.key))
+    await requireNoCopy(paths, backup)
+    const counted = await checkOldCounter(io, old, key, force)
+    const seal = await (tpm === undefined
+      ? sealWithPassphrase(key, await choosePassphrase(io))
+      : sealWithTpm(key, tpm, pcrs))
+    try {
+      await settle(place, key, true)
+    } catch (error) {
+      if (seal.with === 'tpm') await dropCounter(io, seal)
+      throw error
+    }
+    await replaceAndErase(paths.key, seal)
+    if (counted !== undefined) await dropCounter(io, counted)
+    const document = { peerId: seal.peerId, file: paths.key, sealed: seal.with }
+    await io.document(document, () => `${paths.key} is sealed with ${sealText(seal)}`)
+    advise(io, 'The backup holds the key unencrypted, so keep it away from this machine.\nnext: kairos run')
+  })
+}
+
+export function runUnseal(io: Io, { backup, force }: UnsealFlags): Promise<void> {
+  return atWorkplace(io, async (place) => {
+    const { key: file, root } = place.paths
+    await finishRestore(root)
+    const [seal, peerId] = [await sealOf(file), await peerIdOfKey(file)]
+    if (seal !== undefined) {
+      const key = await (backup === undefined ? openSeal(seal, passphraseFrom(io)) : keyInBackup(io, backup, peerId))
+      if (seal.with === 'tpm' && backup === undefined && !force) await requireCurrent(seal, key)
+      const counted = await checkOldCounter(io, seal, key, force)
+      await settle(place, key, false)
+      await writeFileDurable(file, formatNodeKey(key))
+      if (counted !== undefined) await dropCounter(io, counted)
+    }
+    await io.document({ peerId, file, sealed: null }, () => `${file} is not sealed`)
+  })
+}
+
+/** A restore begins a new generation on purpose, so the TPM's counter must accept the directory afterwards. */
+export async function countRestore(io: Io, file: string, seal: TpmSeal): Promise<void> {
+  try {
+    await advanceCounter(file, seal, await openSeal(seal), true)
+  } catch (error) {
+    if (!(error instanceof CodedError)) throw error
+    advise(io, `The data is restored, but the node cannot start yet: ${error.message}\n${error.hint}`)
+    io.exitCode = EXIT.refused
+  }
+}
+
+async function keyInBackup(io: Io, file: string, peerId: string): Promise<Ed25519PrivateKey> {
+  const text = await keyTextIn(readSource(io, file), file)
+  if (text === undefined || isSealed(text))
+    throw new CodedError('E_INVALID_INPUT', `${file} does not hold the unencrypted key of a node`, {
+      hint: 'make the backup with `kairos backup --secrets` or `kairos key export`',
+    })
+  const key = parseNodeKey(text, file)
+  if (key.publicKey.toString() === peerId) return key
+  throw new CodedError('E_BACKUP_FOREIGN', `${file} holds the key of another node than ${peerId}`, {
+    hint: 'nothing was changed; give a backup that this node has made',
+  })
+}
+
+async function keyTextIn(source: AsyncIterable<Uint8Array>, file: string): Promise<string | undefined> {
+  const chunks = source[Symbol.asyncIterator]()
+  let head = Buffer.alloc(0)
+  while (head.length <= MAX_KEY_BYTES) {
+    const next = await chunks.next()
+    if (next.done === true) return textOf(head, file)
+    head = Buffer.concat([head, next.value])
+  }
+  if (isSealed(head.toString('latin1'))) return undefined
+  async function* whole(): AsyncGenerator<Uint8Array> {
+    yield head
+    yield* { [Symbol.asyncIterator]: () => chunks }
+  }
+  return (await verifyBackup(whole())).files.key?.toString()
+}
+
+/** Sealing would protect nothing while a readable copy of the key lies beside it. */
+async function requireNoCopy({ root, key }: Paths, backup: string): Promise<void> {
+  const refuse = (what: string, hint: string) =>
+    new CodedError('E_INVALID_INPUT', `${what}, so the disk would still give the key away`, { hint })
+  const own = await lstat(key)
+  if (own.isSymbolicLink() || own.nlink > 1) throw refuse(`${key} is a link`, 'move the only file to its place')
+  const given = backup === '-' ? '' : await realpath(backup).catch(() => '')
+  if (given.startsWith((await realpath(root)) + sep))
+    throw refuse(`${backup} lies in the node’s directory`, 'move it to another disk')
+  for (const name of await readdir(root)) {
+    if (!name.startsWith(`${basename(key)}.`) || isSealed(await readFile(join(root, name), 'utf8'))) continue
+    throw refuse(`${join(root, name)} is an earlier key file`, 'move it to another disk, or erase it')
+  }
+}
+
+/**
+ * A new seal must not launder a directory that was put back. Only the old TPM can tell, and it may be lost.
+ *
+ * @returns the old seal if its counter is still there
+ */
+async function checkOldCounter(io: Io, old: Seal | undefined, key: Ed25519PrivateKey, force?: true) {
+  if (old?.with !== 'tpm') return undefined
+  const state = await compareCounter(old, key).catch((error: unknown) => {
+    if (!codeOf(error).startsWith('E_TPM_')) throw error
+    return 'gone'
+  })
+  if (state === 'old' && force !== true) throw putBack()
+  if (state !== 'gone') return old
+  io.note('The counter of the old seal cannot be read, so nothing shows whether this directory is the newest one.')
+  return undefined
+}
+
+async function dropCounter(io: Io, seal: TpmSeal): Promise<void> {
+  await removeCounter(seal).catch((error: unknown) =>
+    io.note(`An unused counter stays in the TPM (\`tpm2 nvundefine ${seal.counter.index}\`): ${messageOf(error)}`),
+  )
+}
+
+async function settle({ paths, env }: Workplace, key: Ed25519PrivateKey, toSeal: boolean): Promise<void> {
+  const { data } = applyConfiguredPaths(paths, (await loadConfig({ path: paths.config, env })).config)
+  if (!existsSync(data)) return
+  const database = await openDatabase(data, { onFatal: () => undefined, remedy: mainDatabaseRemedy(data) })
+  try {
+    const stores = await settleStores(database, key, toSeal)
+    // An earlier attempt may have been interrupted after it had encrypted a store.
+    for (const store of stores.values()) await eraseReplaced(database, store)
+  } finally {
+    await database.close()
+  }
+}
+
+/** Overwrites the old file only when the new one is safe. Windows cannot replace a file that is open. */
+async function replaceAndErase(file: string, seal: Seal): Promise<void> {
+  if (process.platform === 'win32') return writeSeal(file, seal)
+  const old = await open(file, 'r+').catch(() => undefined)
+  try {
+    await writeSeal(file, seal)
+    await old?.writeFile(Buffer.alloc((await old.stat()).size))
+    await old?.sync()
+  } finally {
+    await old?.close()
+  }
+}
