@@ -1,0 +1,163 @@
+import { open, rm, stat, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { expect } from 'chai'
+import { eventually, Stage, type RunningProcess } from '../helpers/processes.ts'
+import { exec, GUEST_ADDRESS, HOST_ADDRESS, HOST_PORTS, IMAGES, Machine } from './machine.ts'
+
+const TEXT = 'Water the tomatoes.'
+const READY = /^state +ready/m
+const SLOW = { timeoutMs: 900_000 }
+/** The boot partition begins at 1 MiB and has 260 MiB. */
+const FIRST_SLOT_AT = 261 * 2 ** 20
+
+async function flipBit(file: string, position: number): Promise<void> {
+  await using handle = await open(file, 'r+')
+  const { buffer } = await handle.read(Buffer.alloc(1), 0, 1, position)
+  await handle.write(Buffer.of(buffer.readUInt8() ^ 1), 0, 1, position)
+}
+
+const failureOf = (work: Promise<unknown>) => work.then(() => 'it succeeded', String)
+
+describe('the appliance', () => {
+  let machine: Machine
+  let stage: Stage
+  let others: RunningProcess[] = []
+  let cid: string
+  let peerId: string
+
+  const runOthers = async () => (others = await Promise.all(['one', 'two'].map((name) => stage.runApart(name))))
+  const ownId = async () =>
+    (JSON.parse(await machine.ssh('/usr/lib/appliance/ask /api/v1/id')) as { peerId: string }).peerId
+
+  async function copyImage(disk: string): Promise<void> {
+    await exec('cp', ['--sparse=always', join(IMAGES, 'first/kairos-x64.raw'), machine.path(disk)])
+    await exec('truncate', ['--size', '4G', machine.path(disk)])
+  }
+
+  async function putSetupFile(name: string, text: string): Promise<void> {
+    await writeFile(machine.path(name), text)
+    await machine.mtools('mcopy', ['-o', name, '::/setup/'])
+  }
+
+  async function install(name: string): Promise<void> {
+    await machine.ssh('appliance install /dev/stdin', join(IMAGES, name, 'system-x64.tar'))
+  }
+
+  before(async () => {
+    await rm(join(IMAGES, 'machine'), { recursive: true, force: true })
+    machine = new Machine(join(IMAGES, 'machine'))
+    stage = await Stage.open()
+    const flags = (name: 'one' | 'two') =>
+      `--name ${name} --profile test --listen /ip4/${HOST_ADDRESS}/tcp/${HOST_PORTS[name]}`.split(' ')
+    await stage.did('one', ['init', ...flags('one')])
+    const founder = await stage.runApart('one')
+    const invite = () => stage.kairos('one', ['invite', '--uses', '2', '-q']).then(({ stdout }) => stdout || undefined)
+    const ticket = await eventually('a ticket', invite)
+    await stage.did('two', ['join', ticket.trim(), ...flags('two')])
+    others = [founder, await stage.runApart('two')]
+    await copyImage('disk.raw')
+    await exec('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', machine.path('operator')])
+    await machine.mtools('mcopy', ['operator.pub', '::/setup/authorized_keys'])
+    await putSetupFile('ticket', ticket)
+    await putSetupFile('name', 'cellar\r\n')
+  })
+
+  after(async () => {
+    await machine.cutPower()
+    await stage.close()
+  })
+
+  it('has at most 300 MB when it is compressed', async () => {
+    expect((await stat(join(IMAGES, 'first/kairos-x64.raw.zst'))).size).to.be.at.most(300e6)
+  })
+
+  it('joins from a ticket on its first boot, and shows its address and state', async () => {
+    await machine.powerOn()
+    const shown = await machine.shows(READY)
+    expect(shown).to.match(/^name +cellar\s/m)
+    expect(shown).to.match(new RegExp(`^address +${GUEST_ADDRESS}`, 'm'))
+    peerId = await ownId()
+    expect(await stage.did('one', ['members', '--json'])).to.include(peerId)
+  })
+
+  it('has a read-only root, encrypted state, two slots and a TPM for the node', async () => {
+    expect(await machine.ssh('findmnt -no FSTYPE,VFS-OPTIONS /')).to.match(/^erofs +ro,/)
+    expect(await machine.ssh('lsblk -nro FSTYPE,PARTLABEL /dev/vda'))
+      .to.include('crypto_LUKS kairos-state')
+      .and.include('_empty')
+    expect(await machine.ssh('tpm2_pcrread sha256:15')).to.match(/15: 0x0*[1-9A-F]/)
+    expect(await machine.ssh('systemctl --failed --no-legend')).to.equal('')
+  })
+
+  it('holds a pin', async () => {
+    await writeFile(stage.path('notes'), TEXT)
+    cid = (await stage.did('one', ['add', '-Q', stage.path('notes')])).trim()
+    const table = await stage.did('one', ['pin', 'add', cid, '--replication', '3', '--wait', '--wait-limit', '3'], SLOW)
+    expect(table).to.match(/^cellar +pinned/m)
+  })
+
+  it('leaves no ticket on the disk, and nothing of the pin in the clear', async () => {
+    await machine.cutPower()
+    expect(await machine.mtools('mdir', ['-b', '::/setup'])).to.not.include('ticket')
+    const search = exec('grep', ['-caF', '-e', TEXT, '-e', peerId, machine.path('disk.raw')])
+    expect(await search.catch((error: unknown) => error)).to.include({ stdout: '0\n' })
+  })
+
+  it('still has the pin after a reboot, with no other node to ask, and ignores new setup files', async () => {
+    await Promise.all(others.map((node) => node.stop()))
+    await putSetupFile('name', 'thief')
+    await putSetupFile('authorized_keys', '# The operator could no longer log in with this file.')
+    await machine.powerOn()
+    expect(await machine.shows(/^state +not ready/m)).to.not.include('thief')
+    expect(await machine.ssh(`kairos cat ${cid}`)).to.equal(TEXT)
+    await runOthers()
+    await machine.shows(READY)
+  })
+
+  it('refuses an update that is none, and a rollback with nothing to return to', async () => {
+    expect(await failureOf(machine.ssh('appliance install /etc/motd'))).to.include('no whole system image')
+    expect(await failureOf(machine.ssh('appliance rollback'))).to.include('no earlier version')
+  })
+
+  it('falls back from a bad update', async () => {
+    await install('bad')
+    await machine.shows(/Kairos 0\.2\.0 is on trial/)
+    await machine.shows(/^Kairos 0\.1\.0/m)
+    await machine.shows(READY)
+    expect(await machine.ssh(`kairos cat ${cid}`)).to.equal(TEXT)
+    expect(await machine.ssh('cat /state/failed-update.log')).to.include('Kairos 0.2.0')
+  })
+
+  it('keeps a good update, and drops the earlier version when that is confirmed', async () => {
+    await install('good')
+    await machine.shows(/Version 0\.3\.0 is marked as good/)
+    expect(await ownId()).to.equal(peerId)
+    await machine.ssh('appliance confirm')
+    await machine.cutPower()
+    expect((await machine.mtools('mdir', ['-b', '::/EFI/Linux'])).trim()).to.equal('::/EFI/Linux/kairos_0.3.0.efi')
+    await Promise.all(others.map((node) => node.stop()))
+  })
+
+  it('refuses an altered kernel', async () => {
+    const kernel = 'kairos_0.1.0.efi'
+    await copyImage('altered.raw')
+    await machine.mtools('mcopy', [`::/EFI/Linux/${kernel}`, '.'], 'altered.raw')
+    await flipBit(machine.path(kernel), 5e6)
+    await machine.mtools('mcopy', ['-o', kernel, '::/EFI/Linux/'], 'altered.raw')
+    await machine.powerOn({ disk: 'altered.raw' })
+    expect(await machine.shows(/access denied|security violation|^state /im)).to.not.match(/^state /m)
+  })
+
+  it('refuses an altered root', async () => {
+    await machine.cutPower()
+    await copyImage('altered.raw')
+    await flipBit(machine.path('altered.raw'), FIRST_SLOT_AT + 5e6)
+    await machine.powerOn({ disk: 'altered.raw' })
+    expect(await machine.shows(/is altered or damaged|^state /m)).to.include('is altered or damaged')
+  })
+
+  it('does not unlock its state with another TPM, and names the way back', async () => {
+    await machine.powerOn({ tpm: 'other-tpm' })
+    expect(await machine.shows(/join anew|^peer /m)).to.include('The TPM does not unlock the state')
+  })
+})

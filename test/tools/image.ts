@@ -1,0 +1,47 @@
+import { spawnSync } from 'node:child_process'
+import { createRequire } from 'node:module'
+import { join } from 'node:path'
+import { buildImage, buildProgram, ensureKeys } from '../../bootstrap/appliance/build.ts'
+import { DEFAULT_CACHE, missing, ROOT } from '../../bootstrap/appliance/tools.ts'
+import { GUEST_ADDRESS, HOST_ADDRESS, IMAGES, missingToBoot } from '../image/machine.ts'
+
+/**
+ * Builds the appliance and boots it. The exit code is 0 when all tests have passed, and 1 when one failed or none could
+ * run. `--no-build` uses the images of the last run. Other arguments are handed to mocha.
+ */
+const MOCHA = createRequire(import.meta.url).resolve('mocha/bin/mocha.js')
+const BUILDS = [
+  { name: 'first', variant: 'plain', version: '0.1.0', extras: [] },
+  { name: 'bad', variant: 'plain', version: '0.2.0', extras: ['crashing-node'] },
+  { name: 'good', variant: 'plain', version: '0.3.0', extras: [] },
+  { name: 'kiosk', variant: 'kiosk', version: '0.1.0', extras: [] },
+] as const
+
+const lacking = [...missing(), ...missingToBoot()]
+if (lacking.length > 0) {
+  console.error(`no test ran. This machine lacks:\n${lacking.map((what) => `  ${what}`).join('\n')}`)
+  process.exit(1)
+}
+const given = process.argv.slice(2)
+if (!given.includes('--no-build')) {
+  const keys = join(IMAGES, 'keys')
+  ensureKeys(keys)
+  buildProgram()
+  for (const { name, variant, version, extras } of BUILDS) {
+    const layers = ['slow-machine', ...extras].map((extra) => join(ROOT, 'test/image', extra))
+    buildImage({ variant, version, keys, extras: layers, cache: DEFAULT_CACHE, output: join(IMAGES, name) })
+  }
+}
+// QEMU forwards only connections that come from 127.0.0.1 in a way that the guest can answer.
+const addresses = [GUEST_ADDRESS, HOST_ADDRESS].map((address) => `ip route add local ${address} dev lo src 127.0.0.1`)
+const isolate = ['--net', 'sh', '-c', ['ip link set lo up', ...addresses, 'exec "$@"'].join(' && '), 'sh']
+const mocha = [
+  MOCHA,
+  '--timeout',
+  '0',
+  '--bail',
+  'test/image/*.test.ts',
+  ...given.filter((word) => word !== '--no-build'),
+]
+process.exitCode =
+  spawnSync('unshare', [...isolate, process.execPath, ...mocha], { stdio: 'inherit' }).status === 0 ? 0 : 1
