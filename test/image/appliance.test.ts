@@ -1,9 +1,10 @@
-import { open, rm, stat, writeFile } from 'node:fs/promises'
+import { open, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect } from 'chai'
 import { eventually, Stage, type RunningProcess } from '../helpers/processes.ts'
 import { exec, GUEST_ADDRESS, HOST_ADDRESS, HOST_PORTS, IMAGES, Machine } from './machine.ts'
 
+const FIRST = 'first/kairos-x64.raw'
 const TEXT = 'Water the tomatoes.'
 const READY = /^state +ready/m
 const SLOW = { timeoutMs: 900_000 }
@@ -29,23 +30,12 @@ describe('the appliance', () => {
   const ownId = async () =>
     (JSON.parse(await machine.ssh('/usr/lib/appliance/ask /api/v1/id')) as { peerId: string }).peerId
 
-  async function copyImage(disk: string): Promise<void> {
-    await exec('cp', ['--sparse=always', join(IMAGES, 'first/kairos-x64.raw'), machine.path(disk)])
-    await exec('truncate', ['--size', '4G', machine.path(disk)])
-  }
-
-  async function putSetupFile(name: string, text: string): Promise<void> {
-    await writeFile(machine.path(name), text)
-    await machine.mtools('mcopy', ['-o', name, '::/setup/'])
-  }
-
   async function install(name: string): Promise<void> {
     await machine.ssh('appliance install /dev/stdin', join(IMAGES, name, 'system-x64.tar'))
   }
 
   before(async () => {
-    await rm(join(IMAGES, 'machine'), { recursive: true, force: true })
-    machine = new Machine(join(IMAGES, 'machine'))
+    machine = new Machine('machine')
     stage = await Stage.open()
     const flags = (name: 'one' | 'two') =>
       `--name ${name} --profile test --listen /ip4/${HOST_ADDRESS}/tcp/${HOST_PORTS[name]}`.split(' ')
@@ -55,11 +45,10 @@ describe('the appliance', () => {
     const ticket = await eventually('a ticket', invite)
     await stage.did('two', ['join', ticket.trim(), ...flags('two')])
     others = [founder, await stage.runApart('two')]
-    await copyImage('disk.raw')
-    await exec('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', machine.path('operator')])
-    await machine.mtools('mcopy', ['operator.pub', '::/setup/authorized_keys'])
-    await putSetupFile('ticket', ticket)
-    await putSetupFile('name', 'cellar\r\n')
+    await machine.writeImage(FIRST)
+    await machine.allowOperator()
+    await machine.putSetupFile('ticket', ticket)
+    await machine.putSetupFile('name', 'cellar\r\n')
   })
 
   after(async () => {
@@ -68,7 +57,7 @@ describe('the appliance', () => {
   })
 
   it('has at most 300 MB when it is compressed', async () => {
-    expect((await stat(join(IMAGES, 'first/kairos-x64.raw.zst'))).size).to.be.at.most(300e6)
+    expect((await stat(join(IMAGES, `${FIRST}.zst`))).size).to.be.at.most(300e6)
   })
 
   it('joins from a ticket on its first boot, and shows its address and state', async () => {
@@ -105,8 +94,8 @@ describe('the appliance', () => {
 
   it('still has the pin after a reboot, with no other node to ask, and ignores new setup files', async () => {
     await Promise.all(others.map((node) => node.stop()))
-    await putSetupFile('name', 'thief')
-    await putSetupFile('authorized_keys', '# The operator could no longer log in with this file.')
+    await machine.putSetupFile('name', 'thief')
+    await machine.putSetupFile('authorized_keys', '# The operator could no longer log in with this file.')
     await machine.powerOn()
     expect(await machine.shows(/^state +not ready/m)).to.not.include('thief')
     expect(await machine.ssh(`kairos cat ${cid}`)).to.equal(TEXT)
@@ -140,7 +129,7 @@ describe('the appliance', () => {
 
   it('refuses an altered kernel', async () => {
     const kernel = 'kairos_0.1.0.efi'
-    await copyImage('altered.raw')
+    await machine.writeImage(FIRST, 'altered.raw')
     await machine.mtools('mcopy', [`::/EFI/Linux/${kernel}`, '.'], 'altered.raw')
     await flipBit(machine.path(kernel), 5e6)
     await machine.mtools('mcopy', ['-o', kernel, '::/EFI/Linux/'], 'altered.raw')
@@ -150,7 +139,7 @@ describe('the appliance', () => {
 
   it('refuses an altered root', async () => {
     await machine.cutPower()
-    await copyImage('altered.raw')
+    await machine.writeImage(FIRST, 'altered.raw')
     await flipBit(machine.path('altered.raw'), FIRST_SLOT_AT + 5e6)
     await machine.powerOn({ disk: 'altered.raw' })
     expect(await machine.shows(/is altered or damaged|^state /m)).to.include('is altered or damaged')

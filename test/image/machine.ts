@@ -1,6 +1,8 @@
 import { execFile, spawn, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
-import { appendFileSync, copyFileSync, createReadStream, existsSync, mkdirSync } from 'node:fs'
+import { appendFileSync, copyFileSync, createReadStream, existsSync, mkdirSync, rmSync } from 'node:fs'
+import { readFile, truncate, writeFile } from 'node:fs/promises'
+import { connect } from 'node:net'
 import { join } from 'node:path'
 import { pipeline, Readable, type Writable } from 'node:stream'
 import { promisify } from 'node:util'
@@ -10,8 +12,10 @@ import { eventually } from '../helpers/processes.ts'
 const FIRMWARE = '/usr/share/OVMF/OVMF_CODE_4M.secboot.fd'
 /** These variables hold no keys, as on a machine whose firmware is in setup mode. */
 const VARIABLES = '/usr/share/OVMF/OVMF_VARS_4M.fd'
+/** Linux would guard an Intel model against Meltdown, which makes emulation far slower. */
+const PROCESSOR = 'qemu64,+ssse3,+sse4.1,+sse4.2,+popcnt,+aes,+pclmulqdq'
 /** Emulation is slow, and far slower on a busy machine. */
-const LONGEST_BOOT_MS = 30 * 60_000
+export const LONGEST_BOOT_MS = 30 * 60_000
 
 /** `npm run test:image` builds the images here, and the test keeps its machine here. */
 export const IMAGES = join(ROOT, '.kairos/image-test')
@@ -39,9 +43,11 @@ export class Machine {
   /** How much of the console the test has seen. */
   #seen = 0
 
-  constructor(folder: string) {
-    this.#folder = folder
-    mkdirSync(folder, { recursive: true })
+  /** @param name - of its folder, which is emptied */
+  constructor(name: string) {
+    this.#folder = join(IMAGES, name)
+    rmSync(this.#folder, { recursive: true, force: true })
+    mkdirSync(this.#folder, { recursive: true })
     copyFileSync(VARIABLES, this.path('variables.fd'))
   }
 
@@ -49,12 +55,39 @@ export class Machine {
     return join(this.#folder, name)
   }
 
+  /** Writes an image of `IMAGES` to a disk of the smallest size that docs/appliance.md allows. */
+  async writeImage(image: string, disk = 'disk.raw'): Promise<void> {
+    await exec('cp', ['--sparse=always', join(IMAGES, image), this.path(disk)])
+    await truncate(this.path(disk), 4e9)
+  }
+
+  async putSetupFile(name: string, text: string): Promise<void> {
+    await writeFile(this.path(name), text)
+    await this.mtools('mcopy', ['-o', name, '::/setup/'])
+  }
+
+  /** Makes the key with which `ssh` logs in. */
+  async allowOperator(): Promise<void> {
+    await exec('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', this.path('operator')])
+    await this.putSetupFile('authorized_keys', await readFile(this.path('operator.pub'), 'utf8'))
+  }
+
+  /** Saves the screen as `screen.png`. @returns its pixels, with three bytes each */
+  async screenshot(): Promise<Buffer> {
+    const monitor = connect(this.path('monitor.sock')).setEncoding('utf8')
+    monitor.write('screendump screen.png -f png\nscreendump screen.ppm\ninfo status\n')
+    let answer = ''
+    for await (const text of monitor) if ((answer += text as string).includes('VM status')) break
+    const picture = await readFile(this.path('screen.ppm'))
+    return picture.subarray(picture.indexOf('\n255\n') + '\n255\n'.length)
+  }
+
   /** @param options - names in the machine's folder; a TPM is new when its name is */
   async powerOn({ disk = 'disk.raw', tpm = 'tpm', hasScreen = false } = {}): Promise<void> {
     await this.cutPower()
     mkdirSync(this.path(tpm), { recursive: true })
     const control = `${tpm}.sock`
-    await exec('rm', ['-f', this.path(control)])
+    rmSync(this.path(control), { force: true })
     this.#start('swtpm', ['socket', '--tpm2', '--tpmstate', `dir=${tpm}`, '--ctrl', `type=unixio,path=${control}`])
     await eventually('the TPM', () => existsSync(this.path(control)))
     const forwards = [
@@ -65,17 +98,12 @@ export class Machine {
     ]
     this.#seen = this.#console.length
     this.#start('qemu-system-x86_64', [
-      ...'-accel tcg -machine q35,smm=on -cpu Nehalem -smp 1 -m 2048 -nodefaults -display none -serial stdio'.split(
-        ' ',
-      ),
-      ...['-monitor', 'unix:monitor.sock,server,nowait', ...(hasScreen ? ['-device', 'bochs-display'] : [])],
+      ...['-accel', 'tcg', '-machine', 'q35,smm=on', '-cpu', PROCESSOR, '-smp', '1', '-m', hasScreen ? '2G' : '1G'],
+      ...['-nodefaults', '-display', 'none', '-serial', 'stdio', '-monitor', 'unix:monitor.sock,server,nowait'],
+      ...(hasScreen ? ['-device', 'bochs-display'] : []),
       ...['-global', 'driver=cfi.pflash01,property=secure,value=on'],
-      ...[
-        '-drive',
-        `if=pflash,format=raw,readonly=on,file=${FIRMWARE}`,
-        '-drive',
-        'if=pflash,format=raw,file=variables.fd',
-      ],
+      ...['-drive', `if=pflash,format=raw,readonly=on,file=${FIRMWARE}`],
+      ...['-drive', 'if=pflash,format=raw,file=variables.fd'],
       ...['-drive', `if=virtio,format=raw,file=${disk}`, '-device', 'virtio-rng-pci'],
       ...['-chardev', `socket,id=tpm,path=${control}`, '-tpmdev', 'emulator,id=tpm,chardev=tpm'],
       ...['-device', 'tpm-tis,tpmdev=tpm', '-device', 'virtio-net-pci,netdev=net,romfile='],
@@ -105,7 +133,7 @@ export class Machine {
     return eventually(`${pattern} in ${this.path('console.log')}`, look, LONGEST_BOOT_MS)
   }
 
-  /** Runs a shell command as the operator, whose key is `operator` in the machine's folder. @returns its output */
+  /** Runs a shell command as the operator. @returns its output */
   async ssh(command: string, inputFile?: string): Promise<string> {
     const options = ['BatchMode=yes', 'StrictHostKeyChecking=accept-new', 'UserKnownHostsFile=known_hosts']
     const line = ['-F', 'none', '-i', 'operator', ...options.flatMap((option) => ['-o', option])]

@@ -17,6 +17,7 @@ const updateDocument = z
     }),
     root: z.object({ digest: z.string(), version: count }).nullable().describe('This node’s root of trust'),
     obstacle: z.string().nullable().describe('Why this node cannot update itself, and what to do instead'),
+    image: z.string().nullable().describe('On an appliance, the system image that a release must hold'),
     follow: z.object({ resolution: z.string(), note: z.string().nullable() }).nullable(),
     rollout: z
       .object({

@@ -131,6 +131,7 @@ async function documentOf(
     running: driver.running,
     root: root === undefined ? null : { digest: root.digest, version: root.version },
     obstacle: obstacle === undefined ? null : `${obstacle.message}: ${obstacle.hint}`,
+    image: config.image ?? null,
     follow: config.follow === undefined ? null : { resolution: config.follow, note: follower.note },
     rollout:
       rollout === undefined

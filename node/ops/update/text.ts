@@ -16,8 +16,15 @@ export function stepText({ step, note }: Member): string {
   return printable(`${STEP_WORDS[step]}${note === null ? '' : `: ${note}`}`)
 }
 
+function applianceAdvice(image: string): string {
+  return (
+    `an update replaces the whole system and restarts the machine. Build ${image} with \`npm run build:image\`, ` +
+    'sign it with `npm run release -- --image FILE`, and run `kairos update apply CID`'
+  )
+}
+
 export function updateText(
-  { running, root, obstacle, follow, rollout }: UpdateDocument,
+  { running, root, obstacle, image, follow, rollout }: UpdateDocument,
   width: number | undefined,
 ): string {
   const source = running.cid === null ? 'as installed' : running.cid
@@ -31,6 +38,7 @@ export function updateText(
     ],
   ]
   if (obstacle !== null) pairs.push(['by hand', obstacle])
+  else if (image !== null) pairs.push(['appliance', applianceAdvice(image)])
   if (follow !== null) pairs.push(['follows', `${follow.resolution}${follow.note === null ? '' : `: ${follow.note}`}`])
   if (rollout !== null) pairs.push(['update', `${rollout.version} ${rollout.state}, ${rollout.cid}`])
   if (rollout?.confirmsAt != null) pairs.push(['confirms', rollout.confirmsAt])
