@@ -97,18 +97,19 @@ export class Machine {
         .map((address) => `guestfwd=tcp:${address}-cmd:socat -lf/dev/null - TCP:${address},,nodelay`),
     ]
     this.#seen = this.#console.length
-    this.#start('qemu-system-x86_64', [
-      ...['-accel', 'tcg', '-machine', 'q35,smm=on', '-cpu', PROCESSOR, '-smp', '1', '-m', hasScreen ? '2G' : '1G'],
-      ...['-nodefaults', '-display', 'none', '-serial', 'stdio', '-monitor', 'unix:monitor.sock,server,nowait'],
-      ...(hasScreen ? ['-device', 'bochs-display'] : []),
-      ...['-global', 'driver=cfi.pflash01,property=secure,value=on'],
-      ...['-drive', `if=pflash,format=raw,readonly=on,file=${FIRMWARE}`],
-      ...['-drive', 'if=pflash,format=raw,file=variables.fd'],
-      ...['-drive', `if=virtio,format=raw,file=${disk}`, '-device', 'virtio-rng-pci'],
-      ...['-chardev', `socket,id=tpm,path=${control}`, '-tpmdev', 'emulator,id=tpm,chardev=tpm'],
-      ...['-device', 'tpm-tis,tpmdev=tpm', '-device', 'virtio-net-pci,netdev=net,romfile='],
-      ...['-netdev', `user,id=net,restrict=on,ipv6=off,${forwards.join(',')}`],
-    ])
+    const options = [
+      ['-accel', 'tcg', '-machine', 'q35,smm=on', '-cpu', PROCESSOR, '-smp', '1'],
+      hasScreen ? ['-m', '2G', '-device', 'bochs-display'] : ['-m', '1G'],
+      ['-nodefaults', '-display', 'none', '-serial', 'stdio', '-monitor', 'unix:monitor.sock,server,nowait'],
+      ['-global', 'driver=cfi.pflash01,property=secure,value=on'],
+      ['-drive', `if=pflash,format=raw,readonly=on,file=${FIRMWARE}`],
+      ['-drive', 'if=pflash,format=raw,file=variables.fd'],
+      ['-drive', `if=virtio,format=raw,file=${disk}`, '-device', 'virtio-rng-pci'],
+      ['-chardev', `socket,id=tpm,path=${control}`, '-tpmdev', 'emulator,id=tpm,chardev=tpm'],
+      ['-device', 'tpm-tis,tpmdev=tpm', '-device', 'virtio-net-pci,netdev=net,romfile='],
+      ['-netdev', `user,id=net,restrict=on,ipv6=off,${forwards.join(',')}`],
+    ]
+    this.#start('qemu-system-x86_64', options.flat())
   }
 
   async cutPower(): Promise<void> {
