@@ -25,13 +25,19 @@ export async function makeSigners(keys: string, previous?: string): Promise<Sign
 }
 
 /** @returns the directory of a signed release, beside that of the keys */
-export async function makeRelease(signers: Signers, version: string, program = PROGRAMS.good, expires = inDays(1)) {
+export async function makeRelease(
+  signers: Signers,
+  version: string,
+  program = PROGRAMS.good,
+  expires = inDays(1),
+  images: string[] = [],
+) {
   const work = await mkdtemp(`${signers.directory}-`)
   const [archive, out] = [join(work, PROGRAM_TARGET), join(work, 'release')]
   await mkdir(join(work, 'program/node'), { recursive: true })
   await writeFile(join(work, 'program/package.json'), JSON.stringify({ type: 'module', version }))
   await writeFile(join(work, 'program/node/bin.js'), program)
   await packProgram(join(work, 'program'), archive)
-  await signRelease({ signers, version, files: [archive], expires, out })
+  await signRelease({ signers, version, files: [archive, ...images], expires, out })
   return out
 }

@@ -1,13 +1,14 @@
 import { open, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect } from 'chai'
-import { eventually, Stage, type RunningProcess } from '../helpers/processes.ts'
-import { exec, GUEST_ADDRESS, HOST_ADDRESS, HOST_PORTS, IMAGES, Machine } from './machine.ts'
+import type { UpdateDocument } from '../../node/ops/update/routes.ts'
+import { eventually, LONG_WORK, Stage, type RunningProcess } from '../helpers/processes.ts'
+import { inDays, makeRelease, makeSigners, PROGRAMS } from '../helpers/update-releases.ts'
+import { exec, GUEST_ADDRESS, HOST_ADDRESS, HOST_PORTS, IMAGES, LONGEST_BOOT_MS, Machine } from './machine.ts'
 
 const FIRST = 'first/kairos-x64.raw'
 const TEXT = 'Water the tomatoes.'
 const READY = /^state +ready/m
-const SLOW = { timeoutMs: 900_000 }
 /** The boot partition begins at 1 MiB and has 260 MiB. */
 const FIRST_SLOT_AT = 261 * 2 ** 20
 
@@ -26,13 +27,10 @@ describe('the appliance', () => {
   let cid: string
   let peerId: string
 
-  const runOthers = async () => (others = await Promise.all(['one', 'two'].map((name) => stage.runApart(name))))
+  const run = (name: string) => stage.runApart(name, [], { env: { KAIROS_UPDATE_METHOD: 'launcher' } })
+  const runOthers = async () => (others = await Promise.all(['one', 'two'].map(run)))
   const ownId = async () =>
     (JSON.parse(await machine.ssh('/usr/lib/appliance/ask /api/v1/id')) as { peerId: string }).peerId
-
-  async function install(name: string): Promise<void> {
-    await machine.ssh('appliance install /dev/stdin', join(IMAGES, name, 'system-x64.tar'))
-  }
 
   before(async () => {
     machine = new Machine('machine')
@@ -40,15 +38,19 @@ describe('the appliance', () => {
     const flags = (name: 'one' | 'two') =>
       `--name ${name} --profile test --listen /ip4/${HOST_ADDRESS}/tcp/${HOST_PORTS[name]}`.split(' ')
     await stage.did('one', ['init', ...flags('one')])
-    const founder = await stage.runApart('one')
+    const founder = await run('one')
     const invite = () => stage.kairos('one', ['invite', '--uses', '2', '-q']).then(({ stdout }) => stdout || undefined)
     const ticket = await eventually('a ticket', invite)
     await stage.did('two', ['join', ticket.trim(), ...flags('two')])
-    others = [founder, await stage.runApart('two')]
+    others = [founder, await run('two')]
     await machine.writeImage(FIRST)
     await machine.allowOperator()
     await machine.putSetupFile('ticket', ticket)
     await machine.putSetupFile('name', 'cellar\r\n')
+  })
+
+  afterEach(function () {
+    stage.tested(this.currentTest)
   })
 
   after(async () => {
@@ -58,6 +60,24 @@ describe('the appliance', () => {
 
   it('has at most 300 MB when it is compressed', async () => {
     expect((await stat(join(IMAGES, `${FIRST}.zst`))).size).to.be.at.most(300e6)
+  })
+
+  it('refuses an altered kernel', async () => {
+    const kernel = 'kairos_0.1.0.efi'
+    await machine.writeImage(FIRST, 'altered.raw')
+    await machine.mtools('mcopy', [`::/EFI/Linux/${kernel}`, '.'], 'altered.raw')
+    await flipBit(machine.path(kernel), 5e6)
+    await machine.mtools('mcopy', ['-o', kernel, '::/EFI/Linux/'], 'altered.raw')
+    await machine.powerOn({ disk: 'altered.raw' })
+    expect(await machine.shows(/access denied|security violation|^state /im)).to.not.match(/^state /m)
+  })
+
+  it('refuses an altered root', async () => {
+    await machine.cutPower()
+    await machine.writeImage(FIRST, 'altered.raw')
+    await flipBit(machine.path('altered.raw'), FIRST_SLOT_AT + 5e6)
+    await machine.powerOn({ disk: 'altered.raw' })
+    expect(await machine.shows(/is altered or damaged|^state /m)).to.include('is altered or damaged')
   })
 
   it('joins from a ticket on its first boot, and shows its address and state', async () => {
@@ -81,7 +101,11 @@ describe('the appliance', () => {
   it('holds a pin', async () => {
     await writeFile(stage.path('notes'), TEXT)
     cid = (await stage.did('one', ['add', '-Q', stage.path('notes')])).trim()
-    const table = await stage.did('one', ['pin', 'add', cid, '--replication', '3', '--wait', '--wait-limit', '3'], SLOW)
+    const table = await stage.did(
+      'one',
+      ['pin', 'add', cid, '--replication', '3', '--wait', '--wait-limit', '3'],
+      LONG_WORK,
+    )
     expect(table).to.match(/^cellar +pinned/m)
   })
 
@@ -92,7 +116,13 @@ describe('the appliance', () => {
     expect(await search.catch((error: unknown) => error)).to.include({ stdout: '0\n' })
   })
 
+  it('does not unlock its state with another TPM, and names the way back', async () => {
+    await machine.powerOn({ tpm: 'other-tpm' })
+    expect(await machine.shows(/join anew|^peer /m)).to.include('The TPM does not unlock the state')
+  })
+
   it('still has the pin after a reboot, with no other node to ask, and ignores new setup files', async () => {
+    await machine.cutPower()
     await Promise.all(others.map((node) => node.stop()))
     await machine.putSetupFile('name', 'thief')
     await machine.putSetupFile('authorized_keys', '# The operator could no longer log in with this file.')
@@ -109,7 +139,7 @@ describe('the appliance', () => {
   })
 
   it('falls back from a bad update', async () => {
-    await install('bad')
+    await machine.ssh('appliance install /dev/stdin', join(IMAGES, 'bad/system-x64.tar'))
     await machine.shows(/Kairos 0\.2\.0 is on trial/)
     await machine.shows(/^Kairos 0\.1\.0/m)
     await machine.shows(READY)
@@ -117,36 +147,20 @@ describe('the appliance', () => {
     expect(await machine.ssh('cat /state/failed-update.log')).to.include('Kairos 0.2.0')
   })
 
-  it('keeps a good update, and drops the earlier version when that is confirmed', async () => {
-    await install('good')
+  it('takes a signed release with its cell, and drops the earlier version when that is confirmed', async () => {
+    const image = join(IMAGES, 'good/system-x64.tar')
+    const release = await makeRelease(await makeSigners(stage.path('keys')), '0.3.0', PROGRAMS.good, inDays(1), [image])
+    for (const name of ['one', 'two']) await stage.did(name, ['update', 'trust', stage.path('keys/root.json')])
+    const added = (await stage.did('one', ['add', '-r', '-Q', release], LONG_WORK)).trim()
+    await stage.did('one', ['update', 'apply', added, '--ready-within', '20m'], LONG_WORK)
     await machine.shows(/Version 0\.3\.0 is marked as good/)
+    const isKept = async () => {
+      const { running } = JSON.parse(await machine.ssh('/usr/lib/appliance/ask /api/v1/update')) as UpdateDocument
+      return running.version === '0.3.0' && !running.isOnTrial
+    }
+    await eventually('the end of the trial', isKept, LONGEST_BOOT_MS)
     expect(await ownId()).to.equal(peerId)
-    await machine.ssh('appliance confirm')
     await machine.cutPower()
     expect((await machine.mtools('mdir', ['-b', '::/EFI/Linux'])).trim()).to.equal('::/EFI/Linux/kairos_0.3.0.efi')
-    await Promise.all(others.map((node) => node.stop()))
-  })
-
-  it('refuses an altered kernel', async () => {
-    const kernel = 'kairos_0.1.0.efi'
-    await machine.writeImage(FIRST, 'altered.raw')
-    await machine.mtools('mcopy', [`::/EFI/Linux/${kernel}`, '.'], 'altered.raw')
-    await flipBit(machine.path(kernel), 5e6)
-    await machine.mtools('mcopy', ['-o', kernel, '::/EFI/Linux/'], 'altered.raw')
-    await machine.powerOn({ disk: 'altered.raw' })
-    expect(await machine.shows(/access denied|security violation|^state /im)).to.not.match(/^state /m)
-  })
-
-  it('refuses an altered root', async () => {
-    await machine.cutPower()
-    await machine.writeImage(FIRST, 'altered.raw')
-    await flipBit(machine.path('altered.raw'), FIRST_SLOT_AT + 5e6)
-    await machine.powerOn({ disk: 'altered.raw' })
-    expect(await machine.shows(/is altered or damaged|^state /m)).to.include('is altered or damaged')
-  })
-
-  it('does not unlock its state with another TPM, and names the way back', async () => {
-    await machine.powerOn({ tpm: 'other-tpm' })
-    expect(await machine.shows(/join anew|^peer /m)).to.include('The TPM does not unlock the state')
   })
 })

@@ -35,6 +35,8 @@ if (!given.includes('--no-build')) {
 // QEMU forwards only connections that come from 127.0.0.1 in a way that the guest can answer.
 const addresses = [GUEST_ADDRESS, HOST_ADDRESS].map((address) => `ip route add local ${address} dev lo src 127.0.0.1`)
 const isolate = ['--net', 'sh', '-c', ['ip link set lo up', ...addresses, 'exec "$@"'].join(' && '), 'sh']
+// An emulated node would miss the time limits of handshakes and elections, so all clocks run at a fifth of their speed.
+const slowTime = ['env', 'NO_FAKE_STAT=1', 'faketime', '-m', '-f', '+0 x0.2']
 const mocha = [
   MOCHA,
   '--timeout',
@@ -44,4 +46,4 @@ const mocha = [
   ...given.filter((word) => word !== '--no-build'),
 ]
 process.exitCode =
-  spawnSync('unshare', [...isolate, process.execPath, ...mocha], { stdio: 'inherit' }).status === 0 ? 0 : 1
+  spawnSync('unshare', [...isolate, ...slowTime, process.execPath, ...mocha], { stdio: 'inherit' }).status === 0 ? 0 : 1
