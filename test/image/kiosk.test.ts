@@ -41,4 +41,16 @@ describe('the kiosk', () => {
     await eventually(`the page in ${machine.path('screen.png')}`, showsPage, LONGEST_BOOT_MS)
     expect(await machine.ssh('systemctl is-active kiosk')).to.equal('active')
   })
+
+  it('says how it is updated', async () => {
+    expect(await machine.ssh('kairos update')).to.match(/^appliance .*system-kiosk-x64\.tar/ms)
+  })
+
+  it('keeps the node stopped until the operator starts it', async () => {
+    await machine.ssh('appliance stop')
+    await machine.shows(/^state +The node is stopped/m)
+    expect(await machine.ssh('systemctl show --value -p ActiveState kairos')).to.equal('inactive')
+    await machine.ssh('appliance start')
+    await machine.shows(/^state +ready/m)
+  })
 })
