@@ -6,7 +6,6 @@ import { ACCEPT, ignore, reject, type Verdict } from '../../../protocols/shared/
 import { AuthorBudget } from './author-budget.ts'
 import { AddressRangeSet, type AddressRanges } from './address-range.ts'
 import { forwardSparingly } from './gossip-forwarding.ts'
-import { shareWakeUps } from './gossip-timers.ts'
 import { LOW_POWER_SLOWDOWN } from './limits.ts'
 import type { ReplayWindow } from './replay-window.ts'
 import type { GossipMessage, TopicSpec } from './types.ts'
@@ -63,7 +62,7 @@ export interface GossipInit {
 
 export function gossipService(init: GossipInit): (components: GossipSubComponents) => GossipSub {
   const create = configuredGossip(init)
-  return (components) => shareWakeUps(forwardSparingly(create(components), init.topics))
+  return (components) => forwardSparingly(create(components), init.topics)
 }
 
 function configuredGossip(init: GossipInit): (components: GossipSubComponents) => GossipSub {

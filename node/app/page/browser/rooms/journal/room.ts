@@ -61,7 +61,7 @@ export default class JournalRoom extends Room {
     void this.#opening.run(async () => {
       const start = index === 0 ? { from: 0 } : { after: index - 1 }
       const [row] = await list<typeof listJournal>('/api/v1/journal', { ...start, limit: 1 })
-      if (row?.index !== index) throw new ApiError('E_NOT_FOUND', t('This journal has no entry {0}.', count(index)))
+      if (row?.index !== index) throw new ApiError('E_JOURNAL_EMPTY', t('This journal has no entry {0}.', count(index)))
       void this.querySelector<EntryDialog>('entry-dialog')?.show(row)
     })
   }
