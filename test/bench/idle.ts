@@ -9,10 +9,10 @@ import { settledMeshFigures } from './epochs.ts'
 import type { Figure, Report } from './figure.ts'
 
 const DAY_MS = 86_400_000
-/** The default spans two idle epochs of a new mesh. */
-const WINDOW_MS = Number(process.env['BENCH_IDLE_S'] ?? 600) * 1000
+/** The default spans one idle epoch of a new mesh. */
+const WINDOW_MS = Number(process.env['BENCH_IDLE_S'] ?? 300) * 1000
 /** The node founds its cell, and V8 compiles and shrinks its heap, before the window opens. */
-const SETTLE_MS = Math.min(120_000, WINDOW_MS)
+const SETTLE_MS = Math.min(60_000, WINDOW_MS)
 /** Linux counts CPU time in hundredths of a second. */
 const TICK_MS = 10
 
@@ -24,8 +24,8 @@ interface Counts {
 }
 
 export async function benchIdle(): Promise<Report> {
-  const { figures, remarks } = await loneNode()
-  return { figures: [...figures, ...(await settledMeshFigures())], remarks }
+  const [{ figures, remarks }, mesh] = await Promise.all([loneNode(), settledMeshFigures()])
+  return { figures: [...figures, ...mesh], remarks }
 }
 
 /** A lone node without a signal, in a new mesh. The counts of one window are scaled to a day. */
@@ -40,7 +40,12 @@ async function loneNode(): Promise<Report> {
       const before = await countsOf(stage, pid)
       await delay(WINDOW_MS)
       const figures = figuresOf(before, await countsOf(stage, pid))
-      return { figures, remarks: [`The node was watched for ${WINDOW_MS / 1000} s.`] }
+      return {
+        figures,
+        remarks: [
+          `The node was watched for ${WINDOW_MS / 1000} s, while the local mesh ran beside it. Work that recurs less often may be missed; \`BENCH_IDLE_S\` sets a longer time.`,
+        ],
+      }
     } finally {
       process.kill(pid, 'SIGTERM')
       await end

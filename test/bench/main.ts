@@ -13,10 +13,7 @@ const GROUPS: Record<string, () => Promise<Bench>> = {
   idle: async () => (await import('./idle.ts')).benchIdle,
   mesh: async () => (await import('./mesh.ts')).benchMesh,
   epochs: async () => (await import('./epochs.ts')).benchEpochs,
-  async scale() {
-    const [{ benchScale }, { withFedNodes }] = [await import('./scale.ts'), await import('./scale-fed.ts')]
-    return async () => withFedNodes(await benchScale())
-  },
+  scale: async () => (await import('./scale.ts')).benchScale,
   clock: async () => (await import('./clock.ts')).benchClock,
   journal: async () => (await import('./journal.ts')).benchJournal,
   admission: async () => (await import('./admission.ts')).benchAdmission,
@@ -50,8 +47,8 @@ const GROUPS: Record<string, () => Promise<Bench>> = {
 /** Groups that run whenever another one is named. */
 const COMPANIONS: Record<string, string> = { content: 'pins', state: 'disk' }
 const RESULTS = new URL('./RESULTS.md', import.meta.url)
-/** The time limit of one group. Writing gigabytes and watching idle nodes take longer than the others need. */
-const longestMs = (name: string) => (['disk', 'idle', 'search'].includes(name) ? 3_600_000 : 900_000)
+/** The time limit of one group. Writing gigabytes, watching idle nodes and running a hundred can take longer than the others need. */
+const longestMs = (name: string) => (['disk', 'idle', 'scale', 'search'].includes(name) ? 3_600_000 : 900_000)
 
 type Measured = Record<string, Report | { error: string }>
 

@@ -1,11 +1,21 @@
+import { creditMs } from '../../consensus/bft/timers.ts'
 import { simulateCrowd, type CrowdOutcome } from '../simulation/mesh/crowd/run.ts'
 import { SIZES } from '../simulation/mesh/crowd/sizes.ts'
+import { PERIOD_MS } from '../simulation/mesh/crowd/world.ts'
 import { runWholeMesh, type Shape } from '../simulation/whole/run.ts'
 import type { Figure, Report } from './figure.ts'
+import { fedNodes } from './scale-fed.ts'
 
 /** `BENCH_NODES` leaves out the meshes that have more nodes. The smallest have 10. */
 const MAX_NODES = Math.max(10, Number(process.env['BENCH_NODES'] ?? Infinity))
-export const CROWDS = Object.values(SIZES).filter(({ sites }) => sites <= MAX_NODES)
+const CROWDS = Object.values(SIZES).filter(({ sites }) => sites <= MAX_NODES)
+/** `BENCH_WHOLE` adds the meshes of up to so many whole nodes. One of 100 takes a quarter of an hour. */
+const MAX_WHOLE = Number(process.env['BENCH_WHOLE'] ?? 10)
+/** Each of the 64 cells around the fed nodes has three full nodes and a light one at least. */
+const MIN_FED = 256
+const LINK_MS = 50
+/** A round takes a proposal, the prevotes and the precommits. */
+const ROUND_MS = 3 * LINK_MS
 
 const REMARKS = [
   'The figures marked as simulated come from a model. The code for summaries and blocks runs on a virtual network, with tokens for ' +
@@ -39,6 +49,32 @@ async function wholeFigures(shape: Shape): Promise<Figure[]> {
 }
 
 export async function benchScale(): Promise<Report> {
+  // The fed nodes go first, because only their figures depend on a quiet machine.
+  const fed = await fedNodes(Math.max(MIN_FED, CROWDS.at(-1)!.sites))
+  const shapes = WHOLE_MESHES.filter(
+    ({ cells, fullNodes, lightNodes }) => cells * (fullNodes + lightNodes) <= MAX_WHOLE,
+  )
+  const counted = await Promise.all([...shapes.map(wholeFigures), simulatedFigures(), latencies()])
+  return { figures: [...fed.figures, ...counted.flat()], remarks: [...fed.remarks, ...REMARKS] }
+}
+
+/** A report is signed after one epoch, named by the precommits of the next, and counted in the one after that. */
+async function latencies(): Promise<Figure[]> {
+  const size = CROWDS.findLast(({ sites }) => sites <= SIZES.thousand.sites)!
+  const { summariesMs } = await simulateCrowd({ ...size, seed: 1, epochs: 2, linkMs: LINK_MS })
+  const pauseMs = PERIOD_MS - creditMs({ epochMs: PERIOD_MS, idleEpochMs: PERIOD_MS }, ROUND_MS)
+  const finalMs = Math.max(summariesMs, pauseMs) - LINK_MS + ROUND_MS + pauseMs + ROUND_MS
+  const among = `among ${size.sites} nodes with links of ${LINK_MS} ms`
+  return [
+    { name: `simulated: from an epoch to the last summary for the next, ${among}`, value: summariesMs },
+    {
+      name: `derived: from a report to the final epoch that counts it, beyond the interval, ${among}`,
+      value: finalMs - PERIOD_MS,
+    },
+  ].map((figure) => ({ ...figure, unit: 'ms', target: '≤ 1000' }))
+}
+
+async function simulatedFigures(): Promise<Figure[]> {
   const figures: Figure[] = []
   const outcomes = new Map<object, CrowdOutcome>()
   for (const size of CROWDS) {
@@ -61,9 +97,5 @@ export async function benchScale(): Promise<Report> {
     const name = `simulated: a site's traffic at 10000 nodes, against 100 with ${outcomes.get(size)!.validators} validators`
     figures.push({ name, value: bytesAt(SIZES.full) / bytesAt(size), unit: '×', target: '≤ 1.5' })
   }
-  const shapes = WHOLE_MESHES.filter(
-    ({ cells, fullNodes, lightNodes }) => cells * (fullNodes + lightNodes) <= MAX_NODES,
-  )
-  for (const shape of shapes) figures.push(...(await wholeFigures(shape)))
-  return { figures, remarks: REMARKS }
+  return figures
 }

@@ -70,7 +70,6 @@ export class CrowdChain {
       this.state = application.state
     }
     const epoch = { height, block: block.bytes, certificate: certificateCodec.encode({ ...vote, signatures }) }
-    world.options.onInput?.({ type: 'epoch', at: world.time.now, ...epoch })
     return { ...this.#final!, state: this.state, whole: follow(before, epoch), thin: follow(before, thinEpoch(epoch)) }
   }
 

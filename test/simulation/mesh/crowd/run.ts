@@ -22,6 +22,8 @@ export interface CrowdOutcome {
   /** The highest count of any node of the role, for one epoch on average. */
   readonly counts: Readonly<Record<Role, Counts>>
   readonly validators: number
+  /** The longest time from an epoch until a full node had a summary for the next one. */
+  readonly summariesMs: number
 }
 
 /**
@@ -40,6 +42,8 @@ class Crowd {
   readonly #everyMember: readonly Member[]
   /** The epoch for which each site has reported last. */
   readonly #reported = new Map<Peer, number>()
+  #beganAt = 0
+  #summariesMs = 0
 
   constructor(world: CrowdWorld) {
     this.#world = world
@@ -57,6 +61,7 @@ class Crowd {
     // The reports of an epoch are counted in the next block.
     for (let epoch = 1; epoch <= epochs + 1; epoch++) {
       const next = this.#measure(epoch)
+      this.#beganAt = world.time.now
       for (const { members } of world.cells) members[0]!.isDown = world.dice.chance(lostLeaders)
       for (const cell of world.cells) this.#begin(cell, this.#chain.state, next.get(cell) ?? [])
       await world.run(loss + late + stolen > 0 ? world.dice.whole(...FAULTY_EPOCH_MS) : PERIOD_MS)
@@ -66,7 +71,8 @@ class Crowd {
       truth = next
     }
     const violations = verdicts.flatMap(({ violations }) => violations)
-    return { verdicts, violations, counts: this.#counts(epochs + 1), validators: this.#chain.applications.size }
+    const validators = this.#chain.applications.size
+    return { verdicts, violations, counts: this.#counts(epochs + 1), validators, summariesMs: this.#summariesMs }
   }
 
   /** The sites that are not in step are either locked to the opposite phase, or not locked. */
@@ -146,35 +152,15 @@ class Crowd {
     }
     const [init, at] = [{ world, cell, peer, tell, publish }, cell.members.indexOf(peer)]
     if (cell.isLying) return at === 0 ? lyingOperator(init) : silentMember(init)
-    if (at >= (world.options.stolen ?? 0)) return this.#watch(honestMember(init))
+    if (at >= (world.options.stolen ?? 0)) return honestMember(init)
     return at === 0 ? new Thief(init) : silentMember(init)
-  }
-
-  #watch(member: Member): Member {
-    const { options, time, watched } = this.#world
-    const { onInput } = options
-    if (onInput === undefined || member.peer !== watched) return member
-    return {
-      ...member,
-      report(bytes) {
-        onInput({ type: 'report', at: time.now, bytes })
-        member.report(bytes)
-      },
-      receive(from, message) {
-        onInput({ type: 'cell', at: time.now, from: from.key, bytes: cellMessageCodec.encode(message) })
-        member.receive(from, message)
-      },
-      summary(summary, bytes) {
-        onInput({ type: 'summary', at: time.now, bytes })
-        member.summary(summary, bytes)
-      },
-    }
   }
 
   /** A node's gossip would drop most forgeries. Here they all reach the validators' pools, which must refuse them. */
   #take(member: Member, envelope: Uint8Array): void {
     const opened = this.#world.openSummary(member.peer, envelope)
     if (opened === undefined) return
+    this.#summariesMs = Math.max(this.#summariesMs, this.#world.time.now - this.#beganAt)
     this.#chain.applications.get(member.peer)?.reports.put(envelope, opened)
     member.summary(opened.summary!, envelope)
   }

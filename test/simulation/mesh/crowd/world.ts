@@ -1,4 +1,4 @@
-import { createPrivateKey, createPublicKey, hash, sign, type KeyObject } from 'node:crypto'
+import { hash } from 'node:crypto'
 import { cidOf, genesisState, hex, type ComplexQ30, type MeshState } from '../../../../consensus/chain/index.ts'
 import type { Verify } from '../../../../consensus/chain/signed-bytes.ts'
 import { asReport, openSummary, type SiteReport } from '../../../../consensus/chain/summary.ts'
@@ -6,7 +6,6 @@ import { compareBytes } from '../../../../consensus/light/bytes.ts'
 import { siteReport } from '../../../../node/mesh/chain/epoch-ports.ts'
 import { decodeReport, encodeReport, envelopeCodec } from '../../../../protocols/phase/codec.ts'
 import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
-import { verify as verifySignature } from '../../../../protocols/shared/signature.ts'
 import { reportBy, withT } from '../../../unit/protocols/phase/reports.ts'
 import { Dice } from '../../dice.ts'
 import { VirtualTime } from '../../time.ts'
@@ -16,9 +15,6 @@ export const PERIOD_MS = 1000
 const PHASE_DOMAIN = 'kairos/phase/1'
 const LINK_MS = [5, 50] as const
 const LATE_MS = 3000
-const PKCS8_PREFIX = Buffer.from('302e020100300506032b657004220420', 'hex')
-/** The private keys of the peers that make real signatures, by public key in hex. */
-const SIGNING = new Map<string, KeyObject>()
 
 export interface CrowdOptions {
   readonly seed: number
@@ -37,19 +33,9 @@ export interface CrowdOptions {
   readonly liars?: number
   /** The number of members that a thief holds in each of the other cells. */
   readonly stolen?: number
-  /** Whether the nodes make Ed25519 signatures instead of tokens. */
-  readonly isSigned?: boolean
   /** The delay of every message that is not late. By default it varies. */
   readonly linkMs?: number
-  /** Is told what reaches the first validator. */
-  readonly onInput?: (input: Input) => void
 }
-
-export type Input = { readonly at: number } & (
-  | { readonly type: 'report' | 'summary'; readonly bytes: Uint8Array }
-  | { readonly type: 'cell'; readonly from: Uint8Array; readonly bytes: Uint8Array }
-  | { readonly type: 'epoch'; readonly block: Uint8Array; readonly certificate: Uint8Array }
-)
 
 export interface Counts {
   messages: number
@@ -75,21 +61,12 @@ export interface Cell {
 
 /** A token stands for a signature. Anybody could make it, but the simulation makes it only for the key's holder. */
 export function token(key: Uint8Array, domain: string, body: Uint8Array): Uint8Array {
-  const [message, secret] = [Buffer.concat([Buffer.from(`${domain}\0`), body]), SIGNING.get(hex(key))]
-  return new Uint8Array(secret ? sign(null, message, secret) : hash('sha512', Buffer.concat([key, message]), 'buffer'))
+  return new Uint8Array(hash('sha512', Buffer.concat([key, Buffer.from(`${domain}\0`), body]), 'buffer'))
 }
 
-export function peerNamed(name: string, isSigned = false): Peer {
-  const seed = new Uint8Array(hash('sha256', name, 'buffer'))
-  const key = isSigned ? signingKey(seed) : seed
+export function peerNamed(name: string): Peer {
+  const key = new Uint8Array(hash('sha256', name, 'buffer'))
   return { key, peerId: peerIdOf(key), counts: noCounts(), isDown: false }
-}
-
-function signingKey(seed: Uint8Array): Uint8Array {
-  const secret = createPrivateKey({ key: Buffer.concat([PKCS8_PREFIX, seed]), format: 'der', type: 'pkcs8' })
-  const key = new Uint8Array(Buffer.from(createPublicKey(secret).export({ format: 'jwk' }).x!, 'base64url'))
-  SIGNING.set(hex(key), secret)
-  return key
 }
 
 export function noCounts(): Counts {
@@ -99,7 +76,6 @@ export function noCounts(): Counts {
 export function verifierOf({ counts }: Pick<Peer, 'counts'>): Verify {
   return (key, domain, body, signature) => {
     counts.checks++
-    if (SIGNING.has(hex(key))) return verifySignature(key, domain, body, signature)
     return compareBytes(token(key, domain, body), signature) === 0
   }
 }
@@ -112,7 +88,6 @@ export class CrowdWorld {
   readonly mesh = cidOf(new TextEncoder().encode('a simulated crowd'))
   readonly cells: readonly Cell[]
   readonly genesis: MeshState
-  readonly genesisDocument: Parameters<typeof genesisState>[0]
   readonly #peers: Map<string, Peer>
   readonly #opened = new WeakMap<Uint8Array, { value: unknown; checks: number }>()
 
@@ -123,7 +98,7 @@ export class CrowdWorld {
     this.cells = Array.from({ length: cells }, (_, at) => {
       const name = `cell-${String(at).padStart(2, '0')}`
       const length = Math.floor((sites + at) / cells)
-      const peers = Array.from({ length }, (_, site) => peerNamed(`${seed}/${name}/${site}`, options.isSigned))
+      const peers = Array.from({ length }, (_, site) => peerNamed(`${seed}/${name}/${site}`))
       peers.sort((a, b) => compareBytes(a.key, b.key))
       return { name, isLying: at < liars, sites: peers, members: peers.slice(0, members) }
     })
@@ -135,7 +110,6 @@ export class CrowdWorld {
       founders: members.map(({ peerId }) => ({ peerId, role: 'full' })),
     }))
     const genesis = { version: 3, created: CREATED, collapseThreshold: 0.5, epochMs: PERIOD_MS, operators }
-    this.genesisDocument = genesis
     this.genesis = genesisState(genesis, this.mesh)
   }
 
@@ -164,11 +138,6 @@ export class CrowdWorld {
   delay(): number {
     const { late = 0, linkMs } = this.options
     return this.dice.whole(linkMs ?? LINK_MS[0], this.dice.chance(late) ? LATE_MS : (linkMs ?? LINK_MS[1]))
-  }
-
-  /** The validator whose inputs `onInput` is told. */
-  get watched(): Peer {
-    return this.member(this.genesis.validators[0]!.key)
   }
 
   async run(ms: number): Promise<void> {
