@@ -75,6 +75,8 @@ export function sweptAgreement<Report extends WeightedT>(
     const to = at + reach(sorted.length, (steps) => isNear(at + steps)) + 1
     const weight = before[to]! - before[from]!
     if (weight > best.weight) best = { from, to, weight }
+    // No group can be heavier than one that holds every report.
+    if (weight === before[sorted.length]) break
   }
   const agreeing = ring.slice(best.from, best.to).map(({ report }) => report)
   return { agreeing, agreeingWeight: best.weight, collapsed: totalWeight > 0 && 3 * best.weight >= 2 * totalWeight }
