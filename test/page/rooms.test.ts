@@ -226,6 +226,27 @@ describe('the page, on a mesh of two nodes', function () {
     await enter('Mesh')
   })
 
+  it('counts the sites of a large mesh by its summaries, and misses no full node of another cell', async () => {
+    const { page } = looking
+    const peers = manyPeers(100).map((peer) => ({ ...peer, connected: false, cell: `cell-${peer.roundTripMs! % 63}` }))
+    const summary = { sites: 158, reports: 158, dissenting: 0, t: [0.9, 0], magnitudeSquared: 0.81, ageSeconds: 0 }
+    const cells = Array.from({ length: 63 }, (_, at) => ({ ...summary, cell: `cell-${at}` }))
+    await enter('Chain')
+    await page.route(OVERVIEW, (route) =>
+      route.fulfill({ json: { ...overviewAt(route.request().url(), peers), isLarge: true } }),
+    )
+    await page.route('**/api/v1/coherence', async (route) =>
+      route.fulfill({ json: { ...(await (await route.fetch()).json()), cells } }),
+    )
+    await enter('Mesh')
+    await sees(/^9,955 nodes of .*, all is well/)
+    await page.waitForFunction(`document.querySelectorAll('mesh-picture .node:not(.away)').length === 64`)
+    await looking.inspect('mesh-large')
+    await page.unrouteAll({ behavior: 'ignoreErrors' })
+    await enter('Chain')
+    await enter('Mesh')
+  })
+
   it('shows text of others as text', async () => {
     await enter('Mesh')
     await looking.page.getByRole('button', { name: 'two', exact: true }).click()

@@ -24,7 +24,10 @@ export function create(node: NodeContext): RunningFeature {
         requireKnownCell(peers, node.membership.self.cell, params.cell)
         return pageOfPeers(peers, params)
       }),
-      serve(route.showPeerOverview, async ({ params }) => overviewOfPeers(await operations.peers(), params)),
+      serve(route.showPeerOverview, async ({ params }) => ({
+        ...overviewOfPeers(await operations.peers(), params),
+        ...(network.isLarge && { isLarge: true as const }),
+      })),
       serve(route.pingPeer, ({ params: { peer, count }, signal }) => operations.ping(peer, count, signal)),
       serve(route.connectPeer, ({ params, signal }) => operations.connect(params.address, signal)),
     ],

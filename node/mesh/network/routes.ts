@@ -38,6 +38,10 @@ export const showPeerOverview = defineRoute({
       peers: z.array(peerRow),
       total: count.describe('The number of members that match the search'),
       cells: z.array(z.object({ cell: z.string(), peers: count })).describe('All known members, whatever the search'),
+      isLarge: z
+        .literal(true)
+        .exactOptional()
+        .describe('Present in a large mesh, where a node knows only some members'),
     }),
   },
 })

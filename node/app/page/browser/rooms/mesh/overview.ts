@@ -13,8 +13,10 @@ export interface Known {
   status: StatusDocument
   coherence: CoherenceDocument | undefined
   peers: readonly PeerRow[] | undefined
-  /** The number of known peers that are not among `peers`. */
-  unlisted?: number
+  /** The number of known peers in each cell, of which `peers` may have only some. */
+  cells?: readonly { cell: string; peers: number }[] | undefined
+  /** In a large mesh, a node knows only some members, and connects to fewer. */
+  isLarge?: boolean | undefined
   validators: ValidatorsDocument | undefined
   /** Pins that lack a copy. */
   lacking: readonly PinStatusDocument[] | undefined
@@ -34,6 +36,8 @@ export interface MeshNode {
   version: string | null
   isSelf: boolean
   isConnected: boolean
+  /** The node stands for a cell whose summaries arrive, possibly through other peers. */
+  isHeard?: boolean
   link: PeerRow['link']
   reachability: PeerRow['reachability']
   roundTripMs: number | null
@@ -74,6 +78,16 @@ export function nodesOf({ status, coherence, peers = [] }: Known): MeshNode[] {
   return [self, ...others.sort((a, b) => a.cell.localeCompare(b.cell) || a.name.localeCompare(b.name))]
 }
 
+/** The number of nodes in each cell. This node does not know all sites of other cells, but their summaries count them. */
+export function sizesOf({ status, coherence, cells = [] }: Known): Map<string, number> {
+  const sizes = new Map(cells.map(({ cell, peers }) => [cell, peers]))
+  sizes.set(status.cell, (sizes.get(status.cell) ?? 0) + 1)
+  for (const { cell, sites } of coherence?.cells ?? []) sizes.set(cell, Math.max(sites, sizes.get(cell) ?? 0))
+  return sizes
+}
+
+export const sumOf = (sizes: Map<string, number>): number => [...sizes.values()].reduce((sum, size) => sum + size, 0)
+
 const MAX_NAMED = 10
 const TONES = ['bad', 'watch', 'quiet'] as const
 const ALERT_TONES = { critical: 'bad', warning: 'watch', info: 'quiet' } as const
@@ -95,19 +109,17 @@ export function overviewOf(known: Known, nodes: readonly MeshNode[]): Overview {
   const { status, validators } = known
   const notes = [
     ...problemsOf(known),
-    ...absencesOf(nodes),
+    ...absencesOf(known, nodes),
     ...reachNotes(known),
     ...pinNotes(known),
     ...outOfPhase(nodes),
     ...beliefOf(known),
   ]
   notes.sort((a, b) => TONES.indexOf(a.tone) - TONES.indexOf(b.tone))
-  const operators = validators?.operators.length ?? status.operators.total
-  const who = t(
-    '{0} of {1}',
-    plural(nodes.length + (known.unlisted ?? 0), t('node'), t('nodes')),
-    plural(operators, t('operator'), t('operators')),
-  )
+  const operators = plural(validators?.operators.length ?? status.operators.total, t('operator'), t('operators'))
+  // A light node of a large mesh receives no summaries, so it cannot count the nodes.
+  const isUncounted = known.isLarge && !known.coherence?.cells?.length
+  const who = isUncounted ? operators : t('{0} of {1}', plural(sumOf(sizesOf(known)), t('node'), t('nodes')), operators)
   // The alerts stand above this overview, so they need no note.
   const alerts = known.firing.filter(({ isSilenced }) => !isSilenced).map(({ severity }) => ALERT_TONES[severity])
   const tones = new Set([...notes.map(({ tone }) => tone), ...alerts])
@@ -145,9 +157,16 @@ function someOf(names: readonly string[]): string {
   return list([...names.slice(0, MAX_NAMED), ...(more > 0 ? [t('{0} more', count(more))] : [])])
 }
 
-/** Light nodes come and go, so their absence is normal. */
-function absencesOf(nodes: readonly MeshNode[]): Note[] {
-  const away = nodes.filter(({ isConnected, role }) => !isConnected && role !== 'light').map(({ name }) => name)
+/** Light nodes come and go. In a large mesh, only the full nodes of one cell and the validators stay connected to each other. */
+function absencesOf({ status, validators, isLarge }: Known, nodes: readonly MeshNode[]): Note[] {
+  const members = status.chain.role === 'validator' ? validators?.operators.flatMap((one) => one.members) : []
+  const isExpected = ({ peerId, cell }: MeshNode): boolean =>
+    !isLarge ||
+    (status.role === 'full' && cell === status.cell) ||
+    members?.find((one) => one.peerId === peerId)?.isValidator === true
+  const away = nodes
+    .filter((one) => !one.isConnected && one.role !== 'light' && isExpected(one))
+    .map(({ name }) => name)
   if (away.length === 0) return []
   return [{ tone: 'watch', text: t('Not connected: {0}', someOf(away)) }]
 }

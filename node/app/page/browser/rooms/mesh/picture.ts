@@ -1,28 +1,29 @@
 import { LitElement, nothing, svg, html, type TemplateResult } from 'lit'
+import type { CellRow } from '../../../../../sensing/coherence/schemas.ts'
 import { plural } from '../../format.ts'
 import { t } from '../../words.ts'
 import { Hands, type Hand } from './hands.ts'
 import { layoutOf, type Group, type Place } from './layout.ts'
-import type { MeshNode } from './overview.ts'
+import { sumOf, type MeshNode } from './overview.ts'
 
 /** With more nodes than this, each operator is drawn as one node. */
 const MAX_NODES = 150
 /** The length of the hand of a steady signal, in node radii. */
 const LONGEST_HAND = 0.82
 
-interface CellSize {
-  cell: string
-  peers: number
-}
-
 const scheme = matchMedia('(prefers-color-scheme: dark)')
 
 /** The mesh: operators as rings around their nodes, lines where this node is connected, a hand for each signal. */
 class MeshPicture extends LitElement {
-  static override properties = { nodes: { attribute: false }, cells: { attribute: false } }
+  static override properties = {
+    nodes: { attribute: false },
+    sizes: { attribute: false },
+    summaries: { attribute: false },
+  }
   declare nodes: readonly MeshNode[]
-  /** The number of known peers in each cell, of which `nodes` may have only some. */
-  declare cells: readonly CellSize[] | undefined
+  /** The number of nodes in each cell, of which `nodes` may have only some. */
+  declare sizes: Map<string, number>
+  declare summaries: readonly CellRow[] | undefined
   #frame = 0
   /** The signals that are shown, with their places in the picture. */
   #signals: Signal[] = []
@@ -63,18 +64,15 @@ class MeshPicture extends LitElement {
   }
 
   override render(): TemplateResult {
-    const { groups, box } = layoutOf(this.nodes.length > MAX_NODES ? operatorsOf(this.nodes, this.cells) : this.nodes)
+    const total = sumOf(this.sizes)
+    const { groups, box } = layoutOf(total > MAX_NODES ? operatorsOf(this) : this.nodes)
     const self = groups.flatMap(({ x, y, nodes }) => nodes.map((one) => ({ ...one, x: one.x + x, y: one.y + y })))
     this.#signals = self.flatMap(signalOf)
     this.#box = { x: box.x - 0.1, y: box.y - 1, width: box.width + 0.2, height: box.height + 1.1 }
     const { x, y, width, height } = this.#box
     const here = self.find(({ node }) => node.isSelf)
     const linked = self.filter(({ node }) => node.isConnected && !node.isSelf)
-    const who = plural(
-      this.cells?.reduce((sum, { peers }) => sum + peers, 1) ?? this.nodes.length,
-      t('node'),
-      t('nodes'),
-    )
+    const who = plural(total, t('node'), t('nodes'))
     const label = t('{0}; the table below has the same data', t('{0} of {1}', who, operatorsIn(groups.length)))
     return html`<svg viewBox="${x} ${y} ${width} ${height}" role="img" aria-label=${label}>
         <defs>${STATES.map((state) => svg`<line class="hand ${state}" />`)}</defs>
@@ -100,8 +98,8 @@ function groupPicture({ x, y, radius, cell, nodes }: Group<MeshNode>): TemplateR
 }
 
 function nodePicture({ x, y, node }: Place & { node: MeshNode }): TemplateResult {
-  const { name, role, isConnected, isSelf } = node
-  return svg`<g class="node ${isConnected ? '' : 'away'} ${role} ${isSelf ? 'self' : ''}" transform="translate(${x} ${y})">
+  const { name, role, isConnected, isHeard, isSelf } = node
+  return svg`<g class="node ${isConnected || isHeard ? '' : 'away'} ${role} ${isSelf ? 'self' : ''}" transform="translate(${x} ${y})">
     <title>${name}</title>
     <circle r="1" />
     <text y="1.62">${short(name)}</text>
@@ -112,8 +110,8 @@ const STATES = ['open', 'steady', 'apart'] as const
 type Signal = Omit<Hand, 'colour'> & { state: (typeof STATES)[number] }
 
 function signalOf({ x, y, node }: Place & { node: MeshNode }): Signal[] {
-  const { peerId, t, magnitudeSquared, isConnected, dissents, collapsed } = node
-  if (t === null || !isConnected) return []
+  const { peerId, t, magnitudeSquared, isConnected, isHeard, dissents, collapsed } = node
+  if (t === null || !(isConnected || isHeard)) return []
   const length = Math.sqrt(magnitudeSquared) * LONGEST_HAND
   const state = dissents ? 'apart' : collapsed ? 'steady' : 'open'
   return [{ peerId, x, y, length, state, angle: Math.atan2(t[1], t[0]) }]
@@ -122,18 +120,18 @@ function signalOf({ x, y, node }: Place & { node: MeshNode }): Signal[] {
 const short = (name: string): string => (name.length > 12 ? `${name.slice(0, 11)}…` : name)
 
 /** Merges each operator's nodes into one, with the mean of their signals. */
-function operatorsOf(nodes: readonly MeshNode[], cells: readonly CellSize[] = []): MeshNode[] {
+function operatorsOf({ nodes, sizes, summaries }: MeshPicture): MeshNode[] {
   return [...Map.groupBy(nodes, ({ cell }) => cell)].map(([cell, members]) => {
     const heard = members.flatMap(({ t }) => (t === null ? [] : [t]))
     const mean = (part: 0 | 1) => heard.reduce((sum, t) => sum + t[part], 0) / Math.max(1, heard.length)
-    const common: [number, number] = [mean(0), mean(1)]
-    const peers = cells.find((one) => one.cell === cell)?.peers
-    const size = peers === undefined ? members.length : peers + Number(members.some(({ isSelf }) => isSelf))
+    const summary = summaries?.find((one) => one.cell === cell)
+    const common = summary?.t ?? ([mean(0), mean(1)] as const)
     return {
       ...(members.find(({ isSelf }) => isSelf) ?? members.find(({ isConnected }) => isConnected) ?? members[0]!),
-      name: plural(size, t('node'), t('nodes')),
+      name: plural(sizes.get(cell) ?? members.length, t('node'), t('nodes')),
       cell,
-      t: heard.length === 0 ? null : common,
+      isHeard: summary !== undefined,
+      t: heard.length === 0 && !summary ? null : common,
       magnitudeSquared: common[0] ** 2 + common[1] ** 2,
     }
   })

@@ -17,7 +17,7 @@ import './alerts.ts'
 import './node.ts'
 import './picture.ts'
 import type { NodeDialog } from './node.ts'
-import { nodesOf, overviewOf, type Known, type MeshNode, type Overview } from './overview.ts'
+import { nodesOf, overviewOf, sizesOf, type Known, type MeshNode, type Overview } from './overview.ts'
 import { isNewcomer } from './steps.ts'
 import type { VerifiedEpoch } from '../../verified.ts'
 import { t } from '../../words.ts'
@@ -95,7 +95,8 @@ export default class MeshRoom extends Room {
       status,
       coherence: this.#coherence.value,
       peers: this.#peers.value?.peers,
-      unlisted: this.#unlisted,
+      cells: this.#peers.value?.cells,
+      isLarge: this.#peers.value?.isLarge,
       validators: this.#validators.value,
       lacking: this.#lacking.value?.statuses,
       firing: this.#alerts.value?.alerts.filter(({ state }) => state === 'firing') ?? [],
@@ -111,7 +112,7 @@ export default class MeshRoom extends Room {
       <div class="glance">
         <section class="says">${words(overviewOf(known, nodes))}</section>
         ${this.#steps(known, nodes)}
-        ${nodes.length === 1 && nodes[0]!.t === null ? nothing : html`<mesh-picture .nodes=${nodes} .cells=${this.#peers.value?.cells}></mesh-picture>`}
+        ${nodes.length === 1 && nodes[0]!.t === null ? nothing : html`<mesh-picture .nodes=${nodes} .sizes=${sizesOf(known)} .summaries=${known.coherence?.cells}></mesh-picture>`}
         <dl class="figures">
           ${phase(known)} ${held(known, this.#lacking.error)} ${this.#newest(status.chain.height)}
         </dl>
