@@ -39,7 +39,13 @@ export async function fedNodes(sites: number): Promise<Report> {
     return await stage.keeping(async () => {
       await mesh.start({ sites, cells: SIZES.full.cells })
       const figures = [...(await costsOf(mesh, stage, sites)), ...(await commandsOf(mesh, stage, sites))]
-      return { figures: [...figures, ...(await pageOf(mesh, stage, sites))], remarks: [REMARK] }
+      const remarks = [REMARK]
+      // A failure of the browser must not lose the figures that took minutes to measure.
+      await pageOf(mesh, stage, sites).then(
+        (more) => figures.push(...more),
+        (error: unknown) => remarks.push(`The page was not measured: ${String(error).split('\n', 1)[0]}`),
+      )
+      return { figures, remarks }
     })
   } finally {
     await mesh.close()
