@@ -230,6 +230,11 @@ export class Operators {
     return (await this.#running.get(name)!.stop()).code
   }
 
+  /** Stops the node. @returns its log */
+  async logOf(name: string): Promise<string> {
+    return (await this.#running.get(name)!.stop()).stderr
+  }
+
   async kill(name: string): Promise<void> {
     process.kill(this.pid(name), 'SIGKILL')
     await this.#running.get(name)!.end

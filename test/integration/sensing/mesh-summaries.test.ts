@@ -100,4 +100,9 @@ describe('a mesh that switches to summaries by cell', () => {
     expect((await remove()).code).to.equal(0)
     await epochThat('is whole again', (epoch) => alphaIn(epoch)?.sites === 2 && epoch.decision.reporting === 1)
   })
+
+  it('leaves a trace of that removal in the log of the other full node', async () => {
+    const lines = (await mesh.logOf('second')).split('\n')
+    expect(lines.find((line) => line.includes('signal sites were removed from the cell'))).to.include('sensor')
+  })
 })
