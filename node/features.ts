@@ -1,6 +1,7 @@
 import { admin } from './ops/admin/feature.ts'
 import { alerts } from './ops/alerts/feature.ts'
 import { agents } from './compute/agents/feature.ts'
+import { attest } from './mesh/attest/feature.ts'
 import { backup } from './ops/backup/feature.ts'
 import { cell } from './mesh/cell/feature.ts'
 import { chain } from './mesh/chain/feature.ts'
@@ -71,6 +72,7 @@ export const FEATURES: readonly Feature[] = [
   cell,
   backup,
   query,
+  attest,
   content,
   pins,
   ipfs,

@@ -24,6 +24,9 @@ import type { Certificate, ForwardRequest, Founder, Genesis, Hello, Label, Ticke
 const exactly = (length: number) =>
   z.instanceof(Uint8Array).refine((bytes) => bytes.byteLength === length, `must be ${length} bytes`)
 
+const atMost = (length: number) =>
+  z.instanceof(Uint8Array).refine((bytes) => bytes.byteLength <= length, `must be at most ${length} bytes`)
+
 export const rightsSchema = z.array(rightSchema).max(2).refine(isSet, 'names a right twice')
 
 /** An ed25519 peer id in base58. `strictKeyOf` checks that it is one, and that its key is strict. */
@@ -57,6 +60,10 @@ const ticketSchema = z.strictObject({
   role: roleSchema,
   rights: rightsSchema,
   allow: allowSchema.exactOptional(),
+  tpm: z
+    .string()
+    .regex(/^[0-9a-f]{64}$/)
+    .exactOptional(),
   expires: timeSchema,
   uses: z.int().min(1).max(MAX_TICKET_USES),
   nonce: exactly(TICKET_NONCE_BYTES),
@@ -115,6 +122,9 @@ const helloSchema = z.object({
   name: nameSchema,
   chain: chainSchema.exactOptional(),
   ticket: z.instanceof(Uint8Array).exactOptional(),
+  tpm: z
+    .strictObject({ certificate: atMost(2560), key: atMost(256), proof: exactly(32).exactOptional() })
+    .exactOptional(),
   welcome: z.strictObject({ certificate: chainSchema, genesis: genesisSchema }).exactOptional(),
 }) satisfies z.ZodType<Hello>
 
@@ -128,14 +138,18 @@ const forwardSchema = z.strictObject({
   to: peerIdSchema,
 }) satisfies z.ZodType<ForwardRequest>
 
-/** One frame of the exchange. A refusal carries its code and nothing else, because the refused peer is untrusted. */
-export type AdmissionMessage = { hello: Hello } | { forward: ForwardRequest } | { accepted: true } | { refused: string }
+/** One frame of the exchange. A refusal carries no reason but its code, because the refused peer is untrusted. */
+export type AdmissionMessage =
+  | { hello: Hello }
+  | { forward: ForwardRequest }
+  | { accepted: true }
+  | { refused: string; challenge?: Uint8Array }
 
 const messageSchema: z.ZodType<AdmissionMessage> = z.union([
   z.strictObject({ hello: helloSchema }),
   z.strictObject({ forward: forwardSchema }),
   z.strictObject({ accepted: z.literal(true) }),
-  z.strictObject({ refused: z.string().regex(/^E_[A-Z0-9_]{1,40}$/) }),
+  z.strictObject({ refused: z.string().regex(/^E_[A-Z0-9_]{1,40}$/), challenge: atMost(512).exactOptional() }),
 ])
 
 export const certificateCodec = defineCodec<Certificate>('certificate', MAX_CERTIFICATE_BYTES, certificateSchema)

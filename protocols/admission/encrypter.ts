@@ -12,7 +12,7 @@ import { ADMISSION_TIMEOUT_MS, REFUSAL_LINGER_MS } from './constants.ts'
 import { introduce, receive } from './exchange.ts'
 import { askToForward, GuestForwarded } from './forward.ts'
 import { MessageChannel, PeerRefused } from './message-channel.ts'
-import { refusalError, REFUSALS, refuse } from './refusals.ts'
+import { Challenge, refusalError, REFUSALS, refuse } from './refusals.ts'
 import type { Admission, AdmissionHost } from './types.ts'
 
 export interface AdmissionEncrypterInit {
@@ -137,6 +137,7 @@ class AdmissionEncrypter implements ConnectionEncrypter {
   /** Closes a connection that was not admitted and says what to throw. */
   async #end(line: MessageChannel, { connection, remotePeer }: SecuredConnection, error: unknown): Promise<Error> {
     if (error instanceof PeerRefused) {
+      if (error.challenge !== undefined) this.#host.challenged?.(error.challenge)
       const refused = refusalError(error.code, 'remote', error.detail)
       await hangUp(connection, this.#lingerMs)
       this.#report(error.code, 'remote', refused.message, remotePeer)
@@ -146,7 +147,8 @@ class AdmissionEncrypter implements ConnectionEncrypter {
     if (connection.status !== 'open') return error instanceof Error ? error : new Error(messageOf(error))
     const code = tellable(error)
     // A peer that has already timed out gets no time to hang up.
-    await line.turnAway(code, code === 'E_ADMISSION_TIMEOUT' ? 0 : this.#lingerMs)
+    const lingerMs = code === 'E_ADMISSION_TIMEOUT' ? 0 : this.#lingerMs
+    await line.turnAway(code, lingerMs, error instanceof Challenge ? error.bytes : undefined)
     await hangUp(connection, this.#lingerMs)
     const refused = refusalError(code, 'local', code === codeOf(error) ? messageOf(error) : undefined, error)
     this.#report(code, 'local', refused.message, remotePeer)

@@ -17,7 +17,7 @@ export { cellSchema, nameSchema, rightSchema, roleSchema } from './names.ts'
 export { peerIdFromKey, strictKeyFrom, strictKeyOf } from './keys.ts'
 export { formatLink, parseLabel } from './link.ts'
 export { isPassSigned, issuePass } from './pass.ts'
-export { refusalError, refusalFrom, REFUSALS, refuse, type Refusal, type RefusalCode } from './refusals.ts'
+export { Challenge, refusalError, refusalFrom, REFUSALS, refuse, type Refusal, type RefusalCode } from './refusals.ts'
 export { decodeTicket, formatTicket, issueTicket, parseTicket } from './ticket.ts'
 export { passEntry, passOf, routesOf } from './ticket-addresses.ts'
 export type {
@@ -36,6 +36,7 @@ export type {
   Right,
   Role,
   Ticket,
+  TpmEvidence,
   Welcome,
 } from './types.ts'
 export { checkChain, expiryOf, type IsGranted } from './verify-chain.ts'

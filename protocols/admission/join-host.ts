@@ -4,7 +4,7 @@ import { ADMISSION_VERSION, CHAIN_VERSION, MIN_ADMISSION_VERSION } from './const
 import { ticketCodec } from './codec.ts'
 import { meshIdOf, parseGenesis } from './genesis.ts'
 import { refuse } from './refusals.ts'
-import type { Admission, AdmissionHost, Certificate, Genesis, Hello, Member, Ticket } from './types.ts'
+import type { Admission, AdmissionHost, Certificate, Genesis, Hello, Member, Ticket, TpmEvidence } from './types.ts'
 import { checkChain, expiryOf } from './verify-chain.ts'
 
 export interface JoinHostInit {
@@ -16,6 +16,8 @@ export interface JoinHostInit {
   name: string
   /** Unix milliseconds. */
   now?: () => number
+  /** For a ticket that requires a TPM. */
+  tpm?: { evidence: TpmEvidence; challenged(challenge: Uint8Array): void }
 }
 
 /** What a node must keep to be a member. */
@@ -31,7 +33,7 @@ export interface Joined {
  * @returns the host for the encrypter, and `joined`: what to keep, once the dial has resolved
  */
 export function joinHost(init: JoinHostInit): { host: AdmissionHost; joined: () => Joined | undefined } {
-  const { ticket, self, name, now = Date.now } = init
+  const { ticket, self, name, tpm, now = Date.now } = init
   let pending: Joined | undefined
   let joined: Joined | undefined
   return {
@@ -43,7 +45,9 @@ export function joinHost(init: JoinHostInit): { host: AdmissionHost; joined: () 
         chainVersion: CHAIN_VERSION,
         name,
         ticket: ticketCodec.encode(ticket),
+        ...(tpm && { tpm: tpm.evidence }),
       }),
+      challenged: (challenge) => tpm?.challenged(challenge),
       admit: async (remote, hello) => {
         const { admission, mine } = checkWelcome(hello, { ticket, self, remote, now: now() })
         pending = mine

@@ -14,11 +14,13 @@ export class PeerRefused extends Error {
   readonly code: string
   /** What this side knows about the reason; the peer sends nothing but the code. */
   readonly detail: string | undefined
+  readonly challenge: Uint8Array | undefined
 
-  constructor(code: string, detail?: string) {
+  constructor(code: string, detail?: string, challenge?: Uint8Array) {
     super(code)
     this.code = code
     this.detail = detail
+    this.challenge = challenge
   }
 }
 
@@ -48,7 +50,7 @@ export class MessageChannel {
   /** @throws {PeerRefused}, {CodedError} E_ADMISSION_MALFORMED, or what broke the connection */
   async receive(): Promise<Exclude<AdmissionMessage, { refused: string }>> {
     const message = this.#decode(await this.#read())
-    if ('refused' in message) throw new PeerRefused(message.refused)
+    if ('refused' in message) throw new PeerRefused(message.refused, undefined, message.challenge)
     return message
   }
 
@@ -66,10 +68,10 @@ export class MessageChannel {
    * Sends the code and keeps reading until the peer hangs up, for at most `lingerMs`. Closing a socket with unread
    * bytes resets it, and the reset would discard the code. The frame reader limits what is read.
    */
-  async turnAway(code: string, lingerMs: number): Promise<void> {
+  async turnAway(code: string, lingerMs: number, challenge?: Uint8Array): Promise<void> {
     const signal = AbortSignal.timeout(Math.max(lingerMs, 1))
     try {
-      await this.#frames.write(welcomeCodec.encode({ refused: code }), { signal })
+      await this.#frames.write(welcomeCodec.encode({ refused: code, ...(challenge && { challenge }) }), { signal })
       if (lingerMs > 0 && this.#connection.status === 'open')
         await once(this.#connection as EventTarget, 'close', { signal })
     } catch {

@@ -105,6 +105,21 @@ export const REFUSALS = {
     'choose another one: `kairos join TICKET --name NAME`; the ticket is not used up',
     'nothing to do: the peer can join under another name',
   ),
+  E_TPM_REQUIRED: refusal(
+    'the ticket admits only a machine with a TPM',
+    'add --tpm to `kairos join`; the ticket is not used up',
+    'nothing to do: the peer can join from a machine with a TPM',
+  ),
+  E_TPM_UNTRUSTED: refusal(
+    'the TPM is not certified by the given roots, or has not proven its key',
+    'the roots must include the authority that has signed the TPM’s certificate, which may be an intermediate one',
+    'if the machine belongs here, add its manufacturer to the roots and make a new ticket',
+  ),
+  E_TPM_CHALLENGE: refusal(
+    'the TPM must answer a challenge first',
+    'try again; the ticket is not used up',
+    'nothing to do: the peer comes back with the answer',
+  ),
   E_ADMISSION_TIMEOUT: refusal(
     'the admission exchange took too long',
     'check that the other node is alive and reachable, then try again',
@@ -124,6 +139,16 @@ export type RefusalCode = keyof typeof REFUSALS
 export function refuse(code: RefusalCode, detail?: string): CodedError {
   const { message, hint } = REFUSALS[code]
   return new CodedError(code, detail === undefined ? message : `${message}: ${detail}`, { hint })
+}
+
+/** A TPM may need longer than a handshake lasts, so its challenge ends the connection like a refusal. */
+export class Challenge extends CodedError {
+  readonly bytes: Uint8Array
+
+  constructor(bytes: Uint8Array) {
+    super('E_TPM_CHALLENGE', REFUSALS.E_TPM_CHALLENGE.message)
+    this.bytes = bytes
+  }
 }
 
 const UNKNOWN = refusal('the other node refused for a reason that this release does not know', UPDATE, UPDATE)

@@ -78,6 +78,8 @@ export interface Ticket {
   role: Role
   rights: Right[]
   allow?: string[]
+  /** Only a machine with a TPM may redeem the ticket. This is the digest of the roots that the cell has agreed on. */
+  tpm?: string
   expires: number
   uses: number
   nonce: Uint8Array
@@ -111,6 +113,14 @@ export interface ForwardRequest {
   to: string
 }
 
+/** What a joiner shows of its TPM (node/mesh/attest/spec.md). */
+export interface TpmEvidence {
+  certificate: Uint8Array
+  key: Uint8Array
+  /** The answer to the challenge that an earlier connection has brought. */
+  proof?: Uint8Array
+}
+
 /** What the two ends of a new connection tell each other. */
 export interface Hello {
   mesh: string
@@ -123,6 +133,8 @@ export interface Hello {
   chain?: Certificate[]
   /** Bytes of a ticket to redeem; only in a dialer's hello. */
   ticket?: Uint8Array
+  /** Only with a ticket that requires a TPM. */
+  tpm?: TpmEvidence
   /** Only in the answer to a ticket. */
   welcome?: Welcome
 }
@@ -164,6 +176,8 @@ export interface AdmissionHost {
   /** Called on both sides when both have agreed, before the muxer starts. */
   accepted(remote: PeerId, admission: Admission): void
   refused(info: RefusalInfo): void
+  /** Only on a joiner: its TPM must answer this before it dials again. */
+  challenged?(challenge: Uint8Array): void
   /**
    * Only on a node that forwards guests: checks the pass and opens a stream to the member.
    *

@@ -1,6 +1,6 @@
 import type { z } from 'zod'
 import type { AnyDefinition, FeatureMap, Generation } from '../../../consensus/cell-state/index.ts'
-import type { Role } from '../../../protocols/admission/types.ts'
+import type { Role, Ticket, TpmEvidence } from '../../../protocols/admission/types.ts'
 import type { Register } from '../cli/program.ts'
 import type { RawConnection, RawProtocol } from '../http/first-bytes.ts'
 import type { Handler } from '../http/serve.ts'
@@ -17,6 +17,14 @@ type Load<T> = () => Promise<T>
 
 /** The entries of such a map are useless without the cell's secret, so a restore that loses the secret deletes them. */
 export type SealedMap = Pick<FeatureMap<unknown>, 'keys' | 'delete'>
+
+/** Decides on tickets that require a TPM. */
+export interface TpmGate {
+  /** Has the cell agree on the roots of a ticket that is valid for so long. @returns their digest */
+  publish(pem: string, seconds: number): Promise<string>
+  /** Throws a refusal or a challenge. @returns a function that enrols the TPM */
+  check(ticket: Ticket, peerId: string, shown: TpmEvidence | undefined): Promise<() => Promise<void>>
+}
 
 /**
  * Declares what a feature offers without loading it. The command line loads only the verb that is called, and a node
@@ -70,6 +78,8 @@ export interface Feature<Provided = unknown> {
     issue: (rights: string[]) => Promise<number>,
     signal: AbortSignal,
   ): Promise<{ id: string; name: string }>
+  /** Serves `invite --require-tpm`. */
+  tpmGate?(node: NodeContext): Promise<TpmGate>
   /** Postpones loading `routes` and `service` until the feature is used. */
   onDemand?: OnDemand
   /** A protocol besides HTTP/1.1 whose connections to the API go to the running feature's `accept`. It needs `onDemand`. */

@@ -6,7 +6,10 @@ import { createClient } from '../../base/cli/client.ts'
 import { advise } from '../../base/cli/io.ts'
 import { lifetimeFlag } from '../../base/cli/lifetime.ts'
 import { countArgument, durationArgument, examples, type Register } from '../../base/cli/program.ts'
+import { readText } from '../../base/cli/read-text.ts'
 import { printable } from '../../base/cli/text.ts'
+
+const MAX_ROOTS_BYTES = 262_144
 
 interface Flags {
   role: Role
@@ -18,6 +21,7 @@ interface Flags {
   as?: 'owner' | 'writer' | 'reader'
   expires?: number
   uses?: number
+  requireTpm?: string
 }
 
 export const register: Register = (program, io) => {
@@ -43,11 +47,13 @@ export const register: Register = (program, io) => {
         role: 'light',
       }),
     )
+    .option('--require-tpm <roots>', 'admit only machines whose TPM is certified by an authority in this PEM file')
     .option('--expires <duration>', 'the ticket expires after this long; one day by default', durationArgument)
     .option('--uses <n>', 'how many nodes may use the ticket; 1 by default', countArgument(1))
     .action(async ({ expires, link, ...flags }: Flags) => {
       // A person's computer keeps its one key, so it must be able to sync the folders that are shared with it later.
       if (link && flags.folder !== undefined) flags.allow = ['folder.sync', ...(flags.allow ?? [])]
+      if (flags.requireTpm !== undefined) flags.requireTpm = await readText(io, flags.requireTpm, MAX_ROOTS_BYTES)
       const request = { ...flags, ...(expires === undefined ? {} : { expiresInSeconds: Math.ceil(expires) }) }
       const document = await createClient(io).ask(inviteMember, request)
       const { ticket, role, cell, uses, allow } = document
@@ -63,6 +69,7 @@ export const register: Register = (program, io) => {
     'kairos invite --role light --allow signal.write kv.read:config/',
     'kairos invite --folder photos --as reader',
     'kairos invite --link',
+    'kairos invite --require-tpm roots.pem',
     'kairos invite --role full --for 2h --uses 3',
     'kairos invite --cell beta --rights issue found',
   )

@@ -2,11 +2,14 @@ import { advise, type Io } from '../../base/cli/io.ts'
 import { examples, type Register } from '../../base/cli/program.ts'
 import { choosesAddresses, profileOption, profileSettings, type ProfileFlags } from './profiles.ts'
 import { list } from '../../base/cli/text.ts'
+import { tpmOption } from '../../base/tpm/options.ts'
+import type { JoiningTpm } from './join-attempt.ts'
 
 interface Flags extends ProfileFlags {
   name?: string
   at?: string[]
   dryRun?: true
+  tpm?: string
 }
 
 export const register: Register = (program, io) => {
@@ -23,6 +26,7 @@ export const register: Register = (program, io) => {
       'multiaddrs (with /p2p/) of other full nodes of the cell that have the rights of the ticket’s signer',
     )
     .addOption(profileOption())
+    .addOption(tpmOption('prove this TPM if the ticket requires one, and use it for `kairos attest`'))
     .option('--dry-run', 'only show who invites, and to what')
     // There are several parts if a ticket was pasted with line breaks and without quotes.
     .action((parts: string[], flags: Flags) => (flags.dryRun ? preview : join)(io, parts.join(' '), flags))
@@ -36,24 +40,23 @@ async function preview(io: Io, pasted: string): Promise<void> {
   await io.document(document, () => previewText(document))
 }
 
+async function joiningTpm(io: Io, name: string | undefined, peerId: string): Promise<JoiningTpm> {
+  if (name === undefined) throw (await import('../../../protocols/admission/index.ts')).refuse('E_TPM_REQUIRED')
+  const { answerChallenge, identify } = await import('../../base/tpm/prover.ts')
+  return {
+    evidence: await identify(name, io.signal),
+    answer: (challenge, signal) => answerChallenge(name, peerId, challenge, signal),
+  }
+}
+
 async function join(io: Io, pasted: string, flags: Flags): Promise<void> {
-  const [
-    { meshIdOf, parseTicket },
-    { isLoopbackOnly, redeemTicket },
-    { ticketIn },
-    { writeMembership },
-    setup,
-    { atWorkplace },
-    { writeConfig },
-  ] = await Promise.all([
-    import('../../../protocols/admission/index.ts'),
-    import('./join.ts'),
-    import('./invitation.ts'),
-    import('./files.ts'),
-    import('./setup.ts'),
-    import('../../base/cli/workplace.ts'),
-    import('../../base/config/node-config.ts'),
-  ])
+  const { meshIdOf, parseTicket } = await import('../../../protocols/admission/index.ts')
+  const { isLoopbackOnly, redeemTicket } = await import('./join.ts')
+  const { ticketIn } = await import('./invitation.ts')
+  const { writeMembership } = await import('./files.ts')
+  const setup = await import('./setup.ts')
+  const { atWorkplace } = await import('../../base/cli/workplace.ts')
+  const { writeConfig } = await import('../../base/config/node-config.ts')
   const { readPeerAddress } = await import('../network/index.ts')
   const { openNodeKey, passphraseFrom } = await import('../../base/sealing/node-key.ts')
   const ticket = ticketIn(pasted)
@@ -70,13 +73,14 @@ async function join(io: Io, pasted: string, flags: Flags): Promise<void> {
       name: flags.name,
       'node.role': role,
       'node.cell': cell,
+      'attest.tpm': flags.tpm,
     }
     const { config, changes } = await setup.planConfig(place, wanted)
     const peerId = await setup.ensureKey(place)
     const key = await openNodeKey(place.paths.key, passphraseFrom(io))
-    const { name } = config
-    const { transport } = config.security
-    const joined = await redeemTicket({ privateKey: key, name, ticket, transport, at, signal: io.signal })
+    const [{ name }, { transport }] = [config, config.security]
+    const tpm = parsed.tpm === undefined ? undefined : await joiningTpm(io, flags.tpm, peerId)
+    const joined = await redeemTicket({ privateKey: key, name, ticket, transport, at, tpm, signal: io.signal })
     const { genesis, chain } = joined
     const bootstrap = [...new Set([...config.network.bootstrap, ...joined.bootstrap])]
     // Write the configuration first, because the membership files mark the join as complete.

@@ -18,6 +18,8 @@ export function create(node: NodeContext): RunningFeature {
   return {
     async start() {
       node.membership.useNetwork(issuerNetwork(node))
+      const gated = allFeatures().find((feature) => feature.tpmGate !== undefined)
+      if (gated !== undefined) node.membership.tpmGate = () => gated.tpmGate!(node)
       await guests?.start()
     },
     stop: async () => guests?.stop(),

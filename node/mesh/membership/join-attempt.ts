@@ -4,7 +4,15 @@ import { tcp } from '@libp2p/tcp'
 import { webSockets } from '@libp2p/websockets'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p } from 'libp2p'
-import { joinHost, passOf, refusalFrom, type Joined, type Ticket } from '../../../protocols/admission/index.ts'
+import {
+  joinHost,
+  passOf,
+  refusalFrom,
+  type Joined,
+  type JoinHostInit,
+  type Ticket,
+  type TpmEvidence,
+} from '../../../protocols/admission/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { isRelayed, encrypterOf, MAX_STREAM_WINDOW_BYTES, patchedYamux } from '../network/index.ts'
 
@@ -15,6 +23,13 @@ export interface Joiner {
   name: string
   ticket: Ticket
   transport: 'noise' | 'tls'
+  /** For a ticket that requires a TPM. */
+  tpm?: JoiningTpm | undefined
+}
+
+export interface JoiningTpm {
+  evidence: TpmEvidence
+  answer(challenge: Uint8Array, signal: AbortSignal): Promise<Uint8Array>
 }
 
 /** @returns the address that is dialled first: the relay's for a circuit address */
@@ -23,14 +38,36 @@ export function firstHopOf(route: Multiaddr): Multiaddr {
 }
 
 /**
- * Redeems the ticket at one address, over a connection that carries nothing else. At a circuit address the relay is shown
- * only the pass. Each attempt has its own libp2p, because one instance would merge all dials to a peer into one queue.
+ * Redeems the ticket at one address. With a TPM, a first connection fetches the challenge.
  *
  * @throws {CodedError} the refusal, or else the error of the dial
  */
 export async function attemptJoin(joiner: Joiner, route: Multiaddr, signal: AbortSignal): Promise<Joined> {
+  if (joiner.tpm === undefined) return showTicket(joiner, route, signal)
+  const { evidence, answer } = joiner.tpm
+  let challenge: Uint8Array | undefined
+  const challenged = (bytes: Uint8Array) => void (challenge = bytes)
+  try {
+    return await showTicket(joiner, route, signal, { evidence, challenged })
+  } catch (error) {
+    if (challenge === undefined) throw error
+    const proof = await answer(challenge, signal)
+    return showTicket(joiner, route, signal, { evidence: { ...evidence, proof }, challenged })
+  }
+}
+
+/**
+ * Shows the ticket over a connection that carries nothing else. At a circuit address the relay is shown
+ * only the pass. Each attempt has its own libp2p, because one instance would merge all dials to a peer into one queue.
+ */
+async function showTicket(
+  joiner: Joiner,
+  route: Multiaddr,
+  signal: AbortSignal,
+  tpm?: JoinHostInit['tpm'],
+): Promise<Joined> {
   const { privateKey, name, ticket, transport } = joiner
-  const { host, joined } = joinHost({ ticket, self: peerIdFromPrivateKey(privateKey), name })
+  const { host, joined } = joinHost({ ticket, self: peerIdFromPrivateKey(privateKey), name, ...(tpm && { tpm }) })
   const encrypter = await encrypterOf(transport, isRelayed(route) ? { ...host, via: viaOf(ticket, route) } : host)
   const libp2p = await createLibp2p({
     privateKey,

@@ -3,7 +3,7 @@ import { multiaddr, type Multiaddr } from '@multiformats/multiaddr'
 import { parseTicket, routesOf, type Joined, type Ticket } from '../../../protocols/admission/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { isRelayed, scopeOf } from '../network/index.ts'
-import { attemptJoin, firstHopOf, type Joiner } from './join-attempt.ts'
+import { attemptJoin, firstHopOf, type Joiner, type JoiningTpm } from './join-attempt.ts'
 import { SERVER_LISTEN } from './listen-addresses.ts'
 import { rankOf, widestScope } from './ticket-routes.ts'
 
@@ -33,6 +33,7 @@ export interface RedeemInit {
   transport: 'noise' | 'tls'
   /** Full nodes of the issuer's cell that are asked instead of those that the ticket names. */
   at: readonly Multiaddr[]
+  tpm?: JoiningTpm | undefined
   signal: AbortSignal
 }
 

@@ -44,6 +44,7 @@ import {
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { shellWord } from '../../base/cli/text.ts'
 import { declareFormat, writableVersion } from '../../base/host/trial.ts'
+import type { TpmGate } from '../../base/host/feature.ts'
 import { machineTime } from '../../base/host/wall-clock.ts'
 import type { InviteDocument, InviteRequest } from './routes.ts'
 import type { CellRecord } from './cell-record.ts'
@@ -102,6 +103,8 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
   readonly genesis: Genesis
   readonly self: Member
   readonly host: AdmissionHost
+  /** Until a running node has set this, no ticket that requires a TPM is made or redeemed. */
+  tpmGate = (): Promise<TpmGate> => Promise.reject(refuse('E_ADMISSION_UNAVAILABLE'))
   readonly #key: Ed25519PrivateKey
   readonly #chain: Certificate[]
   readonly #name: string
@@ -226,12 +229,15 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     requireWhole('the expiry in seconds', seconds, MAX_TICKET_SECONDS)
     const grant = { cell, role, rights, ...optionalLimit(request) }
     const mark = await this.#prepareToGive(grant)
+    const { requireTpm } = request
+    const tpm = requireTpm === undefined ? undefined : await (await this.tpmGate()).publish(requireTpm, seconds)
     const terms = { mesh: this.meshId, issuer: this.self.peerId, expires: this.#now() + seconds * 1000 }
     const needsPass = addresses.some((address) => address.includes('/p2p-circuit'))
     const pass = needsPass ? [passEntry(await issuePass(this.#key, terms))] : []
     const ticket = await issueTicket(this.#key, {
       ...terms,
       ...grant,
+      ...(tpm && { tpm }),
       uses,
       nonce: Buffer.concat([randomBytes(TICKET_NONCE_BYTES - mark.length), mark]),
       addresses: [...addresses.slice(0, MAX_TICKET_ADDRESSES - pass.length), ...pass],
@@ -298,7 +304,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
       return { member, ...optionalExpiry(chain) }
     }
     this.#requireToFollow(hello)
-    const issued = await this.#redeem(ticket, remote, hello.name)
+    const issued = await this.#redeem(ticket, remote, hello)
     const certificate = [...this.#chainAbove(issued, ticket), issued]
     const member = checkChain(this.genesis, certificate, remote, this.#now(), this.#isGranted)
     return { member, ...optionalExpiry(certificate), welcome: { certificate, genesis: this.genesis } }
@@ -363,7 +369,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     return isDoubtful && this.#record?.isCommitted(certificate) !== true
   }
 
-  async #redeem(ticket: Ticket, remote: PeerId, name: string): Promise<Certificate> {
+  async #redeem(ticket: Ticket, remote: PeerId, { name, tpm }: Hello): Promise<Certificate> {
     const record = this.#cell && (await this.#recordSoon(this.#cell))
     this.#requireIssuer(ticket)
     const grant = { cell: ticket.cell, role: ticket.role, rights: ticket.rights, ...optionalLimit(ticket) }
@@ -371,6 +377,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     const subject = remote.toString()
     const now = this.#now()
     if (ticket.expires > now + MAX_AHEAD_MS) throw refuse('E_TICKET_RIGHTS', 'it is for longer than a ticket may be')
+    const enrol = ticket.tpm === undefined ? undefined : await (await this.tpmGate()).check(ticket, subject, tpm)
     const certificate = () =>
       issueCertificate(this.#key, {
         mesh: this.meshId,
@@ -382,7 +389,9 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
       })
     if (record !== undefined) {
       requireFree(name, subject, this.members())
-      return record.issue(ticket, await certificate(), folded(name))
+      const issued = await record.issue(ticket, await certificate(), folded(name))
+      await enrol?.()
+      return issued
     }
     return this.#ledger.redeem(ticket, subject, now, (issued) => {
       const certified = issued.map(({ subject: peerId, name: held }) => ({ peerId, name: held }))

@@ -14,6 +14,7 @@ export interface Preview {
   cell: string
   role: Role
   allow?: string[]
+  requiresTpm?: true
   folder: NonNullable<Label['folder']> | null
   expires: string
   /** The mesh that this node belongs to now. */
@@ -36,13 +37,15 @@ export async function previewOf(pasted: string, paths: Paths, nowMs: number): Pr
     cell,
     role,
     ...(allow && { allow }),
+    ...(ticket.tpm !== undefined && { requiresTpm: true }),
     folder: label?.folder ?? null,
     expires: new Date(expires).toISOString(),
     memberOf: genesis === undefined ? null : { meshId: meshIdOf(genesis), meshName: genesis.name },
   }
 }
 
-export function previewText({ inviter, meshId, meshName, cell, role, allow, folder, expires }: Preview): string {
+export function previewText(preview: Preview): string {
+  const { inviter, meshId, meshName, cell, role, allow, folder, expires } = preview
   const named = (name: string | null, id: string): string => (name === null ? id : `${name} ${id}`)
   const rows: [string, string][] = [
     ['from', named(inviter.name, inviter.peerId)],
@@ -50,5 +53,6 @@ export function previewText({ inviter, meshId, meshName, cell, role, allow, fold
     ['node', `${role} of cell ${cell}${allow === undefined ? '' : `, limited to ${printable(allow.join(' '))}`}`],
   ]
   if (folder !== null) rows.push(['folder', `${folder.name}, as ${folder.as}`])
+  if (preview.requiresTpm) rows.push(['needs', 'a TPM: add --tpm'])
   return list([...rows, ['until', expires]])
 }

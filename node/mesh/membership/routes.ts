@@ -13,6 +13,11 @@ const inviteRequest = z.strictObject({
     .min(1)
     .exactOptional()
     .describe('Limits a light node to these rights, as ACTION or ACTION:PREFIX'),
+  requireTpm: z
+    .string()
+    .max(262_144)
+    .exactOptional()
+    .describe('Admits only machines whose TPM one of these PEM certificates has certified'),
   expiresInSeconds: z.number().int().min(1).max(MAX_TICKET_SECONDS, 'is over 30 days').exactOptional(),
   uses: z.number().int().min(1).max(MAX_TICKET_USES).exactOptional(),
 })

@@ -120,6 +120,7 @@ export const QUERY_RULES: Readonly<Record<string, Need>> = {
   witnesses: EVERYBODY,
   agents: ['agent.read'],
   alerts: ['alert.read'],
+  attest: ['status.read'],
   coherence: ['coherence.read'],
   epochs: ['chain.read'],
   etcd: KEYS,
