@@ -58,6 +58,9 @@ export const register: Register = (program, io) => {
       const isOver = ({ rollout }: UpdateDocument): boolean => rollout?.state !== 'rolling back'
       const last = detach === true ? begun : await watch(io, begun, isOver, READY_WITHIN_S)
       await io.document(last, (width) => updateText(last, width))
+      const kept = last.rollout?.members.filter(({ step }) => step === 'done').map(({ name }) => name) ?? []
+      if (kept.length > 0)
+        io.note(printable(`not taken back, because the release was confirmed or installed before: ${kept.join(', ')}`))
     })
   examples(rollback, 'kairos update rollback')
 }
