@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto'
+import { countBuffers } from '../../base/host/heap.ts'
 import type { Caller } from '../../base/http/caller.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
 import type { Indexer } from './indexer.ts'
@@ -16,6 +17,8 @@ const TURN_MS = 4
 const READ_AT_ONCE = 32
 /** Equal hits are shown once, so more than the limit may be needed. */
 const SPARE_HITS = 1000
+/** About this much of a search's memory is garbage afterwards, for each item that it has scanned. */
+const GARBAGE_BYTES = 200
 
 type Params = ParamsOf<typeof findContent>
 
@@ -185,6 +188,8 @@ export async function find(index: SearchIndex, request: Request): Promise<Search
     await index.prepare(params.wait, signal)
     found = await index.lock.run(() => rank(index, request, query), signal)
   }
+  // Between two searches no candidate survives a collection, so V8 does not enlarge its young generation.
+  countBuffers(GARBAGE_BYTES * found.counts.searched)
   const isPending = (indexer: Indexer): boolean =>
     indexer.source.isDue(caller) || (found.lacking.has(indexer) && indexer.model !== undefined)
   return {

@@ -1,8 +1,9 @@
 /**
- * Ranks items by BM25 and by the cosine of their best passage. A search scans the terms of the items that its caller may
+ * Ranks items by BM25 and by the cosine of their best passage. A search counts the terms of the items that its caller may
  * see, and takes all statistics from these alone. Hidden content therefore changes neither a score nor an order.
  */
 import type { Slice } from '../../base/host/idle.ts'
+import { RowMatches } from './store/postings.ts'
 import { slotsOf, type Columns, type Item, type Segment } from './store/segment.ts'
 import { hasVector, type Probe } from './store/vectors.ts'
 
@@ -48,7 +49,7 @@ export interface Ranked<P extends Part> {
 /** Keeps the best of many candidates. */
 class Top<T extends { score: number; item: Item }> {
   readonly #size: number
-  readonly #kept: T[] = []
+  #kept: T[] = []
   /** A candidate with a lower score is not worth creating. */
   least = -Infinity
 
@@ -57,20 +58,33 @@ class Top<T extends { score: number; item: Item }> {
   }
 
   add(candidate: T): void {
-    if (this.#kept.push(candidate) >= 2 * this.#size) this.least = this.best().at(-1)!.score
+    if (this.#kept.push(candidate) < 2 * this.#size) return
+    this.#dropWorst()
+    // Only equal scores can have kept so many.
+    if (this.#kept.length > 1.5 * this.#size) this.best()
   }
 
   best(): T[] {
+    this.#dropWorst()
     this.#kept.sort(byRank).splice(this.#size)
     return this.#kept
   }
+
+  /** Sorting the scores alone is several times as fast as sorting the candidates. */
+  #dropWorst(): void {
+    if (this.#kept.length <= this.#size) return
+    const least = (this.least = new Float64Array(this.#kept.map(({ score }) => score)).sort().at(-this.#size)!)
+    this.#kept = this.#kept.filter(({ score }) => score >= least)
+  }
 }
+
+const compare = (a: string, b: string): number => (a < b ? -1 : Number(a > b))
 
 /** The order of equal scores must not depend on the order of the segments, which hidden content influences. */
 function byRank({ score, item }: { score: number; item: Item }, other: { score: number; item: Item }): number {
-  const compare = (a: string, b: string): number => (a < b ? -1 : Number(a > b))
+  if (score !== other.score) return other.score - score
   const newer = item.kind === 'event' && other.item.kind === 'event' ? other.item.time - item.time : 0
-  return other.score - score || newer || compare(item.path, other.item.path) || compare(item.group, other.item.group)
+  return newer || compare(item.path, other.item.path) || compare(item.group, other.item.group)
 }
 
 /** One search. It scans each part, and then scores the matches that it has noted. */
@@ -80,33 +94,40 @@ export class Ranking<P extends Part> {
   /** The parts in which a visible item lacks a vector. */
   readonly unembedded = new Set<P>()
   readonly #query: Query
-  readonly #numbers: Map<number, number>
-  /** Whether a term of the query has these low bits. It spares most terms the look into `#numbers`. */
-  readonly #filter = new Uint8Array(65_536)
+  readonly #terms: Int32Array
+  /** The matches in the segment that is being scanned. */
+  readonly #rows = new RowMatches()
   /** For each term, how many items have it, and the last of these. */
   readonly #frequencies: Int32Array
   readonly #lastItems: Int32Array
   readonly #near: Top<Ranked<P> & { at: number }>
   readonly #newest: Top<Ranked<P>>
   readonly #scanned: { part: P; matches: Uint8Array }[] = []
+  /** For the item that is being scored: the count of each term, its last row, and the terms that the item has. */
+  readonly #tally: { counts: Float64Array; lastRows: Int32Array; found: Uint8Array }
   #scratch = new Uint8Array(0)
+  #estimates = new Int32Array(0)
   #texts = 0
   #textTerms = 0
 
   constructor(query: Query) {
     this.#query = query
-    this.#numbers = new Map([...query.terms.keys()].map((term, number) => [term, number]))
-    for (const term of query.terms.keys()) this.#filter[term & 0xffff] = 1
+    this.#terms = Int32Array.from(query.terms.keys())
     this.#frequencies = new Int32Array(query.terms.size)
     this.#lastItems = new Int32Array(query.terms.size)
+    const { size } = query.terms
+    this.#tally = { counts: new Float64Array(size), lastRows: new Int32Array(size), found: new Uint8Array(size) }
     this.#near = new Top(Math.max(CANDIDATES, query.depth))
     this.#newest = new Top(query.depth)
   }
 
   scan(part: P): void {
     const { segment, columns } = part
-    const most = columns.terms.length + segment.layout.rows
+    const { rows } = segment.layout
+    columns.postings.match(this.#terms, this.#rows)
+    const most = this.#rows.bounds[rows]! + rows
     if (this.#scratch.length < most) this.#scratch = new Uint8Array(2 * most)
+    const hasEstimates = this.#estimate(part)
     let [row, slot, length] = [0, 0, 0]
     for (const item of segment.items) {
       const sight = segment.dead.size > 0 && segment.dead.has(item) ? 'none' : part.sightOf(item)
@@ -114,9 +135,10 @@ export class Ranking<P extends Part> {
       else {
         this.counts.searched += 1
         if (item.skipped !== null && sight !== 'label') this.counts.skipped += 1
-        if (this.#numbers.size === 0) this.#list(part, item, sight)
+        if (this.#terms.length === 0) this.#list(part, item, sight)
         else length = this.#scanTerms(columns, row, item.passages, sight, length)
-        if (sight !== (item.passages > 0 ? 'label' : 'text')) this.#scanVectors(part, item, slot)
+        const isCompared = this.#query.meaning !== undefined && sight !== (item.passages > 0 ? 'label' : 'text')
+        if (isCompared && !(hasEstimates && this.#scanVectors(part, item, slot))) this.unembedded.add(part)
       }
       row += 1 + item.passages
       slot += slotsOf(item)
@@ -125,7 +147,7 @@ export class Ranking<P extends Part> {
   }
 
   async result(slice: Slice): Promise<Ranked<P>[]> {
-    if (this.#numbers.size === 0) return this.#newest.best().map((ranked) => ({ ...ranked, score: 0 }))
+    if (this.#terms.length === 0) return this.#newest.best().map((ranked) => ({ ...ranked, score: 0 }))
     const { searched } = this.counts
     const weights = Float64Array.from(this.#query.terms.values(), (weight, number) => {
       const frequency = this.#frequencies[number]!
@@ -145,17 +167,15 @@ export class Ranking<P extends Part> {
       this.#newest.add({ part, item, row: Math.min(1, item.passages), score, matched: [] })
   }
 
-  #scanTerms({ terms, termBounds }: Columns, first: number, passages: number, sight: Sight, from: number): number {
-    const filter = this.#filter
+  #scanTerms({ termBounds }: Columns, first: number, passages: number, sight: Sight, from: number): number {
+    const { bounds, numbers } = this.#rows
     const matches = this.#scratch
     const serial = this.counts.searched
     let length = from
     for (let row = first; row <= first + passages; row++) {
-      const end = sight === (row === first ? 'text' : 'label') ? 0 : termBounds[row + 1]!
-      for (let at = termBounds[row]!; at < end; at++) {
-        if (filter[terms[at]! & 0xffff] === 0) continue
-        const number = this.#numbers.get(terms[at]!)
-        if (number === undefined) continue
+      const end = sight === (row === first ? 'text' : 'label') ? 0 : bounds[row + 1]!
+      for (let at = bounds[row]!; at < end; at++) {
+        const number = numbers[at]!
         matches[length++] = number
         if (this.#lastItems[number] !== serial) this.#frequencies[number]! += 1
         this.#lastItems[number] = serial
@@ -168,28 +188,35 @@ export class Ranking<P extends Part> {
     return length
   }
 
-  #scanVectors(part: P, item: Item, first: number): void {
+  /** @returns false if the part has no vectors that can be compared with the query's */
+  #estimate({ segment: { layout, slots }, columns }: P): boolean {
     const { meaning } = this.#query
-    if (meaning === undefined) return
-    const { model, stride } = part.segment.layout
-    const { vectors } = part.columns
-    if (model !== meaning.model || stride !== meaning.probe.stride) return void this.unembedded.add(part)
+    if (layout.model !== meaning?.model || layout.stride !== meaning.probe.stride) return false
+    if (this.#estimates.length < slots) this.#estimates = new Int32Array(2 * slots)
+    meaning.probe.estimate(columns.vectors, this.#estimates)
+    return true
+  }
+
+  /** @returns false if the item lacks a vector */
+  #scanVectors(part: P, item: Item, first: number): boolean {
+    const { stride } = part.segment.layout
     for (let slot = 0; slot < slotsOf(item); slot++) {
       const at = stride * (first + slot)
-      if (!hasVector(vectors, at)) return void this.unembedded.add(part)
-      const score = meaning.probe.estimate(vectors, at)
+      if (!hasVector(part.columns.vectors, at)) return false
+      const score = this.#estimates[first + slot]!
       if (score >= this.#near.least)
         this.#near.add({ part, item, row: Math.min(slot + 1, item.passages), score, matched: ['meaning'], at })
     }
+    return true
   }
 
   #score(part: P, matches: Uint8Array, weights: Float64Array, top: Top<Ranked<P>>): void {
     const { termBounds } = part.columns
     const averageTerms = this.#textTerms / this.#texts || 1
-    const counts = new Float64Array(weights.length)
-    const lastRows = new Int32Array(weights.length).fill(-1)
-    const found = new Uint8Array(weights.length)
-    let [at, next] = [0, 0]
+    const { counts, lastRows, found } = this.#tally
+    lastRows.fill(-1)
+    let at = 0
+    let next = 0
     for (const item of part.segment.items) {
       const first = next
       next += 1 + item.passages

@@ -5,6 +5,7 @@
 import { open, readFile, rename, writeFile } from 'node:fs/promises'
 import { crc32 } from 'node:zlib'
 import type { Kind } from '../routes.ts'
+import { Postings } from './postings.ts'
 import { hasVector } from './vectors.ts'
 
 /** A change to the layout, to the terms or to the passages needs a new number, which makes nodes index again. */
@@ -49,12 +50,17 @@ export interface Entry {
 /** The number of an item's vectors, which is also what it counts towards the limit of the index. */
 export const slotsOf = ({ passages }: Item): number => Math.max(1, passages)
 
-export interface Columns {
+interface StoredColumns {
   /** Row `r` has the terms from `termBounds[r]` up to `termBounds[r + 1]`. */
   termBounds: Int32Array
   textBounds: Int32Array
   terms: Int32Array
   vectors: Buffer
+}
+
+/** What a search keeps in memory. */
+export interface Columns extends Omit<StoredColumns, 'terms'> {
+  postings: Postings
 }
 
 interface Layout {
@@ -157,7 +163,9 @@ export class Segment {
 
   /** The columns stay in memory until `release`. @throws {DamagedSegment} */
   async columns(): Promise<Columns> {
-    return (this.#columns ??= this.#columnsIn(await readPart(this.file, this.#columnsAt, this.layout.columnBytes)))
+    if (this.#columns !== undefined) return this.#columns
+    const { terms, ...others } = this.#columnsIn(await readPart(this.file, this.#columnsAt, this.layout.columnBytes))
+    return (this.#columns = { ...others, postings: new Postings(terms, others.termBounds) })
   }
 
   release(): void {
@@ -204,7 +212,7 @@ export class Segment {
     return all.filter(({ item }) => !this.dead.has(item))
   }
 
-  #columnsIn(bytes: Buffer): Columns {
+  #columnsIn(bytes: Buffer): StoredColumns {
     const { rows, terms, columnSum } = this.layout
     if (crc32(bytes) !== columnSum) throw new DamagedSegment()
     const numbers = new Int32Array(bytes.buffer, 0, 2 * (rows + 1) + terms)

@@ -7,6 +7,9 @@ const SCALE_BYTES = 4
 /** The levels lie closer together near zero, because some models have a few very large dimensions. */
 const LEVELS = Float32Array.from({ length: 16 }, (_, code) => ((code + 0.5) / 16) ** 2)
 
+/** The sum of eight dimensions of a unit vector is less than 3, so with this factor it fits into 16 bits. */
+const SUM_SCALE = 10_000
+
 /** Each group of eight dimensions takes five bytes. */
 const groupsOf = (dimensions: number): number => Math.ceil(dimensions / 8)
 const lengthOf = (vector: Float32Array): number => Math.sqrt(vector.reduce((sum, value) => sum + value * value, 0))
@@ -34,27 +37,38 @@ export class Probe {
   readonly stride: number
   readonly #unit: Float32Array
   readonly #groups: number
-  /** For each group, the sum of its dimensions under each of the 256 choices of signs. */
-  readonly #sums: Float32Array
+  /** For each group, the sum of its dimensions under each of the 256 choices of signs. Zeros fill the last four groups. */
+  readonly #sums: Int16Array
 
   constructor(vector: Float32Array) {
     const length = lengthOf(vector) || 1
     this.#unit = vector.map((value) => value / length)
     this.#groups = groupsOf(vector.length)
     this.stride = SCALE_BYTES + 5 * this.#groups
-    this.#sums = new Float32Array(256 * this.#groups)
-    for (const [i, value] of this.#unit.entries())
+    this.#sums = new Int16Array(1024 * Math.ceil(this.#groups / 4))
+    for (let i = 0; i < vector.length; i++) {
+      const value = Math.round(SUM_SCALE * this.#unit[i]!)
       for (let signs = 0; signs < 256; signs++)
         this.#sums[256 * (i >> 3) + signs]! += (signs >> (i & 7)) & 1 ? -value : value
+    }
   }
 
-  /** A cheap value that rises with the cosine. */
-  estimate(vectors: Uint8Array, at: number): number {
+  /** Fills `into` with a cheap value for each of the packed vectors, which rises with its cosine. */
+  estimate(vectors: Uint8Array, into: Int32Array): void {
+    const view = new DataView(vectors.buffer, vectors.byteOffset, vectors.length)
     const sums = this.#sums
-    let sum = 0
-    for (let table = 0, from = at + SCALE_BYTES; table < sums.length; table += 256)
-      sum += sums[table + vectors[from++]!]!
-    return sum
+    const { stride } = this
+    const end = 256 * this.#groups
+    for (let slot = 0, at = SCALE_BYTES; at < vectors.length; slot++, at += stride) {
+      let sum = 0
+      for (let table = 0, from = at; table < end; table += 1024, from += 4) {
+        const signs = view.getInt32(from, true)
+        const low = sums[table | (signs & 255)]! + sums[table | 256 | ((signs >> 8) & 255)]!
+        const high = sums[table | 512 | ((signs >> 16) & 255)]! + sums[table | 768 | (signs >>> 24)]!
+        sum = (sum + low + high) | 0
+      }
+      into[slot] = sum
+    }
   }
 
   cosine(vectors: Buffer, at: number): number {

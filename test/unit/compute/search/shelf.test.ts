@@ -7,6 +7,7 @@ import { Meaning } from '../../../../node/compute/search/meaning.ts'
 import { Pace } from '../../../../node/compute/search/pace.ts'
 import { Ranking } from '../../../../node/compute/search/rank.ts'
 import { put } from '../../../../node/compute/search/sources/source.ts'
+import { Postings, RowMatches } from '../../../../node/compute/search/store/postings.ts'
 import { Shelf } from '../../../../node/compute/search/store/shelf.ts'
 import { pack, Probe } from '../../../../node/compute/search/store/vectors.ts'
 import { termsOfQuery } from '../../../../node/compute/search/text/terms.ts'
@@ -113,6 +114,22 @@ describe('the search index', () => {
     expect(calls.map(({ isLocal }) => isLocal))
       .to.include(true)
       .and.not.include(false)
+  })
+
+  it('finds the rows of a term among terms that differ from it in one bit', () => {
+    const terms = [-1, 0, 0x12345678].flatMap((term) => [
+      term,
+      ...Array.from({ length: 32 }, (_, at) => term ^ (1 << at)),
+    ])
+    for (const size of [1, 4, 37]) {
+      const rows = Array.from({ length: size }, (_, row) => [...terms, ...terms].filter((_, at) => (at + row) % 3 > 0))
+      const starts = Int32Array.from({ length: size + 1 }, (_, row) => rows.slice(0, row).flat().length)
+      const [query, found] = [Int32Array.of(0x12345678, 77, -1, 0), new RowMatches()]
+      new Postings(Int32Array.from(rows.flat()), starts).match(query, found)
+      expect(rows.map((_, row) => [...found.numbers.subarray(found.bounds[row], found.bounds[row + 1])])).to.deep.equal(
+        rows.map((row) => row.flatMap((term) => (query.includes(term) ? [query.indexOf(term)] : [])).sort()),
+      )
+    }
   })
 
   it('keeps the cosine of packed vectors', () => {
