@@ -301,6 +301,27 @@ describe('the window', () => {
   })
 })
 
+describe('the notifications', () => {
+  before(() => void (desk.env['KAIROS_PATH'] = join(desk.home, 'alone')))
+
+  it('tell of an alert and of a reminder', async () => {
+    await desk.run('kairos', 'init', '--profile', 'test')
+    desk.spawn('kairos-desktop', '--hidden')
+    await desk.tray('In sync')
+    await desk.run('kairos', 'glyph', 'add', '--included')
+    const soon = new Date(Date.now() + 75_000).toISOString().slice(11, 16)
+    await desk.run('kairos', 'practice', 'remind', 'box', '--at', soon, '--zone', 'UTC')
+    await quit()
+    await desk.run('kairos', 'config', 'set', 'content.quota_bytes', '1000')
+    await desk.run('kairos', 'config', 'set', 'watch.for_s', '1')
+    desk.spawn('kairos-desktop', '--hidden')
+    await desk.notified(/Kairos has an alert: quota/)
+    await desk.notified(/Practice: box/i)
+    await desk.tray('Needs attention', 'Kairos has an alert')
+    await quit()
+  })
+})
+
 describe('a new mesh', () => {
   before(() => void (desk.env['KAIROS_PATH'] = join(desk.home, 'second')))
 

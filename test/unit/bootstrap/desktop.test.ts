@@ -8,7 +8,7 @@ import { settingFor } from '../../../bootstrap/desktop/controller/ports.ts'
 import { isDischarging } from '../../../bootstrap/desktop/controller/power.ts'
 import { planFor, type Membership } from '../../../bootstrap/desktop/controller/screens.ts'
 import { diskSentence, sentenceFor } from '../../../bootstrap/desktop/controller/sentences.ts'
-import { directoryName } from '../../../bootstrap/desktop/controller/setup.ts'
+import { directoryName, Setup, type SetupInit } from '../../../bootstrap/desktop/controller/setup.ts'
 import {
   isOnline,
   menuOf,
@@ -178,6 +178,28 @@ describe('an invitation in the desktop application', () => {
       expect(plan)
         .to.have.property('refusal')
         .that.matches(/share “photos” with the computer “pc”/)
+  })
+
+  it('is not confirmed by a click on the invitation that it has replaced', async () => {
+    const joined: string[] = []
+    const preview = link({ inviter: { peerId: 'p', name: 'ada' }, folder: null })
+    const command = async (...args: string[]) => (args.includes('--dry-run') ? preview : joined.push(args.at(-1)!))
+    const setup = new Setup({
+      kairos: { command },
+      node: { state: 'no mesh', start() {}, stop() {} },
+      saved: { now: { awaited: [] } },
+      onChange() {},
+      startAtLogin() {},
+    } as unknown as SetupInit)
+    const clicks = []
+    for (const ticket of ['kairos1first', 'kairos1second']) {
+      await setup.open(ticket)
+      clicks.push({ id: 'join' as const, offerId: setup.screen!.offerId! })
+    }
+    await setup.act(clicks[0]!)
+    expect(joined).to.eql([])
+    await setup.act(clicks[1]!)
+    expect(joined).to.eql(['kairos1second'])
   })
 
   it('cannot name a directory outside the chosen one, or a hidden one', () => {
