@@ -41,7 +41,8 @@ export function makeDeb(shell: string): string {
   // The files have the modes of the checkout, which only its owner may be able to read.
   output('chmod', '-R', 'u+w,go-w,a+rX', tree)
   const file = join(OUT, `kairos-desktop_${fields.Version}_${fields.Architecture}.deb`)
-  output('dpkg-deb', '--root-owner-group', '-Zzstd', '-z9', '--build', tree, file)
+  output('dpkg-deb', '--root-owner-group', '-Zzstd', '-z9', '--build', tree, `${file}.part`)
+  renameSync(`${file}.part`, file)
   rmSync(tree, { recursive: true })
   return file
 }

@@ -16,7 +16,7 @@ export async function useAnotherPort(kairos: Kairos, failure: Failure): Promise<
 export function settingFor({ message, hint = '' }: Failure, port: number): [key: string, value: string] | undefined {
   const key = /[\w.]+\.port\b/.exec(hint)?.[0]
   if (key !== undefined) return [key, String(port)]
-  const addresses = /^cannot listen on (.+): /.exec(message)?.[1]?.split(', ')
+  const addresses = /cannot listen on (.+): /.exec(message)?.[1]?.split(', ')
   if (addresses === undefined) return undefined
   // Only the first fixed port gets the new number, because two listeners cannot share one.
   const first = /\/tcp\/[1-9]\d*/.exec(addresses.join())?.[0]

@@ -24,10 +24,11 @@ function directoryField({ label, value, note }) {
   const row = element(
     'span',
     { className: 'row' },
-    element('input', { value, readOnly: true, tabIndex: -1 }),
+    element('input', { id: 'directory', value, readOnly: true }),
     element('button', { type: 'button', onclick: choose }, 'Choose…'),
   )
-  return element('label', { className: 'field' }, label, row, note && element('span', { className: 'watch' }, note))
+  const caption = element('label', { htmlFor: 'directory' }, label)
+  return element('div', { className: 'field' }, caption, row, note && element('span', { className: 'watch' }, note))
 }
 
 function draw() {

@@ -232,7 +232,7 @@ describe('the desktop application', () => {
     const code = 'E_PORT_TAKEN'
     expect(settingFor({ code, message: '', hint: 'choose another one with api.port' }, 5)).to.eql(['api.port', '5'])
     const message =
-      'cannot listen on /ip4/0.0.0.0/tcp/18789, /ip6/::/tcp/18789, /ip4/127.0.0.1/tcp/0/ws: a port is in use'
+      'network did not start: cannot listen on /ip4/0.0.0.0/tcp/18789, /ip6/::/tcp/18789, /ip4/127.0.0.1/tcp/0/ws: a port is in use'
     expect(settingFor({ code, message }, 5)).to.eql([
       'network.listen',
       '/ip4/0.0.0.0/tcp/5,/ip6/::/tcp/5,/ip4/127.0.0.1/tcp/0/ws',
