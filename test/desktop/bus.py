@@ -10,7 +10,7 @@ for line in sys.stdin:
     if address not in buses:
         buses[address] = dbus.bus.BusConnection(address)
     try:
-        answer = buses[address].call_blocking(owner, path, interface, method, signature, args, timeout=10)
+        answer = buses[address].call_blocking(owner, path, interface, method, signature, args, timeout=3)
     except dbus.DBusException:
         answer = None
     print(json.dumps(answer), flush=True)

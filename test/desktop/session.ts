@@ -12,8 +12,13 @@ export const PICTURES = resolve('.kairos/desktop/screenshots')
 const BUS = ['org.freedesktop.DBus', '/', 'org.freedesktop.DBus']
 const MENU = ['/org/ayatana/NotificationItem/tray_icon_tray_app_kairos/Menu', 'com.canonical.dbusmenu']
 const ACCESSIBLE = 'org.a11y.atspi.Accessible'
+const TEXT = 'org.a11y.atspi.Text'
 /** The name of a process on the accessibility bus, and the path of one of its elements. */
 type Element = [owner: string, path: string]
+const ROOT: Element = ['org.a11y.atspi.Registry', '/org/a11y/atspi/accessible/root']
+/** The numbers of AT-SPI's roles. */
+const ROLES = { fileChooser: 19, menu: 33, button: 43, entry: 79, heading: 83, link: 88 }
+type Role = keyof typeof ROLES
 
 export class Session {
   readonly home = join(SCRATCH, 'home')
@@ -27,6 +32,8 @@ export class Session {
   #answers!: AsyncIterator<string>
 
   async start(): Promise<void> {
+    // Xvfb has no graphics card, and WebKit would spend most of the time on imitating one.
+    this.env['WEBKIT_DISABLE_COMPOSITING_MODE'] = '1'
     mkdirSync(PICTURES, { recursive: true })
     for (const directory of [this.home, this.env['XDG_RUNTIME_DIR']!]) {
       mkdirSync(directory, { mode: 0o700 })
@@ -91,43 +98,45 @@ export class Session {
   }
 
   /** Waits until the window has this text, and returns its element. */
-  sees(pattern: RegExp, role?: string): Promise<Element> {
-    const root: Element = ['org.a11y.atspi.Registry', '/org/a11y/atspi/accessible/root']
-    return eventually(`${pattern} in the window`, () => this.#find(root, pattern, role))
+  sees(pattern: RegExp, wanted?: Role): Promise<Element> {
+    return eventually(`${pattern} in the window`, async () => {
+      for await (const { element, role, texts } of this.elements())
+        if ((wanted === undefined || role === ROLES[wanted]) && texts.some((text) => pattern.test(text))) return element
+      return undefined
+    })
   }
 
-  async click(text: string, role = 'button'): Promise<void> {
+  async click(text: string, role: Role = 'button'): Promise<void> {
     const element = await this.sees(RegExp(`^${text}$`), role)
     const [x, y, width, height] = await this.#ask(element, 'org.a11y.atspi.Component', 'GetExtents', 'u', 0)
     await this.run('xdotool', 'mousemove', String(x + (width >> 1)), String(y + (height >> 1)), 'click', '1')
     this.clicks++
   }
 
-  /** Asks as a window manager does when its close button is clicked. GTK does the same when the window is destroyed. */
+  /** The desktop has no window manager and so no close button. Destroying the window also ends its process. */
   async closeWindow(): Promise<void> {
     await this.run('xdotool', 'search', '--onlyvisible', '--name', '^Kairos$', 'windowclose')
   }
 
-  async #find(element: Element, pattern: RegExp, role: string | undefined): Promise<Element | undefined> {
+  /** Lists the window's elements, each before its children. */
+  async *elements(element = ROOT): AsyncGenerator<{ element: Element; role: number; texts: string[] }> {
     const property = (name: string) =>
       this.#ask(element, 'org.freedesktop.DBus.Properties', 'Get', 'ss', ACCESSIBLE, name)
-    const kind = await this.#ask(element, ACCESSIBLE, 'GetRoleName', '')
-    if (role === undefined || RegExp(role).test(kind)) {
-      const hasText = role === undefined && !/^(desktop frame|application|frame|filler|panel|scroll pane)$/.test(kind)
-      const text = hasText ? await this.#ask(element, 'org.a11y.atspi.Text', 'GetText', 'ii', 0, -1) : ''
-      if (pattern.test(text ?? '') || pattern.test((await property('Name')) ?? '')) return element
-    }
-    const count = /^(menu|table|file chooser)$/.test(kind) ? 0 : await property('ChildCount')
+    const role = await this.#ask(element, ACCESSIBLE, 'GetRole', '')
+    const interfaces: string[] = (await this.#ask(element, ACCESSIBLE, 'GetInterfaces', '')) ?? []
+    const text = interfaces.includes(TEXT) ? await this.#ask(element, TEXT, 'GetText', 'ii', 0, -1) : ''
+    yield { element, role, texts: [await property('Name'), text].filter(Boolean) }
+    if (role === ROLES.fileChooser || role === ROLES.menu) return
+    const count = await property('ChildCount')
     for (let at = 0; at < count; at++) {
       const child = await this.#ask(element, ACCESSIBLE, 'GetChildAtIndex', 'i', at)
-      const found = child && (await this.#find(child, pattern, role))
-      if (found) return found
+      if (child !== null) yield* this.elements(child)
     }
-    return undefined
   }
 
   async #menu(): Promise<{ owner: string; items: Map<string, number> }> {
-    for (const owner of (await this.#names()).filter((one) => one.startsWith(':'))) {
+    // An early connection of the application answers no calls, so the newest is asked first.
+    for (const owner of (await this.#names()).filter((one) => one.startsWith(':')).reverse()) {
       const pid = await this.#tell(...BUS, 'GetConnectionUnixProcessID', 's', owner)
       if (!/kairos-desktop (?!--window)/.test(ofProcess(pid, 'cmdline'))) continue
       const layout = await this.#tell(owner, ...MENU, 'GetLayout', 'iias', 0, 1, [])
