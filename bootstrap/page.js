@@ -13,6 +13,8 @@ const BUILT = fileURLToPath(new URL('../dist/page/', import.meta.url))
 const LIT = fileURLToPath(new URL('../node_modules/lit/', import.meta.url))
 /** What a person sees first. */
 const FIRST = 'rooms/mesh/room.ts'
+/** The palace's picture contains `three`, so the service worker does not fetch it in advance. */
+const ON_DEMAND = /^scene-/
 const AS_THEY_ARE = ['icon.svg', 'icon.png', 'manifest.webmanifest']
 
 /** An install without development dependencies has nothing to build with: its nodes say so where the page is asked for. */
@@ -46,7 +48,7 @@ export async function buildPage() {
   const worker = await build({
     entryPoints: [join(SOURCE, 'service-worker.ts')],
     define: {
-      FILES: JSON.stringify(['', ...made.map(([name]) => `page/${name}`)]),
+      FILES: JSON.stringify(['', ...made.flatMap(([name]) => (ON_DEMAND.test(name) ? [] : `page/${name}`))]),
       BUILD: JSON.stringify(id),
     },
     bundle: true,

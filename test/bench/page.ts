@@ -63,7 +63,7 @@ async function sizes(): Promise<Figure[]> {
   return [
     {
       name: 'the page, compressed',
-      value: await sizeOf(names.filter((name) => !name.startsWith('light.'))),
+      value: await sizeOf(names.filter((name) => !/^(light\.|scene-)/.test(name))),
       unit: 'kB',
       target: '≤ 200',
     },
@@ -72,6 +72,11 @@ async function sizes(): Promise<Figure[]> {
       value: (await firstLoadBytes()) / 1000,
       unit: 'kB',
       target: `≤ ${MAX_FIRST_LOAD_BYTES / 1000}`,
+    },
+    {
+      name: 'the picture of the palace, compressed',
+      value: await sizeOf(names.filter((name) => name.startsWith('scene-'))),
+      unit: 'kB',
     },
     { name: 'the light node, compressed', value: await sizeOf(['light.js.gz']), unit: 'kB', target: '≤ 340' },
   ]

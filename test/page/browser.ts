@@ -11,8 +11,9 @@ const SIZES = { phone: [390, 844], laptop: [1280, 800], wide: [2560, 1440] } as 
 /** A busy machine must not fail a test. */
 const PATIENCE_MS = 90_000
 
-/** The browser also tells of each refusal, which the room shows, and that Linux is new to Bluetooth. */
-const NO_FAULTS = /^(error: Failed to load resource: |info: Web Bluetooth is experimental)/
+/** The browser also tells of each refusal, which the room shows, that Linux is new to Bluetooth, and that it draws 3D without a GPU. */
+const NO_FAULTS =
+  /^(error: Failed to load resource: |warning: .*(GPU stall|fallback to software WebGL)|info: Web Bluetooth is experimental)/
 
 /** A browser with one page open, and all that went wrong in it. */
 export class Looking {

@@ -9,6 +9,8 @@ const AGAIN_MS = 2000
 /** A timeout is needed, because a machine that is down does not even refuse the connection. */
 const PATIENCE_MS = 6000
 const TYPES = [
+  'folder',
+  'update',
   'peer.connected',
   'peer.disconnected',
   'peer.refused',

@@ -138,7 +138,7 @@ class KairosPage extends LitElement {
             maxlength="2000"
             aria-label=${t('Search the mesh')}
             placeholder=${t('Search the mesh')}
-            .value=${this.#path === SEARCH.path ? (new URLSearchParams(partsOfAddress().subpath).get('q') ?? '') : ''}
+            .value=${searchInAddress().params.get('q') ?? ''}
           />
         </form>
       </header>
@@ -173,9 +173,9 @@ class KairosPage extends LitElement {
   /** A new query keeps the filters of the last one. */
   #search(event: SubmitEvent): void {
     event.preventDefault()
-    const params = new URLSearchParams(this.#path === SEARCH.path ? partsOfAddress().subpath : '')
+    const { place, params } = searchInAddress()
     params.set('q', String(new FormData(event.target as HTMLFormElement).get('q')))
-    location.hash = `#/${SEARCH.path}?${params}`
+    location.hash = `${place}?${params}`
   }
 
   #skip(event: Event): void {
@@ -193,6 +193,12 @@ class KairosPage extends LitElement {
 function partsOfAddress(): { path: string; subpath: string } {
   const [, path = '', subpath = ''] = /^#\/([^/?]*)(.*)$/.exec(location.hash) ?? []
   return { path, subpath }
+}
+
+/** The palace shows a search where the person stands. From every other room, a search leads to the room Search. */
+function searchInAddress(): { place: string; params: URLSearchParams } {
+  const [, place = `#/${SEARCH.path}`, query] = /^(#\/(?:search|palace)[^?]*)(.*)$/.exec(location.hash) ?? []
+  return { place, params: new URLSearchParams(query) }
 }
 
 /** The room that the address names. */

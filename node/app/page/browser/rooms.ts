@@ -13,6 +13,7 @@ export const ROOMS: readonly RoomEntry[] = [
   { path: 'mesh', title: t('Mesh'), load: () => import('./rooms/mesh/room.ts') },
   { path: 'coherence', title: t('Coherence'), load: () => import('./rooms/coherence/room.ts') },
   { path: 'content', title: t('Content'), load: () => import('./rooms/content/room.ts') },
+  { path: 'palace', title: t('Palace'), load: () => import('./rooms/palace/room.ts') },
   { path: 'programs', title: t('Programs'), load: () => import('./rooms/programs/room.ts') },
   { path: 'data', title: t('Data'), load: () => import('./rooms/state/room.ts') },
   { path: 'chain', title: t('Chain'), load: () => import('./rooms/chain/room.ts') },

@@ -62,7 +62,7 @@ async function answer(request: Request, path: string): Promise<Response> {
   }, PATIENCE_MS)
   const first = await Promise.race([fromNode.catch(() => undefined), late])
   clearTimeout(timer)
-  // Files that few browsers need, such as the light node, are cached on first use.
+  // Files that few browsers need, such as the light node and the palace's picture, are cached on first use.
   if (first?.ok && !PATHS.includes(path)) await cache.put(path, first.clone())
   // A proxy answers in place of a node that is away.
   if (kept !== undefined && first !== undefined && first.status >= 502) return kept

@@ -8,6 +8,7 @@ import { deJournal } from './de-journal.ts'
 import { deLearn } from './de-learn.ts'
 import { deMesh } from './de-mesh.ts'
 import { deModels } from './de-models.ts'
+import { dePalace } from './de-palace.ts'
 import { dePractice } from './de-practice.ts'
 import { dePrograms } from './de-programs.ts'
 import { deSearch } from './de-search.ts'
@@ -20,6 +21,7 @@ export const de = {
   ...deClock,
   ...deState,
   ...deSearch,
+  ...dePalace,
   ...deModels,
   ...deLearn,
   ...deTokens,

@@ -188,7 +188,7 @@ async function openInFolder(place: Place, signal: AbortSignal): Promise<Opened> 
   return { ...listing, self: entryOf(place, found), location: found.location }
 }
 
-export const isDirectory = ({ kind }: Entry): boolean => kind === 'folder' || kind === 'private'
+export const isDirectory = ({ kind }: Pick<Entry, 'kind'>): boolean => kind === 'folder' || kind === 'private'
 
 export const isData = ({ kind }: Entry): boolean => kind === 'data' || kind === 'glyph'
 

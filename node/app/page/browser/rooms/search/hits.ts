@@ -20,9 +20,9 @@ export interface Search {
   days: number
 }
 
-/** @param subpath - what follows `#/search` */
+/** @param subpath - what follows `#/search` or `#/palace` */
 export function searchOf(subpath: string): Search {
-  const params = new URLSearchParams(subpath)
+  const params = new URLSearchParams(subpath.replace(/^[^?]*/, ''))
   const kind = params.get('kind') ?? ''
   return {
     query: params.get('q') ?? '',
@@ -31,8 +31,8 @@ export function searchOf(subpath: string): Search {
   }
 }
 
-export function hrefOfSearch({ query, kind, days }: Search): string {
-  return `#/search?${new URLSearchParams({ q: query, ...(kind && { kind }), ...(days > 0 && { days: String(days) }) })}`
+export function hrefOfSearch({ query, kind, days }: Search, place = '#/search'): string {
+  return `${place}?${new URLSearchParams({ q: query, ...(kind && { kind }), ...(days > 0 && { days: String(days) }) })}`
 }
 
 export function find({ query, kind, days }: Search, limit: number, signal: AbortSignal): Promise<SearchDocument> {
