@@ -10,7 +10,6 @@ const AGAIN_MS = 2000
 const PATIENCE_MS = 6000
 const TYPES = [
   'folder',
-  'update',
   'peer.connected',
   'peer.disconnected',
   'peer.refused',

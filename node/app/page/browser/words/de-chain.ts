@@ -1,5 +1,7 @@
 /** The German texts of the Chain room. */
 export const deChain = {
+  Resolutions: 'Beschlüsse',
+  'Holds from epoch': 'Gilt ab Epoche',
   'Epoch {0}': 'Epoche {0}',
   Final: 'Endgültig',
   'in phase': 'in Phase',

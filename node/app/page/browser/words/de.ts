@@ -14,6 +14,7 @@ import { dePrograms } from './de-programs.ts'
 import { deSearch } from './de-search.ts'
 import { deState } from './de-state.ts'
 import { deTokens } from './de-tokens.ts'
+import { deUpdate } from './de-update.ts'
 
 /** German. Its keys are the English texts of the page: whatever the page says must stand here. */
 export const de = {
@@ -25,6 +26,7 @@ export const de = {
   ...deModels,
   ...deLearn,
   ...deTokens,
+  ...deUpdate,
   ...dePractice,
   ...dePrograms,
   ...deMesh,

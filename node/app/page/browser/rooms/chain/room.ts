@@ -3,10 +3,12 @@ import type { listEpochs, listMotions, showValidators, voteOnMotion } from '../.
 import type { EpochRow, ValidatorsDocument } from '../../../../../mesh/chain/schemas.ts'
 import type { DocumentOf } from '../../../../../base/http/route.ts'
 import { get, list, post } from '../../api.ts'
-import { clock, count, date, decimal } from '../../format.ts'
+import { clock, count, date, decimal, shortCid } from '../../format.ts'
 import { Action, Live } from '../../live.ts'
 import { missing, problem, Room, sentence } from '../../room.ts'
+import { tableOf } from '../../table.ts'
 import type { CheckedFile } from '../../verified.ts'
+import { hrefOf, placeAt } from '../content/places.ts'
 import { percent, phaseOf, type EpochDialog } from './epoch.ts'
 import { t } from '../../words.ts'
 
@@ -31,7 +33,9 @@ export default class ChainRoom extends Room {
   })
   readonly #validators = new Live(this, (signal) => get<typeof showValidators>('/api/v1/validators', {}, signal), {
     kept: 'validators',
-    on: ['motion', 'cell'],
+    // A resolution begins to hold some epochs after its motion has passed.
+    on: ['motion', 'cell', 'epoch'],
+    restMs: 2000,
     everyMs: 30_000,
   })
   readonly #voting = new Action(this)
@@ -53,6 +57,7 @@ export default class ChainRoom extends Room {
         ${motions?.length === 0 ? html`<p class="quiet">${t('There are no open motions.')}</p>` : nothing}
         ${problem(this.#voting.error)}
       </section>
+      ${resolutionsOf(validators)}
       <section>
         <h2>${t('Check a file')}</h2>
         <p class="quiet">${t('Verify a saved epoch in this browser. The file is not uploaded.')}</p>
@@ -143,6 +148,19 @@ export default class ChainRoom extends Room {
       input.value = ''
     })
   }
+}
+
+function resolutionsOf(validators: ValidatorsDocument | undefined): TemplateResult | typeof nothing {
+  const rows = validators?.resolutions?.map(({ name, document, height }) => [
+    name,
+    html`<a href=${hrefOf(placeAt(document))} title=${document}><code>${shortCid(document)}</code></a>`,
+    count(height),
+  ])
+  if (rows === undefined || rows.length === 0) return nothing
+  return html`<section>
+    <h2>${t('Resolutions')}</h2>
+    ${tableOf([t('Name'), t('Document'), t('Holds from epoch')], rows)}
+  </section>`
 }
 
 function operatorsOf({ operators, toleratedFaults }: ValidatorsDocument): TemplateResult {

@@ -9,6 +9,7 @@ import { Action, Live } from '../../live.ts'
 import { missing, problem, Room, sentence, withCommands } from '../../room.ts'
 import './clock.ts'
 import './tokens.ts'
+import './update.ts'
 import { t } from '../../words.ts'
 
 type Key = RowOf<typeof explainConfig>
@@ -49,6 +50,7 @@ export default class NodeRoom extends Room {
       <p class="quiet">
         ${t('Role {0}, cell {1}, version {2}, up for {3}, {4} of memory', role, cell, version, duration(uptimeSeconds), bytes(memory.rssBytes))}
       </p>
+      ${status.lines?.some(({ label }) => label === 'update') ? html`<section><update-rollout></update-rollout></section>` : nothing}
       <section>${this.#health()}</section>
       ${this.#risks()}
       <section><mesh-clock></mesh-clock></section>
