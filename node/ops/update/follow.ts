@@ -9,8 +9,8 @@ import type { View } from './view.ts'
 
 export interface Operator {
   cell: string
-  /** One for each member that has answered; null for a release that cannot update itself. */
-  answers: (Standing | null)[]
+  /** One for each member that has answered. */
+  answers: Standing[]
 }
 
 /**
@@ -26,14 +26,14 @@ export function turnObstacle(
   cid: string,
 ): string | undefined {
   for (const { cell, answers } of others.toSorted((a, b) => (a.cell < b.cell ? -1 : 1))) {
-    const known = answers.filter((answer) => answer !== null)
-    if (known.some(({ state }) => state === 'running' || state === 'rolling back')) return `${cell} is updating`
+    if (answers.some(({ state }) => state === 'running' || state === 'rolling back')) return `${cell} is updating`
     if (own !== undefined && cell > own) continue
     if (answers.length === 0) return `${cell} comes first, and does not answer`
-    const state = known.find((answer) => answer.cid === cid)?.state
+    const state = answers.find((answer) => answer.cid === cid)?.state
     if (state === 'confirmed') continue
     if (state !== undefined) return `the release has ${state === 'halted' ? 'halted' : 'been rolled back'} at ${cell}`
-    if (known.some(({ follows, declined }) => follows === resolution && declined !== cid)) return `${cell} comes first`
+    if (answers.some(({ follows, declined }) => follows === resolution && declined !== cid))
+      return `${cell} comes first`
   }
   return undefined
 }

@@ -33,10 +33,9 @@ export async function create(node: NodeContext, config: UpdateConfig): Promise<R
   const log = node.log.forComponent('kairos:update')
   const onError = (error: unknown): void =>
     log.debug('a step of the update is tried again', { reason: messageOf(error) })
-  const loops = [
-    new Loop((signal) => driver.step(signal), STEP_MS, onError),
-    new Loop((signal) => follower.step(signal), FOLLOW_MS, onError),
-  ]
+  const driving = new Loop((signal) => driver.step(signal), STEP_MS, onError)
+  // Outside a cell's consensus, nothing else tells the driver that the follower has begun a rollout.
+  const loops = [driving, new Loop((signal) => follower.step(signal).finally(driving.wake), FOLLOW_MS, onError)]
   const wake = (): void => loops.forEach((loop) => loop.wake())
   const subscriptions: (() => void)[] = []
   addMetrics(updates)

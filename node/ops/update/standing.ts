@@ -1,5 +1,4 @@
 import { z } from 'zod'
-import { codeOf } from '../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { askPeer } from '../maintenance/index.ts'
 import type { Member } from './view.ts'
@@ -20,15 +19,11 @@ const standing = z.object({
 })
 export type Standing = z.output<typeof standing>
 
-/** @returns null for a release that cannot update itself, and undefined if the peer does not answer */
-export function askStanding(
-  node: NodeContext,
-  peerId: string,
-  signal: AbortSignal,
-): Promise<Standing | null | undefined> {
+/** @returns undefined if the peer does not answer. A node that is starting refuses the query, and must not be skipped for that. */
+export function askStanding(node: NodeContext, peerId: string, signal: AbortSignal): Promise<Standing | undefined> {
   return askPeer(node, peerId, { what: 'update', params: {} }, { signal }).then(
     (answer) => standing.safeParse(answer).data,
-    (error: unknown) => (/^E_QUERY_(UNKNOWN|UNSUPPORTED)$/.test(codeOf(error)) ? null : undefined),
+    () => undefined,
   )
 }
 
@@ -41,5 +36,5 @@ export async function membersWhere(
 ): Promise<string[]> {
   const others = members.filter(({ peerId }) => peerId !== node.membership.self.peerId)
   const answers = await Promise.all(others.map(({ peerId }) => askStanding(node, peerId, signal)))
-  return others.filter((_, at) => isMatch(answers[at] ?? undefined)).map(({ name }) => name)
+  return others.filter((_, at) => isMatch(answers[at])).map(({ name }) => name)
 }

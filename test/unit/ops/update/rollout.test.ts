@@ -140,8 +140,7 @@ describe('operators that follow a resolution', () => {
     wouldAdopt: false,
     ...given,
   })
-  const beta = (cell: string, ...answers: (Standing | null)[]) =>
-    turnObstacle([{ cell, answers }], 'beta', 'release', 'new')
+  const beta = (cell: string, ...answers: Standing[]) => turnObstacle([{ cell, answers }], 'beta', 'release', 'new')
 
   it('wait for an earlier operator until it has confirmed the release', () => {
     expect(beta('alpha', answer({ follows: null }), answer())).to.equal('alpha comes first')
@@ -151,8 +150,8 @@ describe('operators that follow a resolution', () => {
     expect(beta('alpha', answer({ cid: 'new', state: 'confirmed' }))).to.equal(undefined)
   })
 
-  it('skip an operator that does not follow, refuses the release or cannot update itself', () => {
-    for (const other of [answer({ follows: null }), answer({ declined: 'new' }), null])
+  it('skip an operator that does not follow, or refuses the release', () => {
+    for (const other of [answer({ follows: null }), answer({ declined: 'new' })])
       expect(beta('alpha', other)).to.equal(undefined)
   })
 
