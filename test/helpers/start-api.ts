@@ -105,7 +105,8 @@ async function featuresOf(
     cellState: NAMED.cell,
     membership: {
       meshId: 'm'.repeat(59),
-      self: { peerId: FAKE_PEER, role: 'witness', cell: 'home' },
+      self: { peerId: FAKE_PEER, name: 'one', role: 'witness', cell: 'home' },
+      genesis: { name: 'mesh' },
       host: {},
       members: () => [],
       useNetwork: () => undefined,

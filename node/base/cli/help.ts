@@ -7,10 +7,10 @@ import { EXIT, EXIT_MEANINGS } from '../host/error-kinds.ts'
  */
 const TOPICS: Readonly<Record<string, readonly string[]>> = {
   Setup: ['init', 'genesis', 'invite', 'join', 'config', 'key', 'completion'],
-  Node: ['run', 'stop', 'ui', 'backup', 'restore', 'time'],
+  Node: ['run', 'stop', 'ui', 'backup', 'restore', 'state', 'time'],
   Diagnostics: ['status', 'doctor', 'log', 'id', 'version', 'query'],
   Cluster: ['peer', 'member', 'cell', 'leave'],
-  Content: ['add', 'cat', 'get', 'ls', 'stat', 'pin', 'name', 'repo', 'state'],
+  Content: ['add', 'cat', 'get', 'ls', 'stat', 'pin', 'name', 'repo'],
   Chain: ['epoch', 'validator', 'chain'],
   Coherence: ['coherence', 'glyph'],
   Journal: ['journal', 'memory', 'witness'],

@@ -1,7 +1,7 @@
-import { Option, type Command } from 'commander'
+import { Option } from 'commander'
 import { createClient } from '../../base/cli/client.ts'
 import type { Io } from '../../base/cli/io.ts'
-import { examples } from '../../base/cli/program.ts'
+import { examples, type Register } from '../../base/cli/program.ts'
 import { readBytes } from '../../base/cli/read-text.ts'
 import { printable } from '../../base/cli/text.ts'
 import { decodeText } from './csv.ts'
@@ -18,7 +18,7 @@ async function predictionsOf(io: Io, model: string, csv: string, { local, encryp
   return local ? predictLocally(io, model, csv) : predictEncrypting(io, model, csv)
 }
 
-export function addPredict(model: Command, io: Io): void {
+export const register: Register = (model, io) => {
   const command = model
     .command('predict')
     .description('classify the rows of a CSV file with a model from `kairos learn`; prints class and probability')

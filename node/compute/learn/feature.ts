@@ -10,6 +10,7 @@ export const learn = defineFeature({
   secretStores: ['learn'],
   roles: ['full'],
   verbs: { data: () => import('./cli-data.ts'), learn: () => import('./cli.ts') },
+  subcommands: { model: () => import('./cli-predict.ts') },
   errors: ERRORS,
   config: () => import('./config.ts'),
   routes: () => import('./routes.ts'),

@@ -1,4 +1,3 @@
 // What other features may import from this one.
-export { addPredict } from './cli-predict.ts'
 export { Peers } from './peers.ts'
 export { Slices } from './slices.ts'

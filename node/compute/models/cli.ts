@@ -6,7 +6,6 @@ import { countArgument, examples, type Register } from '../../base/cli/program.t
 import { readBytes } from '../../base/cli/read-text.ts'
 import { routeVerb } from '../../base/cli/route-verb.ts'
 import { printable, printableLines } from '../../base/cli/text.ts'
-import { addPredict } from '../learn/index.ts'
 import { registerWriting } from './cli-registry.ts'
 import * as route from './routes.ts'
 import { EFFORTS } from './schemas.ts'
@@ -35,7 +34,6 @@ export const register: Register = (program, io) => {
   registerReading(model, io)
   registerRun(model, io)
   registerEmbed(model, io)
-  addPredict(model, io)
 }
 
 function registerReading(model: Command, io: Io): void {

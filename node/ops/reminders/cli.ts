@@ -16,7 +16,7 @@ const FULL_DAYS = ['monday', 'tuesday', 'wednesday', 'thursday', 'friday', 'satu
 
 interface RemindFlags {
   at: string
-  days?: Reminder['days']
+  on?: Reminder['days']
   zone?: string
   channel?: string
   calendar?: string
@@ -59,15 +59,20 @@ function registerRemind(practice: Command, io: Io): void {
     .command('remind <glyph>')
     .description('be reminded of a glyph at a time of day')
     .requiredOption('--at <time>', 'the time of day, as HH:MM')
-    .option('--days <days>', 'such as mon,thu or mon-fri; the default is every day', daysArgument)
+    .option('--on <days>', 'such as mon,thu or mon-fri; the default is every day', daysArgument)
     .option('--zone <zone>', 'such as Europe/Berlin; the default is the time zone of this machine')
     .option('--channel <name>', 'also send the reminder to this channel')
     .option('--calendar <file>', 'also write the reminder to a new iCalendar file')
-    .action(async (text: string, { calendar, zone = ownZone(io), ...flags }: RemindFlags) => {
+    .action(async (text: string, { calendar, on, zone = ownZone(io), ...flags }: RemindFlags) => {
       const client = createClient(io)
       if (calendar !== undefined && !isStdout(calendar) && !(await isPipeOrDevice(calendar)))
         await refuseExisting(calendar, 'choose another file, or remove it')
-      const reminder = await client.ask(addReminder, { glyph: await glyphMeant(client, text), zone, ...flags })
+      const reminder = await client.ask(addReminder, {
+        glyph: await glyphMeant(client, text),
+        zone,
+        ...(on && { days: on }),
+        ...flags,
+      })
       const file = () => client.bytes(exportReminders, { id: reminder.id })
       if (calendar !== undefined && !(await writeOutput(io, calendar, file(), { isText: true }))) return
       const saved = calendar === undefined ? '' : `, saved to ${calendar}`
@@ -82,7 +87,7 @@ function registerRemind(practice: Command, io: Io): void {
   examples(
     command,
     'kairos practice remind resonance --at 21:30',
-    'kairos practice remind box --at 8:15 --days mon-fri --channel phone',
+    'kairos practice remind box --at 8:15 --on mon-fri --channel phone',
     'kairos practice remind tide --at 7:00 --zone Asia/Tokyo --calendar tide.ics',
   )
 }

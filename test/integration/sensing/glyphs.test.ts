@@ -46,7 +46,7 @@ describe('glyphs on a node', () => {
     expect((await remind('--at', '24:00')).stderr).to.include('from 00:00 to 23:59')
     expect((await remind('--at', '7:00', '--zone', 'Mars')).stderr).to.include('such as Europe/Berlin')
     expect((await remind('--at', '7:00', '--channel', 'none')).stderr).to.include('no channel called none')
-    const { stdout } = await remind('--at', '7:00', '--days', 'sat-mon,Wednesday', '--calendar', stage.path('box.ics'))
+    const { stdout } = await remind('--at', '7:00', '--on', 'sat-mon,Wednesday', '--calendar', stage.path('box.ics'))
     expect(stdout).to.include('Box, mon,wed,sat,sun at 07:00 Asia/Tokyo')
     expect(await readFile(stage.path('box.ics'), 'utf8')).to.include('BYDAY=MO,WE,SA,SU')
     const { reminders } = await stage.json('node', ['practice', 'ls'])
