@@ -8,7 +8,7 @@ const THREADS_PER_FUNCTION = 2
 const MAX_PROGRAMS = 16
 /** A thread that has not reported for this long is passed over. */
 const BUSY_MS = 100
-/** The engine cannot interrupt some of its own loops, so a thread that stays silent for this long is ended. */
+/** The runner ends a thread that overruns its processor time. This limit is for a runner that does not react at all. */
 const STUCK_MS = 60_000
 const LINGER_MS = 300_000
 
@@ -19,13 +19,19 @@ export interface Run {
   end(): void
 }
 
+interface Listener {
+  onReport(report: Report): void
+  /** Starts the request on another thread. @returns false if the request has begun here, or was given up */
+  move(): boolean
+}
+
 class Thread {
   /** The function that has last started a request here. */
   owner = ''
   /** The orders that have no report yet. */
   pending = 0
   heardAt = performance.now()
-  readonly listeners = new Map<number, (report: Report) => void>()
+  readonly listeners = new Map<number, Listener>()
   readonly #programs = new Set<string>()
   readonly #worker: RunnerWorker
   readonly #onGone: () => void
@@ -35,8 +41,9 @@ class Thread {
     this.#onGone = onGone
     this.#worker = runner.open<Report>({
       script: beside(import.meta.url, 'worker'),
+      isWatched: true,
       onMessage: (report) => this.#receive(report),
-      onEnd: ({ message }) => this.end(`the runner failed: ${message}`),
+      onEnd: ({ message, overdue }) => overdue === undefined ? this.end(`the runner failed: ${message}`) : this.#evacuate(overdue),
     })
   }
 
@@ -60,8 +67,19 @@ class Thread {
   end(failure: string): void {
     this.#worker.end()
     this.#onGone()
-    for (const id of this.listeners.keys())
-      this.#receive({ id, isReply: false, asks: [], logs: [], isDone: true, failure })
+    for (const id of this.listeners.keys()) this.#fail(id, failure)
+  }
+
+  /** The runner has ended the thread, because it could not stop the request `overdue`. */
+  #evacuate(overdue: number): void {
+    this.#onGone()
+    this.#fail(overdue, 'the request used up its processor time in a built-in method that cannot be interrupted')
+    for (const [id, { move }] of this.listeners) if (move()) this.listeners.delete(id)
+    this.end('the thread of the request was ended, because another request could not be interrupted')
+  }
+
+  #fail(id: number, failure: string): void {
+    this.#receive({ id, isReply: false, asks: [], logs: [], isDone: true, failure })
   }
 
   #receive(report: Report): void {
@@ -69,7 +87,7 @@ class Thread {
     this.heardAt = performance.now()
     if (report.isReply) this.pending--
     if (report.isDone) this.listeners.delete(report.id)
-    listener?.(report)
+    listener?.onReport(report)
   }
 }
 
@@ -87,14 +105,35 @@ export class Pool {
   }
 
   start(name: string, program: Program, request: RequestHead | null, onReport: (report: Report) => void): Run {
-    const [id, thread] = [++this.#lastId, this.#choose(name)]
-    const { key } = program
-    const limitBytes = programMemory().freeBytes / this.#threads.size
-    thread.owner = name
-    thread.listeners.set(id, onReport)
-    thread.load(program)
-    thread.send({ type: 'start', id, key, request, now: this.#now(), limitBytes })
-    const send = (order: Order): void => void (thread.listeners.has(id) && thread.send(order))
+    const [id, { key }] = [++this.#lastId, program]
+    let thread: Thread
+    // A script acts only through its reports, so a request can begin again until its first one.
+    let early: Order[] | undefined = []
+    const listener: Listener = {
+      onReport(report) {
+        early = undefined
+        onReport(report)
+      },
+      move() {
+        if (early === undefined || early.some(({ type }) => type === 'end')) return false
+        begin()
+        for (const order of early) thread.send(order)
+        return true
+      },
+    }
+    const begin = (): void => {
+      thread = this.#choose(name)
+      const limitBytes = programMemory().freeBytes / this.#threads.size
+      thread.owner = name
+      thread.listeners.set(id, listener)
+      thread.load(program)
+      thread.send({ type: 'start', id, key, request, now: this.#now(), limitBytes })
+    }
+    function send(order: Order): void {
+      early?.push(order)
+      if (thread.listeners.has(id)) thread.send(order)
+    }
+    begin()
     return {
       send: (input, bytes) => send({ type: 'input', id, key, input, bytes }),
       end: () => send({ type: 'end', id, key }),

@@ -61,6 +61,12 @@ function cpuMs(): number {
   return (user + system) / 1000
 }
 
+/** The engine cannot interrupt some of its built-in methods, so the runner watches the deadline too. */
+function setDeadline(deadlineMs: number): void {
+  turn.deadlineMs = deadlineMs
+  link.watch(turn.running.id, deadlineMs)
+}
+
 function redacted({ program }: Running, text: string): string {
   return (program.redact ??= redactorOf(program.secrets))(text)
 }
@@ -80,7 +86,7 @@ function post(op: string, number: number, text: JSValueHandle, data: JSValueHand
     report.logs.push(line())
   } else if (op === 'fail') report.failure = line()
   else if (op === 'done') report.isDone = true
-  else if (op === 'loaded') turn.deadlineMs = Math.min(turn.deadlineMs, cpuMs() + CPU_MS)
+  else if (op === 'loaded') setDeadline(Math.min(turn.deadlineMs, cpuMs() + CPU_MS))
   else if (op === 'timer') setTimer(running, number, Number(text.toString()))
   else if (op === 'untimer') {
     clearTimeout(running.timers.get(number))
@@ -164,11 +170,8 @@ async function step(id: number, isReply: boolean, event: object, bytes?: Uint8Ar
   if (running === undefined) return link.send(report)
   const isLoaded = running.instance !== undefined
   const earnedMs = CPU_SHARE * (performance.now() - running.began)
-  turn = {
-    running,
-    report,
-    deadlineMs: cpuMs() + (isLoaded ? Math.min(CPU_MS, running.leftMs + earnedMs) : LOAD_CPU_MS),
-  }
+  turn = { running, report, deadlineMs: 0 }
+  setDeadline(cpuMs() + (isLoaded ? Math.min(CPU_MS, running.leftMs + earnedMs) : LOAD_CPU_MS))
   try {
     const instance = (running.instance ??= await open(running.program))
     const began = cpuMs()
@@ -179,6 +182,7 @@ async function step(id: number, isReply: boolean, event: object, bytes?: Uint8Ar
   } catch (error) {
     turn.stop ??= `the script was stopped: ${redacted(running, String((error as Error).message).slice(0, 1000))}`
   }
+  link.watch(0, 0)
   const isWaiting = running.isAnswered || running.timers.size + running.asks.size > 0
   if (!report.isDone && !isWaiting && report.failure === undefined)
     turn.stop ??= 'the request waits for a promise that nothing can settle'

@@ -1,6 +1,6 @@
 /** What a node tells its runner process. `id` names a worker. */
 export type ToRunner =
-  | { type: 'open'; id: number; script: string; data: unknown; heapMb: number }
+  | { type: 'open'; id: number; script: string; data: unknown; heapMb: number; isWatched: boolean }
   | { type: 'message'; id: number; message: unknown }
   | { type: 'answer'; id: number; answer: Answer }
   | { type: 'end'; id: number }
@@ -16,4 +16,6 @@ export type Answer = { value: unknown } | { error: string }
 export interface Ending {
   cause: 'memory' | 'error' | 'runner'
   message: string
+  /** The task that ran far beyond the limit that it had given to `link.watch`. */
+  overdue?: number
 }

@@ -2,7 +2,7 @@
 import { parentPort, receiveMessageOnPort, workerData, type MessagePort } from 'node:worker_threads'
 import type { Answer, FromWorker } from './frames.ts'
 
-const own = (): { data: unknown; answers: MessagePort; bell: Int32Array } => workerData
+const own = (): { data: unknown; answers: MessagePort; bell: Int32Array; task: Float64Array } => workerData
 const post = (frame: FromWorker): void => parentPort!.postMessage(frame, [])
 
 export const link = {
@@ -10,6 +10,12 @@ export const link = {
   data: (): unknown => own().data,
   send: (message: unknown): void => post({ type: 'message', message }),
   onMessage: <Message>(listener: (message: Message) => void): void => void parentPort!.on('message', listener),
+  /** Names the running task, and the reading of the thread's processor time by which it must end. Task 0 is none. */
+  watch(id: number, deadlineMs: number): void {
+    const { task } = own()
+    task[0] = id
+    task[1] = deadlineMs
+  },
   /** Blocks the thread until the node has answered, and throws if the node's `answer` threw. */
   ask(question: unknown): unknown {
     const { answers, bell } = own()

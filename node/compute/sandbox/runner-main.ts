@@ -4,21 +4,43 @@ import type { Ending, FromRunner, FromWorker, ToRunner } from './frames.ts'
 
 /** Allows a module some 100 000 nested calls. */
 const STACK_MB = 16
+const WATCH_MS = 250
+/** A task gets this much further processor time to stop by itself, which spares its thread. */
+const GRACE_MS = 500
 
 const workers = new Map<number, { worker: Worker; answers: MessagePort; bell: Int32Array }>()
 
 const tell = (frame: FromRunner): void => void process.send!(frame)
 
-function open({ id, script, data, heapMb }: ToRunner & { type: 'open' }): void {
+/** It counts processor time, so a busy machine ends no worker. `task` is what `link.watch` writes. */
+function watch(worker: Worker, task: Float64Array, onOverdue: (id: number) => void): void {
+  async function check(): Promise<void> {
+    const [id = 0, deadlineMs = 0] = task
+    if (id === 0) return
+    const { user, system } = await worker.cpuUsage()
+    if (task[0] === id && task[1] === deadlineMs && (user + system) / 1000 > deadlineMs + GRACE_MS) onOverdue(id)
+  }
+  // A worker that is exiting has no processor time to tell.
+  const timer = setInterval(() => check().catch(() => {}), WATCH_MS)
+  worker.once('exit', () => clearInterval(timer))
+}
+
+function open({ id, script, data, heapMb, isWatched }: ToRunner & { type: 'open' }): void {
   const { port1, port2 } = new MessageChannel()
   const bell = new Int32Array(new SharedArrayBuffer(4))
+  const task = new Float64Array(new SharedArrayBuffer(16))
   const worker = new Worker(new URL(script), {
-    workerData: { data, answers: port2, bell },
+    workerData: { data, answers: port2, bell, task },
     transferList: [port2],
     resourceLimits: { maxOldGenerationSizeMb: heapMb, stackSizeMb: STACK_MB },
   })
   let ending: Ending = { cause: 'error', message: 'the worker exited' }
   workers.set(id, { worker, answers: port1, bell })
+  if (isWatched)
+    watch(worker, task, (overdue) => {
+      ending = { cause: 'error', message: 'a task could not be interrupted', overdue }
+      void worker.terminate()
+    })
   worker.on('message', (frame: FromWorker) => tell({ ...frame, id }))
   worker.on('error', (error: NodeJS.ErrnoException) => {
     ending = { cause: error.code === 'ERR_WORKER_OUT_OF_MEMORY' ? 'memory' : 'error', message: String(error.message) }
