@@ -1,4 +1,5 @@
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
+import { trackingChanges } from './call-changes.ts'
 import { authenticateOwner, checkRight, type Admit, type Caller, type Credentials } from './caller.ts'
 import { mediaTypeOf } from './media-type.ts'
 import { validateParams } from './params.ts'
@@ -100,7 +101,8 @@ export class Dispatcher {
       for (const authorize of this.authorizers) await authorize(route, call)
       if (handler === undefined) throw notInRole(route)
       this.#watchUpload(call)
-      const response = await call.respond(await handler.answer(call))
+      const answer = route.method === 'GET' ? handler.answer(call) : trackingChanges(() => handler.answer(call))
+      const response = await call.respond(await answer)
       if (record !== undefined) call.onOutcome(response, record)
       return response
     } catch (error) {

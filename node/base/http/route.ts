@@ -15,9 +15,9 @@ export const JSON_TYPE = 'application/json'
 export const NDJSON_TYPE = 'application/x-ndjson'
 export const BYTES_TYPE = 'application/octet-stream'
 export const TAR_TYPE = 'application/x-tar'
-/** A form on another site can send multipart/form-data, but not this type. */
 /** The body names a file on the node's machine. */
 export const PATH_TYPE = 'application/vnd.kairos.path+json'
+/** A form on another site can send multipart/form-data, but not this type. */
 export const MULTIPART_TYPE = 'multipart/mixed'
 export const CAR_TYPE = 'application/vnd.ipld.car'
 export const EVENTS_TYPE = 'text/event-stream'

@@ -10,10 +10,11 @@ import {
   type FeatureRequest,
   type Result,
 } from '../../../consensus/cell-state/index.ts'
-import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
+import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { ERRORS } from '../../base/host/errors.ts'
 import { clock } from '../../base/host/monotonic-clock.ts'
 import { machineTime } from '../../base/host/wall-clock.ts'
+import { noteChange } from '../../base/http/call-changes.ts'
 
 type Distribute<T> = T extends unknown ? Omit<T, 'v' | 'id' | 'session' | 'time'> : never
 /** Accepts byte arrays over any kind of buffer. */
@@ -122,9 +123,13 @@ export class Commands {
       const started = performance.now()
       const { result } = await this.#answer(id, this.#table.codec.encode(command), deadline - started)
       this.#onCommit(performance.now() - started)
+      if ((result as Result).ok) noteChange()
       if (!isForgotten(result as Result)) return result as Result
       session.isForgotten = true
       throw forgotten()
+    } catch (error) {
+      if (codeOf(error) === 'E_OUTCOME_UNKNOWN') noteChange()
+      throw error
     } finally {
       session.inFlight.delete(sequence)
     }

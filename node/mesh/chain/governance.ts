@@ -47,7 +47,7 @@ export class Motions {
     return pending.map((motion) => motionRow(motion, state, this.#init.naming))
   }
 
-  /** @throws {CodedError} E_NOT_VALIDATOR, E_MOTION_REFUSED, E_NO_QUORUM */
+  /** @throws {CodedError} E_NOT_VALIDATOR, E_MOTION_REFUSED, E_OUTCOME_UNKNOWN */
   async move(change: Change, { effectiveAt = 0, expiresIn = DEFAULT_EXPIRY }: MotionOptions): Promise<MotionRow> {
     const { mesh, height: at } = this.#init.record.state
     const by = this.#requireVote()
@@ -87,7 +87,7 @@ export class Motions {
       if (block.governance.some((each) => equalBytes(each, bytes))) return resolve(motionRow(last, state, naming))
       if (motion === undefined || !isPending(motion, state.height)) reject(decidedBefore())
     })
-    const late = setTimeout(() => reject(noQuorum()), INCLUSION_TIMEOUT_MS)
+    const late = setTimeout(() => reject(notIncluded()), INCLUSION_TIMEOUT_MS)
     return promise.finally(() => {
       clearTimeout(late)
       unlisten()
@@ -133,9 +133,10 @@ function decidedBefore(): CodedError {
   })
 }
 
-function noQuorum(): CodedError {
+/** This is not E_NO_QUORUM, because the command was published, and a client must not repeat it on another node. */
+function notIncluded(): CodedError {
   return new CodedError(
-    'E_NO_QUORUM',
+    'E_OUTCOME_UNKNOWN',
     'it is in no epoch yet: validators with more than a third of the voting power are offline',
     {
       hint: 'nothing is lost: it goes into the next epoch; `kairos validators` shows who is connected, and `kairos chain recover` helps if they are gone for good',

@@ -71,7 +71,7 @@ export interface MeshOperations {
   exportEpoch(height: number | 'latest', from?: number): Promise<Uint8Array>
   validators(): Promise<ValidatorsDocument>
   motions(): Promise<MotionRow[]>
-  /** Moves a change, and votes for it. Resolves when it is in an epoch. @throws {CodedError} E_NOT_VALIDATOR, E_MOTION_REFUSED, E_NO_QUORUM */
+  /** Moves a change, and votes for it. Resolves when it is in an epoch. @throws {CodedError} E_NOT_VALIDATOR, E_MOTION_REFUSED, E_NO_QUORUM, E_OUTCOME_UNKNOWN */
   move(change: Change, options: MotionOptions): Promise<MotionRow>
   vote(motion: string, yes: boolean): Promise<MotionRow>
 }

@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { requestOf, type FeatureRequest } from '../../../consensus/cell-state/index.ts'
 import * as kv from '../../../consensus/kv/index.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
+import { asPreparation } from '../../base/http/call-changes.ts'
 import { Semaphore } from '../../../protocols/shared/semaphore.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
 import { encodeRequest, isOperation, kvError, leavesOf, needsVersion6 } from './check.ts'
@@ -143,7 +144,7 @@ export class Proposer {
     const parts = Array.from({ length: count }, (_, index) => {
       const offset = index * kv.PART_BYTES
       const part = body.subarray(offset, offset + kv.PART_BYTES)
-      return this.#submit(requestOf(kv.kvStage, { salt: this.#salt, upload, offset, part }))
+      return asPreparation(() => this.#submit(requestOf(kv.kvStage, { salt: this.#salt, upload, offset, part })))
     })
     await Promise.all(parts).catch((cause: unknown) => {
       if (codeOf(cause) !== 'E_OUTCOME_UNKNOWN') throw cause

@@ -106,6 +106,11 @@ describe('kairos-mesh/client', () => {
       expect([other.state.revision, scene.state.revision]).to.deep.equal([0, 1])
     })
 
+    it('does not repeat a write that lost the quorum between its steps', async () => {
+      expect(await failureOf(both.kv.putEach({ keys: ['a', 'b'] }))).to.include({ code: 'E_OUTCOME_UNKNOWN' })
+      expect([other.state.revision, scene.state.revision]).to.deep.equal([1, 0])
+    })
+
     it('lets an open write finish on a node that it leaves for lack of a quorum', async () => {
       const [write, read] = [both.slowWrite(), both.slowRead()]
       await eventually('both wait', () => other.state.waiting === 2)

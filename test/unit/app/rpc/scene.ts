@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { z } from 'zod'
 import { configSchema } from '../../../../node/configuration.ts'
 import { EventLog } from '../../../../node/base/host/events.ts'
+import { noteChange } from '../../../../node/base/http/call-changes.ts'
 import { bearerOf } from '../../../../node/base/http/caller.ts'
 import { defineRoute } from '../../../../node/base/http/route.ts'
 import { serve } from '../../../../node/base/http/serve.ts'
@@ -31,6 +32,7 @@ const live = {
 }
 const routes = {
   put: route('POST', 'kv/put', { keys: z.array(z.string()) }, { document: change }),
+  putEach: route('POST', 'kv/put-each', { keys: z.array(z.string()) }, { document: change }),
   watch: route('GET', 'kv/watch', { from: z.number().optional() }, { rows: change }, { live }),
   echo: route('GET', 'echo', { text: z.string() }, { document: z.object({ text: z.string() }) }),
   count: route('GET', 'count', { to: z.number(), width: z.number().default(0) }, { rows: change }),
@@ -75,6 +77,12 @@ export async function startScene({ api = {}, takeovers = {}, hasJournal = false 
   const handlers = [
     ...feature.handlers,
     serve(routes.put, ({ params }) => put(...params.keys)),
+    serve(routes.putEach, ({ params: { keys } }) => {
+      put(keys[0])
+      noteChange()
+      state.hasQuorum = false
+      return put(keys[1])
+    }),
     serve(routes.echo, ({ params }) => params),
     serve(routes.slowRead, slow),
     serve(routes.slowWrite, slow),

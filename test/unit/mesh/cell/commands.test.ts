@@ -1,5 +1,6 @@
 import { expect } from 'chai'
 import { MAX_SESSIONS, SESSION_WINDOW } from '../../../../consensus/cell-state/index.ts'
+import { asPreparation, trackingChanges } from '../../../../node/base/http/call-changes.ts'
 import { Commands } from '../../../../node/mesh/cell/commands.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { peer, Replica } from '../../consensus/cell-state/cell.ts'
@@ -51,6 +52,15 @@ describe('cell: the commands of a node', () => {
     cell.others(MAX_SESSIONS + 10)
     expect(await codeFrom(commands.submit(noop))).to.equal('E_OUTCOME_UNKNOWN')
     expect(await codeFrom(commands.submit(noop))).to.equal(undefined)
+  })
+
+  it('a call that loses the quorum after its own change does not claim that nothing was changed', async () => {
+    const commands = new Commands(new FakeCell(), () => undefined)
+    const losingAfter = (step: () => Promise<unknown>) =>
+      codeFrom(trackingChanges(() => step().then(() => Promise.reject(new CodedError('E_NO_QUORUM', 'nobody')))))
+    const change = commands.submit(noop)
+    const steps = [() => commands.submit(noop), () => asPreparation(() => commands.submit(noop)), () => change]
+    expect(await Promise.all(steps.map(losingAfter))).to.eql(['E_OUTCOME_UNKNOWN', 'E_NO_QUORUM', 'E_NO_QUORUM'])
   })
 
   it('one that takes long is not refused for those that overtake it, however many they are', async () => {
