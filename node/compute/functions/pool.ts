@@ -43,7 +43,8 @@ class Thread {
       script: beside(import.meta.url, 'worker'),
       isWatched: true,
       onMessage: (report) => this.#receive(report),
-      onEnd: ({ message, overdue }) => overdue === undefined ? this.end(`the runner failed: ${message}`) : this.#evacuate(overdue),
+      onEnd: ({ message, overdue }) =>
+        overdue === undefined ? this.end(`the runner failed: ${message}`) : this.#evacuate(overdue),
     })
   }
 

@@ -14,6 +14,10 @@ const refuse = (message: string, hint = 'correct the script'): CodedError =>
 const tooLarge = (path: string): CodedError =>
   refuse(`${path}: a script and its imports may have at most 4 MiB`, 'pass data as an input instead')
 
+const JSX_HINT =
+  'a script cannot contain JSX; translate it first, and use the result: ' +
+  '`npx esbuild MAIN --bundle --packages=external --format=esm --jsx=automatic --outfile=app.js`'
+
 const isFile = (path: string): boolean => statSync(path, { throwIfNoEntry: false })?.isFile() === true
 
 function withoutTypes(path: string, source: string): string {
@@ -75,6 +79,11 @@ export async function packScript(path: string, onFile?: (name: string) => void):
       const name = resolveImport(from, specifier, (candidate) => isFile(pathOf(candidate)))
       if (name === undefined) {
         const place = placeOf(pathOf(from), files[from]!, specifier)
+        if (
+          isRelative(specifier) &&
+          ['.tsx', '.jsx'].some((end) => isFile(pathOf(join(dirname(from), specifier + end))))
+        )
+          throw refuse(`${place}: cannot import "${specifier}"`, JSX_HINT)
         if (!isPackage(specifier)) throw badImport(place, specifier)
         packages.set(`${from} ${specifier}`, { from, specifier, place })
         return '<package>'
@@ -96,7 +105,9 @@ export async function packScript(path: string, onFile?: (name: string) => void):
   } catch (error) {
     if (refusal !== undefined) throw refusal
     if (!(error instanceof JSException)) throw refuse(`${path} is nested too deeply to be parsed`)
-    throw refuse(dirname(path) === '.' ? describeException(error) : `${dirname(path)}/${describeException(error)}`)
+    const text = describeException(error)
+    const hint = /^[^:]*\.[jt]sx:/.test(text) ? JSX_HINT : undefined
+    throw refuse(dirname(path) === '.' ? text : `${dirname(path)}/${text}`, hint)
   }
   if (packages.size > 0) await addPackages(path, script, [...packages.values()])
   if (packages.size > 0 || needsWeb(script)) files[WEB_MARK] = ''

@@ -108,7 +108,8 @@ function* notesOn({ header, tree }: Verified, identity: Identity): Generator<str
       'This node is the only voter of its cell, and open tickets are void. Members that still run stop when they ' +
       'learn of this; until then they form a second cell. In a mesh with other operators, those must accept the new ' +
       'generation by a motion. Revoke again any node that was revoked after the backup was made. All tokens are ' +
-      'void too, and the agents that they started are suspended until `kairos agent update` resumes them.'
+      'void too, and the agents that they started are suspended until `kairos agent update` resumes them. ' +
+      'The functions that they deployed are suspended until you deploy them again.'
     )
   yield* notesOnSealed(tree, identity)
   if (!header.content && header.pins > 0)

@@ -102,6 +102,15 @@ describe('the web APIs and packages of scripts', () => {
     ])
   })
 
+  it('says how to translate a file with JSX', async () => {
+    for (const specifier of ['./view', './view.tsx']) {
+      const { hint } = await pack(`import '${specifier}'`, { 'src/view.tsx': 'export default <p />' }).catch(
+        (error) => error,
+      )
+      expect(hint).to.include('--jsx=automatic')
+    }
+  })
+
   it('names the line of the script when a package throws or is missing', async () => {
     expect(await run(await pack('import { fail } from "old"\n\nexport default () => [fail()]'))).to.equal(
       'a.ts:3: RangeError: no',
