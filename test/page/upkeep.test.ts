@@ -13,7 +13,7 @@ describe('resolutions and updates on the page', () => {
   before(async () => {
     stage = await Stage.open()
     await stage.did('one', ['init', '--name', 'one', '--profile', 'test'])
-    node = await stage.runApart('one', [], { env: { KAIROS_UPDATE_SETTLE_S: '0' } })
+    node = await stage.runApart('one', [], { env: { KAIROS_UPDATE_METHOD: 'launcher', KAIROS_UPDATE_SETTLE_S: '0' } })
     looking = await Looking.at('about:blank')
   })
   after(async () => {
