@@ -78,7 +78,8 @@ export async function rootsOf(maker: string): Promise<string> {
   return join(maker, 'roots.pem')
 }
 
-async function certify(state: string, maker: string): Promise<void> {
+export async function certify(state: string, maker: string): Promise<void> {
+  await mkdir(state, { recursive: true })
   await mkdir(maker, { recursive: true })
   const files = {
     'ca.conf': `statedir = ${maker}\nsigningkey = ${maker}/key.pem\nissuercert = ${maker}/issuer.pem\ncertserial = ${maker}/serial\n`,

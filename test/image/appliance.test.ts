@@ -138,6 +138,15 @@ describe('the appliance', () => {
     expect(await failureOf(machine.ssh('appliance rollback'))).to.include('no earlier version')
   })
 
+  it('refuses an update that is older or not signed', async () => {
+    const install = (version: string) => {
+      const files = `kairos_${version}.efi kairos_${version}.root`
+      return failureOf(machine.ssh(`echo x | tee ${files} && tar -c ${files} | appliance install /dev/stdin`))
+    }
+    expect(await install('0.0.9')).to.include('is not newer')
+    expect(await install('9.0.0')).to.include('not signed with the Secure Boot key')
+  })
+
   it('falls back from a bad update', async () => {
     await machine.ssh('appliance install /dev/stdin', join(IMAGES, 'bad/system-x64.tar'))
     await machine.shows(/Kairos 0\.2\.0 is on trial/)

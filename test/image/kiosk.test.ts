@@ -1,6 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { expect } from 'chai'
 import { eventually } from '../helpers/processes.ts'
+import { certify, rootsOf } from '../helpers/swtpm.ts'
 import { LONGEST_BOOT_MS, Machine } from './machine.ts'
 
 /** These are the colours `--ground`, `--surface` and `--good` of the page. Only a page that has signed in shows the last. */
@@ -20,6 +21,7 @@ describe('the kiosk', () => {
     machine = new Machine('kiosk-machine')
     await machine.writeImage('kiosk/kairos-kiosk-x64.raw')
     await machine.allowOperator()
+    await certify(machine.path('tpm'), machine.path('maker'))
   })
 
   after(() => machine.cutPower())
@@ -44,6 +46,11 @@ describe('the kiosk', () => {
 
   it('says how it is updated', async () => {
     expect(await machine.ssh('kairos update')).to.match(/^appliance .*system-kiosk-x64\.tar/ms)
+  })
+
+  it('is attested by its TPM', async () => {
+    await machine.ssh('kairos attest hall --accept --roots -', await rootsOf(machine.path('maker')))
+    expect(await machine.ssh('kairos attest hall')).to.include('hall')
   })
 
   it('keeps the node stopped until the operator starts it', async () => {
