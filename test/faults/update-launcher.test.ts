@@ -100,7 +100,7 @@ describe('the launcher', () => {
     await stage.did('node', ['init', '--profile', 'test'])
     const env = { KAIROS_UPDATE_HOOK: hook, KAIROS_UPDATE_IMAGE: 'system.tar' }
     const first = await stage.runApart('node', [], { env })
-    expect(await stage.did('node', ['update'])).to.match(/^appliance .*Build\s+system\.tar/ms)
+    expect(await stage.did('node', ['update'])).to.match(/^appliance: .*Build\s+system\.tar/ms)
     await stage.did('node', ['update', 'trust', stage.path('keys/root.json')])
     await stage.did('node', ['update', 'apply', (await stage.did('node', ['add', '-r', '-Q', out])).trim(), '--detach'])
     const called = await first.until('the hook is called', () =>

@@ -45,7 +45,7 @@ describe('the kiosk', () => {
   })
 
   it('says how it is updated', async () => {
-    expect(await machine.ssh('kairos update')).to.match(/^appliance .*system-kiosk-x64\.tar/ms)
+    expect(await machine.ssh('kairos update')).to.match(/^appliance: .*system-kiosk-x64\.tar/ms)
   })
 
   it('is attested by its TPM', async () => {

@@ -30,7 +30,13 @@ export const exec = promisify(execFile)
 
 /** @returns a line for each thing that this machine lacks to boot an image */
 export function missingToBoot(): string[] {
-  const programs = { 'qemu-system-x86_64': 'qemu-system-x86', swtpm: 'swtpm', swtpm_setup: 'swtpm-tools', socat: 'socat', mcopy: 'mtools' }
+  const programs = {
+    'qemu-system-x86_64': 'qemu-system-x86',
+    swtpm: 'swtpm',
+    swtpm_setup: 'swtpm-tools',
+    socat: 'socat',
+    mcopy: 'mtools',
+  }
   const lacking = missingPrograms({ ...programs, ssh: 'openssh-client', ip: 'iproute2', faketime: 'faketime' })
   return existsSync(FIRMWARE) ? lacking : [...lacking, 'UEFI firmware: install the package ovmf']
 }
