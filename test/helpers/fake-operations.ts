@@ -1,3 +1,4 @@
+import { generateKeyPair } from '@libp2p/crypto/keys'
 import type {
   AddRow,
   CellDocument,
@@ -9,6 +10,7 @@ import type {
   Operations,
   PeerRow,
 } from '../../node/operations.ts'
+import { formatTicket, issueTicket } from '../../protocols/admission/ticket.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { CHAIN, fakeRecord } from './fake-record.ts'
 import { fakePins, fakeRepo, pinDocument, statusDocument } from './fake-pins.ts'
@@ -16,6 +18,22 @@ import { fakePins, fakeRepo, pinDocument, statusDocument } from './fake-pins.ts'
 export const FAKE_PEER = '12D3KooWBmAwcd4PJNJvfV89HwE48nwkRmAgo8Vy3uQEyNNHBox2'
 export const FAKE_CID = 'bafkreifzjut3te7nhyekklss27nh3k72ysco7y32koao5eei66wof36n5e'
 export const FAKE_TEXT = 'hello world\n'
+
+const ISSUER = await generateKeyPair('Ed25519')
+const TICKET = formatTicket(
+  await issueTicket(ISSUER, {
+    mesh: FAKE_CID,
+    issuer: ISSUER.publicKey.toString(),
+    cell: 'home',
+    role: 'light',
+    rights: [],
+    expires: 2 ** 41,
+    uses: 1,
+    nonce: new Uint8Array(16),
+    addresses: ['/ip4/127.0.0.1/tcp/1'],
+    chain: [],
+  }),
+)
 
 const node: NodeDocument = {
   peerId: FAKE_PEER,
@@ -188,7 +206,7 @@ export function fakeOperations(overrides: Partial<Operations> = {}): Operations 
       ),
     invite: async ({ role, cell = 'home', rights = [], uses = 1 }) =>
       said('invite', {
-        ticket: 'kairos1abc',
+        ticket: TICKET,
         meshId: node.meshId,
         cell,
         role,

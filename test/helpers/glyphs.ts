@@ -17,6 +17,9 @@ export const GLYPH_CONTENT = {
   resolve: async () => block.cid,
   fetching: () => async () => block.bytes,
   local: { hold: () => ({ add: async () => undefined, release: () => undefined }) },
+  async *add() {
+    yield { cid: block.cid.toString() }
+  },
   put: async () => undefined,
   built: { add: async () => undefined },
 }

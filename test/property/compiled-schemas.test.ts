@@ -67,6 +67,7 @@ const LEAVES = [
   'a',
   'a.a',
   'kv:a',
+  'member/a',
   `a/${'a'.repeat(16)}`,
   'a'.repeat(8),
   'a'.repeat(22),

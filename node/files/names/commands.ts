@@ -30,6 +30,8 @@ export const names = defineFeatureMap<Version[]>('names', versionsSchema, {
   maxKeys: 131_072,
   maxBytes: MAX_BYTES,
 })
+/** Other features know `names` as the feature itself. */
+export const agreedNames: Pick<typeof names, 'get' | 'keys' | 'keyOf'> = names
 
 /** Earlier versions are kept until a quarter of the room is taken. The rest has room for 100 000 names. */
 const MAX_BYTES_WITH_PAST = MAX_BYTES / 4

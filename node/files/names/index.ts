@@ -1,5 +1,5 @@
 // What other features may import from this one.
-export { names as agreedNames } from './commands.ts'
+export { agreedNames } from './commands.ts'
 export { names } from './feature.ts'
 export { addressOf, keyIn } from './ipns/address.ts'
 export type { IpnsNames } from './ipns/lookup.ts'

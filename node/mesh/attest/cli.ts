@@ -10,7 +10,7 @@ import { printable } from '../../base/cli/text.ts'
 import { EXIT } from '../../base/host/error-kinds.ts'
 import { pcrsOption } from '../../base/tpm/options.ts'
 import { acceptNode, attestNode, MAX_ROOTS_CHARS, type Attestation } from './routes.ts'
-import type { VerifyFlags } from './run-verify.ts'
+import type { VerifyFlags } from './cli-verify.ts'
 
 interface Flags {
   accept?: true
@@ -96,7 +96,7 @@ function registerVerify(parent: Command, io: Io): void {
         throw new CodedError('E_USAGE', 'a report is verified against the root certificate of AMD or Intel', {
           hint: 'get it from the manufacturer, and add --roots FILE',
         })
-      await (await import('./run-verify.ts')).runVerify(io, file, { ...flags, roots })
+      await (await import('./cli-verify.ts')).runVerify(io, file, { ...flags, roots })
     })
   examples(command, 'kairos attest verify two.json --roots intel.pem')
 }

@@ -16,7 +16,7 @@ describe('a query that this node cannot answer itself', () => {
     network: { peers: async () => [] },
     content: {},
     clock: { now: Date.now },
-    pool: { global: fail },
+    pool: { global: fail, summaries: { fresh: () => [] } },
     coherence: { document: () => ({}) },
   } as unknown as Parts
   const features: ReturnType<typeof create>[] = []
