@@ -160,7 +160,8 @@ export class Setup {
     const name = `--name=${this.#choices.name}`
     if (this.#offer === undefined) return kairos.command('init', '--profile', 'server', name)
     const { link, preview, plan } = this.#offer
-    await kairos.command('join', plan === 'join' ? name : `--name=${node.self!.name}`, '--', link)
+    const flags = plan === 'join' ? [name, '--profile=small'] : [`--name=${node.self!.name}`]
+    await kairos.command('join', ...flags, '--', link)
     if (preview.folder === null) return
     const { id, name: folder } = preview.folder
     const awaited: Awaited = { id, name: folder, inviter: preview.inviter.name!, directory: this.#choices.directory }

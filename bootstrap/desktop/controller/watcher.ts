@@ -11,6 +11,9 @@ import type { Identity } from './supervisor.ts'
 
 /** A folder has no event for an ordinary transfer or a conflict, so its state is polled. */
 const LOOK_EVERY_MS = 2500
+const CALM_LOOK_EVERY_MS = 8000
+/** Somebody probably waits for a node that has just started. */
+const EAGER = { forMs: 15_000, everyMs: 1000 }
 const LOW_POWER_LOOK_EVERY_MS = 15_000
 /** Listing the alerts runs all checks, so it waits for an event. The first list has the alerts of earlier runs. */
 const FIRST_ALERTS_MS = 45_000
@@ -33,6 +36,7 @@ export class Watcher {
   readonly #stop = new AbortController()
   /** By the folder's id. `of` tells for which counts the details were read. */
   readonly #details = new Map<string, { of: string } & Pick<Folder, 'conflicts' | 'skipped'>>()
+  readonly #startedMs = performance.now()
   #hurry = new AbortController()
   #alertsDueMs = performance.now() + FIRST_ALERTS_MS
   #arePeersDue = true
@@ -62,9 +66,14 @@ export class Watcher {
       if (this.#stop.signal.aborted) return
       this.hasLooked = true
       this.#init.onChange()
-      const isCalm = this.#init.isLowPower && this.folders.every(({ state }) => state !== 'syncing')
-      await rest(isCalm ? LOW_POWER_LOOK_EVERY_MS : LOOK_EVERY_MS, this.#hurry.signal)
+      await rest(this.#pauseMs(), this.#hurry.signal)
     }
+  }
+
+  #pauseMs(): number {
+    if (performance.now() - this.#startedMs < EAGER.forMs) return EAGER.everyMs
+    if (this.folders.some(({ state }) => state === 'syncing')) return LOOK_EVERY_MS
+    return this.#init.isLowPower ? LOW_POWER_LOOK_EVERY_MS : CALM_LOOK_EVERY_MS
   }
 
   async #look(): Promise<void> {

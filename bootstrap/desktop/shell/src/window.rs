@@ -27,7 +27,8 @@ fn act(action: serde_json::Value) {
 
 #[tauri::command]
 async fn choose_folder(window: WebviewWindow) -> Option<PathBuf> {
-    window.dialog().file().set_parent(&window).set_title("Choose a folder").blocking_pick_folder()?.into_path().ok()
+    let chooser = window.dialog().file().set_parent(&window).set_title("Choose a folder");
+    chooser.set_directory(window.path().home_dir().ok()?).blocking_pick_folder()?.into_path().ok()
 }
 
 /// Selects a file or directory in the file manager. It never opens or runs it.
