@@ -126,14 +126,20 @@ describe('the application of a member', () => {
   it('is quiet while idle', async () => {
     // A node loads its alerts after half a minute.
     await delay(50_000)
-    const pids = processes()
-    const before = cpuSeconds(pids)
+    const parts = {
+      all: processes(),
+      node: processes(/bin\.js .*run/),
+      controller: processes(/controller\.js/),
+      tray: processes(/^\S*kairos-desktop/),
+    }
+    const before = Object.values(parts).map(cpuSeconds)
     await delay(IDLE_S * 1000)
-    const percent = ((100 * (cpuSeconds(pids) - before)) / IDLE_S).toFixed(2)
-    const memory = (field: 'Pss' | 'Rss') => `${megabytes(pids, field).toFixed(0)} MB ${field.toUpperCase()}`
-    figures.push(
-      `idle: ${memory('Pss')} (at most 200), ${memory('Rss')} in ${pids.length} processes, ${percent} % of a core (at most 1)`,
-    )
+    for (const [at, [name, pids]] of Object.entries(parts).entries()) {
+      const percent = ((100 * (cpuSeconds(pids) - before[at]!)) / IDLE_S).toFixed(2)
+      const [all, own] = [megabytes(pids, 'Pss'), megabytes(pids, 'Pss_Anon')].map(Math.round)
+      const reach = name === 'all' ? ' (at most 200 MB and 1 %)' : ''
+      figures.push(`idle, ${name}: ${all} MB PSS, of which ${own} MB anonymous, and ${percent} % of a core${reach}`)
+    }
     await desk.tray('In sync')
     assert.deepEqual(desk.notifications, [])
   })

@@ -59,8 +59,8 @@ export function processes(command = /^\S*(kairos-desktop|\/Kairos\/node|WebKit)/
   return all.map(Number).filter((pid) => command.test(ofProcess(pid, 'cmdline')))
 }
 
-/** `Pss` counts a page that several processes share once, and `Rss` counts it for each. */
-export function megabytes(pids: number[], field: 'Pss' | 'Rss'): number {
+/** `Pss` counts a page that several processes share once, and `Pss_Anon` leaves out the pages of programs and libraries. */
+export function megabytes(pids: number[], field: 'Pss' | 'Pss_Anon'): number {
   const kibibytes = (pid: number) => Number(RegExp(`^${field}: +(\\d+)`, 'm').exec(ofProcess(pid, 'smaps_rollup'))![1])
   return (pids.reduce((sum, pid) => sum + kibibytes(pid), 0) * 1024) / 1e6
 }
