@@ -354,7 +354,7 @@ describe('a new mesh', () => {
     await desk.sees(/will leave its unused mesh/)
     await desk.click('Join')
     await desk.sees(/already has this name/)
-    await desk.click('Name of this computer', 'entry')
+    await desk.click('Name of this computer.*', 'entry')
     await desk.run('xdotool', 'type', '2\n')
     await arrives(join(desk.home, 'Kairos/notes/note.txt'), 'second')
   })
