@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { Script } from 'node:vm'
 import { expect } from 'chai'
 import { ensureKeys } from '../../../bootstrap/appliance/build.ts'
 import { missingPrograms } from '../../../bootstrap/appliance/tools.ts'
@@ -21,6 +22,11 @@ describe('npm run build:image', () => {
 
   it('refuses a version that cannot name a slot', () => {
     expect(build('--version', '1.2.3+4').stderr).to.include('must look like 1.2.3')
+  })
+
+  it('packs an `appliance` command that Node can parse, which no linter checks', () => {
+    const source = readFileSync('bootstrap/appliance/system/usr/bin/appliance', 'utf8')
+    expect(() => new Script(source)).to.not.throw()
   })
 
   it('keeps its Secure Boot key private, and never replaces it', function () {
