@@ -35,7 +35,8 @@ export function gateOf(node: NodeContext): TpmGate {
       if (shown.proof === undefined) throw new Challenge(challenge)
       if (!timingSafeEqual(shown.proof, proofOf(peerId, secret))) throw refuse('E_TPM_UNTRUSTED')
       return async () => {
-        if (enrolmentOf(cell.tree, peerId)?.key !== key) await agreeOn(node, `member/${peerId}`, { key, pcrs: null })
+        // Only the owner replaces an enrolment. A thief of the node's key could show the ticket again with another TPM.
+        if (enrolmentOf(cell.tree, peerId) === undefined) await agreeOn(node, `member/${peerId}`, { key, pcrs: null })
       }
     },
   }

@@ -5,6 +5,8 @@ import { certificatesIn } from './certificates.ts'
 
 const SNP = { bytes: 1184, policy: 0x08, debugBit: 1 << 19, data: 0x50, measurement: 0x90, signature: 0x2a0 }
 const TDX = { type: 0x81, header: 48, bodyBytes: 584, attributes: 120, measurement: 136, registers: 328, data: 520 }
+/** The host chooses whether a machine can migrate, and with it an agent that gets the machine's memory. */
+const MIGRATION_BITS = { snp: 1 << 18, tdx: 1 << 29 }
 const ENCLAVE = { bytes: 384, attributes: 48, debugBit: 2, signer: 128, product: 256, data: 320 }
 /** Other enclaves can get a signature of the processor too, so a quote counts only if Intel's own has made it. */
 export const QUOTING_ENCLAVE = {
@@ -54,6 +56,7 @@ function verifySnp(report: Buffer, trust: Trust): Report {
   const signature = Buffer.concat([half(SNP.signature), half(SNP.signature + 72)])
   requireSigned('sha384', report.subarray(0, SNP.signature), signature, certificatesOfTable(trust.table), trust)
   if ((report.readUInt32LE(SNP.policy) & SNP.debugBit) !== 0) throw debuggable()
+  if ((report.readUInt32LE(SNP.policy) & MIGRATION_BITS.snp) !== 0) throw migratable()
   const [measurement, data] = [hexAt(report, SNP.measurement, 48), hexAt(report, SNP.data, 64)]
   return { kind: 'SEV-SNP', measurement, registers: [], data }
 }
@@ -84,6 +87,7 @@ function verifyTdx(quote: Buffer, trust: Trust): Report {
   if (!isSigned('sha256', signed, signature, key)) throw invalidReport('has a wrong signature')
   // Each of these eight bits lets the host look inside.
   if (body[TDX.attributes] !== 0) throw debuggable()
+  if ((body.readUInt32LE(TDX.attributes) & MIGRATION_BITS.tdx) !== 0) throw migratable()
   const registers = [0, 1, 2, 3].map((number) => hexAt(body, TDX.registers + 48 * number, 48))
   return { kind: 'TDX', measurement: hexAt(body, TDX.measurement, 48), registers, data: hexAt(body, TDX.data, 64) }
 }
@@ -128,3 +132,4 @@ function certificatesOfTable(table: Buffer): X509Certificate[] {
 
 const hexAt = (bytes: Buffer, at: number, length: number): string => bytes.toString('hex', at, at + length)
 const debuggable = (): CodedError => invalidReport('is from a machine that its host may debug')
+const migratable = (): CodedError => invalidReport('is from a machine whose memory a migration agent may export')

@@ -55,9 +55,9 @@ describe('attestation', () => {
     await expectRefused('one', ['invite', '--require-tpm', stage.path('one', 'genesis')], /as certificates/, 3)
   })
 
-  it('enrols a joining TPM, and then refuses a changed measurement and another TPM', async () => {
+  it('enrols a joining TPM, and then refuses a changed measurement and another TPM, also with the ticket', async () => {
     await stage.did('two', ['join', ticket, '--name', 'two', '--profile', 'test', '--tpm', tpm.name])
-    await stage.run('two')
+    const two = await stage.run('two')
     await eventually('two answers', async () => /two .*yes/.test(await stage.did('one', ['query', 'attest', '--all'])))
     await expectRefused('one', ['attest', 'two'], /no measurements were accepted/)
     await stage.did('one', ['attest', 'two', '--accept'])
@@ -71,6 +71,10 @@ describe('attestation', () => {
     await expectRefused('one', ['attest', 'two'], /other measurements[^]*PCR 4 .*\n {2}was +0{64}\nPCR 7/)
     await tpm.replace(stage.path('maker'))
     await expectRefused('one', ['attest', 'two'], /another TPM/)
+    await two.stop()
+    await stage.did('two', ['join', ticket, '--tpm', tpm.name])
+    await stage.run('two')
+    await eventually('two is back', async () => /two .*yes/.test(await stage.did('one', ['query', 'attest', '--all'])))
     await expectRefused('one', ['attest', 'two', '--accept'], /another TPM/)
     await stage.did('one', ['attest', 'two', '--accept', '--roots', roots, '--pcrs', '11,7'])
     await tpm.measure(4)

@@ -42,6 +42,13 @@ describe('the report of a confidential machine', () => {
     expect(checking(tdx.quote(4), tdx.roots, { nowMs: Date.now() + 400 * 86_400_000 })).to.throw('valid only')
   })
 
+  it('is refused if the host may migrate the machine', () => {
+    const withAgent = snp.report(data, (report) => report.writeUInt32LE(1 << 18, 8))
+    expect(checking(withAgent, snp.roots)).to.throw('migration agent')
+    const migratable = tdx.quote(5, { body: (body) => body.writeUInt32LE(1 << 29, 120) })
+    expect(checking(migratable, tdx.roots)).to.throw('migration agent')
+  })
+
   it('is refused if the host may debug the machine, or another enclave has quoted it', () => {
     const debuggable = snp.report(data, (report) => report.writeUInt32LE(1 << 19, 8))
     expect(checking(debuggable, snp.roots)).to.throw('may debug')
