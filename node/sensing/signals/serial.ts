@@ -22,6 +22,8 @@ const REASONS: Partial<Record<string, string>> = {
   EACCES: 'the node’s user may not read it; add that user to the group dialout',
   EBUSY: 'another program has opened it',
 }
+/** The devices that are open. A device can have several names, and two readers would each get some of its bytes. */
+const taken = new Set<string>()
 
 /** Feeds a signal from a serial port, and opens the port again while it is away. @returns a function that closes it */
 export function readSerial(signal: NamedSignal): () => void {
@@ -67,6 +69,17 @@ export function readSerial(signal: NamedSignal): () => void {
 async function openPort(path: string, baud: number): Promise<ReadStream> {
   const device = await realpath(path)
   if (!SERIAL_PORT.test(device)) throw new Error('it is not a serial port')
+  if (taken.has(device)) throw new Error(`another signal already reads ${device}`)
+  taken.add(device)
+  try {
+    return (await openDevice(device, baud)).once('close', () => taken.delete(device))
+  } catch (error) {
+    taken.delete(device)
+    throw error
+  }
+}
+
+async function openDevice(device: string, baud: number): Promise<ReadStream> {
   const fd = await promisify(open)(device, constants.O_RDONLY | constants.O_NOCTTY | constants.O_NONBLOCK)
   let port: ReadStream | undefined
   try {

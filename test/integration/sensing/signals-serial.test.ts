@@ -60,6 +60,9 @@ const HAS_SCRIPT = process.platform === 'linux' && spawnSync('script', ['--versi
       device.kill('SIGKILL')
       await eventually('the device is gone', async () => /cannot read/.test((await inputOf('heat')).problem))
     }
+    await add('alias', readlinkSync(stage.path('sensor')))
+    await eventually('another name is refused', async () => /another signal/.test((await inputOf('alias')).problem))
+    await stage.did('one', ['signal', 'rm', 'alias'])
     expect(isOpen()).to.equal(true)
     await stage.did('one', ['signal', 'rm', 'heat'])
     await eventually('the port is closed', async () => !isOpen())
