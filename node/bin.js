@@ -63,9 +63,10 @@ function runUnder(bundled) {
   child.on('exit', (code, signal) => process.exit(code ?? 128 + (constants.signals[signal] ?? 0)))
 }
 
-/** The standard streams, and the pipes that a shell names in arguments for `<(command)`. Node would close some of those. */
+/** The standard streams, and the pipes of `<(command)` in arguments or for the passphrase. Node would close some of those. */
 function inherited() {
-  const named = process.argv.flatMap((word) => /\/(?:dev|proc\/self)\/fd\/(\d{1,4})$/.exec(word)?.[1] ?? [])
+  const words = [...process.argv, process.env['KAIROS_PASSPHRASE_FILE'] ?? '']
+  const named = words.flatMap((word) => /\/(?:dev|proc\/self)\/fd\/(\d{1,4})$/.exec(word)?.[1] ?? [])
   const open = [0, 1, 2, ...named.map(Number).filter((fd) => existsSync(`/dev/fd/${fd}`))]
   return Array.from({ length: Math.max(...open) + 1 }, (_, fd) => (open.includes(fd) ? fd : 'ignore'))
 }

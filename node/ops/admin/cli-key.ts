@@ -46,7 +46,7 @@ function registerExport(key: Command, io: Io): void {
       const { openNodeKey, passphraseFrom } = await import('../../base/sealing/node-key.ts')
       const text = formatNodeKey(await openNodeKey(await keyFile(io), passphraseFrom(io)))
       if (isStdout(output)) return io.document({ key: text }, () => text)
-      await writeOutput(io, output, [Buffer.from(text)], { mode: 0o600 })
+      await writeOutput(io, output, [Buffer.from(text)], { mode: 0o600, isDurable: true })
       io.note(`wrote ${output}: keep it secret`)
     })
   examples(command, 'kairos key export -o node-key.backup')

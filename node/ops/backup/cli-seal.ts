@@ -24,7 +24,11 @@ function registerSeal(key: Command, io: Io): void {
     .command('seal')
     .description('encrypt the key of a stopped node, so that a stolen disk does not give it away')
     .addOption(tpmOption('seal it with this TPM, so that the node starts unattended'))
-    .addOption(pcrsOption('the measurements that must not change; 7 by default').conflicts('passphrase'))
+    .addOption(
+      pcrsOption('the measurements that must not change; by default those of the old seal, or 7').conflicts(
+        'passphrase',
+      ),
+    )
     .addOption(new Option('--passphrase', 'seal it with a passphrase, which each start asks for').conflicts('tpm'))
     .option('--backup <file>', `the key’s backup, which must exist first: ${BACKUP}`)
     .option('--force', FORCE)

@@ -1,7 +1,7 @@
 // `kairos key seal` and `kairos key unseal`. They belong to backups, because a backup is their condition and way back.
 import { existsSync } from 'node:fs'
-import { lstat, open, readdir, readFile, realpath } from 'node:fs/promises'
-import { basename, join, sep } from 'node:path'
+import { chmod, lstat, open, readdir, realpath } from 'node:fs/promises'
+import { join, sep } from 'node:path'
 import type { Ed25519PrivateKey } from '@libp2p/interface'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { readSource } from '../../base/cli/input.ts'
@@ -40,19 +40,20 @@ export interface SealFlags extends UnsealFlags {
 const DEFAULT_PCRS = [7]
 /** An exported key is shorter than this, and every backup is longer. */
 const MAX_KEY_BYTES = 512
+const SEARCHED_BYTES = 1_048_576
 
 /** The key comes from the backup, so a sealed key is sealed anew without ever being written unencrypted. */
-export function runSeal(io: Io, { backup, force, tpm, pcrs = DEFAULT_PCRS }: SealFlags): Promise<void> {
+export function runSeal(io: Io, { backup, force, tpm, pcrs }: SealFlags): Promise<void> {
   return atWorkplace(io, async (place) => {
     const { paths } = place
     await finishRestore(paths.root)
     const old = await sealOf(paths.key)
     const key = await keyInBackup(io, backup, await peerIdOfKey(paths.key))
-    await requireNoCopy(paths, backup)
+    await requireNoCopy(paths, backup, key)
     const counted = await checkOldCounter(io, old, key, force)
     const seal = await (tpm === undefined
       ? sealWithPassphrase(key, await choosePassphrase(io))
-      : sealWithTpm(key, tpm, pcrs))
+      : sealWithTpm(key, tpm, pcrs ?? (old?.with === 'tpm' ? old.pcrs : DEFAULT_PCRS)))
     try {
       await settle(place, key, true)
     } catch (error) {
@@ -125,17 +126,32 @@ async function keyTextIn(source: AsyncIterable<Uint8Array>, file: string): Promi
 }
 
 /** Sealing would protect nothing while a readable copy of the key lies beside it. */
-async function requireNoCopy({ root, key }: Paths, backup: string): Promise<void> {
+async function requireNoCopy({ root, key: file }: Paths, backup: string, key: Ed25519PrivateKey): Promise<void> {
   const refuse = (what: string, hint: string) =>
     new CodedError('E_INVALID_INPUT', `${what}, so the disk would still give the key away`, { hint })
-  const own = await lstat(key)
-  if (own.isSymbolicLink() || own.nlink > 1) throw refuse(`${key} is a link`, 'move the only file to its place')
+  const own = await lstat(file)
+  if (own.isSymbolicLink() || own.nlink > 1) throw refuse(`${file} is a link`, 'move the only file to its place')
   const given = backup === '-' ? '' : await realpath(backup).catch(() => '')
   if (given.startsWith((await realpath(root)) + sep))
     throw refuse(`${backup} lies in the node’s directory`, 'move it to another disk')
-  for (const name of await readdir(root)) {
-    if (!name.startsWith(`${basename(key)}.`) || isSealed(await readFile(join(root, name), 'utf8'))) continue
-    throw refuse(`${join(root, name)} is an earlier key file`, 'move it to another disk, or erase it')
+  const secret = formatNodeKey(key).trimEnd().split('\n').at(-1)!
+  for (const entry of await readdir(root, { withFileTypes: true })) {
+    const other = join(root, entry.name)
+    if (entry.isFile() && other !== file && (await holds(other, secret)))
+      throw refuse(`${other} holds the key unencrypted`, 'move it to another disk, or erase it')
+  }
+}
+
+/** Searches the end of a file, where both an exported key and a backup have the key. */
+async function holds(file: string, text: string): Promise<boolean> {
+  const handle = await open(file).catch(() => undefined)
+  if (handle === undefined) return false
+  try {
+    const { size } = await handle.stat()
+    const length = Math.min(size, SEARCHED_BYTES)
+    return (await handle.read(Buffer.alloc(length), 0, length, size - length)).buffer.includes(text)
+  } finally {
+    await handle.close()
   }
 }
 
@@ -178,6 +194,8 @@ async function settle({ paths, env }: Workplace, key: Ed25519PrivateKey, toSeal:
 /** Overwrites the old file only when the new one is safe. Windows cannot replace a file that is open. */
 async function replaceAndErase(file: string, seal: Seal): Promise<void> {
   if (process.platform === 'win32') return writeSeal(file, seal)
+  // A key that its owner has made read-only could not be overwritten.
+  await chmod(file, 0o600).catch(() => undefined)
   const old = await open(file, 'r+').catch(() => undefined)
   try {
     await writeSeal(file, seal)

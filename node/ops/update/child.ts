@@ -85,6 +85,7 @@ function envOf(launched: Launched | undefined): NodeJS.ProcessEnv {
 }
 
 function namedPipes(): number[] {
-  const named = process.argv.flatMap((word) => /\/(?:dev|proc\/self)\/fd\/(\d{1,4})$/.exec(word)?.[1] ?? [])
+  const words = [...process.argv, process.env['KAIROS_PASSPHRASE_FILE'] ?? '']
+  const named = words.flatMap((word) => /\/(?:dev|proc\/self)\/fd\/(\d{1,4})$/.exec(word)?.[1] ?? [])
   return named.map(Number).filter((fd) => existsSync(`/dev/fd/${fd}`))
 }

@@ -1,6 +1,7 @@
+import { execFileSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
-import { cp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { chmod, cp, open, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { createServer, type AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { expect } from 'chai'
@@ -53,6 +54,8 @@ describe('a sealed node key', () => {
     const before = await readFile(keyFile(), 'utf8')
     expectRefused(await stage.kairos('one', ['key', 'seal', '--tpm', tpm.name]), /only after a backup/, 128)
     expectRefused(await seal('--tpm', 'other:name'), /Give a name such as/, 128)
+    await cp(backup, stage.path('one', 'forgotten'))
+    expectRefused(await seal('--tpm', tpm.name), /forgotten holds the key unencrypted/, 3)
     backup = keyFile()
     expectRefused(await seal('--tpm', tpm.name), /lies in the node’s directory/, 3)
     await stage.did('two', ['init', '--profile', 'test'])
@@ -91,6 +94,9 @@ describe('a sealed node key', () => {
     const args = ['backup', '--secrets', '-o', stage.path('one.backup')]
     await eventually('a backup', async () => (await stage.kairos('one', args)).code === 0)
     await sealed.stop()
+    await cp(stage.path('one.backup'), stage.path('one', 'nightly'))
+    expectRefused(await seal('--tpm', tpm.name), /nightly holds the key unencrypted/, 3)
+    await rm(stage.path('one', 'nightly'))
     expect(await Promise.all(secrets.map(isOnDisk))).to.deep.equal([false, false, false])
     expect(await surroundingsOf(resolvePaths({ path: stage.path('one') }))).to.include({ needsPassphrase: false })
 
@@ -100,6 +106,15 @@ describe('a sealed node key', () => {
     expect(await stage.did('new', ['signal', 'ls'])).to.include('grid')
     await stage.did('one', ['key', 'unseal', '--backup', stage.path('one.backup')])
     expect(await Promise.all(secrets.map(isOnDisk))).to.deep.equal([true, true, true])
+  })
+
+  it('overwrites the old key file, and keeps its registers when it is sealed anew', async () => {
+    await chmod(keyFile(), 0o400)
+    await writeFile(`${keyFile()}.1.tmp`, '')
+    const old = await open(keyFile())
+    expect((await seal('--tpm', tpm.name, '--pcrs', '4,7')).code).to.equal(0)
+    expect(await old.readFile('utf8').finally(() => old.close())).to.match(/^\0+$/)
+    expect(await sealWithTpm()).to.include('PCR 4,7')
   })
 
   it('stays shut under a changed measurement and in another TPM, and names the way back', async () => {
@@ -179,5 +194,21 @@ describe('a sealed node key', () => {
     await rm(backup)
     await stage.did('one', ['key', 'unseal'], { env, input })
     await runOnce()
+  })
+
+  it('hands the pipe of its passphrase on to an installed release', async () => {
+    const [launcher, release] = [stage.path('launcher.mjs'), stage.path('release.cjs')]
+    await writeFile(release, `console.log(require('fs').readFileSync(process.env.KAIROS_PASSPHRASE_FILE, 'utf8'))`)
+    await writeFile(
+      launcher,
+      `import { become, Children } from '${new URL('../../../node/ops/update/child.ts', import.meta.url)}'
+      const program = { bin: ${JSON.stringify(release)} }
+      become(program)
+      await new Children(false).run(program)`,
+    )
+    const line = 'KAIROS_PASSPHRASE_FILE=<(echo some words) "$0" "$1"'
+    expect(execFileSync('bash', ['-c', line, process.execPath, launcher], { encoding: 'utf8' })).to.include(
+      'some words',
+    )
   })
 })
