@@ -26,9 +26,11 @@ export function codeOf(error: unknown): string {
 }
 
 export function messageOf(error: unknown): string {
+  // When a dial is aborted, libp2p may reject with the event instead of an error.
+  if (error instanceof Event) return error.type === 'abort' ? 'the time ran out' : `the event ${error.type} ended it`
   return error instanceof Error ? error.message : String(error)
 }
 
 export function asError(error: unknown): Error {
-  return error instanceof Error ? error : new Error(String(error))
+  return error instanceof Error ? error : new Error(messageOf(error))
 }

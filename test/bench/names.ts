@@ -3,7 +3,7 @@ import { fromSorted, pathTo, root, type Tree } from '../../consensus/cell-state/
 import { versionsIn } from '../../consensus/light/name-proof.ts'
 import * as dagCbor from '@ipld/dag-cbor'
 import type { CellState } from '../../node/mesh/cell/types.ts'
-import { names } from '../../node/files/names/commands.ts'
+import { agreedNames } from '../../node/files/names/commands.ts'
 import type { NodeContext } from '../../node/base/host/node-context.ts'
 import { AttestedStates } from '../../node/files/names/attested-states.ts'
 import { OwnNames } from '../../node/files/names/own-names.ts'
@@ -23,7 +23,7 @@ const STRIDE = 7919
 export async function benchNames(): Promise<Report> {
   const all = Array.from({ length: COUNT }, (_, at) => `name-${String(at).padStart(6, '0')}`)
   const value = dagCbor.encode([[CID, BY, 1_700_000_000_000]])
-  const tree = fromSorted(all.map((name) => [names.keyOf(name), value] as const))
+  const tree = fromSorted(all.map((name) => [agreedNames.keyOf(name), value] as const))
   const state = root(tree).bytes
   const own = new OwnNames(
     { tree, read: async () => undefined } as CellState,
@@ -32,7 +32,7 @@ export async function benchNames(): Promise<Report> {
     () => false,
   )
   const nameAt = (turn: number): string => all[(turn * STRIDE) % COUNT]!
-  const prove = (turn: number) => versionsIn(state, nameAt(turn), pathTo(tree, names.keyOf(nameAt(turn))))
+  const prove = (turn: number) => versionsIn(state, nameAt(turn), pathTo(tree, agreedNames.keyOf(nameAt(turn))))
   const mistype = (turn: number): void => {
     try {
       own.refuse(nameAt(turn).replace('-', ''))

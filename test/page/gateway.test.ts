@@ -30,7 +30,9 @@ describe('sites on the gateway, in a browser that is signed in to the page', () 
   it('links to each public pin', async () => {
     const { page } = looking
     await page.getByRole('link', { name: 'Content', exact: true }).click()
-    expect(await page.locator('.sites').getByRole('link', { name: 'friendly' }).getAttribute('href')).to.equal(urlOf(friendly))
+    expect(await page.locator('.sites').getByRole('link', { name: 'friendly' }).getAttribute('href')).to.equal(
+      urlOf(friendly),
+    )
   })
 
   async function deployHostile() {

@@ -2,7 +2,7 @@ import { pathTo, root, sharedAt, type Tree } from '../../../consensus/cell-state
 import { equalBytes } from '../../../consensus/light/bytes.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { AttestingState } from '../../mesh/cell/index.ts'
-import { names, type Versions } from './commands.ts'
+import { agreedNames, type Versions } from './commands.ts'
 
 /** An asker may be some epochs behind. States share unchanged parts, but each takes some MB if the cell writes much. */
 const KEPT = 4
@@ -38,7 +38,7 @@ export class AttestedStates {
 
   /** Tells whether a name still has the version that a proof shows. */
   isCurrent(name: string, proved: Versions | undefined): boolean {
-    return names.get(this.#cell.tree, name)?.[0]?.join() === proved?.[0].join()
+    return agreedNames.get(this.#cell.tree, name)?.[0]?.join() === proved?.[0].join()
   }
 
   /**
@@ -47,7 +47,7 @@ export class AttestedStates {
    * @throws {CodedError} E_NAME_UNPROVEN
    */
   prove(name: string, attested: Uint8Array): Uint8Array[] {
-    return this.proveEntry(names.keyOf(name), attested)
+    return this.proveEntry(agreedNames.keyOf(name), attested)
   }
 
   /** Like `prove`, for any key of the state. */

@@ -26,12 +26,10 @@ export type Versions = readonly [Version, ...Version[]]
 export const MAX_BYTES = 33_554_432
 
 /** By name. */
-export const names = defineFeatureMap<Version[]>('names', versionsSchema, {
+export const agreedNames = defineFeatureMap<Version[]>('names', versionsSchema, {
   maxKeys: 131_072,
   maxBytes: MAX_BYTES,
 })
-/** Other features know `names` as the feature itself. */
-export const agreedNames: Pick<typeof names, 'get' | 'keys' | 'keyOf'> = names
 
 /** Earlier versions are kept until a quarter of the room is taken. The rest has room for 100 000 names. */
 const MAX_BYTES_WITH_PAST = MAX_BYTES / 4
@@ -52,14 +50,14 @@ export const nameSet = defineCommand({
   },
   grows: 1,
   apply(draft, { name, cid, by, was, past = [] }) {
-    const before = names.get(draft.tree, name)
+    const before = agreedNames.get(draft.tree, name)
     const now = before?.[0]?.[0] ?? null
     if (was !== undefined && was !== now) return { ok: false, code: 'E_NAME_CHANGED' }
     if (now === cid) return { ok: true }
     const isBroughtOver = before === undefined && past[0]?.[0] === cid
     const versions = isBroughtOver ? past : [[cid, by, draft.time] as Version, ...(before ?? [])]
-    const hasRoom = names.use(draft.tree).bytes < MAX_BYTES_WITH_PAST
-    const result = names.set(draft, name, versions.slice(0, hasRoom ? MAX_VERSIONS : 1))
+    const hasRoom = agreedNames.use(draft.tree).bytes < MAX_BYTES_WITH_PAST
+    const result = agreedNames.set(draft, name, versions.slice(0, hasRoom ? MAX_VERSIONS : 1))
     if (result.ok) noteShared(draft)
     return result
   },
@@ -71,10 +69,10 @@ export const nameRemove = defineCommand({
   schema: { name: nameSchema, was: pinCidSchema.exactOptional() },
   grows: 0,
   apply(draft, { name, was }) {
-    const now = names.get(draft.tree, name)?.[0]?.[0]
+    const now = agreedNames.get(draft.tree, name)?.[0]?.[0]
     if (now === undefined) return { ok: false, code: 'E_NAME_UNKNOWN' }
     if (was !== undefined && was !== now) return { ok: false, code: 'E_NAME_CHANGED' }
-    names.delete(draft, name)
+    agreedNames.delete(draft, name)
     noteShared(draft)
     return { ok: true }
   },

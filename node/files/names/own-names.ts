@@ -3,7 +3,7 @@ import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.
 import type { CellState } from '../../mesh/cell/index.ts'
 import { editDistance } from '../../base/config/keys.ts'
 import { editClaims, pinCidOfText, timeOf, follows } from '../pins/index.ts'
-import { nameRemove, names, nameSet, type Version, type Versions } from './commands.ts'
+import { nameRemove, agreedNames, nameSet, type Version, type Versions } from './commands.ts'
 import type { NameExportRow, NameImportDocument } from './schemas.ts'
 
 /** At most this many names are compared with an unknown one, to bound the work of a suggestion. */
@@ -39,7 +39,7 @@ export class OwnNames {
 
   /** As it was applied here: no other node is asked. */
   get(name: string): Versions | undefined {
-    return names.get(this.#cell.tree, name) as Versions | undefined
+    return agreedNames.get(this.#cell.tree, name) as Versions | undefined
   }
 
   /** After all that was agreed before, unless `stale`. @throws {CodedError} E_NAME_UNKNOWN, E_NO_QUORUM */
@@ -95,7 +95,7 @@ export class OwnNames {
 
   async *export(stale = false): AsyncGenerator<NameExportRow> {
     if (!stale) await this.#cell.read()
-    for (const [name, versions] of names.entries(this.#cell.tree))
+    for (const [name, versions] of agreedNames.entries(this.#cell.tree))
       yield { type: 'name', name, versions: versions.map(([cid, by, time]) => ({ cid, by, time: timeOf(time) })) }
   }
 
@@ -165,7 +165,7 @@ export class OwnNames {
   /** Searches the names with the same beginning, or else the first names in order. */
   #nearest(asked: string): string | undefined {
     for (const start of [asked.slice(0, Math.ceil(asked.length / 2)), asked.slice(0, 1), '']) {
-      const found = nearestOf(asked, names.keys(this.#cell.tree, start).take(MAX_COMPARED))
+      const found = nearestOf(asked, agreedNames.keys(this.#cell.tree, start).take(MAX_COMPARED))
       if (found !== undefined) return found
     }
     return undefined

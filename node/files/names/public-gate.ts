@@ -1,7 +1,7 @@
 import { warning, type Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { follows, outsideMarkOf, publicRootOf, publishesAll } from '../pins/index.ts'
-import { names } from './commands.ts'
+import { agreedNames } from './commands.ts'
 import { typedName } from './ipns/address.ts'
 import { doubtAbout } from '../external-ipfs/index.ts'
 
@@ -38,7 +38,7 @@ export class PublicGate {
     for (const name of this.#refused.keys()) if (!publishesAll(tree, `@${name}`)) this.#refused.delete(name)
     const stuck = (isLeader ? [...follows.entries(tree)] : []).flatMap(([name, { held, next }]) => {
       const { cid, reason } = this.#refused.get(name) ?? {}
-      if (cid !== undefined && cid !== held && cid !== next && cid === names.get(tree, name)?.[0]?.[0])
+      if (cid !== undefined && cid !== held && cid !== next && cid === agreedNames.get(tree, name)?.[0]?.[0])
         return { name, reason, remedy: `check ${cid}, and run \`kairos pin add @${name} --follow --confirm-public\`` }
       const state = next === null ? undefined : outsideMarkOf(tree, next)?.report?.state
       if (next === null || state === undefined || state === 'fetching' || !this.#waitsFor(name, held, next)) return []

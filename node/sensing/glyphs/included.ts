@@ -17,7 +17,8 @@ export async function addIncluded(node: NodeContext, glyphs: Glyphs, signal: Abo
       yield { path, content }
     }
     let cid = ''
-    for await (const row of node.content.add(entries(), { wrapWithDirectory: false }, signal)) if ('cid' in row) cid = row.cid
+    for await (const row of node.content.add(entries(), { wrapWithDirectory: false }, signal))
+      if ('cid' in row) cid = row.cid
     return cid
   }
   const add = async (file: string): Promise<GlyphDocument[]> => {

@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { defineCommand, defineFeatureMap, pinCidSchema, peerIdSchema } from '../../../../consensus/cell-state/index.ts'
-import { names, nameSchema, nameSet } from '../commands.ts'
+import { agreedNames, nameSchema, nameSet } from '../commands.ts'
 import { boxSchema } from '../../../mesh/cell/index.ts'
 
 /** `k51…`; that of an RSA key is as long. */
@@ -30,7 +30,7 @@ export const namePublish = defineCommand({
   schema: { name: nameSchema, address: addressSchema, above: wholeSchema, key: boxSchema.exactOptional() },
   grows: 1,
   apply(draft, { name, address, above, key }) {
-    const cid = names.get(draft.tree, name)?.[0]?.[0]
+    const cid = agreedNames.get(draft.tree, name)?.[0]?.[0]
     if (cid === undefined) return { ok: false, code: 'E_NAME_UNKNOWN' }
     const before = publications.get(draft.tree, name)
     const last = before?.sequence ?? 0
@@ -76,7 +76,7 @@ export const nameImport = defineCommand({
   },
   grows: 2,
   apply(draft, { name, by, was, address, cid, sequence }) {
-    if ((names.get(draft.tree, name)?.[0]?.[0] ?? null) !== was) return { ok: false, code: 'E_NAME_CHANGED' }
+    if ((agreedNames.get(draft.tree, name)?.[0]?.[0] ?? null) !== was) return { ok: false, code: 'E_NAME_CHANGED' }
     const before = imports.get(draft.tree, name)
     if (before?.address === address && BigInt(sequence) < BigInt(before.sequence)) return { ok: true }
     const result = imports.set(draft, name, { address, cid, sequence, seen: draft.time })

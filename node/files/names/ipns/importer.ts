@@ -4,7 +4,7 @@ import type { CellState } from '../../../mesh/cell/index.ts'
 import type { EventLog } from '../../../base/host/events.ts'
 import { machineTime } from '../../../base/host/wall-clock.ts'
 import type { Log } from '../../../base/telemetry/log.ts'
-import { names } from '../commands.ts'
+import { agreedNames } from '../commands.ts'
 import { addressOf, keyIn } from './address.ts'
 import { imports, nameImport, nameImportEnd, type Import } from './commands.ts'
 import { refuseUnknownAddress, type IpnsResolver } from './resolver.ts'
@@ -74,7 +74,7 @@ export class IpnsImporter {
   }
 
   #cidOf(name: string): string | null {
-    return names.get(this.#cell.tree, name)?.[0]?.[0] ?? null
+    return agreedNames.get(this.#cell.tree, name)?.[0]?.[0] ?? null
   }
 
   /**

@@ -1,6 +1,6 @@
 import type { CellState } from '../../../mesh/cell/index.ts'
 import { follows } from '../../pins/index.ts'
-import { names } from '../commands.ts'
+import { agreedNames } from '../commands.ts'
 import { addressOf, ipnsPath, keyIn } from './address.ts'
 import { imports, publications } from './commands.ts'
 import type { OutsideRecords } from './outside.ts'
@@ -35,7 +35,7 @@ export function createLookup(cell: CellState | undefined, resolver: IpnsResolver
       const name = published ?? imported ?? `ipns/${address}`
       const { held, next } = follows.get(tree, name) ?? follows.get(tree, `ipns/${address}`) ?? {}
       const [newest = record?.cid, ...past] =
-        published === undefined ? [] : (names.get(tree, published) ?? []).map(([cid]) => cid)
+        published === undefined ? [] : (agreedNames.get(tree, published) ?? []).map(([cid]) => cid)
       if (published !== undefined && newest === undefined) return undefined
       const versions = [...new Set([newest, next, held, ...past])].filter((cid) => typeof cid === 'string')
       return versions.length === 0 ? undefined : { versions, held }

@@ -4,7 +4,7 @@ import { requestOf, type Generation } from '../../../../consensus/cell-state/ind
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import type { CellSecrets, CellState } from '../../../mesh/cell/index.ts'
 import type { Log } from '../../../base/telemetry/log.ts'
-import { names } from '../commands.ts'
+import { agreedNames } from '../commands.ts'
 import { addressOf } from './address.ts'
 import { namePublish, nameUnpublish, publications, type Publication } from './commands.ts'
 import type { IpnsResolver } from './resolver.ts'
@@ -115,7 +115,7 @@ export class IpnsPublisher {
   }
 
   #cidOf(name: string): string | undefined {
-    return names.get(this.#cell.tree, name)?.[0]?.[0]
+    return agreedNames.get(this.#cell.tree, name)?.[0]?.[0]
   }
 
   /** Two names under one key would take the address from each other. */

@@ -7,7 +7,7 @@ import type { RunningFeature } from '../../../base/host/feature.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { serve, type Handler } from '../../../base/http/serve.ts'
 import { markAsForeign, timeOf } from '../../pins/index.ts'
-import { names } from '../commands.ts'
+import { agreedNames } from '../commands.ts'
 import type { OwnNames } from '../own-names.ts'
 import * as route from '../routes.ts'
 import { addressOf, ipnsPath, keyIn } from './address.ts'
@@ -96,7 +96,7 @@ function aboutIn({ tree }: Cell, name: string): ReturnType<Ipns['about']> {
 /** What a name that this cell publishes stands for now: nobody need be asked for it. */
 function ownCid({ tree }: Cell, address: string): string | undefined {
   for (const [name, published] of publications.entries(tree))
-    if (published.address === address) return names.get(tree, name)?.[0]?.[0]
+    if (published.address === address) return agreedNames.get(tree, name)?.[0]?.[0]
   return undefined
 }
 

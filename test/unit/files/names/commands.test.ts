@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import { MAX_BYTES, MAX_VERSIONS, names, type Version } from '../../../../node/files/names/commands.ts'
+import { MAX_BYTES, MAX_VERSIONS, agreedNames, type Version } from '../../../../node/files/names/commands.ts'
 import { NameState } from '../../../helpers/fake-names.ts'
 import { peer } from '../../consensus/cell-state/cell.ts'
 
@@ -13,7 +13,7 @@ class Cell extends NameState {
   }
 
   versions(name: string): readonly Version[] | undefined {
-    return names.get(this.state.tree, name)
+    return agreedNames.get(this.state.tree, name)
   }
 }
 
@@ -46,8 +46,8 @@ describe('names that a cell agrees on', () => {
     expect(cell.run('name-remove', { name: 'site', was: B })).to.deep.equal(CHANGED)
     expect(cell.run('name-remove', { name: 'site', was: A })).to.deep.equal(OK)
     expect(cell.run('name-remove', { name: 'site' })).to.deep.equal({ ok: false, code: 'E_NAME_UNKNOWN' })
-    expect(names.use(cell.state.tree)).to.deep.equal({ keys: 0, bytes: 0 })
-    expect([...names.keys(cell.state.tree)]).to.deep.equal([])
+    expect(agreedNames.use(cell.state.tree)).to.deep.equal({ keys: 0, bytes: 0 })
+    expect([...agreedNames.keys(cell.state.tree)]).to.deep.equal([])
   })
 
   it('bring their past along, where the name is new', () => {
@@ -74,14 +74,14 @@ describe('names that a cell agrees on', () => {
     for (const name of ['', 'Site', 'a b', '-a', 'a/b', 'ä', 'x'.repeat(65)])
       expect(cell.run('name-set', { name, cid: A, by: ONE }), name).to.deep.include({ code: 'E_COMMAND_MALFORMED' })
     expect(cell.set('site', 'readme.md')).to.deep.include({ code: 'E_COMMAND_MALFORMED' })
-    expect(names.use(cell.state.tree).keys).to.equal(0)
+    expect(agreedNames.use(cell.state.tree).keys).to.equal(0)
   })
 
   it('have room for a hundred thousand, whatever is kept of their past', () => {
     const name = 'x'.repeat(64)
     const cell = new Cell()
     cell.set(name, A)
-    const { bytes } = names.use(cell.state.tree)
+    const { bytes } = agreedNames.use(cell.state.tree)
     expect(100_000 * bytes).to.be.below((3 * MAX_BYTES) / 4)
   })
 })

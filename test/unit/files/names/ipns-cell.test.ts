@@ -12,7 +12,7 @@ import { CellSecrets } from '../../../../node/mesh/cell/secrets.ts'
 import { IpnsPublisher } from '../../../../node/files/names/ipns/publisher.ts'
 import { readRecord, recordKey, signRecord } from '../../../../node/files/names/ipns/record.ts'
 import { IpnsResolver } from '../../../../node/files/names/ipns/resolver.ts'
-import { names } from '../../../../node/files/names/commands.ts'
+import { agreedNames } from '../../../../node/files/names/commands.ts'
 import { parsePath } from '../../../../protocols/shared/content-path.ts'
 import type { Log } from '../../../../node/base/telemetry/log.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
@@ -227,7 +227,7 @@ describe('a name that follows an IPNS name', () => {
   let cell: Member
   const publish = async (value: string, sequence: number) =>
     records.put(recordKey(keyIn(TWO)), (await signRecord(OTHER, value, sequence)).bytes)
-  const now = (): string | undefined => names.get(cell.tree, 'theirs')?.[0]?.[0]
+  const now = (): string | undefined => agreedNames.get(cell.tree, 'theirs')?.[0]?.[0]
 
   beforeEach(async () => {
     records = new Records()
