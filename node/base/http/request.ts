@@ -54,18 +54,16 @@ export async function readInput(
 /** Yields the bytes of an upload, with backpressure. */
 export async function* readUpload(incoming: IncomingMessage, proceed: () => void): AsyncIterable<Uint8Array> {
   proceed()
-  // The timeout applies only while the node is waiting, because a slow node is not the sender's fault.
-  let isWaiting = true
-  const idle = setTimeout(() => {
-    if (isWaiting) incoming.destroy(new CodedError('E_TIMEOUT', 'the upload has stalled'))
-  }, UPLOAD_IDLE_MS)
+  // The timer runs only while the node is waiting. A slow node is not the sender's fault, and the reader of an archive
+  // stops at the archive's end without closing this generator.
+  const stall = () => incoming.destroy(new CodedError('E_TIMEOUT', 'the upload has stalled'))
+  let idle = setTimeout(stall, UPLOAD_IDLE_MS)
   try {
     // The connection stays open after a refusal, so that a client that is still sending can read the error.
     for await (const chunk of incoming.iterator({ destroyOnReturn: false }) as AsyncIterable<Uint8Array>) {
-      isWaiting = false
+      clearTimeout(idle)
       yield chunk
-      isWaiting = true
-      idle.refresh()
+      idle = setTimeout(stall, UPLOAD_IDLE_MS)
     }
   } finally {
     clearTimeout(idle)

@@ -1,6 +1,9 @@
 import { expect } from 'chai'
 import { once } from 'node:events'
 import { request } from 'node:http'
+import { Readable } from 'node:stream'
+import { setImmediate } from 'node:timers/promises'
+import { readUpload } from '../../../../node/base/http/request.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { FAKE_CID, fakeOperations } from '../../../helpers/fake-operations.ts'
 import { startApi, TOKEN } from '../../../helpers/start-api.ts'
@@ -33,5 +36,21 @@ describe('an upload that is refused in the middle', () => {
       sent.destroy()
       await api.stop()
     }
+  })
+})
+
+describe('an upload that is not read to its end', () => {
+  it('leaves no timer, because one runs only while the node waits', async () => {
+    const timers = () => process.getActiveResourcesInfo().filter((kind) => kind === 'Timeout').length
+    const upload = readUpload(Readable.from([Buffer.from('a'), Buffer.from('b')]), () => {})
+    // Mocha sets its own timer first. The rest runs within one turn of the event loop.
+    await setImmediate()
+    const before = timers()
+    for (let chunks = 0; chunks < 2; chunks++) {
+      await upload.next()
+      expect(timers()).to.equal(before)
+    }
+    void upload.next()
+    expect(timers()).to.equal(before + 1)
   })
 })
