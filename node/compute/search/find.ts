@@ -28,7 +28,7 @@ interface Request {
   signal: AbortSignal
 }
 
-function addressOf({ address }: Door, { kind, path }: Item): string {
+function addressOf({ address }: Pick<Door, 'address'>, { kind, path }: Item): string {
   return path === '' ? address : `${address}${kind === 'event' ? ':' : '/'}${path}`
 }
 
@@ -42,7 +42,10 @@ class View {
   constructor(indexer: Indexer, request: Request) {
     this.indexer = indexer
     this.#request = request
-    this.#within = request.params.within?.replace(/^\/ipfs\//, '').replace(/(?<=[^/])\/+$/, '')
+    this.#within = request.params.within
+      ?.replace(/^\/ipfs\//, '')
+      .replace(/(?<=[^/])\/+$/, '')
+      .replace(/^folder:[^/]+/, (name) => name.toLowerCase())
   }
 
   doorTo(item: Item): Door | undefined {
@@ -65,7 +68,10 @@ class View {
 
   #isWithin(door: Door, item: Item): boolean {
     const within = this.#within
-    return within === undefined || within === door.address || `${addressOf(door, item)}/`.startsWith(`${within}/`)
+    if (within === undefined) return true
+    // A folder's name matches in any case.
+    const address = door.place.kind === 'folder' ? door.address.toLowerCase() : door.address
+    return within === address || `${addressOf({ address }, item)}/`.startsWith(`${within}/`)
   }
 }
 

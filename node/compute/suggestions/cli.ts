@@ -1,7 +1,11 @@
 import { createClient } from '../../base/cli/client.ts'
+import { advise } from '../../base/cli/io.ts'
 import { countArgument, examples, type Register } from '../../base/cli/program.ts'
 import { printable } from '../../base/cli/text.ts'
-import { suggestGlyphs, type Suggestion } from './routes.ts'
+import { NO_GLYPHS, suggestGlyphs, type Suggestion } from './routes.ts'
+
+const NO_FIT = 'no glyph fits; try other words, or list all with `kairos glyph ls`'
+const NO_SESSIONS = 'there are no sessions to go by; say what you wish, as in `kairos glyph suggest calm`'
 
 /** Adds `kairos glyph suggest`. */
 export const register: Register = (glyph, io) => {
@@ -14,8 +18,8 @@ export const register: Register = (glyph, io) => {
       const { suggestions, notice } = document
       const lines = io.flags.quiet ? suggestions.map(({ cid }) => cid) : suggestions.flatMap(linesOf)
       if (io.flags.json || lines.length > 0) await io.document(document, () => lines.map(printable).join('\n'))
-      else io.note('no glyph fits; try other words, or list all with `kairos glyph ls`')
-      if (notice !== null) io.note(printable(notice))
+      else if (notice !== NO_GLYPHS) advise(io, words.length === 0 ? NO_SESSIONS : NO_FIT)
+      if (notice !== null) advise(io, printable(notice))
     })
   examples(command, 'kairos glyph suggest "I cannot fall asleep"', 'kairos glyph suggest -n 5 something to focus')
 }

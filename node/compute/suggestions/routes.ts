@@ -3,6 +3,8 @@ import { ALL_RESOURCES } from '../../base/http/rights.ts'
 import { defineRoute } from '../../base/http/route.ts'
 import { queryText } from '../search/index.ts'
 
+export const NO_GLYPHS = 'there are no glyphs yet; `kairos glyph add --included` adds twelve'
+
 const suggestion = z
   .object({
     cid: z.string(),

@@ -7,13 +7,16 @@ import { listPins } from '../../files/pins/index.ts'
 import { listGlyphs, type GlyphRow } from '../../sensing/glyphs/index.ts'
 import { findContent } from '../search/index.ts'
 import { rankGlyphs, type Session } from './rank.ts'
-import { suggestGlyphs } from './routes.ts'
+import { NO_GLYPHS, suggestGlyphs } from './routes.ts'
 
 const MAX_HITS = 100
 const MAX_SESSIONS = 1000
 const INCOMPLETE = 'the search index is still being built, so ask again later for better suggestions'
 
-/** Everything is asked in the caller's name, so a suggestion reveals nothing that the caller may not read. */
+/**
+ * Everything is asked in the caller's name, so a suggestion reveals nothing that the caller may not read. Like a search,
+ * it needs no quorum.
+ */
 export function create({ api }: NodeContext): RunningFeature {
   const search = async (query: string, options: CallOptions) =>
     query === ''
@@ -24,9 +27,8 @@ export function create({ api }: NodeContext): RunningFeature {
       serve(suggestGlyphs, async ({ params: { text, limit }, caller, signal }) => {
         const options = { caller, signal }
         const glyphs: GlyphRow[] = []
-        for await (const row of (await api.call(listGlyphs, {}, options)).rows) glyphs.push(row)
-        if (glyphs.length === 0)
-          return { suggestions: [], notice: 'there are no glyphs yet; `kairos glyph add --included` adds twelve' }
+        for await (const row of (await api.call(listGlyphs, { stale: true }, options)).rows) glyphs.push(row)
+        if (glyphs.length === 0) return { suggestions: [], notice: NO_GLYPHS }
         const [found, sessions] = await Promise.all([search(text.trim(), options), keptSessions(api, options)])
         const suggestions = rankGlyphs({ text, glyphs, hits: found?.hits ?? [], sessions }).slice(0, limit)
         return { suggestions, notice: found?.complete === false ? INCOMPLETE : (found?.notice ?? null) }
@@ -38,7 +40,7 @@ export function create({ api }: NodeContext): RunningFeature {
 /** A token that may not read pins gets suggestions without the sessions. */
 async function keptSessions(api: NodeContext['api'], options: CallOptions): Promise<Session[]> {
   try {
-    const params = { metadata: { type: 'practice' }, local: true, limit: MAX_SESSIONS }
+    const params = { metadata: { type: 'practice' }, local: true, stale: true, limit: MAX_SESSIONS }
     const { pins } = (await api.call(listPins, params, options)).document
     return pins.map(({ name, metadata }) => {
       const coherence = Number.parseFloat(metadata['coherence'] ?? '')

@@ -8,6 +8,7 @@ import { examples, type Register } from '../../base/cli/program.ts'
 import { routeVerb } from '../../base/cli/route-verb.ts'
 import { printable } from '../../base/cli/text.ts'
 import { glyphMeant } from '../../sensing/glyphs/index.ts'
+import { calendarOf } from './calendar.ts'
 import { addReminder, exportReminders, listReminders, removeReminder, type Reminder } from './routes.ts'
 import { DAYS, offsetMs, zoneCalled } from './schedule.ts'
 
@@ -67,14 +68,15 @@ function registerRemind(practice: Command, io: Io): void {
       const client = createClient(io)
       if (calendar !== undefined && !isStdout(calendar) && !(await isPipeOrDevice(calendar)))
         await refuseExisting(calendar, 'choose another file, or remove it')
-      const reminder = await client.ask(addReminder, {
-        glyph: await glyphMeant(client, text),
-        zone,
-        ...(on && { days: on }),
-        ...flags,
-      })
-      const file = () => client.bytes(exportReminders, { id: reminder.id })
+      const wish = { glyph: await glyphMeant(client, text), zone, ...(on && { days: on }), ...flags }
+      let adding: Promise<Reminder> | undefined
+      const add = () => (adding ??= client.ask(addReminder, wish))
+      // The reminder is set only when the file's first bytes are wanted, so a wrong path sets none.
+      async function* file() {
+        yield Buffer.from(calendarOf([await add()], Date.now()))
+      }
       if (calendar !== undefined && !(await writeOutput(io, calendar, file(), { isText: true }))) return
+      const reminder = await add()
       const saved = calendar === undefined ? '' : `, saved to ${calendar}`
       await io.document(reminder, () =>
         io.flags.quiet ? reminder.id : printable(`set ${described(reminder)}, next on ${nextText(reminder)}${saved}`),

@@ -1,5 +1,5 @@
 import { contentPath, isNamed } from '../../../protocols/shared/content-path.ts'
-import { CodedError } from '../../../protocols/shared/errors.ts'
+import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import type { Client } from '../../base/cli/client.ts'
 import { contentMeant } from '../../files/pins/index.ts'
 import { listGlyphs, type GlyphDocument } from './routes.ts'
@@ -8,9 +8,10 @@ import { folded } from './words.ts'
 /** Accepts a glyph's name in any letter case, or any spelling of a CID. */
 export async function glyphMeant(client: Client, text: string): Promise<string> {
   if (contentPath(text) !== undefined || isNamed(text)) return contentMeant(client, text)
-  const cids: string[] = []
-  for await (const { name, cid } of client.rows(listGlyphs, { name: text.slice(0, 255) }))
-    if (folded(name) === folded(text)) cids.push(cid)
+  // A glyph can be read, spoken and set as a reminder while the cell has no quorum.
+  const cids = await glyphsCalled(client, text, false).catch((error: unknown) =>
+    codeOf(error) === 'E_NO_QUORUM' ? glyphsCalled(client, text, true) : Promise.reject(error),
+  )
   const [first, second] = cids
   if (second !== undefined)
     throw new CodedError('E_INVALID_INPUT', `${cids.length} glyphs are called ${text}`, {
@@ -20,6 +21,13 @@ export async function glyphMeant(client: Client, text: string): Promise<string> 
   throw new CodedError('E_INVALID_INPUT', `no glyph is called ${text}`, {
     hint: '`kairos glyph ls` lists them, and `kairos glyph add --included` adds those that come with Kairos',
   })
+}
+
+async function glyphsCalled(client: Client, text: string, stale: boolean): Promise<string[]> {
+  const cids: string[] = []
+  for await (const { name, cid } of client.rows(listGlyphs, { name: text.slice(0, 255), ...(stale && { stale }) }))
+    if (folded(name) === folded(text)) cids.push(cid)
+  return cids
 }
 
 /** A name for a file or a folder that is made of a glyph. */

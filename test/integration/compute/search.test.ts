@@ -67,6 +67,14 @@ describe('search on a node', () => {
     expect((await search('--status')).skipped).to.include({ binary: 1, huge: 1 })
   })
 
+  it('lists the newest items for a filter alone, and explains a filter that leaves nothing', async () => {
+    const said = async (...args: string[]) => (await cell.stage.kairos('a', ['search', ...args])).stderr
+    expect(await found('--kind', 'name')).to.deep.equal(['@handbook'])
+    expect(await said('backup', '--within', 'handbook')).to.include('an address begins with @NAME')
+    expect(await said('backup', '--offset', '50')).to.include('no further hits')
+    expect(await said('backup', '--from', '1d', '--to', '3d')).to.include('--from is later than --to')
+  })
+
   it('gives a token with a prefix the same answer whatever else there is', async () => {
     const reader = await token('reader', 'content.read:@handbook/ops/', 'name.read:handbook')
     const ask = () => search('backup directory payroll', '--token', reader)
@@ -114,7 +122,7 @@ describe('search on a node', () => {
 
   it('searches a private folder with its right, follows its files, and erases its index with it', async () => {
     await did('folder', 'add', await directory('diary', { 'may.txt': 'We saw a kingfisher.', 'june.txt': 'A heron.' }))
-    expect(await found('kingfishers')).to.deep.equal(['folder:diary/may.txt'])
+    expect(await found('kingfishers', '--within', 'folder:Diary')).to.deep.equal(['folder:diary/may.txt'])
     expect(await found('kingfisher', '--token', await token('own', 'folder.read:diary'))).to.have.length(1)
     const others = await token('others', 'folder.read:work', 'content.read', 'pin.read', 'journal.read')
     expect(await found('kingfisher may.txt', '--within', 'folder:diary', '--token', others)).to.deep.equal([])
@@ -199,5 +207,13 @@ describe('search on a node', () => {
     await cell.stage.did('b', ['name', 'rm', 'news'])
     await cell.stage.did('b', ['pin', 'rm', old])
     expect(await comets()).to.deep.equal([`${fresh}/b.txt`])
+  })
+
+  it('searches, suggests and sets a reminder while the cell has no quorum', async () => {
+    await cell.voters(2)
+    await cell.end('b')
+    expect(await did('practice', 'remind', 'box', '--at', '7:00', '--zone', 'UTC')).to.include('Box, daily at 07:00')
+    expect(await did('glyph', 'suggest', 'concentrate')).to.include('Box')
+    expect(await did('search', 'restored', '--words', '-q')).to.equal('@handbook/ops/recovery.md')
   })
 })

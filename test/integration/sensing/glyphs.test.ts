@@ -37,6 +37,7 @@ describe('glyphs on a node', () => {
     expect(await did('suggest', 'I cannot fall asleep')).to.match(
       /^∴ {2}Four seven eight {2}4-7-8\n.*you wrote "asleep"/,
     )
+    expect((await kairos('suggest')).stderr).to.include('no sessions to go by')
     expect(await did('add', '--included')).to.match(/^unchanged/)
   })
 
@@ -46,6 +47,7 @@ describe('glyphs on a node', () => {
     expect((await remind('--at', '24:00')).stderr).to.include('from 00:00 to 23:59')
     expect((await remind('--at', '7:00', '--zone', 'Mars')).stderr).to.include('such as Europe/Berlin')
     expect((await remind('--at', '7:00', '--channel', 'none')).stderr).to.include('no channel called none')
+    expect((await remind('--at', '6:00', '--calendar', stage.path('no', 'box.ics'))).stderr).to.include('no such file')
     const { stdout } = await remind('--at', '7:00', '--on', 'sat-mon,Wednesday', '--calendar', stage.path('box.ics'))
     expect(stdout).to.include('Box, mon,wed,sat,sun at 07:00 Asia/Tokyo')
     expect(await readFile(stage.path('box.ics'), 'utf8')).to.include('BYDAY=MO,WE,SA,SU')
