@@ -68,7 +68,7 @@ export class OwnNames {
   }
 
   #rows(after?: string, start?: string) {
-    return names
+    return agreedNames
       .entries(this.#cell.tree, after, start)
       .map(([name, [newest]]): [name: string, newest: Version] => [name, newest!])
   }
