@@ -45,7 +45,7 @@ export async function startNode(init: NodeInit): Promise<RunningNode> {
   const parts = partsOf(early, { content, pins })
   const operations = createOperations(parts, features.running, (topic) => features.wakeForQuery(topic))
   const api = new Api(runtime)
-  const context: NodeContext = { ...parts, operations, ...api.hooks }
+  const context: NodeContext = { ...parts, operations, ...api.hooks, started: runtime.started.promise }
   await features.start(context)
 
   const url = await api.start()

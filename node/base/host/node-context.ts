@@ -58,6 +58,8 @@ export interface Parts extends EarlyContext {}
 export interface NodeContext extends Parts {
   /** The interface for programs that embed a node. It returns the same documents as the API. */
   operations: Operations
+  /** Resolves when the whole node has started, and never if the start fails. Do not await it in `create` or `start`. */
+  started: Promise<void>
   /** Calls routes within the process, authorises calls, and creates further listeners. */
   api: FeatureApi
   /** Registers a listener for every API call that may change something. */

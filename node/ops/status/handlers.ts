@@ -15,6 +15,8 @@ export function create(node: NodeContext): RunningFeature {
   return {
     answers: {
       async *status() {
+        // This answer ends the node's lease to stop. The next member must not stop while this start can still fail.
+        await node.started
         yield await operations.status()
       },
     },

@@ -14,6 +14,7 @@ export class Health {
   #settledAt = -Infinity
   #tasks: ScheduledTasks | undefined
   #readySince: number | undefined
+  #hasStarted = false
 
   /** @param turn - returns how many members come before this one */
   constructor(node: NodeContext, settleS: number, turn: () => number) {
@@ -27,6 +28,7 @@ export class Health {
   }
 
   start(): void {
+    void this.#node.started.then(() => (this.#hasStarted = true))
     const task = {
       name: 'watch the release on trial',
       everyMs: LOOK_MS,
@@ -44,7 +46,7 @@ export class Health {
     const { cellState, operations } = this.#node
     // A read succeeds only when this node has applied everything that the cell has committed.
     const isCaughtUp = (await cellState?.read().catch(() => false)) !== false
-    const isReady = isCaughtUp && operations.readiness().ready
+    const isReady = this.#hasStarted && isCaughtUp && operations.readiness().ready
     this.#readySince = isReady ? (this.#readySince ?? performance.now()) : undefined
     if (this.isSettled) this.#settledAt = performance.now()
     const isSpared = isCaughtUp && performance.now() - this.#settledAt < this.#turn() * APART_MS
