@@ -128,7 +128,7 @@ async function watch(io: Io, begun: UpdateDocument, isOver: (seen: UpdateDocumen
   let [last, heardAt] = [begun, performance.now()]
   for (;;) {
     for (const member of last.rollout?.members ?? []) {
-      const line = `${printable(member.name)} ${stepText(member)}`
+      const line = `${printable(member.name)} ${stepText(member, last.rollout!)}`
       if (told.get(member.peerId) !== line) io.note(line)
       told.set(member.peerId, line)
     }

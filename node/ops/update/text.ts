@@ -1,7 +1,8 @@
 import { list, printable, table } from '../../base/cli/text.ts'
 import type { UpdateDocument } from './routes.ts'
 
-type Member = NonNullable<UpdateDocument['rollout']>['members'][number]
+type Rollout = NonNullable<UpdateDocument['rollout']>
+type Member = Rollout['members'][number]
 
 const STEP_WORDS: Record<Member['step'], string> = {
   fetching: 'does not have the release yet',
@@ -12,8 +13,10 @@ const STEP_WORDS: Record<Member['step'], string> = {
   failed: 'has failed',
 }
 
-export function stepText({ step, note }: Member): string {
-  return printable(`${STEP_WORDS[step]}${note === null ? '' : `: ${note}`}`)
+export function stepText({ step, note }: Member, { state }: Pick<Rollout, 'state'>): string {
+  // A member reports the end of its trial a moment after the confirmation, or when it is back.
+  const words = step === 'passed' && state === 'confirmed' ? 'has passed, and will keep the release' : STEP_WORDS[step]
+  return printable(`${words}${note === null ? '' : `: ${note}`}`)
 }
 
 function applianceAdvice(image: string): string {
@@ -41,12 +44,13 @@ export function updateText(
   else if (image !== null) pairs.push(['appliance', applianceAdvice(image)])
   if (follow !== null) pairs.push(['follows', `${follow.resolution}${follow.note === null ? '' : `: ${follow.note}`}`])
   if (rollout !== null) pairs.push(['update', `${rollout.version} ${rollout.state}, ${rollout.cid}`])
+  if (rollout?.state === 'halted') pairs.push(['halted at', rollout.reason ?? ''])
   if (rollout?.confirmsAt != null) pairs.push(['confirms', rollout.confirmsAt])
   const head = list(
     pairs.map(([label, value]) => [label, printable(value)]),
     width,
   )
   if (rollout === null) return head
-  const rows = rollout.members.map((member) => [printable(member.name), stepText(member)])
+  const rows = rollout.members.map((member) => [printable(member.name), stepText(member, rollout)])
   return `${head.trimEnd()}\n\n${table(['MEMBER', 'STATE'], rows)}`
 }

@@ -12,6 +12,7 @@ export const deUpdate = {
   'has the release, and runs the earlier program': 'hat die Version und führt das frühere Programm aus',
   'restarts with the release': 'startet mit der Version neu',
   'runs the release on trial': 'führt die Version auf Probe aus',
+  'has passed, and will keep the release': 'hat die Probe bestanden und wird die Version behalten',
   'is up to date': 'ist aktuell',
   'has failed': 'ist gescheitert',
 } as const

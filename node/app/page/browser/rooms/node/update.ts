@@ -33,7 +33,8 @@ class UpdateRollout extends Room {
     if (value.rollout === null) return nothing
     const { version, state, reason, confirmsAt, members } = value.rollout
     const [tone, text] = STATES[state]
-    const rows = members.map(({ name, step, note }) => [name, note === null ? STEPS[step] : `${STEPS[step]}: ${note}`])
+    const steps = state === 'confirmed' ? { ...STEPS, passed: t('has passed, and will keep the release') } : STEPS
+    const rows = members.map(({ name, step, note }) => [name, note === null ? steps[step] : `${steps[step]}: ${note}`])
     return html`<h2>${t('Update to {0}', version)}</h2>
       ${problemOfPart(error)}
       <p>
