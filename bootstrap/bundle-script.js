@@ -5,19 +5,24 @@ import { isBuiltin } from 'node:module'
 import { dirname, join } from 'node:path'
 import { exportsOf } from './builtins.js'
 
-const ENTRY = `
+const entryOf = (start) => `
   import { onSaveCode } from './base/host/code-cache'
   onSaveCode(saveScript)
-  await import('./main')`
+  await import(${JSON.stringify(start)})`
 
 /**
  * @param build - esbuild's
  * @param options - as for the bundle of modules
+ * @param start - the module that the script runs
  */
-export async function bundleScript(build, { entryPoints: [main], outdir, external, plugins, ...options }) {
+export async function bundleScript(
+  build,
+  { entryPoints: [main], outdir, external, plugins, ...options },
+  start = './main',
+) {
   const { outputFiles } = await build({
     ...options,
-    stdin: { contents: ENTRY, resolveDir: join(options.absWorkingDir, dirname(main)) },
+    stdin: { contents: entryOf(start), resolveDir: join(options.absWorkingDir, dirname(main)) },
     write: false,
     define: { 'import.meta.url': 'scriptUrl' },
     plugins: [...plugins, required(external)],

@@ -63,6 +63,19 @@ export async function bundle() {
   renameSync(`${madeOf}.new`, madeOf)
 }
 
+/**
+ * Makes a script of a module that changes the program and then starts it, for tests that start it often.
+ *
+ * @returns the path of the script, which lies beside the bundle so that it finds the same libraries
+ */
+export async function bundleVariant(start) {
+  const { build } = await import('esbuild')
+  const outdir = `${folder}-${basename(start, extname(start))}`
+  mkdirSync(outdir, { recursive: true })
+  await bundleScript(build, program('node/main.ts', outdir), start)
+  return join(outdir, 'script.js')
+}
+
 /** For a package that is installed elsewhere, of what the compiler has made. */
 async function bundlePackage() {
   const { build } = await import('esbuild')

@@ -4,8 +4,9 @@ import type { Signers } from '../../bootstrap/release/sign.ts'
 import type { UpdateDocument } from '../../node/ops/update/routes.ts'
 import { eventually, LONGEST_START_MS } from '../helpers/processes.ts'
 import { UpdateCell, UpdateWriters } from '../helpers/update-cell.ts'
-import { makeRelease, makeSigners, PROGRAMS } from '../helpers/update-releases.ts'
+import { makeRelease, makeSigners, migratingProgram, PROGRAMS } from '../helpers/update-releases.ts'
 
+const WRITE_PAUSE_MS = 500
 const LONG = { timeoutMs: 4 * LONGEST_START_MS }
 
 /** The first start of this release on the node `b` kills its launcher, and then hangs. */
@@ -29,7 +30,7 @@ describe('a cell of three nodes that updates itself under writes', function () {
   before(async () => {
     cell = await UpdateCell.open({ KAIROS_UPDATE_SETTLE_S: '0' })
     signers = await makeSigners(cell.stage.path('keys'))
-    writers = new UpdateWriters(cell)
+    writers = new UpdateWriters(cell, WRITE_PAUSE_MS)
   })
   afterEach(function () {
     cell.stage.tested(this.currentTest)
@@ -75,7 +76,8 @@ describe('a cell of three nodes that updates itself under writes', function () {
     await cell.kill('a')
     expect(await running()).to.deep.equal(Array(3).fill('90.0.0 on trial'))
 
-    expect((await did('apply', good)).rollout).to.include({ state: 'confirmed', cid: good })
+    const { stdout } = await update('apply', good)
+    expect(stdout).to.include(`90.0.0 confirmed, ${good}`).and.not.include('on trial')
     await cell.untilUpdate('a', 'all are up to date', (seen) => steps(seen) === 'done,done,done')
     await cell.kill('b')
     expect(await running()).to.deep.equal(Array(3).fill('90.0.0'))
@@ -89,7 +91,9 @@ describe('a cell of three nodes that updates itself under writes', function () {
     expect(code).to.equal(4)
     await eventually('the launcher was killed', () => cell.starts['a']! > starts)
     expect(await running()).to.deep.equal(Array(3).fill('90.0.0'))
-    expect((await update('status')).code).to.equal(5)
+    const status = await update('status')
+    expect(status.stdout).to.match(/^halted at: +a: the release has failed its trial/m)
+    expect(status.code).to.equal(5)
   })
 
   it('goes back from a release that hangs, and halts', async () => {
@@ -100,7 +104,7 @@ describe('a cell of three nodes that updates itself under writes', function () {
   })
 
   it('tries a release with new formats without using them, so that it can be rolled back', async () => {
-    const cid = await release('91.0.0', PROGRAMS.migrating)
+    const cid = await release('91.0.0', await migratingProgram())
     expect(steps(await did('apply', cid, '--trial', '1h'))).to.equal('passed,passed,passed')
     for (const name of cell.names)
       expect(await cell.call(name, 'later', { body: {} })).to.deep.equal({ ok: false, code: 'E_MEMBER_OUTDATED' })

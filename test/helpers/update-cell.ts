@@ -8,7 +8,6 @@ import { RealCell } from './cell.ts'
 import { startKairos } from './kairos.ts'
 import { eventually, LONGEST_START_MS, type Stage } from './processes.ts'
 
-const WRITE_PAUSE_MS = 100
 const WRITE_PATIENCE_MS = 2000
 
 /** A cell whose nodes restart by themselves. Like a service manager, it starts every `kairos run` again that has ended. */
@@ -144,8 +143,8 @@ export class UpdateWriters {
   #lastAt = performance.now()
   #isOver = false
 
-  constructor(cell: UpdateCell) {
-    this.#loops = cell.names.map((name) => this.#write(cell, name))
+  constructor(cell: UpdateCell, pauseMs = 100) {
+    this.#loops = cell.names.map((name) => this.#write(cell, name, pauseMs))
   }
 
   async stop(): Promise<void> {
@@ -153,7 +152,7 @@ export class UpdateWriters {
     await Promise.all(this.#loops)
   }
 
-  async #write(cell: UpdateCell, name: string): Promise<void> {
+  async #write(cell: UpdateCell, name: string, pauseMs: number): Promise<void> {
     for (let count = 0; !this.#isOver; count++) {
       const key = `written/${name}/${count}`
       const { ok } = await cell.call(name, 'kv/put', { body: { key, value: key }, timeoutMs: WRITE_PATIENCE_MS })
@@ -163,7 +162,7 @@ export class UpdateWriters {
         this.longestPauseMs = Math.max(this.longestPauseMs, performance.now() - this.#lastAt)
         this.#lastAt = performance.now()
       }
-      await delay(WRITE_PAUSE_MS)
+      await delay(pauseMs)
     }
   }
 }

@@ -1,6 +1,7 @@
 import { mkdir, mkdtemp, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import { bundleVariant } from '../../bootstrap/bundle.js'
 import { packProgram } from '../../bootstrap/release/program.ts'
 import { makeRoot, openKeys, signRelease, type Signers } from '../../bootstrap/release/sign.ts'
 import { PROGRAM_TARGET } from '../../node/ops/update/stage.ts'
@@ -15,7 +16,12 @@ export const PROGRAMS = {
   crashing: `throw new Error('this release crashes')`,
   // It ignores SIGTERM too, because its event loop never turns.
   hanging: `process.on('SIGTERM', () => {}); Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0)`,
-  migrating: `(await import('node:module')).enableCompileCache(); await import(${source('test/helpers/update-format.ts')})`,
+}
+
+/** A program with new formats. It is bundled, because each start from the sources takes five seconds of the processor. */
+export async function migratingProgram(): Promise<string> {
+  const script = pathToFileURL(await bundleVariant(join(ROOT, 'test/helpers/update-format.ts')))
+  return `await (await import(${source('node/run-script.js')})).runScript(new URL(${JSON.stringify(script)}))`
 }
 
 /** Makes a root with three keys, of which two must sign. */

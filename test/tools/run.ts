@@ -34,6 +34,7 @@ writeFileSync(countsFile, '')
 /** These files take longest. They start first, so that the run does not end with one of them alone. */
 const SLOWEST = [
   'integration/app/verbs',
+  'faults/update',
   'faults/rolling',
   'integration/ops/backup',
   'faults/cell',
