@@ -59,7 +59,8 @@ describe('the palace (short)', function () {
 
   it('is not fetched in advance', async () => {
     const cached = await looking.page.evaluate<string[]>(`navigator.serviceWorker.ready
-      .then(() => caches.keys()).then(([name]) => caches.open(name)).then((cache) => cache.keys())
+      .then(() => caches.keys()).then((names) => caches.open(names.find((name) => name.startsWith('page-'))))
+      .then((cache) => cache.keys())
       .then((requests) => requests.map(({ url }) => url))`)
     assert.isNotEmpty(cached)
     assert.notMatch(cached.join(), /scene-/)
