@@ -29,8 +29,8 @@ describe('the folders on the page', () => {
     const { page } = looking
     const folders = page.locator('synced-folders')
     await page.getByRole('link', { name: 'Content', exact: true }).click()
-    await folders.getByText('Copies and history').click()
     await folders.getByText('<b>link').waitFor()
+    await folders.getByText('Copies and history').click()
     await folders.getByText('beta has an encrypted copy').waitFor({ timeout: 60_000 })
     await folders.getByText('Saved versions').waitFor()
     await looking.inspect('folders')

@@ -1,4 +1,5 @@
 import { html, nothing, type TemplateResult } from 'lit'
+import { ApiError } from './api.ts'
 import { t } from './words.ts'
 
 /** All that the desktop application lets the page do on the machine. */
@@ -17,7 +18,10 @@ interface Doing {
 /** Only the desktop application has this button. */
 export function revealButton(path: string, doing: Doing): TemplateResult | typeof nothing {
   if (desktop() === undefined) return nothing
-  return html`<button @click=${() => doing.run(() => desktop()!.reveal(path))}>
+  const explain = (): never => {
+    throw new ApiError('E_INTERNAL', t('No file manager could show {0}. Open this path yourself.', path))
+  }
+  return html`<button @click=${() => doing.run(() => desktop()!.reveal(path).catch(explain))}>
     ${t('Show in the file manager')}
   </button>`
 }

@@ -3,6 +3,9 @@ export const deFolders = {
   'Private folders': 'Private Ordner',
   'in sync': 'abgeglichen',
   syncing: 'wird abgeglichen',
+  offline: 'offline',
+  'Syncing continues when this device reaches the folder’s home cell again.':
+    'Der Abgleich geht weiter, sobald dieses Gerät die Heimatzelle des Ordners wieder erreicht.',
   incomplete: 'unvollständig',
   'has an encrypted copy': 'hat eine verschlüsselte Kopie',
   'is fetching its copy': 'holt gerade seine Kopie',
@@ -21,6 +24,8 @@ export const deFolders = {
   'Accept the changes and resume': 'Änderungen annehmen und fortsetzen',
   'Pause syncing': 'Abgleich anhalten',
   'Show in the file manager': 'Im Dateimanager zeigen',
+  'No file manager could show {0}. Open this path yourself.':
+    'Kein Dateimanager konnte {0} zeigen. Der Pfad lässt sich von Hand öffnen.',
   'Choose…': 'Auswählen …',
   'Give the whole path on the machine that runs the node, such as /home/ada/Photos.':
     'Nötig ist der ganze Pfad auf dem Rechner des Knotens, etwa /home/ada/Fotos.',

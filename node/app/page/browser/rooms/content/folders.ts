@@ -37,6 +37,13 @@ const COPIES: Record<string, [tone: string, text: string]> = {
 }
 
 const isPausedByHand = ({ reason }: FolderRow): boolean => reason === 'it was paused by hand'
+const isCutOff = ({ state, reason }: FolderRow): boolean => state === 'failed' && /can be reached/.test(reason ?? '')
+
+function reasonOf(folder: FolderRow): TemplateResult | typeof nothing {
+  if (folder.reason === null || isPausedByHand(folder)) return nothing
+  const later = t('Syncing continues when this device reaches the folder’s home cell again.')
+  return html`<p>${isCutOff(folder) ? later : withCommands(sentence(folder.reason))}</p>`
+}
 
 function listOf(title: string, items: readonly unknown[]): TemplateResult | typeof nothing {
   if (items.length === 0) return nothing
@@ -77,7 +84,6 @@ class FolderDetails extends Room {
     const versions = this.#history.value?.versions ?? []
     const restore = `kairos folder restore ${this.folder.name} --at VERSION --to DIRECTORY`
     return html`${problem(this.#status.error ?? this.#history.error)}
-    ${listOf(t('Skipped files'), status?.skipped.map(({ path, reason }) => html`<code>${path}</code>: ${reason}`) ?? [])}
     ${listOf(t('Who has a copy'), status === undefined ? [] : holdersOf(status))}
     ${listOf(
       t('Saved versions'),
@@ -87,7 +93,7 @@ class FolderDetails extends Room {
   }
 }
 
-/** The conflicts of one folder. It is on the page only while there are some. */
+/** The conflicts and the skipped files of one folder. It is on the page only while there are some. */
 class FolderConflicts extends Room {
   name!: string
   readonly #status = new Live(
@@ -105,7 +111,10 @@ class FolderConflicts extends Room {
         <span class="quiet">${t('was also changed on {0}.', device)}</span>
         ${this.canChange ? html`<button class="link" aria-label=${t('Settle the conflict of {0}', original)} @click=${settle}>${t('Settle…')}</button>` : nothing}`
     }
-    return html`${problem(this.#status.error)} ${listOf(t('Conflicts'), this.#status.value?.conflicts.map(item) ?? [])}`
+    const { conflicts = [], skipped = [] } = this.#status.value ?? {}
+    const reasons = skipped.map(({ path, reason }) => html`<code>${path}</code>: ${reason}`)
+    return html`${problem(this.#status.error)} ${listOf(t('Conflicts'), conflicts.map(item))}
+    ${listOf(t('Skipped files'), reasons)}`
   }
 }
 
@@ -126,6 +135,8 @@ class SyncedFolders extends Room {
   )
   readonly #action = new Action(this)
   readonly #opened = new Set<string>()
+  /** A folder stays in this set while it syncs, so that the list of its skipped files does not flicker. */
+  readonly #incomplete = new Set<string>()
 
   override render(): TemplateResult | typeof nothing {
     const { value, error } = this.#folders
@@ -169,8 +180,10 @@ class SyncedFolders extends Room {
   }
 
   #item(folder: FolderRow): TemplateResult {
-    const { id, name, directory, state, reason, version, pending, conflictCopies } = folder
-    const [tone, text] = STATES[state]
+    const { id, name, directory, state, version, pending, conflictCopies } = folder
+    if (state === 'incomplete') this.#incomplete.add(id)
+    if (state === 'in sync') this.#incomplete.delete(id)
+    const [tone, text] = isCutOff(folder) ? ['watch', t('offline')] : STATES[state]
     const left = t('Still to sync: {0} ({1})', count(pending.files), bytes(pending.bytes))
     const done = Math.max(0, folder.bytes - pending.bytes)
     const details = keyed(`${version} ${state === 'paused'}`, html`<folder-details .folder=${folder}></folder-details>`)
@@ -202,8 +215,8 @@ class SyncedFolders extends Room {
           ? nothing
           : html`<p><progress aria-label=${left} max=${done + pending.bytes || 1} value=${done}></progress> ${left}</p>`
       }
-      ${reason === null || isPausedByHand(folder) ? nothing : html`<p>${withCommands(sentence(reason))}</p>`}
-      ${conflictCopies === 0 ? nothing : keyed(conflictCopies, conflicts)}
+      ${reasonOf(folder)}
+      ${conflictCopies === 0 && !this.#incomplete.has(id) ? nothing : keyed(conflictCopies, conflicts)}
       <details @toggle=${(event: ToggleEvent) => this.#toggled(id, event.newState === 'open')}>
         <summary>${t('Copies and history')}</summary>
         ${this.#opened.has(id) ? details : nothing}
