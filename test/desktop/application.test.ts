@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { join } from 'node:path'
+import { createInterface } from 'node:readline'
 import { text as bodyOf } from 'node:stream/consumers'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { NodeHere } from '../helpers/here.ts'
@@ -117,6 +118,16 @@ describe('the first start', () => {
 })
 
 describe('the application of a member', () => {
+  it('shows the folder in the file manager, or says that there is none', async () => {
+    await desk.click('Show in the file manager')
+    await desk.sees(/No file manager could show/)
+    const manager = desk.spawn('python3', '-c', readFileSync(new URL('file-manager.py', import.meta.url), 'utf8'))
+    const lines = createInterface({ input: manager.stdout! })[Symbol.asyncIterator]()
+    assert.equal((await lines.next()).value, 'ready')
+    await desk.click('Show in the file manager')
+    assert.equal((await lines.next()).value, `file://${here()}`)
+  })
+
   it('syncs both ways with its window closed', async () => {
     await desk.closeWindow()
     await hasNoWindow()
@@ -173,11 +184,8 @@ describe('the application of a member', () => {
     await write('Documents/private.txt', 'not shared')
     desk.open(await invite('--folder', 'notes'))
     await desk.click('Choose…')
-    await desk.run('xdotool', 'search', '--sync', '--onlyvisible', '--name', 'Choose a folder', 'windowfocus', '--sync')
-    // The field for a path slides in, and loses keys until it is there.
-    await desk.run('xdotool', 'key', 'ctrl+l')
+    await desk.enterInChooser(join(desk.home, 'Documents/'))
     await desk.picture('08-chooser')
-    await desk.run('xdotool', 'type', '--delay', '50', join(desk.home, 'Documents/'))
     await desk.run('xdotool', 'key', 'Return')
     await desk.sees(/Documents\/notes/)
     await desk.click('Add the folder')
@@ -202,8 +210,59 @@ describe('the application of a member', () => {
   it('is offline while the other computer is away, and catches up', async () => {
     await inviter.stop()
     await desk.tray('Offline')
+    await desk.choose('Open Kairos')
+    await desk.sees(/Syncing continues when this device reaches/)
+    await desk.picture('09-offline')
+    await desk.closeWindow()
     inviter = await stage.run('ada')
     await syncsBothWays('after the absence')
+    await desk.tray('In sync')
+  })
+
+  it('continues after the other computer was restored from a backup', async () => {
+    await stage.did('ada', ['backup', '--secrets', '--content', '-o', stage.path('backup')])
+    await write(here('late.txt'), 'after the backup')
+    await arrives(there('late.txt'), 'after the backup')
+    await inviter.stop()
+    rmSync(stage.path('ada'), { recursive: true })
+    await stage.did('ada', ['restore', stage.path('backup')])
+    inviter = await stage.run('ada')
+    // Files that differ after a rollback become conflicts, so the test adds a new one first.
+    await write(here('restored.txt'), 'new')
+    await arrives(there('restored.txt'), 'new')
+    await syncsBothWays('after the restore')
+    assert.equal(readFileSync(here('late.txt'), 'utf8'), 'after the backup')
+    await desk.tray('In sync')
+  })
+
+  it('joins a folder as a reader once the inviter is back, and says why a change is not sent', async () => {
+    const mine = join(desk.home, 'Kairos/news/mine.txt')
+    mkdirSync(stage.path('news'))
+    writeFileSync(stage.path('news', 'today.txt'), 'news')
+    await stage.did('ada', ['folder', 'add', stage.path('news')])
+    const link = await invite('--folder', 'news', '--as', 'reader')
+    await inviter.stop()
+    desk.open(link)
+    await desk.click('Add the folder')
+    await desk.sees(/The computer that invited you does not answer/)
+    inviter = await stage.run('ada')
+    await desk.click('Add the folder')
+    await arrives(join(desk.home, 'Kairos/news/today.txt'), 'news')
+    await write(mine, 'mine')
+    await desk.notified(/You may only read this folder/)
+    await desk.sees(/this device may only read the folder/)
+    await desk.picture('09-reader')
+    assert.equal(existsSync(stage.path('news', 'mine.txt')), false)
+    rmSync(mine)
+    await desk.tray('In sync')
+    await desk.closeWindow()
+  })
+
+  it('restarts its node when the package is installed again', async () => {
+    const old = await pidOf(data)
+    asRoot('dpkg', '--install', DEB)
+    await eventually('a new node', async () => ![old, undefined].includes(await pidOf(data)))
+    await syncsBothWays('after the upgrade')
     await desk.tray('In sync')
   })
 
@@ -355,8 +414,9 @@ describe('a new mesh', () => {
     await desk.click('Join')
     await desk.sees(/already has this name/)
     await desk.click('Name of this computer.*', 'entry')
-    await desk.run('xdotool', 'type', '2\n')
+    await desk.run('xdotool', 'key', 'End', '2', 'Return')
     await arrives(join(desk.home, 'Kairos/notes/note.txt'), 'second')
+    await desk.tray('In sync')
   })
 })
 

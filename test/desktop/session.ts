@@ -17,8 +17,9 @@ const TEXT = 'org.a11y.atspi.Text'
 type Element = [owner: string, path: string]
 const ROOT: Element = ['org.a11y.atspi.Registry', '/org/a11y/atspi/accessible/root']
 /** The numbers of AT-SPI's roles. */
-const ROLES = { fileChooser: 19, menu: 33, button: 43, entry: 79, heading: 83, link: 88 }
+const ROLES = { fileChooser: 19, menu: 33, button: 43, text: 61, entry: 79, heading: 83, link: 88 }
 type Role = keyof typeof ROLES
+const FOCUSED = 1 << 12
 
 export class Session {
   readonly home = join(SCRATCH, 'home')
@@ -113,24 +114,43 @@ export class Session {
     this.clicks++
   }
 
+  /** Puts a path into the folder chooser. Its field slides in, and would lose typed keys until it has the focus. */
+  async enterInChooser(path: string): Promise<void> {
+    await this.run('xdotool', 'search', '--sync', '--onlyvisible', '--name', 'Choose a folder', 'windowfocus', '--sync')
+    await this.run('xdotool', 'key', 'ctrl+l')
+    const field = await eventually('the focus in the field for a path', async () => {
+      for await (const { element, role } of this.elements(await this.sees(/^Choose a folder$/, 'fileChooser')))
+        if (role === ROLES.text && (await this.#ask(element, ACCESSIBLE, 'GetState', ''))?.[0] & FOCUSED) return element
+      return undefined
+    })
+    await this.#ask(field, 'org.a11y.atspi.EditableText', 'SetTextContents', 's', path)
+    await eventually(
+      'the path in the field',
+      async () => (await this.#ask(field, TEXT, 'GetText', 'ii', 0, -1)) === path,
+    )
+  }
+
   /** The desktop has no window manager and so no close button. Destroying the window also ends its process. */
   async closeWindow(): Promise<void> {
     await this.run('xdotool', 'search', '--onlyvisible', '--name', '^Kairos$', 'windowclose')
   }
 
-  /** Lists the window's elements, each before its children. */
-  async *elements(element = ROOT): AsyncGenerator<{ element: Element; role: number; texts: string[] }> {
+  /** Lists the window's elements, each before its children. It leaves out the large chooser unless it starts there. */
+  async *elements(
+    element = ROOT,
+    start = element,
+  ): AsyncGenerator<{ element: Element; role: number; texts: string[] }> {
     const property = (name: string) =>
       this.#ask(element, 'org.freedesktop.DBus.Properties', 'Get', 'ss', ACCESSIBLE, name)
     const role = await this.#ask(element, ACCESSIBLE, 'GetRole', '')
     const interfaces: string[] = (await this.#ask(element, ACCESSIBLE, 'GetInterfaces', '')) ?? []
     const text = interfaces.includes(TEXT) ? await this.#ask(element, TEXT, 'GetText', 'ii', 0, -1) : ''
     yield { element, role, texts: [await property('Name'), text].filter(Boolean) }
-    if (role === ROLES.fileChooser || role === ROLES.menu) return
+    if ((role === ROLES.fileChooser && start === ROOT) || role === ROLES.menu) return
     const count = await property('ChildCount')
     for (let at = 0; at < count; at++) {
       const child = await this.#ask(element, ACCESSIBLE, 'GetChildAtIndex', 'i', at)
-      if (child !== null) yield* this.elements(child)
+      if (child !== null) yield* this.elements(child, start)
     }
   }
 

@@ -16,6 +16,7 @@ const PACKAGES = {
   imagemagick: '/usr/bin/import',
   iproute2: '/bin/ip',
   'python3-dbus': '/usr/lib/python3/dist-packages/dbus',
+  'python3-gi': '/usr/lib/python3/dist-packages/gi',
   trayer: '/usr/bin/trayer',
   xdotool: '/usr/bin/xdotool',
   'xdg-utils': '/usr/bin/xdg-open',

@@ -44,7 +44,7 @@ export interface Membership {
   cell: string
   allow?: readonly string[] | undefined
   folderIds: string[]
-  /** Whether it has started a mesh that nobody has joined and that has no folder. */
+  /** Whether it has started a mesh that nobody has joined and that has no folder and no pin. */
   isUnused: boolean
   isAttached: boolean
 }
@@ -102,7 +102,8 @@ export function invitation(preview: Preview, plan: 'join' | 'add', choices: Choi
   const who = inviter.name ?? `A computer of “${preview.cell}”`
   const mesh = meshName === null ? 'its mesh' : `the mesh “${meshName}”`
   const use = folder?.as === 'reader' ? 'read its files, but your changes are not sent' : 'read and change its files'
-  const note = choices.hasFiles ? 'This folder is not empty. The files in it will be shared with the others.' : ''
+  const fate = folder?.as === 'reader' ? 'stay on this computer' : 'be shared with the others'
+  const note = choices.hasFiles ? `This folder is not empty. The files in it will ${fate}.` : ''
   return {
     title: folder === null ? `${who} invites you to ${mesh}` : `${who} invites you to the folder “${folder.name}”`,
     paragraphs: [

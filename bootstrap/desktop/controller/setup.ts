@@ -7,6 +7,8 @@ import { setTimeout as delay } from 'node:timers/promises'
 import type { Paths } from '../../../node/base/config/paths.ts'
 import { usableDirectory } from '../../../node/files/folders/device/paths.ts'
 import type { joinFolder, listFolders } from '../../../node/files/folders/device/routes.ts'
+import type { listPins } from '../../../node/files/pins/routes.ts'
+import { setAside } from '../../../node/mesh/cell/directory-swap.ts'
 import type { Preview } from '../../../node/mesh/membership/preview.ts'
 import type { listPeers } from '../../../node/mesh/network/routes.ts'
 import type { Kairos } from './kairos.ts'
@@ -20,6 +22,8 @@ import type { Supervisor } from './supervisor.ts'
 const MAX_LINK_CHARS = 16_384
 /** The API, the network and the gateway. */
 const PORTS = 3
+/** A node refuses to start while these directories hold the stores of a mesh that it has left. */
+const MESH_STORES = ['cell', 'mesh']
 
 export interface SetupInit {
   kairos: Kairos
@@ -156,12 +160,13 @@ export class Setup {
   }
 
   async #enter(): Promise<void> {
-    const { kairos, node, saved } = this.#init
+    const { kairos, node, paths, saved } = this.#init
     const name = `--name=${this.#choices.name}`
     if (this.#offer === undefined) return kairos.command('init', '--profile', 'server', name)
     const { link, preview, plan } = this.#offer
-    const flags = plan === 'join' ? [name, '--profile=small'] : [`--name=${node.self!.name}`]
-    await kairos.command('join', ...flags, '--', link)
+    await kairos.command('join', plan === 'join' ? name : `--name=${node.self!.name}`, '--', link)
+    if (plan === 'join' && preview.memberOf !== null)
+      for (const store of MESH_STORES) await setAside(join(paths.root, store))
     if (preview.folder === null) return
     const { id, name: folder } = preview.folder
     const awaited: Awaited = { id, name: folder, inviter: preview.inviter.name!, directory: this.#choices.directory }
@@ -210,10 +215,11 @@ export class Setup {
     if ((await this.#settled()) !== 'running' || node.self === undefined) return undefined
     const { folders } = await kairos.get<typeof listFolders>('/api/v1/folders')
     const { peers } = await kairos.get<typeof listPeers>('/api/v1/peers', { limit: 1 })
+    const isAlone = node.self.role === 'full' && folders.length === 0 && peers.length === 0
     return {
       ...node.self,
       folderIds: [...folders, ...saved.now.awaited].map(({ id }) => id),
-      isUnused: node.self.role === 'full' && folders.length === 0 && peers.length === 0,
+      isUnused: isAlone && (await kairos.get<typeof listPins>('/api/v1/pins', { limit: 1 })).pins.length === 0,
       isAttached: node.isAttached,
     }
   }

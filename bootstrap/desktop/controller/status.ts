@@ -82,7 +82,9 @@ function stoppageOf(folder: Folder, isConnected: boolean): Trouble[] {
   if (ofDisk !== undefined) return [{ key: `disk/${id}`, title, text: ofDisk }]
   if (state === 'failed' && isConnected && !isCutOff(folder))
     return [{ key: `failed/${id}`, title, text: `Kairos keeps trying. The reason: ${reason}.`, mayPass: true }]
-  const text = 'Some files were left out. Open Kairos to see which, and why.'
+  const text = reasons.some((one) => one.includes('may only read'))
+    ? 'You may only read this folder, so your changes stay on this computer. Open Kairos to see which files differ.'
+    : 'Some files were left out. Open Kairos to see which, and why.'
   return skipped.length > 0 ? [{ key: `skipped/${id}`, title, text, mayPass: true }] : []
 }
 
