@@ -5,7 +5,7 @@ import { Looking } from './browser.ts'
 
 const ODD = '50% of #1 <b>?.txt'
 
-describe('the palace (short)', function () {
+describe('the palace', function () {
   // Each test continues where the one before has ended.
   this.bail(true)
   let stage: Stage
