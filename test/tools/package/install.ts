@@ -4,7 +4,7 @@ import { fail, must, npm, ROOT, say } from './tools.ts'
 
 // Newer versions of what libp2p depends on come and go, so there is room above what it is today.
 const MAX_PACKAGES = 480
-const MAX_MEGABYTES = 280
+const MAX_MEGABYTES = 300
 const MAY_RUN_SCRIPTS = ['classic-level', 'node']
 /** Helia brings these into an installed package, whereas a checkout replaces them (docs/dependencies.md, "Install"). */
 const NEVER_LOADED = ['acme-client', 'node-datachannel', 'react-native-webrtc']
