@@ -53,7 +53,7 @@ async function join(io: Io, pasted: string, flags: Flags): Promise<void> {
   const { meshIdOf, parseTicket } = await import('../../../protocols/admission/index.ts')
   const { isLoopbackOnly, redeemTicket } = await import('./join.ts')
   const { ticketIn } = await import('./invitation.ts')
-  const { writeMembership } = await import('./files.ts')
+  const { leftoverStores, writeMembership } = await import('./files.ts')
   const setup = await import('./setup.ts')
   const { atWorkplace } = await import('../../base/cli/workplace.ts')
   const { writeConfig } = await import('../../base/config/node-config.ts')
@@ -85,6 +85,7 @@ async function join(io: Io, pasted: string, flags: Flags): Promise<void> {
     const bootstrap = [...new Set([...config.network.bootstrap, ...joined.bootstrap])]
     // Write the configuration first, because the membership files mark the join as complete.
     await writeConfig(place, { ...changes, 'network.bootstrap': bootstrap.join(',') })
+    const leftovers = await leftoverStores(place.paths, mesh)
     await writeMembership(place.paths, { genesis, chain })
     const document = { peerId, name, role, cell, ...(allow && { allow }), meshId: mesh, meshName: genesis.name }
     await io.document(document, () =>
@@ -95,6 +96,10 @@ async function join(io: Io, pasted: string, flags: Flags): Promise<void> {
       ]),
     )
     if (opensUp) io.note('The node will listen on port 18789 of all addresses. Only members can connect to it.')
+    if (leftovers.length > 0)
+      io.note(
+        `The node will not start with the stores of its former mesh, which hold its pins and keys. First move these away: ${leftovers.join(', ')}`,
+      )
     advise(io, 'next: kairos run')
   })
 }

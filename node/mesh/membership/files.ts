@@ -1,3 +1,5 @@
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
 import { readFile } from 'node:fs/promises'
 import {
   chainCodec,
@@ -10,6 +12,9 @@ import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Paths } from '../../base/config/paths.ts'
 import { writeFileDurable } from '../../base/storage/files.ts'
 import { isMissing, storageError } from '../../base/storage/storage-error.ts'
+
+/** A node refuses to start while these directories hold the stores of a mesh that it has left. */
+const MESH_STORES = ['cell', 'mesh']
 
 /** The files that make a node a member. */
 export interface MembershipFiles {
@@ -56,6 +61,13 @@ export async function writeMembership(paths: Paths, files: MembershipFiles): Pro
   }
   if (files.chain.length > 0) await writeFileDurable(paths.certificate, chainCodec.encode(files.chain))
   await writeFileDurable(paths.genesis, genesisText(files.genesis))
+}
+
+/** @returns the directories in which the node keeps the state of another mesh than `meshId` */
+export async function leftoverStores(paths: Paths, meshId: string): Promise<string[]> {
+  const former = await readMembership(paths)
+  if (former === undefined || meshIdOf(former.genesis) === meshId) return []
+  return MESH_STORES.map((name) => join(paths.root, name)).filter((directory) => existsSync(directory))
 }
 
 /** Formats a genesis for people. Its id comes from its dag-cbor form, so the spacing does not matter. */

@@ -138,6 +138,14 @@ describe('nodes that a person runs', () => {
       expect([dialled.code, codeIn(dialled.stderr)]).to.deep.equal([8, 'E_MESH_MISMATCH'])
       expect((await status('one'))?.peers.connected).to.equal(0)
     })
+
+    it('say which stores a node must put away after it has left its own mesh', async () => {
+      await found('lone')
+      await (await stage.run('lone')).stop()
+      const { code, stderr } = await stage.kairos('lone', ['join', await ticketOf('one')])
+      expect(code).to.equal(0)
+      expect(stderr).to.include(`move these away: ${stage.path('lone', 'cell')}, ${stage.path('lone', 'mesh')}`)
+    })
   })
 
   it('find each other again when all others restart, and when all do, though no configuration names anybody', async () => {
