@@ -40,6 +40,7 @@ const ELSEWHERE = [
   'kairos memory',
   'kairos name verify',
   'kairos time',
+  'kairos validator prove',
   'kairos validator remove-site',
   'kairos witness ls',
 ]
