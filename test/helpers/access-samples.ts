@@ -9,6 +9,7 @@ const SAMPLES: Record<string, object> = {
   'POST /api/v1/kv/put': { key: 'a', value: 'a' },
   'POST /api/v1/kv/delete': { key: 'a' },
   'POST /api/v1/tally/open': { name: 'a', counters: ['a'], trustees: ['a'] },
+  'POST /api/v1/reminders/add': { glyph: 'a', at: '07:00', zone: 'UTC' },
   // The node refuses this token before it contacts any hub.
   'POST /api/v1/models/pull': { source: 'a', token: 'not a token' },
   'POST /api/v1/models/quantize': { model: 'a', type: 'Q8_0' },

@@ -12,6 +12,12 @@ const ACTIONS = [...new Set(GUARDED.flatMap(({ action }) => action ?? []))]
 const WHOLE_ROUTES = 10
 const [DENIED, FORBIDDEN] = ['E_UNAUTHORIZED', 'E_FORBIDDEN']
 
+function alsoNeededWith(action: string): string[] {
+  return GUARDED.filter((route) => route.action === action && sampleOf(route) !== undefined)
+    .flatMap((route) => route.resources?.(route.params.parse(sampleOf(route))) ?? [])
+    .flatMap((need) => need.action ?? [])
+}
+
 describe('every route, over every transport, with every kind of token', () => {
   let cell: RealCell
   let place: Place
@@ -37,7 +43,10 @@ describe('every route, over every transport, with every kind of token', () => {
     for (const action of ACTIONS) {
       // A token that may run jobs may read its own, which jobs.test.ts checks.
       const implying = action === 'job.read' ? [action, 'job.run'] : [action]
-      const others = ACTIONS.filter((other) => !implying.includes(other)).slice(0, 31)
+      // A token holds at most 32 rights, so those that the action's routes also need come first.
+      const others = [...new Set([...alsoNeededWith(action), ...ACTIONS])]
+        .filter((other) => !implying.includes(other))
+        .slice(0, 31)
       const [valid, wrong, revoked] = await Promise.all([
         post('create', { subject: 'valid', allow: [action, ...others] }),
         post('create', { subject: 'wrong', allow: others }),
