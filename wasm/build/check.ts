@@ -21,8 +21,11 @@ await main('check:wasm', async () => {
     for (const variant of variants) await lintModule(name, variant)
   }
   say('clippy for the kernels without std')
-  const bare = ['--target', TARGET, '--package', 'kairos-coherence', '--no-default-features']
-  await rust('cargo', ['clippy', '--quiet', '--locked', ...bare, ...STRICT])
+  // Only the firmware has a panic handler and an allocator, so the crate is checked as a library that others link.
+  const bare = ['--target', TARGET, '--package', 'kairos-coherence', '--no-default-features', '--crate-type', 'rlib']
+  await rust('cargo', ['rustc', '--quiet', '--locked', ...bare, ...STRICT], {
+    RUSTC_WORKSPACE_WRAPPER: 'clippy-driver',
+  })
   await rust('cargo', ['fmt', '--check', '--manifest-path', '../bootstrap/firmware/Cargo.toml'])
   say('cargo test')
   await rust('cargo', ['test', '--quiet', '--locked', '--workspace', '--exclude', 'kairos-bindgen'])
