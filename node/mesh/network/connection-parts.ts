@@ -11,11 +11,22 @@ interface Parts {
 
 /** The code with which yamux says that it closes a connection on purpose. */
 const NORMAL_TERMINATION = 0
+/** libp2p allows its other connections as much when it stops. */
+const CLOSE_MS = 500
 
 /** Whether one end announced that it would close the connection, as a node does when it stops. */
 export function wasClosedInOrder(connection: Connection): boolean {
   const { localGoAway, remoteGoAway } = (connection as Parts).muxer ?? {}
   return localGoAway === NORMAL_TERMINATION || remoteGoAway === NORMAL_TERMINATION
+}
+
+/**
+ * Announces the end of the inbound connections and closes them. When libp2p stops, its listeners destroy their sockets
+ * before it can announce that, and peers would take the stop for a crash.
+ */
+export async function closeInbound(libp2p: Libp2p): Promise<void> {
+  const inbound = libp2p.getConnections().filter(({ direction }) => direction === 'inbound')
+  await Promise.allSettled(inbound.map((connection) => connection.close({ signal: AbortSignal.timeout(CLOSE_MS) })))
 }
 
 /**

@@ -10,6 +10,7 @@ import { PROTOCOL_VERSION, type PeerStatus } from '../../../protocols/status/ind
 import type { Service } from '../../base/host/service.ts'
 import { machineTime } from '../../base/host/wall-clock.ts'
 import type { AddressBook } from './address-book.ts'
+import { closeInbound } from './connection-parts.ts'
 import { AddressRanges, hostOf, LOOPBACK_RANGES, ownerOf } from './address-range.ts'
 import { assembleLibp2p, type MeshLibp2p } from './assemble.ts'
 import { loadBans, saveBans } from './ban-store.ts'
@@ -470,6 +471,7 @@ class MeshNetwork implements Network {
     const { addressBook, memory, replay } = this.#made
     const steps = [
       ...this.#parts.toReversed().map((part) => () => part.stop()),
+      () => closeInbound(this.libp2p),
       () => this.libp2p.stop(),
       () => closeListeners(this.libp2p),
       () => addressBook.flush(),

@@ -1,4 +1,5 @@
 import { expect } from 'chai'
+import { wasClosedInOrder } from '../../../../node/mesh/network/index.ts'
 import type { Network } from '../../../../node/mesh/network/types.ts'
 import { addressOf, patience, TestMesh, until } from './mesh.ts'
 import { MemoryDatastore } from 'datastore-core'
@@ -28,6 +29,16 @@ describe('network: reconnection', () => {
     await mesh.start(1, { config: { listen: listen[0] ?? [] } })
     await mesh.start(2, { config: { listen: listen[1] ?? [] } })
     await until(() => peersOf(survivor) === 2, 40_000)
+  })
+
+  it('announces its stop to a peer that has dialled it', async () => {
+    const [staying, leaving] = [await mesh.start(0), await mesh.start(1)]
+    await staying.connect(addressOf(leaving), patience())
+    await until(() => leaving.status(mesh.seat(0).peerId) !== undefined)
+    const connections = staying.libp2p.getConnections()
+    await mesh.stop(leaving)
+    await until(() => peersOf(staying) === 0)
+    expect(connections.map(wasClosedInOrder)).to.deep.equal([true])
   })
 
   it('finds the mesh again after its own restart from the peers kept on disk', async () => {
