@@ -44,7 +44,7 @@ describe('the page as a light node', function () {
     return Number(/verified epoch ([\d,]+)/.exec(text)?.[1]?.replace(',', '') ?? 0)
   }
 
-  it('joins by one click, and all see it', async () => {
+  it('joins by one click, and all see it (short)', async () => {
     await looking.inspect('light-outside')
     await press('Join with this browser')
     await sees(/is a light node/)

@@ -60,7 +60,7 @@ describe('the page, for people of other languages and for who stays long', () =>
     await page.evaluate(`document.documentElement.dir = 'rtl'`)
     await looking.inspect('mesh-from-the-right')
     await page.getByRole('link', { name: 'Kohärenz' }).click()
-    await page.locator('coherence-chart canvas').waitFor()
+    await page.getByRole('button', { name: 'Signal hinzufügen' }).waitFor()
     await looking.inspect('coherence-from-the-right')
   })
 

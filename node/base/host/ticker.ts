@@ -40,11 +40,16 @@ export class Ticker {
 
 /** Like `setInterval`, with the pauses of `sharedPauseMs`. It does not keep the process alive. @returns a function that ends it */
 export function repeatShared(everyMs: number, run: () => void): () => void {
-  const tick = (): void => {
-    timer = setTimeout(tick, sharedPauseMs(everyMs)).unref()
-    run()
+  let timer: NodeJS.Timeout | undefined
+  const wait = (): void => {
+    timer = setTimeout(() => {
+      wait()
+      run()
+    }, sharedPauseMs(everyMs))
+    // In the light node of a browser, a timer is only a number.
+    timer.unref?.()
   }
-  let timer = setTimeout(tick, sharedPauseMs(everyMs)).unref()
+  wait()
   return () => clearTimeout(timer)
 }
 

@@ -36,7 +36,7 @@ export function forwardSparingly(pubsub: GossipSub, topics: readonly TopicSpec[]
     // Only the first hop waits, so that the pauses never add up.
     const isFirstHop = msg.type === 'signed' && msg.from.equals(carrier)
     if (!isFirstHop || held.length >= MAX_HELD || !isDirect(msg.topic)) return forward()
-    if (held.push(forward) === 1) setTimeout(release, MIN_HOLD_MS + Math.random() * (MAX_HOLD_MS - MIN_HOLD_MS)).unref()
+    if (held.push(forward) === 1) setTimeout(release, MIN_HOLD_MS + Math.random() * (MAX_HOLD_MS - MIN_HOLD_MS))
   })
   return pubsub
 }
