@@ -18,7 +18,8 @@ async function makeVendor(namedCurve: string) {
   const certify = async (subject: string, { publicKey }: typeof root, isAuthority: boolean) => {
     const extensions = [new x509.BasicConstraintsExtension(isAuthority)]
     const terms = { subject, issuer: 'CN=root', publicKey, signingKey: root.privateKey, signingAlgorithm: algorithm }
-    return (await x509.X509CertificateGenerator.create({ ...terms, extensions })).toString('pem')
+    // libp2p's TLS replaces the library's default provider in a process that loads it.
+    return (await x509.X509CertificateGenerator.create({ ...terms, extensions }, crypto)).toString('pem')
   }
   const signer = new X509Certificate(await certify('CN=chip', chip, false))
   return { roots: await certify('CN=root', root, true), signer, key: KeyObject.from(chip.privateKey) }
