@@ -25,12 +25,15 @@ export default AutoRouter({ before: [preflight], finally: [corsify] })
 
 export const APPS = { hono: HONO, itty: ITTY }
 
-const form = new FormData()
-form.append('file', new Blob(['content']), 'a.txt')
+/** It is sent in one piece, because workerd closes the connection when an application answers without reading it. */
+const FORM = {
+  headers: { 'content-type': 'multipart/form-data; boundary=b' },
+  body: '--b\r\ncontent-disposition: form-data; name="file"; filename="a.txt"\r\n\r\ncontent\r\n--b--\r\n',
+}
 
 export const REQUESTS: [path: string, init?: RequestInit][] = [
   ...['price/gr%C3%BCn?n=1', 'cookie', 'jwt', 'away', 'events', 'none'].map((path): [string] => [path]),
-  ['form', { method: 'POST', body: form }],
+  ['form', { method: 'POST', ...FORM }],
   ['json', { method: 'POST', body: '{"a":[1]}' }],
   ['json', { method: 'OPTIONS' }],
 ]

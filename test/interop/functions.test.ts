@@ -23,9 +23,9 @@ describe('a function on the gateway', () => {
       await writeFile(file, source)
       await stage.did('one', ['function', 'deploy', name, file])
       const workerd = await startWorkerd(file)
-      const headers = { cookie: 'c=3', 'x-forwarded-host': `${name}.fn.localhost` }
       try {
         for (const [path, init] of REQUESTS) {
+          const headers = { ...init?.headers, cookie: 'c=3', 'x-forwarded-host': `${name}.fn.localhost` }
           const seen = async (at: number) =>
             seenOf(await fetch(`http://127.0.0.1:${at}/${path}`, { ...init, headers, redirect: 'manual' }))
           expect(await seen(port), path).to.deep.equal(await seen(workerd.port))

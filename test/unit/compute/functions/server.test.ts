@@ -84,7 +84,7 @@ describe('the server of functions', () => {
       await load(name, source)
       const { default: app } = await import(join(root, `${name}.mjs`))
       for (const [path, given] of REQUESTS) {
-        const init = { ...given, headers: { name, cookie: 'c=3' } }
+        const init = { ...given, headers: { ...given?.headers, name, cookie: 'c=3' } }
         const expected = await seenOf(await app.fetch(new Request(`http://f/${path}`, init)))
         expect(await seenOf(await call(path, init)), `${path} ${logs}`).to.deep.equal(expected)
       }
