@@ -20,7 +20,9 @@ describe('the image', () => {
   it('runs every verb in a read-only container', () => {
     // The packages of the tests lie above the program, which therefore finds its own first.
     const packages = `${realpathSync(join(ROOT, 'node_modules'))}:/node_modules:ro`
-    const mounts = ['-w', '/kairos', '-v', `${join(ROOT, 'test')}:/kairos/test:ro`, '-v', packages]
+    // The image holds neither the tests nor the maker of releases that they use.
+    const folders = ['test', 'bootstrap/release'].flatMap((name) => ['-v', `${join(ROOT, name)}:/kairos/${name}:ro`])
+    const mounts = ['-w', '/kairos', ...folders, '-v', packages]
     const mocha = ['/node_modules/mocha/bin/mocha.js', '--no-package', '--timeout', '240000', '--reporter', 'dot']
     const start = ['--rm', ...mounts, '-e', 'TEST_BIN=/usr/local/bin/kairos', '--entrypoint', 'node', TODAY]
     expect(docker([...RUN, ...start, ...mocha, '/kairos/test/integration/app/verbs.test.ts'])).to.match(/\d{3} passing/)

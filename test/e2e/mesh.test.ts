@@ -49,6 +49,9 @@ describe('the mesh of docker-compose.yml', () => {
   let began: number
 
   before(async () => {
+    await compose('version').catch((cause) => {
+      throw new Error('Docker Compose is missing: install the package docker-compose', { cause })
+    })
     began = performance.now()
     await compose('up', '-d', '--no-build')
   })
