@@ -24,7 +24,7 @@ describe('the page without its node', function () {
   const sees = (text: string | RegExp) => looking.page.getByText(text).first().waitFor()
   const isGone = (text: string | RegExp) => looking.page.getByText(text).first().waitFor({ state: 'hidden' })
   const enter = (room: string) => looking.page.getByRole('link', { name: room, exact: true }).click()
-  const press = (name: string) => looking.page.getByRole('button', { name, exact: true }).click()
+  const press = (name: string) => looking.page.getByRole('button', { name, exact: true }).first().click()
 
   it('opens, and shows how it was', async () => {
     const { page } = looking
