@@ -86,6 +86,7 @@ describe('the page: practice', function () {
     await looking.page.getByLabel('Search glyphs').fill('I cannot fall asleep')
     await sees(/Four seven eight\. Its author filed it under "sleep"/)
     await looking.page.getByLabel('Search glyphs').fill('')
+    await looking.page.getByText('Suggested:').first().waitFor({ state: 'hidden' })
     await looking.page.getByRole('button', { name: 'Resonance' }).click()
     await sees('Breathe in for five seconds')
     await looking.inspect('practice')
