@@ -177,7 +177,7 @@ function asMember(founder: GenesisOperator['founders'][number], { cell }: Genesi
 }
 
 function checked<T>(schema: z.ZodType<T>, value: unknown): T {
-  const parsed = schema.safeParse(value)
+  const parsed = schema.safeParse(value, { jitless: true })
   if (parsed.success) return parsed.data
   const issue = parsed.error.issues[0]
   throw invalid(`${issue?.path.join('.') ?? ''} ${issue?.message ?? 'is not valid'}`.trim())

@@ -10,6 +10,7 @@ export function parserOf<T>(schema: z.ZodType<T>): (input: unknown) => z.ZodSafe
   return (input) => {
     // A browser page may not be allowed to compile code from text.
     if (++uses === COMPILE_AFTER_USES && z.config().jitless !== true) current = z.compile(schema)
-    return current.safeParse(input)
+    // Without `jitless`, zod generates code for each object of the schema at its first use, which slows a node's start.
+    return uses < COMPILE_AFTER_USES ? schema.safeParse(input, { jitless: true }) : current.safeParse(input)
   }
 }

@@ -1,5 +1,5 @@
-import { statSync } from 'node:fs'
-import { readdir, readFile } from 'node:fs/promises'
+import { readdirSync, readFileSync, statSync } from 'node:fs'
+import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { writeFileDurable } from './files.ts'
@@ -10,6 +10,7 @@ import { isWholeTable } from './table-file.ts'
 
 /** A start reads the tables that were changed last, up to this size; reading all of a large database would take minutes. */
 const CHECKED_BYTES = 4_194_304
+const SMALL_FILE_BYTES = 262_144
 const MANIFEST = /^MANIFEST-\d+$/
 
 interface CheckOptions {
@@ -29,16 +30,16 @@ interface CheckOptions {
 export async function checkFiles(directory: string, options: CheckOptions = {}): Promise<number> {
   const { checkedBytes = CHECKED_BYTES, isReadOnly = false } = options
   const mark = await readMark(directory)
-  const names = (await readdir(directory)).sort()
+  const names = readdirSync(directory).sort()
   const hasData = names.some((name) => /^\d+\.(log|ldb)$/.test(name)) || (mark?.sequence ?? 0) > 0
   if (!hasData && !names.includes('CURRENT')) return 0
-  const current = names.includes('CURRENT') ? await readFile(join(directory, 'CURRENT'), 'latin1') : ''
+  const current = names.includes('CURRENT') ? readFileSync(join(directory, 'CURRENT'), 'latin1') : ''
   const manifests = names.filter((name) => MANIFEST.test(name))
   const named = manifests.find((name) => current === `${name}\n`)
   // CURRENT holds nothing but the name of the manifest, and there is only one unless LevelDB was killed while it opened.
   const name = named ?? (manifests.length === 1 ? manifests[0] : undefined)
   if (name === undefined) throw damage(directory, 'has lost its manifest, or the file CURRENT that names it')
-  const manifest = readManifest(await readFile(join(directory, name)))
+  const manifest = readManifest(await readWhole(join(directory, name)))
   if (manifest === undefined) throw damage(join(directory, name), 'is cut short or damaged')
   await checkTables(directory, manifest, mark?.isSuspect === true ? Infinity : checkedBytes)
   const sequence = await checkLogs(directory, names, manifest, mark)
@@ -58,7 +59,7 @@ async function checkTables(directory: string, { tables }: Manifest, budgetBytes:
   let checkedBytes = 0
   for (const { file, size } of found.sort((a, b) => b.changedMs - a.changedMs)) {
     if (checkedBytes >= budgetBytes) return
-    if (!isWholeTable(await readFile(file))) throw damage(file, 'does not match its checksums')
+    if (!isWholeTable(await readWhole(file))) throw damage(file, 'does not match its checksums')
     checkedBytes += size
   }
 }
@@ -70,7 +71,7 @@ async function checkLogs(directory: string, names: string[], manifest: Manifest,
   let [sequence, isTorn] = [manifest.lastSequence, false]
   for (const name of names.filter((one) => /^\d+\.log$/.test(one) && Number.parseInt(one, 10) >= logNumber)) {
     file = join(directory, name)
-    const log = readLog(await readFile(file))
+    const log = readLog(await readWhole(file))
     if (log.damagedAt !== undefined) throw damage(file, `is damaged at byte ${log.damagedAt}`)
     if (log.records.length > 0) sequence = Math.max(sequence, lastSequenceOf(log.records.at(-1)!))
     isTorn = log.isTorn
@@ -78,6 +79,11 @@ async function checkLogs(directory: string, names: string[], manifest: Manifest,
   // A copy of a running node holds the database of an earlier moment, which is not damage.
   if (mark === undefined || sequence >= mark.sequence || (mark.isLiveCopy && !isTorn)) return sequence
   throw damage(file, `is cut short or overwritten: it ends at write ${sequence}, but ${mark.sequence} were synced`)
+}
+
+/** A start reads dozens of small files, and `readFile` makes four round trips through the thread pool for each. */
+async function readWhole(file: string): Promise<Buffer> {
+  return statSync(file).size <= SMALL_FILE_BYTES ? readFileSync(file) : readFile(file)
 }
 
 function fileName(number: number, extension: string): string {
