@@ -1,6 +1,6 @@
-import { execFileSync, spawn } from 'node:child_process'
+import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdir, mkdtemp, readFile, rm, symlink } from 'node:fs/promises'
+import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { availableParallelism, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -8,6 +8,7 @@ import { NODES } from '../../bootstrap/local-mesh/plan.ts'
 import type { EpochDocument } from '../../node/operations.ts'
 import { cleanEnv, ROOT } from '../helpers/kairos.ts'
 import { document, eventually, pidOf } from '../helpers/processes.ts'
+import { baselineIn } from './baseline.ts'
 import { heldAgainst, type Figure, type Report } from './figure.ts'
 
 /** The last commit before the mesh clock, named signals and the arithmetic `sites`. */
@@ -27,7 +28,7 @@ const TICK_MS = 10
 export async function benchEpochs(): Promise<Report> {
   const folder = await mkdtemp(join(tmpdir(), 'kairos-epochs-'))
   try {
-    const sources = await baselineIn(join(folder, 'sources'))
+    const sources = await baselineIn(join(folder, 'sources'), BASELINE)
     const before = sources === undefined ? undefined : await withMesh(sources, join(folder, 'before'), cpuOf)
     const baseline = before && { ...before, name: `${before.name}, at commit ${BASELINE}` }
     const figures = await withMesh(ROOT, join(folder, 'now'), async (mesh) => [
@@ -57,19 +58,6 @@ export async function settledMeshFigures(): Promise<Figure[]> {
   } finally {
     await rm(folder, { recursive: true, force: true })
   }
-}
-
-/** @returns undefined if the history does not reach back to the baseline */
-async function baselineIn(sources: string, commit = BASELINE): Promise<string | undefined> {
-  await mkdir(sources)
-  try {
-    const input = execFileSync('git', ['archive', commit], { cwd: ROOT, maxBuffer: 2 ** 29, stdio: 'pipe' })
-    execFileSync('tar', ['-x', '-C', sources], { input })
-  } catch {
-    return undefined
-  }
-  await symlink(join(ROOT, 'node_modules'), join(sources, 'node_modules'))
-  return sources
 }
 
 async function withMesh<T>(sources: string, mesh: string, measure: (mesh: string) => Promise<T>): Promise<T> {

@@ -38,6 +38,7 @@ const GROUPS: Record<string, () => Promise<Bench>> = {
   signals: async () => (await import('./signals.ts')).benchSignals,
   upkeep: async () => (await import('./upkeep.ts')).benchUpkeep,
   update: async () => (await import('./update.ts')).benchUpdate,
+  devices: async () => (await import('./devices.ts')).benchDevices,
   models: async () => (await import('./models.ts')).benchModels,
   watch: async () => (await import('./watch.ts')).benchWatch,
   learn: async () => (await import('./learn.ts')).benchLearn,
@@ -48,7 +49,8 @@ const GROUPS: Record<string, () => Promise<Bench>> = {
 const COMPANIONS: Record<string, string> = { content: 'pins', state: 'disk' }
 const RESULTS = new URL('./RESULTS.md', import.meta.url)
 /** The time limit of one group. Writing gigabytes, watching idle nodes and running a hundred can take longer than the others need. */
-const longestMs = (name: string) => (['disk', 'idle', 'scale', 'search'].includes(name) ? 3_600_000 : 900_000)
+const longestMs = (name: string) =>
+  ['disk', 'folders', 'idle', 'pins', 'scale', 'search'].includes(name) ? 3_600_000 : 900_000
 
 type Measured = Record<string, Report | { error: string }>
 
@@ -105,7 +107,7 @@ async function measureAll(groups: string[]): Promise<Measured> {
     measured[name] = report
     const seconds = Math.round((performance.now() - began) / 1000)
     process.stderr.write('error' in report ? `failed after ${seconds} s: ${report.error}\n` : `${seconds} s\n`)
-    // A whole run takes about an hour, so an interruption must not lose the groups that are done.
+    // A whole run takes more than an hour, so an interruption must not lose the groups that are done.
     if (values.write === true) await writeResults(measured)
   }
   return measured

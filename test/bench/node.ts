@@ -1,17 +1,17 @@
-import { readFile } from 'node:fs/promises'
 import { setTimeout as delay } from 'node:timers/promises'
 import { startKairos } from '../helpers/kairos.ts'
 import { Stage } from '../helpers/processes.ts'
-import { quantile, type Figure } from './figure.ts'
+import { quantile, type Figure, type Report } from './figure.ts'
+import { againstRelease } from './node-released.ts'
+import { residentMb } from './resident.ts'
 
 const STARTS = 5
 const QUESTIONS = 20
 const IDLE_MS = 20_000
 const READING_MS = 200
-const KIB_PER_MB = 1e6 / 1024
 
 /** One node as a person runs it: `node node/bin.js run`, a full one in a mesh of one, a light one beside it. */
-export async function benchNode(): Promise<Figure[]> {
+export async function benchNode(): Promise<Report> {
   const stage = await Stage.open()
   try {
     const first = await startTimes(stage, 1, { NODE_COMPILE_CACHE: stage.path('compiled') })
@@ -24,7 +24,8 @@ export async function benchNode(): Promise<Figure[]> {
     await light.stop()
     const small = await smallNode(stage)
     await full.stop()
-    return [
+    const released = await againstRelease(stage)
+    const figures = [
       { name: 'process start to ready, median', value: quantile(later, 0.5), unit: 'ms', target: '≤ 2000' },
       { name: 'process start to ready, worst', value: Math.max(...later), unit: 'ms' },
       { name: 'process start to ready, nothing compiled yet', value: first[0]!, unit: 'ms' },
@@ -38,7 +39,9 @@ export async function benchNode(): Promise<Figure[]> {
       { name: 'idle full node, RSS 20 s after its start', value: fullMb, unit: 'MB', target: '≤ 100' },
       { name: 'idle light node, RSS 20 s after its start', value: lightMb, unit: 'MB', target: '≤ 130' },
       ...small,
+      ...released.figures,
     ]
+    return { figures, remarks: released.remarks }
   } finally {
     await stage.close()
   }
@@ -96,11 +99,4 @@ async function smallNode(stage: Stage): Promise<Figure[]> {
     { name: 'light node with one signal in the small profile, RSS', value: all, unit: 'MB', target: '≤ 100' },
     { name: 'of that, memory that is not mapped from files', value: own, unit: 'MB' },
   ]
-}
-
-/** @returns MB (10⁶ bytes) of memory that the process holds now */
-async function residentMb(pid: number | undefined, field = 'VmRSS'): Promise<number> {
-  const status = await readFile(`/proc/${pid}/status`, 'latin1')
-  const kib = new RegExp(`^${field}:\\s+(\\d+) kB$`, 'm').exec(status)?.[1]
-  return Number(kib) / KIB_PER_MB
 }
