@@ -96,11 +96,19 @@ describe('a cell of three nodes that updates itself under writes', function () {
     expect(status.code).to.equal(5)
   })
 
-  it('goes back from a release that hangs, and halts', async () => {
+  it('goes back from a release that hangs, also if the launcher is killed meanwhile, and halts', async () => {
+    const starts = cell.starts['a']!
+    cell.killAt('a', 'going back')
     const cid = await release('90.2.0', PROGRAMS.hanging)
     const { stderr } = await update('apply', cid, '--ready-within', '1s')
     expect(stderr).to.match(/E_UPDATE_HALTED: .* at a: .* not ready within 1 s/)
+    await eventually('the launcher was killed', () => cell.starts['a']! > starts)
     expect(await running()).to.deep.equal(Array(3).fill('90.0.0'))
+  })
+
+  it('still tells other operators which release it has confirmed', async () => {
+    const answer = await cell.stage.did('a', ['query', 'update', '--all', '--json'])
+    expect(answer).to.match(new RegExp(`"confirmed": ?"${good}"`))
   })
 
   it('tries a release with new formats without using them, so that it can be rolled back', async () => {

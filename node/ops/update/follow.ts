@@ -30,7 +30,7 @@ export function turnObstacle(
     if (own !== undefined && cell > own) continue
     if (answers.length === 0) return `${cell} comes first, and does not answer`
     const state = answers.find((answer) => answer.cid === cid)?.state
-    if (state === 'confirmed') continue
+    if (state === 'confirmed' || answers.some(({ confirmed }) => confirmed === cid)) continue
     if (state !== undefined) return `the release has ${state === 'halted' ? 'halted' : 'been rolled back'} at ${cell}`
     if (answers.some(({ follows, declined }) => follows === resolution && declined !== cid))
       return `${cell} comes first`
@@ -59,6 +59,7 @@ export class Follower {
       version: driver.running.version,
       cid: view.rollout?.cid ?? null,
       state: stateOf(view) ?? null,
+      confirmed: view.confirmed?.cid ?? null,
       follows: this.#resolution ?? null,
       declined: this.#declined?.cid ?? null,
       root: driver.trust.own?.digest ?? null,

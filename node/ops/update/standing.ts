@@ -9,6 +9,8 @@ const standing = z.object({
   /** The release and the state of its cell's latest rollout. */
   cid: z.string().nullable(),
   state: z.string().nullable(),
+  /** The release that the cell confirmed last. A later rollout may have halted or been rolled back since. */
+  confirmed: z.string().nullable().default(null),
   follows: z.string().nullable(),
   /** A release that the node will not install. */
   declined: z.string().nullable(),

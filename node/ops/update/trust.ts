@@ -16,7 +16,7 @@ export class Trust {
 
   private constructor(root: string, { remote_trust, hook }: UpdateConfig) {
     this.#file = updatePath(root, 'trust.json')
-    // Nobody can log in to an appliance, and its firmware verifies every system as well.
+    // An appliance has no login by default, and its firmware verifies every system as well.
     this.isRemote = remote_trust ?? hook !== undefined
   }
 

@@ -134,6 +134,7 @@ describe('operators that follow a resolution', () => {
     version: '1.0.0',
     cid: null,
     state: null,
+    confirmed: null,
     follows: 'release',
     declined: null,
     root: null,
@@ -148,6 +149,13 @@ describe('operators that follow a resolution', () => {
     expect(beta('alpha')).to.include('does not answer')
     expect(beta('alpha', answer({ cid: 'new', state: 'halted' }))).to.equal('the release has halted at alpha')
     expect(beta('alpha', answer({ cid: 'new', state: 'confirmed' }))).to.equal(undefined)
+  })
+
+  it('do not wait for an operator that has confirmed the release, and whose next rollout has failed', () => {
+    for (const cid of ['later', 'new'])
+      for (const state of ['halted', 'rolled back'] as const)
+        expect(beta('alpha', answer({ confirmed: 'new', cid, state }))).to.equal(undefined)
+    expect(beta('alpha', answer({ confirmed: 'old', cid: 'later', state: 'halted' }))).to.equal('alpha comes first')
   })
 
   it('skip an operator that does not follow, or refuses the release', () => {
