@@ -9,7 +9,7 @@ const TOPICS: Readonly<Record<string, readonly string[]>> = {
   Setup: ['init', 'genesis', 'invite', 'join', 'config', 'key', 'completion'],
   Node: ['run', 'stop', 'ui', 'backup', 'restore', 'state', 'time'],
   Diagnostics: ['status', 'doctor', 'log', 'id', 'version', 'query'],
-  Cluster: ['peer', 'member', 'cell', 'leave'],
+  Members: ['peer', 'member', 'cell', 'leave'],
   Content: ['add', 'cat', 'get', 'ls', 'stat', 'pin', 'name', 'repo'],
   Chain: ['epoch', 'validator', 'chain'],
   Coherence: ['coherence', 'glyph'],

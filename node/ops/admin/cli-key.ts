@@ -14,7 +14,7 @@ export const register: Register = (program, io) => {
 function registerShow(key: Command, io: Io): void {
   const command = key
     .command('show')
-    .description('its public part')
+    .description('show the public key, and how the private key is sealed')
     .action(async () => {
       const { peerIdFromString } = await import('@libp2p/peer-id')
       const { peerIdOfKey, sealOf } = await import('../../base/sealing/node-key.ts')
