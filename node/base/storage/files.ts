@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto'
-import { access, constants, link, mkdir, open, readFile, rename, rm, stat } from 'node:fs/promises'
+import { accessSync, statSync } from 'node:fs'
+import { constants, link, mkdir, open, readFile, rename, rm, stat } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { storageError } from './storage-error.ts'
@@ -66,8 +67,8 @@ export async function ensureDirectory(directory: string, configKey?: string): Pr
   try {
     const created = await mkdir(directory, { recursive: true, mode: DIRECTORY_MODE })
     if (created !== undefined) await syncDirectory(dirname(resolve(created)))
-    checkMode(directory, (await stat(directory)).mode, DIRECTORY_MODE)
-    await access(directory, constants.R_OK | constants.W_OK | constants.X_OK)
+    checkMode(directory, statSync(directory).mode, DIRECTORY_MODE)
+    accessSync(directory, constants.R_OK | constants.W_OK | constants.X_OK)
   } catch (error) {
     throw storageError(error, directory, configKey)
   }
