@@ -7,7 +7,7 @@ import { events } from './events.ts'
 import { forgetAll, keep, recall, startKeeping } from './kept.ts'
 import './light/link.ts'
 import { problem, type Room } from './room.ts'
-import { ROOMS, SEARCH } from './rooms.ts'
+import { loadRoom, ROOMS, SEARCH } from './rooms.ts'
 import { locale, t } from './words.ts'
 
 const AGAIN_MS = 2000
@@ -35,9 +35,7 @@ class KairosPage extends LitElement {
     // The node is gone, or has signed this browser out.
     events.addEventListener('change', () => events.lostSince !== undefined && void this.#open())
     // The room loads while the session is being requested.
-    here()
-      .load()
-      .catch(() => undefined)
+    loadRoom(here()).catch(() => undefined)
     void this.#open()
   }
 
@@ -88,7 +86,7 @@ class KairosPage extends LitElement {
     document.title = `${entry.title} · Kairos`
     try {
       // A browser aborts its downloads when the machine's network changes, so this retries once.
-      const { default: Room } = await entry.load().catch(() => entry.load())
+      const { default: Room } = await loadRoom(entry).catch(() => loadRoom(entry))
       if (this.#path !== entry.path) return
       const isFirst = this.room === undefined
       this.error = undefined
@@ -98,7 +96,8 @@ class KairosPage extends LitElement {
       this.room.subpath = partsOfAddress().subpath
       await this.updateComplete
       if (!isFirst) this.#arrive()
-    } catch {
+    } catch (error) {
+      console.error(error)
       this.#path = ''
       this.room = undefined
       this.error = new ApiError('E_INTERNAL', t('This part of the page could not be loaded.'), t('Reload the page'))

@@ -24,3 +24,15 @@ export const ROOMS: readonly RoomEntry[] = [
 
 /** The search box leads to this room, so it is not in the menu. */
 export const SEARCH: RoomEntry = { path: 'search', title: t('Search'), load: () => import('./rooms/search/room.ts') }
+
+const loading = new Map<RoomEntry, ReturnType<RoomEntry['load']>>()
+
+/** Callers share one import of a room, because WebKit can resolve a second, concurrent one before the module has run. */
+export function loadRoom(entry: RoomEntry): ReturnType<RoomEntry['load']> {
+  if (!loading.has(entry))
+    loading.set(
+      entry,
+      entry.load().finally(() => loading.delete(entry)),
+    )
+  return loading.get(entry)!
+}
