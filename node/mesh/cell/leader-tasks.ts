@@ -27,7 +27,7 @@ type Leading = Pick<Cell, 'status' | 'configuration'>
 export class LeaderTasks {
   readonly #init: LeaderTasksInit
   readonly #promoting = new Set<number>()
-  #isFounding = false
+  #founding: Promise<void> | undefined
   #isLimiting = false
   #haveMembersChanged = false
   #checkpointed = 0
@@ -35,6 +35,11 @@ export class LeaderTasks {
 
   constructor(init: LeaderTasksInit) {
     this.#init = init
+  }
+
+  /** Defined while the founder is being added to the state. It never rejects. */
+  get founding(): Promise<void> | undefined {
+    return this.#founding
   }
 
   /** Runs the tasks now and periodically, because nothing else would trigger a retry in an idle cell. */
@@ -71,9 +76,8 @@ export class LeaderTasks {
    */
   #found(): void {
     const { machine, founder } = this.#init
-    if (founder === undefined || this.#isFounding || standing(machine.tree).length > 0) return
-    this.#isFounding = true
-    void this.#submit({ type: 'member-join', ...founder }).then(() => (this.#isFounding = false))
+    if (founder === undefined || this.#founding !== undefined || standing(machine.tree).length > 0) return
+    this.#founding = this.#submit({ type: 'member-join', ...founder }).finally(() => (this.#founding = undefined))
   }
 
   /** A small cell records no limit, so that nodes of earlier releases can still join it. */

@@ -48,6 +48,7 @@ export class NodeCell implements CellService {
     machine: () => this.#machine,
     cell: () => this.#cell,
     running: () => this.#running(),
+    founding: () => this.#leaderTasks?.founding,
   })
   /**
    * Awaited before a member is removed, while it can still vote. The chain uses it to stop depending on that member.

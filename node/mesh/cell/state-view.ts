@@ -11,6 +11,7 @@ export interface StateViewInit {
   cell: () => Cell | undefined
   /** @throws {CodedError} if this node is not taking part in its cell */
   running: () => { cell: Cell; commands: Commands }
+  founding: () => Promise<void> | undefined
 }
 
 /** The agreed state as other services of the node see it. */
@@ -45,6 +46,8 @@ export class StateView implements CellState {
 
   async read(): Promise<void> {
     await this.#init.running().cell.read(READ_TIMEOUT_MS)
+    // A new cell answers reads before its founder is a member, and callers would find nobody to place work on.
+    await this.#init.founding()
   }
 
   async submit(request: Request | FeatureRequest): Promise<unknown> {

@@ -4,8 +4,9 @@ import { initialState, type Tree } from '../../../../consensus/cell-state/index.
 import type { Request } from '../../../../node/mesh/cell/commands.ts'
 import { LeaderTasks } from '../../../../node/mesh/cell/leader-tasks.ts'
 import { isFirstOfGenesis, isFirstOfRecord, isFounder } from '../../../../node/mesh/cell/founding.ts'
-import { desiredMembers, leastId } from '../../../../node/mesh/cell/membership-queries.ts'
+import { desiredMembers, leastId, rosterOf } from '../../../../node/mesh/cell/membership-queries.ts'
 import { RaftIdentity } from '../../../../node/mesh/cell/raft-id.ts'
+import { StateView } from '../../../../node/mesh/cell/state-view.ts'
 import { KEY_1, KEY_2, peerIdOf } from '../../../helpers/fake-mesh.ts'
 import { bytes, peer, Replica } from '../../consensus/cell-state/cell.ts'
 
@@ -161,6 +162,17 @@ describe('cell: the duties of its leader', () => {
       founder: isFounder ? founder : undefined,
     })
   }
+
+  it('holds back the first read of a new cell until the founder is a member', async () => {
+    const replica = new Replica()
+    const tasks = duties(
+      () => replica.tree,
+      (request) => new Promise(setImmediate).then(() => replica.run(request as never)),
+    )
+    const cell = { read: async () => tasks.run(leads) }
+    await new StateView({ running: () => ({ cell }), founding: () => tasks.founding } as never).read()
+    expect(rosterOf(replica.tree).map(({ peerId, status }) => [peerId, status])).to.deep.equal([[SELF, 'voter']])
+  })
 
   it('the founder says that it is a member, once, as soon as it leads, and again when nobody heard', async () => {
     const replica = new Replica()
