@@ -1,22 +1,15 @@
 import { existsSync, globSync } from 'node:fs'
 import { sep } from 'node:path'
 
-/** The integration tests of `npm test`: the README's tour, and one file with real nodes for each feature. */
+/** The integration tests of `npm test`: the README's tour, and short files with real nodes. Slower ones are in `test:full`. */
 const QUICK = [
   'app/tour',
-  'app/transports',
-  'compute/agents',
-  'compute/jobs',
   'compute/learn',
   'compute/models',
   'files/content/files',
-  'files/gateway',
   'files/ipfs-clients',
   'files/names',
-  'files/pins-cell',
-  'mesh/admission',
   'mesh/cell-handlers',
-  'mesh/chain-handlers',
   'mesh/mesh-clock',
   'mesh/network/connect',
   'ops/alerts',
@@ -24,10 +17,8 @@ const QUICK = [
   'ops/upkeep',
   'released/released-754b92c',
   'sensing/glyphs',
-  'sensing/journal',
   'sensing/signals',
   'state/etcd',
-  'state/kv',
   'state/registers-topics',
   'state/tokens',
 ].map((name) => `test/integration/${name}.test.ts`)
