@@ -16,11 +16,12 @@ export class MemoryVersions {
 
   /** @param before - runs ahead of each call, and once more when a commit has been made */
   storeFor(writer: string, before: (call: string) => void = () => {}): VersionStore {
-    const { blobs } = this
+    const { blobs, history } = this
     return {
-      writer,
       head: async () => (before('head'), this.head),
-      descends: async (_, earlier) => this.history.some(({ id }) => id === earlier.id),
+      async *history() {
+        yield* history.map(({ id }) => id).reverse()
+      },
       list: async (ref) => (before('listing'), this.listings.get(ref)!),
       async *read({ ref }) {
         before('fetch')
@@ -32,22 +33,24 @@ export class MemoryVersions {
         blobs.set(`blob${blobs.size}`, bytes)
         return `blob${blobs.size - 1}`
       },
-      commit: async (parent, changes) => {
+      commit: async (parent, changes, beforeSend) => {
+        const id = `v${++this.#commits}`
+        await beforeSend(id)
         before('commit')
         if (parent.id !== this.head.id) return undefined
-        const version = this.commit(writer, changes)
+        const version = this.commit(writer, changes, id)
         before('committed')
         return version
       },
     }
   }
 
-  commit(writer: string, changes: Change[]): Version {
+  commit(writer: string, changes: Change[], id = `v${++this.#commits}`): Version {
     const { counters } = this.head
     let { root } = this.head
     for (const { path, entry } of changes) root = this.#with(root, path.split('/'), entry)
     this.history.push({
-      id: `v${++this.#commits}`,
+      id,
       root,
       counters: { ...counters, [writer]: (counters[writer] ?? 0) + 1 },
     })

@@ -1,12 +1,13 @@
 /** One folder as a listed node sees it: the verified head, the opened keyring, and commits to the home cell. */
 import type { CID } from 'multiformats/cid'
+import { MAX_HISTORY_ROWS } from '../../../../protocols/folders/index.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import type { Lease } from '../../content/index.ts'
 import {
   openAsNode,
   readVersion,
-  sumOf,
   Tree,
   writePieces,
   writeVersion,
@@ -37,15 +38,16 @@ export interface Opened {
   keyring: Keyring
 }
 
-/** So many commits may arrive between reading the head and reading the history. */
-const NEWER_VERSIONS = 16
+/** Most readers of the history need only its newest versions. */
+const FIRST_PAGE_ROWS = 16
 
+type BeforeSend = (id: string) => Promise<void>
 type Draft = Pick<Version, 'access' | 'tree'>
 
 /** Signs what `draft` builds and offers it to the home cell. It returns undefined if another device committed first. */
 export async function commitVersion(
   { node, home }: Device,
-  place: { cell: string; parent?: Version; get: Get; hosts?: string[] },
+  place: { cell: string; parent?: Version; get: Get; hosts?: string[]; beforeSend?: BeforeSend | undefined },
   draft: (blocks: Blocks) => Promise<Draft>,
   signal: AbortSignal,
 ): Promise<Version | undefined> {
@@ -56,6 +58,7 @@ export async function commitVersion(
     const { access, tree } = await draft({ get, put })
     const head = { access, tree, counters: parent?.counters ?? {}, at: node.clock.now() }
     const version = await writeVersion(put, node.privateKey, head)
+    await place.beforeSend?.(version.cid)
     const offer = { base: parent?.cid ?? null, version: version.cid, hosts }
     return (await home.commit({ id: version.id, cell }, offer, signal)) ? version : undefined
   } finally {
@@ -73,13 +76,14 @@ function withRemedy(error: unknown): never {
 
 export class Vault implements VersionStore {
   readonly address: FolderAddress
-  readonly writer: string
   readonly list: VersionReader['list']
   readonly read: VersionReader['read']
   /** The newest version that this node has verified. */
   opened: Opened | undefined
   readonly #device: Device
   readonly #accept: (version: Version) => Promise<void>
+  /** The loop and the verbs share the vault, and an older answer must not replace a newer one. */
+  readonly #opening = new Semaphore(1)
   #source: string[] = []
   /** Keeps written pieces from gc until their commit. */
   #written: { lease: Lease; identities: number } | undefined
@@ -91,7 +95,6 @@ export class Vault implements VersionStore {
     accept: (version: Version) => Promise<void> = async () => {},
   ) {
     this.address = { id, cell }
-    this.writer = device.node.membership.self.peerId
     this.#device = device
     this.#accept = accept
     const reader = readerOf(
@@ -107,7 +110,11 @@ export class Vault implements VersionStore {
   }
 
   /** Asks the home cell for the head, verifies it, and opens its keyring. */
-  async open(signal: AbortSignal): Promise<Opened> {
+  open(signal: AbortSignal): Promise<Opened> {
+    return this.#opening.run(() => this.#open(signal), signal)
+  }
+
+  async #open(signal: AbortSignal): Promise<Opened> {
     const head = await this.#device.home.head(this.address, signal)
     if (head === null)
       throw new CodedError('E_FOLDER_UNKNOWN', `the cell ${this.address.cell} no longer has the folder`, {
@@ -122,19 +129,18 @@ export class Vault implements VersionStore {
     return syncVersionOf((await this.open(signal).catch(withRemedy)).version)
   }
 
-  /** Each commit adds one to the counters, so they tell how far back in the history the earlier version must be. */
-  async descends(head: SyncVersion, earlier: Omit<SyncVersion, 'root'>, signal: AbortSignal): Promise<boolean> {
-    let reached = { version: head.id, at: Number.MAX_SAFE_INTEGER }
-    for (let left = sumOf(head.counters) - sumOf(earlier.counters); left > 0;) {
-      const page = { until: reached.at, limit: left + 1 + NEWER_VERSIONS }
+  async *history(signal: AbortSignal): AsyncGenerator<string> {
+    let last: { version: string; at: number } | undefined
+    for (let limit = FIRST_PAGE_ROWS; ; limit = MAX_HISTORY_ROWS) {
+      const page = { limit, ...(last && { until: last.at }) }
       const rows = await this.#device.home.history(this.address, signal, page).catch(withRemedy)
-      const from = rows.map(({ version }) => version).indexOf(reached.version)
-      const steps = from < 0 ? 0 : Math.min(left, rows.length - 1 - from)
-      if (steps === 0) return true
-      reached = rows[from + steps]!
-      left -= steps
+      // A page begins with the versions that have the time of the last one.
+      const from = rows.map(({ version }) => version).indexOf(last?.version ?? '') + 1
+      if (last !== undefined && from === 0) return
+      for (const { version } of rows.slice(from)) yield version
+      if (rows.length < limit || from === rows.length) return
+      last = rows.at(-1)
     }
-    return reached.version === earlier.id
   }
 
   async write(content: AsyncIterable<Uint8Array>, previous: StoredFile | undefined): Promise<string> {
@@ -159,7 +165,12 @@ export class Vault implements VersionStore {
     }
   }
 
-  async commit(parent: SyncVersion, changes: Change[], signal: AbortSignal): Promise<SyncVersion | undefined> {
+  async commit(
+    parent: SyncVersion,
+    changes: Change[],
+    beforeSend: BeforeSend,
+    signal: AbortSignal,
+  ): Promise<SyncVersion | undefined> {
     const opened = this.opened!
     if (opened.version.cid !== parent.id) return undefined
     const stored = changes.map(({ path, entry }): TreeChange => ({
@@ -171,7 +182,7 @@ export class Vault implements VersionStore {
         throw new StaleContent('a node was removed from the folder, so the changes are encrypted again')
       return { access: opened.version.access, tree: await new Tree(blocks, opened.keyring).change(parent.root, stored) }
     }
-    const version = await this.amend(opened.version, draft, signal).catch((error: unknown) => {
+    const version = await this.amend(opened.version, draft, signal, beforeSend).catch((error: unknown) => {
       this.release()
       return withRemedy(error)
     })
@@ -186,10 +197,12 @@ export class Vault implements VersionStore {
     parent: Version,
     draft: Parameters<typeof commitVersion>[2],
     signal: AbortSignal,
+    beforeSend?: BeforeSend,
   ): Promise<Version | undefined> {
-    const place = { cell: this.address.cell, parent, get: this.get(signal) }
+    const place = { cell: this.address.cell, parent, get: this.get(signal), beforeSend }
     const version = await commitVersion(this.#device, place, draft, signal)
-    if (version !== undefined) await this.#adopt(version, signal)
+    if (version === undefined) return undefined
+    await this.#opening.run(async () => this.opened?.version.cid === parent.cid && this.#adopt(version, signal), signal)
     return version
   }
 

@@ -8,6 +8,7 @@ import {
 } from '../../../../protocols/folders/index.ts'
 import { callPeer } from '../../../../protocols/shared/call.ts'
 import { asError, CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
+import { KeyedLock } from '../../../../protocols/shared/keyed-lock.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { fullNodesOf, openFeatureStream } from '../../../mesh/membership/index.ts'
 import type { HomeServer } from './server.ts'
@@ -91,6 +92,8 @@ function answerIn<Op extends keyof FolderAnswers>(answers: Partial<FolderAnswers
 
 export function createClient(node: NodeContext, server: HomeServer | undefined): Omit<FolderHome, 'isSharedWith'> {
   const home = new HomeCalls(node, server)
+  // The home cell drops a node's commit when the node sends another, so the loop and the verbs take turns.
+  const commits = new KeyedLock()
   return {
     async head({ id, cell }, signal) {
       const { answer, peerId } = await home.ask<'head'>(cell, { op: 'head', id }, signal)
@@ -99,16 +102,17 @@ export function createClient(node: NodeContext, server: HomeServer | undefined):
     async watch({ id, cell }, known, signal) {
       while (!(await home.ask<'watch'>(cell, { op: 'watch', id, known }, signal)).answer) continue
     },
-    async commit({ id, cell }, { base, version, hosts = [] }, signal) {
-      for (;;) {
-        const { answer } = await home.ask<'commit'>(
-          cell,
-          { op: 'commit', id, base, version, hosts: [...hosts] },
-          signal,
-        )
-        if (answer !== 'pending') return answer === 'committed'
-      }
-    },
+    commit: ({ id, cell }, { base, version, hosts = [] }, signal) =>
+      commits.run(id, signal, async () => {
+        for (;;) {
+          const { answer } = await home.ask<'commit'>(
+            cell,
+            { op: 'commit', id, base, version, hosts: [...hosts] },
+            signal,
+          )
+          if (answer !== 'pending') return answer === 'committed'
+        }
+      }),
     async history({ id, cell }, signal, { until = Number.MAX_SAFE_INTEGER, limit = MAX_HISTORY_ROWS } = {}) {
       const page = { until: Math.max(0, Math.floor(until)), limit: Math.min(limit, MAX_HISTORY_ROWS) }
       return (await home.ask<'history'>(cell, { op: 'history', id, ...page }, signal)).answer

@@ -1,5 +1,6 @@
 import type { Disk } from './disk.ts'
 import { Folder } from './folder.ts'
+import { meetHead } from './lineage.ts'
 import { MassChange } from './mass-change.ts'
 import { IGNORE_FILE } from './names.ts'
 import { plan } from './plan.ts'
@@ -54,7 +55,7 @@ export class Merger {
     await this.#scan(signal)
     const head = await folder.options.store.head(signal)
     const isListed = await this.#mirror.follow(head.root, signal)
-    await this.#meet(head, signal)
+    await meetHead(folder, head, signal)
     const trees = { base: folder.index.base, local: folder.local, remote: folder.remote }
     const steps = this.#plan(trees, {
       paths: folder.unsettled,
@@ -95,36 +96,6 @@ export class Merger {
     const entries = incoming.filter(([path, entry]) => same(local.get(path), entry ?? undefined))
     for (const [path] of entries) folder.unsettled.add(path)
     await index.save({ entries, incoming: [] })
-  }
-
-  /** Brings the base up to date with what the head reveals: a rollback, or the fate of a commit that got no answer. */
-  async #meet(head: Version, signal: AbortSignal): Promise<void> {
-    const { index, remote, options } = this.folder
-    const { version, outgoing } = index.notes
-    const seen = { counters: head.counters, version: head.id }
-    if (await this.#isRolledBack(head, signal)) {
-      this.folder.unsettleAll()
-      await index.save({ reset: true, ...seen, outgoing: null })
-    } else if (outgoing !== null && outgoing.parent !== head.id) {
-      const hasLanded = (head.counters[options.store.writer] ?? 0) > outgoing.count
-      const entries: Entries = (hasLanded ? outgoing.entries : []).map(([path, entry]) => [
-        path,
-        outgoing.alone || same(remote.get(path), entry ?? undefined) ? entry : null,
-      ])
-      for (const [path] of entries) this.folder.unsettled.add(path)
-      if (hasLanded) this.#uploaded.clear()
-      await index.save({ entries, ...seen, outgoing: null })
-    } else if (version !== head.id) {
-      await index.save(seen)
-    }
-  }
-
-  /** A writer that was restored together with the home cell uses its counts again, so the counters are not enough. */
-  async #isRolledBack(head: Version, signal: AbortSignal): Promise<boolean> {
-    const { counters, version } = this.folder.index.notes
-    if (Object.entries(counters).some(([writer, count]) => (head.counters[writer] ?? 0) < count)) return true
-    if (version === null || version === head.id) return false
-    return !(await this.folder.options.store.descends(head, { id: version, counters }, signal))
   }
 
   async #carryOut(

@@ -46,19 +46,25 @@ export interface VersionReader {
 }
 
 export interface VersionStore extends VersionReader {
-  /** The key of this device in the counters of a version. */
-  readonly writer: string
   /** Returns the newest version, and throws if the home cell cannot be asked. */
   head(signal: AbortSignal): Promise<Version>
-  /** Returns false if the history that is kept shows that `head` does not descend from `earlier`. */
-  descends(head: Version, earlier: Omit<Version, 'root'>, signal: AbortSignal): Promise<boolean>
+  /** Yields the ids of the versions that the home cell keeps, newest first. */
+  history(signal: AbortSignal): AsyncIterable<string>
   /**
    * Encrypts and stores content, and returns its reference. Several calls run at once. A file that changes while it is
    * read makes `content` throw. `previous` is the stored file at that path, whose unchanged pieces can be kept.
    */
   write(content: AsyncIterable<Uint8Array>, previous: StoredFile | undefined, signal: AbortSignal): Promise<string>
-  /** Commits the changes on top of `parent`. It returns undefined if another device committed first. */
-  commit(parent: Version, changes: Change[], signal: AbortSignal): Promise<Version | undefined>
+  /**
+   * Commits the changes on top of `parent`, and awaits `beforeSend` with the id of the new version. It returns undefined
+   * if the head has moved on. After that or after an error, only the history shows whether the commit has landed.
+   */
+  commit(
+    parent: Version,
+    changes: Change[],
+    beforeSend: (id: string) => Promise<void>,
+    signal: AbortSignal,
+  ): Promise<Version | undefined>
 }
 
 /** A commit throws this if its content must be written again. It is no failure, and the next round begins at once. */

@@ -8,6 +8,13 @@ import type { BaseEntry } from './tree.ts'
 
 export type Entries = Array<[path: string, entry: BaseEntry | null]>
 
+/** A commit that was sent. Release 1d45bbe did not note its id. */
+export interface Offer {
+  id?: string
+  parent: string
+  entries: Entries
+}
+
 interface Notes {
   /** The highest counters that the base has seen. */
   counters: Record<string, number>
@@ -16,8 +23,8 @@ interface Notes {
   paused: 'by hand' | 'mass change' | null
   /** What is about to be written to the disk. */
   incoming: Entries
-  /** The commit whose outcome is not known yet. It is `alone` if no earlier commit can still take its place. */
-  outgoing: { parent: string; count: number; alone: boolean; entries: Entries } | null
+  /** The commits whose outcome is not known yet. They have the same parent, so at most one of them lands. */
+  offers: Offer[]
 }
 
 type Update = Partial<Notes> & { entries?: Entries; reset?: true }
@@ -38,7 +45,7 @@ function lineOf(value: object): string {
  */
 export class SyncIndex {
   readonly base = new Tree<BaseEntry>()
-  readonly notes: Notes = { counters: {}, version: null, paused: null, incoming: [], outgoing: null }
+  readonly notes: Notes = { counters: {}, version: null, paused: null, incoming: [], offers: [] }
   readonly #disk: Disk
   readonly #directory: string
   readonly #header: string
@@ -74,11 +81,16 @@ export class SyncIndex {
     })
   }
 
-  #apply({ entries = [], reset, ...notes }: Update): void {
+  #apply({ entries = [], reset, outgoing, ...notes }: Update & { outgoing?: Offer | null }): void {
     if (reset === true) this.base.clear()
     for (const [path, entry] of entries) this.base.set(path, entry ?? undefined)
     Object.assign(this.notes, notes)
-    this.#logged += 1 + entries.length + (notes.incoming?.length ?? 0) + (notes.outgoing?.entries.length ?? 0)
+    this.#logged += 1 + entries.length + (notes.incoming?.length ?? 0)
+    for (const offer of notes.offers ?? []) this.#logged += offer.entries.length
+    if (outgoing === undefined) return
+    // Release 1d45bbe wrote this line. The log is written anew, so that a downgrade does not find the commit again.
+    this.notes.offers = outgoing === null ? [] : [outgoing]
+    this.#logged = Infinity
   }
 
   async #rewrite(): Promise<void> {

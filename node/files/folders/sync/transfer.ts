@@ -13,6 +13,8 @@ import type { Writer } from './writer.ts'
 /** Other devices fetch one batch while the next one is prepared. */
 const BATCH_STEPS = 1000
 const BATCH_BYTES = 256 * 1024 * 1024
+/** The home cell drops a commit when the device sends another, so older ones need not be remembered. */
+const MAX_OFFERS = 4
 
 type Work = LocalStep | RemoteStep
 
@@ -111,14 +113,12 @@ export class Transfer {
       const entries: Entries = ready
         .filter((step) => step.do !== 'copy aside')
         .map((step) => [step.path, outcomeOf(step)])
-      const count = parent.counters[store.writer] ?? 0
-      await folder.index.save({
-        outgoing: { parent: parent.id, count, alone: folder.index.notes.outgoing === null, entries },
-      })
+      const earlier = folder.index.notes.offers.slice(1 - MAX_OFFERS)
       const version = await store
         .commit(
           parent,
           ready.map((step) => prepared.get(step)!),
+          (id) => folder.index.save({ offers: [...earlier, { id, parent: parent.id, entries }] }),
           this.#signal,
         )
         .catch((error: unknown) => {
@@ -127,8 +127,8 @@ export class Transfer {
         })
       hasSent = true
       if (version === undefined) return true
-      for (const { path } of ready) uploaded.delete(path)
-      await folder.index.save({ entries, counters: version.counters, version: version.id, outgoing: null })
+      uploaded.clear()
+      await folder.index.save({ entries, counters: version.counters, version: version.id, offers: [] })
       parent = version
     }
     uploaded.clear()

@@ -115,21 +115,18 @@ describe('a device that syncs a folder', () => {
     await assert.rejects(new Joined({ node, home }, record).vault.head(signal), INVALID)
   })
 
-  it('finds the version that it last saw in the history, over several pages, unless that is no longer kept', async () => {
-    const rows = Array.from({ length: 2500 }, (_, at) => ({ version: `v${at}`, at }))
+  it('reads the history over several pages, although versions share their times', async () => {
+    const rows = Array.from({ length: 2500 }, (_, at) => ({ version: `v${at}`, at: at >> 5 }))
       .slice(10)
       .reverse()
-    const history = async (_folder, _signal, { until, limit }) =>
+    const history = async (_folder, _signal, { until = Infinity, limit }) =>
       rows.filter(({ at }) => at <= until).slice(0, Math.min(limit, 1000))
     const { home, vault } = await device()
     Object.assign(home, { history })
-    const follows = (id: string, count: number) =>
-      vault.descends({ id: 'v2497', counters: { a: 2497 } }, { id, counters: { a: count } }, signal)
-    for (const count of [2497, 2496, 10]) {
-      assert.equal(await follows(`v${count}`, count), true)
-      assert.equal(await follows('lost', count), false)
-    }
-    assert.equal(await follows('v5', 5), true)
+    assert.deepEqual(
+      await Array.fromAsync(vault.history(signal)),
+      rows.map(({ version }) => version),
+    )
   })
 
   it('joins a folder of another cell by its name only if every cell has answered', async () => {
@@ -160,8 +157,11 @@ describe('a device that syncs a folder', () => {
     const early = await change()
     home.version = unshared.cid
     const parent = await vault.head(signal)
-    await assert.rejects(vault.commit(parent, [early], signal), StaleContent)
-    const { root } = await vault.commit(parent, [await change()], signal)
+    await assert.rejects(
+      vault.commit(parent, [early], async () => {}, signal),
+      StaleContent,
+    )
+    const { root } = await vault.commit(parent, [await change()], async () => {}, signal)
     const [[, stored]] = await vault.list(root, signal)
     assert.equal(String(await Array.fromAsync(vault.read(stored, signal))), 'new')
     await assert.rejects(new Tree({ get }, keyring).list(root), { code: 'E_FOLDER_KEY' })

@@ -162,6 +162,32 @@ describe('the rules of folder sync', function () {
     expect(a.files).to.deep.equal({ d: '/', 'd/f': 'edit', e: '/', 'e/f': 'old', 'g.txt': 'from a', [copy!]: 'from b' })
   })
 
+  for (const history of ['kept', 'released']) {
+    it(`keeps its changes when its own sharing overtakes their commit, and the history is ${history}`, async () => {
+      await start({ edited: 'old', deleted: 'old' })
+      a.write({ edited: 'new', added: 'photo' })
+      a.remove('deleted')
+      once(a, 'commit', () => [versions.commit('a', []), versions.commit('a', [])])
+      await a.round()
+      if (history === 'released') versions.history.splice(0, versions.history.length - 1)
+      await syncAll()
+      for (const device of [a, b]) expect(device.files).to.deep.equal({ edited: 'new', added: 'photo' })
+    })
+  }
+
+  it('does not take the unanswered commit in an index of 1d45bbe for landed', async () => {
+    await start({})
+    a.write({ added: 'photo' })
+    once(a, 'commit', () => versions.commit('a', []))
+    await a.round()
+    const { index } = a.merger!.folder
+    const [{ parent, entries }] = index.notes.offers
+    await index.save({ offers: [], outgoing: { parent, count: 0, alone: true, entries } })
+    a.kill()
+    await syncAll()
+    expect(b.files).to.deep.equal({ added: 'photo' })
+  })
+
   it('neither deletes nor overwrites after a rollback', async () => {
     await start({ f: 'old' })
     a.write({ f: 'new', g: 'added' })
