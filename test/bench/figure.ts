@@ -47,6 +47,14 @@ export function median<T>(rounds: readonly T[], of: (round: T) => number): numbe
   return quantile(rounds.map(of), 0.5)
 }
 
+/** Returns the slope of the least-squares line through the points. */
+export function slopeOf(points: readonly [x: number, y: number][]): number {
+  const meanX = points.reduce((sum, [x]) => sum + x, 0) / points.length
+  const firstY = points[0]?.[1] ?? 0
+  const covariance = points.reduce((sum, [x, y]) => sum + (x - meanX) * (y - firstY), 0)
+  return covariance / points.reduce((sum, [x]) => sum + (x - meanX) ** 2, 0)
+}
+
 /** Asks of a figure that it is at most, or at least, so many times that of a peer, where that was measured. */
 export function heldAgainst(figure: Figure, peer: Figure | undefined, bound: '≤' | '≥', times = 1): Figure {
   if (peer === undefined) return figure

@@ -44,7 +44,10 @@ const GROUPS: Record<string, () => Promise<Bench>> = {
   learn: async () => (await import('./learn.ts')).benchLearn,
   search: async () => (await import('./search.ts')).benchSearch,
   page: async () => (await import('./page.ts')).benchPage,
+  soak: async () => (await import('./soak.ts')).benchSoak,
 }
+/** This group runs only if it is named. It takes as long as its user chooses, and prints its samples meanwhile. */
+const SOAK = 'soak'
 /** Groups that run whenever another one is named. */
 const COMPANIONS: Record<string, string> = { content: 'pins', state: 'disk' }
 const RESULTS = new URL('./RESULTS.md', import.meta.url)
@@ -57,7 +60,8 @@ type Measured = Record<string, Report | { error: string }>
 const USAGE = `usage: npm run bench -- [${Object.keys(GROUPS).join('|')}]… [--json] [--write] ${PEERS.map((peer) => `[--${peer}]`).join(' ')}`
 const { values, positionals } = argumentsGiven()
 const peers = new Set(PEERS.filter((peer) => values[peer] === true))
-const names = positionals.length === 0 ? Object.keys(GROUPS) : withCompanions(positionals)
+const names =
+  positionals.length === 0 ? Object.keys(GROUPS).filter((name) => name !== SOAK) : withCompanions(positionals)
 const unknown = names.find((name) => !Object.hasOwn(GROUPS, name))
 if (unknown !== undefined) {
   process.stderr.write(`there is no benchmark ${unknown}; there are ${Object.keys(GROUPS).join(', ')}\n`)
@@ -125,8 +129,10 @@ async function writeResults(measured: Measured): Promise<void> {
 async function measure(name: string): Promise<Report> {
   const options = ['--alone', ...[...peers].map((peer) => `--${peer}`)]
   const args = ['--disable-warning=ExperimentalWarning', import.meta.filename, ...options, name]
-  const { stdout } = await promisify(execFile)(process.execPath, args, { timeout: longestMs(name) })
-  return JSON.parse(stdout) as Report
+  const limits = name === SOAK ? { maxBuffer: Infinity } : { timeout: longestMs(name) }
+  const running = promisify(execFile)(process.execPath, args, limits)
+  if (name === SOAK) running.child.stderr?.pipe(process.stderr)
+  return JSON.parse((await running).stdout) as Report
 }
 
 function resultsPage(measured: Measured): string {
