@@ -6,6 +6,7 @@ import { COMMANDS } from '../../node/state/kv/commands.ts'
 import { LeaseTimers } from '../../node/state/kv/lease-timers.ts'
 import { LocalStore } from '../../node/state/kv/local-store.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
+import { steadyClock } from '../../node/base/host/wall-clock.ts'
 
 /** The real commands. With `deletedAtOnce`, a few keys are enough for a deletion that hides them. */
 function tableOf(deletedAtOnce?: number) {
@@ -39,7 +40,7 @@ export class KvCell {
     }
     this.#table = tableOf(deletedAtOnce)
     this.#commands = new Commands(this, () => {}, this.#table, { now, require })
-    this.store = new LocalStore(this, now, async () => {}, quotaBytes, new LeaseTimers(now))
+    this.store = new LocalStore(this, steadyClock(now), async () => {}, quotaBytes, new LeaseTimers(now))
     this.store.start()
   }
 

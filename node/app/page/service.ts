@@ -13,7 +13,8 @@ import * as route from './routes.ts'
 import { Sessions, type Right } from './sessions.ts'
 
 export function create({ clock, membership, config, store, admit, operations }: NodeContext): RunningFeature {
-  const sessions = new Sessions(store('page'), membership.self.peerId, clock.system)
+  const sessions = new Sessions(store('page'), membership.self.peerId, clock)
+  clock.onChange(() => sessions.endDoubted())
   const isSecure = config.api.tls !== undefined
   admit(admitTo(sessions))
   return {
@@ -26,7 +27,7 @@ export function create({ clock, membership, config, store, admit, operations }: 
       serve(route.showPageFile, ({ params: { rest }, header }) => pageFile(rest, header)),
       serve(route.showPreview, (call) => previewContent(operations.content, call)),
       serve(route.makeCode, ({ params: { right, expiresInSeconds }, header }) => {
-        const until = clock.system() + expiresInSeconds * 1000
+        const until = clock.latest() + expiresInSeconds * 1000
         const origin = `${isSecure ? 'https' : 'http'}://${header('host')}`
         return { url: `${origin}/#code=${sessions.code(right, until)}`, expires: new Date(until).toISOString() }
       }),

@@ -1,6 +1,6 @@
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto'
 import type { Socket } from 'node:net'
-import { machineTime } from '../../base/host/wall-clock.ts'
+import { steadyClock, type WallClock } from '../../base/host/wall-clock.ts'
 import type { Caller, Credentials } from '../../base/http/caller.ts'
 import type { Sublevel } from '../../base/storage/sublevel.ts'
 
@@ -22,12 +22,14 @@ export class Sessions {
   readonly #cookie: string
   /** The connections of signed-in browsers, which can watch events indefinitely. */
   readonly #connections = new Set<Socket>()
-  readonly #now: () => number
+  readonly #clock: WallClock
   #key: Uint8Array = randomBytes(32)
+  /** Signs the sessions that begin while the time is in doubt. Their expiry may be years too late, so they end with the doubt. */
+  #doubtKey: Uint8Array = randomBytes(32)
 
   /** @param peerId - names the cookie, since a browser sends those of one port of a machine to all others */
-  constructor(store: Pick<Sublevel, 'get' | 'put'>, peerId: string, now = machineTime) {
-    this.#now = now
+  constructor(store: Pick<Sublevel, 'get' | 'put'>, peerId: string, clock = steadyClock()) {
+    this.#clock = clock
     this.#store = store
     this.#cookie = `kairos-${peerId.slice(-12)}`
   }
@@ -43,8 +45,14 @@ export class Sessions {
     const key = randomBytes(32)
     await this.#store.put(KEY, key)
     this.#key = key
-    this.#codes.clear()
+    this.endDoubted()
     for (const connection of this.#connections) if (connection !== asking) connection.destroy()
+  }
+
+  /** Call this when a doubt about the time begins or ends. */
+  endDoubted(): void {
+    this.#doubtKey = randomBytes(32)
+    this.#codes.clear()
   }
 
   /** @returns a single-use code for one browser */
@@ -60,14 +68,15 @@ export class Sessions {
   redeem(code: string): Right | undefined {
     const found = this.#codes.get(code)
     this.#codes.delete(code)
-    return found !== undefined && found.until > this.#now() ? found.right : undefined
+    return found !== undefined && found.until > this.#clock.latest() ? found.right : undefined
   }
 
   /** @returns the header that makes a browser remember that it is signed in */
   cookieFor(right: Right, isSecure: boolean): string {
-    const claim = `${right}.${this.#now() + SESSION_MS}`
+    const claim = `${right}.${this.#clock.latest() + SESSION_MS}`
     const flags = `Path=/; HttpOnly; SameSite=Strict; Max-Age=${SESSION_MS / 1000}${isSecure ? '; Secure' : ''}`
-    return `${this.#cookie}=${claim}.${this.#sign(claim)}; ${flags}`
+    const signature = sign(this.#clock.isInDoubt ? this.#doubtKey : this.#key, claim)
+    return `${this.#cookie}=${claim}.${signature}; ${flags}`
   }
 
   /** Authenticates by the cookie, but only requests that open the page or that the page itself makes. */
@@ -76,9 +85,10 @@ export class Sessions {
     const { cookie = '' } = headers
     const pair = cookie.split(/; */).find((pair) => pair.startsWith(`${this.#cookie}=`))
     const [, right, until, signature = ''] = /=(read|admin)\.(\d{1,16})\.([\w-]{43})$/.exec(pair ?? '') ?? []
-    if (right === undefined || Number(until) < this.#now()) return undefined
-    const expected = this.#sign(`${right}.${until}`)
-    if (!timingSafeEqual(Buffer.from(signature), Buffer.from(expected))) return undefined
+    if (right === undefined || Number(until) < this.#clock.latest()) return undefined
+    const isBy = (key: Uint8Array): boolean =>
+      timingSafeEqual(Buffer.from(signature), Buffer.from(sign(key, `${right}.${until}`)))
+    if (!isBy(this.#key) && !(this.#clock.isInDoubt && isBy(this.#doubtKey))) return undefined
     if (socket !== undefined) this.#remember(socket)
     return { name: 'page', right: right as Right }
   }
@@ -88,10 +98,10 @@ export class Sessions {
     this.#connections.add(connection)
     connection.once('close', () => this.#connections.delete(connection))
   }
+}
 
-  #sign(claim: string): string {
-    return createHmac('sha256', this.#key).update(claim).digest('base64url')
-  }
+function sign(key: Uint8Array, claim: string): string {
+  return createHmac('sha256', key).update(claim).digest('base64url')
 }
 
 /**

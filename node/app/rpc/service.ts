@@ -61,7 +61,7 @@ async function createBackend({ api, events, log, metrics, clock }: Node): Promis
     events,
     methods: methodsOf(await api.routes()),
     log: log.forComponent('kairos:api'),
-    now: () => clock.now(),
+    now: () => clock.latest(),
     count: (transport) => void counts[transport]++,
   }
 }

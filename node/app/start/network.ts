@@ -39,7 +39,10 @@ export async function startNetwork(runtime: Runtime, stored: Stored): Promise<Co
       dhtNamespaces: await features.dhtNamespaces(),
       topics: features.gossipTopics(membership.self.role, membership.meshId, membership.self.cell),
       now: stored.clock.system,
-      heads: () => headsOf(runtime),
+      heads: () => ({
+        ...headsOf(runtime),
+        ...(stored.clock.isInDoubt && { clock: stored.clock.jumpMs > 0 ? 'ahead' : 'behind' }),
+      }),
       // Until the block store is open, no provider record is dropped.
       holds: async (root) => (await late.content?.has(root).catch(() => true)) ?? true,
       started: runtime.started.promise,

@@ -58,7 +58,7 @@ export async function openStorage(runtime: Runtime, passphrase?: AskPassphrase):
       for (const file of await mendMembershipFiles(paths, database.sublevel('spare-files')))
         runtime.main.warn('a file was missing or damaged and is written again from its copy in the database', { file })
       const store = database.sublevel('admission')
-      return openIdentity({ paths, privateKey, config, store, now: clock.now, cell: cellRecord.promise, fatal })
+      return openIdentity({ paths, privateKey, config, store, clock, cell: cellRecord.promise, fatal })
     },
     nothingToRelease,
   )

@@ -119,7 +119,7 @@ export class Supervisor {
     if (!this.#cell.isLeader) return
     const page = [...ids.entries(this.#cell.tree, this.#lastId).take(IDS_AT_ONCE)]
     this.#lastId = page.length === IDS_AT_ONCE ? page.at(-1)![0] : undefined
-    const expired = page.filter(([, [until]]) => until <= this.#node.clock.now()).map(([key]) => key)
+    const expired = page.filter(([, [until]]) => until <= this.#node.clock.earliest()).map(([key]) => key)
     while (expired.length > 0)
       await this.#cell.submit(requestOf(agentForget, { keys: expired.splice(0, MAX_BATCH), code: null }))
   }
@@ -130,7 +130,7 @@ export class Supervisor {
     const used = new Set([...agentRecords.entries(tree), ...collectives.entries(tree)].map(([, { code }]) => code))
     const firstParts = new Map(codeParts.keys(tree).map((key) => [key.split('/')[0]!, key]))
     for (const [code, key] of firstParts)
-      if (!used.has(code) && codeParts.get(tree, key)![0] + RETRY_WINDOW_MS < this.#node.clock.now())
+      if (!used.has(code) && codeParts.get(tree, key)![0] + RETRY_WINDOW_MS < this.#node.clock.earliest())
         await this.#cell.submit(requestOf(agentForget, { keys: [], code }))
   }
 

@@ -100,7 +100,12 @@ export async function create(node: NodeContext, config: z.output<typeof section>
     },
     handlers: [...changingHandlers(context), ...readingHandlers(context)],
     tasks: [
-      { name: 'forget unused functions', everyMs: 600_000, delayMs: 600_000, run: () => store.sweep(node.clock.now()) },
+      {
+        name: 'forget unused functions',
+        everyMs: 600_000,
+        delayMs: 600_000,
+        run: () => store.sweep(node.clock.earliest()),
+      },
     ],
     checks: () => checkFunctions(context),
   }

@@ -88,11 +88,12 @@ export class Assigner {
     const needed = new Set(open.map(({ parsed }) => parsed.after))
     // Forgetting a batch at once spares a command for each new job.
     const excess = all.length > MAX_JOBS - KEPT_FREE ? BATCH : 0
-    const now = this.#node.clock.now()
+    const { clock } = this.#node
+    const [crowdedOut, expired] = [clock.now() - 10_000, clock.cutoff(RETENTION_MS)]
     const ended = all
       .filter(({ id, end }) => end !== undefined && !needed.has(id))
       .sort((a, b) => a.changedMs - b.changedMs)
-      .filter(({ changedMs }, at) => now - changedMs > (at < excess ? 10_000 : RETENTION_MS))
+      .filter(({ changedMs }, at) => changedMs < (at < excess ? crowdedOut : expired))
       .slice(0, BATCH)
     return ended.length === 0
       ? []

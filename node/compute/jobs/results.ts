@@ -1,7 +1,7 @@
 import { messageOf } from '../../../protocols/shared/errors.ts'
 import { addEntries, type AddEntry, type AddRow, type Content } from '../../files/content/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import { claimUntil } from '../../files/pins/index.ts'
+import { beginPeriod, claimUntil } from '../../files/pins/index.ts'
 import type { Outcome } from '../sandbox/index.ts'
 
 /** How long a cell remembers a job that has ended. Its content is pinned a little longer. */
@@ -47,9 +47,10 @@ export function storeFile(content: Content, bytes: Uint8Array, signal: AbortSign
 export async function keep(node: NodeContext, cids: readonly string[], name: string): Promise<void> {
   if (cids.length === 0) return
   const proposer = { cell: node.cellState!, self: node.membership.self.peerId }
+  const period = beginPeriod(node.clock)
   // Whole hours, so that content that is used again and again is not claimed each time.
-  const expires = (Math.ceil((node.clock.now() + RETENTION_MS) / 3_600_000) + 1) * 3_600_000
-  await claimUntil(proposer, cids, { by: 'job', name, expires }).catch((error: unknown) =>
+  const expires = (Math.ceil((period.start + RETENTION_MS) / 3_600_000) + 1) * 3_600_000
+  await claimUntil(proposer, cids, { by: 'job', name, expires, period }).catch((error: unknown) =>
     node.log.forComponent('kairos:jobs').warn('the content of a job is not pinned', { reason: messageOf(error) }),
   )
 }

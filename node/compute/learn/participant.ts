@@ -131,7 +131,7 @@ export class Participant {
       throw new CodedError('E_PLAN_JOINED', 'this cell has already joined the plan', {
         hint: 'see `kairos learn status`',
       })
-    if ((this.plans.all.get(id)?.expiresMs ?? 0) < this.#node.clock.now())
+    if ((this.plans.all.get(id)?.expiresMs ?? 0) < this.#node.clock.latest())
       throw new CodedError('E_PLAN_ENDED', 'the time to join the plan is over')
   }
 

@@ -83,7 +83,7 @@ export class Plans {
       nonce: randomBytes(16),
       proposer,
       participants: this.#peers.cellsNamed([proposer, ...params.with]).sort(),
-      expiresMs: Math.round(clock.now() + 1000 * params.joinWithinSeconds),
+      expiresMs: Math.round(clock.latest() + 1000 * params.joinWithinSeconds),
       settings: settingsOf(params.settings),
     }
     if (plan.participants.length > 32) throw invalid('at most 32 operators can take part')
@@ -96,7 +96,7 @@ export class Plans {
     const isForUs = plan.mesh === membership.meshId && plan.participants.includes(membership.self.cell)
     if (!isForUs || this.#peers.cellOf(from) !== plan.proposer)
       throw new CodedError('E_FORBIDDEN', 'only the proposer may offer a plan, and only to its participants')
-    if (plan.expiresMs < clock.now() || plan.expiresMs > clock.now() + MAX_AHEAD_MS)
+    if (plan.expiresMs < clock.latest() || plan.expiresMs > clock.latest() + MAX_AHEAD_MS)
       throw invalid('the time to join the plan is over, or too far ahead')
     await this.#keep(plan)
   }
@@ -121,7 +121,7 @@ export class Plans {
   /** Repeats this cell's open offers, and forgets offers that have expired. */
   async maintain(signal: AbortSignal): Promise<void> {
     for (const [id, { expiresMs, proposer }] of this.all) {
-      if (expiresMs >= this.#node.clock.now()) {
+      if (expiresMs >= this.#node.clock.earliest()) {
         if (proposer === this.#node.membership.self.cell) await this.deliver(id, signal)
       } else if (!this.#isJoined(id)) {
         this.all.delete(id)

@@ -90,7 +90,7 @@ export class Disk {
       const directory = join(this.#root, 'downloads', name)
       const paths = [directory, ...(await readdir(directory)).map((file) => join(directory, file))]
       const times = await Promise.all(paths.map(async (path) => (await stat(path)).mtimeMs))
-      if (this.#node.clock.system() - Math.max(...times) > DOWNLOAD_KEPT_MS) await rm(directory, { recursive: true })
+      if (Math.max(...times) < this.#node.clock.cutoff(DOWNLOAD_KEPT_MS)) await rm(directory, { recursive: true })
     }
   }
 

@@ -87,7 +87,7 @@ export class Tallies {
     return this.#lock.run(`own ${name}`, signal, async () => {
       if (await this.#find(membership.self.cell, name, signal).catch(() => undefined))
         throw invalid(`this cell already has a tally called ${name}`, 'choose another name')
-      const expiresMs = Math.round(clock.now()) + days * 86_400_000
+      const expiresMs = Math.round(clock.latest()) + days * 86_400_000
       const draft: Draft = { mesh: membership.meshId, name, nonce: randomBytes(16), counters, trustees, expiresMs }
       const nodes = trustees.map((cell, at) => (at === 0 ? [network.libp2p.peerId] : this.#peers.nodesOf(cell)))
       const shares = await Promise.all(nodes.map((peers, at) => this.#share(draft, trustees[at]!, peers, signal)))
@@ -144,7 +144,7 @@ export class Tallies {
   async sweep(): Promise<void> {
     const store = this.#node.store('tally')
     for await (const [key, value] of store.entries({ gt: 'sent/', lt: 'sent0' }))
-      if (dagCbor.decode<Sent>(value).expiresMs < this.#node.clock.now()) await store.del(key)
+      if (dagCbor.decode<Sent>(value).expiresMs < this.#node.clock.earliest()) await store.del(key)
     await this.trustee.sweep()
   }
 
@@ -198,7 +198,7 @@ export class Tallies {
     // The opener can give drafts of one name to different trustees, and the same values in several sums reveal them.
     const nameKey = `sent/${nameOf(draft)}`
     const named = await store.get(nameKey)
-    if (named !== undefined && dagCbor.decode<Pick<Sent, 'expiresMs'>>(named).expiresMs >= this.#node.clock.now())
+    if (named !== undefined && dagCbor.decode<Pick<Sent, 'expiresMs'>>(named).expiresMs >= this.#node.clock.earliest())
       throw new CodedError('E_TALLY_REFUSED', `this node has contributed to another tally called ${nameOf(draft)}`, {
         hint: 'nothing was sent; ask the opener for a tally with a new name',
       })

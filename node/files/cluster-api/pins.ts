@@ -47,7 +47,7 @@ export function pinHandlers(node: NodeContext): Handler[] {
     serve(endpoint.add, (call) => add(node, call)),
     serve(endpoint.pin, async (call) => {
       const [path, source] = [pathOf(call.params.rest), call.params['pin-update']]
-      const options = pinOptionsOf(call.params, node.clock.system(), /^Qm\w+$/.test(path))
+      const options = pinOptionsOf(call.params, node.clock.latest(), /^Qm\w+$/.test(path))
       if (source !== '') await api.call(updatePin, { from: source, to: path, keep: true }, from(call))
       const answer = await api.call(addPin, { path, ...options }, from(call))
       return json(spelled((answer as { document: PinDocument }).document, path))
@@ -85,7 +85,7 @@ async function add(node: NodeContext, call: Call<ParamsOf<typeof endpoint.add>>)
   const { params } = call
   refuseOptions(params, ['mode'])
   const isV0 = params['cid-version'] === 0 && params.format !== 'car'
-  const { name, mode: _, origins: _origins, ...options } = pinOptionsOf(params, node.clock.system(), isV0)
+  const { name, mode: _, origins: _origins, ...options } = pinOptionsOf(params, node.clock.latest(), isV0)
   const pinning = { ...options, pin: !params['no-pin'], pinName: name }
   const rows =
     params.format === 'car'

@@ -16,7 +16,7 @@ const MAX_SEARCHED = 100_000
 export async function doubtAbout(node: NodeContext, path: string, signal: AbortSignal): Promise<string | undefined> {
   const root = parsePath(path).root.toV1()
   await node.cellState!.read()
-  const whole = publicRoots(node.cellState!.tree, node.clock.now())
+  const whole = publicRoots(node.cellState!.tree, node.clock.latest())
     .filter(({ cid, mode, withheld }) => withheld?.length === 0 && (mode === 'recursive' || isLeaf(CID.parse(cid))))
     .map(({ cid }) => cid)
     .toArray()

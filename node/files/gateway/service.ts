@@ -76,10 +76,14 @@ function followPublicPins({ cellState: cell, content, clock }: NodeContext) {
   const counted = new PublicIndex(() => content.fetching())
   let isStale = false
   let changesAtMs = Infinity
+  /** A pin that a wrong clock has hidden is public again once the clock is set back. */
+  let countedAtMs = 0
   let unsubscribe: (() => void) | undefined
   const index = (): PublicIndex => {
-    if (cell !== undefined && (isStale || (changesAtMs !== Infinity && clock.now() >= changesAtMs))) {
-      const roots = [...publicRoots(cell.tree, clock.now())]
+    const now = clock.latest()
+    if (cell !== undefined && (isStale || now >= changesAtMs || now < countedAtMs)) {
+      countedAtMs = now
+      const roots = [...publicRoots(cell.tree, now)]
       changesAtMs = roots.reduce((first, root) => Math.min(first, root.changesAtMs ?? Infinity), Infinity)
       counted.update(roots)
     }

@@ -53,7 +53,7 @@ export function onFullNode(node: NodeContext, state: CellState): RunningFeature<
     },
     tasks: [
       { name: 'copies at hosts', everyMs: STEP_MS, run: () => state.isLeader && pinCopies.step(stopping.signal) },
-      { name: 'released copies', everyMs: SWEEP_MS, run: (signal) => state.isLeader && guests.sweep(signal) },
+      { name: 'released copies', everyMs: SWEEP_MS, run: (signal) => guests.sweep(signal) },
     ],
     onRewind: () => guests.forgetCounts(),
     checks: async () => [

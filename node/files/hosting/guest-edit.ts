@@ -4,6 +4,7 @@ import type { HostedHead, KeptHead } from '../../../protocols/host/index.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
 import { ClaimEdit, claimOf, described, pinChangesOf, withAtLeast, without } from '../pins/index.ts'
+import type { DoubtedDeadline, WallClock } from '../../base/host/wall-clock.ts'
 import { guests, guestSet, heads, holds, type Guest, type Head, type Hold } from './commands.ts'
 import { isFolder } from './copies.ts'
 
@@ -60,6 +61,8 @@ export class GuestEdit {
   readonly cell: string
   /** Undefined removes the guest. */
   guest: Guest | undefined
+  /** The retention times that this edit begins. */
+  readonly retained: DoubtedDeadline[] = []
   readonly #before: Guest | undefined
   readonly #claims: ClaimEdit
   readonly #holds = new Map<string, Hold | null>()
@@ -90,8 +93,19 @@ export class GuestEdit {
     this.#claims.put(cid, withAtLeast(pin, by, { mode: 'recursive' }))
   }
 
+  /** Begins the retention time of a root. */
   release(subject: string, cid: string, now: number): void {
-    const endsAt = now + this.guest!.retainMs
+    this.keepUntil(subject, cid, this.retain(`${this.cell}/${subject}/${cid}`, now))
+  }
+
+  /** @param key - a hold, or the guest itself @returns when its retention time ends */
+  retain(key: string, now: number): number {
+    const periodMs = this.guest!.retainMs
+    this.retained.push({ key, deadline: now + periodMs, periodMs })
+    return now + periodMs
+  }
+
+  keepUntil(subject: string, cid: string, endsAt: number): void {
     this.#holds.set(`${this.cell}/${subject}/${cid}`, { endsAt })
     this.update({ dueAt: Math.min(endsAt, this.guest!.dueAt ?? Infinity) })
   }
@@ -107,7 +121,8 @@ export class GuestEdit {
   }
 
   /** Earlier heads stay, so that a home node that sends a false head cannot hide the true ones from a recovery. */
-  takeHead(subject: string, { key, version, lists, sequence }: HostedHead, now: number): void {
+  takeHead(subject: string, { key, version, lists, sequence }: HostedHead, clock: WallClock): void {
+    const now = clock.now()
     const kept = headsOf(this.tree, this.cell, subject)
     const [lastKey, last] = kept.at(-1) ?? []
     if (last?.version === version && last.sequence === sequence) return
@@ -119,7 +134,7 @@ export class GuestEdit {
     if (last === undefined && !isNew) throw tooMany(`${MAX_HEADS_OF_GUEST} heads`)
     // The retention of a head begins when the next one replaces it, however old it is by then.
     for (const [index, [old]] of kept.entries())
-      if (begunAt(kept[index + 1]?.[0], now) < now - retainMs) this.#heads.set(old, null)
+      if (begunAt(kept[index + 1]?.[0], now) < clock.cutoff(retainMs)) this.#heads.set(old, null)
     const head = { version, list: lists.length, listHash: lists.at(-1)!, sequence, at: now }
     const place = isNew ? `${this.cell}/${subject}/${String(now).padStart(16, '0')}` : lastKey!
     this.#heads.set(place, { key: Buffer.from(key).toString('hex'), ...head })

@@ -6,12 +6,13 @@ import { humanSize } from '../../base/cli/text.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
 import type { GetBlock } from '../content/index.ts'
-import { guests, type Guest } from './commands.ts'
+import { guests, holds, type Guest } from './commands.ts'
 import { isoOf } from './copies.ts'
 import { editGuest, holdsOf, newMark, type GuestEdit } from './guest-edit.ts'
 import { Ledger, type Addition } from './ledger.ts'
 import type { GuestDocument } from './schemas.ts'
 
+const DEADLINES = 'host'
 const RETAIN_MS = 30 * 86_400_000
 /** The roots that one command releases or drops. */
 export const ROOTS_AT_ONCE = 16
@@ -44,8 +45,15 @@ export class Guests {
     this.#self = node.membership.self.peerId
   }
 
-  edit<T>(cell: string, plan: (edit: GuestEdit) => T): Promise<T> {
-    return editGuest({ state: this.#state, self: this.#self }, cell, plan)
+  async edit<T>(cell: string, plan: (edit: GuestEdit) => T): Promise<T> {
+    const { clock } = this.#node
+    const [doubted, planned] = await editGuest(
+      { state: this.#state, self: this.#self },
+      cell,
+      (edit) => [clock.isInDoubt ? edit.retained : [], plan(edit)] as const,
+    )
+    await Promise.all(doubted.map((noted) => clock.deadlines.note(DEADLINES, noted)))
+    return planned
   }
 
   /** @throws {CodedError} E_HOST_DENIED */
@@ -74,9 +82,9 @@ export class Guests {
     const guest = await this.edit(cell, (edit) => {
       if (edit.guest === undefined)
         throw new CodedError('E_HOST_UNKNOWN', `${cell} is not a guest`, { hint: '`kairos host ls` lists the guests' })
-      const now = this.#node.clock.now()
-      const { roots, endsAt, retainMs } = edit.guest
-      edit.update({ endsAt: isNow || roots === 0 ? now : (endsAt ?? now + retainMs) })
+      const { earliest, latest } = this.#node.clock
+      const { roots, endsAt } = edit.guest
+      edit.update({ endsAt: isNow || roots === 0 ? earliest() : (endsAt ?? edit.retain(cell, latest())) })
       return edit.guest
     })
     await this.#expire(cell, signal)
@@ -114,11 +122,28 @@ export class Guests {
     }
   }
 
-  /** Drops what has outlived its retention time. */
+  /** On the leader, drops what has outlived its retention time. */
   async sweep(signal: AbortSignal): Promise<void> {
-    const now = this.#node.clock.now()
+    const now = await this.#timeToDropBy()
+    if (!this.#state.isLeader) return
     for (const [cell, { endsAt, dueAt }] of guests.entries(this.#state.tree).toArray())
       if (Math.min(endsAt ?? Infinity, dueAt ?? Infinity) <= now) await this.#expire(cell, signal)
+  }
+
+  /** Retention times that began while the time was in doubt begin again before anything is dropped by a trusted time. */
+  async #timeToDropBy(): Promise<number> {
+    const { earliest, deadlines } = this.#node.clock
+    const now = earliest()
+    if (!deadlines.areDue(DEADLINES)) return now
+    await this.#state.read()
+    await deadlines.restart(DEADLINES, ({ key, deadline }, to) => {
+      const [cell, subject, cid] = key.split('/') as [string, string?, string?]
+      return this.edit(cell, (edit) => {
+        if (subject === undefined && edit.guest?.endsAt === deadline) edit.update({ endsAt: to })
+        else if (holds.get(edit.tree, key)?.endsAt === deadline) edit.keepUntil(subject!, cid!, to)
+      })
+    })
+    return now
   }
 
   /** After a restore, a ledger may count roots that the cell no longer knows. */
@@ -172,7 +197,7 @@ export class Guests {
   /** `dueAt` moves on last, so a crash in between repeats the recount. */
   async #expire(cell: string, signal: AbortSignal): Promise<void> {
     await this.#locks.run(cell, signal, async () => {
-      const now = this.#node.clock.now()
+      const now = await this.#timeToDropBy()
       while (await this.edit(cell, (edit) => dropDue(edit, now))) signal.throwIfAborted()
       const ledger = this.#ledgerOf(cell)
       if (guests.get(this.#state.tree, cell) === undefined) return ledger.clear()

@@ -98,7 +98,7 @@ export class Host {
     await this.#guests.edit(cell, (edit) => {
       this.#guests.allowed(cell)
       this.#requireNewer(cell, request)
-      if (request.head !== null) edit.takeHead(subject, request.head, this.#node.clock.now())
+      if (request.head !== null) edit.takeHead(subject, request.head, this.#node.clock)
     })
     await this.release(cell, subject, roots)
     return this.status(cell, request, signal)
@@ -115,7 +115,7 @@ export class Host {
         for (const cid of some) {
           if (holds.get(edit.tree, `${cell}/${subject}/${cid}`)?.endsAt !== null) continue
           if (isCovering && covered.has(cid)) edit.drop(subject, cid)
-          else edit.release(subject, cid, this.#node.clock.now())
+          else edit.release(subject, cid, this.#node.clock.latest())
         }
       })
     }

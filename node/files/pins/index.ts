@@ -67,6 +67,6 @@ export {
   type PinStatusDocument,
 } from './schemas.ts'
 export { pinSummaryText } from './text.ts'
-export { claimUntil } from './timed-claims.ts'
+export { beginPeriod, claimUntil } from './timed-claims.ts'
 export { readsOf, type PinningAddOptions, type PinOperations } from './types.ts'
 export { NO_REPO } from './unavailable.ts'

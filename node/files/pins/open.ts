@@ -15,6 +15,7 @@ import type { PinOptions, PinSummary } from './schemas.ts'
 import type { Service } from '../../base/host/service.ts'
 import type { Database } from '../../base/storage/database.ts'
 import type { NodeLog } from '../../base/telemetry/log.ts'
+import type { WallClock } from '../../base/host/wall-clock.ts'
 import { OwnPins } from './standalone-pins.ts'
 import { createAudit, type AuditResult } from './audit/index.ts'
 import { boundedAsk } from './bounded-ask.ts'
@@ -39,10 +40,7 @@ export interface PinsInit {
   content: Content
   database: Pick<Database, 'sublevel'>
   config: Pick<Config, 'pins'>
-  /** The time by which pins expire, Unix milliseconds. */
-  now: () => number
-  /** The machine's time, from which the expiry of a new pin is counted. */
-  system: () => number
+  clock: WallClock
   scheduler: Scheduler
   log: NodeLog
   onEvent: (event: PinEvent) => void
@@ -92,7 +90,7 @@ function cellPins(init: PinsInit, { state: cell, pinsetIndex }: NonNullable<Pins
     store: database.sublevel('pin-audit'),
     isOfCell: (peer) => isOfCell(membership, peer, ['full']),
     log: init.log.forComponent('kairos:audit'),
-    now: init.system,
+    now: init.clock.now,
     periodMs: config.pins.audit_period_s * 1000,
     onResult: init.onAudit,
     onRefused: init.onRefused,
@@ -100,8 +98,7 @@ function cellPins(init: PinsInit, { state: cell, pinsetIndex }: NonNullable<Pins
     claims: (cid, peerId, signal) => claims(mesh, { cid, peerId, signal }),
   })
   const pins = new NodePins({
-    now: init.now,
-    system: init.system,
+    clock: init.clock,
     scheduler: init.scheduler,
     cell,
     mesh,
@@ -197,8 +194,7 @@ function ownOf(init: PinsInit): OwnPins {
   const { content, database, onEvent } = init
   const log = init.log.forComponent('kairos:pins')
   return new OwnPins({
-    now: init.now,
-    system: init.system,
+    clock: init.clock,
     scheduler: init.scheduler,
     mesh: meshOf(init),
     content,

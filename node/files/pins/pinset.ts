@@ -1,6 +1,6 @@
 import { pinOf, pins, type AgreedPin } from '../../../consensus/cell-state/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import { machineTime } from '../../base/host/wall-clock.ts'
+import { steadyClock, type WallClock } from '../../base/host/wall-clock.ts'
 import { callerOf } from '../../base/http/call-signals.ts'
 import { ALL_RESOURCES, mayAccess } from '../../base/http/rights.ts'
 import { addClaim, endClaims, moveClaim, notPinned } from './agreed-claims.ts'
@@ -22,6 +22,7 @@ import type { PinImportLine } from './types.ts'
 import type { PinsetIndex, Index } from './pinset-index.ts'
 import { claimDocumentOf, documentOf, exportRowOf, pinRequestOf, pinCidOf } from './documents.ts'
 import type { PinCell, PinContent, PinMesh } from './ports.ts'
+import { beginPeriod } from './timed-claims.ts'
 
 /** Pins that are looked at for one page: a filter that matches nothing must not go through a million at once. */
 const MAX_LOOKED_AT = 20_000
@@ -31,27 +32,31 @@ export interface AgreedInit {
   content: PinContent
   mesh: PinMesh
   pinsetIndex: PinsetIndex
-  /** The machine's time, Unix milliseconds. */
-  system?: () => number
+  /** It defaults to the machine's clock. */
+  clock?: WallClock
 }
 
 /** The pinset that the cell agrees on: what is asked of it, and its pages. */
 export class AgreedPins {
   readonly #init: AgreedInit
+  readonly #clock: WallClock
 
   constructor(init: AgreedInit) {
     this.#init = init
+    this.#clock = init.clock ?? steadyClock()
   }
 
   async add(path: string, options: PinOptions, signal: AbortSignal): Promise<PinDocument> {
     const { cell, mesh } = this.#init
     if (options.local === true) throw notLocal()
     const cid = await this.cidOf(path, signal)
-    const request = pinRequestOf(options, (this.#init.system ?? machineTime)(), (member) => mesh.peerIdOf(member))
+    const period = beginPeriod(this.#clock)
+    const request = pinRequestOf(options, period.start, (member) => mesh.peerIdOf(member))
     const { follows, publishes = false, marksPublic } = options
     const markKey = marksPublic === true ? (follows === undefined ? cid : `@${follows}`) : undefined
     const leave = { mayProlong: mayPublish(signal), mayWiden: publishes, markKey }
     await addClaim({ cell, self: mesh.self, ...leave }, cid, request, follows)
+    await period.note(cid, request.expires)
     return this.#document(this.#known(cid))
   }
 
@@ -121,7 +126,7 @@ export class AgreedPins {
     const { cell, mesh } = this.#init
     const { allocations } = rewrite
     const changes = { ...rewrite, ...(allocations && { allocations: allocations.map((peer) => mesh.peerIdOf(peer)) }) }
-    const importer = { cell, self: mesh.self, now: this.#init.system ?? machineTime, mayProlong: mayPublish(signal) }
+    const importer = { cell, self: mesh.self, now: this.#clock.earliest, mayProlong: mayPublish(signal) }
     yield* importIntoCell(importer, lines, changes, signal)
   }
 

@@ -14,7 +14,7 @@ import {
 import { messageOf } from '../../../protocols/shared/errors.ts'
 import type { LocalPins } from '../content/index.ts'
 import { Scheduler, type PeriodicTask, type ScheduledTasks } from '../../base/host/scheduler.ts'
-import { machineTime } from '../../base/host/wall-clock.ts'
+import { steadyClock, type WallClock } from '../../base/host/wall-clock.ts'
 import type { PinFilter, PinPage } from './routes.ts'
 import type { PinImportLine, PinOperations, PinReads } from './types.ts'
 import type {
@@ -42,6 +42,7 @@ import { Repairer, type RepairPolicy } from './repairer.ts'
 import { Tracker, type Tracked } from './tracker/index.ts'
 import { untilPinned } from './wait.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
+import { restartClaims } from './timed-claims.ts'
 
 const SPACE_MS = 30_000
 const EXPIRY_MS = 5_000
@@ -62,13 +63,11 @@ export interface NodePinsInit {
   policy: RepairPolicy
   /** Bytes for blocks on this node. */
   measure: () => Promise<{ freeBytes: number; totalBytes: number }>
-  /** The time by which pins expire; the machine's clock unless told. */
-  now?: () => number
+  /** It defaults to the machine's clock. */
+  clock?: WallClock
   log: Log
   scheduler?: Scheduler
   onEvent?: (event: PinEvent) => void
-  /** The machine's time, Unix milliseconds. */
-  system?: () => number
   /** How many pins the tracker may queue in memory. */
   maxQueued?: number
 }
@@ -103,20 +102,20 @@ export class NodePins implements PinOperations, Service {
   #waiting = { queued: 0, failed: 0 }
 
   constructor(init: NodePinsInit) {
-    const { cell, mesh, content, local, pinsetIndex, proofs, log, measure, system = machineTime } = init
+    const { cell, mesh, content, local, pinsetIndex, proofs, log, measure, clock = steadyClock() } = init
     this.#init = init
     this.#tracker = new Tracker({
-      now: system,
+      now: clock.now,
       pins: local,
       fetch: ({ origins, members = [] }, onProblem) => content.fetch(origins, { members, onProblem }),
       onChange: (cid) => this.#trackerChanged(cid),
     })
-    const agreed = (this.#agreed = new AgreedPins({ cell, content, mesh, pinsetIndex, system }))
-    const applied = (this.#applied = new AgreedPins({ cell: asApplied(cell), content, mesh, pinsetIndex, system }))
+    const agreed = (this.#agreed = new AgreedPins({ cell, content, mesh, pinsetIndex, clock }))
+    const applied = (this.#applied = new AgreedPins({ cell: asApplied(cell), content, mesh, pinsetIndex, clock }))
     const hasBacklog = (): boolean => this.#reconciler.hasBacklog
-    this.#observer = new Observer({ cell, mesh, local, tracker: this.#tracker, hasBacklog, proofs, system })
+    this.#observer = new Observer({ cell, mesh, local, tracker: this.#tracker, hasBacklog, proofs, system: clock.now })
     this.#reconciler = new Reconciler({
-      now: system,
+      now: clock.now,
       cell,
       self: mesh.self,
       local,
@@ -131,7 +130,7 @@ export class NodePins implements PinOperations, Service {
     const countParked = (): Promise<number> => this.#countWaiting().then(() => this.#waiting.failed)
     this.#recovery = new Recovery({ cell, mesh, agreed, applied, local, tracker, reconciler, countParked })
     const onMoved = (reason: string): void => init.onEvent?.({ change: 'moved', reason })
-    this.#repairer = new Repairer({ ...init, observer: this.#observer, onMoved, now: system })
+    this.#repairer = new Repairer({ ...init, observer: this.#observer, onMoved, now: clock.now })
     this.#tasks = [
       { name: 'space', everyMs: SPACE_MS, run: () => reportSpace(cell, mesh.self, measure) },
       { name: 'expiry', everyMs: EXPIRY_MS, run: () => this.#expire() },
@@ -184,7 +183,7 @@ export class NodePins implements PinOperations, Service {
   /** For `doctor`. */
   async health(): Promise<PinHealth> {
     const cell = await cellHealth({ ...this.#init, isRepairing: this.#init.policy.enabled })
-    const { failed, underWay } = trackedHealth(this.#tracker, this.#init.system?.())
+    const { failed, underWay } = trackedHealth(this.#tracker, this.#init.clock?.now())
     failed.count += this.#waiting.failed
     underWay.count += this.#waiting.queued
     return { failed, underWay, cell }
@@ -371,10 +370,13 @@ export class NodePins implements PinOperations, Service {
   }
 
   async #expire(): Promise<void> {
-    const { cell, mesh, pinsetIndex, now = machineTime } = this.#init
+    const { cell, mesh, pinsetIndex, clock = steadyClock() } = this.#init
+    // The time is read first, so that a doubt that ends meanwhile expires nothing before it has been moved.
+    const now = clock.earliest()
+    await restartClaims({ cell, self: mesh.self }, clock)
     for (let round = 0; round < MAX_EXPIRY_ROUNDS && cell.isLeader; round++) {
-      const claims = await expireClaims({ cell, self: mesh.self }, now())
-      if (claims + (await expirePins(cell, pinsetIndex, now())) === 0) return
+      const claims = await expireClaims({ cell, self: mesh.self }, now)
+      if (claims + (await expirePins(cell, pinsetIndex, now)) === 0) return
     }
   }
 

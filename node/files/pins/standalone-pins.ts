@@ -2,7 +2,7 @@ import { CID } from 'multiformats/cid'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { LocalPins } from '../content/index.ts'
 import { Scheduler, type PeriodicTask, type ScheduledTasks } from '../../base/host/scheduler.ts'
-import { machineTime } from '../../base/host/wall-clock.ts'
+import { steadyClock, type WallClock } from '../../base/host/wall-clock.ts'
 import type {
   PinCopy,
   PinDocument,
@@ -42,6 +42,7 @@ import type { PinContent, PinMesh } from './ports.ts'
 import { Tracker, type Tracked } from './tracker/index.ts'
 import { untilPinned } from './wait.ts'
 import type { PinEvent } from './service.ts'
+import { beginPeriod, CLAIM_DEADLINES, withMovedExpiry } from './timed-claims.ts'
 
 const EXPIRY_MS = 5_000
 /** Local pins that are compared in one step. */
@@ -53,20 +54,18 @@ export interface OwnPinsInit {
   local: LocalPins
   /** The sublevel that only these pins use. */
   store: Sublevel
-  /** The time by which pins expire; the machine's clock unless told. */
-  now?: () => number
+  /** It defaults to the machine's clock. */
+  clock?: WallClock
   log: Log
   scheduler?: Scheduler
   onEvent?: (event: PinEvent) => void
-  /** The machine's time, Unix milliseconds. */
-  system?: () => number
 }
 
 /** The pins of a node that is in no cell (light, witness): it alone decides what it keeps. */
 export class OwnPins implements PinOperations, Service {
   readonly name = 'pins'
   readonly #init: OwnPinsInit
-  readonly #system: () => number
+  readonly #clock: WallClock
   readonly #tracker: Tracker
   readonly #tasks: readonly PeriodicTask[]
   #scheduled: ScheduledTasks | undefined
@@ -74,9 +73,9 @@ export class OwnPins implements PinOperations, Service {
 
   constructor(init: OwnPinsInit) {
     this.#init = init
-    this.#system = init.system ?? machineTime
+    this.#clock = init.clock ?? steadyClock()
     this.#tracker = new Tracker({
-      now: this.#system,
+      now: this.#clock.now,
       pins: init.local,
       fetch: ({ origins }, onProblem) => init.content.fetch(origins, { onProblem }),
       onChange: (cid) => this.#tell(cid),
@@ -119,14 +118,16 @@ export class OwnPins implements PinOperations, Service {
   }
 
   async health(): Promise<PinHealth> {
-    return { ...trackedHealth(this.#tracker, this.#system()), cell: undefined }
+    return { ...trackedHealth(this.#tracker, this.#clock.now()), cell: undefined }
   }
 
   async add(path: string, options: PinOptions, signal: AbortSignal): Promise<PinDocument> {
     refuseCopies(options)
     const cid = pinCidOf(await this.#init.content.resolve(path, signal))
-    const request = pinRequestOf(options, this.#system())
+    const period = beginPeriod(this.#clock)
+    const request = pinRequestOf(options, period.start)
     const pin = await this.#change(cid, (before) => withClaim(before, claimantFor(cid, request), request))
+    await period.note(cid, request.expires)
     return this.#document(cid, pin!)
   }
 
@@ -222,7 +223,7 @@ export class OwnPins implements PinOperations, Service {
         const imported = withImportedLine(
           before,
           { line, cid, row: oneCopy },
-          { now: this.#system(), follow: () => false },
+          { now: this.#clock.earliest(), follow: () => false },
         )
         note = imported.note
         return imported.pin
@@ -243,7 +244,7 @@ export class OwnPins implements PinOperations, Service {
       const before = known && claimedOf(cid, known)
       const after = change(before)
       if (after === before) return known
-      const pin = after && ownPinOf(cid, after, this.#system())
+      const pin = after && ownPinOf(cid, after, this.#clock.now())
       await (pin === undefined ? this.#drop(cid) : this.#put(cid, pin))
       return pin
     })
@@ -319,11 +320,14 @@ export class OwnPins implements PinOperations, Service {
   async #held(cid: string): Promise<Pick<PinCopy, 'status' | 'since'>> {
     const held = await this.#init.local.get(CID.parse(cid))
     const status = held?.state === 'pinned' ? 'pinned' : 'unexpectedly_unpinned'
-    return { status, since: timeOf(held?.since ?? this.#system()) }
+    return { status, since: timeOf(held?.since ?? this.#clock.now()) }
   }
 
   async #expire(): Promise<void> {
-    const now = (this.#init.now ?? machineTime)()
+    const now = this.#clock.earliest()
+    await this.#clock.deadlines.restart(CLAIM_DEADLINES, ({ key, deadline }, to) =>
+      this.#change(key, (pin) => withMovedExpiry(pin, deadline, to)),
+    )
     for await (const [cid, pin] of this.#all()) {
       if (claimedOf(cid, pin).claims.some(({ expires = Infinity }) => expires <= now))
         await this.#change(cid, (before) => before && withoutExpired(before, now))

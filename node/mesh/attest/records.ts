@@ -36,7 +36,7 @@ export async function agreeOn(node: NodeContext, key: string, value: Enrolment |
   for (const [old, text] of records.entries(cell.tree)) {
     const isOver = old.startsWith('member/')
       ? node.membership.isRevoked(old.slice('member/'.length), undefined)
-      : (parsed(roots, text)?.untilMs ?? 0) < node.clock.now()
+      : (parsed(roots, text)?.untilMs ?? 0) < node.clock.earliest()
     if (isOver && drop.push(old) === MAX_DROPPED) break
   }
   await cell.submit(requestOf(attestSet, { key, value: JSON.stringify(value), drop }))

@@ -65,7 +65,7 @@ function isRecent(at: number | undefined, now: number): boolean {
  * @throws {CodedError} E_CELL_CLOCK
  */
 export function refuseAhead(ownAheadMs: number): void {
-  if (ownAheadMs <= 0) return
+  if (ownAheadMs <= MAX_AHEAD_MS) return
   const minutes = Math.round(ownAheadMs / 60_000)
   throw new CodedError(
     'E_CELL_CLOCK',

@@ -30,4 +30,6 @@ export interface CellServiceInit {
   onFatal: (error: unknown) => void
   /** The machine's time, Unix milliseconds. */
   system?: () => number
+  /** How far the machine's clock has jumped ahead unconfirmed. The commands do not carry that jump. */
+  jumpMs?: () => number
 }

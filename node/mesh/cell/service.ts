@@ -288,7 +288,7 @@ export class NodeCell implements CellService {
     this.#commands = new Commands(cell, (ms) => this.observe.onCommit?.(ms), this.#init.commands, {
       now: this.#init.now,
       require: async (version, type) => {
-        refuseAhead(this.#ownAheadMs())
+        refuseAhead(this.#ownAheadMs() - (this.#init.jumpMs?.() ?? 0))
         await this.#versions.require(version, type)
       },
     })

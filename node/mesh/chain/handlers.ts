@@ -42,7 +42,7 @@ export function create(node: NodeContext): RunningFeature {
       serve(route.followRecovery, ({ params }) => recovery.follow(params.checkpoint)),
     ],
     checks: async () => [
-      ...(await checkMesh(node, node.clock.now())),
+      ...(await checkMesh(node, node.clock.earliest())),
       ...checkSites(node),
       ...checkRecovery(await recovery.status()),
     ],

@@ -43,12 +43,13 @@ export const register: Register = (program, io) => {
   })
 }
 
-function statusText({ time, state, boundMs, utcBoundMs, hostAheadMs, jumpMs }: TimeDocument): string {
+function statusText({ time, state, boundMs, utcBoundMs, hostAheadMs, jumpMs, behindMs }: TimeDocument): string {
   const bound = boundMs === null ? '(no bound)' : `± ${msText(boundMs)}`
   const utc = utcBoundMs === null ? 'UTC not vouched for' : `UTC ± ${msText(utcBoundMs)}`
   const jump = `This machine’s clock has jumped ${spanText(jumpMs)} ahead. If it is right, run \`kairos time trust\`.`
+  const back = `This machine’s clock has gone back ${spanText(behindMs)}. Set it, or run \`kairos time reset\` if it is right.`
   const first = `${time} ${bound}; ${utc}; this machine is ${aheadOrBehind(hostAheadMs)}`
-  return [first, ...STATE_NOTES[state], ...(jumpMs > 0 ? [jump] : [])].join('\n')
+  return [first, ...STATE_NOTES[state], ...(jumpMs > 0 ? [jump] : behindMs > 0 ? [back] : [])].join('\n')
 }
 
 function sourcesText(sources: readonly TimeSource[]): string {

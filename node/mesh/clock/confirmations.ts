@@ -17,8 +17,8 @@ export class Confirmations {
    * @param differenceMs - between the member's clock and this machine's
    * @param operators - the cells that the mesh has now
    */
-  heard(cell: string, differenceMs: number, operators: readonly string[]): boolean {
-    const agrees = Math.abs(differenceMs) < AGREEING_MS
+  heard(cell: string, differenceMs: number, operators: readonly string[], withinMs = AGREEING_MS): boolean {
+    const agrees = Math.abs(differenceMs) < withinMs
     if (cell === this.#ownCell) return agrees
     const others = operators.filter((other) => other !== this.#ownCell)
     if (others.includes(cell)) this.#agreeing.set(cell, agrees)

@@ -1,7 +1,12 @@
 import type { WallClock } from '../../base/host/wall-clock.ts'
+import { Doubts, type Doubt } from './doubts.ts'
 
 /** A clock that shows a time before this software existed was never set, so leaving that time is no jump. */
 const EARLIEST_MS = Date.UTC(2026, 0, 1)
+/** The clocks of a cell's members may differ by a minute, so a recorded time may be that far ahead. */
+export const TOLERATED_AHEAD_MS = 120_000
+/** While the machine's clock is behind, the counted time runs at this speed, so a small step back heals by itself. */
+const YIELDING_SPEED = 0.9
 
 export interface GuardedClockInit {
   /** The machine's clock, Unix milliseconds. */
@@ -10,54 +15,109 @@ export interface GuardedClockInit {
   monotonic: () => number
   /** The latest time that an earlier run trusted. */
   trustedMs: number | undefined
-  /** 0 trusts every jump. */
+  /** 0 trusts every jump ahead. */
   maxJumpMs: number
+  /** The doubts of earlier runs. */
+  doubts?: readonly Doubt[]
+  /** Called when a doubt begins or ends. It must not read the clock before it returns. */
+  onChange?: () => void
 }
 
 /**
- * The machine's clock, unless it has jumped far ahead. After such a jump the time goes on from the last trusted one, so
- * that nothing expires early and no future time gets into the cell, the chain or the journal.
+ * Knows two times: that of the machine's clock, and one that it counts on from the last trusted time. The time is in doubt
+ * while the machine's clock is far ahead of the counted time, or behind it.
  */
-export class GuardedClock implements WallClock {
-  /** `kairos chaos skew` adds this to `system`. It never reaches `now`, so nothing is recorded or expires by it. */
+export class GuardedClock implements Omit<WallClock, 'deadlines'> {
+  /** `kairos chaos skew` adds this to `system`. It reaches no other time, so nothing is recorded or expires by it. */
   skewMs = 0
+  readonly doubts: Doubts
   readonly #init: GuardedClockInit
-  /** The latest trusted time minus the monotonic time. It only grows, so a clock that was briefly behind can return. */
-  #offsetMs: number
+  #system: number
+  /** Only `trust` moves this time back. */
+  #counted: number
+  #readAt: number
+  /** How far a time that was heard during this doubt is ahead of the monotonic clock. */
+  #heardOffsetMs = -Infinity
 
   constructor(init: GuardedClockInit) {
     this.#init = init
-    this.#offsetMs = (init.trustedMs ?? init.system()) - init.monotonic()
+    this.#system = init.system()
+    this.#counted = init.trustedMs ?? this.#system
+    this.#readAt = init.monotonic()
+    this.doubts = new Doubts(init.doubts)
   }
 
-  readonly now = (): number => {
-    const [system, monotonic] = [this.#init.system(), this.#init.monotonic()]
-    const expected = this.#offsetMs + monotonic
-    if (this.#isJump(system, expected)) return Math.floor(expected)
-    if (system > expected) this.#offsetMs = system - monotonic
-    return system
+  readonly now = (): number => (this.#read() === 0 ? this.#system : Math.floor(this.#counted))
+
+  readonly earliest = (): number => (this.#read() > 0 ? Math.floor(this.#counted) : this.#system)
+
+  readonly latest = (): number => {
+    this.#read()
+    return Math.floor(Math.max(this.#system, this.#counted, this.#heardOffsetMs + this.#readAt))
   }
+
+  readonly cutoff = (periodMs: number): number => this.doubts.cutoff(this.earliest() - periodMs)
 
   readonly system = (): number => this.#init.system() + this.skewMs
 
+  get isInDoubt(): boolean {
+    return this.#read() !== 0
+  }
+
+  /** How far the machine's clock has jumped ahead of the trusted time, or 0. */
   get jumpMs(): number {
-    const [system, expected] = [this.#init.system(), this.trustedMs]
-    return this.#isJump(system, expected) ? system - expected : 0
+    return Math.max(0, this.#read())
+  }
+
+  /** How far the machine's clock is behind the trusted time, or 0 within the tolerance. */
+  get behindMs(): number {
+    return Math.max(0, -this.#read())
   }
 
   /** The latest time that was trusted, for the next run. */
   get trustedMs(): number {
-    this.now()
-    return Math.floor(this.#offsetMs + this.#init.monotonic())
+    this.#read()
+    return Math.floor(this.#counted)
   }
 
   /** Takes the machine's clock as right, whichever way it has jumped. */
   trust(): void {
-    this.#offsetMs = this.#init.system() - this.#init.monotonic()
+    this.#read()
+    this.#counted = this.#system
+    this.doubts.forgetAfter(this.#system)
+    this.#read()
   }
 
-  #isJump(system: number, expected: number): boolean {
-    const { maxJumpMs } = this.#init
-    return maxJumpMs > 0 && expected >= EARLIEST_MS && system - expected > maxJumpMs
+  /** Takes note of a time that the cell or the chain has recorded. It counts only if the machine's clock is behind it. */
+  recall(recordedMs: number): void {
+    this.#read()
+    if (recordedMs - this.#system > TOLERATED_AHEAD_MS) this.#counted = Math.max(this.#counted, recordedMs)
+  }
+
+  /** Adds another node's time to the known times, until the present doubt ends. */
+  hear(timeMs: number): void {
+    if (this.isInDoubt) this.#heardOffsetMs = Math.max(this.#heardOffsetMs, timeMs - this.#readAt)
+  }
+
+  /** Brings both times up to date. @returns how far the machine's clock is ahead (or behind) in doubt, and otherwise 0 */
+  #read(): number {
+    const { maxJumpMs, onChange } = this.#init
+    const monotonic = this.#init.monotonic()
+    const elapsedMs = monotonic - this.#readAt
+    const leadMs = Math.max(0, this.#counted - this.#system)
+    this.#counted += elapsedMs - Math.min(leadMs, (1 - YIELDING_SPEED) * elapsedMs)
+    this.#readAt = monotonic
+    this.#system = this.#init.system()
+    const aheadMs = this.#system - Math.floor(this.#counted)
+    const isInDoubt =
+      this.#counted >= EARLIEST_MS && (aheadMs < -TOLERATED_AHEAD_MS || (maxJumpMs > 0 && aheadMs > maxJumpMs))
+    if (!isInDoubt) this.#counted = Math.max(this.#counted, this.#system)
+    if (isInDoubt !== this.doubts.isOpen) {
+      if (isInDoubt) this.doubts.begin(Math.floor(this.#counted))
+      else this.doubts.end(this.#system)
+      this.#heardOffsetMs = -Infinity
+      onChange?.()
+    }
+    return isInDoubt ? aheadMs : 0
   }
 }

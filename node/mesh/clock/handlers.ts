@@ -7,6 +7,7 @@ import { recordedTimes, trustJump } from './jumps.ts'
 import { finiteOrNull } from './mesh/discipline.ts'
 import { listTimeSources, resetClock, showTime, stampTime, trustClock, type TimeDocument } from './routes.ts'
 import { preciseIso } from './text.ts'
+import { requireTrustedTime } from './verdicts.ts'
 
 export function create(node: NodeContext): RunningFeature {
   return {
@@ -14,6 +15,7 @@ export function create(node: NodeContext): RunningFeature {
       serve(showTime, () => documentOf(node)),
       serve(listTimeSources, () => ({ sources: node.use(clock).rows() })),
       serve(stampTime, async ({ params: { sha256, from }, signal }) => {
+        requireTrustedTime(node.clock)
         const { collectStamp } = await import('./collect-stamp.ts')
         const proof = await collectStamp(node, Uint8Array.from(Buffer.from(sha256, 'hex')), from, signal)
         return Readable.from([proof])
@@ -39,6 +41,7 @@ async function documentOf(node: NodeContext): Promise<TimeDocument> {
     system: iso(node.clock.system()),
     trusted: iso(node.clock.now()),
     jumpMs: node.clock.jumpMs,
+    behindMs: node.clock.behindMs,
     cell: cell === 0 ? null : iso(cell),
     chain: chain === 0 ? null : iso(chain),
   }

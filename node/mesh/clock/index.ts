@@ -1,3 +1,4 @@
 // What other features may import from this one.
 export { spanText } from './span-text.ts'
-export { TOLERATED_AHEAD_MS } from './verdicts.ts'
+export { TOLERATED_AHEAD_MS } from './guarded-clock.ts'
+export { requireTrustedTime } from './verdicts.ts'

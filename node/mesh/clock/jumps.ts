@@ -1,51 +1,79 @@
 import { randomBytes } from 'node:crypto'
 import { requestOf, timeOf, timeReset } from '../../../consensus/cell-state/index.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import type { PeerStatus } from '../../../protocols/status/index.ts'
 import { bad, good, type Finding } from '../../base/host/findings.ts'
 import type { EarlyContext } from '../../base/host/node-context.ts'
 import { Confirmations } from './confirmations.ts'
+import { TOLERATED_AHEAD_MS } from './guarded-clock.ts'
 import { spanText } from './span-text.ts'
-import { aheadText, jumpText, RESET_REMEDY, TOLERATED_AHEAD_MS, TRUST_REMEDY } from './verdicts.ts'
+import { aheadText, doubtOf, RESET_REMEDY } from './verdicts.ts'
 
-/** Reports a large jump of the machine's clock, lets other members confirm it, and prepares `time reset`. */
+/** Reports a doubt about the time, lets other members end it, and prepares `time reset`. */
 export function watchJumps(node: EarlyContext): void {
   const { clock, metrics } = node
-  const gauge = metrics.gauge('kairos_clock_untrusted_jump_seconds', 'How far the clock has jumped ahead unconfirmed')
-  metrics.beforeScrape(() => gauge.set(clock.jumpMs / 1000))
+  const log = node.log.forComponent('kairos:clock')
+  const jump = metrics.gauge('kairos_clock_untrusted_jump_seconds', 'How far the clock has jumped ahead unconfirmed')
+  const doubted = metrics.gauge('kairos_clock_in_doubt_ratio', '1 while the time is in doubt')
+  metrics.beforeScrape(() => {
+    jump.set(clock.jumpMs / 1000)
+    doubted.set(Number(clock.isInDoubt))
+  })
   clock.onReset(() => resetCell(node))
   clock.onReset(() => node.mesh.recovery.rewind())
-  if (clock.jumpMs > 0) node.log.forComponent('kairos:clock').warn(jumpText(clock), { hint: TRUST_REMEDY })
+  const tell = (): void => {
+    const doubt = doubtOf(clock)
+    if (doubt === undefined) log.info('the time is no longer in doubt')
+    else log.warn(doubt.message, { hint: doubt.hint })
+  }
+  if (clock.isInDoubt) tell()
+  clock.onChange(tell)
+  recallRecorded(node)
   // A database that cannot be written stops the node by itself.
   whenConfirmed(node, (by) => void trustJump(node, by).catch(() => undefined))
 }
 
-/** @returns what was done */
-export async function trustJump({ clock, log }: EarlyContext, by: string): Promise<string[]> {
-  const { jumpMs } = clock
-  if (jumpMs === 0) return []
+/** After a crash, a restore or a long absence, the cell knows a later time than the clock has stored. */
+export function recallRecorded(node: EarlyContext): void {
+  const { clock } = node
+  const { cell } = recordedTimes(node)
+  clock.recall(cell)
+  // The cell's time stands still while the clock is behind it, and whatever the cell records gets that time.
+  if (cell > 0 && clock.behindMs > 0) clock.doubts.reachBack(cell)
+}
+
+/** @returns what was done @throws {CodedError} E_CLOCK_AHEAD */
+export async function trustJump(node: EarlyContext, by: string): Promise<string[]> {
+  const { clock, log } = node
+  const { jumpMs, behindMs } = clock
+  if (!clock.isInDoubt) return []
+  const objection = behindMs > 0 ? recordedAhead(node) : undefined
+  if (objection !== undefined) throw new CodedError('E_CLOCK_AHEAD', objection, { hint: RESET_REMEDY })
   clock.trust()
-  log.forComponent('kairos:clock').info('the jump of the clock is confirmed', { jumpMs, by })
+  log.forComponent('kairos:clock').info('the jump of the clock is confirmed', { jumpMs: jumpMs - behindMs, by })
   await clock.save()
-  return [`The node now trusts the clock, which had jumped ${spanText(jumpMs)} ahead.`]
+  const change = jumpMs > 0 ? `jumped ${spanText(jumpMs)} ahead` : `gone back ${spanText(behindMs)}`
+  return [`The node now trusts the clock, which had ${change}.`]
 }
 
 function whenConfirmed({ clock, network, membership, mesh }: EarlyContext, confirmed: (by: string) => void): void {
   const confirmations = new Confirmations(membership.self.cell)
-  const heard = (peerId: string, time: number): void => {
-    if (clock.jumpMs === 0) return confirmations.forget()
-    const member = membership.member(peerId)
+  const heard = (peerId: string, { time, heads }: PeerStatus): void => {
+    const member = clock.isInDoubt ? membership.member(peerId) : undefined
+    // Machines that lose power together boot with the same old date, so they must not confirm each other.
+    if (member === undefined || member.allow !== undefined || heads['clock'] === 'behind') return
+    if (member.cell === membership.self.cell && heads['clock'] === undefined) clock.hear(time)
     const operators = mesh.state.operators.map(({ cell }) => cell)
-    if (
-      member !== undefined &&
-      member.allow === undefined &&
-      confirmations.heard(member.cell, time - clock.system(), operators)
-    )
-      confirmed(member.name || peerId)
+    // A member that shows the time from which this clock went back must not count as agreeing.
+    const withinMs = clock.behindMs > 0 ? TOLERATED_AHEAD_MS / 2 : undefined
+    if (confirmations.heard(member.cell, time - clock.system(), operators, withinMs)) confirmed(member.name || peerId)
   }
-  network.events.on('status', ({ peerId, status }) => heard(peerId, status.time))
+  clock.onChange(() => confirmations.forget())
+  network.events.on('status', ({ peerId, status }) => heard(peerId, status))
   // Some members have connected while the node was starting.
   for (const peer of network.libp2p.getPeers()) {
     const status = network.status(peer.toString())
-    if (status !== undefined) heard(peer.toString(), status.time)
+    if (status !== undefined) heard(peer.toString(), status)
   }
 }
 
@@ -66,12 +94,17 @@ export function recordedTimes({ cellState, mesh }: EarlyContext): { cell: number
   }
 }
 
-export function checkJump(node: EarlyContext): Finding {
-  const { clock } = node
-  if (clock.jumpMs > 0) return bad('clock', jumpText(clock), TRUST_REMEDY)
+function recordedAhead(node: EarlyContext): string | undefined {
   for (const [what, time] of Object.entries(recordedTimes(node))) {
-    const aheadMs = time - clock.now()
-    if (aheadMs > TOLERATED_AHEAD_MS) return bad('clock', aheadText(`the ${what}`, aheadMs), RESET_REMEDY)
+    const aheadMs = time - node.clock.earliest()
+    if (aheadMs > TOLERATED_AHEAD_MS) return aheadText(`the ${what}`, aheadMs)
   }
-  return good('clock', 'has not jumped')
+  return undefined
+}
+
+export function checkJump(node: EarlyContext): Finding {
+  const doubt = doubtOf(node.clock)
+  if (doubt !== undefined) return bad('clock', doubt.message, doubt.hint)
+  const ahead = recordedAhead(node)
+  return ahead === undefined ? good('clock', 'has not jumped') : bad('clock', ahead, RESET_REMEDY)
 }

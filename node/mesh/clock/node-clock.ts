@@ -1,41 +1,77 @@
-import { machineTime } from '../../base/host/wall-clock.ts'
+import { machineTime, type WallClock } from '../../base/host/wall-clock.ts'
 import type { Sublevel } from '../../base/storage/sublevel.ts'
-import { GuardedClock } from './guarded-clock.ts'
-import { TOLERATED_AHEAD_MS } from './verdicts.ts'
+import { StoredDeadlines } from './deadlines.ts'
+import type { Doubt } from './doubts.ts'
+import { GuardedClock, TOLERATED_AHEAD_MS, type GuardedClockInit } from './guarded-clock.ts'
 
 const KEY = 'trusted'
+const DOUBTS_KEY = 'doubts'
 /** A crash makes the downtime look longer by at most this much. */
 const SAVE_EVERY_MS = 3_600_000
 
 /** @param toleratedMs - a recorded time that is no further ahead than this is left alone */
 type ResetStep = (toleratedMs: number) => Promise<string | undefined>
 
-/** The guarded clock of a node. It remembers the last trusted time from one run to the next. */
-export class NodeClock extends GuardedClock {
+/** The guarded clock of a node. It remembers the last trusted time and its doubts from one run to the next. */
+export class NodeClock extends GuardedClock implements WallClock {
+  readonly deadlines: StoredDeadlines
   readonly #store: Sublevel
   readonly #resetSteps: ResetStep[] = []
+  readonly #listeners: (() => void)[] = []
   readonly #timer: NodeJS.Timeout
+  #remembered = { second: 0, saved: Promise.resolve() }
 
-  private constructor(store: Sublevel, trustedMs: number | undefined, maxJumpMs: number, system: () => number) {
-    super({ system, monotonic: () => performance.now(), trustedMs, maxJumpMs })
+  private constructor(store: Sublevel, init: Omit<GuardedClockInit, 'monotonic'>) {
+    super({ ...init, monotonic: () => performance.now(), onChange: () => queueMicrotask(() => this.#changed()) })
     this.#store = store
+    this.deadlines = new StoredDeadlines(store, this)
     // A database that cannot be written stops the node by itself.
-    this.#timer = setInterval(() => void this.save().catch(() => undefined), SAVE_EVERY_MS).unref()
+    const tend = (): void => void Promise.allSettled([this.save(), this.deadlines.forgetPassed()])
+    this.#timer = setInterval(tend, SAVE_EVERY_MS).unref()
   }
 
   static async open(store: Sublevel, maxJumpMs: number, system = machineTime): Promise<NodeClock> {
-    const stored = Number(Buffer.from((await store.get(KEY)) ?? []).toString())
-    const clock = new NodeClock(store, stored > 0 ? stored : undefined, maxJumpMs, system)
+    const textOf = async (key: string): Promise<string> => Buffer.from((await store.get(key)) ?? []).toString()
+    const stored = Number(await textOf(KEY))
+    const doubts = JSON.parse((await textOf(DOUBTS_KEY)) || '[]') as Doubt[]
+    const clock = new NodeClock(store, { trustedMs: stored > 0 ? stored : undefined, doubts, maxJumpMs, system })
+    if (doubts.length > 0) await clock.deadlines.open()
     await clock.save({ sync: stored === 0 })
     return clock
   }
 
   async save({ sync = true } = {}): Promise<void> {
-    await this.#store.put(KEY, Buffer.from(String(this.trustedMs)), { sync })
+    const rows: [string, unknown][] = [[KEY, this.trustedMs]]
+    if (this.doubts.all.length > 0) rows.push([DOUBTS_KEY, this.doubts.all])
+    const writes = rows.map(([key, value]) => ({
+      type: 'put' as const,
+      key,
+      value: Buffer.from(JSON.stringify(value)),
+    }))
+    await this.#store.batch(writes, { sync })
+  }
+
+  /** Makes sure that the next run knows that the present second has come. It writes at most once in each second. */
+  remember(): Promise<void> {
+    const second = Math.floor(this.trustedMs / 1000)
+    if (second !== this.#remembered.second)
+      this.#remembered = { second, saved: this.save({ sync: false }).catch(() => undefined) }
+    return this.#remembered.saved
+  }
+
+  /** @param listener - is called when a doubt has begun or ended */
+  onChange(listener: () => void): void {
+    this.#listeners.push(listener)
+  }
+
+  #changed(): void {
+    void this.save().catch(() => undefined)
+    for (const listener of this.#listeners) listener()
   }
 
   async close(): Promise<void> {
     clearInterval(this.#timer)
+    this.#listeners.length = 0
     await this.save({ sync: false }).catch(() => undefined)
   }
 

@@ -15,8 +15,9 @@ const timeDocument = z
     utcBoundMs: msOrNull.describe('The most by which this time differs from UTC; null if that is not vouched for'),
     hostAheadMs: z.number().describe('How far the clock of the machine is ahead of mesh time'),
     system: isoTime.describe('What the clock of the machine shows'),
-    trusted: isoTime.describe('The time that the node uses for records and expiry'),
+    trusted: isoTime.describe('The time that the node uses for records'),
     jumpMs: z.number().describe('How far the clock has jumped ahead without confirmation; 0 while it is trusted'),
+    behindMs: z.number().describe('How far the clock has gone back without confirmation; 0 while it is trusted'),
     cell: isoTime.nullable().describe('The latest time that the cell has recorded'),
     chain: isoTime.nullable().describe('The time of the latest epoch'),
   })

@@ -1,18 +1,22 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import type { WallClock } from '../../base/host/wall-clock.ts'
+import { TOLERATED_AHEAD_MS, type GuardedClock } from './guarded-clock.ts'
 import { spanText } from './span-text.ts'
 
-/** The clocks of a cell's members may differ by a minute, so a recorded time may be that far ahead. */
-export const TOLERATED_AHEAD_MS = 120_000
-
-export const TRUST_REMEDY =
+const TRUST_REMEDY =
   'If the clock is right, run `kairos time trust`. Otherwise set the clock; the node has recorded nothing with it.'
 export const RESET_REMEDY =
-  'Check the clock of this machine. If it is right, another clock was once ahead: run `kairos time reset`.'
+  'Set the clock of this machine. If it is right already, a clock was once ahead: run `kairos time reset`.'
 
-export function jumpText({ jumpMs, system, now }: WallClock): string {
-  const [shown, used] = [system(), now()].map((ms) => new Date(ms).toISOString())
-  return `the clock has jumped ${spanText(jumpMs)} ahead to ${shown}; until that is confirmed the node goes on from ${used}`
+/** Describes the doubt about the time and its remedy. @returns undefined while the time is trusted */
+export function doubtOf(clock: GuardedClock): { message: string; hint: string } | undefined {
+  if (!clock.isInDoubt) return undefined
+  const { jumpMs, behindMs } = clock
+  const [shown, counted] = [clock.system(), clock.now()].map((ms) => new Date(ms).toISOString())
+  const change = jumpMs > 0 ? `jumped ${spanText(jumpMs)} ahead` : `gone back ${spanText(behindMs)}`
+  return {
+    message: `the time is in doubt: the clock has ${change}, from ${counted} to ${shown}`,
+    hint: jumpMs > 0 ? TRUST_REMEDY : RESET_REMEDY,
+  }
 }
 
 export function aheadText(what: string, aheadMs: number): string {
@@ -20,14 +24,15 @@ export function aheadText(what: string, aheadMs: number): string {
 }
 
 /**
- * A ticket that is made under a wrong time would be expired at once, or valid for far too long.
+ * A ticket or a token that is made under a wrong time would be expired at once, or valid for far too long. A stamp would lie.
  *
  * @param cellTime - the latest time that the cell has recorded
  * @throws {CodedError} E_CLOCK_UNTRUSTED, E_CLOCK_AHEAD
  */
-export function requireTrustedTime(clock: WallClock, cellTime: number): void {
-  if (clock.jumpMs > 0) throw new CodedError('E_CLOCK_UNTRUSTED', jumpText(clock), { hint: TRUST_REMEDY })
-  const aheadMs = cellTime - clock.now()
-  if (aheadMs > TOLERATED_AHEAD_MS)
+export function requireTrustedTime(clock: GuardedClock, cellTime = 0): void {
+  const aheadMs = cellTime - clock.earliest()
+  if (clock.jumpMs === 0 && aheadMs > TOLERATED_AHEAD_MS)
     throw new CodedError('E_CLOCK_AHEAD', aheadText('the cell', aheadMs), { hint: RESET_REMEDY })
+  const doubt = doubtOf(clock)
+  if (doubt !== undefined) throw new CodedError('E_CLOCK_UNTRUSTED', doubt.message, { hint: doubt.hint })
 }

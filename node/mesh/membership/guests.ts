@@ -22,7 +22,7 @@ export class Guests {
   async start(): Promise<void> {
     const { membership, network, config, clock } = this.#node
     if (config.network.relay.enabled !== false) {
-      const relay = new GuestRelay({ libp2p: network.libp2p, membership, now: clock.system })
+      const relay = new GuestRelay({ libp2p: network.libp2p, membership, now: clock.latest })
       membership.host.forward = (request, signal) => relay.forward(request, signal)
     }
     if (membership.self.role !== 'full') return

@@ -9,13 +9,14 @@ import { MeshRevocations } from './revocations.ts'
 import { createMembership, type Membership } from './membership.ts'
 import { ROLES } from '../../base/host/roles.ts'
 import type { Sublevel } from '../../base/storage/sublevel.ts'
+import type { WallClock } from '../../base/host/wall-clock.ts'
 
 export interface IdentityInit {
   paths: Paths
   privateKey: Ed25519PrivateKey
   config: Config
   store: Sublevel
-  now: () => number
+  clock: WallClock
   /** Admission consults the cell in the roles that take part in one. */
   cell: Promise<CellRecord>
   fatal: (error: unknown) => void
@@ -28,13 +29,13 @@ export interface IdentityInit {
  * membership files
  */
 export async function openIdentity(init: IdentityInit): Promise<Membership> {
-  const { paths, privateKey, config, store, now, cell, fatal } = init
+  const { paths, privateKey, config, store, clock, cell, fatal } = init
   const membership = createMembership({
     privateKey,
     ...(await requireMembership(paths)),
     name: config.name,
     store,
-    now,
+    clock,
     fatal,
     asksPeers: true,
     revocations: await MeshRevocations.open(store),

@@ -45,7 +45,7 @@ import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.
 import { shellWord } from '../../base/cli/text.ts'
 import { declareFormat, writableVersion } from '../../base/host/trial.ts'
 import type { TpmGate } from '../../base/host/feature.ts'
-import { machineTime } from '../../base/host/wall-clock.ts'
+import { steadyClock, type WallClock } from '../../base/host/wall-clock.ts'
 import type { InviteDocument, InviteRequest } from './routes.ts'
 import type { CellRecord } from './cell-record.ts'
 import { chainTo } from './chain-to.ts'
@@ -70,6 +70,8 @@ export interface MembershipInit {
   name: string
   /** Unix milliseconds. */
   now?: () => number
+  /** The clock of a running node, which replaces `now`. */
+  clock?: WallClock
   /** Told when the ticket ledger could not be written: the node must stop. */
   fatal?: (error: unknown) => void
   /** On a full node, the cell decides who joins as soon as it runs. Without a cell this node decides alone. */
@@ -108,7 +110,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
   readonly #key: Ed25519PrivateKey
   readonly #chain: Certificate[]
   readonly #name: string
-  readonly #now: () => number
+  readonly #clock: WallClock
   readonly #ledger: TicketLedger
   readonly #cell: Promise<CellRecord> | undefined
   #record: CellRecord | undefined
@@ -127,10 +129,16 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     this.#key = init.privateKey
     this.#chain = init.chain
     this.#name = init.name
-    this.#now = init.now ?? machineTime
+    this.#clock = init.clock ?? steadyClock(init.now)
     this.genesis = parseGenesis(init.genesis)
     this.meshId = meshIdOf(this.genesis)
-    this.self = checkChain(this.genesis, init.chain, peerIdFromPrivateKey(init.privateKey), this.#now(), () => true)
+    this.self = checkChain(
+      this.genesis,
+      init.chain,
+      peerIdFromPrivateKey(init.privateKey),
+      this.#clock.now(),
+      () => true,
+    )
     this.#fatal = init.fatal ?? (() => undefined)
     this.#ledger = new TicketLedger(init.store, this.#fatal)
     this.#revocations = init.revocations
@@ -174,7 +182,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
 
   /** @returns the founder or admitted member with this id; undefined for strangers, expired and revoked ones */
   member(peerId: PeerId | string): Member | undefined {
-    const known = this.#known.get(peerId.toString(), this.#now())
+    const known = this.#known.get(peerId.toString(), this.#clock.latest())
     return known === undefined || this.isRevoked(known.peerId, known.cell) ? undefined : known
   }
 
@@ -194,7 +202,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
       const isGranted = (issuer: string) => this.#isGranted(issuer, this.self.cell)
       const chain = [...chainTo(this.genesis, certificate.issuer, certificateOf, isGranted), certificate]
       this.#requireStanding(peerId, chain)
-      const member = checkChain(this.genesis, chain, peerIdFromString(peerId), this.#now(), this.#isGranted)
+      const member = checkChain(this.genesis, chain, peerIdFromString(peerId), this.#clock.latest(), this.#isGranted)
       this.#known.add(member, optionalExpiry(chain).expires)
       return member
     })
@@ -202,7 +210,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
 
   /** Founders and all members admitted so far that are still remembered, this node included. */
   members(): Member[] {
-    return this.#known.all(this.#now()).filter(({ peerId, cell }) => !this.isRevoked(peerId, cell))
+    return this.#known.all(this.#clock.latest()).filter(({ peerId, cell }) => !this.isRevoked(peerId, cell))
   }
 
   /** Adopts the chain's revocations. It is called at the start and after each epoch. */
@@ -212,7 +220,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     const { added, stored } = this.#revocations?.take(record) ?? { added: [], stored: Promise.resolve() }
     stored.catch(this.#fatal)
     for (const detail of added) {
-      const { cell = detail.cell } = this.#known.get(detail.peerId, this.#now()) ?? {}
+      const { cell = detail.cell } = this.#known.get(detail.peerId, this.#clock.now()) ?? {}
       if (cell === detail.cell) this.safeDispatchEvent('revoked', { detail })
     }
   }
@@ -231,7 +239,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     const mark = await this.#prepareToGive(grant)
     const { requireTpm } = request
     const tpm = requireTpm === undefined ? undefined : await (await this.tpmGate()).publish(requireTpm, seconds)
-    const terms = { mesh: this.meshId, issuer: this.self.peerId, expires: this.#now() + seconds * 1000 }
+    const terms = { mesh: this.meshId, issuer: this.self.peerId, expires: this.#clock.now() + seconds * 1000 }
     const needsPass = addresses.some((address) => address.includes('/p2p-circuit'))
     const pass = needsPass ? [passEntry(await issuePass(this.#key, terms))] : []
     const ticket = await issueTicket(this.#key, {
@@ -306,13 +314,13 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     this.#requireToFollow(hello)
     const issued = await this.#redeem(ticket, remote, hello)
     const certificate = [...this.#chainAbove(issued, ticket), issued]
-    const member = checkChain(this.genesis, certificate, remote, this.#now(), this.#isGranted)
+    const member = checkChain(this.genesis, certificate, remote, this.#clock.latest(), this.#isGranted)
     return { member, ...optionalExpiry(certificate), welcome: { certificate, genesis: this.genesis } }
   }
 
   /** Like `checkChain`. If the first issuer is neither a founder nor a known grantee, its cell is asked about it. */
   async #memberBy(chain: readonly Certificate[], remote: PeerId): Promise<Member> {
-    const check = (isGranted: IsGranted) => checkChain(this.genesis, chain, remote, this.#now(), isGranted)
+    const check = (isGranted: IsGranted) => checkChain(this.genesis, chain, remote, this.#clock.latest(), isGranted)
     try {
       return check(this.#isGranted)
     } catch (error) {
@@ -375,8 +383,11 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     const grant = { cell: ticket.cell, role: ticket.role, rights: ticket.rights, ...optionalLimit(ticket) }
     this.#requireToGive(grant)
     const subject = remote.toString()
-    const now = this.#now()
-    if (ticket.expires > now + MAX_AHEAD_MS) throw refuse('E_TICKET_RIGHTS', 'it is for longer than a ticket may be')
+    const now = this.#clock.now()
+    // The cell judges by its own time, which lags in a doubt.
+    if (this.#clock.isInDoubt && ticket.expires <= this.#clock.latest()) throw refuse('E_TICKET_EXPIRED')
+    if (ticket.expires > this.#clock.latest() + MAX_AHEAD_MS)
+      throw refuse('E_TICKET_RIGHTS', 'it is for longer than a ticket may be')
     const enrol = ticket.tpm === undefined ? undefined : await (await this.tpmGate()).check(ticket, subject, tpm)
     const certificate = () =>
       issueCertificate(this.#key, {
@@ -425,7 +436,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
   #issuerOf({ issuer, chain }: Ticket): Member {
     try {
       this.#requireStanding(issuer, chain)
-      return checkChain(this.genesis, chain, peerIdFromString(issuer), this.#now(), this.#isGranted)
+      return checkChain(this.genesis, chain, peerIdFromString(issuer), this.#clock.latest(), this.#isGranted)
     } catch (error) {
       throw refuse('E_TICKET_RIGHTS', `its issuer: ${messageOf(error)}`)
     }
@@ -454,7 +465,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
 
   /** Also checks that this node is still a member, because a former member's signature is worthless. */
   #requireToGive(grant: Grant): void {
-    checkChain(this.genesis, this.#chain, peerIdFromPrivateKey(this.#key), this.#now(), () => true)
+    checkChain(this.genesis, this.#chain, peerIdFromPrivateKey(this.#key), this.#clock.now(), () => true)
     const isGranted = this.#record?.isGranted(this.self.peerId) === true
     if (isGranted && brokenBy(this.genesis, granteeIn(this.self.cell), grant) === undefined) return
     if (brokenBy(this.genesis, this.self, grant) !== undefined) throw refuse('E_TICKET_RIGHTS')

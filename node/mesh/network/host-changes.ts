@@ -39,7 +39,8 @@ export class HostChanges implements Service {
 
   look(): void {
     const [before, now] = [this.#addresses, this.#init.now()]
-    const hasSlept = now - this.#lookedAt >= SLEEP_MS
+    // A clock that is set back counts too, because the pauses between dials are measured with it.
+    const hasSlept = Math.abs(now - this.#lookedAt) >= SLEEP_MS
     this.#lookedAt = now
     this.#addresses = this.#read()
     const lost = new Set([...before].filter((address) => !this.#addresses.has(address)))

@@ -124,7 +124,8 @@ export class StatusService implements Service {
       const ageMs = machineTime() - (this.#heardMs.get(connection) ?? connection.timeline.open)
       const isAsker = connection.direction === 'outbound' && this.#init.isLowPower !== true
       const dueMs = isAsker ? STATUS_INTERVAL_MS : 2 * STATUS_INTERVAL_MS
-      if (ageMs >= dueMs) void this.#ask(connection)
+      // The age is negative after the clock was set back.
+      if (Math.abs(ageMs) >= dueMs) void this.#ask(connection)
     }
   }
 

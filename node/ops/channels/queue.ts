@@ -26,6 +26,8 @@ interface Line {
 export interface QueueInit {
   store: Sublevel
   now(): number
+  /** When the last doubt about the time ended. A message that has waited through it gets a whole day from then. */
+  knownSince?: () => number
   /** It must not throw. */
   deliver(message: Envelope, signal: AbortSignal): Promise<Failure | undefined>
   onDropped(message: Envelope, reason: string): void
@@ -131,9 +133,9 @@ export class Queue {
 
   /** @returns undefined once the message is delivered, or the reason for giving up */
   async #insist(line: Line, entry: Entry): Promise<string | undefined> {
-    const { now, deliver } = this.#init
+    const { now, knownSince, deliver } = this.#init
     const { signal } = this.#stopped
-    const leftMs = (): number => entry.message.createdMs + KEEP_MS - now()
+    const leftMs = (): number => Math.max(entry.message.createdMs, knownSince?.() ?? 0) + KEEP_MS - now()
     for (let attempt = 0; leftMs() > 0 && line.entries[0] === entry && !signal.aborted; attempt++) {
       const pause = (line.pause = new AbortController())
       const failure = await deliver(entry.message, signal)

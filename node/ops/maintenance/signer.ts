@@ -3,6 +3,7 @@ import { sign } from '../../../protocols/shared/signature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { QueryAnswer } from '../../base/host/query-topic.ts'
 import { isOfCell } from '../../mesh/membership/index.ts'
+import { requireTrustedTime } from '../../mesh/clock/index.ts'
 import { alertsOf, ownAlerts } from './alerts.ts'
 import { reportOwnCell, type CellReport } from './cell-report.ts'
 import { nodeSource } from './node-source.ts'
@@ -64,6 +65,7 @@ export class Signer {
 
   async #report(signal: AbortSignal): Promise<Timed> {
     const node = this.#node
+    requireTrustedTime(node.clock)
     const report = await reportOwnCell(nodeSource(node, signal), (member) => alertsOf(node, member, signal))
     return { ...report, time: node.clock.now() }
   }

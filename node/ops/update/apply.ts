@@ -1,6 +1,6 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import { claimUntil } from '../../files/pins/index.ts'
+import { beginPeriod, claimUntil } from '../../files/pins/index.ts'
 import { PAUSE_ADVICE, stable } from '../maintenance/index.ts'
 import type { Board } from './board.ts'
 import { updateSet } from './commands.ts'
@@ -55,7 +55,8 @@ export async function applyRelease(updates: Updates, request: ApplyRequest, sign
     begin(view, { cid, version: signed }, terms)
   })
   if (node.cellState !== undefined) {
-    const claim = { by: 'update', name: `kairos ${version}`, expires: node.clock.now() + PINNED_MS }
+    const period = beginPeriod(node.clock)
+    const claim = { by: 'update', name: `kairos ${version}`, expires: period.start + PINNED_MS, period }
     await claimUntil({ cell: node.cellState, self: node.membership.self.peerId }, [cid], claim)
   }
   if ((await isStillDue?.()) === false) return

@@ -265,7 +265,7 @@ export class RunningJournal {
   }
 
   readonly #keptFrom = (): number =>
-    this.#config.keep_s === 0 ? 0 : this.#node.clock.now() - this.#config.keep_s * 1000
+    this.#config.keep_s === 0 ? 0 : this.#node.clock.cutoff(this.#config.keep_s * 1000)
 
   async #startCopies(copies: 'cell' | 'mesh'): Promise<void> {
     const { network, membership, privateKey, judge, log } = this.#node
@@ -273,14 +273,18 @@ export class RunningJournal {
       copies === 'cell' ? isOfCell(membership, peer, MEMBERS) : membership.member(peer) !== undefined
     const isDue = sparingLowPower(network)
     this.#copies = new JournalCopies({
-      now: this.#node.clock.system,
+      now: this.#node.clock.now,
       libp2p: network.libp2p,
       meshId: membership.meshId,
       origin: originOf(membership.meshId, membership.self.peerId),
       sign: (message) => privateKey.sign(message),
       database: this.#database,
       isWitness: copies === 'mesh',
-      peers: () => network.libp2p.getPeers().filter(isFollowed).filter(isDue),
+      // A witness signs the time at which it saw a head, so it waits until it knows the time.
+      peers: () =>
+        copies === 'mesh' && this.#node.clock.isInDoubt
+          ? []
+          : network.libp2p.getPeers().filter(isFollowed).filter(isDue),
       keptFrom: this.#keptFrom,
       nameOf: (peerId) => this.#nameOf(peerId),
       say: (said) => this.#journal.say(said),

@@ -30,7 +30,7 @@ export function create({ store, history, clock, config }: NodeContext): RunningF
   }
   async function run(_signal: AbortSignal, slice: Slice): Promise<void> {
     await addNew(slice)
-    for (const one of all()) await one.prune(clock.now(), slice)
+    for (const one of all()) await one.prune(clock.cutoff, slice)
   }
   return {
     provides: {

@@ -65,9 +65,13 @@ export class Rollups {
     }
   }
 
-  async prune(now: number, slice: Slice): Promise<void> {
+  async prune(cutoff: (periodMs: number) => number, slice: Slice): Promise<void> {
     for (const step of ['minute', 'hour'] as const) {
-      const range = { gte: this.#key(step, 0), lt: this.#key(step, now - STEPS[step].keptMs), limit: PRUNED_AT_ONCE }
+      const range = {
+        gte: this.#key(step, 0),
+        lt: this.#key(step, Math.max(0, cutoff(STEPS[step].keptMs))),
+        limit: PRUNED_AT_ONCE,
+      }
       for (let count = PRUNED_AT_ONCE; count === PRUNED_AT_ONCE; await slice()) {
         const removals: Write[] = []
         for await (const key of this.#store.keys(range)) removals.push({ type: 'del', key })

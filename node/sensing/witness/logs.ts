@@ -27,6 +27,8 @@ export interface LogsInit {
   sign: (message: Uint8Array) => Promise<Uint8Array> | Uint8Array
   rows: Sublevel
   now: () => number
+  /** Throws while the time is in doubt, because a cosignature states the time. */
+  requireTime?: () => void
   tell: (event: { state: 'signed' | 'rewritten'; origin: string; size: number; root: string }) => void
 }
 
@@ -87,6 +89,7 @@ export class WitnessedLogs {
     const known = this.#check(parsed)
     if (old !== known.head.size) return { known: known.head.size }
     this.#compare(known, parsed)
+    this.#init.requireTime?.()
     const time = this.#init.now()
     const isLater = secondsOf(time) !== secondsOf(known.checkedAt ?? 0)
     known.checkedAt = time

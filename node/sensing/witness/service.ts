@@ -12,6 +12,7 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import { text } from '../../base/http/answer.ts'
 import { serve } from '../../base/http/serve.ts'
 import { originOf } from '../journal/index.ts'
+import { requireTrustedTime } from '../../mesh/clock/index.ts'
 import type { WitnessConfig } from './config.ts'
 import { WitnessedLogs, type LogsInit } from './logs.ts'
 import * as route from './routes.ts'
@@ -31,7 +32,8 @@ export function create(node: NodeContext, config: WitnessConfig): RunningFeature
       // The journal records the event, so this node's cosignatures are themselves logged and signed.
       const tell: LogsInit['tell'] = (event) => events.publish('log', event)
       const rows = node.store('witness')
-      logs = await WitnessedLogs.open({ keys: keysOf(config), own, sign, rows, now: node.clock.now, tell })
+      const requireTime = (): void => requireTrustedTime(node.clock)
+      logs = await WitnessedLogs.open({ keys: keysOf(config), own, sign, rows, now: node.clock.now, requireTime, tell })
     },
     handlers: [
       serve(route.listLogs, async function* () {

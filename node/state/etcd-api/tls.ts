@@ -12,14 +12,15 @@ type Node = Pick<NodeContext, 'cellState' | 'clock' | 'load'>
 
 /**
  * Answers TLS handshakes with a certificate from the cell's authority. The certificate is kept only in memory. A
- * handshake renews it when it is a day old, or when the node's addresses or the authority have changed.
+ * handshake renews it when it is a day old, or when the node's addresses or the authority have changed. While the time
+ * is in doubt, the certificate covers both known times.
  */
 export class ServerTls {
   readonly #node: Node
   readonly #hosts: () => string[]
   /** The handshakes in progress, by `endsOf` their connections. */
   readonly #waiting = new Map<string, (socket: TLSSocket) => void>()
-  #current: { basis: string; madeAt: number; server: Promise<Server | undefined> } | undefined
+  #current: { basis: string; madeAt: number[]; server: Promise<Server | undefined> } | undefined
 
   constructor(node: Node, hosts: () => string[]) {
     this.#node = node
@@ -51,10 +52,12 @@ export class ServerTls {
   }
 
   #server(): Promise<Server | undefined> {
-    const [hosts, now] = [this.#hosts(), this.#node.clock.now()]
+    const { clock } = this.#node
+    const [hosts, times] = [this.#hosts(), [clock.earliest(), clock.latest()]]
     const basis = [authorities.get(this.#node.cellState!.tree, AUTHORITY)?.cert, ...hosts].join()
-    if (this.#current?.basis === basis && Math.abs(now - this.#current.madeAt) < RENEW_MS) return this.#current.server
-    const current = { basis, madeAt: now, server: this.#create(hosts, now + LIFETIME_MS) }
+    const isRecent = (made: number, at: number): boolean => Math.abs(times[at]! - made) < RENEW_MS
+    if (this.#current?.basis === basis && this.#current.madeAt.every(isRecent)) return this.#current.server
+    const current = { basis, madeAt: times, server: this.#create(hosts, clock.latest() + LIFETIME_MS) }
     const forget = (): void => {
       if (this.#current === current) this.#current = undefined
     }

@@ -1,12 +1,14 @@
 import * as kv from '../../../consensus/kv/index.ts'
 import { codeOf, type CodedError } from '../../../protocols/shared/errors.ts'
 import type { AttestingState } from '../../mesh/cell/index.ts'
+import type { WallClock } from '../../base/host/wall-clock.ts'
 import { checkRange, checkRequest, compactedError, isOperation, kvError, leavesOf } from './check.ts'
 import { LeaseTimers } from './lease-timers.ts'
 import { Proposer } from './proposer.ts'
 import { Responder } from './responses.ts'
 import type { Answers, Call, LeaseState, Store, StoreStatus, Watch, WatchRequest } from './types.ts'
 import { WatchHub } from './watch-hub.ts'
+import { KEY_DEADLINES, restartKeys, writeInDoubt } from './doubted-expiry.ts'
 
 const EXPIRED_AT_ONCE = 256
 
@@ -21,7 +23,7 @@ type Cell = Pick<
 export class LocalStore implements Store {
   readonly hub: WatchHub
   readonly #cell: Cell
-  readonly #now: () => number
+  readonly #clock: WallClock
   readonly #validate: Validate
   readonly #proposer: Proposer
   readonly #timers: LeaseTimers
@@ -30,12 +32,12 @@ export class LocalStore implements Store {
   #hadLeader = true
   #unsubscribe = (): void => undefined
 
-  constructor(cell: Cell, now: () => number, validate: Validate, quotaBytes: number, timers = new LeaseTimers()) {
+  constructor(cell: Cell, clock: WallClock, validate: Validate, quotaBytes: number, timers = new LeaseTimers()) {
     this.#cell = cell
-    this.#now = now
+    this.#clock = clock
     this.#validate = validate
     this.#timers = timers
-    this.#proposer = new Proposer(cell, now, quotaBytes)
+    this.#proposer = new Proposer(cell, clock.now, quotaBytes)
     this.#view = new kv.KeyView(cell.tree)
     this.hub = new WatchHub(() => this.view)
   }
@@ -89,14 +91,25 @@ export class LocalStore implements Store {
       const { term, leader } = this.#cell.leadership
       if (this.#leadership !== `${term}/${leader}` || leader === 0) this.#timers.restart(this.#cell.applied)
       this.#leadership = `${term}/${leader}`
+      const now = this.#clock.earliest()
+      const isRestarting = this.#clock.deadlines.areDue(KEY_DEADLINES)
       if (!this.#cell.isLeader) return
       const requests = this.#timers.due(this.view, EXPIRED_AT_ONCE)
-      if (kv.needsSweep(this.view, this.#now())) requests.push({ type: 'sweep' })
+      if (!isRestarting && kv.needsSweep(this.view, now)) requests.push({ type: 'sweep' })
       if (requests.length === 0) return
       await Promise.all(
         requests.map((request) => this.#proposer.propose(request).catch((error) => unlessHarmless(request, error))),
       )
     }
+  }
+
+  /** Lets the keys that were written while the time was in doubt live from the end of that doubt. */
+  async restartExpiry(): Promise<void> {
+    if (this.#clock.deadlines.areDue(KEY_DEADLINES)) await restartKeys(this.#parts)
+  }
+
+  get #parts() {
+    return { cell: this.#cell, clock: this.#clock, proposer: this.#proposer }
   }
 
   /** Call this every five seconds. An election between two calls does not end the watches that require a leader. */
@@ -126,6 +139,8 @@ export class LocalStore implements Store {
     if (leaves.some(({ type }) => type === 'put' || type === 'deleteRange')) {
       const puts = leaves.filter((leaf) => leaf.type === 'put').filter(({ ignoreValue }) => !ignoreValue)
       await this.#validate(puts.map(({ key, value = new Uint8Array(0) }) => ({ key, value })))
+      if (puts.some(({ ttl }) => ttl !== undefined) && this.#clock.isInDoubt)
+        return writeInDoubt(this.#parts, operation, subject)
       return (await this.#proposer.propose(operation, subject)).step!
     }
     const ranges = leaves.filter((leaf) => leaf.type === 'range')

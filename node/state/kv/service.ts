@@ -15,7 +15,7 @@ import type { KeyService } from './types.ts'
 export function create(node: NodeContext, config: KeysConfig): RunningFeature<KeyService> {
   const stopping = new AbortController()
   const validate: Validate = (puts) => checkValues(node, 'kv', puts)
-  const local = node.cellState && new LocalStore(node.cellState, node.clock.now, validate, config.quota_bytes)
+  const local = node.cellState && new LocalStore(node.cellState, node.clock, validate, config.quota_bytes)
   const calls = node.metrics.counter('kairos_kv_requests_total', 'Requests for keys, by type', ['type'])
   const keys = guard(local ?? new RemoteStore(node, stopping.signal), (type) => calls.inc({ type }))
   const common = { provides: keys, handlers: createHandlers(node, keys) }
@@ -35,6 +35,7 @@ export function create(node: NodeContext, config: KeysConfig): RunningFeature<Ke
     },
     tasks: [
       { name: 'expire leases and keys', everyMs: 200, run: (signal) => local.maintain(signal) },
+      { name: 'restart the expiry of keys', everyMs: 5000, run: () => local.restartExpiry() },
       { name: 'report progress to watchers', everyMs: 5_000, run: () => local.notifyWatchers() },
     ],
     answers: {

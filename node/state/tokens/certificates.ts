@@ -48,7 +48,10 @@ export class Certificates {
     const authority = await this.#authority()
     if (authority === undefined) return undefined
     const { certifyServer } = await import('./x509.ts')
-    return { ca: authority.cert, ...(await certifyServer(authority, hosts, { now: this.#node.clock.now(), expires })) }
+    return {
+      ca: authority.cert,
+      ...(await certifyServer(authority, hosts, { now: this.#node.clock.earliest(), expires })),
+    }
   }
 
   async #authority(): Promise<Identity | undefined> {
@@ -63,7 +66,8 @@ export class Certificates {
     const { createAuthority } = await import('./x509.ts')
     const now = this.#node.clock.now()
     const { cert, key } = await createAuthority(`Kairos cell ${new Date(now).toISOString()}`, {
-      now,
+      // A client whose machine has booted with an old date must accept the authority too.
+      now: 0,
       expires: now + AUTHORITY_LIFETIME_MS,
     })
     const sealedKey = await this.#sealing.seal(PURPOSE, Buffer.from(key))

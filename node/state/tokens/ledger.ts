@@ -17,6 +17,7 @@ import {
   tokenStolen,
 } from './commands.ts'
 import { rightText, type Right } from '../../base/http/right-list.ts'
+import { requireTrustedTime } from '../../mesh/clock/index.ts'
 import type { IssuedToken, TokenRow } from './routes.ts'
 import { keyHash, recordName } from './standing.ts'
 import { mintToken } from './token.ts'
@@ -45,6 +46,7 @@ export class Ledger {
       throw new CodedError('E_INVALID_INPUT', 'the time for renewal must be longer than the lifetime of the token', {
         hint: 'for example, use --for 1h --renew-for 30d',
       })
+    requireTrustedTime(this.#node.clock)
     const lifetimeMs = Math.ceil(seconds * 1000)
     const renewUntil = renewSeconds === undefined ? null : this.#after(renewSeconds * 1000)
     const terms = { id: randomBytes(8).toString('hex'), subject, rights, expires: this.#after(lifetimeMs) }
@@ -110,7 +112,7 @@ export class Ledger {
   /** As this node has applied them. */
   rows(): TokenRow[] {
     const { tree } = this.#cell
-    const now = this.#node.clock.now()
+    const now = this.#node.clock.latest()
     const { membership } = this.#node
     return [...records.entries(tree)].map(([name, record]) => {
       const [subject = '', id = ''] = name.split('/')
@@ -128,7 +130,7 @@ export class Ledger {
 
   async forgetExpired(retained: readonly (() => Iterable<string>)[]): Promise<void> {
     if (!this.#cell.isLeader) return
-    const now = this.#node.clock.now()
+    const now = this.#node.clock.earliest()
     const kept = new Set(retained.flatMap((names) => [...names()]))
     const expired = [...keys.entries(this.#cell.tree)]
       .filter(([name, all]) => lastExpiry(all) <= now && !kept.has(name))
@@ -144,7 +146,7 @@ export class Ledger {
 
   /** A Biscuit holds times in whole seconds. */
   #after(ms: number): number {
-    return Math.ceil((this.#node.clock.now() + ms) / 1000) * 1000
+    return Math.ceil((this.#node.clock.latest() + ms) / 1000) * 1000
   }
 }
 

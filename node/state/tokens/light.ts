@@ -14,6 +14,7 @@ import { StandingAsker, unchecked, type Verdict } from './standing-query.ts'
 import { endError, recordName } from './standing.ts'
 import type { Tokens } from './types.ts'
 import { grantIn } from './verifier.ts'
+import { withLastingExpiry } from './refusals.ts'
 
 const MAX_CACHED = 4096
 const RECHECK_MS = 1000
@@ -111,7 +112,7 @@ function throwIf(error: Error | undefined): void {
 }
 
 export function createOnLightNode(node: NodeContext): RunningFeature<Tokens> {
-  const verifier = new LightVerifier(new StandingAsker(node), node.clock.now)
+  const verifier = new LightVerifier(new StandingAsker(node), node.clock.latest)
   node.api.authorize(authorizeNames(node.membership.self.cell))
   const authenticate = (proof: unknown): Promise<Caller> => {
     if (typeof proof === 'string') return verifier.authenticate(proof)
@@ -124,7 +125,7 @@ export function createOnLightNode(node: NodeContext): RunningFeature<Tokens> {
   })
   return {
     // Only features of full nodes use the rest.
-    provides: { authenticate } as Tokens,
+    provides: { authenticate: withLastingExpiry(node, authenticate) } as Tokens,
     handlers: [describe],
     answers: { async *tokens() {} },
     tasks: [{ name: 'recheck tokens', everyMs: 250, isPunctual: true, run: () => verifier.recheck() }],

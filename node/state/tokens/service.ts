@@ -20,6 +20,7 @@ import { answerStanding } from './standing-query.ts'
 import { tokensAt, withdrawalOf } from './standing.ts'
 import type { Tokens } from './types.ts'
 import { Verifier } from './verifier.ts'
+import { withLastingExpiry } from './refusals.ts'
 
 const POLICY_KEYS = featureMapKeys('policy')
 
@@ -35,7 +36,7 @@ function createOnFullNode(node: NodeContext): RunningFeature<Tokens> {
   const actions = async () => (known ??= actionsOf(await node.api.routes(), declaredList('actions')))
   const ledger = new Ledger(node, cell)
   const certificates = new Certificates(node, cell, secretsOf(node))
-  const verifier = new Verifier(cell, node.clock.now, policy)
+  const verifier = new Verifier(cell, node.clock.latest, policy)
   const onChange = (keys?: readonly string[]): void => {
     if (keys?.some((key) => key.startsWith(POLICY_KEYS)) ?? true) agreed = undefined
     verifier.onChange(keys)
@@ -43,7 +44,7 @@ function createOnFullNode(node: NodeContext): RunningFeature<Tokens> {
   const unsubscribe = cell.subscribe(onChange, onChange)
   const retained: (() => Iterable<string>)[] = []
   const provides: Tokens = {
-    authenticate: (proof) => verifier.authenticate(proof),
+    authenticate: withLastingExpiry(node, (proof) => verifier.authenticate(proof)),
     certifyServer: (hosts, expires) => certificates.forServer(hosts, expires),
     callerOf: (holder) => limitedCaller({ ...holder, policy }),
     async checkedRights(texts) {
@@ -77,7 +78,7 @@ function createOnFullNode(node: NodeContext): RunningFeature<Tokens> {
     ],
     checks: () => [
       ...checkTokens(ledger.rows()),
-      ...checkExpiry(ledger.rows(), node.clock.now()),
+      ...checkExpiry(ledger.rows(), node.clock.latest()),
       ...checkPolicy(policy()),
     ],
   }

@@ -124,6 +124,8 @@ export class Verifier {
     }
     const error = endError(verified.standing, verified.grant, this.#now())
     if (error !== undefined) verified.ending?.abort(error)
+    // A token that only a wrong clock had ended needs a new signal.
+    else if (verified.ending?.signal.aborted === true) delete verified.ending
     return error
   }
 

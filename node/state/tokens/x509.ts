@@ -73,7 +73,7 @@ async function create(
     {
       subject,
       issuer: parent?.subjectName ?? subject,
-      notBefore: new Date(now - BACKDATED_MS),
+      notBefore: new Date(Math.max(0, now - BACKDATED_MS)),
       notAfter: new Date(expires),
       publicKey,
       signingKey: issuer ? await signingKeyOf(issuer) : privateKey,

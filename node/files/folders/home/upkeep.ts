@@ -4,7 +4,7 @@ import { messageOf } from '../../../../protocols/shared/errors.ts'
 import { bad, good, type Finding } from '../../../base/host/findings.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { hosting } from '../../hosting/index.ts'
-import { claimsOn } from '../../pins/index.ts'
+import { beginPeriod, claimsOn } from '../../pins/index.ts'
 import { readVersion } from '../format/index.ts'
 import { folders, type Folder } from './commands.ts'
 import { getterOf } from './commits.ts'
@@ -23,7 +23,7 @@ export async function holdersOf(node: NodeContext, cid: string, signal: AbortSig
 
 interface Round {
   revision: number
-  /** The machine's time at which the folder is due again if it does not change. It is infinite while the round runs. */
+  /** The time at which the folder is due again if it does not change. It is infinite while the round runs. */
   dueAt: number
   /** How many rounds before this one found the same revision. */
   repeats: number
@@ -49,12 +49,12 @@ export class Upkeep {
     for (const [id, { dueAt }] of this.#rounds) if (!all.has(id) && dueAt !== Infinity) this.#rounds.delete(id)
     for (const [id, { revision }] of all) {
       const last = this.#rounds.get(id)
-      if (last?.dueAt === Infinity || (last?.revision === revision && clock.system() < last.dueAt)) continue
+      if (last?.dueAt === Infinity || (last?.revision === revision && clock.now() < last.dueAt)) continue
       const repeats = last?.revision === revision ? last.repeats + 1 : 0
       const soonMs = backoffMs(repeats, FIRST_PAUSE_MS, SETTLED_PAUSE_MS / 4)
       const round: Round = { revision, repeats, dueAt: Infinity, problem: last?.problem }
       const end = (pauseMs: number, problem?: string): void =>
-        void Object.assign(round, { dueAt: clock.system() + pauseMs, problem })
+        void Object.assign(round, { dueAt: clock.now() + pauseMs, problem })
       round.done = this.#tend(id, signal).then(
         (isSettled) => end(isSettled ? SETTLED_PAUSE_MS : soonMs),
         (error: unknown) => end(soonMs, messageOf(error)),
@@ -88,7 +88,8 @@ export class Upkeep {
   }
 
   async #retain(id: string, signal: AbortSignal): Promise<boolean> {
-    const [{ cell }, now] = [this.#proposer, Math.floor(this.#node.clock.now())]
+    const { isInDoubt, earliest } = this.#node.clock
+    const [{ cell }, now] = [this.#proposer, Math.floor(earliest())]
     for (const { after, roots } of releasesOf(rootsOf(cell.tree, id), now)) {
       const needed = pinOf(cell.tree, after.cid)?.allocations.length ?? 1
       if ((await holdersOf(this.#node, after.cid, signal)).length < Math.max(1, Math.min(2, needed))) continue
@@ -100,7 +101,8 @@ export class Upkeep {
     }
     await this.#changeAll(id, (folder) => {
       const roots = rootsOf(cell.tree, id)
-      const checkpoint = folder.isRemoved ? undefined : checkpointOf(folder, roots, now)
+      // A checkpoint begins the retention time of all versions before it, so it waits until the time is known.
+      const checkpoint = folder.isRemoved || isInDoubt ? undefined : checkpointOf(folder, roots, now)
       if (checkpoint !== undefined)
         return { folder: { ...folder, last: checkpoint.number, chain: null }, claim: [checkpoint] }
       // `pin rm --all-claims` on a full node can end a claim that the folder still needs.
@@ -157,11 +159,14 @@ export class Upkeep {
 
   async #finishRemoval(id: string): Promise<true> {
     await this.#releaseHosts(id, [], AbortSignal.timeout(SETTLED_PAUSE_MS))
-    const keepUntil = Math.floor(this.#node.clock.now()) + RETENTION_MS
+    const period = beginPeriod(this.#node.clock)
+    const keepUntil = period.start + RETENTION_MS
+    const roots = rootsOf(this.#proposer.cell.tree, id)
     await this.#changeAll(id, (folder) => {
       const release = rootsOf(this.#proposer.cell.tree, id).slice(0, MAX_PINS_AT_ONCE)
       return { folder: release.length === 0 ? null : folder, release, keepUntil }
     })
+    for (const { cid } of roots) await period.note(cid, keepUntil)
     return true
   }
 }

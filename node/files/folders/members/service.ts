@@ -82,8 +82,8 @@ export class Invitations {
         .filter(({ cell, allow }) => cell === membership.self.cell && allow?.includes(mark))
       const [member] = marked
       try {
-        if (clock.now() <= until) {
-          if (member === undefined) continue
+        if (clock.earliest() <= until) {
+          if (member === undefined || clock.latest() > until) continue
           // Another issuer can copy the mark from the first certificate that has it.
           if (marked.length > 1) throw new Error('several nodes claim one invitation')
           await api.call(shareFolder, { name: id, node: member.peerId, as }, { caller: OWNER, signal })

@@ -42,7 +42,7 @@ export function createIpns(node: NodeContext, own: OwnNames | undefined): Ipns {
     node.network.records,
     node.content,
     (address) => cell && ownCid(cell, address),
-    node.clock.system,
+    node.clock.latest,
   )
   const outside = new OutsideRecords(node, resolver)
   const lookup = createLookup(cell, resolver, outside)

@@ -72,6 +72,7 @@ export class MeshClock implements KeptMeshTime {
     this.#hostOffsetMs = this.#host.offsetMs()
     this.#discipline = new Discipline(node.membership.self.peerId, this.#moment())
     this.sources = new Sources(node.network.libp2p)
+    node.clock.onChange(() => this.#hurry())
   }
 
   static async open(node: Node, hostErrorMs = Infinity): Promise<MeshClock> {
@@ -255,10 +256,10 @@ export class MeshClock implements KeptMeshTime {
 
   /** A jump of the machine's clock that nobody has confirmed does not reach mesh time. */
   #moment(): Moment {
-    const { jumpMs, skewMs } = this.#node.clock
+    const { jumpMs, skewMs, isInDoubt } = this.#node.clock
     const monotonic = performance.now()
     const host = Math.max(0, monotonic + this.#hostOffsetMs - jumpMs)
-    return { monotonic, host, hostErrorMs: jumpMs === 0 && !skewMs ? this.#hostErrorMs : Infinity }
+    return { monotonic, host, hostErrorMs: !isInDoubt && !skewMs ? this.#hostErrorMs : Infinity }
   }
 
   #roster(): Roster {

@@ -13,6 +13,7 @@ import { createMetrics } from '../../../../node/base/telemetry/metrics.ts'
 import { create } from '../../../../node/app/rpc/service.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { temporaryDirectory } from '../../../helpers/node-directory.ts'
+import { steadyClock } from '../../../../node/base/host/wall-clock.ts'
 
 export const TOKEN = 'owner'
 const change = z.object({ revision: z.number(), key: z.string().optional(), more: z.boolean().optional() })
@@ -59,7 +60,7 @@ export async function startScene({ api = {}, takeovers = {}, hasJournal = false 
     if (!ends.has(name)) ends.set(name, new AbortController())
     return { name, right: name === 'app-nothing' ? 'none' : 'admin', ended: ends.get(name).signal }
   })
-  const node = { api: host.hooks.api, events: new EventLog(), log, metrics, clock: { now: Date.now } }
+  const node = { api: host.hooks.api, events: new EventLog(), log, metrics, clock: steadyClock() }
   const feature = await create(node)
   const put = (...keys) => {
     if (!state.hasQuorum) throw new CodedError('E_NO_QUORUM', 'the cell has no quorum')

@@ -8,6 +8,7 @@ import { digestOf, Trustee } from '../../../../node/compute/tally/trustee.ts'
 import { decryptionCodec, shareCodec } from '../../../../protocols/learn/index.ts'
 import { CELLS, keyOf } from '../../../helpers/learning.ts'
 import { MemorySublevel } from '../../../helpers/memory-sublevel.ts'
+import { steadyClock } from '../../../../node/base/host/wall-clock.ts'
 
 const slices = new Slices()
 const failure = (promise) =>
@@ -83,7 +84,7 @@ describe('a trustee of a tally', () => {
     const own = new Tallies({
       store: () => store,
       privateKey: keys[0],
-      clock: { now: () => 0 },
+      clock: steadyClock(() => 0),
       mesh: { state: { operators } },
       membership: { meshId: 'm', self: { cell: 'alpha', role: 'full' }, member: () => undefined },
       network: { libp2p: { peerId: peerIdFromPrivateKey(keys[0]), getPeers: () => [] } },

@@ -22,6 +22,7 @@ import { Upkeep } from '../../../../node/files/folders/home/upkeep.ts'
 import { serveGuest } from '../../../../node/files/pins/serve-guests.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { NEVER } from '../../../helpers/pin-fixtures.ts'
+import { steadyClock } from '../../../../node/base/host/wall-clock.ts'
 
 const TABLE = createCommandTable<any>([...CORE_COMMANDS, ...COMMANDS])
 const KEYS = await Promise.all([1, 2, 3, 4].map((n) => generateKeyPairFromSeed('Ed25519', new Uint8Array(32).fill(n))))
@@ -50,7 +51,7 @@ class Home {
   readonly hosted = new Map()
   readonly node: any = {
     cellState: this,
-    clock: { now: () => this.now, system: () => this.now },
+    clock: steadyClock(() => this.now),
     membership: {
       self: { peerId: OWNER.peerId, cell: 'alpha' },
       member: () => ({ cell: 'beta' }),

@@ -2,6 +2,7 @@ import { expect } from 'chai'
 import { applyEntry, CORE_COMMANDS, createCommandTable, initialState } from '../../../../consensus/cell-state/index.ts'
 import { COMMANDS, heads } from '../../../../node/files/hosting/commands.ts'
 import { GuestEdit, headsOf, objectionTo } from '../../../../node/files/hosting/guest-edit.ts'
+import { steadyClock } from '../../../../node/base/host/wall-clock.ts'
 
 describe('the heads that a host accepts', function () {
   this.timeout(60_000)
@@ -39,7 +40,12 @@ describe('the heads that a host accepts', function () {
       const edit = new GuestEdit(state.tree, 'alpha')
       edit.guest ??= { ...counts, revision: '', added: '', freed: '' }
       const head = { key, version: `v${day}`, lists: ['first'], sequence: day }
-      for (const folder of folders) edit.takeHead(`folder:${folder}`, head, day * DAY_MS)
+      for (const folder of folders)
+        edit.takeHead(
+          `folder:${folder}`,
+          head,
+          steadyClock(() => day * DAY_MS),
+        )
       await edit.propose({ submit } as any, 'self')
     }
     for (let from = 0; from < 2048; from += 64)

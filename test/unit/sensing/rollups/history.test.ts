@@ -4,6 +4,7 @@ import { Rollups } from '../../../../node/sensing/rollups/store.ts'
 import { Demand, recommendedReplicas, STEP_MS } from '../../../../node/ops/autoscale/demand.ts'
 import { openDatabase } from '../../../../node/base/storage/database.ts'
 import { Stage } from '../../../helpers/processes.ts'
+import { steadyClock } from '../../../../node/base/host/wall-clock.ts'
 
 const DAY = 86_400_000
 const START = 20_000 * DAY
@@ -33,12 +34,12 @@ describe('the history that upkeep stores', () => {
       { from: START, count: 2, min: 0.25, mean: 0.625, max: 1, t: [0.5, 0.25] },
       { from: START + 180_000, count: 1, min: 1, mean: 1, max: 1, t: [-1, 0] },
     ])
-    await rollups.prune(START + 31 * DAY, slice)
+    await rollups.prune((ms) => START + 31 * DAY - ms, slice)
     expect(await listed('minute')).to.deep.equal([])
     expect(await listed('hour')).to.deep.equal([
       { from: START, count: 3, min: 0.25, mean: 0.75, max: 1, t: [0, 0.5 / 3] },
     ])
-    await rollups.prune(START + 732 * DAY, slice)
+    await rollups.prune((ms) => START + 732 * DAY - ms, slice)
     expect(await listed('hour')).to.deep.equal([])
   })
 
@@ -46,7 +47,7 @@ describe('the history that upkeep stores', () => {
     let now = START
     const node = {
       store: (name) => database.sublevel(name),
-      clock: { now: () => now },
+      clock: steadyClock(() => now),
       config: { signal: { source: 'none' } },
     }
     const listed = (name) =>

@@ -1,0 +1,63 @@
+import type { DoubtedDeadline, DoubtedDeadlines, WallClock } from '../../base/host/wall-clock.ts'
+import type { Sublevel } from '../../base/storage/sublevel.ts'
+
+const PREFIX = 'deadline/'
+type Clock = Pick<WallClock, 'now' | 'isInDoubt'>
+
+/** Keeps one row for each deadline that was set in doubt, until the deadline has been moved or has passed. */
+export class StoredDeadlines implements DoubtedDeadlines {
+  readonly #store: Sublevel
+  readonly #clock: Clock
+  /** The last write of each kind that has rows. */
+  readonly #kinds = new Map<string, Promise<void>>()
+
+  constructor(store: Sublevel, clock: Clock) {
+    this.#store = store
+    this.#clock = clock
+  }
+
+  async open(): Promise<void> {
+    for await (const { key } of this.#rows(PREFIX)) this.#kinds.set(key.split('/')[0]!, Promise.resolve())
+  }
+
+  note(kind: string, { key, deadline, periodMs }: DoubtedDeadline): Promise<void> {
+    // One thing can have several deadlines, such as a pin with two claims.
+    const written = this.#store.put(`${PREFIX}${kind}/${key} ${deadline}`, Buffer.from(String(periodMs)))
+    this.#kinds.set(kind, written)
+    return written
+  }
+
+  areDue(kind: string): boolean {
+    return this.#kinds.has(kind) && !this.#clock.isInDoubt
+  }
+
+  async restart(kind: string, move: (noted: DoubtedDeadline, to: number) => Promise<unknown>): Promise<void> {
+    while (this.areDue(kind)) {
+      const written = this.#kinds.get(kind)
+      await written
+      for await (const { row, ...noted } of this.#rows(`${PREFIX}${kind}/`)) {
+        if (this.#clock.isInDoubt) return
+        await move(noted, Math.ceil(this.#clock.now() + noted.periodMs))
+        await this.#store.del(row, { sync: false })
+      }
+      if (this.#kinds.get(kind) === written) this.#kinds.delete(kind)
+    }
+  }
+
+  /** Bounds the rows in a long doubt. A deadline that has passed by the counted time has had its whole period. */
+  async forgetPassed(): Promise<void> {
+    if (this.#kinds.size === 0 || !this.#clock.isInDoubt) return
+    const now = this.#clock.now()
+    for await (const { row, deadline } of this.#rows(PREFIX))
+      if (deadline < now) await this.#store.del(row, { sync: false })
+  }
+
+  async *#rows(prefix: string): AsyncGenerator<DoubtedDeadline & { row: Uint8Array }> {
+    for await (const [row, value] of this.#store.entries({ gte: prefix, lt: `${prefix.slice(0, -1)}0` })) {
+      const text = Buffer.from(row).toString()
+      const space = text.lastIndexOf(' ')
+      const periodMs = Number(Buffer.from(value).toString())
+      yield { row, key: text.slice(prefix.length, space), deadline: Number(text.slice(space + 1)), periodMs }
+    }
+  }
+}

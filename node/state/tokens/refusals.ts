@@ -1,0 +1,27 @@
+import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import { EXPIRED } from './standing.ts'
+import type { Tokens } from './types.ts'
+
+/**
+ * Stores the time before it refuses an expired token, so that the token stays expired after a crash and a boot with an old
+ * date. In doubt, the refusal also says that the clock may be at fault.
+ */
+export function withLastingExpiry({ clock }: NodeContext, check: Tokens['authenticate']): Tokens['authenticate'] {
+  const refuse = async (error: unknown): Promise<never> => {
+    if (codeOf(error) !== 'E_UNAUTHORIZED' || !messageOf(error).startsWith(EXPIRED)) throw error
+    await clock.remember()
+    if (!clock.isInDoubt) throw error
+    throw new CodedError('E_UNAUTHORIZED', messageOf(error), {
+      hint: 'the time of this node is in doubt, so it goes by the later time; ask the operator to look at `kairos time`',
+    })
+  }
+  return (proof) => {
+    try {
+      const caller = check(proof)
+      return caller instanceof Promise ? caller.catch(refuse) : caller
+    } catch (error) {
+      return refuse(error)
+    }
+  }
+}
