@@ -30,7 +30,7 @@ COPY . .
 RUN node bootstrap/page.js && node -e "import('./bootstrap/bundle.js').then(({ bundle }) => bundle())"
 
 FROM $BASE
-ARG VERSION=0.1.0
+ARG VERSION=0.5.0
 LABEL org.opencontainers.image.title="Kairos" \
   org.opencontainers.image.description="A node of a peer-to-peer mesh" \
   org.opencontainers.image.version="$VERSION" \
