@@ -1,3 +1,4 @@
+import { steadyClock } from '../../node/base/host/wall-clock.ts'
 import { Merger } from '../../node/files/folders/sync/merger.ts'
 import type { plan } from '../../node/files/folders/sync/plan.ts'
 import type { Change, StoredEntry, Version, VersionStore } from '../../node/files/folders/sync/ports.ts'
@@ -22,6 +23,7 @@ export class MemoryVersions {
       async *history() {
         yield* history.map(({ id }) => id).reverse()
       },
+      rootOf: async (wanted) => history.find(({ id }) => id === wanted)!.root,
       list: async (ref) => (before('listing'), this.listings.get(ref)!),
       async *read({ ref }) {
         before('fetch')
@@ -62,8 +64,9 @@ export class MemoryVersions {
     if (name !== undefined) {
       const old = listing.get(name)
       const inner = old?.kind === 'directory' ? old.ref : undefined
+      const privacy = (rest.length > 0 ? old : entry)?.isPrivate && { isPrivate: true }
       if (rest.length > 0 || entry?.kind === 'directory')
-        listing.set(name, { kind: 'directory', ref: this.#with(inner, rest, entry) })
+        listing.set(name, { kind: 'directory', ref: this.#with(inner, rest, entry), ...privacy })
       else if (entry === undefined) listing.delete(name)
       else listing.set(name, entry)
     }
@@ -123,7 +126,7 @@ export class Device {
       const store = this.#versions.storeFor(name, (call) => disk.before(call, ''))
       const options = { directory: '/f', stateDirectory: '/state', marker: name, device: name, store }
       const merger = new Merger(
-        { ...options, readOnly: () => this.readOnly, now: () => disk.now },
+        { ...options, readOnly: () => this.readOnly, now: () => disk.now, clock: steadyClock(() => disk.now) },
         disk,
         () => {},
         this.#planner,

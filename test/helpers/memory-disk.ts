@@ -13,6 +13,8 @@ export const diskError = (code: string) => Object.assign(new Error(`${code}: sec
 export class MemoryDisk implements Disk {
   before: (call: string, path: string) => void = () => {}
   now = 1_000_000
+  freeBytes = 1_000_000
+  mounted: string[] = []
   #inodes = 0
   readonly #root = this.#inode('directory')
   readonly folds: boolean
@@ -102,6 +104,14 @@ export class MemoryDisk implements Disk {
 
   async realpath(path: string) {
     return path
+  }
+
+  async room() {
+    return { freeBytes: this.freeBytes, totalBytes: 1_000_000 }
+  }
+
+  async mounts() {
+    return this.mounted
   }
 
   async stat(path: string) {

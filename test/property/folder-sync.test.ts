@@ -108,7 +108,9 @@ class Simulation {
       for (const { reason } of skipped) expect(reason).to.contain('cannot tell the name')
       const isSkipped = (path: string) => skipped.some((skip) => `${path}/`.startsWith(`${skip.path}/`))
       expect(files).to.deep.equal(Object.fromEntries(Object.entries(stored).filter(([path]) => !isSkipped(path))))
-      expect(Object.keys(disk.contents('/f/.kairos-folder'))).to.deep.equal(['id'])
+      expect([...disk.find('/f/.kairos-folder')!.children.keys()].filter((name) => name !== 'trash')).to.deep.equal([
+        'id',
+      ])
     }
     const lost = this.written.difference(this.replaced).difference(new Set(Object.values(stored)))
     expect([...lost], 'lost edits').to.deep.equal([])

@@ -68,8 +68,8 @@ describe('a private folder', function () {
       await succeeds(name, 'pin', 'ls')
     }
     for (const [name, content] of Object.entries(FILES)) {
-      await mkdir(dirname(path('Photos', name)), { recursive: true })
-      await writeFile(path('Photos', name), content, { mode: name === 'large.bin' ? 0o755 : 0o644 })
+      await mkdir(dirname(path('Photos', name)), { recursive: true, mode: 0o700 })
+      await writeFile(path('Photos', name), content, { mode: name === 'large.bin' ? 0o700 : 0o644 })
     }
   })
   afterEach(function () {
@@ -113,6 +113,7 @@ describe('a private folder', function () {
     await succeeds('laptop', 'folder', 'join', 'photos', path('Copy'))
     await reaches('laptop', 'in sync')
     assert.deepEqual(await contentOf(path('Copy')), await contentOf(path('Photos')))
+    for (const name of ['large.bin', 'wide']) assert.equal((await stat(path('Copy', name))).mode & 0o777, 0o700)
     await writeFile(path('Copy', 'reply'), 'from the laptop')
     await eventually('the edit arrives', async () => (await readdir(path('Photos'))).includes('reply'))
     assert.equal(await refusal('laptop', 'folder', 'unshare', 'photos', await peerIdOf('desk')), 'E_FOLDER_DENIED')
@@ -146,6 +147,21 @@ describe('a private folder', function () {
     await did('desk', 'folder', 'restore', 'Photos', path('Photos', '2025'), '--to', path('new'))
     assert.deepEqual(await contentOf(path('new', '2025')), await contentOf(path('Photos', '2025')))
     assert.equal(await refusal('desk', 'folder', 'restore', 'photos', '--at', '3d'), 'E_FOLDER_UNKNOWN')
+  })
+
+  it('keeps an only copy in the trash, warns of it, and gives it back', async () => {
+    const copy = 'reply.conflict-laptop-1a2b3c4d'
+    await writeFile(path('Photos', copy), 'copy')
+    await did('desk', 'folder', 'status', 'photos', '--verify')
+    await did('desk', 'folder', 'pause', 'photos')
+    await writeFile(path('Photos', 'reply'), 'never stored')
+    await did('desk', 'folder', 'settle', 'photos', copy, '--keep', 'copy')
+    await did('desk', 'folder', 'resume', 'photos')
+    assert.match(await did('desk', 'folder', 'trash', 'empty', 'photos', '--stored'), /deleted 0 files/)
+    assert.match((await mesh.stage.kairos('desk', ['alerts', '--json'])).stdout, /folder-trash/)
+    await did('desk', 'folder', 'trash', 'restore', 'photos')
+    assert.equal(await readFile(path('Photos', 'reply (restored)'), 'utf8'), 'never stored')
+    ;({ version } = await reaches('desk', 'in sync'))
   })
 
   it('leaves no name, content or key at the host or at a home node without the key', async () => {

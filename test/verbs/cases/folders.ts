@@ -41,6 +41,12 @@ async function conflicted(s) {
   return [basename(path), 'note.conflict-two-1a2b3c4d', '--keep', 'both']
 }
 
+async function trashed(s) {
+  const [name, copy] = await conflicted(s)
+  await s.did('folder', 'settle', name, copy, '--keep', 'copy')
+  return [name]
+}
+
 export const CASES: Cases = {
   'folder add': { args: async (s) => [await directory(s)], says: /^AGE-SECRET-KEY-1/m, has: 'recoveryKey' },
   'folder join': { args: left, says: /now syncs/, has: 'directory' },
@@ -50,6 +56,13 @@ export const CASES: Cases = {
   'folder restore': { args: async (s) => [...(await added(s)), '--to', await s.file()], says: /1 file/, has: 'files' },
   'folder recover': { args: unhosted, says: /no host that answered/, has: false, codes: [8] },
   'folder settle': { args: conflicted, says: /now note \(two\)/, has: 'copy' },
+  'folder trash ls': { args: trashed, says: /yes +note/, has: 'files' },
+  'folder trash restore': {
+    args: async (s) => [...(await trashed(s)), 'note'],
+    says: /note \(restored\)/,
+    has: 'restored',
+  },
+  'folder trash empty': { args: trashed, says: /deleted 1 file/, has: 'bytes' },
   'folder pause': { args: added, says: /is paused/, has: 'state' },
   'folder resume': { args: added, says: /is resumed/, has: 'state' },
   'folder share': { args: async (s) => [...(await added(s)), 'two'], says: /two +writer/, has: 'members' },

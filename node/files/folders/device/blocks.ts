@@ -36,7 +36,9 @@ export function readerOf(getting: (signal: AbortSignal) => Get, keyring: () => K
       const entries = await new Tree({ get: getting(signal), put: noPut }, keyring()).list(ref)
       return entries.map(([name, entry]): [string, StoredEntry] => [
         name,
-        entry.kind === 'file' ? storedFile(entry) : { kind: 'directory', ref: entry.cid },
+        entry.kind === 'file'
+          ? storedFile(entry)
+          : { kind: 'directory', ref: entry.cid, ...(entry.isPrivate && { isPrivate: true }) },
       ])
     },
     read: (file, signal) => readPieces(getting(signal), keyring(), piecesOf(file)),

@@ -1,8 +1,8 @@
 /** Lists, reads and settles the files of a folder on this device. Only what the sync loop knows is reached. */
-import { lstat, open, realpath, rename, unlink } from 'node:fs/promises'
+import { lstat, open, realpath } from 'node:fs/promises'
 import { constants } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { bytes } from '../../../base/http/answer.ts'
 import { preview } from '../../../base/http/preview.ts'
 import type { Reply } from '../../../base/http/reply.ts'
@@ -11,7 +11,8 @@ import type { Call } from '../../../base/http/serve.ts'
 import { writeTar } from '../../content/index.ts'
 import { moveUnlessTaken, realDisk, reasonOf } from '../sync/disk.ts'
 import { conflictOf } from '../sync/names.ts'
-import type { FolderSync, KnownFiles } from '../sync/ports.ts'
+import type { RunningSync } from '../sync/loop.ts'
+import type { KnownFiles } from '../sync/ports.ts'
 import { childOf, nameOf, parentOf } from '../sync/tree.ts'
 import type { FolderEntry, FolderListing, Settlement } from './routes.ts'
 
@@ -20,7 +21,7 @@ const MAX_NAME_ATTEMPTS = 100
 
 interface Browsed {
   record: { name: string; directory: string }
-  sync: Pick<FolderSync, 'known'>
+  sync: Pick<RunningSync, 'known' | 'trash'>
 }
 
 function unknown({ record }: Browsed, path: string): CodedError {
@@ -122,10 +123,15 @@ export async function settle(folder: Browsed, path: string, keep: Settlement): P
   const beside = (name: string): string => join(dirname(whole), name)
   const { stem, extension, device, isShortened } = conflict
   const moved = async (): Promise<string | null> => {
-    if (keep === 'original') return unlink(whole).then(() => null)
+    if (keep === 'original') return folder.sync.trash.put(whole, path).then(() => null)
     if (keep === 'copy') {
       if (isShortened) throw new Error('its name may have been shortened, so the original is not known')
-      return rename(whole, beside(stem + extension)).then(() => stem + extension)
+      const original = await realDisk.stat(beside(stem + extension))
+      if (original?.kind === 'directory') throw new Error('a directory has the original name')
+      if (original !== undefined)
+        await folder.sync.trash.put(beside(stem + extension), childOf(parentOf(path), stem + extension))
+      if (await moveUnlessTaken(realDisk, whole, beside(stem + extension))) return stem + extension
+      throw new Error('the original was saved again meanwhile')
     }
     for (let attempt = 1; attempt <= MAX_NAME_ATTEMPTS; attempt++) {
       const name = `${stem} (${device}${attempt === 1 ? '' : ` ${attempt}`})${extension}`
@@ -134,8 +140,7 @@ export async function settle(folder: Browsed, path: string, keep: Settlement): P
     throw new Error('all other names are taken')
   }
   const name = await moved().catch((error: unknown) => {
-    const reason = codeOf(error) === 'EISDIR' ? 'a directory has the original name' : reasonOf(error)
-    throw new CodedError('E_FOLDER_PATH', `the conflict of "${path}" cannot be settled: ${reason}`, {
+    throw new CodedError('E_FOLDER_PATH', `the conflict of "${path}" cannot be settled: ${reasonOf(error)}`, {
       hint: `rename or delete the copy in ${dirname(whole)}`,
     })
   })

@@ -11,6 +11,7 @@ import { routeVerb } from '../../../base/cli/route-verb.ts'
 import { printable, table } from '../../../base/cli/text.ts'
 import { EXIT, type ExitCode } from '../../../base/host/error-kinds.ts'
 import { isWithin } from './paths.ts'
+import { trashVerbs } from './cli-trash.ts'
 import * as routes from './routes.ts'
 import { extractedText, foldersText, membersText, statusText } from './text.ts'
 
@@ -75,7 +76,7 @@ function syncVerbs(folder: Command, io: Io): void {
   })
   routeVerb(folder, io, routes.resumeFolder, {
     name: 'resume',
-    description: 'sync a paused folder again, and accept the changes that paused it',
+    description: 'sync a paused folder again, and accept the changes that paused it or the deletions that wait',
     examples: ['kairos folder resume photos'],
     text: ({ name }) => printable(`${name} is resumed`),
   })
@@ -106,10 +107,11 @@ function statusVerb(folder: Command, io: Io): void {
     .description('scan a folder, and show its state, copies, conflicts and skipped files')
     .argument('[name]', 'the name or id of the folder; the default is every folder')
     .option('--wait', 'wait until the current changes are synced')
-    .action(async (given: string | undefined, { wait = false }: { wait?: boolean }) => {
+    .option('--verify', 'read every file again, whatever its time stamp says, and wait')
+    .action(async (given: string | undefined, { wait = false, verify }: { wait?: boolean; verify?: true }) => {
       const client = createClient(io)
       const show = async (name: string): Promise<routes.FolderStatus> => {
-        const status = await client.ask(routes.showFolder, { name, wait })
+        const status = await client.ask(routes.showFolder, { name, wait, ...(verify && { verify }) })
         if (status.state === 'failed') io.exitCode = EXIT.unhealthy
         return status
       }
@@ -209,6 +211,7 @@ export const register: Register = (program, io) => {
   syncVerbs(folder, io)
   statusVerb(folder, io)
   settleVerb(folder, io)
+  trashVerbs(folder, io)
   readVerbs(folder, io)
   shareVerbs(folder, io)
 }

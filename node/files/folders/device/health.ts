@@ -21,6 +21,20 @@ export function checkFolder(folder: Joined): Finding {
   return good(CHECK, `folder ${id} is ${state}`)
 }
 
+export function checkTrash(folder: Joined): Finding[] {
+  const id = folder.record.id.slice(0, 12)
+  const { unstored } = folder.trashed()
+  if (unstored === 0) return []
+  const remedy = `\`kairos folder trash ls ${id}\` lists the files; restore or empty them`
+  return [
+    warning(
+      'folder trash',
+      `the trash of folder ${id} has ${counted(unstored, 'file')} that no stored version has`,
+      remedy,
+    ),
+  ]
+}
+
 export function measureFolders({ device, joined }: Folders): void {
   const { metrics } = device.node
   const states = metrics.gauge('kairos_folders_joined_entries', 'Folders that this device syncs, by state', ['state'])
@@ -28,7 +42,12 @@ export function measureFolders({ device, joined }: Folders): void {
   const pending = metrics.gauge('kairos_folders_pending_bytes', 'Size of the files that are yet to be transferred')
   const skipped = metrics.gauge('kairos_folders_skipped_entries', 'Files that cannot be synced')
   const conflicts = metrics.gauge('kairos_folders_conflict_entries', 'Conflict copies in the folders of this device')
+  const trash = metrics.gauge('kairos_folders_trash_bytes', 'Size of the files in the trash of the folders')
+  const unstored = metrics.gauge('kairos_folders_unstored_entries', 'Files in the trash that no stored version has')
   metrics.beforeScrape(() => {
+    const trashed = Array.from(joined, (folder) => folder.trashed())
+    trash.set(trashed.reduce((sum, one) => sum + one.bytes, 0))
+    unstored.set(trashed.reduce((sum, one) => sum + one.unstored, 0))
     const all = Array.from(joined, (folder) => folder.status())
     for (const state of STATES) states.set({ state }, all.filter((one) => one.state === state).length)
     size.set(all.reduce((sum, one) => sum + one.bytes, 0))

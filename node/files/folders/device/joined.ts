@@ -9,11 +9,11 @@ import { rest } from '../../../../protocols/shared/pause.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { roleOf, type Version } from '../format/index.ts'
-import { startSync } from '../sync/loop.ts'
+import { startSync, type RunningSync } from '../sync/loop.ts'
 import { unmarkFolder } from '../sync/marker.ts'
 import type { FolderSync, SyncStatus } from '../sync/ports.ts'
 import { FolderContents } from './contents.ts'
-import type { FolderRow } from './routes.ts'
+import type { FolderRow, FolderStatus } from './routes.ts'
 import { Vault, type Device } from './vault.ts'
 
 const record = z.strictObject({
@@ -45,7 +45,7 @@ export class Joined {
   readonly #device: Device
   readonly #stop = new AbortController()
   readonly #saving = new Semaphore(1)
-  #sync: FolderSync | undefined
+  #sync: RunningSync | undefined
   #watching: Promise<void> | undefined
   #failure = 'the folder has not started'
 
@@ -62,7 +62,7 @@ export class Joined {
     return new Joined(device, given)
   }
 
-  get sync(): FolderSync {
+  get sync(): RunningSync {
     if (this.#sync !== undefined) return this.#sync
     throw new CodedError('E_FOLDER_PATH', this.#failure, { hint: 'check the disk, and restart the node' })
   }
@@ -82,6 +82,7 @@ export class Joined {
         readOnly: () =>
           this.vault.opened !== undefined && roleOf(this.vault.opened.version.access, peerId) === 'reader',
         now: () => node.clock.system(),
+        clock: node.clock,
         onState: this.#announcer(),
       })
       this.contents = new FolderContents(this.record, stateOf(node, id), this.#sync)
@@ -113,6 +114,19 @@ export class Joined {
     const nothing = { files: 0, bytes: 0 }
     const failed = { reason: this.#failure, ...nothing, pending: nothing, conflicts: [], skipped: [] }
     return this.#sync?.status() ?? { state: 'failed', ...failed }
+  }
+
+  trashed(): FolderStatus['trash'] {
+    const files = this.#sync?.trash.files ?? []
+    const unstored = this.#sync?.trash.unstored ?? 0
+    return { files: files.length, bytes: files.reduce((sum, { size }) => sum + size, 0), unstored }
+  }
+
+  async verify(signal: AbortSignal): Promise<void> {
+    if (this.status().state !== 'paused') return this.sync.verify(signal)
+    throw new CodedError('E_INVALID_INPUT', `the folder ${this.record.name} is paused, so its files are not read`, {
+      hint: `run "kairos folder resume ${this.record.name}" first`,
+    })
   }
 
   /** Scans and merges, but waits only until `patience` aborts. An unfinished scan is never reported as in sync. */

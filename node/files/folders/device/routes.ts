@@ -34,6 +34,11 @@ const status = folder
   .extend({
     conflicts: z.array(z.string()),
     skipped,
+    trash: z.object({
+      files: z.number(),
+      bytes: z.number(),
+      unstored: z.number().describe('Files that no stored version has'),
+    }),
     members: z.array(member),
     copies: z
       .object({ holders: z.number().describe('Nodes of the home cell that hold everything'), hosts: z.array(copy) })
@@ -67,7 +72,11 @@ export const showFolder = defineRoute({
   action: 'folder.read',
   ...byName,
   summary: 'Scans a folder, and reports its state, conflicts, skipped files, nodes and copies.',
-  params: z.strictObject({ name, wait: z.boolean().optional().describe('Wait until the current changes are synced') }),
+  params: z.strictObject({
+    name,
+    wait: z.boolean().optional().describe('Wait until the current changes are synced'),
+    verify: z.boolean().optional().describe('Read every file again, whatever its time stamp says, and wait'),
+  }),
   answers: { document: status },
 })
 
@@ -137,6 +146,58 @@ export const settleConflict = defineRoute({
   answers: {
     document: z.object({ copy: z.string().nullable().describe('The new path of the copy; null if deleted') }),
   },
+})
+
+const trashed = z
+  .object({
+    id: z.string(),
+    path: z.string(),
+    size: z.number(),
+    at: z.string().describe('When it was replaced or deleted'),
+    stored: z.boolean().describe('Whether its content was found in a stored version'),
+  })
+  .meta({ id: 'TrashedFile' })
+export type TrashedFile = z.output<typeof trashed>
+const inTrash = z.string().min(1).max(4096)
+
+export const listFolderTrash = defineRoute({
+  method: 'GET',
+  path: '/api/v1/folders/{name}/trash',
+  policy: 'read',
+  action: 'folder.read',
+  ...byName,
+  summary: 'The files that sync has replaced or deleted on this device, newest first.',
+  params: z.strictObject({ name }),
+  answers: { document: z.object({ files: z.array(trashed) }) },
+})
+
+export const restoreFolderTrash = defineRoute({
+  method: 'POST',
+  path: '/api/v1/folders/{name}/trash/restore',
+  policy: 'admin',
+  subject: [],
+  summary: 'Moves files from the trash back into the folder. It replaces no file.',
+  params: z.strictObject({
+    name,
+    file: inTrash
+      .optional()
+      .describe('An id, a file or a directory; the default is every file that no stored version has'),
+  }),
+  answers: { document: z.object({ restored: z.array(z.string()).describe('The new paths'), skipped }) },
+})
+
+export const emptyFolderTrash = defineRoute({
+  method: 'DELETE',
+  path: '/api/v1/folders/{name}/trash',
+  policy: 'admin',
+  subject: [],
+  summary: 'Deletes files in the trash for good.',
+  params: z.strictObject({
+    name,
+    file: inTrash.optional().describe('An id, a file or a directory; the default is everything'),
+    stored: z.boolean().optional().describe('Delete only what was found in a stored version'),
+  }),
+  answers: { document: z.object({ files: z.number(), bytes: z.number() }) },
 })
 
 export const listFolderOffers = defineRoute({

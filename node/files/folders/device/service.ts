@@ -7,11 +7,12 @@ import { folderHome } from '../home/feature.ts'
 import { listFiles, sendFiles, settle } from './browse.ts'
 import type { FolderContents } from './contents.ts'
 import { Folders } from './folders.ts'
-import { checkFolder, measureFolders } from './health.ts'
+import { checkFolder, checkTrash, measureFolders } from './health.ts'
 import { pathInFolder } from './paths.ts'
 import { recover, restore, timeOf } from './recovery.ts'
 import * as routes from './routes.ts'
 import { membersOf, peerIdFor, requireOwner, setRole } from './sharing.ts'
+import { trashHandlers } from './trash.ts'
 
 /** How long a status waits for the scan, and then for the home cell's report of the copies. */
 const PATIENCE_MS = 3000
@@ -37,10 +38,18 @@ function reading(folders: Folders): Handler[] {
     serve(routes.showFolder, async ({ params, caller, signal }) => {
       const folder = folders.require(params.name)
       demand(caller, 'folder.read', folder.record.name)
-      const status = await folder.scanned(params.wait === true ? signal : briefly(signal))
+      if (params.verify === true) await folder.verify(signal)
+      const status = await folder.scanned(params.wait === true || params.verify === true ? signal : briefly(signal))
       const copies = await home.copies(folder.vault.address, briefly(signal)).catch(() => null)
       const { conflicts, skipped } = status
-      return { ...folder.row(status), conflicts, skipped, members: membersOf(node, folder.vault), copies }
+      return {
+        ...folder.row(status),
+        conflicts,
+        skipped,
+        trash: folder.trashed(),
+        members: membersOf(node, folder.vault),
+        copies,
+      }
     }),
     serve(routes.folderHistory, async ({ params, caller, signal }) => {
       const { name, id, vault } = await folders.find(params.name, signal)
@@ -135,7 +144,7 @@ export async function create(node: NodeContext): Promise<RunningFeature<FolderSh
       share: async (id, peerId, role, signal) =>
         setRole(node, (await folders.find(id, signal)).vault, { peerId, role }, signal),
     },
-    handlers: [...reading(folders), ...browsing(folders), ...changing(folders)],
-    checks: () => Array.from(folders.joined, checkFolder),
+    handlers: [...reading(folders), ...browsing(folders), ...trashHandlers(folders), ...changing(folders)],
+    checks: () => [...folders.joined].flatMap((folder) => [checkFolder(folder), ...checkTrash(folder)]),
   }
 }

@@ -1,13 +1,13 @@
 import { counted, humanSize, list, printable, table } from '../../../base/cli/text.ts'
 import type { Extracted, FolderRow, FolderStatus } from './routes.ts'
 
-const amount = ({ files, bytes }: { files: number; bytes: number }): string =>
+export const amount = ({ files, bytes }: { files: number; bytes: number }): string =>
   `${counted(files, 'file')}, ${humanSize(bytes)}`
 
 const section = (title: string, lines: string[]): string[] =>
   lines.length === 0 ? [] : ['', `${title}:`, ...lines.map((line) => `  ${printable(line)}`)]
 
-const skippedLines = (skipped: Extracted['skipped']): string[] =>
+export const skippedLines = (skipped: Extracted['skipped']): string[] =>
   section(
     'Skipped',
     skipped.map(({ path, reason }) => `${path}: ${reason}`),
@@ -39,6 +39,11 @@ function copyLines({ copies, cell }: FolderStatus): string[] {
   return [`home cell ${cell}: ${home}`, ...(hosts.length > 0 ? hosts : [none])]
 }
 
+function trashText({ name, trash }: FolderStatus): string {
+  if (trash.unstored === 0) return amount(trash)
+  return `${amount(trash)}; no stored version has ${trash.unstored} of them, see "kairos folder trash ls ${name}"`
+}
+
 export function statusText(status: FolderStatus): string {
   const { name, id, directory, state, reason, pending, version, members } = status
   const pairs: [string, string][] = [
@@ -48,6 +53,8 @@ export function statusText(status: FolderStatus): string {
     ['size', amount(status)],
   ]
   if (pending.files > 0) pairs.push(['pending', amount(pending)])
+  // A node of release 1d45bbe reports no trash.
+  if (status.trash?.files > 0) pairs.push(['trash', trashText(status)])
   if (version !== null) pairs.push(['version', version])
   return [
     list(pairs.map(([label, value]) => [label, printable(value)])).trimEnd(),

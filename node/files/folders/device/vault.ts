@@ -143,6 +143,11 @@ export class Vault implements VersionStore {
     }
   }
 
+  async rootOf(id: string, signal: AbortSignal): Promise<string> {
+    if (this.opened === undefined) await this.open(signal)
+    return (await readVersion(this.get(signal), id, this.address.id)).tree
+  }
+
   async write(content: AsyncIterable<Uint8Array>, previous: StoredFile | undefined): Promise<string> {
     const { node } = this.#device
     const { keyring } = this.opened!

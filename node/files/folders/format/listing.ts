@@ -16,6 +16,8 @@ export interface FileEntry {
   size: number
   mtimeMs: number
   executable: boolean
+  /** Only its owner could read it. */
+  isPrivate?: true
   hash: string
 }
 
@@ -26,7 +28,7 @@ export interface Subtree {
   files: number
 }
 
-export type Entry = FileEntry | ({ kind: 'directory' } & Subtree)
+export type Entry = FileEntry | ({ kind: 'directory'; isPrivate?: true } & Subtree)
 export type Part = Subtree & { entries: number }
 
 /** A listing has either entries or parts. A part holds the names whose SHA-256 has its digit in the next place. */
@@ -39,6 +41,10 @@ const FILE = /^file\/(\w+(?: \w+)*)\/([^/]+)\/(\d{1,15})\/(-?\d{1,16})\/([x-])\/
 const DIRECTORY = /^directory\/(\w+)\/([^/]+)\/(\d{1,9})$/
 const PART = /^part\/(\w+)\/([0-9a-f])\/(\d{1,9})\/(\d{1,9})$/
 
+/** Release 1d45bbe reads past both marks of a private entry: a suffix of a file's last hash, and a 0 before a count. */
+const PRIVATE_FILE = /(?<=[\w-]{43})-private$/
+const PRIVATE_DIRECTORY = /^0\d/
+
 export const isName = (name: string): boolean =>
   !['', '.', '..'].includes(name) && !name.includes('/') && !name.includes('\0') && name.isWellFormed()
 
@@ -46,10 +52,12 @@ const escaped = (name: string): string => name.replaceAll('\\', '\\\\').replaceA
 const unescaped = (text: string): string => text.replace(/\\([\\n])/g, (_, next) => (next === 'n' ? '\n' : '\\'))
 
 function lineOf(name: string, entry: Entry): string {
-  if (entry.kind === 'directory') return `directory/${entry.cid}/${escaped(name)}/${entry.files}\n`
+  if (entry.kind === 'directory')
+    return `directory/${entry.cid}/${escaped(name)}/${entry.isPrivate ? '0' : ''}${entry.files}\n`
   const { pieces, size, mtimeMs, executable, hash } = entry
   const [cids, hashes] = [pieces.map(({ cid }) => cid).join(' '), pieces.map((piece) => piece.hash).join(' ')]
-  return `file/${cids}/${escaped(name)}/${size}/${Math.round(mtimeMs)}/${executable ? 'x' : '-'}/${hash}/${hashes}\n`
+  const mark = entry.isPrivate ? '-private' : ''
+  return `file/${cids}/${escaped(name)}/${size}/${Math.round(mtimeMs)}/${executable ? 'x' : '-'}/${hash}/${hashes}${mark}\n`
 }
 
 export function encodeListing({ entries, parts }: Listing): Buffer {
@@ -59,14 +67,20 @@ export function encodeListing({ entries, parts }: Listing): Buffer {
 
 function entryOf(line: string): [name: string, entry: Entry] {
   const directory = DIRECTORY.exec(line)
-  if (directory !== null)
-    return [unescaped(directory[2]!), { kind: 'directory', cid: directory[1]!, files: Number(directory[3]) }]
+  if (directory !== null) {
+    const [, cid = '', name = '', files = ''] = directory
+    const privacy = PRIVATE_DIRECTORY.test(files) && ({ isPrivate: true } as const)
+    return [unescaped(name), { kind: 'directory', cid, files: Number(files), ...privacy }]
+  }
   const [, cids, name, size, mtimeMs, mode, hash, pieceHashes] = FILE.exec(line) ?? []
   if (cids === undefined) throw invalid('a listing has a malformed line')
-  const hashes = pieceHashes!.split(' ')
+  const hashes = pieceHashes!.replace(PRIVATE_FILE, '').split(' ')
   const pieces = cids.split(' ').map((cid, index) => ({ cid, hash: hashes[index] ?? '' }))
   const facts = { size: Number(size), mtimeMs: Number(mtimeMs), executable: mode === 'x', hash: hash! }
-  return [unescaped(name!), { kind: 'file', pieces, ...facts }]
+  return [
+    unescaped(name!),
+    { kind: 'file', pieces, ...facts, ...(PRIVATE_FILE.test(pieceHashes!) && { isPrivate: true }) },
+  ]
 }
 
 /** The errors name no file, because they may be logged. */

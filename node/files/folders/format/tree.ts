@@ -15,7 +15,7 @@ const MAX_PART_LEVELS = 16
 
 export interface TreeChange {
   path: string
-  entry: FileEntry | { kind: 'directory' } | undefined
+  entry: FileEntry | { kind: 'directory'; isPrivate?: true } | undefined
 }
 
 interface DirectoryEdit {
@@ -25,6 +25,8 @@ interface DirectoryEdit {
   isEmptied: boolean
   /** The directory is created if it is missing. A removal below it is no reason for that. */
   isWanted: boolean
+  /** It is set only if a change names the directory itself. */
+  isPrivate?: boolean
 }
 type Edit = DirectoryEdit | FileEntry | { kind: 'removal' }
 
@@ -43,7 +45,7 @@ function addChange(root: Map<string, Edit>, { path, entry }: TreeChange): void {
   if (names.length > MAX_LEVELS) throw limit(`${MAX_LEVELS} levels`)
   const last = entry?.kind === 'directory' ? undefined : names.pop()
   let children = root
-  for (const name of names) {
+  for (const [level, name] of names.entries()) {
     let edit = children.get(name)
     if (edit?.kind !== 'edit') {
       if (edit !== undefined && entry === undefined) return
@@ -51,6 +53,7 @@ function addChange(root: Map<string, Edit>, { path, entry }: TreeChange): void {
       children.set(name, edit)
     }
     edit.isWanted ||= entry !== undefined
+    if (last === undefined && level === names.length - 1) edit.isPrivate = entry?.isPrivate === true
     children = edit.children
   }
   if (last !== undefined) children.set(last, entry?.kind === 'file' ? entry : { kind: 'removal' })
@@ -124,10 +127,11 @@ export class Tree {
   async #edited(old: Entry | undefined, edit: Edit): Promise<Entry | undefined> {
     if (edit.kind === 'removal') return undefined
     if (edit.kind === 'file') return edit
-    const kept = old?.kind === 'directory' && !edit.isEmptied ? old.cid : undefined
-    if (kept === undefined ? !edit.isWanted : edit.children.size === 0) return old
-    const { cid, files } = await this.#edit(kept, edit.children, 0)
-    return { kind: 'directory', cid, files }
+    const kept = old?.kind === 'directory' && !edit.isEmptied ? old : undefined
+    if (kept === undefined && !edit.isWanted) return old
+    const { cid, files } =
+      kept !== undefined && edit.children.size === 0 ? kept : await this.#edit(kept?.cid, edit.children, 0)
+    return { kind: 'directory', cid, files, ...((edit.isPrivate ?? kept?.isPrivate) && { isPrivate: true }) }
   }
 
   async #write({ entries, parts }: Listing, level: number): Promise<Part> {

@@ -1,6 +1,19 @@
 import { isUtf8 } from 'node:buffer'
 import { constants, watch } from 'node:fs'
-import { link, lstat, mkdir, open, readdir, realpath, rename, rmdir, unlink } from 'node:fs/promises'
+import {
+  link,
+  lstat,
+  mkdir,
+  open,
+  readdir,
+  readFile,
+  realpath,
+  rename,
+  rmdir,
+  statfs,
+  unlink,
+  type FileHandle,
+} from 'node:fs/promises'
 import { syncDirectory } from '../../../base/storage/files.ts'
 
 export interface Facts {
@@ -8,9 +21,18 @@ export interface Facts {
   dev: number
   ino: number
   mode: number
+  uid: number
+  gid: number
   size: number
   mtimeMs: number
   ctimeMs: number
+}
+
+export interface Permissions {
+  /** The umask narrows it, unless it is `exact`. */
+  mode: number
+  exact?: boolean
+  owner?: Pick<Facts, 'uid' | 'gid'>
 }
 
 export type Content = AsyncIterable<Uint8Array> | Iterable<Uint8Array>
@@ -24,15 +46,18 @@ export interface Disk {
   list(path: string): Promise<Map<string, boolean>>
   /** Follows no link. `size` is the expected size, which only chooses the size of the buffer. */
   read(path: string, size?: number): AsyncIterable<Uint8Array>
-  /** Creates a new file and flushes it. `mode` is narrowed by the umask unless it is `exact`. */
-  create(path: string, content: Content, options: { mode: number; exact?: boolean; mtimeMs?: number }): Promise<void>
+  /** Creates a new file and flushes it. */
+  create(path: string, content: Content, options: Permissions & { mtimeMs?: number }): Promise<void>
   append(path: string, text: string): Promise<void>
   rename(from: string, to: string): Promise<void>
   link(from: string, to: string): Promise<void>
   unlink(path: string): Promise<void>
-  mkdir(path: string, mode?: number): Promise<void>
+  mkdir(path: string, permissions?: Permissions): Promise<void>
   rmdir(path: string): Promise<void>
   flushDirectory(path: string): Promise<void>
+  room(path: string): Promise<{ freeBytes: number; totalBytes: number }>
+  /** Lists the system's mount points, where it has such a list. Nothing else reveals a bind mount. */
+  mounts(): Promise<string[]>
   /** Reports changed names, or undefined if anything may have changed. @returns the function that ends the watch */
   watch(path: string, onHint: (name: string | undefined, contentOnly: boolean) => void): () => void
 }
@@ -42,6 +67,21 @@ const CHUNK_BYTES = 1024 * 1024
 export const codeOf = (error: unknown): string => String((error as { code?: unknown } | undefined)?.code)
 export const isAbsence = (error: unknown): boolean => ['ENOENT', 'ENOTDIR'].includes(codeOf(error))
 
+export function unlessAbsent(error: unknown): undefined {
+  if (!isAbsence(error)) throw error
+}
+
+/** Only root can give a file away. If the group cannot be kept either, the new group gets no more than everybody. */
+async function permit(handle: FileHandle, { mode, exact, owner }: Permissions): Promise<void> {
+  if (owner !== undefined)
+    await handle
+      .chown(owner.uid, owner.gid)
+      .catch(() => handle.chown(-1, owner.gid))
+      .catch(() => (mode &= ~0o070 | (mode << 3)))
+  // Some disks keep no modes, which is not worth losing the file.
+  if (exact === true) await handle.chmod(mode).catch(() => undefined)
+}
+
 export const realDisk: Disk = {
   realpath,
   rename,
@@ -49,19 +89,33 @@ export const realDisk: Disk = {
   unlink,
   rmdir,
   flushDirectory: syncDirectory,
-  async mkdir(path, mode) {
-    await mkdir(path, mode)
+  async mkdir(path, permissions) {
+    await mkdir(path, permissions?.exact ? 0o700 : permissions?.mode)
+    if (permissions?.exact !== true || process.platform === 'win32') return
+    const handle = await open(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_DIRECTORY)
+    await permit(handle, permissions).finally(() => handle.close())
+  },
+  async room(path) {
+    const { bavail, blocks, bsize } = await statfs(path)
+    return { freeBytes: bavail * bsize, totalBytes: blocks * bsize }
+  },
+  async mounts() {
+    const table = await readFile('/proc/self/mountinfo', 'utf8').catch(unlessAbsent)
+    const unescaped = (_: string, octal: string): string => String.fromCodePoint(Number.parseInt(octal, 8))
+    return (table ?? '').split('\n').flatMap((line) => line.split(' ')[4]?.replaceAll(/\\(\d{3})/g, unescaped) ?? [])
   },
   async stat(path) {
     try {
       const stats = await lstat(path)
       const other = stats.isSymbolicLink() ? 'link' : 'special'
-      const { dev, ino, mode, size, mtimeMs, ctimeMs } = stats
+      const { dev, ino, mode, uid, gid, size, mtimeMs, ctimeMs } = stats
       return {
         kind: stats.isFile() ? 'file' : stats.isDirectory() ? 'directory' : other,
         dev,
         ino,
         mode,
+        uid,
+        gid,
         size,
         mtimeMs,
         ctimeMs,
@@ -92,12 +146,12 @@ export const realDisk: Disk = {
       await handle.close()
     }
   },
-  async create(path, content, { mode, exact, mtimeMs }) {
-    const handle = await open(path, 'wx', mode)
+  async create(path, content, { mtimeMs, ...permissions }) {
+    const handle = await open(path, 'wx', permissions.mode)
     try {
       for await (const chunk of content) await handle.writeFile(chunk)
-      // Some disks keep no modes, and some times are out of range. Neither is worth losing the file.
-      if (exact === true) await handle.chmod(mode).catch(() => undefined)
+      await permit(handle, permissions)
+      // Some times are out of range.
       if (mtimeMs !== undefined) await handle.utimes(new Date(mtimeMs), new Date(mtimeMs)).catch(() => undefined)
       await handle.sync()
     } finally {
@@ -120,16 +174,19 @@ export const realDisk: Disk = {
   },
 }
 
-export async function readText(disk: Disk, path: string): Promise<string | undefined> {
+export const readText = async (disk: Disk, path: string): Promise<string | undefined> =>
+  (await readBytes(disk, path))?.toString()
+
+export async function readBytes(disk: Disk, path: string): Promise<Buffer | undefined> {
   const facts = await disk.stat(path)
   if (facts === undefined) return undefined
   const chunks: Uint8Array[] = []
   for await (const chunk of disk.read(path, facts.size)) chunks.push(chunk)
-  return Buffer.concat(chunks).toString()
+  return Buffer.concat(chunks)
 }
 
-export async function ensureDirectory(disk: Disk, path: string, mode?: number): Promise<void> {
-  await disk.mkdir(path, mode).catch((error: unknown) => {
+export async function ensureDirectory(disk: Disk, path: string, mode = 0o777): Promise<void> {
+  await disk.mkdir(path, { mode }).catch((error: unknown) => {
     if (codeOf(error) !== 'EEXIST') throw error
   })
 }

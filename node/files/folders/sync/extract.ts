@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { hashOf, inParallel, TransferBudget, verified } from './content.ts'
 import { ensureDirectory, moveUnlessTaken, realDisk as disk, reasonOf } from './disk.ts'
 import { MAX_ENTRIES, OWN_DIRECTORY, TOO_MANY_FILES } from './names.ts'
+import { permissionsFor } from './permissions.ts'
 import type { Skipped, StoredEntry, StoredFile, VersionReader } from './ports.ts'
 import { faultOfPath, listChecked } from './remote.ts'
 import { childOf } from './tree.ts'
@@ -84,7 +85,7 @@ class Extraction {
         const fault = faultOfPath(path, name)
         if (fault !== undefined) throw new Error(fault)
         if (entry.kind === 'file') return await this.#writeFile(join(this.#target, path), entry)
-        await ensureDirectory(disk, join(this.#target, path))
+        await ensureDirectory(disk, join(this.#target, path), permissionsFor(entry).mode)
         if ((await disk.stat(join(this.#target, path)))?.kind !== 'directory')
           throw new Error('a file or link has its name')
         await this.#writeDirectory(path, entry.ref, only.slice(1))
@@ -118,7 +119,7 @@ class Extraction {
     writing.add(temporary)
     try {
       const content = verified(this.#reader.read(file, this.#signal), file)
-      await disk.create(temporary, content, { mode: file.executable ? 0o777 : 0o666, mtimeMs: file.mtimeMs })
+      await disk.create(temporary, content, { ...permissionsFor(file), mtimeMs: file.mtimeMs })
       return await moveUnlessTaken(disk, temporary, path)
     } finally {
       await disk.unlink(temporary).catch(() => undefined)

@@ -1,18 +1,21 @@
-import { join } from 'node:path'
+import { join, sep } from 'node:path'
 import { Changed } from './content.ts'
-import type { Disk } from './disk.ts'
+import type { Disk, Facts } from './disk.ts'
 import { checkMarker } from './marker.ts'
 import { isConflictCopy, OWN_DIRECTORY } from './names.ts'
+import { privacy } from './permissions.ts'
 import type { SyncOptions } from './ports.ts'
 import { SyncIndex } from './sync-index.ts'
+import { Trash } from './trash.ts'
 import { childOf, parentOf, Tree } from './tree.ts'
-import type { AnyEntry, LocalEntry, RemoteEntry } from './tree.ts'
+import type { AnyEntry, LocalEntry, Privacy, RemoteEntry } from './tree.ts'
 
 /** What the scanner, the writer and the merger share about one folder. */
 export class Folder {
   readonly options: SyncOptions
   readonly disk: Disk
   readonly index: SyncIndex
+  readonly trash: Trash
   readonly local: Tree<LocalEntry>
   readonly remote: Tree<RemoteEntry>
   readonly conflicts = new Set<string>()
@@ -30,6 +33,7 @@ export class Folder {
     this.disk = disk
     this.#root = options.directory
     this.index = new SyncIndex(disk, options.stateDirectory, options.marker)
+    this.trash = new Trash(disk, options)
     this.remote = new Tree((path, entry, old) => this.#changed(path, entry, old))
     this.local = new Tree((path, entry, old) => {
       this.#changed(path, entry, old)
@@ -47,18 +51,42 @@ export class Folder {
     return join(this.#root, OWN_DIRECTORY, name)
   }
 
-  /** Finds the folder's disk, which may have been mounted anew. @returns whether it has another device number */
+  privacyOf(facts: Facts | undefined): Privacy {
+    return privacy(this.keepsModes && facts !== undefined && (facts.mode & 0o077) === 0)
+  }
+
+  /** Finds the folder's disk. @returns whether it was mounted anew, or a copy has taken the folder's place */
   async locate(): Promise<boolean> {
-    await this.check()
+    const { ino, ctimeMs } = await checkMarker(this.disk, this.options.directory, this.options.marker)
     this.#root = await this.disk.realpath(this.options.directory)
-    const before = this.dev
-    this.dev = (await this.disk.stat(this.#root))?.dev
-    return this.dev !== before
+    const dev = (await this.disk.stat(this.#root))?.dev
+    const known = this.index.notes.markerFile
+    const isCopy = this.#isCopy({ ino, ctimeMs })
+    // A copy may be older than the base, as when it lay hidden below a mount.
+    if (isCopy) this.unsettleAll()
+    if (known?.ino !== ino || known.ctimeMs !== ctimeMs)
+      await this.index.save({ markerFile: { ino, ctimeMs }, ...(isCopy && { reset: true, offers: [] }) })
+    const isNew = isCopy || dev !== this.dev
+    this.dev = dev
+    return isNew
   }
 
   /** @throws unless the folder's marker is in place */
-  check(): Promise<void> {
-    return checkMarker(this.disk, this.options.directory, this.options.marker)
+  async check(): Promise<void> {
+    if (this.#isCopy(await checkMarker(this.disk, this.options.directory, this.options.marker))) throw new Changed()
+  }
+
+  /** One difference is not enough, because FAT numbers its inodes anew, and `chmod` sets the time. */
+  #isCopy({ ino, ctimeMs }: Pick<Facts, 'ino' | 'ctimeMs'>): boolean {
+    const known = this.index.notes.markerFile
+    return known !== null && known.ino !== ino && known.ctimeMs !== ctimeMs
+  }
+
+  /** Returns the paths in the folder at which something is mounted. */
+  async mounts(): Promise<Set<string>> {
+    const prefix = join(this.#root, sep)
+    const inside = (await this.disk.mounts()).filter((path) => path.startsWith(prefix))
+    return new Set(inside.map((path) => path.slice(prefix.length)))
   }
 
   /** @throws {Changed} unless the path is a real directory on the folder's disk */

@@ -1,86 +1,153 @@
 export type Ignores = (path: string, isDirectory: boolean) => boolean
 
+/** A token fits one character, a part of a name, any text, or any number of directories. */
+type Token = ((character: string) => boolean) | 'name' | 'text' | 'directories'
+
 interface Rule {
-  /** Each part matches one name, except `**`, which matches any number of names. */
-  parts: Array<'**' | Token[]>
-  negated: boolean
-  directoriesOnly: boolean
+  tokens: Token[]
+  isNegated: boolean
+  isForDirectories: boolean
+  /** The rule is matched with the whole path, and not with its last name. */
+  isAnchored: boolean
 }
 
-type Token = '*' | ((character: string) => boolean)
+const CLASSES = new Map(
+  Object.entries({
+    alnum: /[\da-z]/i,
+    alpha: /[a-z]/i,
+    blank: /[ \t]/,
+    cntrl: /[^ -~\u0080-\uFFFF]/,
+    digit: /\d/,
+    graph: /[!-~]/,
+    lower: /[a-z]/,
+    print: /[ -~]/,
+    punct: /[!-/:-@[-`{-~]/,
+    space: /[ \t\n\r]/,
+    upper: /[A-Z]/,
+    xdigit: /[\da-f]/i,
+  }),
+)
 
-/** Reads rules in the syntax of `.gitignore`. The last rule that matches decides. Callers do not enter ignored directories. */
+const NOTHING = (): boolean => false
+const asBytes = (text: string): string => Buffer.from(text).toString('latin1')
+
+/**
+ * Reads rules in the syntax of `.gitignore`. Callers do not enter ignored directories. Git compares bytes, so it misses a
+ * name in another Unicode form. A path is therefore also ignored if its composed characters match.
+ */
 export function parseIgnores(text: string): Ignores {
-  const rules = text
-    .split('\n')
-    .map((line) => line.trimEnd().replace(/^\uFEFF/, ''))
-    .filter((line) => line !== '' && !line.startsWith('#'))
-    .map(parseRule)
-  if (rules.length === 0) return () => false
+  const lines = text.replace(/^\uFEFF/, '').split('\n')
+  const patterns = lines.map(trimmed).filter((line) => line !== '' && !line.startsWith('#'))
+  if (patterns.length === 0) return NOTHING
+  const byBytes = patterns.map((line) => parseRule(asBytes(line)))
+  const byCharacters = patterns.map((line) => parseRule(line.normalize('NFC')))
   return (path, isDirectory) => {
-    const names = path
-      .normalize('NFC')
-      .split('/')
-      .map((name) => Array.from(name))
-    const fits = (part: Rule['parts'][number], name: string[]): boolean =>
-      part !== '**' && matches(part, name, '*', (token, character) => token !== '*' && token(character))
-    const rule = rules.findLast(
-      (rule) => (isDirectory || !rule.directoriesOnly) && matches(rule.parts, names, '**', fits),
+    const bytes = asBytes(path)
+    return (
+      isIgnored(byBytes, bytes, isDirectory) ||
+      (bytes !== path && isIgnored(byCharacters, path.normalize('NFC'), isDirectory))
     )
-    return rule !== undefined && !rule.negated
   }
+}
+
+/** Drops the spaces at the end of a line, unless a backslash protects them. */
+function trimmed(line: string): string {
+  const parts = line.replace(/\r$/, '').match(/\\.|./gs) ?? []
+  return parts.slice(0, parts.findLastIndex((part) => part !== ' ') + 1).join('')
+}
+
+/** The last rule that matches decides. */
+function isIgnored(rules: Rule[], path: string, isDirectory: boolean): boolean {
+  const text = Array.from(path)
+  const nameAt = text.lastIndexOf('/') + 1
+  const fits = (rule: Rule): boolean =>
+    (isDirectory || !rule.isForDirectories) && matches(rule.tokens, text, rule.isAnchored ? 0 : nameAt)
+  return rules.findLast(fits)?.isNegated === false
 }
 
 function parseRule(line: string): Rule {
-  const negated = line.startsWith('!')
-  const pattern = line
-    .normalize('NFC')
-    .slice(negated ? 1 : 0)
-    .replace(/\/$/, '')
-  const parts = pattern.split('/').filter((part) => part !== '')
-  if (!pattern.includes('/')) parts.unshift('**')
-  if (parts.at(-1) === '**') parts.push('*')
+  const pattern = line.replace(/^!/, '').replace(/\/$/, '')
   return {
-    parts: parts.map((part) => (part === '**' ? part : (part.match(/\\.|\[[^\]]+\]|./gsu) ?? []).map(parseToken))),
-    negated,
-    directoriesOnly: line.endsWith('/'),
+    tokens: tokensOf(Array.from(pattern.replace(/^\//, ''))),
+    isNegated: line.startsWith('!'),
+    isForDirectories: line.endsWith('/'),
+    isAnchored: pattern.includes('/'),
   }
 }
 
-function parseToken(text: string): Token {
-  if (text === '*') return text
-  if (text === '?') return () => true
-  if (text.length > 2 && text.startsWith('[')) {
-    const negated = text[1] === '!' || text[1] === '^'
-    const ranges = [...text.slice(negated ? 2 : 1, -1).matchAll(/(.)(?:-(.))?/gsu)]
-    return (character) => ranges.some(([, from, to]) => from! <= character && character <= (to ?? from!)) !== negated
-  }
-  const literal = text.replace(/^\\(?=.)/, '')
-  return (character) => character === literal
-}
-
-/** Matches with one point to go back to. A regular expression could take exponential time on another device's rule. */
-function matches<Part, Item>(
-  parts: Part[],
-  items: Item[],
-  star: Part,
-  fits: (part: Part, item: Item) => boolean,
-): boolean {
-  let part = 0
-  let lastStar = -1
-  let afterStar = 0
-  for (let item = 0; item < items.length;) {
-    if (parts[part] === star) {
-      lastStar = part++
-      afterStar = item
-    } else if (part < parts.length && fits(parts[part]!, items[item]!)) {
-      part++
-      item++
-    } else if (lastStar < 0) return false
+function tokensOf(pattern: string[]): Token[] {
+  const tokens: Token[] = []
+  // Git compares the plain beginning by itself, and treats the rest as a pattern of its own.
+  const firstSpecial = pattern.findIndex((character) => '*?[\\'.includes(character))
+  for (let at = 0; at < pattern.length;) {
+    const start = at++
+    if (pattern[start] === '*') {
+      while (pattern[at] === '*') at++
+      const next = pattern[at] === '\\' ? pattern[at + 1] : pattern[at]
+      const crosses = at - start > 1 && (start === firstSpecial || pattern[start - 1] === '/') && (next ?? '/') === '/'
+      if (crosses && pattern[at] === '/') {
+        tokens.push('directories')
+        at++
+      } else tokens.push(crosses ? 'text' : 'name')
+    } else if (pattern[start] === '[') {
+      const set = setAt(pattern, at)
+      if (set === undefined) return [NOTHING]
+      tokens.push(set.token)
+      at = set.end
+    } else if (pattern[start] === '?') tokens.push((character) => character !== '/')
     else {
-      part = lastStar + 1
-      item = ++afterStar
+      const literal = pattern[start] === '\\' ? pattern[at++] : pattern[start]
+      tokens.push((character) => character === literal)
     }
   }
-  return parts.slice(part).every((rest) => rest === star)
+  return tokens
+}
+
+/** Reads what follows a `[`. @returns undefined if the set is malformed, which makes its rule match nothing */
+function setAt(pattern: string[], at: number): { token: Token; end: number } | undefined {
+  const isNegated = pattern[at] === '!' || pattern[at] === '^'
+  const members: Array<(character: string) => boolean> = []
+  const take = (): string => pattern[(at += pattern[at] === '\\' ? 2 : 1) - 1] ?? ''
+  if (isNegated) at++
+  do {
+    if (at >= pattern.length) return undefined
+    const close = pattern[at] === '[' && pattern[at + 1] === ':' ? pattern.indexOf(']', at) : -1
+    if (close > at + 2 && pattern[close - 1] === ':') {
+      const named = CLASSES.get(pattern.slice(at + 2, close - 1).join(''))
+      if (named === undefined) return undefined
+      members.push((character) => named.test(character))
+      at = close + 1
+      continue
+    }
+    const from = take()
+    const isRange = pattern[at] === '-' && pattern[at + 1] !== ']'
+    if (isRange) at++
+    const to = isRange ? take() : from
+    members.push((character) => character === from || (from < character && character <= to))
+  } while (pattern[at] !== ']')
+  return { token: (character) => character !== '/' && members.some((has) => has(character)) !== isNegated, end: at + 1 }
+}
+
+/** Follows all ways to match at once. A regular expression could take exponential time on another device's rule. */
+function matches(tokens: Token[], text: string[], start: number): boolean {
+  let places = [start]
+  for (const token of tokens) {
+    const reached: number[] = []
+    if (typeof token === 'function') {
+      for (const at of places) if (at < text.length && token(text[at]!)) reached.push(at + 1)
+      if (reached.length === 0) return false
+    } else {
+      for (let at = places[0]!, next = 0; at <= text.length; at++) {
+        const isAfterSlash = text[at - 1] === '/'
+        if (at === places[next]) next++
+        else if (
+          token === 'directories' ? !isAfterSlash : token === 'name' && (isAfterSlash || reached.at(-1) !== at - 1)
+        )
+          continue
+        reached.push(at)
+      }
+    }
+    places = reached
+  }
+  return places.at(-1) === text.length
 }

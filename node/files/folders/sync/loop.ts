@@ -1,6 +1,7 @@
 import { mkdir } from 'node:fs/promises'
 import { backoffMs } from '../../../../protocols/shared/backoff.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
+import { Chores } from './chores.ts'
 import { realDisk, reasonOf } from './disk.ts'
 import { Merger } from './merger.ts'
 import type { Outcome } from './merger.ts'
@@ -12,6 +13,7 @@ import {
   type SyncOptions,
   type SyncStatus,
 } from './ports.ts'
+import type { Trash } from './trash.ts'
 
 /** A round starts when the disk has been quiet for a moment, or has been busy for a second. */
 const QUIET_MS = 200
@@ -28,15 +30,19 @@ const PAUSES = {
     'over 100 files and a quarter of the folder vanished or changed on this device; check the files, then resume the folder to send the changes',
 }
 
+export type RunningSync = FolderSync & { readonly trash: Trash }
+
 /** Starts to keep a directory in sync. It returns before the first scan. */
-export async function startSync(options: SyncOptions): Promise<FolderSync> {
+export async function startSync(options: SyncOptions): Promise<RunningSync> {
   await mkdir(options.stateDirectory, { recursive: true, mode: 0o700 })
   const loop = new Loop(options)
   await loop.start()
   return loop
 }
 
-class Loop implements FolderSync {
+class Loop implements RunningSync {
+  readonly trash: Trash
+  readonly #chores: Chores
   readonly #options: SyncOptions
   readonly #merger: Merger
   readonly #queue = new Semaphore(1)
@@ -55,10 +61,19 @@ class Loop implements FolderSync {
   constructor(options: SyncOptions) {
     this.#options = options
     this.#merger = new Merger(options, realDisk, () => this.#onHint())
+    const { folder, scanner } = this.#merger
+    const onChanged = (path: string): void => {
+      scanner.distrust(path)
+      this.#onHint()
+    }
+    this.trash = folder.trash
+    this.#chores = new Chores(folder, onChanged, () => this.#queue.settled())
+    scanner.onFile = (path, facts, wasRead) => this.#chores.rereader.note(path, facts, wasRead)
   }
 
   async start(): Promise<void> {
     await this.#merger.load()
+    if (this.#isIdle()) this.#chores.readTrash()
     this.#schedule(0)
   }
 
@@ -119,6 +134,14 @@ class Loop implements FolderSync {
     return this.status()
   }
 
+  async verify(signal: AbortSignal): Promise<void> {
+    await this.syncNow()
+    await this.#merger.folder.check().then(
+      () => this.#chores.rereader.readShare(0, 1, signal),
+      () => undefined,
+    )
+  }
+
   async pause(): Promise<void> {
     const { index } = this.#merger.folder
     if (index.notes.paused === null) await index.save({ paused: 'by hand' })
@@ -129,7 +152,8 @@ class Loop implements FolderSync {
   async resume(): Promise<void> {
     const { index } = this.#merger.folder
     if (index.notes.paused === 'mass change') this.#merger.acceptsMassChange = true
-    if (index.notes.paused !== null) await index.save({ paused: null })
+    if (index.notes.paused === null) this.#merger.acceptDeletions()
+    else await index.save({ paused: null })
     this.#merger.scanner.hint()
     this.wake()
   }
@@ -146,6 +170,7 @@ class Loop implements FolderSync {
       this.#merger.scanner.close()
       this.#merger.scanner.hint()
     })
+    await this.#chores.halt()
   }
 
   #isIdle(): boolean {
@@ -198,6 +223,7 @@ class Loop implements FolderSync {
       }
       const outcome = await this.#round(this.#abort.signal)
       this.#isRunning = false
+      if (!this.#isIdle()) this.#chores.plan()
       this.#isDue ||= outcome === 'again'
       if (outcome === 'settled') this.#retries = 0
       if (this.#isDue) this.#schedule(this.#failure === undefined ? QUIET_MS : BUSY_MS)

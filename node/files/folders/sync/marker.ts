@@ -3,8 +3,8 @@ import { mkdir, rmdir, unlink } from 'node:fs/promises'
 import { join } from 'node:path'
 import { syncDirectory, writeFileDurable } from '../../../base/storage/files.ts'
 import { readText, realDisk } from './disk.ts'
-import type { Disk } from './disk.ts'
-import { OWN_DIRECTORY } from './names.ts'
+import type { Disk, Facts } from './disk.ts'
+import { OWN_DIRECTORY, TRASH_DIRECTORY } from './names.ts'
 
 const markerFile = (directory: string): string => join(directory, OWN_DIRECTORY, 'id')
 
@@ -18,16 +18,17 @@ export async function markFolder(directory: string): Promise<string> {
   return marker
 }
 
-/** Removes the marker if it is still this one. A file that a kill left aside stays, with its directory. */
+/** Removes the marker if it is still this one. The trash stays, unless it is empty. */
 export async function unmarkFolder(directory: string, marker: string): Promise<void> {
   if ((await readText(realDisk, markerFile(directory)).catch(() => undefined)) !== marker) return
   await unlink(markerFile(directory))
-  await rmdir(join(directory, OWN_DIRECTORY)).catch(() => undefined)
+  for (const name of [TRASH_DIRECTORY, '']) await rmdir(join(directory, OWN_DIRECTORY, name)).catch(() => undefined)
 }
 
 /** An unmounted disk looks like an empty folder. Only the marker tells the two apart. */
-export async function checkMarker(disk: Disk, directory: string, marker: string): Promise<void> {
-  if ((await readText(disk, markerFile(directory))) === marker) return
+export async function checkMarker(disk: Disk, directory: string, marker: string): Promise<Facts> {
+  const facts = await disk.stat(markerFile(directory))
+  if (facts !== undefined && (await readText(disk, markerFile(directory))) === marker) return facts
   throw new Error(
     `the marker ${OWN_DIRECTORY}/id is missing or belongs to another folder; mount the disk, or remove the folder and join it again`,
   )

@@ -6,6 +6,8 @@ import { IGNORE_FILE } from './names.ts'
 import { plan } from './plan.ts'
 import type { LocalStep, RemoteStep, Step } from './plan.ts'
 import type { Skipped, StoredFile, SyncOptions, Version } from './ports.ts'
+import { Pull } from './pull.ts'
+import { Push } from './push.ts'
 import { Mirror } from './remote.ts'
 import { Scanner } from './scanner.ts'
 import type { Entries } from './sync-index.ts'
@@ -35,6 +37,9 @@ export class Merger {
   readonly #massChange = new MassChange()
   readonly #uploaded = new Map<string, StoredFile>()
   readonly #plan: typeof plan
+  #waiting: ReadonlySet<string> = new Set()
+  #accepted: ReadonlySet<string> = new Set()
+  #hasLookedAgain = false
 
   /** @param planner - simulations pass one with a planted defect */
   constructor(options: SyncOptions, disk: Disk, onHint: () => void, planner = plan) {
@@ -50,11 +55,19 @@ export class Merger {
     this.folder.unsettleAll()
   }
 
+  /** Lets the deletions through that wait because they may be halves of moves. */
+  acceptDeletions(): void {
+    this.#accepted = this.#waiting
+  }
+
   async round(signal: AbortSignal): Promise<Outcome> {
     const { folder } = this
     await this.#scan(signal)
     const head = await folder.options.store.head(signal)
     const isListed = await this.#mirror.follow(head.root, signal)
+    const { version } = folder.index.notes
+    if (version !== null && version !== head.id)
+      folder.trash.likely = [...new Set([version, ...folder.trash.likely])].slice(0, 4)
     await meetHead(folder, head, signal)
     const trees = { base: folder.index.base, local: folder.local, remote: folder.remote }
     const steps = this.#plan(trees, {
@@ -63,6 +76,9 @@ export class Merger {
       readOnly: folder.options.readOnly(),
     })
     folder.unsettled = new Set(steps.map((step) => step.path))
+    // A file that moved during the scan may have been seen at neither of its places.
+    this.#hasLookedAgain = !this.#hasLookedAgain && this.scanner.hasHints && steps.some((step) => step.do === 'erase')
+    if (this.#hasLookedAgain) return 'again'
     if (this.acceptsMassChange) this.#massChange.forget()
     else if (this.#massChange.isSeenIn(steps, trees, folder.options.now())) return 'mass change'
     const entries: Entries = steps.filter((step) => step.do === 'record').map((step) => [step.path, step.entry ?? null])
@@ -73,6 +89,7 @@ export class Merger {
     this.version = head.id
     if (hasMore) return 'again'
     this.acceptsMassChange = false
+    this.#accepted = this.#accepted.intersection(this.#waiting)
     if (this.scanner.hasHints) return 'again'
     return isListed && failures.size === 0 && this.scanner.unreadable.size === 0 ? 'settled' : 'later'
   }
@@ -98,6 +115,11 @@ export class Merger {
     await index.save({ entries, incoming: [] })
   }
 
+  #mayHoldFiles(path: string): boolean {
+    const entry = this.folder.local.get(path)
+    return entry !== undefined && !('isForeign' in entry)
+  }
+
   async #carryOut(
     steps: Step[],
     head: Version,
@@ -112,10 +134,17 @@ export class Merger {
     const transfer = new Transfer(parts, hasRules ? rules : [...pulls, ...pushes], signal)
     this.transfer = transfer
     try {
-      await transfer.pull(hasRules ? rules : pulls)
+      await new Pull(transfer).run(hasRules ? rules : pulls)
       if (hasRules && transfer.failures.size > 0)
         throw new Error(`${IGNORE_FILE} could not be received: ${[...transfer.failures.values()][0]}`)
-      return { hasMore: hasRules || (await transfer.push(pushes, head)), failures: transfer.failures }
+      if (hasRules) return { hasMore: true, failures: transfer.failures }
+      const push = new Push(transfer, pushes)
+      const skipped = steps
+        .filter((step) => step.do === 'skip' && this.#mayHoldFiles(step.path))
+        .map(({ path }) => path)
+      const hasMore = await push.run(head, { skipped, accepted: this.#accepted })
+      this.#waiting = push.waiting
+      return { hasMore, failures: transfer.failures }
     } finally {
       this.transfer = undefined
     }

@@ -1,7 +1,8 @@
 import { childOf, nameOf, parentOf } from './tree.ts'
 
-/** This directory holds the marker, and files that are being written or replaced. It is never synced. */
+/** This directory holds the marker, the trash, and files that are being written or replaced. It is never synced. */
 export const OWN_DIRECTORY = '.kairos-folder'
+export const TRASH_DIRECTORY = 'trash'
 export const IGNORE_FILE = '.kairosignore'
 
 export const MAX_FILES = 250_000
@@ -51,9 +52,14 @@ export function conflictPath(path: string, device: string, hash: string, attempt
   const extension = /(?<=.)\.[^.]{1,16}$/.exec(name)?.[0] ?? ''
   const label = device.replaceAll(/[^\w-]/g, '_').slice(0, 32) || 'device'
   const ending = `.conflict-${label}-${hash.slice(0, 8)}${attempt === 0 ? '' : `-${attempt + 1}`}${extension}`
-  const stem = Array.from(name.slice(0, name.length - extension.length))
-  while (Buffer.byteLength(stem.join('') + ending) > MAX_NAME_BYTES) stem.pop()
-  return childOf(parentOf(path), stem.join('') + ending)
+  return childOf(parentOf(path), fitted(name.slice(0, name.length - extension.length), ending))
+}
+
+/** Joins the two parts of a name, and shortens the first until the name fits on a disk. */
+export function fitted(stem: string, ending: string): string {
+  const kept = Array.from(stem)
+  while (Buffer.byteLength(kept.join('') + ending) > MAX_NAME_BYTES) kept.pop()
+  return kept.join('') + ending
 }
 
 /** Takes the name of a conflict copy apart. The original is called `stem + extension`, unless the stem was shortened. */

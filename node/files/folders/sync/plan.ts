@@ -1,7 +1,8 @@
 import type { Ignores } from './ignore.ts'
+import { hasNewPrivacy } from './permissions.ts'
 import type { StoredFile } from './ports.ts'
-import { childOf, DIRECTORY, nameOf, parentOf, same } from './tree.ts'
-import type { BaseEntry, LocalEntry, LocalFile, RemoteEntry, Tree } from './tree.ts'
+import { childOf, nameOf, parentOf, same } from './tree.ts'
+import type { BaseEntry, LocalDirectory, LocalEntry, LocalFile, RemoteEntry, Tree } from './tree.ts'
 
 export interface Trees {
   /** What this device and the stored version last had in common. */
@@ -27,7 +28,8 @@ export type LocalStep =
 export type RemoteStep =
   | { do: 'upload'; path: string; file: LocalFile }
   | { do: 'copy aside'; path: string; file: StoredFile }
-  | { do: 'add directory' | 'erase'; path: string }
+  | { do: 'add directory'; path: string; directory: LocalDirectory }
+  | { do: 'erase'; path: string }
 
 export type Step =
   | LocalStep
@@ -81,12 +83,12 @@ class Planner {
       if (local !== undefined && local.kind !== 'ignored') this.#skip(path, 'an ignored entry has the same name')
       return true
     }
-    if (local?.kind === 'blocked' && local.isMount) this.#record(path, undefined)
+    if (local?.kind === 'blocked' && local.isForeign) this.#record(path, undefined)
     if (local?.kind === 'blocked') return this.#skip(path, local.reason)
     if (remote?.kind === 'blocked') return this.#skip(path, remote.reason)
     if (local?.kind === 'directory') {
-      if (remote?.kind !== 'directory') return this.#mergeLocalDirectory(path, base, remote)
-      this.#record(path, DIRECTORY)
+      if (remote?.kind !== 'directory') return this.#mergeLocalDirectory(path, base, local, remote)
+      this.#agree(path, local)
       this.mergeChildren(path)
       return true
     }
@@ -96,7 +98,7 @@ class Planner {
 
   #mergeFile(path: string, base?: LocalFile, local?: LocalFile, remote?: StoredFile): boolean {
     if (same(local, remote)) {
-      this.#record(path, local)
+      this.#agree(path, local)
       return local !== undefined
     }
     if (remote === undefined) {
@@ -119,7 +121,12 @@ class Planner {
     return true
   }
 
-  #mergeLocalDirectory(path: string, base: BaseEntry | undefined, remote: StoredFile | undefined): boolean {
+  #mergeLocalDirectory(
+    path: string,
+    base: BaseEntry | undefined,
+    directory: LocalDirectory,
+    remote: StoredFile | undefined,
+  ): boolean {
     const start = this.steps.length
     const left = this.#mergeAll(path, this.#trees.local)
     if (!left && base?.kind === 'directory') {
@@ -128,7 +135,7 @@ class Planner {
       return remote !== undefined
     }
     if (this.#options.readOnly) return this.#skip(path, READ_ONLY)
-    this.steps.splice(start, 0, { do: 'add directory', path })
+    this.steps.splice(start, 0, { do: 'add directory', path, directory })
     if (remote !== undefined && !same(remote, base))
       this.steps.splice(start, 0, { do: 'copy aside', path, file: remote })
     return true
@@ -151,10 +158,20 @@ class Planner {
     return this.mergeChildren(path, new Set([...tree.children(path).keys(), ...this.#trees.base.children(path).keys()]))
   }
 
+  /** The disk and the stored version have the same content at the path. */
+  #agree(path: string, local: BaseEntry | undefined): void {
+    const { base, remote } = this.#trees
+    if (local === undefined || this.#options.readOnly || !hasNewPrivacy(local, base.get(path), remote.get(path)))
+      this.#record(path, local)
+    else if (local.kind === 'file') this.steps.push({ do: 'upload', path, file: local })
+    else this.steps.push({ do: 'add directory', path, directory: local })
+  }
+
   #record(path: string, entry: BaseEntry | undefined): void {
     const base = this.#trees.base.get(path)
     const restamped = base?.kind === 'file' && entry?.kind === 'file' && base.stamp !== entry.stamp
-    if (restamped || !same(base, entry)) this.steps.push({ do: 'record', path, entry })
+    if (restamped || base?.isPrivate !== entry?.isPrivate || !same(base, entry))
+      this.steps.push({ do: 'record', path, entry })
   }
 
   #send(step: RemoteStep): true {

@@ -1,8 +1,9 @@
 /** The interfaces between the sync loop and stored versions. A path is relative to the folder, with `/` between names. */
 
-import type { LocalEntry, Tree } from './tree.ts'
+import type { WallClock } from '../../../base/host/wall-clock.ts'
+import type { LocalDirectory, LocalEntry, Privacy, Tree } from './tree.ts'
 
-export interface StoredFile {
+export interface StoredFile extends Privacy {
   kind: 'file'
   /** Whatever the store needs to read the content again. The loop never looks into it. */
   ref: string
@@ -13,7 +14,7 @@ export interface StoredFile {
   executable: boolean
 }
 
-export interface StoredDirectory {
+export interface StoredDirectory extends Privacy {
   kind: 'directory'
   /** Directories with equal references have equal content. */
   ref: string
@@ -35,7 +36,7 @@ export interface Version {
  */
 export interface Change {
   path: string
-  entry: StoredFile | { kind: 'directory' } | undefined
+  entry: StoredFile | LocalDirectory | undefined
 }
 
 export interface VersionReader {
@@ -50,6 +51,8 @@ export interface VersionStore extends VersionReader {
   head(signal: AbortSignal): Promise<Version>
   /** Yields the ids of the versions that the home cell keeps, newest first. */
   history(signal: AbortSignal): AsyncIterable<string>
+  /** Returns the reference of a version's top directory. */
+  rootOf(id: string, signal: AbortSignal): Promise<string | undefined>
   /**
    * Encrypts and stores content, and returns its reference. Several calls run at once. A file that changes while it is
    * read makes `content` throw. `previous` is the stored file at that path, whose unchanged pieces can be kept.
@@ -82,7 +85,10 @@ export interface SyncOptions {
   store: VersionStore
   /** A reader receives changes and never commits. */
   readOnly: () => boolean
+  /** The machine's time, which file times are compared with. */
   now: () => number
+  /** The guarded time, by which the trash ages. */
+  clock: Pick<WallClock, 'now' | 'cutoff'>
   /** Called when `state` changes. */
   onState?: (status: SyncStatus) => void
 }
@@ -127,9 +133,11 @@ export interface FolderSync {
   wake(): void
   /** Scans the whole folder, merges, and returns the status after that. */
   syncNow(): Promise<SyncStatus>
+  /** Reads every file again. The next round syncs those that have changed without getting a new time. */
+  verify(signal: AbortSignal): Promise<void>
   /** A pause lasts across restarts. */
   pause(): Promise<void>
-  /** Also accepts the mass change that paused the folder. */
+  /** Also accepts the mass change that paused the folder, or the deletions that wait in a folder that is not paused. */
   resume(): Promise<void>
   stop(): Promise<void>
 }

@@ -77,10 +77,12 @@ export class Mirror {
     for (const [name, entry] of listing) {
       const path = childOf(directory, name)
       const old = known.get(name)
-      if (old?.kind === 'file' && entry.kind === 'file') {
+      const hasSamePrivacy = old?.kind !== 'blocked' && old?.isPrivate === entry.isPrivate
+      if (hasSamePrivacy && old?.kind === 'file' && entry.kind === 'file') {
         if (old.ref === entry.ref && old.hash === entry.hash && old.executable === entry.executable) continue
       }
-      if (old?.kind === 'directory' && entry.kind === 'directory' && whole.get(path) === entry.ref) continue
+      if (hasSamePrivacy && old?.kind === 'directory' && entry.kind === 'directory' && whole.get(path) === entry.ref)
+        continue
       const reason = faultOfPath(path, name)
       this.#tree.set(path, reason === undefined ? entry : { kind: 'blocked', reason })
       if (reason === undefined && entry.kind === 'directory') below.push([path, entry.ref])

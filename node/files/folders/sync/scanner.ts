@@ -1,12 +1,14 @@
+import { encodingOf } from '../../../base/storage/text-file.ts'
 import { Changed, hashOf, inParallel, readUnchanged, stampOf, trustedStamp } from './content.ts'
-import { isAbsence, readText, reasonOf } from './disk.ts'
+import { isAbsence, readBytes, reasonOf } from './disk.ts'
 import type { Facts } from './disk.ts'
 import type { Folder } from './folder.ts'
 import { parseIgnores } from './ignore.ts'
 import type { Ignores } from './ignore.ts'
 import { IGNORE_FILE, isOwnName, isTooDeep, MAX_DIRECTORY_ENTRIES, MAX_ENTRIES, OWN_DIRECTORY } from './names.ts'
 import { TOO_DEEP, TOO_MANY_FILES, TOO_WIDE } from './names.ts'
-import { childOf, DIRECTORY, nameOf, parentOf } from './tree.ts'
+import type { Entries } from './sync-index.ts'
+import { childOf, directoryOf, nameOf, parentOf } from './tree.ts'
 import type { Blocked, LocalEntry } from './tree.ts'
 
 /** After so many hints the system may have dropped some, so everything is scanned. */
@@ -15,6 +17,8 @@ const MAX_RULE_COPIES = 16
 const MAX_IGNORE_BYTES = 64 * 1024
 
 const blocked = (reason: string): Blocked => ({ kind: 'blocked', reason })
+const foreign = (reason: string): Blocked => ({ ...blocked(reason), isForeign: true })
+const MOUNTED = 'another disk is mounted there'
 
 /** @param rules - the texts of several ignore files, with a zero byte between them */
 function ignoresOf(rules: string): Ignores {
@@ -29,10 +33,15 @@ export class Scanner {
   isBlind = false
   /** The paths that could not be read. Each scan tries them again. */
   readonly unreadable = new Set<string>()
+  /** Sees each file that is scanned, and whether it was read for that. */
+  onFile: (path: string, facts: Facts, wasRead: boolean) => void = () => {}
   readonly #folder: Folder
   readonly #onHint: () => void
   readonly #watches = new Map<string, () => void>()
   #hints = new Set<string>()
+  #mounts = new Set<string>()
+  /** The files whose content may have changed although their stamp has not. */
+  readonly #distrusted = new Set<string>()
   #everything = true
   #rules = ''
   /** The conflict copies of the ignore file. */
@@ -53,6 +62,12 @@ export class Scanner {
     else this.#hints.add(path)
   }
 
+  /** Has the next scan read a file, whatever its stamp says. */
+  distrust(path: string): void {
+    this.#distrusted.add(path)
+    this.hint(path)
+  }
+
   unwatch(path: string): void {
     this.#watches.get(path)?.()
     this.#watches.delete(path)
@@ -64,6 +79,8 @@ export class Scanner {
 
   /** @returns whether the ignore rules have changed */
   async scan(signal: AbortSignal): Promise<boolean> {
+    await this.#readMounts()
+    await this.#dropStamps()
     const hints = this.#hints.union(this.unreadable)
     const everything = this.#everything
     this.#hints = new Set()
@@ -84,6 +101,7 @@ export class Scanner {
       }
       if (this.#folder.local.size > MAX_ENTRIES) throw new Error(TOO_MANY_FILES)
       await this.#folder.check()
+      if (await this.#readMounts()) throw new Changed()
       this.#rules = rules
       return hasNewRules
     } catch (error) {
@@ -91,6 +109,30 @@ export class Scanner {
       this.ignores = ignoresOf(this.#rules)
       throw error
     }
+  }
+
+  /** No watch reports a mount. What was synced below one is forgotten at once. @returns whether the mounts have changed */
+  async #readMounts(): Promise<boolean> {
+    const { index } = this.#folder
+    const mounts = await this.#folder.mounts()
+    const hidden = [...mounts].filter((path) => index.base.get(path) !== undefined)
+    if (hidden.length > 0) await index.save({ entries: hidden.map((path) => [path, null]) })
+    const changed = mounts.symmetricDifference(this.#mounts)
+    for (const path of changed) this.hint(path)
+    this.#mounts = mounts
+    return changed.size > 0
+  }
+
+  async #dropStamps(): Promise<void> {
+    const { index, local } = this.#folder
+    const entries: Entries = []
+    for (const path of this.#distrusted) {
+      const [base, seen] = [index.base.get(path), local.get(path)]
+      if (base?.kind === 'file' && base.stamp !== '') entries.push([path, { ...base, stamp: '' }])
+      if (seen?.kind === 'file') local.set(path, { ...seen, stamp: '' })
+    }
+    this.#distrusted.clear()
+    if (entries.length > 0) await index.save({ entries })
   }
 
   /** Rules that lost a conflict still apply, because the device would otherwise send what they keep private. */
@@ -113,7 +155,14 @@ export class Scanner {
     if (facts !== undefined && (facts.kind !== 'file' || facts.size > MAX_IGNORE_BYTES)) {
       throw new Error(`${name} must be a regular file of at most 64 KiB`)
     }
-    return (await readText(this.#folder.disk, file)) ?? ''
+    const bytes = (await readBytes(this.#folder.disk, file)) ?? Buffer.alloc(0)
+    const text = new TextDecoder(encodingOf(bytes)).decode(bytes)
+    // PowerShell appends UTF-16 to any file, which leaves zero bytes.
+    const bad = text
+      .split('\n')
+      .findIndex((line) => !line.startsWith('#') && (line.includes('\uFFFD') || line.includes('\0')))
+    if (bad >= 0) throw new Error(`line ${bad + 1} of ${name} is not valid UTF-8; save the file as UTF-8`)
+    return text.includes('\n') ? text : text.replaceAll('\r', '\n')
   }
 
   /** Scans the given names of a directory, or all of them. */
@@ -150,15 +199,17 @@ export class Scanner {
   async #look(path: string, isValid: boolean, signal: AbortSignal): Promise<LocalEntry | undefined> {
     if (isOwnName(nameOf(path)) || (!isValid && this.ignores(path, false))) return { kind: 'ignored' }
     if (!isValid) return blocked('its name is not valid UTF-8')
+    // A network disk that has gone would not answer.
+    if (this.#mounts.has(path)) return this.ignores(path, true) ? { kind: 'ignored' } : foreign(MOUNTED)
     try {
       const facts = await this.#folder.disk.stat(this.#folder.at(path))
       if (facts === undefined) return undefined
       if (this.ignores(path, facts.kind === 'directory')) return { kind: 'ignored' }
       if (isTooDeep(path)) return blocked(TOO_DEEP)
-      if (facts.kind === 'link') return blocked('it is a symbolic link')
-      if (facts.kind === 'special') return blocked('it is not a regular file')
+      if (facts.kind === 'link') return foreign('it is a symbolic link')
+      if (facts.kind === 'special') return foreign('it is not a regular file')
       if (facts.kind === 'file') return await this.#lookAtFile(path, facts, signal)
-      return facts.dev === this.#folder.dev ? DIRECTORY : { ...blocked('another disk is mounted there'), isMount: true }
+      return facts.dev === this.#folder.dev ? directoryOf(this.#folder.privacyOf(facts)) : foreign(MOUNTED)
     } catch (error) {
       signal.throwIfAborted()
       return this.#failed(path, error)
@@ -169,11 +220,18 @@ export class Scanner {
     const { disk, local, index, options, keepsModes } = this.#folder
     const base = index.base.get(path)
     const current = stampOf(facts)
-    for (const known of [base, local.get(path)]) if (known?.kind === 'file' && known.stamp === current) return known
+    const closed = this.#folder.privacyOf(facts)
+    for (const known of [base, local.get(path)]) {
+      if (known?.kind !== 'file' || known.stamp !== current) continue
+      this.onFile(path, facts, false)
+      // An index of release 1d45bbe does not say which files are private.
+      return closed.isPrivate && !known.isPrivate ? { ...known, ...closed } : known
+    }
+    this.onFile(path, facts, true)
     const stamp = trustedStamp(facts, options.now())
     const hash = await hashOf(readUnchanged(disk, this.#folder.at(path), facts, signal))
     const executable = keepsModes ? (facts.mode & 0o100) !== 0 : base?.kind === 'file' && base.executable
-    return { kind: 'file', hash, size: facts.size, executable, stamp }
+    return { kind: 'file', hash, size: facts.size, executable, stamp, ...closed }
   }
 
   #failed(path: string, error: unknown): Blocked {

@@ -25,6 +25,12 @@ interface Notes {
   incoming: Entries
   /** The commits whose outcome is not known yet. They have the same parent, so at most one of them lands. */
   offers: Offer[]
+  /** The paths that could not be sent while no deletion waited. No later deletion can be a move to one of them. */
+  unsent: string[]
+  /** The marker's file. A copy of the folder has the same marker in another file. */
+  markerFile: { ino: number; ctimeMs: number } | null
+  /** How far the slow rereading of all files has come, from 0 to 1. */
+  swept: number
 }
 
 type Update = Partial<Notes> & { entries?: Entries; reset?: true }
@@ -45,7 +51,16 @@ function lineOf(value: object): string {
  */
 export class SyncIndex {
   readonly base = new Tree<BaseEntry>()
-  readonly notes: Notes = { counters: {}, version: null, paused: null, incoming: [], offers: [] }
+  readonly notes: Notes = {
+    counters: {},
+    version: null,
+    paused: null,
+    incoming: [],
+    offers: [],
+    unsent: [],
+    markerFile: null,
+    swept: 0,
+  }
   readonly #disk: Disk
   readonly #directory: string
   readonly #header: string

@@ -1,6 +1,15 @@
 import type { StoredDirectory, StoredFile } from './ports.ts'
 
-export interface LocalFile {
+export interface Privacy {
+  /** Only the owner may use the entry. */
+  isPrivate?: true
+}
+
+export interface LocalDirectory extends Privacy {
+  kind: 'directory'
+}
+
+export interface LocalFile extends Privacy {
   kind: 'file'
   hash: string
   size: number
@@ -13,13 +22,15 @@ export interface LocalFile {
 export interface Blocked {
   kind: 'blocked'
   reason: string
-  /** Another disk is mounted there. When it goes, the directory that it hid may well be empty. */
-  isMount?: true
+  /** It is a mount point, a link or the like. When it goes, the absence of what it has replaced is no deletion. */
+  isForeign?: true
 }
 
-export const DIRECTORY = { kind: 'directory' } as const
+const DIRECTORY: LocalDirectory = { kind: 'directory' }
+const PRIVATE_DIRECTORY: LocalDirectory = { kind: 'directory', isPrivate: true }
+export const directoryOf = ({ isPrivate }: Privacy): LocalDirectory => (isPrivate ? PRIVATE_DIRECTORY : DIRECTORY)
 
-export type BaseEntry = LocalFile | typeof DIRECTORY
+export type BaseEntry = LocalFile | LocalDirectory
 export type LocalEntry = BaseEntry | Blocked | { kind: 'ignored' }
 export type RemoteEntry = StoredFile | StoredDirectory | Blocked
 export type AnyEntry = LocalEntry | RemoteEntry | undefined
@@ -27,6 +38,11 @@ export type AnyEntry = LocalEntry | RemoteEntry | undefined
 export const parentOf = (path: string): string => path.slice(0, Math.max(0, path.lastIndexOf('/')))
 export const nameOf = (path: string): string => path.slice(path.lastIndexOf('/') + 1)
 export const childOf = (parent: string, name: string): string => (parent === '' ? name : `${parent}/${name}`)
+
+/** Yields the path and the directories above it, without the top one. */
+export function* upFrom(path: string): Generator<string> {
+  for (; path !== ''; path = parentOf(path)) yield path
+}
 
 /** Compares content and the executable bit. Times never count. */
 export function same(a: AnyEntry, b: AnyEntry): boolean {

@@ -1,12 +1,13 @@
 import { createHash } from 'node:crypto'
 import { Changed, hashOf, readUnchanged, stampOf, trustedStamp, verified } from './content.ts'
-import { codeOf, isAbsence, moveUnlessTaken } from './disk.ts'
+import { codeOf, ensureDirectory, isAbsence, moveUnlessTaken } from './disk.ts'
 import type { Facts } from './disk.ts'
 import type { Folder } from './folder.ts'
-import { conflictPath } from './names.ts'
+import { conflictPath, TRASH_DIRECTORY } from './names.ts'
+import { isPrivate, permissionsFor, privacy } from './permissions.ts'
 import type { StoredFile } from './ports.ts'
-import { nameOf, parentOf } from './tree.ts'
-import type { LocalFile } from './tree.ts'
+import { directoryOf, nameOf, parentOf } from './tree.ts'
+import type { LocalDirectory, LocalFile } from './tree.ts'
 
 const NEW = 'new-'
 const OLD = 'old-'
@@ -15,11 +16,13 @@ const keyOf = (path: string): string => createHash('sha256').update(path).digest
 
 /**
  * Changes the person's files. A new file is written and flushed in the folder's own directory, and then linked into
- * place. An old file is moved there, and is deleted only if it still has the content that was synced.
+ * place. An old file is moved there, and goes on to the trash only if it still has the content that was synced.
  */
 export class Writer {
   /** Whether the folder's own directory may hold files that a kill or an error left behind. */
   needsRecovery = true
+  /** The owner and mode that a new path takes over from the entry that it was renamed from. */
+  readonly origins = new Map<string, Facts>()
   readonly #folder: Folder
 
   constructor(folder: Folder) {
@@ -29,6 +32,7 @@ export class Writer {
   /** Puts back what was moved aside, deletes half-written files, and learns what the disk can store. */
   async recover(): Promise<void> {
     const { disk, index } = this.#folder
+    await this.#folder.trash.load()
     const paths = new Map(index.notes.incoming.map(([path]) => [OLD + keyOf(path), path]))
     for (const name of (await disk.list(this.#folder.own())).keys()) {
       if (name.startsWith(NEW)) await disk.unlink(this.#folder.own(name))
@@ -45,12 +49,10 @@ export class Writer {
     const { disk, options } = this.#folder
     const temporary = this.#folder.own(NEW + keyOf(path))
     const before = old === undefined ? await this.#checkFree(path) : await this.#checkUnchanged(path, old)
-    // A replaced file keeps its permissions, so that a private file stays private.
-    const plain = (before?.mode ?? 0o666) & 0o666
-    const mode = file.executable ? plain | 0o100 | ((plain & 0o044) >> 2) : plain
+    const permissions = permissionsFor(file, before ?? this.origins.get(path))
     try {
       const content = verified(options.store.read(file, signal), file)
-      await disk.create(temporary, content, { mode, exact: before !== undefined, mtimeMs: file.mtimeMs })
+      await disk.create(temporary, content, { ...permissions, mtimeMs: file.mtimeMs })
       const written = await disk.stat(temporary)
       const place = async (): Promise<void> => {
         if (!(await moveUnlessTaken(disk, temporary, this.#folder.at(path)))) throw new Changed()
@@ -60,7 +62,14 @@ export class Writer {
       const after = await disk.stat(this.#folder.at(path))
       const isOurs = after !== undefined && after.ino === written?.ino && after.mtimeMs === written.mtimeMs
       const stamp = isOurs && after.size === file.size ? trustedStamp(after, options.now()) : ''
-      return { kind: 'file', hash: file.hash, size: file.size, executable: file.executable, stamp }
+      return {
+        kind: 'file',
+        hash: file.hash,
+        size: file.size,
+        executable: file.executable,
+        stamp,
+        ...this.#folder.privacyOf(written),
+      }
     } catch (error) {
       await disk.unlink(temporary).catch((failure: unknown) => (this.needsRecovery ||= !isAbsence(failure)))
       throw error
@@ -69,6 +78,25 @@ export class Writer {
 
   async remove(path: string, old: LocalFile): Promise<void> {
     await this.#replace(path, old, await this.#checkUnchanged(path, old))
+  }
+
+  /** Follows another device's rename. The file keeps its owner, mode and attributes, and needs no room. */
+  async move(from: string, to: string, old: LocalFile): Promise<LocalFile> {
+    const { disk } = this.#folder
+    await this.#checkFree(to)
+    await this.#folder.checkDirectories(parentOf(to))
+    const before = await this.#checkUnchanged(from, old)
+    const aside = this.#folder.own(OLD + keyOf(from))
+    await disk.rename(this.#folder.at(from), aside)
+    try {
+      const isSame = (facts?: Facts): boolean => facts?.ino === before.ino && facts.mtimeMs === before.mtimeMs
+      if (!isSame(await disk.stat(aside)) || !(await moveUnlessTaken(disk, aside, this.#folder.at(to))))
+        throw new Changed()
+    } catch (error) {
+      this.needsRecovery = true
+      throw error
+    }
+    return { ...old, stamp: '' }
   }
 
   /** Renames a file to a conflict copy. @returns the path of the copy */
@@ -83,10 +111,15 @@ export class Writer {
     }
   }
 
-  async makeDirectory(path: string): Promise<void> {
+  async makeDirectory(path: string): Promise<LocalDirectory> {
+    const { disk, remote } = this.#folder
     await this.#checkFree(path)
     await this.#folder.checkDirectories(parentOf(path))
-    await this.#folder.disk.mkdir(this.#folder.at(path))
+    await disk.mkdir(
+      this.#folder.at(path),
+      permissionsFor(privacy(isPrivate(remote.get(path))), this.origins.get(path)),
+    )
+    return directoryOf(this.#folder.privacyOf(await disk.stat(this.#folder.at(path))))
   }
 
   async removeDirectory(path: string): Promise<void> {
@@ -143,8 +176,8 @@ export class Writer {
   }
 
   /**
-   * Deletes a file that was moved aside, if it has the synced content and its path is filled or meant to be empty.
-   * Otherwise the file returns to its path, or becomes a conflict copy. @returns whether it was deleted
+   * Puts a file that was moved aside into the trash, if it has the synced content and its path is filled or meant to be empty.
+   * Otherwise the file returns to its path, or becomes a conflict copy. @returns whether it is in the trash
    */
   async #dispose(
     aside: string,
@@ -162,9 +195,9 @@ export class Writer {
         () => true,
         () => false,
       ))
-    if (hash !== undefined && hash === synced) {
+    if (path !== undefined && hash !== undefined && hash === synced) {
       if (isRemoval || !isReachable || (await disk.stat(this.#folder.at(path))) !== undefined) {
-        await disk.unlink(aside)
+        await this.#folder.trash.put(aside, path)
         return true
       }
     }
@@ -189,6 +222,8 @@ export class Writer {
     const { disk } = this.#folder
     const name = `${NEW}\u00E9`
     try {
+      // The trash is made early, because a full disk could not take it.
+      await ensureDirectory(disk, this.#folder.own(TRASH_DIRECTORY), 0o700)
       await disk.create(this.#folder.own(name), [], { mode: 0o700, exact: true })
     } catch {
       // A disk that is full or read-only can still send its files.

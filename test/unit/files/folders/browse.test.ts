@@ -3,6 +3,7 @@ import * as fs from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { buffer, text } from 'node:stream/consumers'
+import { steadyClock } from '../../../../node/base/host/wall-clock.ts'
 import { readTar } from '../../../../node/files/content/tar/read.ts'
 import { listFiles, sendFiles, settle } from '../../../../node/files/folders/device/browse.ts'
 import { startSync } from '../../../../node/files/folders/sync/loop.ts'
@@ -38,6 +39,7 @@ describe('the files of a folder on a device', function () {
       store: new MemoryVersions().storeFor('desk'),
       readOnly: () => false,
       now: Date.now,
+      clock: steadyClock(),
     })
     folder = { record: { name: 'notes', directory }, sync }
     await sync.syncNow()

@@ -2,6 +2,7 @@ import { expect } from 'chai'
 import * as fs from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
+import { steadyClock } from '../../../../node/base/host/wall-clock.ts'
 import { extract } from '../../../../node/files/folders/sync/extract.ts'
 import { startSync } from '../../../../node/files/folders/sync/loop.ts'
 import { markFolder } from '../../../../node/files/folders/sync/marker.ts'
@@ -31,6 +32,7 @@ describe('the sync loop on a real disk', function () {
       store: versions.storeFor(device, before),
       readOnly: () => false,
       now: Date.now,
+      clock: steadyClock(Date.now),
     })
     loops.push(loop)
     return loop
@@ -80,6 +82,46 @@ describe('the sync loop on a real disk', function () {
     expect(fs.statSync(at('b/run')).mode & 0o100).to.equal(0o100)
     expect(fs.statSync(at('b/run')).mtimeMs).to.equal(1_000_000)
     expect([read('b/key'), fs.statSync(at('b/key')).mode & 0o777]).to.deep.equal(['two', 0o600])
+  })
+
+  it('keeps modes, owners and groups when another device renames and edits, and delivers private entries as such', async () => {
+    const modes = {
+      'keys/id': 0o600,
+      keys: 0o700,
+      'tax/same': 0o640,
+      'tax/edited': 0o660,
+      'tax/empty': 0o710,
+      tax: 0o2750,
+      plain: 0o440,
+    }
+    for (const path of ['keys/id', 'tax/same', 'tax/edited', 'plain']) write(`a/${path}`, path)
+    fs.mkdirSync(at('a/tax/empty'))
+    const [uid, gid] = process.getuid!() === 0 ? [1234, 4321] : [process.getuid!(), process.getgroups!().at(-1)!]
+    for (const [path, mode] of Object.entries(modes)) {
+      fs.chownSync(at(`a/${path}`), uid, gid)
+      fs.chmodSync(at(`a/${path}`), mode)
+    }
+    const [a, b] = [await start('a'), await start('b')]
+    for (const loop of [a, b]) await loop.syncNow()
+    expect(['b/keys', 'b/keys/id'].map((path) => fs.statSync(at(path)).mode & 0o777)).to.deep.equal([0o700, 0o600])
+    for (const name of ['keys', 'tax']) fs.renameSync(at(`b/${name}`), at(`b/new-${name}`))
+    for (const path of ['b/new-tax/edited', 'b/plain']) write(path, `${path} again`)
+    for (const loop of [b, a]) await loop.syncNow()
+    expect(read('a/plain')).to.equal('b/plain again')
+    for (const [path, mode] of Object.entries(modes)) {
+      const stats = fs.statSync(at(path === 'plain' ? 'a/plain' : `a/new-${path}`))
+      expect([stats.mode & 0o7777, stats.uid, stats.gid], path).to.deep.equal([mode, uid, gid])
+    }
+  })
+
+  it('stores that a synced file has become private', async () => {
+    write('a/f', 'one')
+    const a = await start('a')
+    await a.syncNow()
+    fs.chmodSync(at('a/f'), 0o600)
+    await a.syncNow()
+    await extract(versions.storeFor('a'), versions.head.root, '', at('to'), new AbortController().signal)
+    expect(fs.statSync(at('to/f')).mode & 0o777).to.equal(0o600)
   })
 
   it('reports a symbolic link, and writes nothing through it', async () => {

@@ -1,0 +1,137 @@
+import { Changed, inParallel } from './content.ts'
+import { unlessAbsent } from './disk.ts'
+import { isPrivate } from './permissions.ts'
+import type { LocalStep } from './plan.ts'
+import { renamesIn } from './renames.ts'
+import type { Entries } from './sync-index.ts'
+import { batches, bytesOf, type Transfer } from './transfer.ts'
+import { directoryOf, parentOf, same, upFrom, type BaseEntry, type LocalFile } from './tree.ts'
+
+/** Removals come first, so that a name which differs only in case is free when it is needed. */
+const ORDER = ['remove', 'set aside', 'remove directory', 'make directory', 'download']
+
+const folded = (path: string): string => path.normalize('NFC').toUpperCase()
+
+/** What the base holds for a path once the step is done. */
+function outcomeOf(step: LocalStep): BaseEntry | null {
+  if (step.do === 'make directory') return directoryOf({})
+  if (step.do !== 'download') return null
+  return { kind: 'file', hash: step.file.hash, size: step.file.size, executable: step.file.executable, stamp: '' }
+}
+
+/** Carries out the steps that change the disk. */
+export class Pull {
+  readonly #transfer: Transfer
+  /** The downloads that a rename on this disk takes care of, each with the removal that it replaces. */
+  readonly #moves = new Map<LocalStep, { path: string; file: LocalFile }>()
+
+  constructor(transfer: Transfer) {
+    this.#transfer = transfer
+  }
+
+  async run(planned: LocalStep[]): Promise<void> {
+    const { folder, writer } = this.#transfer.parts
+    const steps = planned.toSorted((a, b) => ORDER.indexOf(a.do) - ORDER.indexOf(b.do))
+    const renames = renamesIn(steps, folder)
+    const early = this.#findMoves(steps, renames)
+    await this.#noteOrigins(steps, renames)
+    const done = new Set<object>([...early, ...this.#moves.values()])
+    for (const batch of [...batches(early), ...batches(steps.filter((step) => !done.has(step)))])
+      await this.#carryOut(batch)
+    for (const path of writer.origins.keys()) if (!this.#transfer.isHeldBack(path)) writer.origins.delete(path)
+  }
+
+  /** @returns the moves and new directories that need no name to become free */
+  #findMoves(steps: LocalStep[], renames: Map<string, string>): LocalStep[] {
+    if (renames.size === 0) return []
+    const leaving = new Map(steps.filter((step) => outcomeOf(step) === null).map((step) => [folded(step.path), step]))
+    return steps.filter((step) => {
+      if (upFrom(folded(step.path)).some((path) => leaving.has(path))) return false
+      if (step.do !== 'download') return true
+      const from = renames.get(step.path) ?? ''
+      const removal = leaving.get(folded(from))
+      if (removal?.do !== 'remove' || removal.path !== from || !same(removal.file, step.file)) return false
+      this.#moves.set(step, removal)
+      return true
+    })
+  }
+
+  async #noteOrigins(steps: LocalStep[], renames: Map<string, string>): Promise<void> {
+    const { folder, writer } = this.#transfer.parts
+    await inParallel(steps, async (step) => {
+      const from = step.do === 'set aside' ? step.path : renames.get(step.path)
+      if (from === undefined || this.#moves.has(step)) return
+      const [facts, stored] = [
+        await folder.disk.stat(folder.at(from)).catch(() => undefined),
+        folder.remote.get(step.path),
+      ]
+      if (facts === undefined || facts.kind !== stored?.kind) return
+      // A rename is only a guess, which must not open a private entry to others.
+      const mustClose = from !== step.path && isPrivate(stored)
+      writer.origins.set(step.path, mustClose ? { ...facts, mode: facts.mode & ~0o077 } : facts)
+    })
+  }
+
+  async #carryOut(batch: LocalStep[]): Promise<void> {
+    const { parts, signal } = this.#transfer
+    const { folder, writer } = parts
+    const entriesOf = (step: LocalStep, entry: BaseEntry | null): Entries => {
+      const from = this.#moves.get(step)?.path
+      return from === undefined
+        ? [[step.path, entry]]
+        : [
+            [from, null],
+            [step.path, entry],
+          ]
+    }
+    await folder.check()
+    await folder.trash
+      .trim(
+        signal,
+        batch.reduce((sum, step) => sum + (this.#moves.has(step) ? 0 : bytesOf(step)), 0),
+      )
+      .catch(unlessAbsent)
+    await folder.index.save({ incoming: batch.flatMap((step) => entriesOf(step, outcomeOf(step))) })
+    const entries: Entries = []
+    const run = async (step: LocalStep): Promise<void> => {
+      await this.#transfer.attempt(step, async () => {
+        for (const [path, entry] of entriesOf(step, await this.#write(step))) {
+          folder.local.set(path, entry ?? undefined)
+          entries.push([path, entry])
+        }
+      })
+    }
+    for (const [kind, group] of Map.groupBy(batch, (step) => step.do)) {
+      if (kind === 'download' || kind === 'remove') await inParallel(group, run)
+      else for (const step of group) await run(step)
+    }
+    // If the index got ahead of the disk, a power cut would look like a deletion.
+    await inParallel([...new Set(entries.map(([path]) => parentOf(path)))], (path) =>
+      folder.disk.flushDirectory(folder.at(path)).catch(unlessAbsent),
+    )
+    if (writer.needsRecovery) await writer.recover()
+    await folder.index.save({ entries, incoming: [] })
+  }
+
+  async #write(step: LocalStep): Promise<BaseEntry | null> {
+    const { parts, signal } = this.#transfer
+    const { folder, writer, scanner } = parts
+    const { path } = step
+    const from = this.#moves.get(step)
+    if (from !== undefined)
+      return writer.move(from.path, path, from.file).catch((error: unknown) => {
+        if (error instanceof Changed) scanner.hint(from.path)
+        throw error
+      })
+    if (step.do === 'download') {
+      const old = folder.local.get(path)
+      return writer.download(path, step.file, old?.kind === 'file' ? old : undefined, signal)
+    }
+    // The scan puts a watch on the new directory.
+    if (step.do === 'make directory') return writer.makeDirectory(path).then((entry) => (scanner.hint(path), entry))
+    if (step.do === 'remove') await writer.remove(path, step.file)
+    else if (step.do === 'set aside') scanner.hint(await writer.setAside(path, step.file))
+    else await writer.removeDirectory(path)
+    return null
+  }
+}

@@ -1,0 +1,189 @@
+import { Changed, inParallel, readUnchanged, verified } from './content.ts'
+import { Moves } from './moves.ts'
+import { conflictPath } from './names.ts'
+import { privacyToStore } from './permissions.ts'
+import type { RemoteStep } from './plan.ts'
+import type { Change, StoredFile, Version } from './ports.ts'
+import type { Entries } from './sync-index.ts'
+import type { Parts, Transfer } from './transfer.ts'
+import { directoryOf, nameOf, parentOf, same, type BaseEntry } from './tree.ts'
+
+/** The home cell drops a commit when the device sends another, so older ones need not be remembered. */
+const MAX_OFFERS = 4
+const MAX_UNSENT = 1000
+
+/** What the base holds for a path once the step is done. */
+const outcomeOf = (step: RemoteStep): BaseEntry | null =>
+  step.do === 'upload' ? step.file : step.do === 'add directory' ? step.directory : null
+
+interface Obstacles {
+  /** The paths on the disk that the plan could not look at or send. */
+  skipped: string[]
+  /** The deletions that a person has confirmed. */
+  accepted: ReadonlySet<string>
+}
+
+/** Carries out the steps that change the stored version. */
+export class Push {
+  /** The deletions that may be one half of a move whose other half cannot be sent. */
+  readonly waiting = new Set<string>()
+  readonly #transfer: Transfer
+  readonly #parts: Parts
+  readonly #signal: AbortSignal
+  readonly #steps: RemoteStep[]
+  readonly #moves: Moves
+
+  constructor(transfer: Transfer, steps: RemoteStep[]) {
+    this.#transfer = transfer
+    this.#parts = transfer.parts
+    this.#signal = transfer.signal
+    this.#steps = steps
+    this.#moves = new Moves(steps, transfer.parts.folder.remote)
+  }
+
+  /** Commits in batches, and stops if another device commits first. @returns whether it sent any commit */
+  async run(parent: Version, obstacles: Obstacles): Promise<boolean> {
+    for (const [path, reason] of this.#moves.beyondLimits()) this.#transfer.holdBack(path, reason)
+    const commits = this.#moves.commits()
+    let hasSent = false
+    for (const batch of commits) {
+      const prepared = new Map<RemoteStep, Change>()
+      await inParallel(batch, (step) =>
+        this.#transfer.attempt(step, async () => void prepared.set(step, await this.#prepare(step))),
+      )
+      if (batch === commits.at(-1)) await this.#holdBackHalfMoves(obstacles)
+      const ready = batch.filter((step) => this.#mayCommit(step))
+      if (ready.length === 0) continue
+      const version = await this.#commit(
+        parent,
+        ready,
+        ready.map((step) => prepared.get(step)!),
+      )
+      if (version === undefined) return true
+      hasSent = true
+      parent = version
+    }
+    this.#parts.uploaded.clear()
+    return hasSent
+  }
+
+  async #commit(parent: Version, steps: RemoteStep[], changes: Change[]): Promise<Version | undefined> {
+    const { folder, uploaded } = this.#parts
+    await folder.check()
+    const entries: Entries = steps
+      .filter((step) => step.do !== 'copy aside')
+      .map((step) => [step.path, outcomeOf(step)])
+    const earlier = folder.index.notes.offers.slice(1 - MAX_OFFERS)
+    const note = (id: string): Promise<void> =>
+      folder.index.save({ offers: [...earlier, { id, parent: parent.id, entries }] })
+    const version = await folder.options.store.commit(parent, changes, note, this.#signal).catch((error: unknown) => {
+      uploaded.clear()
+      throw error
+    })
+    if (version === undefined) return undefined
+    uploaded.clear()
+    await folder.index.save({ entries, counters: version.counters, version: version.id, offers: [] })
+    return version
+  }
+
+  /** A file that was moved and edited looks like a deletion beside a new file, so deletions wait for any new failure. */
+  async #holdBackHalfMoves({ skipped, accepted }: Obstacles): Promise<void> {
+    const { index, remote } = this.#parts.folder
+    const [transfer, moves, steps] = [this.#transfer, this.#moves, this.#steps]
+    const unsent = [
+      ...skipped,
+      ...steps.flatMap((step) => (step.do === 'upload' && transfer.isHeldBack(step.path) ? step.path : [])),
+    ]
+    const known = new Set(index.notes.unsent)
+    const suspect = unsent.find((path) => !known.has(path))
+    for (const step of suspect === undefined ? [] : steps) {
+      const deletes = (step.do === 'erase' || step.do === 'add directory') && remote.get(step.path)?.kind === 'file'
+      if (!deletes || moves.isDeparture(step) || accepted.has(step.path) || transfer.isHeldBack(step.path)) continue
+      this.waiting.add(step.path)
+      transfer.holdBack(
+        step.path,
+        `its deletion waits, because it may have moved to ${suspect}; if it has not, run "kairos folder resume"`,
+      )
+    }
+    const stuck = steps.find((step) => moves.sourceOf(step) !== undefined && !this.#mayCommit(step))
+    for (const step of stuck === undefined ? [] : steps)
+      if (moves.isDeparture(step) && !transfer.isHeldBack(step.path))
+        transfer.holdBack(step.path, `it stays in the stored version until the move to ${stuck!.path} can be sent`)
+    const kept = unsent.filter((path) => this.waiting.size === 0 || known.has(path)).slice(0, MAX_UNSENT)
+    if (kept.length !== known.size || kept.some((path) => !known.has(path))) await index.save({ unsent: kept })
+  }
+
+  #mayCommit(step: RemoteStep): boolean {
+    if (this.#transfer.isHeldBack(step.path)) return false
+    return !(this.#transfer.hasFailureBelow(step.path) && this.#moves.dropsDirectory(step))
+  }
+
+  async #prepare(step: RemoteStep): Promise<Change> {
+    const { index, remote } = this.#parts.folder
+    const { path } = step
+    if (step.do === 'upload') return { path, entry: await this.#upload(step) }
+    if (step.do === 'add directory')
+      return { path, entry: directoryOf(privacyToStore(step.directory, index.base.get(path), remote.get(path))) }
+    if (step.do === 'copy aside') return { path: await this.#copyAside(path, step.file), entry: step.file }
+    if (await this.#hasReturned(path)) throw new Changed()
+    return { path, entry: undefined }
+  }
+
+  /**
+   * Writes a stored file to this disk as a conflict copy, before the commit makes other devices remove it. Otherwise a
+   * rollback could take its only copy. @returns the path of the copy
+   */
+  async #copyAside(path: string, file: StoredFile): Promise<string> {
+    const { folder, writer } = this.#parts
+    for (let attempt = 0; ; attempt++) {
+      const copy = conflictPath(path, folder.options.device, file.hash, attempt)
+      const [base, local, remote] = [folder.index.base, folder.local, folder.remote].map((tree) => tree.get(copy))
+      if (same(local, file) && (remote === undefined ? base === undefined : same(remote, file))) return copy
+      if ((base ?? local ?? remote) !== undefined) continue
+      folder.local.set(copy, await writer.download(copy, file, undefined, this.#signal))
+      await folder.disk.flushDirectory(folder.at(parentOf(copy)))
+      return copy
+    }
+  }
+
+  /** An editor that saves by renaming leaves the path empty for a moment, and a scan can fall into that moment. */
+  async #hasReturned(path: string): Promise<boolean> {
+    const { folder } = this.#parts
+    const parent = parentOf(path)
+    if (folder.local.get(path) !== undefined) return false
+    if (parent !== '' && folder.local.get(parent)?.kind !== 'directory') return this.#hasReturned(parent)
+    if ((await folder.disk.stat(folder.at(path))) === undefined) return false
+    return (await folder.disk.list(folder.at(parent))).has(nameOf(path))
+  }
+
+  async #upload(step: RemoteStep & { do: 'upload' }): Promise<StoredFile> {
+    const { path, file } = step
+    const { folder, uploaded } = this.#parts
+    const facts = await folder.disk.stat(folder.at(path))
+    if (facts?.kind !== 'file' || facts.size !== file.size) throw new Changed()
+    const remote = folder.remote.get(path)
+    const previous = remote?.kind === 'file' ? remote : undefined
+    const { hash, size, executable } = file
+    const content = verified(
+      readUnchanged(folder.disk, folder.at(path), facts, this.#signal),
+      file,
+      () => new Changed(),
+    )
+    const source = this.#moves.sourceOf(step)
+    const before = source?.path ?? path
+    const privacy = privacyToStore(file, folder.index.base.get(before), folder.remote.get(before))
+    const known = [previous, source?.file, uploaded.get(path)].find((stored) => stored?.hash === hash)
+    const ref = known?.ref ?? (await folder.options.store.write(content, previous, this.#signal))
+    const stored: StoredFile = {
+      kind: 'file',
+      ref,
+      hash,
+      size,
+      executable,
+      mtimeMs: Math.round(facts.mtimeMs),
+      ...privacy,
+    }
+    uploaded.set(path, stored)
+    return stored
+  }
+}

@@ -1,0 +1,200 @@
+import { expect } from 'chai'
+import { plan } from '../../../../node/files/folders/sync/plan.ts'
+import { Rereader } from '../../../../node/files/folders/sync/rereader.ts'
+import { Device, MemoryVersions } from '../../../helpers/folder-devices.ts'
+import { diskError } from '../../../helpers/memory-disk.ts'
+
+const DAY_MS = 86_400_000
+const { signal } = new AbortController()
+const inTrash = ({ disk }: Device) =>
+  Object.entries(disk.contents('/f/.kairos-folder/trash')).flatMap(([name, text]) =>
+    name.endsWith('.path') ? [] : text,
+  )
+
+function fail(device: Device, wanted: string, at = '', code = 'ENOSPC'): void {
+  device.disk.before = (call, path) => {
+    if (call === wanted && path.startsWith(at)) throw diskError(code)
+  }
+}
+
+describe('the safeguards of folder sync', () => {
+  let versions: MemoryVersions
+  let a: Device
+  let b: Device
+  const syncAll = async () => {
+    for (const device of [a, b, a]) await device.sync()
+  }
+  const start = async (files: Record<string, string>) => {
+    versions = new MemoryVersions()
+    ;[a, b] = [new Device('a', versions), new Device('b', versions)]
+    a.write(files)
+    for (const { disk } of [a, b]) disk.now += 5000
+    await syncAll()
+  }
+  const tidy = async (device: Device, days = 0) => {
+    device.disk.now += days * DAY_MS
+    await device.merger!.folder.trash.search(signal)
+    await device.merger!.folder.trash.trim(signal)
+    return inTrash(device)
+  }
+
+  describe('the trash', () => {
+    beforeEach(async () => {
+      await start({ 'd/replaced': 'one', deleted: 'two' })
+      a.write({ 'd/replaced': 'new' })
+      a.remove('deleted')
+      await a.sync()
+    })
+
+    it('keeps stored content for 30 days, also across a restart', async () => {
+      await b.sync()
+      b.kill()
+      await b.sync()
+      expect(await tidy(b, 29)).to.have.members(['one', 'two'])
+      expect(await tidy(b, 2)).to.deep.equal([])
+    })
+
+    it('takes files on a full disk, and gives their room back', async () => {
+      fail(b, 'create', '/f/.kairos-folder/trash')
+      await b.sync()
+      expect(inTrash(b)).to.have.length(2)
+      b.disk.freeBytes = 0
+      expect(await tidy(b)).to.deep.equal([])
+    })
+
+    it('keeps for good what a faulty planner deletes', async () => {
+      const planner: typeof plan = (...given) =>
+        plan(...given).map((step) => (step.do === 'upload' ? { ...step, do: 'remove' } : step))
+      const c = new Device('c', versions, { planner })
+      c.write({ photo: 'only copy' })
+      await c.sync()
+      c.disk.freeBytes = 0
+      expect(await tidy(c, 1000)).to.deep.equal(['only copy'])
+      expect(c.merger!.folder.trash.files[0]!.isMissing).to.equal(true)
+    })
+
+    it('keeps a file that a program went on writing after it was found', async () => {
+      const open = b.disk.find('/f/deleted')!
+      await b.sync()
+      await tidy(b)
+      open.data = Buffer.from('six')
+      expect(await tidy(b, 31)).to.deep.equal(['six'])
+    })
+
+    it('drops the oldest of more than 10,000 stored files', async () => {
+      await b.sync()
+      await tidy(b)
+      const { trash } = b.merger!.folder
+      for (let id = 0; id < 10_000; id++)
+        b.disk.write(`/f/.kairos-folder/trash/${b.disk.now + 1}-${String(id).padStart(12, '0')}.${'0'.repeat(64)}`, '')
+      await trash.load()
+      expect(await tidy(b))
+        .to.have.length(10_000)
+        .and.not.include('one')
+    })
+  })
+
+  describe('a move', () => {
+    it('is one commit that needs no room in the store or on the other disk, however many files it has', async () => {
+      await start(Object.fromEntries(Array.from({ length: 600 }, (_, at) => [`d/${at}`, `text ${at}`])))
+      const commits = versions.history.length
+      a.disk.move('/f/d', '/f/e')
+      fail(a, 'store')
+      fail(b, 'fetch')
+      await syncAll()
+      expect(versions.history).to.have.length(commits + 1)
+      expect(b.files).to.deep.equal(a.files).and.include({ 'e/599': 'text 599' })
+      expect(inTrash(b)).to.deep.equal([])
+    })
+
+    it('keeps the old name while the edited file cannot be stored, also after a restart', async () => {
+      await start({ 'd/f': 'one' })
+      a.remove('d')
+      a.write({ g: 'one, edited' })
+      fail(a, 'store')
+      await a.sync()
+      a.kill()
+      await syncAll()
+      expect(b.files).to.deep.equal({ d: '/', 'd/f': 'one' })
+      a.disk.before = () => {}
+      await syncAll()
+      expect(b.files).to.deep.equal({ g: 'one, edited' })
+    })
+
+    it('keeps the old name while the new directory cannot be read, until a person confirms the deletion', async () => {
+      await start({ 'd/f': 'one' })
+      a.disk.move('/f/d', '/f/e')
+      fail(a, 'list', '/f/e', 'EACCES')
+      await syncAll()
+      expect(b.files).to.deep.equal({ d: '/', 'd/f': 'one' })
+      a.merger!.acceptDeletions()
+      await syncAll()
+      expect(b.files).to.deep.equal({})
+    })
+
+    it('is not suspected behind a deletion that comes after the failure', async () => {
+      await start({ f: 'one' })
+      a.write({ large: 'large' })
+      fail(a, 'store')
+      await a.sync()
+      a.kill()
+      a.remove('f')
+      await syncAll()
+      expect(b.files).to.deep.equal({})
+    })
+  })
+
+  describe('what is absent or excluded', () => {
+    it('is not deleted when a directory or a file of the same disk is mounted and unmounted', async () => {
+      await start({ 'm/f': 'one', g: 'two' })
+      for (const path of ['m/f', 'g']) a.remove(path)
+      a.write({ g: 'foreign' })
+      a.disk.mounted = ['/f/m', '/f/g']
+      await syncAll()
+      a.kill()
+      a.disk.mounted = []
+      a.remove('g')
+      await syncAll()
+      for (const { files } of [a, b]) expect(files).to.deep.equal({ m: '/', 'm/f': 'one', g: 'two' })
+    })
+
+    it('is not deleted when an unmount reveals an older copy of the whole folder', async () => {
+      await start({ old: 'one', new: 'two' })
+      a.remove('')
+      a.write({ '.kairos-folder/id': 'a', old: 'one' })
+      await syncAll()
+      for (const { files } of [a, b]) expect(files).to.deep.equal({ old: 'one', new: 'two' })
+    })
+
+    it('is not sent when the rules were saved as UTF-16, and stops the sync when they cannot be read', async () => {
+      await start({})
+      a.write({ '.kairosignore': Buffer.from('\uFEFFsecret\r\n', 'utf16le'), secret: 'key' })
+      await a.sync()
+      a.write({ '.kairosignore': Buffer.from('# rules\ncl\u00E9\n', 'latin1') })
+      expect(await a.sync().catch(String)).to.contain('line 2 of .kairosignore')
+      expect(versions.contents()).to.have.keys('.kairosignore')
+    })
+  })
+
+  describe('a write that changes no time stamp', () => {
+    for (const [pass, ageMs] of [
+      ['readRecent', 60_000],
+      ['sweep', DAY_MS],
+    ] as const) {
+      it(`is found by ${pass}`, async () => {
+        await start({ f: 'one' })
+        const { folder, scanner } = a.merger!
+        const rereader = new Rereader(folder, (path) => scanner.distrust(path))
+        scanner.onFile = (...seen) => rereader.note(...seen)
+        a.disk.now += ageMs
+        a.disk.find('/f/f')!.data = Buffer.from('two')
+        scanner.hint()
+        await syncAll()
+        expect(b.files).to.deep.equal({ f: 'one' })
+        await rereader[pass](signal)
+        await syncAll()
+        expect(b.files).to.deep.equal({ f: 'two' })
+      })
+    }
+  })
+})
