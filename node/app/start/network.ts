@@ -11,6 +11,7 @@ import { networkConfig } from '../../mesh/network/settings.ts'
 import type { Network } from '../../mesh/network/types.ts'
 import { gossipCounter } from '../../ops/status/metrics.ts'
 import { LevelDatastore } from '../../base/storage/datastore.ts'
+import { sequenceOf } from '../../mesh/clock/sequence.ts'
 import type { Runtime } from './runtime.ts'
 import type { Stored } from './storage.ts'
 
@@ -39,6 +40,8 @@ export async function startNetwork(runtime: Runtime, stored: Stored): Promise<Co
       dhtNamespaces: await features.dhtNamespaces(),
       topics: features.gossipTopics(membership.self.role, membership.meshId, membership.self.cell),
       now: stored.clock.system,
+      latest: stored.clock.latest,
+      nextSequence: sequenceOf(stored.clock),
       heads: () => ({
         ...headsOf(runtime),
         ...(stored.clock.isInDoubt && { clock: stored.clock.jumpMs > 0 ? 'ahead' : 'behind' }),

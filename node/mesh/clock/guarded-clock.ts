@@ -38,6 +38,8 @@ export class GuardedClock implements Omit<WallClock, 'deadlines'> {
   #readAt: number
   /** How far a time that was heard during this doubt is ahead of the monotonic clock. */
   #heardOffsetMs = -Infinity
+  /** Whether another node's clock has reached the counted time during this doubt. */
+  #isCountSupported = false
 
   constructor(init: GuardedClockInit) {
     this.#init = init
@@ -55,6 +57,9 @@ export class GuardedClock implements Omit<WallClock, 'deadlines'> {
     this.#read()
     return Math.floor(Math.max(this.#system, this.#counted, this.#heardOffsetMs + this.#readAt))
   }
+
+  /** A clock that has gone back may have been corrected, unless another node contradicts it. */
+  readonly likeliest = (): number => (this.#isCountSupported ? this.now() : this.earliest())
 
   readonly cutoff = (periodMs: number): number => this.doubts.cutoff(this.earliest() - periodMs)
 
@@ -94,9 +99,11 @@ export class GuardedClock implements Omit<WallClock, 'deadlines'> {
     if (recordedMs - this.#system > TOLERATED_AHEAD_MS) this.#counted = Math.max(this.#counted, recordedMs)
   }
 
-  /** Adds another node's time to the known times, until the present doubt ends. */
-  hear(timeMs: number): void {
-    if (this.isInDoubt) this.#heardOffsetMs = Math.max(this.#heardOffsetMs, timeMs - this.#readAt)
+  /** Takes note of another node's time until the present doubt ends. Only a trusted node adds to the known times. */
+  hear(timeMs: number, isTrusted: boolean): void {
+    if (!this.isInDoubt) return
+    this.#isCountSupported ||= timeMs > this.#counted - TOLERATED_AHEAD_MS / 2
+    if (isTrusted) this.#heardOffsetMs = Math.max(this.#heardOffsetMs, timeMs - this.#readAt)
   }
 
   /** Brings both times up to date. @returns how far the machine's clock is ahead (or behind) in doubt, and otherwise 0 */
@@ -116,6 +123,7 @@ export class GuardedClock implements Omit<WallClock, 'deadlines'> {
       if (isInDoubt) this.doubts.begin(Math.floor(this.#counted))
       else this.doubts.end(this.#system)
       this.#heardOffsetMs = -Infinity
+      this.#isCountSupported = false
       onChange?.()
     }
     return isInDoubt ? aheadMs : 0

@@ -62,13 +62,16 @@ function whenConfirmed({ clock, network, membership, mesh }: EarlyContext, confi
     const member = clock.isInDoubt ? membership.member(peerId) : undefined
     // Machines that lose power together boot with the same old date, so they must not confirm each other.
     if (member === undefined || member.allow !== undefined || heads['clock'] === 'behind') return
-    if (member.cell === membership.self.cell && heads['clock'] === undefined) clock.hear(time)
+    if (heads['clock'] === undefined) clock.hear(time, member.cell === membership.self.cell)
     const operators = mesh.state.operators.map(({ cell }) => cell)
     // A member that shows the time from which this clock went back must not count as agreeing.
     const withinMs = clock.behindMs > 0 ? TOLERATED_AHEAD_MS / 2 : undefined
     if (confirmations.heard(member.cell, time - clock.system(), operators, withinMs)) confirmed(member.name || peerId)
   }
-  clock.onChange(() => confirmations.forget())
+  clock.onChange(() => {
+    confirmations.forget()
+    network.refreshStatus()
+  })
   network.events.on('status', ({ peerId, status }) => heard(peerId, status))
   // Some members have connected while the node was starting.
   for (const peer of network.libp2p.getPeers()) {

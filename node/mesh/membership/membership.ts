@@ -68,10 +68,9 @@ export interface MembershipInit {
   store: LedgerStore
   /** The name in this node's hello. Other nodes use the name in the genesis or in its certificate. */
   name: string
-  /** Unix milliseconds. */
-  now?: () => number
-  /** The clock of a running node, which replaces `now`. */
+  /** A running node gives its clock. Others may give only `now`, in Unix milliseconds. */
   clock?: WallClock
+  now?: () => number
   /** Told when the ticket ledger could not be written: the node must stop. */
   fatal?: (error: unknown) => void
   /** On a full node, the cell decides who joins as soon as it runs. Without a cell this node decides alone. */
@@ -383,9 +382,9 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     const grant = { cell: ticket.cell, role: ticket.role, rights: ticket.rights, ...optionalLimit(ticket) }
     this.#requireToGive(grant)
     const subject = remote.toString()
-    const now = this.#clock.now()
+    const [now, latest] = [this.#clock.now(), this.#clock.latest()]
     // The cell judges by its own time, which lags in a doubt.
-    if (this.#clock.isInDoubt && ticket.expires <= this.#clock.latest()) throw refuse('E_TICKET_EXPIRED')
+    if (this.#clock.isInDoubt && ticket.expires <= latest) throw refuse('E_TICKET_EXPIRED')
     if (ticket.expires > this.#clock.latest() + MAX_AHEAD_MS)
       throw refuse('E_TICKET_RIGHTS', 'it is for longer than a ticket may be')
     const enrol = ticket.tpm === undefined ? undefined : await (await this.tpmGate()).check(ticket, subject, tpm)

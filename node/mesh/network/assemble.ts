@@ -57,7 +57,13 @@ export async function assembleLibp2p(
     services: {
       limits: streamGate(membership),
       ...baseServices(init.started),
-      pubsub: gossipService({ topics: init.topics, trusted: parts.trusted, score: parts.score, isLowPower }),
+      pubsub: gossipService({
+        topics: init.topics,
+        trusted: parts.trusted,
+        score: parts.score,
+        isLowPower,
+        nextSequence: init.nextSequence,
+      }),
       dht: await dhtService({ meshId: membership.meshId, mode: role.dht, namespaces, isLowPower }),
       ...(relays ? { relay: await relayServer(config.relay) } : {}),
     },

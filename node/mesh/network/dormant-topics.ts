@@ -38,5 +38,5 @@ export function joinTopics(
  * a phase report would make the report look like a replay.
  */
 export function separateWindow(replay: ReplayWindow, index: number): Pick<ReplayWindow, 'accept'> {
-  return { accept: (author, sequence) => replay.accept(`${author}/${index}`, sequence) }
+  return { accept: (author, ...numbers) => replay.accept(`${author}/${index}`, ...numbers) }
 }

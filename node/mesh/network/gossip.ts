@@ -6,13 +6,14 @@ import { ACCEPT, ignore, reject, type Verdict } from '../../../protocols/shared/
 import { AuthorBudget } from './author-budget.ts'
 import { AddressRangeSet, type AddressRanges } from './address-range.ts'
 import { forwardSparingly } from './gossip-forwarding.ts'
+import { numbered } from './gossip-numbering.ts'
 import { LOW_POWER_SLOWDOWN } from './limits.ts'
 import type { ReplayWindow } from './replay-window.ts'
 import type { GossipMessage, TopicSpec } from './types.ts'
 
 /** How long gossipsub remembers a message. */
 const SEEN_TTL_MS = 120_000
-/** gossipsub's sequence numbers are its process's clock at start, in nanoseconds, counted up. */
+/** Sequence numbers count up from the author's time, in nanoseconds. */
 const NS_PER_MS = 1_000_000n
 const MAX_AHEAD_MS = 60_000
 /** A peer below this is cut off and banned by the watchdog. */
@@ -56,13 +57,18 @@ export interface GossipInit {
   topics: TopicSpec[]
   trusted: AddressRanges
   isLowPower?: boolean | undefined
+  nextSequence?: (() => bigint) | undefined
   /** Returns the peer's score in the ledger, which holds its penalties from before this connection. */
   score(peerId: string): number
 }
 
 export function gossipService(init: GossipInit): (components: GossipSubComponents) => GossipSub {
   const create = configuredGossip(init)
-  return (components) => forwardSparingly(create(components), init.topics)
+  return (components) =>
+    forwardSparingly(
+      init.nextSequence ? numbered(create, components, init.nextSequence) : create(components),
+      init.topics,
+    )
 }
 
 function configuredGossip(init: GossipInit): (components: GossipSubComponents) => GossipSub {
@@ -159,13 +165,14 @@ export function topicValidator(spec: TopicSpec, init: ValidatorInit): TopicValid
     const author = message.from.toString()
     if (message.from.equals(init.self)) return selfOrigin(init)
     // A number from a clock that was far ahead would shut its author out until everybody's clock is there.
-    if (message.sequenceNumber > BigInt(init.now() + MAX_AHEAD_MS) * NS_PER_MS) return ignore('E_GOSSIP_FUTURE')
+    const horizon = BigInt(init.now() + MAX_AHEAD_MS) * NS_PER_MS
+    if (message.sequenceNumber > horizon) return ignore('E_GOSSIP_FUTURE')
     const within = budget.spend(author, carrier.toString(), init.now())
     if (within.kind === 'reject') init.onFlood?.(author)
     if (within.kind !== 'accept') return within
     const verdict = spec.validate(gossipMessage(message, carrier))
     if (verdict.kind !== 'accept') return verdict
-    return init.replay.accept(author, message.sequenceNumber) ? ACCEPT : ignore('E_GOSSIP_REPLAY')
+    return init.replay.accept(author, message.sequenceNumber, horizon) ? ACCEPT : ignore('E_GOSSIP_REPLAY')
   }
 }
 

@@ -28,10 +28,15 @@ const windowsCodec = defineCodec(
 export class ReplayWindow {
   readonly #windows = new Map<string, Window>()
 
-  /** Marks a number as seen. @returns false when it was already, or is too old to tell */
-  accept(author: string, sequence: bigint): boolean {
+  /**
+   * Marks a number as seen.
+   *
+   * @param horizon - a higher number was accepted under a wrong clock, and must not shut its author out
+   * @returns false when the number was seen already, or is too old to tell
+   */
+  accept(author: string, sequence: bigint, horizon = MASK): boolean {
     const window = this.#windows.get(author)
-    if (window === undefined) {
+    if (window === undefined || window.max > horizon) {
       this.#windows.set(author, { max: sequence, seen: 1n })
       if (this.#windows.size > MAX_AUTHORS) this.#forgetFirst()
       return true

@@ -75,6 +75,10 @@ export interface NetworkInit {
   onVerdict?: (topic: string, verdict: Verdict) => void
   /** The machine's time, Unix milliseconds. */
   now?: () => number
+  /** The latest time that it may be. It defaults to `now`. */
+  latest?: () => number
+  /** Numbers the messages of gossip. By default gossipsub does that. */
+  nextSequence?: () => bigint
 }
 
 export type NetworkPeer = Omit<PeerRow, 'reportAgeSeconds'>

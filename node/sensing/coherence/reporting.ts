@@ -151,7 +151,8 @@ function createPublisher(
 
 /** Peers ignore a report whose time is a minute off, so mesh time is used only while it is well within that. */
 function reportTime({ meshTime, clock }: EarlyContext): number {
-  return meshTime.boundMs() < 30_000 ? Math.floor(meshTime.now()) : clock.system()
+  if (meshTime.boundMs() < 30_000) return Math.floor(meshTime.now())
+  return clock.isInDoubt ? clock.likeliest() : clock.system()
 }
 
 declare module '../../base/host/node-context.ts' {

@@ -236,6 +236,18 @@ describe('the home cell of a folder', () => {
     expect([...pins(home.tree)].map(({ cid }) => cid)).to.deep.equal([later[1]])
   })
 
+  it('counts the 30 days from the end of a doubt about the time', async () => {
+    const first = home.head.cid
+    home.node.clock.isInDoubt = true
+    await home.save('second')
+    await home.pass(2)
+    home.node.clock.isInDoubt = false
+    for (const days of [60, 29]) await home.pass(days)
+    expect(home.isWhole(first)).to.equal(true)
+    await home.pass(2)
+    expect(home.isWhole(first)).to.equal(false)
+  })
+
   it('finds the version of a given time by its own clock', async () => {
     const [first, until] = [home.head.cid, home.now]
     home.now++

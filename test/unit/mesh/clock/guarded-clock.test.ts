@@ -1,6 +1,8 @@
 import { expect } from 'chai'
 import { Confirmations } from '../../../../node/mesh/clock/confirmations.ts'
 import { GuardedClock } from '../../../../node/mesh/clock/guarded-clock.ts'
+import { sequenceOf } from '../../../../node/mesh/clock/sequence.ts'
+import { ReplayWindow } from '../../../../node/mesh/network/replay-window.ts'
 
 const DAY = 86_400_000
 const START = Date.UTC(2027, 0, 1)
@@ -42,6 +44,66 @@ describe('the guarded clock', () => {
       clock.now()
       time.system = START + DAY
       expect(clock.now()).to.equal(START + DAY)
+    }
+  })
+})
+
+describe('a time in doubt', () => {
+  it('has an earlier and a later end, whichever way the clock has jumped', () => {
+    for (const system of [START + 40 * DAY, START - DAY, 0]) {
+      const { clock } = machine({ system, trustedMs: START })
+      const times = [clock.earliest(), clock.now(), clock.latest()]
+      expect([clock.isInDoubt, ...times]).to.deep.equal([true, Math.min(system, START), START, Math.max(system, START)])
+    }
+  })
+
+  it('heals after a small step back, and never takes the later time back', () => {
+    const { clock, pass } = machine({ system: START - 300_000, trustedMs: START })
+    for (let minute = 0, last = 0; minute < 60; minute++, pass(60_000)) {
+      expect(clock.latest()).to.be.above(last)
+      last = clock.latest()
+      if (minute !== 30) expect(clock.isInDoubt).to.equal(minute < 30)
+    }
+    expect(clock.latest()).to.equal(clock.system())
+  })
+
+  it('includes the times of its own cell, but not those of other operators', () => {
+    const { clock, time } = machine({ system: START - DAY, trustedMs: START })
+    clock.recall(START + DAY)
+    clock.hear(START + 9 * DAY, false)
+    expect(clock.latest()).to.equal(START + DAY)
+    clock.hear(START + 5 * DAY, true)
+    expect([clock.now(), clock.latest()]).to.deep.equal([START + DAY, START + 5 * DAY])
+    time.system = START + 2 * DAY
+    expect(clock.latest()).to.equal(time.system)
+  })
+
+  it('keeps what it has recorded for a whole period from its end, also after many more doubts', () => {
+    const { clock, time, pass } = machine({ system: START + 60 * DAY, trustedMs: START })
+    const recorded = clock.now()
+    expect(clock.cutoff(30 * DAY)).to.equal(START - 30 * DAY)
+    clock.trust()
+    for (let boot = 0; boot < 290; boot++, pass(DAY / 10)) {
+      const right = time.system
+      for (time.system of [0, right]) expect(clock.cutoff(30 * DAY)).to.be.at.most(recorded)
+    }
+    expect(clock.doubts.all).to.have.length(64)
+    pass(2 * DAY)
+    expect(clock.cutoff(30 * DAY)).to.be.above(recorded)
+  })
+
+  it('does not silence the gossip of its node once the clock is set', () => {
+    const nanoseconds = (ms) => BigInt(ms) * 1_000_000n
+    for (const days of [-400, 3, 400]) {
+      const { clock, time } = machine({ system: START + days * DAY, trustedMs: START - DAY })
+      const next = sequenceOf(Object.assign(clock, { remember: async () => undefined }))
+      const peer = new ReplayWindow()
+      for (const number of [nanoseconds(START - 2 * DAY), next()]) peer.accept('author', number)
+      time.system = START
+      clock.trust()
+      const [number, horizon] = [next(), nanoseconds(START + 60_000)]
+      expect(number < horizon).to.equal(true)
+      expect([1, 2].map(() => peer.accept('author', number, horizon))).to.deep.equal([true, false])
     }
   })
 })
