@@ -222,6 +222,11 @@ export class EpochApplication implements Application {
     this.#enter(state, block, certificate)
   }
 
+  /** Continues after a later epoch that the caller has verified and stored. No driver may be running. */
+  skipTo({ block, certificate }: Decided, state: MeshState): void {
+    this.#enter(state, decidedBlock(block, state.height), certificate)
+  }
+
   evidence(equivocation: Equivocation): void {
     this.pending.putEvidence(equivocation)
   }

@@ -20,6 +20,12 @@ export interface ExportChain {
   readonly recoveries?: readonly Break[]
   /** encoded block and certificate of a final epoch; undefined when it is not kept */
   epoch(height: number): Promise<{ readonly block: Uint8Array; readonly certificate: Uint8Array } | undefined>
+  /** The encoded headers and certificates that are left of pruned epochs. */
+  readonly landmarks?: {
+    /** The heights of those that change the validators, in ascending order. */
+    readonly changes: readonly number[]
+    get(height: number): Promise<{ readonly header: Uint8Array; readonly certificate: Uint8Array } | undefined>
+  }
   /** encoded validator set with this CID; undefined when it is not kept */
   set(cid: Uint8Array): Promise<Uint8Array | undefined>
   /** encoded state before the epoch of this height; undefined when it is not kept */
@@ -105,7 +111,8 @@ async function approach(chain: ExportChain, stand: Stand, height: number): Promi
 async function between(chain: ExportChain, start: Stand, target: Hop): Promise<Hop[]> {
   const path: Hop[] = []
   for (let stand = start; !reaches(stand, target);) {
-    const farthest = await farthestFrom(chain, stand, target.height)
+    const farthest =
+      (await farthestFrom(chain, stand, target.height)) ?? (await nextChange(chain, stand, target.height))
     if (farthest === undefined)
       throw notKept(`no epochs are kept here that lead from ${stand.height} to ${target.height}`)
     path.push(farthest)
@@ -133,6 +140,13 @@ async function farthestFrom(chain: ExportChain, stand: Stand, target: number): P
   return farthest
 }
 
+/** The validators of an epoch decide all epochs up to the next change, so that one is always within reach. */
+async function nextChange(chain: ExportChain, stand: Stand, target: number): Promise<Hop | undefined> {
+  const height = chain.landmarks?.changes.find((change) => stand.height < change && change < target)
+  const hop = height === undefined ? undefined : await hopAt(chain, height)
+  return hop !== undefined && reaches(stand, hop) ? hop : undefined
+}
+
 function reaches({ height, next, recovered }: Stand, hop: Hop): boolean {
   // A node that began at a checkpoint does not have the recoveries before it.
   if (hop.recovered !== recovered) return false
@@ -142,9 +156,9 @@ function reaches({ height, next, recovered }: Stand, hop: Hop): boolean {
 }
 
 async function hopAt(chain: ExportChain, height: number): Promise<Hop | undefined> {
-  const epoch = await chain.epoch(height)
+  const epoch = (await chain.epoch(height)) ?? (await chain.landmarks?.get(height))
   if (epoch === undefined) return undefined
-  const { header } = partsCodec.decode(epoch.block)
+  const { header } = 'block' in epoch ? partsCodec.decode(epoch.block) : epoch
   const { validators, nextValidators } = readHeader(header)
   const set = await chain.set(validators)
   const next = equalBytes(validators, nextValidators) ? set : await chain.set(nextValidators)

@@ -7,6 +7,18 @@ import type { Pass, Ticket } from './types.ts'
  */
 const PASS_PREFIX = '/memory/pass-'
 const PASS_ENTRY = /^\/memory\/pass-([a-z2-7]{103})$/
+/** A checkpoint travels under the same prefix, so that released nodes do not take it for a route. */
+const CHECKPOINT_ENTRY = /^\/memory\/pass-at-([1-9]\d{0,14})-(b[a-z2-7]{58})$/
+
+/** @returns the entry of `Ticket.addresses` that carries this `HEIGHT:CID` */
+export function checkpointEntry(checkpoint: string): string {
+  return `${PASS_PREFIX}at-${checkpoint.replace(':', '-')}`
+}
+
+/** @returns the `HEIGHT:CID` that the ticket carries, if it has one */
+export function checkpointOf({ addresses }: Pick<Ticket, 'addresses'>): string | undefined {
+  return addresses.find((entry) => CHECKPOINT_ENTRY.test(entry))?.replace(CHECKPOINT_ENTRY, '$1:$2')
+}
 
 /** @returns the entry of `Ticket.addresses` that carries the pass */
 export function passEntry({ signature }: Pass): string {

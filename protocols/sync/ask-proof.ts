@@ -1,9 +1,9 @@
 import type { Libp2p, PeerId } from '@libp2p/interface'
 import { ask } from '../shared/ask.ts'
-import { CodedError } from '../shared/errors.ts'
+import { CodedError, codeOf } from '../shared/errors.ts'
 import { openStream } from '../shared/open-stream.ts'
 import { answerCodec, requestCodec } from './codec.ts'
-import { MAX_ANSWER_BYTES, PROOF_PROTOCOL, REQUEST_TIMEOUT_MS } from './constants.ts'
+import { MAX_ANSWER_BYTES, PATH_PROTOCOL, PROOF_PROTOCOL, REQUEST_TIMEOUT_MS } from './constants.ts'
 
 /**
  * Asks a peer for its newest epoch with all that proves it. Nothing of it is checked here.
@@ -13,8 +13,38 @@ import { MAX_ANSWER_BYTES, PROOF_PROTOCOL, REQUEST_TIMEOUT_MS } from './constant
  * @throws {CodedError} E_PEER_UNREACHABLE, E_STREAM_CLOSED, E_SYNC_PROTOCOL, E_TIMEOUT, E_ABORTED, E_FRAME_*, or the code of
  *   the peer's refusal: E_LIGHT_NOT_KEPT, E_LIGHT_EXPORT_TOO_LARGE, E_SYNC_BUSY, E_SYNC_STRANGER
  */
-export async function askProof(libp2p: Libp2p, peer: PeerId, from: number, signal: AbortSignal): Promise<Uint8Array> {
-  const open = (until: AbortSignal) => openStream(libp2p, peer, PROOF_PROTOCOL, { signal: until })
+export function askProof(libp2p: Libp2p, peer: PeerId, from: number, signal: AbortSignal): Promise<Uint8Array> {
+  return askFile(libp2p, peer, [PROOF_PROTOCOL], from, signal)
+}
+
+/**
+ * As {@link askProof}, but the answer has only as much of the way as the peer keeps.
+ *
+ * @param source - the peer and the height that it has announced
+ */
+export async function askPath(
+  libp2p: Libp2p,
+  { peer, height }: { peer: PeerId; height: number },
+  from: number,
+  signal: AbortSignal,
+): Promise<Uint8Array> {
+  try {
+    return await askFile(libp2p, peer, [PATH_PROTOCOL, PROOF_PROTOCOL], from, signal)
+  } catch (error) {
+    // An earlier release answers only if it keeps the whole way.
+    if (codeOf(error) !== 'E_LIGHT_NOT_KEPT') throw error
+    return askProof(libp2p, peer, height, signal)
+  }
+}
+
+async function askFile(
+  libp2p: Libp2p,
+  peer: PeerId,
+  protocols: string[],
+  from: number,
+  signal: AbortSignal,
+): Promise<Uint8Array> {
+  const open = (until: AbortSignal) => openStream(libp2p, peer, protocols, { signal: until })
   const options = {
     signal,
     maxFrameBytes: MAX_ANSWER_BYTES,

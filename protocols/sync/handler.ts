@@ -12,7 +12,7 @@ import { answerCodec, requestCodec } from './codec.ts'
 import * as limits from './constants.ts'
 import { Answerer, type SyncChain } from './serve.ts'
 
-const PROTOCOLS = [limits.THIN_PROTOCOL, limits.PROOF_PROTOCOL, limits.SYNC_PROTOCOL]
+const PROTOCOLS = [limits.PATH_PROTOCOL, limits.THIN_PROTOCOL, limits.PROOF_PROTOCOL, limits.SYNC_PROTOCOL]
 /** The errors for which the peer is penalised. */
 const FAULT = /^E_(FRAME_.*|SYNC_PROTOCOL)$/
 

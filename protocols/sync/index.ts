@@ -1,4 +1,4 @@
-export { askProof } from './ask-proof.ts'
+export { askPath, askProof } from './ask-proof.ts'
 export { createSyncClient, type SyncClient, type SyncFollowed, type SyncTimeouts } from './client.ts'
 export { syncCodecs } from './codec.ts'
 export { MAX_PROOF_BYTES, MAX_RANGE, SYNC_PROTOCOL, THIN_PROTOCOL } from './constants.ts'

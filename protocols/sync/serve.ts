@@ -5,7 +5,7 @@ import { CodedError } from '../shared/errors.ts'
 import { sendFrames } from '../shared/frames.ts'
 import type { Pace } from '../shared/token-bucket.ts'
 import { answerCodec, type SyncAnswer, type SyncRequest } from './codec.ts'
-import { MIN_ANSWER_COST_BYTES, THIN_PROTOCOL } from './constants.ts'
+import { MIN_ANSWER_COST_BYTES, PATH_PROTOCOL, THIN_PROTOCOL } from './constants.ts'
 import type { SyncEpoch, SyncHead } from './types.ts'
 
 /** Epochs of a range are written together, once they have so many bytes. */
@@ -24,9 +24,10 @@ export interface SyncChain {
   /**
    * The newest epoch as an exported file, with the way to it from the epoch of height `from`.
    *
+   * @param isLoose - whether the way may begin at an earlier epoch, or be left out, if it is not kept
    * @throws {CodedError} E_LIGHT_NOT_KEPT, E_LIGHT_EXPORT_TOO_LARGE
    */
-  proof(from: number): Promise<Uint8Array>
+  proof(from: number, isLoose: boolean): Promise<Uint8Array>
   /** Calls the listener whenever the head moves. @returns a function that removes the listener */
   onHead(listener: () => void): () => void
 }
@@ -67,7 +68,10 @@ export class Answerer {
       case 'state':
         return this.#state(to, request.height)
       case 'proof':
-        return this.#send(to, { type: 'proof', file: await this.#init.chain.proof(request.from) })
+        return this.#send(to, {
+          type: 'proof',
+          file: await this.#init.chain.proof(request.from, stream.protocol === PATH_PROTOCOL),
+        })
     }
   }
 

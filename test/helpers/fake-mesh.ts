@@ -80,6 +80,7 @@ export function fakeMesh(changes: Partial<MeshService> & { chain?: ChainSummary;
     calls,
     observe: {},
     recovery: RECOVERY,
+    trust: { checkpoint: async () => undefined, confidence: async () => 'confirmed' },
     start: async () => undefined,
     stop: async () => undefined,
     onFinal(listener) {

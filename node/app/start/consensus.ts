@@ -1,6 +1,7 @@
 import { resolve } from 'node:path'
 import type { NodeCell } from '../../mesh/cell/service.ts'
 import type { NodeMesh } from '../../mesh/chain/service.ts'
+import { readTicketCheckpoint } from '../../mesh/membership/files.ts'
 import { COMMANDS } from '../../commands.ts'
 import { LOW_POWER_TICK_MS } from '../../base/config/power.ts'
 import { ROLES } from '../../base/host/roles.ts'
@@ -68,7 +69,9 @@ export async function startChain(runtime: Runtime, services: Stored & Connected 
       membership,
       role: ROLES[membership.self.role].meshConsensus,
       config: runtime.config.mesh,
+      ticketCheckpoint: await readTicketCheckpoint(runtime.paths),
       now: clock.earliest,
+      latest: clock.latest,
       system: clock.system,
       pollMs: runtime.config.power === 'low' ? LOW_POWER_TICK_MS : undefined,
       knowsPeers: network.knowsPeers,

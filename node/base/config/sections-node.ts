@@ -128,7 +128,7 @@ export const mesh = z
       .refine(isCheckpoint, { error: 'HEIGHT:CID of an epoch, such as 1200:bafyrei…' })
       .exactOptional()
       .describe(
-        'A trusted epoch whose height is a multiple of 256. A new node starts there instead of at the genesis.',
+        'A trusted epoch, as `kairos chain status` prints it. A node catches up from it, and refuses a history without it.',
       ),
     propose_timeout_s: z
       .number()

@@ -33,6 +33,7 @@ import { sha256 } from '../../../protocols/shared/sha256.ts'
 import { type CellState, standing } from '../cell/index.ts'
 import type { Log } from '../../base/telemetry/log.ts'
 import { signalSites } from './commands.ts'
+import { heldBack, type Newcomers } from './newcomers.ts'
 
 /** An attestation that has not reached the chain after this many epochs is proposed again. */
 export const PATIENCE = 4
@@ -47,6 +48,7 @@ export interface ProposerInit {
   /** `attested` is the state that the cell last attested, if this member still has it in memory. */
   cell: Pick<CellState, 'tree' | 'isLeader' | 'submit'> & { readonly attested?: Mark | undefined }
   mesh: { readonly state: MeshState }
+  newcomers?: Pick<Newcomers, 'holdBack'>
   log: Pick<Log, 'debug'>
 }
 
@@ -87,7 +89,7 @@ export class AttestationProposer {
     const facts = cell.isLeader ? factsOf(name, cell.tree, mesh.state) : undefined
     if (operator === undefined || facts === undefined) return false
     const isLeftOut = ({ peerId }: { peerId: string }) =>
-      (memberOf(cell.tree, peerId)?.leaving ?? 0) > mesh.state.height
+      (memberOf(cell.tree, peerId)?.leaving ?? 0) > mesh.state.height && !heldBack(cell.tree).includes(peerId)
     return (
       !hasAttestedFacts(operator, facts) || this.#unattestedChange(operator) > 0 || standing(cell.tree).some(isLeftOut)
     )
@@ -104,7 +106,9 @@ export class AttestationProposer {
     this.#isProposing = true
     this.#proposed = proposed
     try {
-      await this.#init.cell.submit({ type: 'epoch-attest', epoch, t: t === null ? null : [...t] })
+      const { newcomers, cell } = this.#init
+      if (newcomers !== undefined && (await newcomers.holdBack(epoch))) this.#proposed = undefined
+      else await cell.submit({ type: 'epoch-attest', epoch, t: t === null ? null : [...t] })
     } catch (error) {
       // The next epoch tries again.
       this.#proposed = undefined

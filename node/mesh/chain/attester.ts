@@ -1,4 +1,5 @@
 import type { Ed25519PrivateKey, PeerId } from '@libp2p/interface'
+import { peerIdFromString } from '@libp2p/peer-id'
 import type { MemberSignature } from '../../../consensus/chain/attestation-codec.ts'
 import {
   attestationCodec,
@@ -25,6 +26,8 @@ import type { Service } from '../../base/host/service.ts'
 import type { Log } from '../../base/telemetry/log.ts'
 import { AttestationProposer, attestationOf, operatorOf, cellMean } from './attestation-proposer.ts'
 import { signalSites } from './commands.ts'
+import { Newcomers } from './newcomers.ts'
+import { syncClient } from './sync.ts'
 import { release } from './member-exit.ts'
 import type { MeshService, MeshServiceInit } from './types.ts'
 import type { Naming } from './documents.ts'
@@ -38,6 +41,8 @@ const KEPT_STATES = 16
 const KEPT_OWN = 4
 /** The limit on signatures per member. A member may be an epoch or two ahead of the others. */
 const KEPT_PER_MEMBER = 4
+/** How long a new member has to tell its height. */
+const ASK_MS = 2_000
 
 export interface AttestInit {
   /** name of this node's cell */
@@ -45,6 +50,7 @@ export interface AttestInit {
   key: Ed25519PrivateKey
   cell: Pick<CellState, 'tree' | 'isLeader' | 'submit' | 'subscribe'> & { readonly attested: Mark | undefined }
   mesh: Pick<MeshService, 'state' | 'onFinal'>
+  newcomers?: Newcomers
   openReport: OpenReport
   /** Sends this node's signature to the other members of the cell. */
   share: (bytes: Uint8Array) => void
@@ -87,13 +93,15 @@ export class Attester implements Service {
       cell.subscribe(
         (keys) => this.#changed(keys),
         // A snapshot carries no attested state, so the attester waits for the next `epoch-attest` entry.
-        () => undefined,
+        () => this.#init.newcomers?.watch(),
       ),
     ]
+    this.#init.newcomers?.watch()
   }
 
   async stop(): Promise<void> {
     this.#proposer.stop()
+    this.#init.newcomers?.stop()
     for (const end of this.#ends.splice(0)) end()
   }
 
@@ -161,11 +169,12 @@ export class Attester implements Service {
 
   #remember(state: MeshState): void {
     this.#states.set(state.height, state)
-    this.#states.delete(state.height - KEPT_STATES)
+    for (const height of this.#states.keys()) if (height <= state.height - KEPT_STATES) this.#states.delete(height)
   }
 
   #changed(keys: readonly string[]): void {
     if (keys.includes('meta/attested')) this.#build()
+    if (keys.some((key) => key.startsWith('member/'))) this.#init.newcomers?.watch()
     if (keys.some((key) => /^(member|revoked)\/|^meta\/shared$/.test(key) || key.startsWith(signalSites.keyOf(''))))
       this.#proposer.propose()
   }
@@ -185,7 +194,9 @@ export class Attester implements Service {
   }
 
   async #sign(own: OwnAttestation): Promise<void> {
-    const { key } = this.#init
+    const { key, cell, newcomers } = this.#init
+    // A member may have become a voter between the leader's look at the members and its entry in the log.
+    if (cell.isLeader && newcomers !== undefined && !(await newcomers.areReady(own.attestation.members))) return
     const signature = await sign(key, DOMAIN.attestation, own.body)
     this.#signatures.add(key.publicKey.raw, own.body, signature)
     this.#share(own)
@@ -230,7 +241,7 @@ function isAmong(keys: readonly Uint8Array[] = [], key: Uint8Array): boolean {
   return keys.some((one) => equalBytes(one, key))
 }
 
-interface AttestingInit extends Pick<MeshServiceInit, 'membership' | 'privateKey' | 'log'> {
+interface AttestingInit extends Pick<MeshServiceInit, 'libp2p' | 'membership' | 'privateKey' | 'log'> {
   cell: NonNullable<MeshServiceInit['cell']>
   record: EpochRecord
   transport: BftTransport
@@ -239,9 +250,17 @@ interface AttestingInit extends Pick<MeshServiceInit, 'membership' | 'privateKey
 
 /** The attester of this node, connected to its chain and its peers. */
 export function createAttester(init: AttestingInit): Attester {
-  const { membership, privateKey, log, cell, record, transport, isSelf } = init
+  const { libp2p, membership, privateKey, log, cell, record, transport, isSelf } = init
   const name = membership.self.cell
+  const heightOf = async (peerId: string): Promise<number | undefined> => {
+    const peer = peerIdFromString(peerId)
+    if (libp2p.getConnections(peer).length === 0) return undefined
+    const asked = syncClient(libp2p).head(peer, AbortSignal.timeout(ASK_MS))
+    return (await asked.catch(() => undefined))?.height
+  }
+  const oldest = (): number => record.chain.head.oldest
   return new Attester({
+    newcomers: new Newcomers({ name, self: membership.self.peerId, cell, mesh: record, oldest, heightOf }),
     name,
     key: privateKey,
     cell,

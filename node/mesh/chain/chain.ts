@@ -1,9 +1,11 @@
 import { z } from 'zod'
 import { CID } from 'multiformats/cid'
+import { cidOf } from '../../../consensus/chain/cid.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Database } from '../../base/storage/database.ts'
 import type { Sublevel, Write } from '../../base/storage/sublevel.ts'
 import { Gaps } from './gaps.ts'
+import { Landmarks } from './landmarks.ts'
 import { asDamage, heightKey, heightOfKey, StoreHead, type StoreOwner } from './store-head.ts'
 
 const count = z.int().min(0)
@@ -14,7 +16,7 @@ const headSchema = z.strictObject({
   height: count,
   /** The CID of that epoch's header; empty before the first. */
   value: z.custom<Uint8Array>((value) => value instanceof Uint8Array && value.byteLength <= 48),
-  /** The height of the oldest stored epoch; `height + 1` if there is none. */
+  /** The height from which no epoch is missing; `height + 1` if there is none. */
   oldest: count,
   trust: z.enum(['genesis', 'checkpoint']),
 })
@@ -49,6 +51,7 @@ export const STATE_EVERY = 256
 const PRUNED_PER_BATCH = 64
 /** At startup, this many heights before the head are checked for missing rows. */
 const CHECKED_AT_START = 4096
+const UNCONFIRMED = 'unconfirmed'
 const HEIGHT_BYTES = 8
 /** The limits of the in-memory cache of recent epochs. */
 const MAX_RECENT_EPOCHS = 64
@@ -82,6 +85,7 @@ export interface ChainInit extends StoreOwner {
  * certificates, state, head and pruning), so a crash never leaves an epoch half-written.
  */
 export class ChainStore {
+  readonly landmarks: Landmarks
   readonly #init: ChainInit
   readonly #store: StoreHead<ChainHead>
   /** By height. */
@@ -98,6 +102,10 @@ export class ChainStore {
    */
   readonly #recoveries: Sublevel
   #gaps = new Gaps()
+  readonly #trust: Sublevel
+  #isUnconfirmed = false
+  /** The height of the oldest stored epoch. It is below `head.oldest` while epochs from before a skip are left. */
+  #first = 1
   /** Maps CIDs to the proposed blocks of the height that is being decided. */
   readonly #proposals: Sublevel
   /** The keys of `#proposals`. Listing them in LevelDB would scan the tombstones of all earlier epochs. */
@@ -124,6 +132,8 @@ export class ChainStore {
     this.#heights = database.sublevel('mesh-heights')
     this.#sets = database.sublevel('mesh-sets')
     this.#recoveries = database.sublevel('mesh-recoveries')
+    this.#trust = database.sublevel('mesh-trust')
+    this.landmarks = new Landmarks(database, init.keep)
     this.#proposals = database.sublevel('mesh-proposals')
   }
 
@@ -140,6 +150,31 @@ export class ChainStore {
 
   get gaps(): Gaps {
     return this.#gaps
+  }
+
+  /** Whether some epochs rest only on signatures that were beyond the trusting period when they arrived. */
+  get isUnconfirmed(): boolean {
+    return this.#isUnconfirmed
+  }
+
+  async setUnconfirmed(isUnconfirmed: boolean): Promise<void> {
+    if (isUnconfirmed === this.#isUnconfirmed) return
+    await this.#trust.put(UNCONFIRMED, Uint8Array.of(Number(isUnconfirmed)))
+    this.#isUnconfirmed = isUnconfirmed
+  }
+
+  /** @returns the CID of a stored epoch or of a landmark */
+  async valueAt(height: number): Promise<Uint8Array | undefined> {
+    const value = await this.#values.get(heightKey(height))
+    const landmark = value === undefined ? await this.landmarks.get(height) : undefined
+    return value ?? (landmark && cidOf(landmark.header))
+  }
+
+  /** @returns the height of the first stored epoch from this height onward */
+  async firstFrom(height: number): Promise<number> {
+    if (height >= this.#head.oldest) return this.#gaps.atOrAfter(height)
+    for await (const key of this.#values.keys({ gte: heightKey(height), limit: 1 })) return heightOfKey(key)
+    return this.#head.oldest
   }
 
   /** The signed statements of the recoveries that this node has followed, oldest first. */
@@ -212,26 +247,32 @@ export class ChainStore {
     }
     const { keep } = this.#init
     const { height, value } = epochs.at(-1)!
-    const oldest = keep === 0 ? this.#head.oldest : Math.max(this.#head.oldest, gaps.back(height, keep - 1))
-    const end = Math.min(oldest, this.#head.oldest + PRUNED_PER_BATCH, this.#head.height + 1)
+    const end = keep === 0 ? 0 : Math.min(gaps.back(height, keep - 1), this.#head.height + 1)
     const gone = await this.#deletions(end)
-    if (height > this.#head.height + 1) gone.states.push(...oldStateAt(this.#head.height))
-    await this.#write({ ...this.#head, height, value, oldest: gaps.atOrAfter(end) }, epochs, sets, gone, gaps)
+    if (height > this.#head.height + 1) gone.states.push(...this.#oldStateAt(this.#head.height))
+    this.#first = gaps.atOrAfter(this.#first)
+    const oldest = Math.max(this.#head.oldest, this.#first)
+    await this.#write({ ...this.#head, height, value, oldest }, epochs, sets, gone, gaps)
   }
 
   /**
-   * Starts the chain at a checkpoint that the user trusts, and deletes all earlier epochs.
+   * Continues the chain at a later epoch that the caller trusts. Earlier epochs stay until they are due for pruning.
    *
+   * @param before - the encoded state before the epoch
    * @throws {CodedError} E_MESH_STORE_ORDER when it is not ahead of what is here
    */
-  async install(epoch: FinalRow, sets: readonly StoredSet[]): Promise<void> {
+  async install(
+    epoch: FinalRow,
+    sets: readonly StoredSet[],
+    trust: ChainHead['trust'] = 'checkpoint',
+    before?: Uint8Array,
+  ): Promise<void> {
     const { height, value } = epoch
     if (height <= this.#head.height) throw outOfOrder(`a checkpoint at ${height} after ${this.#head.height}`)
-    const head: ChainHead = { ...this.#head, height, value, oldest: height, trust: 'checkpoint' }
-    const gone = await this.#deletions(this.#head.height + 1)
-    gone.states.push(...removalsOf([this.#head.height - 1, this.#head.height]))
+    const gone = await this.#deletions(0)
+    if (before !== undefined) gone.states.push(byHeight(height - 1, before))
     this.#recent.clear()
-    await this.#write(head, [epoch], sets, gone, this.#gaps)
+    await this.#write({ ...this.#head, height, value, oldest: height, trust }, [epoch], sets, gone, this.#gaps)
   }
 
   /** Writes the head once more at shutdown, so that damage to the last epoch is not mistaken for a torn write. */
@@ -272,6 +313,7 @@ export class ChainStore {
         sublevel: this.#states,
         writes: [...rows, ...gone.states, ...states.map(({ height, state }) => byHeight(height, state))],
       },
+      ...gone.landmarks,
       { sublevel: this.#sets, writes: sets.map(({ cid, bytes }) => putOf(cid, bytes)) },
       { sublevel: this.#recoveries, writes: recoveries },
       { sublevel: this.#proposals, writes: gone.proposals },
@@ -292,21 +334,37 @@ export class ChainStore {
 
   /** Returns the deletions for the epochs before `end`, and for the proposals of the height that was just decided. */
   async #deletions(end: number): Promise<Deletions> {
-    const gone: Deletions = { rows: [], heights: [], states: [], proposals: [] }
-    for (let height = this.#head.oldest; height < end; height = this.#gaps.atOrAfter(height + 1)) {
+    const gone: Deletions = { rows: [], heights: [], states: [], proposals: [], landmarks: [] }
+    for (
+      ;
+      this.#first < end && gone.rows.length < PRUNED_PER_BATCH;
+      this.#first = await this.firstFrom(this.#first + 1)
+    ) {
+      const height = this.#first
+      const block = await this.#blocks.get(heightKey(height))
+      const certificateOf = () => this.#certificates.get(heightKey(height))
+      if (block !== undefined) gone.landmarks.push(...(await this.landmarks.keep(height, block, certificateOf)))
       const value = await this.#values.get(heightKey(height))
       gone.rows.push(...removalsOf([height]))
       if (value !== undefined) gone.heights.push({ type: 'del', key: value })
     }
-    gone.states.push(...oldStateAt(this.#head.height - 1))
+    gone.states.push(...this.#oldStateAt(this.#head.height - 1))
     for (const key of this.#proposed.splice(0)) gone.proposals.push({ type: 'del', key })
     return gone
+  }
+
+  /** Deletes a state that is no longer among the last two, unless later states are computed from it. */
+  #oldStateAt(height: number): Write[] {
+    return height % STATE_EVERY === 0 || (height > 1 && height === this.#head.oldest) ? [] : removalsOf([height])
   }
 
   async #open(): Promise<void> {
     const found = await this.#store.read()
     if (found !== undefined) {
       this.#head = found
+      this.#first = await this.firstFrom(1)
+      this.#isUnconfirmed = (await this.#trust.get(UNCONFIRMED))?.[0] === 1
+      await this.landmarks.open()
       for await (const key of this.#proposals.keys()) this.#proposed.push(key)
       for await (const [key, row] of this.#recoveries.entries())
         this.#gaps = this.#gaps.with({ after: heightOfKey(row), height: heightOfKey(key) })
@@ -325,17 +383,13 @@ interface Deletions {
   heights: Write[]
   states: Write[]
   proposals: Write[]
+  landmarks: { sublevel: Sublevel; writes: Write[] }[]
 }
 
 function outOfOrder(what: string): CodedError {
   return new CodedError('E_MESH_STORE_ORDER', `the store of epochs was handed what does not follow on it: ${what}`, {
     hint: 'this is a bug in kairos; nothing was written',
   })
-}
-
-/** Deletes the state of a height that is no longer among the last two, unless it is a multiple of STATE_EVERY. */
-function oldStateAt(height: number): Write[] {
-  return height % STATE_EVERY === 0 ? [] : removalsOf([height])
 }
 
 function putOf(key: Uint8Array, value: Uint8Array): Write {

@@ -1,4 +1,7 @@
 import { someOf } from '../../base/cli/text.ts'
+import type { Confidence } from './catch-up/trust.ts'
+import { heldBack } from './newcomers.ts'
+import { isUnrecorded, lacksSigners } from './recovery/own-cell.ts'
 import type { MeshService } from './types.ts'
 import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
 import { TOLERATED_AHEAD_MS } from '../clock/index.ts'
@@ -29,7 +32,7 @@ export async function checkMesh(parts: Pick<Parts, 'mesh' | 'membership'>, now: 
     ...(who === undefined ? [] : [quorum(chain, who), own(membership.self.peerId, who)]),
     operators(chain),
     clock(chain, mesh, now),
-    trust(chain, mesh, { created: membership.genesis.created, now }),
+    trust(chain, await mesh.trust.confidence()),
     engine(chain),
     messages(chain),
   ]
@@ -99,19 +102,40 @@ function clock({ time, behind, problem }: ChainSummary, { state }: MeshService, 
 /**
  * After the trusting period, former validators' keys may have been stolen or sold, so their signatures prove nothing.
  */
-function trust(
-  { trust, height, cid }: ChainSummary,
-  { state }: MeshService,
-  { created, now }: { created: number; now: number },
-): Finding {
-  if (trust === 'checkpoint' || now - created <= state.policy.trustingMs)
-    return good('record trust', `rests on the ${trust}`)
-  const days = Math.floor(state.policy.trustingMs / 86_400_000)
+function trust({ trust }: ChainSummary, confidence: Confidence): Finding {
+  if (confidence === 'confirmed') return good('record trust', `rests on the ${trust}`)
+  if (confidence === 'contradicted')
+    return bad(
+      'record trust',
+      'this node took epochs from another cell after a long absence, and its own cell has different ones',
+      'stop this node, move mesh/chain away, and start it while a full node of its cell is running',
+    )
   return warning(
     'record trust',
-    `trust rests on a genesis that is older than the trusting period of ${days} days`,
-    `compare epoch ${height} (${cid}) with operators that you trust, then kairos config set mesh.checkpoint ${height}:${cid}`,
+    'this node took epochs from another cell after more than the trusting period, and nobody has confirmed them',
+    'run `kairos chain follow HEIGHT:CID` with the checkpoint that `kairos chain status` prints on a node that you trust',
   )
+}
+
+/** Checks that the members of this node's cell can sign for it on the chain. */
+export function checkSigners({
+  cellState,
+  membership,
+  mesh,
+}: Pick<Parts, 'cellState' | 'membership' | 'mesh'>): Finding[] {
+  if (cellState === undefined || !mesh.isCurrent) return []
+  const [{ tree }, { cell }, { state }] = [cellState, membership.self, mesh]
+  // A single operator recovers its chain by itself.
+  if (state.operators.length > 1 && lacksSigners(cell, tree, state) && !isUnrecorded(cell, tree, state)) {
+    const message = `the chain still needs the signatures of members that the cell ${cell} has removed, so its summaries and attestations do not count`
+    const remedy =
+      'stop this node, run `kairos cell recover`, start it, and pass the motion that `kairos chain status` prints'
+    return [bad('record members', message, remedy)]
+  }
+  const names = heldBack(tree).map((peerId) => membership.recall(peerId)?.name ?? peerId)
+  if (names.length === 0) return []
+  const message = `these members have not caught up with the chain, and do not sign for the cell yet: ${someOf(names)}`
+  return [warning('record members', message, 'if this lasts, upgrade them and run `kairos doctor` there')]
 }
 
 function engine({ counters: { traps } }: ChainSummary): Finding {

@@ -44,12 +44,12 @@ export class EpochReader {
     const { record, naming } = this.#init
     const { height: last, oldest } = record.chain.head
     const { gaps } = record.chain
-    const next = (at: number): number => (from === undefined ? gaps.atOrBefore(at - 1) : gaps.atOrAfter(at + 1))
-    let height = from === undefined ? last : gaps.atOrAfter(Math.max(from, oldest))
+    const next = async (at: number) => (from === undefined ? gaps.atOrBefore(at - 1) : record.chain.firstFrom(at + 1))
+    let height = from === undefined ? last : await record.chain.firstFrom(from)
     for (
       let left = limit;
-      left > 0 && height >= oldest && height <= record.state.height;
-      left--, height = next(height)
+      left > 0 && height >= (from ?? oldest) && height <= record.state.height;
+      left--, height = await next(height)
     ) {
       const final = await record.final(height)
       // The epoch may have been pruned since the loop began.
@@ -105,20 +105,32 @@ export class EpochReader {
   }
 
   /**
-   * Proves the newest epoch from one that the client trusts. Light nodes ask often, so the previous state is included
-   * only if it is in memory and fits.
+   * Proves the newest epoch from one that the client trusts. The previous state is included if it fits.
    *
    * @throws {CodedError} E_LIGHT_NOT_KEPT, E_LIGHT_EXPORT_TOO_LARGE
    */
   async proof(from: number): Promise<Uint8Array> {
     const [before] = this.#states
     const { height } = this.#init.record.state
-    const stateBefore = async () => (before === undefined ? undefined : stateCodec.encode(before))
+    const stateBefore = async () =>
+      before?.height === height - 1 ? stateCodec.encode(before) : this.#init.record.chain.stateAt(height - 1)
     const whole = await buildExport({ ...this.#exportChain(), stateBefore }, height, from)
     if (whole.byteLength <= MAX_PROOF_BYTES) return whole
     const small = await buildExport({ ...this.#exportChain(), stateBefore: async () => undefined }, height, from)
     if (small.byteLength <= MAX_PROOF_BYTES) return small
     throw new CodedError('E_LIGHT_EXPORT_TOO_LARGE', `the way to epoch ${height} is too long for one answer`)
+  }
+
+  /** As `proof`, but from the nearest epoch that is kept. If no path is kept, the file has the newest epoch alone. */
+  async path(from: number): Promise<Uint8Array> {
+    const { record } = this.#init
+    const start = (await record.chain.valueAt(from)) === undefined ? record.chain.landmarks.atOrBefore(from) : from
+    try {
+      return await this.proof(start)
+    } catch (error) {
+      if (!codeOf(error).startsWith('E_LIGHT_')) throw error
+      return this.proof(record.state.height)
+    }
   }
 
   validators(): ValidatorsDocument {
@@ -163,10 +175,11 @@ export class EpochReader {
         const stored = await chain.epoch(height)
         return stored && height === target ? whole.of(height, stored) : stored
       },
+      landmarks: chain.landmarks,
       set: (cid) => chain.set(cid),
       stateBefore(height) {
         const recovered = recoveries.findLast(({ certificate }) => certificate.height <= height)?.statement.state
-        return stateBefore(chain, recovered ?? genesisState(genesis, record.state.mesh), height)
+        return stateBefore(chain, recovered ?? genesisState(genesis, record.state.mesh), height, chain.head.oldest)
       },
     }
   }
@@ -182,17 +195,20 @@ function backwards(from: number, height: number): CodedError {
  * Computes the state before an epoch from the nearest stored state, so that a third party can recompute the epoch.
  *
  * @param first - the genesis state, or the state of the last recovery up to this epoch
+ * @param oldest - the height of the oldest epoch, whose state is stored if the node has skipped to it
  * @returns the encoded state; undefined if the data that it needs has been pruned
  */
 export async function stateBefore(
   chain: Pick<ChainStore, 'stateAt' | 'epoch'>,
   first: MeshState,
   height: number,
+  oldest = 0,
 ): Promise<Uint8Array | undefined> {
   const kept = height - 1 === first.height ? stateCodec.encode(first) : await chain.stateAt(height - 1)
   if (kept !== undefined) return kept
   const base = Math.floor((height - 1) / STATE_EVERY) * STATE_EVERY
-  const bytes = base <= first.height ? stateCodec.encode(first) : await chain.stateAt(base)
+  const skipped = Math.max(base, first.height) < oldest && oldest < height ? await chain.stateAt(oldest) : undefined
+  const bytes = skipped ?? (base <= first.height ? stateCodec.encode(first) : await chain.stateAt(base))
   if (bytes === undefined) return undefined
   let state = stateCodec.decode(bytes)
   while (state.height < height - 1) {

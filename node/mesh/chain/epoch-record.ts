@@ -21,7 +21,7 @@ import type { Validator } from '../../../consensus/bft/index.ts'
 import type { Genesis } from '../../../protocols/admission/index.ts'
 import { codeOf, messageOf, type CodedError } from '../../../protocols/shared/errors.ts'
 import type { Log } from '../../base/telemetry/log.ts'
-import { damagedChain, type ChainStore, type StoredEpoch } from './chain.ts'
+import { damagedChain, type ChainHead, type ChainStore, type StoredEpoch } from './chain.ts'
 import type { Beginning } from './checkpoint.ts'
 import { openMeshStores, type MeshStores } from './open.ts'
 import type { MeshWal } from './wal.ts'
@@ -47,7 +47,7 @@ type OnFinal = (final: FinalEpoch, state: MeshState) => void
 /** The final epochs on this node, decided here or synced, and the state after them. */
 export class EpochRecord {
   readonly #init: EpochRecordInit
-  #application: EpochApplication
+  readonly #application: EpochApplication
   readonly #stores: MeshStores
   readonly #listeners = new Set<OnFinal>()
   readonly #log: Log
@@ -128,11 +128,12 @@ export class EpochRecord {
     return () => this.#listeners.delete(listener)
   }
 
-  /** Starts from a verified checkpoint. It replaces `application`, so nobody may hold a reference to that yet. */
-  async beginAt({ epoch, state }: Beginning): Promise<void> {
+  /** Continues at a later epoch that the caller trusts. Nothing else may be writing epochs. */
+  async skipTo({ epoch, state, before }: Beginning, trust: ChainHead['trust']): Promise<void> {
     const sets = [state.lastValidators, state.validators].map(storedSet)
-    await this.chain.install({ ...epoch, height: state.height, state: stateCodec.encode(state) }, sets)
-    this.#application = this.#applicationAt({ state, certificate: certificateCodec.decode(epoch.certificate) })
+    await this.chain.install({ ...epoch, height: state.height, state: stateCodec.encode(state) }, sets, trust, before)
+    const block = { value: epoch.value, bytes: epoch.block }
+    this.#application.skipTo({ block, certificate: certificateCodec.decode(epoch.certificate) }, state)
   }
 
   /** @returns a valid block that was proposed for the next height */

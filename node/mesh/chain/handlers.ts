@@ -2,7 +2,7 @@ import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { serve } from '../../base/http/serve.ts'
 import { answerEpochs } from './answers.ts'
-import { checkMesh } from './checks.ts'
+import { checkMesh, checkSigners } from './checks.ts'
 import { publishMeshEvents } from './events.ts'
 import { observeMesh } from './metrics.ts'
 import { keyOfMember } from './operations.ts'
@@ -43,6 +43,7 @@ export function create(node: NodeContext): RunningFeature {
     ],
     checks: async () => [
       ...(await checkMesh(node, node.clock.earliest())),
+      ...checkSigners(node),
       ...checkSites(node),
       ...checkRecovery(await recovery.status()),
     ],

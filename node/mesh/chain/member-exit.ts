@@ -53,7 +53,7 @@ function isNeeded(cell: string, state: MeshState, key: Uint8Array): boolean {
   return isSigner || [state.validators, state.nextValidators].some((set) => hasVeto(set, key))
 }
 
-function hasVeto(validators: MeshState['validators'], key: Uint8Array): boolean {
+export function hasVeto(validators: MeshState['validators'], key: Uint8Array): boolean {
   const [power, total] = [powerOf(validators, key), totalPower(validators)]
   return power > 0 && !isQuorum(total - power, total)
 }

@@ -2,7 +2,6 @@ import type { PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
 import type { FinalEpoch, MeshState, Recovery } from '../../../consensus/chain/index.ts'
 import { asReport } from '../../../consensus/chain/summary.ts'
-import { parseCheckpoint, type Checkpoint } from '../../../consensus/light/text.ts'
 import type { BftTransport } from '../../../protocols/bft/index.ts'
 import type { PhaseReport } from '../../../protocols/phase/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
@@ -12,7 +11,7 @@ import { machineTime } from '../../base/host/wall-clock.ts'
 import type { ChainSummary } from './schemas.ts'
 import type { MeshOperations, MeshService, MeshServiceInit } from './types.ts'
 import { createAttester, type Attester } from './attester.ts'
-import { checkAgainst, fetchCheckpoint } from './checkpoint.ts'
+import { CatchUp } from './catch-up/service.ts'
 import { DirectSummaries } from './direct-summaries.ts'
 import { lastOf, missingQuorum, summaryOf, type LastEpoch, type Naming } from './documents.ts'
 import { countedReport, createEpochPorts } from './epoch-ports.ts'
@@ -57,6 +56,7 @@ export class NodeMesh implements MeshService {
   #record!: EpochRecord
   #reader!: EpochReader
   #motions!: Motions
+  #catchUp!: CatchUp
   #recovery: ChainRecovery | undefined
   #transport: BftTransport | undefined
   #validating: Validating | undefined
@@ -64,12 +64,9 @@ export class NodeMesh implements MeshService {
   #sync: Handler | undefined
   #follow: ChainSync | undefined
   readonly #stopped = new AbortController()
-  /** Ends the wait for a checkpoint or for other nodes, when the node stops or follows a recovery. */
+  /** Ends the wait for other nodes, when the node stops or follows a recovery. */
   #waits = new AbortController()
-  #beginning: Promise<void> = Promise.resolve()
   #releasing: Promise<void> | undefined
-  /** Why the chain has not begun here yet. */
-  #pending: CodedError | undefined
   #last: LastEpoch | undefined
 
   constructor(init: MeshServiceInit) {
@@ -137,10 +134,8 @@ export class NodeMesh implements MeshService {
       publish: (bytes) => this.#transport?.publishGovernance(bytes),
     })
     const recovery = await this.#openRecovery()
-    const { checkpoint } = this.#init.config
-    if (checkpoint !== undefined) await checkAgainst(record.chain, parseCheckpoint(checkpoint))
-    if (checkpoint === undefined || record.state.height > 0) await this.#takePart()
-    else this.#beginning = this.#beginAt(parseCheckpoint(checkpoint)).catch(onFatal)
+    await this.#catchUp.start()
+    await this.#takePart()
     await recovery.start()
   }
 
@@ -153,14 +148,23 @@ export class NodeMesh implements MeshService {
       pace: this.pace,
       memory: await readMemory(this.#init.directory),
       validating: () => this.#validating,
-      isBeginning: () => this.#follow === undefined,
+      hasCheckpoint: () => this.#catchUp.navigator.hasCheckpoint,
+      isBeginning: () => this.#catchUp.navigator.isBeginning,
       onBehind: (height) => this.#follow?.behind(height),
       follow: (recovered) => this.#recover(recovered),
     })
     this.#recovery = recovery
     const { signal } = this.#stopped
     const problem = (): CodedError | undefined => this.#problem
-    this.recovery = new RecoveryOperations({ ...this.#init, recovery, record, naming: this.#naming, problem, signal })
+    const shared = { ...this.#init, recovery, record, signal }
+    this.#catchUp = new CatchUp({
+      ...shared,
+      keep: this.keep,
+      verify: this.#ports.verify,
+      validating: () => this.#validating,
+      onBehind: (height) => this.#follow?.behind(height),
+    })
+    this.recovery = new RecoveryOperations({ ...shared, catchUp: this.#catchUp, naming: this.#naming, problem })
     return recovery
   }
 
@@ -168,44 +172,20 @@ export class NodeMesh implements MeshService {
   async #recover(recovery: Recovery): Promise<void> {
     const { height, after, removed } = recovery.statement.record
     this.#waits.abort()
-    await this.#beginning
     await this.#follow?.stop()
     await this.#releasing
     await this.#validating?.withhold()
     if (this.#stopped.signal.aborted) return
     this.#waits = new AbortController()
-    this.#pending = undefined
     const hasSigned = this.#record.wal?.height === height + 1
     if (this.state.height < height) {
       await this.#record.recover(recovery)
       this.#log.warn('the chain continues after a recovery', { height, after, removed: removed.join(' ') })
     }
-    if (this.#follow === undefined) return this.#takePart()
     await this.#startFollowing()
     // A signer's log proves that it has not voted since, so it need not ask others first.
     if (hasSigned) await this.#validating?.release()
     else this.#releaseSoon()
-  }
-
-  /** Runs in the background, because a peer that has the checkpoint may take long to connect. */
-  async #beginAt(checkpoint: Checkpoint): Promise<void> {
-    const { libp2p } = this.#init
-    const beginning = await fetchCheckpoint({
-      checkpoint,
-      client: syncClient(libp2p),
-      peers: () => keepers(this.#init),
-      verify: this.#ports.verify,
-      onProblem: (problem) => (this.#pending = problem),
-      onRecovered: (peer) => this.#recovery?.ask(peer),
-      signal: this.#waits.signal,
-    })
-    if (beginning === undefined) return
-    await this.#record.beginAt(beginning)
-    this.pace.enter()
-    this.#pending = undefined
-    this.#init.membership.noteRecord(this.state)
-    this.#log.info('the chain begins at a checkpoint', { height: this.state.height })
-    await this.#takePart()
   }
 
   async #takePart(): Promise<void> {
@@ -228,6 +208,7 @@ export class NodeMesh implements MeshService {
       validating: this.#validating,
       isValidator: () => this.#isValidator,
       keepers: () => recovery.keepers(),
+      navigator: this.#catchUp.navigator,
       onDiverged: (peer) => recovery.ask(peer),
       tally: this.#tally,
     })
@@ -260,7 +241,6 @@ export class NodeMesh implements MeshService {
     this.pace.stop()
     await this.#recovery?.stop()
     this.#waits.abort()
-    await this.#beginning
     this.#init.libp2p.removeEventListener('peer:connect', this.#onConnect)
     await this.#follow?.stop()
     await this.#releasing
@@ -287,6 +267,10 @@ export class NodeMesh implements MeshService {
   get keep(): number {
     const { role, config } = this.#init
     return role === 'evidence' ? 0 : (config.keep_epochs ?? KEPT[role])
+  }
+
+  get trust(): MeshService['trust'] {
+    return this.#catchUp.trust
   }
 
   get oldest(): number {
@@ -391,7 +375,7 @@ export class NodeMesh implements MeshService {
       wal: record.wal!,
       transport,
       tally: this.#tally,
-      mayVote: () => this.#recovery?.mayVote === true,
+      mayVote: () => this.#recovery?.mayVote === true && !this.#catchUp.navigator.isBeginning,
       onBehind: (height) => this.#follow?.behind(height),
       log: this.#log,
     })
@@ -431,10 +415,12 @@ export class NodeMesh implements MeshService {
 
   get #problem(): CodedError | undefined {
     const { wal } = this.#record
-    if (this.#pending !== undefined) return this.#pending
     if (this.#validating?.hasTwin === true) return twin()
     const recovering = this.recovery.problem
     if (recovering !== undefined) return recovering
+    // Any peer can claim to be far ahead, so a validator believes it only while its own chain stands still.
+    const { problem: stuck, isBeginning } = this.#catchUp.navigator
+    if (stuck !== undefined && (isBeginning || !this.#isValidator || this.#recovery!.isStalled)) return stuck
     if (this.#validating?.mayStart === false && wal !== undefined)
       return aheadOfEpochs(this.state.height + 1, wal.height)
     if (this.#isValidator) return missingQuorum(this.state, this.#naming) ?? this.recovery.silence

@@ -28,6 +28,8 @@ export interface FollowInit {
   verify(epochs: readonly SyncEpoch[]): Promise<number | string>
   /** Accepts the epochs from the last `verify`, except those decided meanwhile. They are durable after `settled`. */
   take(): Promise<void>
+  /** Chooses the peers whose epochs may be replayed. It resolves with undefined if it has skipped to a later epoch. */
+  choose?: ((sources: readonly Source[], signal: AbortSignal) => Promise<readonly Source[] | undefined>) | undefined
   /** Consensus keeps a validator up to date, so it syncs only after a hint that it is behind. */
   isValidator(): boolean
   /** Invalid data is rejected. A failure that may be innocent is ignored, and the peer is not asked for a while. */

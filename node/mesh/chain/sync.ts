@@ -20,6 +20,7 @@ import {
 import type { EpochRecord } from './epoch-record.ts'
 import type { MeshServiceInit } from './types.ts'
 import { EpochIntake } from './block-import.ts'
+import type { Navigator } from './catch-up/navigator.ts'
 import type { ChainCounters } from './counters.ts'
 import type { Validating } from './validating.ts'
 
@@ -123,13 +124,17 @@ class Follower implements ChainSync {
   async #step(): Promise<void> {
     const { chain } = this.#init
     if (this.#isIdle()) return this.#wait('idle', undefined)
-    const sources = await this.#peers.ask(this.#stopped.signal)
+    const answers = await this.#peers.ask(this.#stopped.signal)
     if (this.#stopped.signal.aborted) return
-    if (sources.length === 0) return this.#wait('waiting', 'E_SYNC_NOBODY')
-    const best = Math.max(...sources.map(({ height }) => height))
+    if (answers.length === 0) return this.#wait('waiting', 'E_SYNC_NOBODY')
     this.#answered.resolve()
-    this.#wanted = best
+    this.#wanted = Math.max(...answers.map(({ height }) => height))
     this.#compare()
+    await chain.settled()
+    const sources = this.#init.choose === undefined ? answers : await this.#init.choose(answers, this.#stopped.signal)
+    if (sources === undefined || this.#stopped.signal.aborted) return
+    if (sources.length === 0) return this.#wait('waiting', this.#wanted > chain.height ? 'E_SYNC_PRUNED' : undefined)
+    const best = Math.max(...sources.map(({ height }) => height))
     const from = chain.height + 1
     if (best >= from && sources.every(({ height, lowest }) => height < from || lowest > from)) {
       return this.#wait('waiting', 'E_SYNC_PRUNED')
@@ -270,11 +275,12 @@ interface FollowingInit extends Pick<MeshServiceInit, 'role' | 'pollMs' | 'libp2
   /** The epochs of this peer do not continue those here. */
   onDiverged: (peer: PeerId) => void
   tally: ChainCounters
+  navigator?: Pick<Navigator, 'choose' | 'beforeReplay'>
 }
 
 /** Fetches and verifies epochs that others decided. On a validator they are committed through the BFT driver. */
 export function createFollowing(init: FollowingInit): ChainSync {
-  const { libp2p, record, validating, tally } = init
+  const { libp2p, record, validating, tally, navigator } = init
   const mayBeThin = init.role === 'certificates'
   const intake = new EpochIntake({
     state: () => record.state,
@@ -282,6 +288,7 @@ export function createFollowing(init: FollowingInit): ChainSync {
     builds: validating !== undefined,
     mayBeThin,
     async commit(decided) {
+      await navigator?.beforeReplay()
       if (validating !== undefined) await validating.synced(decided)
       else await record.application.commitAll(decided)
       tally.counters.syncedEpochs += decided.length
@@ -294,6 +301,7 @@ export function createFollowing(init: FollowingInit): ChainSync {
     chain: intake,
     verify: (epochs) => intake.verify(epochs),
     take: () => intake.take(),
+    choose: navigator?.choose.bind(navigator),
     isValidator: () => validating?.isRunning === true && init.isValidator(),
     judge(peer, verdict) {
       if (verdict.kind === 'reject') tally.refused(verdict.code)
@@ -313,15 +321,10 @@ export function syncClient(libp2p: Libp2p, mayBeThin = false): SyncClient {
 }
 
 /** Explains why this node cannot follow the chain; undefined if it can. */
-export function followProblem({ problem, height }: FollowProgress): CodedError | undefined {
+export function followProblem({ problem }: FollowProgress): CodedError | undefined {
   if (problem === 'E_SYNC_NOBODY') {
     return new CodedError(problem, 'no connected node tells its epochs', {
       hint: 'check with kairos peers that a full node or a witness of the mesh is connected',
-    })
-  }
-  if (problem === 'E_SYNC_PRUNED') {
-    return new CodedError(problem, `no connected node keeps epoch ${height + 1}, which is next here`, {
-      hint: 'connect to a witness, which keeps all epochs, or set mesh.checkpoint to start from a later epoch',
     })
   }
   return undefined

@@ -5,6 +5,8 @@ import type { Change, FinalEpoch, MeshState } from '../../../consensus/chain/typ
 import type { PhaseReport } from '../../../protocols/phase/index.ts'
 import type { Verdict } from '../../../protocols/shared/verdict.ts'
 import type { Service } from '../../base/host/service.ts'
+import type { Checkpoint } from '../../../consensus/light/text.ts'
+import type { ChainTrust } from './catch-up/trust.ts'
 import type { DirectSummaries } from './direct-summaries.ts'
 import type { ChainPace } from './pace.ts'
 import type { RecoveryOperations } from './recovery/operations.ts'
@@ -42,6 +44,7 @@ export interface MeshService extends Service, MeshOperations {
   readonly head: Uint8Array
   /** Calls the listener in order for each epoch that becomes final, by consensus or by sync. */
   onFinal(listener: (final: FinalEpoch, state: MeshState) => void): () => void
+  readonly trust: Pick<ChainTrust, 'checkpoint' | 'confidence'>
   readonly recovery: Pick<RecoveryOperations, 'status' | 'recover' | 'cancel' | 'follow' | 'rewind'>
   /** Whatever waits for an epoch must ask for it here, because a quiet chain makes few by itself. */
   readonly pace: Pick<ChainPace, 'wake' | 'wakeWhile' | 'connect' | 'isNews' | 'receive'>
@@ -116,8 +119,12 @@ export interface MeshServiceInit {
   membership: Membership
   role: RoleServices['meshConsensus']
   config: Config['mesh']
+  /** The checkpoint in the ticket with which this node joined. */
+  ticketCheckpoint?: Checkpoint | undefined
   /** The time that this validator proposes for epochs, Unix milliseconds. */
   now: () => number
+  /** The time by which trust ends. It is later than `now` while the clock is in doubt. */
+  latest: () => number
   /** Makes a node that is no validator fetch new epochs this often, instead of having each one pushed. */
   pollMs?: number | undefined
   /** Whether this node has addresses of others, remembered or configured. */

@@ -6,6 +6,7 @@ import {
   extensionCodec,
   type Decided,
   type EpochApplication,
+  type MeshState,
 } from '../../../consensus/chain/index.ts'
 import { equalBytes } from '../../../consensus/light/bytes.ts'
 import {
@@ -175,6 +176,22 @@ export class Validating {
     })
   }
 
+  /**
+   * Stops the driver while `store` skips to a later epoch.
+   *
+   * @param state - the state after that epoch
+   * @param signed - the height of an epoch that this node's key is known to have signed
+   */
+  skip(state: MeshState, signed: number, store: () => Promise<void>): Promise<void> {
+    return this.#turn.run(async () => {
+      await this.#driver?.stop()
+      this.#driver = undefined
+      if (this.#isCatchingUp || signed > this.#init.wal.height) await this.#abstainAfter(state.height, state)
+      await store()
+      await this.#startIfReady()
+    })
+  }
+
   async #take({ block, certificate }: Decided): Promise<void> {
     const isForgotten = this.#hasUnknownOwnSignature(certificate)
     if (isForgotten && this.#driver !== undefined) await this.#pause(certificate.height)
@@ -192,14 +209,14 @@ export class Validating {
   }
 
   /** Skips the next height, because this node may have voted there too. A sole validator cannot skip a height. */
-  async #abstainAfter(height: number): Promise<void> {
-    const { wal, record, log } = this.#init
+  async #abstainAfter(height: number, { validators } = this.#init.record.state): Promise<void> {
+    const { wal, log } = this.#init
     if (!this.#hasForgotten)
       log.warn('this node was restored from an older copy, and fetches what it signed since then', {})
     this.#hasForgotten = true
     if (!this.#isReleased) this.#isCatchingUp = true
     // The log is further ahead if this node has signed a recovery meanwhile.
-    if (record.state.validators.length > 1 && wal.height < height + 2) await wal.append(height + 2, [])
+    if (validators.length > 1 && wal.height < height + 2) await wal.append(height + 2, [])
   }
 
   /**

@@ -132,7 +132,7 @@ export function createServing({ libp2p, membership, judge, log, record, reader, 
         return whole && mayBeThin ? thinEpoch(whole) : whole
       },
       state: (height) => chain.stateAt(height),
-      proof: (from) => reader.proof(from),
+      proof: (from, isLoose) => (isLoose ? reader.path(from) : reader.proof(from)),
       onHead: (listener) => record.onFinal(() => listener()),
     },
     isMember: (peer) => membership.member(peer) !== undefined,

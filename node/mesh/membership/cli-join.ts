@@ -50,10 +50,10 @@ async function joiningTpm(io: Io, name: string | undefined, peerId: string): Pro
 }
 
 async function join(io: Io, pasted: string, flags: Flags): Promise<void> {
-  const { meshIdOf, parseTicket } = await import('../../../protocols/admission/index.ts')
+  const { checkpointOf, meshIdOf, parseTicket } = await import('../../../protocols/admission/index.ts')
   const { isLoopbackOnly, redeemTicket } = await import('./join.ts')
   const { ticketIn } = await import('./invitation.ts')
-  const { leftoverStores, writeMembership } = await import('./files.ts')
+  const { leftoverStores, writeMembership, writeTicketCheckpoint } = await import('./files.ts')
   const setup = await import('./setup.ts')
   const { atWorkplace } = await import('../../base/cli/workplace.ts')
   const { writeConfig } = await import('../../base/config/node-config.ts')
@@ -86,6 +86,7 @@ async function join(io: Io, pasted: string, flags: Flags): Promise<void> {
     // Write the configuration first, because the membership files mark the join as complete.
     await writeConfig(place, { ...changes, 'network.bootstrap': bootstrap.join(',') })
     const leftovers = await leftoverStores(place.paths, mesh)
+    await writeTicketCheckpoint(place.paths, checkpointOf(parsed))
     await writeMembership(place.paths, { genesis, chain })
     const document = { peerId, name, role, cell, ...(allow && { allow }), meshId: mesh, meshName: genesis.name }
     await io.document(document, () =>

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { readFile } from 'node:fs/promises'
+import { readFile, rm } from 'node:fs/promises'
 import {
   chainCodec,
   meshIdOf,
@@ -8,6 +8,7 @@ import {
   type Certificate,
   type Genesis,
 } from '../../../protocols/admission/index.ts'
+import { parseCheckpoint, type Checkpoint } from '../../../consensus/light/text.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Paths } from '../../base/config/paths.ts'
 import { writeFileDurable } from '../../base/storage/files.ts'
@@ -15,6 +16,7 @@ import { isMissing, storageError } from '../../base/storage/storage-error.ts'
 
 /** A node refuses to start while these directories hold the stores of a mesh that it has left. */
 const MESH_STORES = ['cell', 'mesh']
+const TICKET_CHECKPOINT = 'checkpoint'
 
 /** The files that make a node a member. */
 export interface MembershipFiles {
@@ -61,6 +63,24 @@ export async function writeMembership(paths: Paths, files: MembershipFiles): Pro
   }
   if (files.chain.length > 0) await writeFileDurable(paths.certificate, chainCodec.encode(files.chain))
   await writeFileDurable(paths.genesis, genesisText(files.genesis))
+}
+
+/** Keeps the `HEIGHT:CID` of the ticket with which the node joins, or forgets that of an earlier ticket. */
+export async function writeTicketCheckpoint({ root }: Paths, checkpoint: string | undefined): Promise<void> {
+  const file = join(root, TICKET_CHECKPOINT)
+  await (checkpoint === undefined ? rm(file, { force: true }) : writeFileDurable(file, `${checkpoint}\n`))
+}
+
+/** @throws {CodedError} E_MEMBERSHIP_CORRUPT */
+export async function readTicketCheckpoint({ root }: Paths): Promise<Checkpoint | undefined> {
+  const file = join(root, TICKET_CHECKPOINT)
+  const bytes = await readOptional(file)
+  try {
+    return bytes && parseCheckpoint(bytes.toString().trim())
+  } catch (cause) {
+    const hint = 'delete the file; the node then catches up through its cell or its inviter'
+    throw new CodedError('E_MEMBERSHIP_CORRUPT', `${file} holds no checkpoint`, { hint, cause })
+  }
 }
 
 /** @returns the directories in which the node keeps the state of another mesh than `meshId` */

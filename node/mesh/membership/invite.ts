@@ -4,6 +4,7 @@ import { grantees } from '../../../consensus/cell-state/index.ts'
 import {
   brokenBy,
   CHAIN_VERSION,
+  parseTicket,
   routesOf,
   type Grant,
   type Member,
@@ -19,7 +20,7 @@ import { chooseRoutes, type Helper, type RouteChoice } from './ticket-routes.ts'
 
 const MAX_NAMED = 8
 
-type Inviter = Pick<Parts, 'membership' | 'network' | 'config' | 'cellState'>
+type Inviter = Pick<Parts, 'membership' | 'network' | 'config' | 'cellState' | 'mesh'>
 
 /** Signs a ticket with the addresses at which it can be redeemed now, and warns if few machines can use them. */
 export async function invite(node: Inviter, request: InviteRequest): Promise<InviteDocument> {
@@ -27,13 +28,26 @@ export async function invite(node: Inviter, request: InviteRequest): Promise<Inv
   const { role, cell = self.cell, rights = [] } = request
   const limit = request.allow && { allow: parseLimit(role, request.allow) }
   const { addresses, scope } = await currentRoutes(node, { role, cell, rights })
-  const document = await node.membership.invite({ ...request, ...limit, addresses })
+  const document = await node.membership.invite({
+    ...request,
+    ...limit,
+    addresses,
+    checkpoint: await checkpointFor(node),
+  })
   const advice = (limit && outdatedAdvice(node)) ?? addressAdvice(scope, node.config.network, true)
   return {
     ...document,
-    addresses: routesOf({ issuer: self.peerId, addresses }),
+    addresses: routesOf(parseTicket(document.ticket)),
     ...(advice === undefined ? {} : { warning: advice }),
   }
+}
+
+/** The genesis of a young, unbroken chain serves as well as a checkpoint, and keeps the ticket short. */
+async function checkpointFor({ mesh, membership }: Inviter): Promise<string | undefined> {
+  const { time, height, policy, recovery } = mesh.state
+  const isYoung = time - membership.genesis.created < policy.trustingMs / 4
+  const isWhole = recovery === undefined && (mesh.keep === 0 || height <= mesh.keep)
+  return isYoung && isWhole ? undefined : mesh.trust.checkpoint()
 }
 
 /** An earlier release refuses the certificate of a limited member. Only the inviter's own full nodes are indispensable. */

@@ -25,6 +25,7 @@ import {
   optionalExpiry,
   optionalLimit,
   parseGenesis,
+  checkpointEntry,
   passEntry,
   refuse,
   strictKeyOf,
@@ -89,7 +90,7 @@ export interface MembershipEvents {
 }
 
 /** `addresses` says where the ticket can be redeemed. With a circuit address among them, the ticket gets a pass. */
-export type Invitation = InviteRequest & { addresses: string[] }
+export type Invitation = InviteRequest & { addresses: string[]; checkpoint?: string | undefined }
 
 const DEFAULT_EXPIRY_SECONDS = 86_400
 /** A node that has just started admits peers once it has rejoined its cell. A handshake waits this long for that. */
@@ -103,6 +104,8 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
   readonly meshId: string
   readonly genesis: Genesis
   readonly self: Member
+  /** The peer id of the node that issued this node's certificate. A founder has none. */
+  readonly inviter: string | undefined
   readonly host: AdmissionHost
   /** Until a running node has set this, no ticket that requires a TPM is made or redeemed. */
   tpmGate = (): Promise<TpmGate> => Promise.reject(refuse('E_ADMISSION_UNAVAILABLE'))
@@ -127,6 +130,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     super()
     this.#key = init.privateKey
     this.#chain = init.chain
+    this.inviter = init.chain.at(-1)?.issuer
     this.#name = init.name
     this.#clock = init.clock ?? steadyClock(init.now)
     this.genesis = parseGenesis(init.genesis)
@@ -240,14 +244,15 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     const tpm = requireTpm === undefined ? undefined : await (await this.tpmGate()).publish(requireTpm, seconds)
     const terms = { mesh: this.meshId, issuer: this.self.peerId, expires: this.#clock.now() + seconds * 1000 }
     const needsPass = addresses.some((address) => address.includes('/p2p-circuit'))
-    const pass = needsPass ? [passEntry(await issuePass(this.#key, terms))] : []
+    const extras = needsPass ? [passEntry(await issuePass(this.#key, terms))] : []
+    if (request.checkpoint !== undefined) extras.push(checkpointEntry(request.checkpoint))
     const ticket = await issueTicket(this.#key, {
       ...terms,
       ...grant,
       ...(tpm && { tpm }),
       uses,
       nonce: Buffer.concat([randomBytes(TICKET_NONCE_BYTES - mark.length), mark]),
-      addresses: [...addresses.slice(0, MAX_TICKET_ADDRESSES - pass.length), ...pass],
+      addresses: [...addresses.slice(0, MAX_TICKET_ADDRESSES - extras.length), ...extras],
       chain: this.#chain,
     })
     const expires = new Date(ticket.expires).toISOString()

@@ -29,6 +29,7 @@ const STREAM_RULES = new Map<string, StreamRule>([
   ['/kairos/sync/1.0.0', both(EVERYBODY)],
   ['/kairos/sync/1.1.0', both(EVERYBODY)],
   ['/kairos/sync/1.2.0', both(EVERYBODY)],
+  ['/kairos/sync/1.3.0', both(EVERYBODY)],
   ['/kairos/recovery/1.0.0', both(EVERYBODY)],
   ['/kairos/inclusion/1.0.0', { from: EVERYBODY, to: NOBODY }],
   // The tables below decide on each message.

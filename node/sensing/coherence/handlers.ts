@@ -2,7 +2,7 @@ import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { serve } from '../../base/http/serve.ts'
 import * as route from './routes.ts'
-import { checkOwnReport } from './summaries/checks.ts'
+import { checkCellReports, checkOwnReport } from './summaries/checks.ts'
 
 /** This many points of history keep a row far below its limit of 64 KiB. */
 const MAX_QUERIED_POINTS = 100
@@ -10,7 +10,7 @@ const MAX_QUERIED_POINTS = 100
 export function create(node: NodeContext): RunningFeature {
   const { operations } = node
   return {
-    checks: () => checkOwnReport(node),
+    checks: async () => [...(await checkOwnReport(node)), ...checkCellReports(node)],
     answers: {
       async *coherence({ history }) {
         // The reports are left out: every node has the same ones, and a hundred of them would not fit into one row.

@@ -28,6 +28,8 @@ export interface Reporting {
   proofs: Pick<ReportProofs, 'find'>
   /** The epoch of the first report since this node started; undefined before it. */
   firstReportedEpoch(): number | undefined
+  /** The number of epochs in a row that lack a summary of this cell, although this full node heard a site. */
+  uncountedEpochs(): number
   /** Adds the CID of a log's head to this node's reports. `head` is called for each report. */
   announceHead(head: Head): void
 }
@@ -68,6 +70,7 @@ export async function create(node: EarlyContext): Promise<RunningFeature<Reporti
       history,
       proofs,
       firstReportedEpoch: () => summaries.firstReportedEpoch,
+      uncountedEpochs: () => summaries.uncountedEpochs,
       announceHead: (head) => void heads.push(head),
     },
     gossip: [publisher.topic, ...publisher.cellTopics, ...summaries.topics],

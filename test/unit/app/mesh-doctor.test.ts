@@ -101,13 +101,16 @@ describe('doctor on the chain', () => {
     expect(warnings[0]?.message).to.equal('3 operators: none of them may be Byzantine')
   })
 
-  it('asks for a checkpoint once the genesis is older than the trusting period, and not before or with one', async () => {
+  it('asks for a checkpoint only while epochs are unconfirmed, however old the genesis is', async () => {
     const old = { created: NOW - MESH_STATE.policy.trustingMs - 1 }
-    const finding = await found('record trust', {}, set(), old)
-    expect(finding.message).to.match(/older than the trusting period of 14 days/)
-    expect(finding.remedy).to.contain(`kairos config set mesh.checkpoint 1234:${CHAIN.cid}`)
-    expect((await found('record trust', { trust: 'checkpoint' }, set(), old)).remedy).to.equal(undefined)
-    expect((await found('record trust')).remedy).to.equal(undefined)
+    expect((await found('record trust', {}, set(), old)).remedy).to.equal(undefined)
+    const withConfidence = async (confidence: 'unconfirmed' | 'contradicted') => {
+      const mesh = fakeMesh({ trust: { checkpoint: async () => undefined, confidence: async () => confidence } })
+      const findings = await checkMesh({ ...fakeParts(undefined).parts, mesh } as unknown as Parts, NOW)
+      return findings.find(({ check }) => check === 'record trust')!
+    }
+    expect((await withConfidence('unconfirmed')).remedy).to.contain('kairos chain follow')
+    expect((await withConfidence('contradicted')).ok).to.equal(false)
   })
 
   it('still says what is wrong when the validators cannot be read', async () => {

@@ -121,7 +121,7 @@ export class EpochContent implements Service {
     const { mesh, log } = this.#init
     while (!this.#stopped.signal.aborted) {
       const { height } = mesh.state
-      if (this.#next < this.#back(MAX_BACKLOG)) this.#skip()
+      if (this.#next < Math.max(mesh.oldest, this.#back(MAX_BACKLOG))) this.#skip()
       this.#crossGap()
       if (this.#next > height) {
         await new Promise<void>((resolve) => (this.#wake = resolve))

@@ -32,7 +32,7 @@ export const register: Register = (program, io) => {
     name: 'follow',
     arguments: ['checkpoint'],
     description:
-      'follow a recovery that other operators have signed; the other nodes of a full node’s cell do the same',
+      'catch up from a checkpoint, or follow the recovery that it names; the other nodes of a full node’s cell do the same',
     examples: [`kairos chain follow ${CHECKPOINT}`],
     text: recoveryText,
   })
@@ -64,10 +64,11 @@ function exitCodeOf({ state, waiting }: RecoveryDocument): ExitCode {
 type Pair = [label: string, value: string]
 
 function recoveryText(document: RecoveryDocument, width?: number): string {
-  const { problem, waiting, recoveries, offered, needUpgrade, generation, state } = document
+  const { problem, waiting, recoveries, offered, needUpgrade, generation, state, checkpoint } = document
   const pairs: Pair[] = [
     ['chain', headline(document)],
     ...(problem === null || state === 'recovering' ? [] : problemPairs(problem)),
+    ...(checkpoint === undefined ? [] : [['recent checkpoint', checkpoint] satisfies Pair]),
     ...waiting.map(({ text }): Pair => ['waiting', text]),
     ...needUpgrade.map(({ name }): Pair => ['needs upgrade', `${name} runs a release that cannot follow a recovery`]),
     ...recoveries.flatMap(recoveryPairs),

@@ -7,6 +7,7 @@ import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { rest } from '../../../../protocols/shared/pause.ts'
 import { spanText, TOLERATED_AHEAD_MS } from '../../clock/index.ts'
 import { operatorOf } from '../attestation-proposer.ts'
+import type { CatchUp } from '../catch-up/service.ts'
 import { missingQuorum, problemOf, type Naming } from '../documents.ts'
 import type { EpochRecord } from '../epoch-record.ts'
 import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
@@ -24,6 +25,7 @@ const HALTED_MARGIN_MS = 30_000
 
 export interface RecoveryOperationsInit extends Pick<MeshServiceInit, 'membership' | 'cell' | 'now'> {
   recovery: ChainRecovery
+  catchUp: Pick<CatchUp, 'follow' | 'trust'>
   record: EpochRecord
   naming: Naming
   /** As `status` reports it. */
@@ -74,11 +76,13 @@ export class RecoveryOperations {
     const hasNews = this.#state.recovery !== undefined || this.#state.operators.some((one) => 'generation' in one)
     const matters = hasNews || recoverer.without !== undefined || this.#generation !== null
     const outdated = matters ? await recovery.survey() : []
+    const checkpoint = await this.#init.catchUp.trust.checkpoint()
     const problem = this.#init.problem()
     const offered = new Map(recoverer.told.map((told) => [problems.checkpointText(told), told]))
     return {
       state: stateOf(problem, recoverer.without),
       height: this.#state.height,
+      ...(checkpoint !== undefined && { checkpoint }),
       problem: problem === undefined ? null : problemOf(problem),
       without: recoverer.without === undefined ? null : [...recoverer.without],
       hasSigned: recoverer.hasSigned,
@@ -173,11 +177,14 @@ export class RecoveryOperations {
     const told = recovery.recoverer.told.find(
       ({ height, value }) => height === checkpoint.height && equalBytes(value, checkpoint.cid),
     )
-    if (told === undefined)
+    if (told === undefined) {
+      const failure = await this.#init.catchUp.follow(checkpoint)
+      if (failure === undefined) return this.status()
       throw refusal(
-        `no connected node follows a recovery with the checkpoint ${text}`,
-        'compare it with `kairos chain status` on a node that has signed the recovery, and connect this node to that one',
+        `no connected node follows a recovery with the checkpoint ${text}, and it confirms no other epoch: ${failure}`,
+        'take the checkpoint from `kairos chain status` on a node that you trust, and connect this node to that one',
       )
+    }
     await recovery.recoverer.trust(checkpoint)
     if (this.#state.height >= told.height)
       throw refusal(
@@ -187,7 +194,7 @@ export class RecoveryOperations {
     recovery.wake()
     await this.#until(isFollowed)
     if (isFollowed()) return this.status()
-    throw new CodedError('E_TIMEOUT', 'this node is still taking the epochs before the recovery', {
+    throw new CodedError('E_TIMEOUT', 'this node is still downloading the epochs before the recovery', {
       hint: 'it follows the recovery when it has them; `kairos chain status` shows how far it is',
     })
   }

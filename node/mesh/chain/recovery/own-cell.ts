@@ -38,14 +38,23 @@ export function entryOf(cell: string, tree: Tree, state: MeshState, without: rea
   return { generation, members, validators }
 }
 
-/** Whether the cell is the only operator, and the chain cannot continue with the validators or the generation that it has. */
+function isRemoved(tree: Tree, key: Uint8Array): boolean {
+  const peerId = peerIdOf(key)
+  return memberOf(tree, peerId)?.status === 'removed' || revocationOf(tree, peerId) !== undefined
+}
+
+/** Whether the cell has removed so many of its members on the chain that the others can never sign for it again. */
+export function lacksSigners(cell: string, tree: Tree, state: MeshState): boolean {
+  const { members = [] } = operatorOf(cell, state) ?? {}
+  return members.length > 0 && members.filter((key) => isRemoved(tree, key)).length * 2 >= members.length
+}
+
+/** Whether the cell is the only operator, and the chain cannot continue with its validators, members or generation. */
 export function needsRecovery(cell: string, tree: Tree, state: MeshState): boolean {
   const [only, ...others] = state.operators
   if (only?.cell !== cell || others.length > 0) return false
-  if (isUnrecorded(cell, tree, state)) return true
-  const isRemoved = (peerId: string): boolean =>
-    memberOf(tree, peerId)?.status === 'removed' || revocationOf(tree, peerId) !== undefined
-  const left = state.validators.filter(({ key }) => !isRemoved(peerIdOf(key)))
+  if (isUnrecorded(cell, tree, state) || lacksSigners(cell, tree, state)) return true
+  const left = state.validators.filter(({ key }) => !isRemoved(tree, key))
   return !isQuorum(totalPower(left), totalPower(state.validators))
 }
 

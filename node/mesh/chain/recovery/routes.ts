@@ -16,6 +16,10 @@ const recoveryDocument = z
       .enum(['running', 'halted', 'recovering', 'left-behind'])
       .describe('`left-behind`: other nodes continue after a recovery that this node does not follow'),
     height: count,
+    checkpoint: z
+      .string()
+      .exactOptional()
+      .describe('HEIGHT:CID of a recent epoch, from which other nodes can catch up'),
     problem: errorDocument.nullable().describe('Why no epoch becomes final here'),
     without: z.array(z.string()).nullable().describe('The cells that the recovery under way removes'),
     hasSigned: z.boolean().describe('Whether this node has signed the recovery under way'),
@@ -82,7 +86,9 @@ export const followRecovery = defineRoute({
   method: 'POST',
   path: '/api/v1/chain/follow',
   policy: 'admin',
-  summary: 'Follows a recovery that other operators have signed.',
-  params: z.strictObject({ checkpoint: z.string().max(128).describe('HEIGHT:CID of the recovery epoch') }),
+  summary: 'Trusts a checkpoint: catches up from it, or follows the recovery that it names.',
+  params: z.strictObject({
+    checkpoint: z.string().max(128).describe('HEIGHT:CID of a recent epoch or of a recovery epoch'),
+  }),
   answers: { document: recoveryDocument },
 })

@@ -4,6 +4,7 @@ import {
   precommittedIn,
   Recoverer,
   type EpochPorts,
+  type MeshState,
   type RecovererPorts,
   type Recovery,
   type RecoveryMemory,
@@ -42,6 +43,8 @@ export interface ChainRecoveryInit extends MeshServiceInit {
   validating: () => Validating | undefined
   /** Whether the node is still looking for the epoch of `mesh.checkpoint`. */
   isBeginning: () => boolean
+  /** Whether the node has a checkpoint of a later epoch, which may lie beyond a recovery. */
+  hasCheckpoint: () => boolean
   /** Other nodes have the epochs before this height. */
   onBehind: (height: number) => void
   follow: (recovery: Recovery) => Promise<void>
@@ -121,14 +124,19 @@ export class ChainRecovery {
   keepers(): PeerId[] {
     const all = keepers(this.#init)
     const { told, accepted } = this.recoverer
-    if (told.length === 0) return all
-    const { height } = this.#init.record.state
-    const across = new Set(told.filter(({ after }) => height >= after).map(({ by }) => peerIdOf(by.key)))
+    if (told.length === 0 || (accepted.length === 0 && this.#init.hasCheckpoint())) return all
+    const across = this.across()
     // A node that is about to follow a recovery takes no epochs from peers that may have continued the old chain. A
     // member of an operator does take them, or one stolen node of its cell could starve it until it follows.
     const isOpen = accepted.length === 0 || this.recoverer.isRecordedMember
     const allowed = isOpen ? undefined : new Set(told.map(({ by }) => peerIdOf(by.key)))
     return all.filter((peer) => !across.has(peer.toString()) && allowed?.has(peer.toString()) !== false)
+  }
+
+  /** The ids of the peers that follow a recovery at which the epochs here end. */
+  across(): Set<string> {
+    const { height } = this.#init.record.state
+    return new Set(this.recoverer.told.filter(({ after }) => height >= after).map(({ by }) => peerIdOf(by.key)))
   }
 
   /** Asks a peer whether it follows a recovery, because its epochs do not continue those here. */
@@ -188,10 +196,23 @@ export class ChainRecovery {
   }
 
   #speaksForCell({ key }: RecoveryPeer): boolean {
-    const { membership, cell, isBeginning } = this.#init
-    const peerId = peerIdOf(key)
+    return !this.#init.isBeginning() && this.isFellow(peerIdOf(key))
+  }
+
+  /** Whether this node may skip to a state that lies beyond a recovery. If it can follow the recovery, it does that first. */
+  async maySkipTo(peer: PeerId, { operators }: MeshState): Promise<boolean> {
+    const { cell } = this.#init
+    await this.#wire.exchange(peer)
+    const { generation = 0 } = operators.find((operator) => operator.cell === this.#cell) ?? {}
+    const isSuperseded = cell !== undefined && generation > (generationOf(cell.tree)?.number ?? 0)
+    return this.recoverer.accepted.length === 0 && !isSuperseded
+  }
+
+  /** Whether the peer is a full node of this node's cell. */
+  isFellow(peerId: string): boolean {
+    const { membership, cell } = this.#init
     const member = membership.member(peerId)
-    if (member?.role !== 'full' || member.cell !== this.#cell || isBeginning()) return false
+    if (member?.role !== 'full' || member.cell !== this.#cell) return false
     return cell === undefined || (memberOf(cell.tree, peerId)?.status ?? 'removed') !== 'removed'
   }
 
@@ -205,7 +226,7 @@ export class ChainRecovery {
     if (this.#stopped.signal.aborted) return false
     if (heads.length === 0) return upTo !== undefined || performance.now() - this.#startedAt >= this.#patienceMs
     const { height } = record.state
-    const ahead = heads.filter((head) => head.height > height && head.lowest <= height + 1)
+    const ahead = heads.filter((head) => head.height > height && (upTo === undefined || head.lowest <= height + 1))
     if (ahead.length === 0) return true
     onBehind(Math.max(...ahead.map((head) => head.height)) + 1)
     if (this.#behindSince?.height !== height) this.#behindSince = { height, at: performance.now() }

@@ -24,6 +24,10 @@ export interface CellSignerInit {
 /** Runs the summariser on a full node, and puts the light nodes that report on the cell's list of sites. */
 export class CellSigner {
   readonly summariser: Summariser
+  /** The number of epochs in a row that lack a summary of this cell, although this node heard a site. */
+  uncountedEpochs = 0
+  /** The open epochs for which a site has reported. */
+  #heard: number[] = []
   readonly #init: CellSignerInit
   readonly #roster: CellRoster
   readonly #unsubscribe: () => void
@@ -81,11 +85,14 @@ export class CellSigner {
     if (site === undefined) return
     const freshMs = this.#init.node.config.phase.stale_periods * report.periodMs
     if (this.#roster.hear(peerIdOf(report.author), freshMs)) this.#refreshSoon()
+    const { height } = this.#init.node.mesh.state
+    if (site.epoch === height + 1) this.#heard = [...this.#heard.filter((epoch) => epoch === height), site.epoch]
     this.summariser.report(site)
   }
 
   /** @returns the reports behind this cell's summary in the final epoch, if this node has built that summary */
   final(state: MeshState, own: SignedSummary | undefined): readonly Uint8Array[] | undefined {
+    this.uncountedEpochs = own === undefined && this.#heard.includes(state.height - 1) ? this.uncountedEpochs + 1 : 0
     const reports = own && this.summariser.reportsOf(own.root)
     if (state.operators !== this.#operators && listedSites(this.#init.cell.tree).length === 0) this.#roster.refresh()
     this.#operators = state.operators

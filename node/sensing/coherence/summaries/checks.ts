@@ -5,7 +5,7 @@ import { maxReports, sitesIn, summariesIn } from '../../../../consensus/chain/su
 import { equalBytes } from '../../../../consensus/light/bytes.ts'
 import { reportIn } from '../../../../protocols/phase/index.ts'
 import { messageOf } from '../../../../protocols/shared/errors.ts'
-import { good, warning, type Finding } from '../../../base/host/findings.ts'
+import { bad, good, warning, type Finding } from '../../../base/host/findings.ts'
 import { holds, SIGNAL_WRITERS } from '../../../base/host/member-limit.ts'
 import type { Parts } from '../../../base/host/node-context.ts'
 import { mayBeSite } from './exchange.ts'
@@ -13,6 +13,17 @@ import { mayBeSite } from './exchange.ts'
 const CHECK = 'own report'
 /** One late report is normal, so a site is told only if this many epochs in a row lack its report. */
 const EXAMINED_EPOCHS = 3
+
+/** Tells a full node, also one without a signal, that the chain no longer counts the sites of its cell. */
+export function checkCellReports(node: Parts): Finding[] {
+  const { cell } = node.membership.self
+  const epochs = node.uncountedEpochs()
+  if (epochs < EXAMINED_EPOCHS || !node.mesh.state.operators.some((operator) => operator.cell === cell)) return []
+  const message = `sites of the cell ${cell} report, but the last ${epochs} epochs counted none of them`
+  const remedy =
+    'a majority of the cell’s full nodes must run and have the newest epoch: compare them with `kairos query epochs --all`, and start, upgrade or remove those that lag'
+  return [bad('cell reports', message, remedy)]
+}
 
 /** Tells a site whether the latest epochs counted its report, and if not, why. */
 export async function checkOwnReport(node: Parts): Promise<Finding[]> {
@@ -51,7 +62,7 @@ async function examine({ mesh, membership, privateKey, proofs }: Parts, height: 
   const summaries = summariesIn(mesh.state.mesh, (await mesh.wholeEpoch(height)).block.reports)
   const own = summaries.find((summary) => summary.cell === cell)
   const uncounted = (why: string, remedy: string): Finding =>
-    warning(CHECK, `epoch ${height} did not count the report of this node: ${why}`, remedy)
+    bad(CHECK, `epoch ${height} did not count the report of this node: ${why}`, remedy)
   if (own === undefined)
     return uncounted(
       `the cell ${cell} sent no summary`,

@@ -118,6 +118,10 @@ export class SummaryExchange {
     await this.#init.proofs.stop()
   }
 
+  get uncountedEpochs(): number {
+    return this.#signer?.uncountedEpochs ?? 0
+  }
+
   /** Whether this node has verified that the peer belongs to its cell. The cell's state spares dialling most peers. */
   readonly isOfCell = (peerId: string): boolean => {
     const { membership } = this.#node

@@ -149,16 +149,21 @@ describe('store of epochs', () => {
     })
   })
 
-  it('begins anew at a checkpoint ahead of it, and says so from then on', async () => {
+  it('continues at a checkpoint ahead of it, and keeps earlier epochs until they are due for pruning', async () => {
     await mesh.fill(1, 3)
     await mesh.using(async ({ chain }) => {
       expect((await refused(chain.install(rowOf(3), []))).code).to.equal('E_MESH_STORE_ORDER')
       await chain.install(rowOf(900), [])
-      expect([await chain.epoch(3), await chain.epoch(900)]).to.deep.equal([undefined, epochOf(900)])
+      expect([await chain.epoch(3), await chain.epoch(900)]).to.deep.equal([epochOf(3), epochOf(900)])
       await chain.commit([rowOf(901)])
     })
     await mesh.using(async ({ chain }) => {
       expect(chain.head).to.include({ height: 901, oldest: 900, trust: 'checkpoint' })
+      expect([await chain.firstFrom(1), await chain.firstFrom(4)]).to.deep.equal([1, 900])
+    })
+    await mesh.fill(902, 902, { keep: 10 })
+    await mesh.using(async ({ chain }) => {
+      expect([await chain.firstFrom(1), await chain.stateAt(3), chain.head.oldest]).to.deep.equal([900, undefined, 900])
     })
   })
 

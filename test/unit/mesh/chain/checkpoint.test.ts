@@ -3,7 +3,7 @@ import type { PeerId } from '@libp2p/interface'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { expect } from 'chai'
 import { certificateCodec, plain, stateCodec } from '../../../../consensus/chain/index.ts'
-import { fetchCheckpoint, type FetchCheckpointInit } from '../../../../node/mesh/chain/checkpoint.ts'
+import { fetchCheckpoint, type Asking } from '../../../../node/mesh/chain/checkpoint.ts'
 import type { SyncEpoch } from '../../../../protocols/sync/index.ts'
 import { TestMesh } from '../../consensus/chain/mesh.ts'
 
@@ -37,21 +37,19 @@ describe('mesh: a record that begins at a checkpoint', () => {
   async function begin(lie: Partial<Served> = {}) {
     const problems: string[] = []
     const of = (peer: PeerId): Served => (peer === liar ? { ...served, ...lie } : served)
-    const client: FetchCheckpointInit['client'] = {
+    const client: Asking['client'] = {
       async *range(peer) {
         yield* of(peer).epochs
       },
       state: async (peer) => of(peer).state,
     }
-    const beginning = await fetchCheckpoint({
-      checkpoint: { height: HEIGHT, cid: mesh.finals[HEIGHT - 1]!.block.value },
-      client,
-      peers: () => [liar, honest],
-      verify: mesh.ports.verify,
-      onProblem: ({ message }) => problems.push(message),
-      signal: AbortSignal.timeout(10_000),
+    const checkpoint = { height: HEIGHT, cid: mesh.finals[HEIGHT - 1]!.block.value }
+    const asking = { client, verify: mesh.ports.verify, signal: AbortSignal.timeout(10_000) }
+    const beginning = await fetchCheckpoint(liar, checkpoint, asking).catch(({ message }: Error) => {
+      problems.push(message)
+      return fetchCheckpoint(honest, checkpoint, asking)
     })
-    return { beginning: beginning!, problems }
+    return { beginning, problems }
   }
 
   const certified = (certificate: Uint8Array): Partial<Served> => ({
@@ -83,7 +81,7 @@ describe('mesh: a record that begins at a checkpoint', () => {
     for (const [why, lie] of Object.entries(lies)) {
       const { beginning, problems } = await begin(certified(lie))
       expect(problems, why).to.have.length(1)
-      expect(problems[0]).to.contain(`the chain cannot begin at epoch ${HEIGHT} yet`).and.to.contain(why)
+      expect(problems[0]).to.contain(why)
       expect(beginning.epoch.certificate).to.deep.equal(certificateCodec.encode(plain(certificate)))
     }
   })

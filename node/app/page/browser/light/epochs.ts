@@ -5,18 +5,23 @@ import { decodeExport, readEpoch, readHop } from '../../../../../consensus/light
 import { isRecovery, unaccepted } from '../../../../../consensus/light/recovery.ts'
 import { parseCid, verifyExport, type Checkpoint } from '../../../../../consensus/light/index.ts'
 import { CodedError, codeOf } from '../../../../../protocols/shared/errors.ts'
+import { openStream } from '../../../../../protocols/shared/open-stream.ts'
 import { shuffled } from '../../../../../protocols/shared/shuffled.ts'
-import { askProof } from '../../../../../protocols/sync/index.ts'
+import { askProof, createSyncClient, SYNC_PROTOCOL } from '../../../../../protocols/sync/index.ts'
 import type { LightEpoch, LightError } from './messages.ts'
 
 /** An epoch can be a megabyte, so a fast chain is only sampled. */
 export const EVERY_MS = 5000
 /** An epoch that is this much older than the idle pace explains shows that the chain has halted here. */
 const HALTED_MS = 60_000
-/** The remedy for a browser that was offline for too long, or was removed from the mesh. */
+/** The remedy for a browser that was removed from the mesh. */
 export const AGAIN = 'leave the mesh here, and join again'
+const BY_CELL = 'this browser catches up as soon as it reaches a full node of its own cell'
+/** Codes that say that no path of signatures leads from the last verified epoch to the present. */
+const NO_PATH = /^E_LIGHT_(TRUST_EXPIRED|NOT_KEPT|EXPORT_TOO_LARGE)$/
 const HINTS: Readonly<Record<string, string>> = {
-  E_LIGHT_TRUST_EXPIRED: AGAIN,
+  E_LIGHT_TRUST_EXPIRED: BY_CELL,
+  E_LIGHT_NOT_KEPT: BY_CELL,
   E_LIGHT_RECOVERY: 'this browser follows the recovery as soon as a full node of its own cell does',
 }
 /** Codes that only a lying peer can cause. */
@@ -27,7 +32,7 @@ export interface EpochsInit {
   meshId: string
   /** Connected members that keep epochs. */
   keepers(): PeerId[]
-  /** Whether the peer is a full node of this node's cell: only those are followed across a recovery. */
+  /** Whether the peer is a full node of this node's cell: only those are followed across a recovery or a long absence. */
   isOfCell(peer: PeerId): boolean
   /** Verified in an earlier run. */
   last: LightEpoch | undefined
@@ -74,10 +79,9 @@ export class Epochs {
 
   /** @returns false when another peer is to be asked */
   async #ask(peer: PeerId): Promise<boolean> {
-    const { libp2p, onLie } = this.#init
+    const { onLie } = this.#init
     try {
-      const file = await askProof(libp2p, peer, this.#from?.height ?? 0, this.#stopped.signal)
-      this.#take(file, peer)
+      await this.#update(peer)
       this.problem = undefined
       return true
     } catch (error) {
@@ -90,9 +94,27 @@ export class Epochs {
     }
   }
 
-  #take(file: Uint8Array, peer: PeerId): void {
-    const recoveries = this.#recoveriesIn(file, peer)
-    const verified = verifyExport(file, { mesh: this.#mesh, checkpoint: this.#from, recoveries, now: Date.now() })
+  async #update(peer: PeerId): Promise<void> {
+    const { libp2p, isOfCell } = this.#init
+    const { signal } = this.#stopped
+    try {
+      const file = await askProof(libp2p, peer, this.#from?.height ?? 0, signal)
+      this.#take(file, this.#from, this.#recoveriesIn(file, peer))
+    } catch (error) {
+      if (!NO_PATH.test(codeOf(error)) || !this.#isStill || !isOfCell(peer)) throw error
+      const client = createSyncClient((to, until) => openStream(libp2p, to, SYNC_PROTOCOL, { signal: until }))
+      const { height, value } = await client.head(peer, signal)
+      if (height <= (this.#from?.height ?? 0)) throw error
+      this.#take(await askProof(libp2p, peer, height, signal), { height, cid: value })
+    }
+  }
+
+  get #isStill(): boolean {
+    return Date.now() - (this.last?.time ?? 0) > this.#idleMs + HALTED_MS
+  }
+
+  #take(file: Uint8Array, checkpoint: Checkpoint | undefined, recoveries: Checkpoint[] = []): void {
+    const verified = verifyExport(file, { mesh: this.#mesh, checkpoint, recoveries, now: Date.now() })
     const { header, cid, signedPower, totalPower, content } = verified
     if (header.height === this.last?.height) return
     this.last = {
@@ -100,7 +122,7 @@ export class Epochs {
       cid,
       time: header.time,
       signed: Number(signedPower) / Number(totalPower),
-      trust: this.last?.trust ?? verified.trust,
+      trust: checkpoint === this.last ? (this.last?.trust ?? verified.trust) : verified.trust,
       recovery: header.recovery,
     }
     const state = content.state === null ? undefined : stateCodec.decode(content.state)
@@ -116,8 +138,7 @@ export class Epochs {
     const ahead = epochs.filter(({ header }) => isRecovery(header) && header.height > height)
     const [first] = ahead
     if (first === undefined) return []
-    const hasHalted =
-      height <= first.header.recovery!.after + 1 || Date.now() - (this.last?.time ?? 0) > this.#idleMs + HALTED_MS
+    const hasHalted = height <= first.header.recovery!.after + 1 || this.#isStill
     if (!hasHalted || !this.#init.isOfCell(peer)) throw unaccepted(first, 'no node of this cell has confirmed that yet')
     return ahead.map(({ header, cid }) => ({ height: header.height, cid }))
   }

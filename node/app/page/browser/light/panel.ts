@@ -108,10 +108,7 @@ const wrong = (why: LightError | null): TemplateResult | typeof nothing =>
     : html`<p class="watch">${sentence(why.message)} ${why.hint === undefined ? nothing : sentence(why.hint)}</p>`
 
 function verified({ height, time, signed, trust, recovery }: LightEpoch): TemplateResult {
-  const from =
-    trust === 'genesis'
-      ? t('starting from the genesis')
-      : t('starting from the checkpoint that it received when it joined')
+  const from = trust === 'genesis' ? t('starting from the genesis') : t('starting from a checkpoint of its own cell')
   return html`<p>
     ${t('It has verified epoch {0} of {1}, {2}.', count(height), clock(time), from)}
     <b class="good">${t('Signed by {0} % of the voting power', Math.round(signed * 100))}.</b>

@@ -106,8 +106,7 @@ export const de = {
   'Connected: {0}.': 'Verbunden: {0}.',
   'It has verified epoch {0} of {1}, {2}.': 'Er hat Epoche {0} von {1} geprüft, {2}.',
   'starting from the genesis': 'von der Genesis an',
-  'starting from the checkpoint that it received when it joined':
-    'von der Epoche an, die ihm sein Knoten beim Beitritt genannt hat',
+  'starting from a checkpoint of its own cell': 'von einer Epoche an, die ihm seine eigene Zelle genannt hat',
   'CID of a file': 'CID einer Datei',
   'Fetching…': 'Wird geholt …',
   Fetch: 'Holen',

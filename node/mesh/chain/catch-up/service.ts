@@ -1,0 +1,137 @@
+import type { PeerId } from '@libp2p/interface'
+import type { MeshState, Verify } from '../../../../consensus/chain/index.ts'
+import { parseCheckpoint, type Checkpoint } from '../../../../consensus/light/text.ts'
+import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
+import { rest } from '../../../../protocols/shared/pause.ts'
+import { askPath } from '../../../../protocols/sync/index.ts'
+import { checkAgainst } from '../checkpoint.ts'
+import type { EpochRecord } from '../epoch-record.ts'
+import { keepers } from '../keepers.ts'
+import type { ChainRecovery } from '../recovery/service.ts'
+import { HEADS_AT_ONCE } from '../sync-peers.ts'
+import { syncClient } from '../sync.ts'
+import type { MeshServiceInit } from '../types.ts'
+import type { Validating } from '../validating.ts'
+import { Navigator, type Skip } from './navigator.ts'
+import { ChainTrust } from './trust.ts'
+
+/** How long `kairos chain follow` waits for the node to reach the checkpoint. */
+const PATIENCE_MS = 20_000
+const POLL_MS = 100
+
+export interface CatchUpInit extends MeshServiceInit {
+  record: EpochRecord
+  recovery: ChainRecovery
+  keep: number
+  verify: Verify
+  validating: () => Validating | undefined
+  /** Other nodes have the epochs before this height. */
+  onBehind: (height: number) => void
+  /** Aborts when the node stops. */
+  signal: AbortSignal
+}
+
+/** Connects the `Navigator` to this node's store, cell and peers, and applies the checkpoints that people give. */
+export class CatchUp {
+  readonly trust: ChainTrust
+  readonly navigator: Navigator
+  readonly #init: CatchUpInit
+  readonly #configured: Checkpoint | undefined
+
+  constructor(init: CatchUpInit) {
+    const { libp2p, membership, record, recovery, config, latest: now } = init
+    const client = syncClient(libp2p)
+    const isFellow = (peer: PeerId): boolean => recovery.isFellow(peer.toString())
+    this.#init = init
+    this.#configured = config.checkpoint === undefined ? undefined : parseCheckpoint(config.checkpoint)
+    this.trust = new ChainTrust({ record, client, now, fellows: () => keepers(init).filter(isFellow) })
+    this.navigator = new Navigator({
+      ...init,
+      client,
+      now,
+      isFellow,
+      trust: this.trust,
+      self: { key: init.privateKey.publicKey.raw, cell: membership.self.cell },
+      configured: this.#configured,
+      ticket: init.ticketCheckpoint,
+      inviter: membership.inviter,
+      isStalled: () => recovery.isStalled,
+      mayCross: (peer, state) => recovery.maySkipTo(peer, state),
+      askForRecoveries: (peer) => recovery.ask(peer),
+      isAcross: (peer) => recovery.across().has(peer.toString()),
+      askPath: (source, from, signal) => askPath(libp2p, source, from, signal),
+      skipTo: (skip) => this.#skipTo(skip),
+      elapsed: () => performance.now(),
+    })
+  }
+
+  /** @throws {CodedError} E_MESH_CHECKPOINT if the stored epochs contradict `mesh.checkpoint` */
+  async start(): Promise<void> {
+    const { record, onFatal, ticketCheckpoint, signal } = this.#init
+    await this.#compare()
+    record.onFinal((_final, { height }: MeshState) => {
+      if ([this.#configured, ticketCheckpoint, this.navigator.given].some((one) => one?.height === height))
+        this.#compare().catch((error: unknown) => signal.aborted || onFatal(error))
+    })
+  }
+
+  /**
+   * Catches up from a checkpoint, or confirms the stored epochs with it.
+   *
+   * @returns why the checkpoint is of no use; undefined if this node now rests on it
+   * @throws {CodedError} E_TIMEOUT
+   */
+  async follow(checkpoint: Checkpoint): Promise<string | undefined> {
+    const { record } = this.#init
+    const isAhead = checkpoint.height > record.state.height
+    const failure = isAhead ? await this.#reach(checkpoint) : undefined
+    if (failure !== undefined) return failure
+    const matches = await this.trust.compare(checkpoint)
+    if (matches === false) return `this node has another epoch ${checkpoint.height}, and never replaces a final epoch`
+    if (matches === undefined && !isAhead) return `this node no longer keeps epoch ${checkpoint.height}`
+    return record.chain.isUnconfirmed ? 'its epoch is beyond the trusting period' : undefined
+  }
+
+  async #reach(checkpoint: Checkpoint): Promise<string | undefined> {
+    const { record, libp2p, signal, onBehind } = this.#init
+    const check = async (peer: PeerId): Promise<void> =>
+      this.navigator.check({ peer, ...(await syncClient(libp2p).head(peer, signal)) }, checkpoint, signal)
+    try {
+      await Promise.any(keepers(this.#init).slice(0, HEADS_AT_ONCE).map(check))
+    } catch (error) {
+      return messageOf((error as AggregateError).errors[0] ?? 'no full node or witness is connected')
+    }
+    this.navigator.given = checkpoint
+    onBehind(checkpoint.height + 1)
+    const deadline = performance.now() + PATIENCE_MS
+    while (record.state.height < checkpoint.height) {
+      if (signal.aborted || performance.now() > deadline)
+        throw new CodedError('E_TIMEOUT', `this node has not reached epoch ${checkpoint.height} yet`, {
+          hint: 'it goes on trying until it stops; `kairos chain status` shows how far it is',
+        })
+      await rest(POLL_MS, signal)
+    }
+    return undefined
+  }
+
+  async #compare(): Promise<void> {
+    const { record, ticketCheckpoint } = this.#init
+    if (this.#configured !== undefined) await checkAgainst(record.chain, this.#configured)
+    for (const checkpoint of [this.#configured, ticketCheckpoint, this.navigator.given])
+      if (checkpoint !== undefined) await this.trust.compare(checkpoint)
+  }
+
+  async #skipTo(skip: Skip): Promise<void> {
+    const { record, validating, log } = this.#init
+    const { state, basis, signed } = skip
+    const store = async (): Promise<void> => {
+      const from = record.state.height
+      // Consensus may have brought a validator there meanwhile.
+      if (state.height <= from) return
+      await record.skipTo(skip, basis === 'signatures' ? record.chain.head.trust : 'checkpoint')
+      if (basis !== 'signatures') await record.chain.setUnconfirmed(false)
+      log.forComponent('kairos:mesh').info('skipped to a later epoch', { from, height: state.height, trust: basis })
+    }
+    await (validating()?.skip(state, signed, store) ?? store())
+  }
+}

@@ -1,0 +1,87 @@
+import type { PeerId } from '@libp2p/interface'
+import { headerOf, type MeshState } from '../../../../consensus/chain/index.ts'
+import { equalBytes } from '../../../../consensus/light/bytes.ts'
+import { cidText, type Checkpoint } from '../../../../consensus/light/text.ts'
+import { openBlock } from '../../../../consensus/chain/block.ts'
+import { readHeader } from '../../../../consensus/light/wire.ts'
+import type { SyncClient } from '../../../../protocols/sync/index.ts'
+import type { EpochRecord } from '../epoch-record.ts'
+
+const ASK_MS = 3_000
+
+/** `unconfirmed`: the node has replayed epochs of other cells from a point beyond the trusting period. */
+export type Confidence = 'confirmed' | 'unconfirmed' | 'contradicted'
+
+export interface ChainTrustInit {
+  record: EpochRecord
+  client: Pick<SyncClient, 'head' | 'range'>
+  /** The connected full nodes of this node's cell. */
+  fellows: () => readonly PeerId[]
+  /** Unix milliseconds. */
+  now: () => number
+}
+
+/** Knows whether the stored epochs are known to be the mesh's own, and names checkpoints for other nodes. */
+export class ChainTrust {
+  readonly #init: ChainTrustInit
+
+  constructor(init: ChainTrustInit) {
+    this.#init = init
+  }
+
+  /** Whether the validators that this node knows last are beyond the trusting period. */
+  get isExpired(): boolean {
+    const { state } = this.#init.record
+    return this.#isOld(state.time, state)
+  }
+
+  /** @returns `HEIGHT:CID` of a recent epoch, if possible of one that peers keep as a landmark */
+  async checkpoint(): Promise<string | undefined> {
+    const { chain, state } = this.#init.record
+    if (state.height === 0 || chain.isUnconfirmed) return undefined
+    const regular = state.height - (state.height % chain.landmarks.interval)
+    const epoch = regular > (state.recovery?.height ?? 0) ? await chain.epoch(regular) : undefined
+    const isRecent = epoch !== undefined && state.time - headerOf(epoch.block).time < state.policy.trustingMs / 4
+    return isRecent ? `${regular}:${cidText(epoch.value)}` : `${state.height}:${cidText(state.head)}`
+  }
+
+  /**
+   * Compares a checkpoint with the stored epochs. A match within the trusting period confirms them.
+   *
+   * @returns whether it matches; undefined if its epoch is not kept
+   */
+  async compare({ height, cid }: Checkpoint): Promise<boolean | undefined> {
+    const { chain, state } = this.#init.record
+    const value = await chain.valueAt(height)
+    if (value === undefined || !equalBytes(value, cid)) return value && false
+    const [epoch, landmark] = await Promise.all([chain.epoch(height), chain.landmarks.get(height)])
+    const header = epoch === undefined ? landmark && readHeader(landmark.header) : headerOf(epoch.block)
+    if (header !== undefined && !this.#isOld(header.time, state)) await chain.setUnconfirmed(false)
+    return true
+  }
+
+  /** Asks this node's cell about epochs that are not confirmed yet. */
+  async confidence(): Promise<Confidence> {
+    const { record, fellows } = this.#init
+    if (!record.chain.isUnconfirmed) return 'confirmed'
+    const answers = await Promise.all(fellows().map((peer) => this.#ask(peer).catch(() => undefined)))
+    if (!record.chain.isUnconfirmed) return 'confirmed'
+    return answers.includes(false) ? 'contradicted' : 'unconfirmed'
+  }
+
+  async #ask(peer: PeerId): Promise<boolean | undefined> {
+    const { client, record } = this.#init
+    const signal = AbortSignal.timeout(ASK_MS)
+    const height = Math.min((await client.head(peer, signal)).height, record.state.height)
+    for await (const { block } of client.range(peer, height, 1, signal)) {
+      const opened = openBlock(block)
+      if (typeof opened !== 'string') return this.compare({ height, cid: opened.value })
+    }
+    return undefined
+  }
+
+  /** The time of the newest epoch of a quiet chain can lag by two idle periods. */
+  #isOld(time: number, { policy }: MeshState): boolean {
+    return this.#init.now() - time > Math.max(policy.trustingMs, 3 * policy.idleEpochMs)
+  }
+}
