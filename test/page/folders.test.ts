@@ -1,4 +1,5 @@
-import { mkdir, symlink, writeFile } from 'node:fs/promises'
+import { existsSync } from 'node:fs'
+import { mkdir, rm, symlink, writeFile } from 'node:fs/promises'
 import { Operators } from '../helpers/operators.ts'
 import { eventually } from '../helpers/processes.ts'
 import { Looking } from './browser.ts'
@@ -54,5 +55,15 @@ describe('the folders on the page', () => {
     await page.getByRole('link', { name: 'note.txt', exact: true }).click()
     await page.locator('content-view').getByText('hello').waitFor()
     await looking.inspect('folder-file')
+  })
+
+  it('put back a file that another device has deleted', async () => {
+    const { page } = looking
+    await rm(mesh.stage.path('photos', 'note.txt'))
+    await eventually('the file is gone', async () => !existsSync(mesh.stage.path('copy', 'note.txt')))
+    await page.getByRole('link', { name: 'Content', exact: true }).first().click()
+    await page.getByText('Copies and history').click()
+    await page.getByRole('button', { name: 'Put back note.txt' }).click()
+    await eventually('the file is back', async () => existsSync(mesh.stage.path('photos', 'note.txt')))
   })
 })

@@ -7,7 +7,10 @@ import type {
   FolderStatus,
   listFolderOffers,
   listFolders,
+  listFolderTrash,
+  restoreFolderTrash,
   showFolder,
+  TrashedFile,
 } from '../../../../../files/folders/device/routes.ts'
 import { get, post } from '../../api.ts'
 import { revealButton } from '../../desktop.ts'
@@ -75,6 +78,21 @@ class FolderDetails extends Room {
     get<typeof folderHistory>(this.#path('/versions'), {} as never, signal),
   )
 
+  readonly #trash = new Live(this, (signal) => get<typeof listFolderTrash>(this.#path('/trash'), {} as never, signal))
+  readonly #action = new Action(this)
+
+  #trashed({ id, path, at, stored }: TrashedFile): TemplateResult {
+    const restore = async (): Promise<void> => {
+      const { skipped } = await post<typeof restoreFolderTrash>(this.#path('/trash/restore'), { file: id } as never)
+      if (skipped[0] !== undefined) throw new Error(skipped[0].reason)
+      this.#trash.refresh()
+    }
+    return html`<bdi>${path}</bdi>
+      <span class="quiet">${date(at)}</span>
+      ${stored ? nothing : html`<span class="bad">${t('No saved version has this file.')}</span>`}
+      ${this.canChange ? html`<button class="link" aria-label=${t('Put back {0}', path)} @click=${() => this.#action.run(restore)}>${t('Put back')}</button>` : nothing}`
+  }
+
   #path(end: string): never {
     return `/api/v1/folders/${encodeURIComponent(this.folder.name)}${end}` as never
   }
@@ -82,9 +100,14 @@ class FolderDetails extends Room {
   override render(): TemplateResult {
     const status = this.#status.value
     const versions = this.#history.value?.versions ?? []
+    const trashed = (this.#trash.value?.files ?? []).toSorted((a, b) => Number(a.stored) - Number(b.stored))
     const restore = `kairos folder restore ${this.folder.name} --at VERSION --to DIRECTORY`
-    return html`${problem(this.#status.error ?? this.#history.error)}
+    return html`${problem(this.#status.error ?? this.#history.error ?? this.#trash.error ?? this.#action.error)}
     ${listOf(t('Who has a copy'), status === undefined ? [] : holdersOf(status))}
+    ${listOf(
+      t('Trash'),
+      trashed.map((file) => this.#trashed(file)),
+    )}
     ${listOf(
       t('Saved versions'),
       versions.map(({ version, at }) => html`${date(at)} <code class="quiet">${version}</code>`),
@@ -186,7 +209,10 @@ class SyncedFolders extends Room {
     const [tone, text] = isCutOff(folder) ? ['watch', t('offline')] : STATES[state]
     const left = t('Still to sync: {0} ({1})', count(pending.files), bytes(pending.bytes))
     const done = Math.max(0, folder.bytes - pending.bytes)
-    const details = keyed(`${version} ${state === 'paused'}`, html`<folder-details .folder=${folder}></folder-details>`)
+    const details = keyed(
+      `${version} ${state === 'paused'}`,
+      html`<folder-details .folder=${folder} .canChange=${this.canChange}></folder-details>`,
+    )
     const conflicts = html`<folder-conflicts .name=${name} .canChange=${this.canChange}></folder-conflicts>`
     const files = t('Files: {0} ({1})', count(folder.files), bytes(folder.bytes))
     return html`<li>
