@@ -105,9 +105,10 @@ class Simulation {
     const stored = this.versions.contents()
     for (const { files, merger, disk } of this.devices) {
       const skipped = disk.folds ? merger!.skipped : []
-      for (const { reason } of skipped) expect(reason).to.contain('cannot tell the name')
+      for (const { reason } of skipped) expect(reason).to.match(/cannot tell the name|keeps its old name|not empty/)
       const isSkipped = (path: string) => skipped.some((skip) => `${path}/`.startsWith(`${skip.path}/`))
-      expect(files).to.deep.equal(Object.fromEntries(Object.entries(stored).filter(([path]) => !isSkipped(path))))
+      const synced = (all: object) => Object.fromEntries(Object.entries(all).filter(([path]) => !isSkipped(path)))
+      expect(synced(files)).to.deep.equal(synced(stored))
       expect([...disk.find('/f/.kairos-folder')!.children.keys()].filter((name) => name !== 'trash')).to.deep.equal([
         'id',
       ])

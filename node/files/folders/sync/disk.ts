@@ -217,6 +217,7 @@ const REASONS: Record<string, string> = {
   EINVAL: 'this disk does not allow the name',
   EILSEQ: 'this disk does not allow the name',
   EFBIG: 'the file is too large for this disk',
+  ENOTEMPTY: 'the directory is not empty',
   EBUSY: 'another program is using it',
 }
 

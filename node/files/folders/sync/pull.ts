@@ -38,6 +38,8 @@ export class Pull {
     const done = new Set<object>([...early, ...this.#moves.values()])
     for (const batch of [...batches(early), ...batches(steps.filter((step) => !done.has(step)))])
       await this.#carryOut(batch)
+    for (const [{ path: to }, { path: from }] of this.#moves)
+      if (this.#transfer.isHeldBack(to)) this.#transfer.holdBack(from, `it keeps its old name until ${to} can be made`)
     for (const path of writer.origins.keys()) if (!this.#transfer.isHeldBack(path)) writer.origins.delete(path)
   }
 

@@ -6,7 +6,7 @@ import type { Folder } from './folder.ts'
 import { conflictPath, TRASH_DIRECTORY } from './names.ts'
 import { isPrivate, permissionsFor, privacy } from './permissions.ts'
 import type { StoredFile } from './ports.ts'
-import { directoryOf, nameOf, parentOf } from './tree.ts'
+import { directoryOf, nameOf, parentOf, same } from './tree.ts'
 import type { LocalDirectory, LocalFile } from './tree.ts'
 
 const NEW = 'new-'
@@ -39,7 +39,9 @@ export class Writer {
       if (!name.startsWith(OLD)) continue
       const path = paths.get(name)
       const base = path === undefined ? undefined : index.base.get(path)
-      await this.#dispose(this.#folder.own(name), path, base?.kind === 'file' ? base.hash : undefined, false)
+      if (base?.kind === 'file' && (await this.#hasArrived(this.#folder.own(name), base)))
+        await disk.unlink(this.#folder.own(name))
+      else await this.#dispose(this.#folder.own(name), path, base?.kind === 'file' ? base.hash : undefined, false)
     }
     await this.#probe()
     this.needsRecovery = false
@@ -128,6 +130,17 @@ export class Writer {
       const isNews = codeOf(error) === 'ENOTEMPTY' && this.#folder.local.children(path).size === 0
       throw isNews ? new Changed() : error
     })
+  }
+
+  /** Tells whether a move had already linked this very file to its new name. */
+  async #hasArrived(aside: string, file: LocalFile): Promise<boolean> {
+    const { disk, index } = this.#folder
+    const facts = await disk.stat(aside)
+    for (const [path, entry] of index.notes.incoming) {
+      const there = same(entry ?? undefined, file) ? await disk.stat(this.#folder.at(path)) : undefined
+      if (facts !== undefined && there !== undefined && stampOf(there) === stampOf(facts)) return true
+    }
+    return false
   }
 
   #isKnown(path: string): boolean {

@@ -107,6 +107,19 @@ describe('the safeguards of folder sync', () => {
       expect(inTrash(b)).to.deep.equal([])
     })
 
+    it('is finished by a device that was killed between its two halves', async () => {
+      await start({ f: 'one' })
+      a.disk.move('/f/f', '/f/g')
+      await a.sync()
+      fail(b, 'unlink')
+      await b.round().catch(() => b.kill())
+      b.disk.before = () => {}
+      b.write({ g: 'two' })
+      await b.sync()
+      expect(b.files).to.not.have.property('f')
+      expect(Object.values(b.files)).to.include('two')
+    })
+
     it('keeps the old name while the edited file cannot be stored, also after a restart', async () => {
       await start({ 'd/f': 'one' })
       a.remove('d')
