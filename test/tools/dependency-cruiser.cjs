@@ -68,7 +68,7 @@ module.exports = {
     never(
       'consensus-through-ports',
       '^consensus/',
-      '^(node|bootstrap|protocols/(?!shared/)|test)/',
+      '^(node|bootstrap|protocols(?!/shared/)|test)/',
       'drivers get ports',
     ),
     never('wasm-is-a-leaf', '^wasm/', '^(node|bootstrap|protocols|consensus|test)/', 'engines know nobody'),
