@@ -17,6 +17,19 @@ const TOPICS: Readonly<Record<string, readonly string[]>> = {
   State: ['kv', 'lock', 'reg', 'space', 'topic', 'schema'],
 }
 
+const COMMONEST: Readonly<Record<string, string>> = {
+  init: 'create a node, and a new mesh for it',
+  run: 'start the node',
+  invite: 'print a ticket with which another machine can join',
+  join: 'create a node in an existing mesh, with a ticket',
+  status: 'show how this node and its cell are doing',
+  peers: 'list the connected nodes',
+  add: 'store a file or directory; --pin keeps copies in the cell',
+  get: 'write stored content to disk',
+  folder: 'sync a private folder between devices',
+  doctor: 'find problems, and say what to do about them',
+}
+
 const EXIT_CODES = Object.entries(EXIT).map(([name, code]) => ({
   code: String(code),
   meaning: EXIT_MEANINGS[name as keyof typeof EXIT],
@@ -63,7 +76,7 @@ function fullHelp(command: Command, help: Help): string {
   ])
 }
 
-/** Replaces the help of the program, but not that of its verbs, with an overview that fits an 80 × 24 terminal. */
+/** Replaces the help of the program, but not that of its verbs, with an overview that is 80 columns wide. */
 export function useOverview(program: Command): void {
   const formatHelp = (command: Command, help: Help) => (command === program ? overview : fullHelp)(command, help)
   program.configureHelp({ ...program.configureHelp(), formatHelp })
@@ -77,7 +90,8 @@ function overview(program: Command, help: Help): string {
   const flags = help.visibleOptions(program).flatMap(({ long }) => (long === undefined ? [] : [long]))
   return paragraphs([
     ...heading(program, help),
-    ['Commands:', ...topics.map(([topic, verbs]) => row(topic, names(verbs)))],
+    ['Common commands:', ...Object.entries(COMMONEST).map(([verb, text]) => row(verb, [text]))],
+    ['All commands:', ...topics.map(([topic, verbs]) => row(topic, names(verbs)))],
     [help.boxWrap(`Options: ${flags.join(', ')}`, help.helpWidth ?? 80)],
     [
       'kairos init && kairos run   starts a first node',

@@ -1,4 +1,5 @@
 import type { Command } from 'commander'
+import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Io } from '../../base/cli/io.ts'
 import { examples } from '../../base/cli/program.ts'
 import type { Flags } from './transfer/run.ts'
@@ -17,11 +18,16 @@ export function registerTransfer(kv: Command, io: Io): void {
   const exporting = kv
     .command('export [file]')
     .description('copy the keys of one revision and their leases to a file, to stdout or to etcd')
+    .option('-o, --output <file>', 'the new file, or - for stdout')
     .option('--to-etcd <url>', 'write to this member of an etcd cluster')
-    .action(async (file: string | undefined, flags: Flags) =>
-      (await import('./transfer/run.ts')).exportKeys(io, file, flags),
-    )
-  examples(withFlags(exporting), 'kairos kv export keys.jsonl', 'kairos kv export --to-etcd http://127.0.0.1:2379')
+    .action(async (file: string | undefined, { output, ...flags }: Flags & { output?: string }) => {
+      if (file !== undefined && output !== undefined)
+        throw new CodedError('E_USAGE', 'two files are named for the export', {
+          hint: 'name one file, with or without -o',
+        })
+      return (await import('./transfer/run.ts')).exportKeys(io, file ?? output, flags)
+    })
+  examples(withFlags(exporting), 'kairos kv export -o keys.jsonl', 'kairos kv export --to-etcd http://127.0.0.1:2379')
   const importing = kv
     .command('import [file]')
     .description('copy keys and their leases from an export (- for stdin) or from etcd')

@@ -29,7 +29,7 @@ export const CASES: Cases = {
     has: 'compactRevision',
   },
   'kv export': {
-    args: async (s) => ['--prefix', ...(await stored(s)), await s.file()],
+    args: async (s) => ['--prefix', ...(await stored(s)), '-o', await s.file()],
     says: /exported 1 key/,
     has: 'keys',
   },

@@ -5,10 +5,11 @@ import { VERBS } from '../../../../node/verbs.ts'
 import { kairosHere } from '../../../helpers/here.ts'
 
 describe('kairos help', () => {
-  it('names every verb on one screen', async () => {
+  it('explains ten common verbs first, and then names every verb', async () => {
     const { stdout } = await kairosHere(['help'])
     const lines = stdout.trimEnd().split('\n')
-    expect(lines.length).to.be.at.most(24)
+    expect(stdout).to.match(/\nCommon commands:\n(  \w+  +\w+ .*\n){10}\nAll commands:/)
+    expect(lines.length).to.be.at.most(36)
     expect(lines.filter((line) => line.length > 80)).to.deep.equal([])
     expect(stdout.split(/[\s,]+/)).to.include.members(Object.keys(VERBS))
     expect((await kairosHere(['--help'])).stdout).to.equal(stdout)
