@@ -4,7 +4,7 @@ import { cidText } from '../../../consensus/light/text.ts'
 import type { Verdict } from '../../../protocols/shared/verdict.ts'
 import { announcedHeads } from '../../mesh/cell/command-versions.ts'
 import { COMMANDS } from '../../commands.ts'
-import { version } from '../../base/host/version.ts'
+import { FOLDER_HEADS, version } from '../../base/host/version.ts'
 import { createNetwork } from '../../mesh/network/network.ts'
 import { Refusals } from '../../mesh/network/refusals.ts'
 import { networkConfig } from '../../mesh/network/settings.ts'
@@ -77,6 +77,7 @@ export async function startNetwork(runtime: Runtime, stored: Stored): Promise<Co
 function headsOf({ late: { cell, chain } }: Runtime): Record<string, string> {
   return {
     ...announcedHeads(COMMANDS),
+    ...FOLDER_HEADS,
     ...cell?.heads(),
     ...(chain === undefined ? {} : { mesh: `${chain.state.height}:${cidText(chain.head)}` }),
   }

@@ -29,6 +29,18 @@ export function* holdsOf(tree: Tree, cell: string, of?: string): Generator<Hold 
   }
 }
 
+/** Lists the folders of all guests with their roots, including those that are released and still kept. */
+export function hostedFolders(tree: Tree): { cell: string; subject: string; roots: string[] }[] {
+  return guests
+    .keys(tree)
+    .toArray()
+    .flatMap((cell) =>
+      [...Map.groupBy(holdsOf(tree, cell), ({ subject }) => subject)]
+        .filter(([subject]) => isFolder(subject))
+        .map(([subject, roots]) => ({ cell, subject, roots: roots.map(({ cid }) => cid) })),
+    )
+}
+
 /** Whether a root is accepted, not released, and still claimed. The operator can end a claim with `pin rm --all-claims`. */
 export function isHeld(tree: Tree, cell: string, subject: string, cid: string): boolean {
   if (holds.get(tree, `${cell}/${subject}/${cid}`)?.endsAt !== null) return false

@@ -17,8 +17,10 @@ import { followedLinks, isInline } from '../content/index.ts'
 import { pinCidOf, readerOf } from '../pins/index.ts'
 import { guests, heads, holds } from './commands.ts'
 import { isFolder } from './copies.ts'
+import { admitEarlierDeltas } from './earlier-deltas.ts'
 import { headsOf, holdsOf, isHeld, keptHeadOf, objectionTo } from './guest-edit.ts'
 import { ROOTS_AT_ONCE, type Guests } from './guests.ts'
+import { Outlines } from './outline.ts'
 
 const HOLD_WAIT_MS = 10_000
 const MAX_JOBS_OF_GUEST = 4
@@ -92,6 +94,7 @@ export class Host {
       for (let round = 0; !isWhole(await this.status(cell, request, signal)); round++)
         await sleep(backoffMs(round, 20, 1000), waited)
     } catch (error) {
+      if (codeOf(error) === 'E_HOST_FULL') await this.#outline(asker, request)
       if (signal.aborted || !waited.aborted || codeOf(error).startsWith('E_HOST_')) throw error
       return this.status(cell, request, signal)
     }
@@ -100,6 +103,8 @@ export class Host {
       this.#requireNewer(cell, request)
       if (request.head !== null) edit.takeHead(subject, request.head, this.#node.clock)
     })
+    const outlines = new Outlines(this.#node, this.#guests, cell, subject)
+    await outlines.drop((await outlines.among(this.#othersOf(cell, subject, roots), signal)).keys())
     await this.release(cell, subject, roots)
     return this.status(cell, request, signal)
   }
@@ -163,6 +168,22 @@ export class Host {
     return others.map(({ cid }) => cid).toArray()
   }
 
+  /** Outlines a head that did not fit. The work goes on after the wait, and its failure leaves the answer as it is. */
+  async #outline({ cell, peerId }: Asker, { subject, roots, head }: RequestOf<'hold'>): Promise<void> {
+    const key = `${cell}/${subject}`
+    if (head === null || this.#jobs.has(key) || this.#isBusy(cell)) return
+    const job = new Outlines(this.#node, this.#guests, cell, subject)
+      .replace(this.#othersOf(cell, subject, roots), head, peerId, this.#stopped)
+      .catch(() => undefined)
+      .finally(() => this.#jobs.delete(key))
+    this.#jobs.set(key, job)
+    await unlessAborted(job, AbortSignal.timeout(HOLD_WAIT_MS)).catch(() => undefined)
+  }
+
+  #isBusy(cell: string): boolean {
+    return [...this.#jobs.keys()].filter((one) => one.startsWith(`${cell}/`)).length >= MAX_JOBS_OF_GUEST
+  }
+
   #requireNewer(cell: string, { subject, head }: RequestOf<'hold'>): void {
     const objection =
       head === null ? undefined : objectionTo(head, headsOf(this.#state.tree, cell, subject).at(-1)?.[1])
@@ -201,12 +222,16 @@ export class Host {
 
   #start({ cell, peerId }: Asker, subject: string, root: string): Promise<void> {
     const key = `${cell}/${subject}`
-    if ([...this.#jobs.keys()].filter((one) => one.startsWith(`${cell}/`)).length >= MAX_JOBS_OF_GUEST)
-      throw new CodedError('E_HOST_BUSY', 'it is fetching other content of this cell')
-    const freeBytes = this.#freeBytes(cell)
+    if (this.#isBusy(cell)) throw new CodedError('E_HOST_BUSY', 'it is fetching other content of this cell')
+    let freeBytes = this.#freeBytes(cell)
     const job = this.#guests
       .admit(cell, subject, root, peerId, this.#stopped)
-      .catch((error: unknown) => {
+      .catch(async (error: unknown) => {
+        if (codeOf(error) === 'E_HOST_FULL' && isFolder(subject)) {
+          const refused = { cell, subject, root, from: peerId }
+          await admitEarlierDeltas(this.#node, this.#guests, refused, this.#stopped).catch(() => undefined)
+          freeBytes = Math.min(freeBytes, this.#freeBytes(cell))
+        }
         this.#failures.set(key, { error, root, freeBytes, at: performance.now() })
         if (this.#failures.size > MAX_FAILURES) this.#failures.delete(this.#failures.keys().next().value!)
       })

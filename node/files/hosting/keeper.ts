@@ -6,9 +6,10 @@ import type { AnswerTo } from '../../../protocols/host/index.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { KeyedLock } from '../../../protocols/shared/keyed-lock.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import { hasOlderFolders } from '../../base/host/version.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
 import { drawChallenge, isProven, type Challenge } from './audit.ts'
-import { askCell, isAnswered } from './calls.ts'
+import { askCell, isAnswered, nodesOf } from './calls.ts'
 import { copies, copySet, type Report } from './commands.ts'
 import { isFolder } from './copies.ts'
 import type { Wanted } from './types.ts'
@@ -104,8 +105,11 @@ export class Keeper {
         holding = await askCell(this.#node, host, { op: 'hold', subject, roots, head }, signal)
         this.#compare(visit, holding)
       } catch (error) {
+        if (codeOf(error) !== 'E_HOST_FULL') throw error
+        // The next visit tries again, and the state to report is that the host is full.
+        await this.#confirmPart(visit).catch(() => undefined)
         // A full host must still prove what it has.
-        if (codeOf(error) === 'E_HOST_FULL') await this.#audit(visit, holding)
+        await this.#audit(visit, holding)
         throw error
       }
     }
@@ -113,6 +117,20 @@ export class Keeper {
     if (visit.confirmed.failed !== null) return ['failed', visit.report.fault?.message ?? `${host} failed an audit`]
     if (isComplete(holding, wanted)) return ['held', '']
     return ['fetching', holding.holds.find(({ problem }) => problem !== '')?.problem ?? '']
+  }
+
+  /** A host before 0.5.0 finds only versions whose head it has taken, so it gets the head of the roots that did fit. */
+  async #confirmPart({ host, wanted, signal }: Visit): Promise<void> {
+    const { subject } = wanted
+    if (wanted.headAt === undefined || !isOlderCell(this.#node, host)) return
+    const holding = await askCell(this.#node, host, { op: 'status', subject, roots: wanted.roots }, signal)
+    const roots = wanted.roots.slice(0, holding.holds.length)
+    const isPrefix = holding.holds.every(({ cid }) => roots.includes(cid))
+    // The host would release every root that is not named.
+    if (roots.length === 0 || !isPrefix || holding.others > 0) return
+    const head = await wanted.headAt(roots.at(-1)!)
+    if (head.sequence > (holding.head?.sequence ?? 0))
+      await askCell(this.#node, host, { op: 'hold', subject, roots, head }, signal)
   }
 
   /** Notes what the host no longer has, and remembers what it has now. */
@@ -151,6 +169,10 @@ export class Keeper {
     report.fault = { at: this.#node.clock.now(), message }
     this.#node.log.forComponent('kairos:hosting').warn('a host did not keep a copy', { host, reason: message })
   }
+}
+
+function isOlderCell(node: NodeContext, cell: string): boolean {
+  return nodesOf(node, cell).some((peer) => hasOlderFolders(node.network.status(String(peer))))
 }
 
 function isComplete({ holds, others, head }: Holding, wanted: Wanted): boolean {

@@ -9,6 +9,8 @@ export interface Wanted {
   roots: readonly string[]
   /** The newest head of a folder. The host takes it once it holds all roots. */
   head?: HostedHead | undefined
+  /** Returns the head that the roots up to this one make whole, for a host that has no room for the others. */
+  headAt?(root: string): Promise<HostedHead>
 }
 
 export interface FoundHeads {

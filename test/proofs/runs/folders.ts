@@ -77,21 +77,26 @@ class Folder {
       const keyring = await format.openAsNode(this.get, head.access, key).catch(() => undefined)
       for (const { secret } of keyring?.identities ?? []) this.secrets[device].add(String(secret))
     }
-    const { identities } = await format.openKeyring(this.get, head.access, this.recovery)
+    const { identities } = await format.openWithKey(this.get, head.access, this.recovery)
     const readers = this.secrets.reduce((sum, known, at) => sum + (known.has(String(identities[0].secret)) << at), 0)
     this.view = readers + 8 * (identities.length - 1) + 512 * (Math.max(head.sequence, this.commits) - 1)
   }
 
   /** Runs the real `setRole`. A device that is no owner cheats, and passes its own check as one. */
   async withRole(device, base, peerId, role) {
-    const keyring = await format.openKeyring(this.get, base.access, this.recovery)
+    const keyring = await format.openWithKey(this.get, base.access, this.recovery)
     const owner = base.access.members.find((member) => member.role === 'owner' && member.peerId !== peerId)
     const node = { privateKey: KEYS[device], membership: { self: owner } }
     // Only another device could remove the last owner, and it has no right to.
     if (owner === undefined) return format.writeAccess(this.put, KEYS[device], base.access, [], keyring)
     let access
     const amend = async (_version, draft) => ({ access } = await draft(this))
-    await setRole(node, { open: async () => ({ version: base, keyring }), amend }, { peerId, role }, NEVER)
+    await setRole(
+      { node, home: { releases: { of: () => 'current' } } },
+      { open: async () => ({ version: base, keyring }), amend },
+      { peerId, role },
+      NEVER,
+    )
     return access
   }
 

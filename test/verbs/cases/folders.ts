@@ -47,6 +47,11 @@ async function trashed(s) {
   return [name]
 }
 
+async function keyed(s) {
+  const [name] = await added(s)
+  return [name, /# id: (\w+)/.exec(await s.did('folder', 'key', 'add', name))![1]]
+}
+
 export const CASES: Cases = {
   'folder add': { args: async (s) => [await directory(s)], says: /^AGE-SECRET-KEY-1/m, has: 'recoveryKey' },
   'folder join': { args: left, says: /now syncs/, has: 'directory' },
@@ -55,6 +60,9 @@ export const CASES: Cases = {
   'folder history': { args: added, says: /baf/, has: 'versions' },
   'folder restore': { args: async (s) => [...(await added(s)), '--to', await s.file()], says: /1 file/, has: 'files' },
   'folder recover': { args: unhosted, says: /no host that answered/, has: false, codes: [8] },
+  'folder key add': { args: added, says: /^AGE-SECRET-KEY-1/m, has: 'recoveryKey' },
+  'folder key ls': { args: added, says: /first/, has: 'keys' },
+  'folder key revoke': { args: keyed, says: /is revoked/, has: 'key' },
   'folder settle': { args: conflicted, says: /now note \(two\)/, has: 'copy' },
   'folder trash ls': { args: trashed, says: /yes +note/, has: 'files' },
   'folder trash restore': {

@@ -30,10 +30,14 @@ function storedFile({ pieces, ...facts }: FileEntry): StoredFile {
 
 const noPut: Put = () => Promise.reject(new Error('a reader stores no blocks'))
 
-export function readerOf(getting: (signal: AbortSignal) => Get, keyring: () => Keyring): VersionReader {
+export function readerOf(
+  getting: (signal: AbortSignal) => Get,
+  keyring: () => Keyring,
+  onLost?: (files: number) => void,
+): VersionReader {
   return {
     async list(ref, signal) {
-      const entries = await new Tree({ get: getting(signal), put: noPut }, keyring()).list(ref)
+      const entries = await new Tree({ get: getting(signal), put: noPut }, keyring()).list(ref, onLost)
       return entries.map(([name, entry]): [string, StoredEntry] => [
         name,
         entry.kind === 'file'

@@ -1,16 +1,13 @@
-import { readFile, readlink, realpath } from 'node:fs/promises'
 import { resolve } from 'node:path'
-import { text as readText } from 'node:stream/consumers'
 import type { Command } from 'commander'
-import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { createClient } from '../../../base/cli/client.ts'
 import { confirm } from '../../../base/cli/confirm.ts'
-import { advise, type Io } from '../../../base/cli/io.ts'
+import type { Io } from '../../../base/cli/io.ts'
 import { examples, type Register } from '../../../base/cli/program.ts'
 import { routeVerb } from '../../../base/cli/route-verb.ts'
 import { printable, table } from '../../../base/cli/text.ts'
 import { EXIT, type ExitCode } from '../../../base/host/error-kinds.ts'
-import { isWithin } from './paths.ts'
+import { addVerb, keyVerbs, recoverVerb } from './cli-keys.ts'
 import { trashVerbs } from './cli-trash.ts'
 import * as routes from './routes.ts'
 import { extractedText, foldersText, membersText, statusText } from './text.ts'
@@ -21,45 +18,8 @@ const absolute = async <T extends { directory: string }>(given: T): Promise<T> =
 })
 const failIfSkipped = ({ skipped }: routes.Extracted): ExitCode => (skipped.length > 0 ? EXIT.error : EXIT.ok)
 
-/** A recovery key inside its folder would be sent to every reader. Only Linux tells where the output goes. */
-async function keyStaysOutside<T extends { directory: string }>(given: T): Promise<T> {
-  const [output, directory] = await Promise.all([readlink('/proc/self/fd/1'), realpath(given.directory)]).catch(
-    () => [],
-  )
-  if (output?.startsWith('/') !== true || !isWithin(output, directory!)) return given
-  throw new CodedError('E_FOLDER_PATH', `the recovery key would be written into the folder itself, to ${output}`, {
-    hint: 'redirect the output to a file outside the folder',
-  })
-}
-
-async function readKey(io: Io, file: string): Promise<string> {
-  if (file.toUpperCase().startsWith('AGE-SECRET-KEY-'))
-    throw new CodedError('E_USAGE', '--key takes a file, because other users can see the arguments of a command', {
-      hint: 'write the key to a file, or give --key - and type it',
-    })
-  if (file === '-') return readText(io.stdin)
-  return readFile(file, 'utf8').catch((error: unknown) => {
-    throw new CodedError('E_FOLDER_KEY', `the key file ${file} cannot be read (${codeOf(error)})`, {
-      hint: 'name the file that holds the key which "kairos folder add" printed',
-    })
-  })
-}
-
 function syncVerbs(folder: Command, io: Io): void {
-  routeVerb(folder, io, routes.addFolder, {
-    name: 'add',
-    arguments: ['directory'],
-    flags: { with: { value: 'cells' } },
-    description: 'make a directory an encrypted folder, and print its recovery key once',
-    examples: ['kairos folder add ~/Photos --with beta', 'kairos folder add ~/Photos --with beta > photos.key'],
-    meant: (given) => absolute(given).then(keyStaysOutside),
-    text({ name, directory, recoveryKey, warnings }) {
-      for (const line of warnings) io.note(printable(line))
-      advise(io, printable(`${directory} is now the folder ${name}. Follow it with \`kairos folder status ${name}\`.`))
-      io.note('Keep the recovery key away from this machine. It opens every file, and it is shown only once.')
-      return recoveryKey
-    },
-  })
+  addVerb(folder, io)
   routeVerb(folder, io, routes.joinFolder, {
     name: 'join',
     arguments: ['name', 'directory'],
@@ -155,23 +115,15 @@ function readVerbs(folder: Command, io: Io): void {
     text: extractedText,
     exitCode: failIfSkipped,
   })
-  routeVerb(folder, io, routes.recoverFolder, {
-    name: 'recover',
-    arguments: ['directory'],
-    flags: { key: { value: 'file' }, at: { value: 'when' } },
-    description: 'get a folder back from its hosts, with the file that holds its recovery key',
-    examples: ['kairos folder recover ~/Photos --key photos.key'],
-    meant: async (given) => absolute({ ...given, key: await readKey(io, given.key) }),
-    text(done) {
-      for (const line of done.warnings) io.note(printable(line))
-      advise(io, 'To sync and protect these files again, run `kairos folder add` on the directory.')
-      return extractedText(done)
-    },
-    exitCode: failIfSkipped,
-  })
+  recoverVerb(folder, io)
+  keyVerbs(folder, io)
 }
 
 function shareVerbs(folder: Command, io: Io): void {
+  const changedText = (members: routes.FolderStatus['members'], warnings: string[] = []): string => {
+    for (const line of warnings) io.note(printable(line))
+    return membersText(members)
+  }
   const share = routeVerb(folder, io, routes.shareFolder, {
     name: 'share',
     flags: { as: { value: 'role' } },
@@ -183,14 +135,14 @@ function shareVerbs(folder: Command, io: Io): void {
       await confirm(io, printable(`The node ${peerId} will be able to read every file of ${given.name}.`))
       return { ...given, node: peerId }
     },
-    text: ({ name, peerId, dryRun, members }) =>
-      dryRun ? printable(`${name} would be shared with ${peerId}`) : membersText(members),
+    text: ({ name, peerId, dryRun, members, warnings }) =>
+      dryRun ? printable(`${name} would be shared with ${peerId}`) : changedText(members, warnings),
   }).option('-y, --yes', 'do not ask on a terminal')
   routeVerb(folder, io, routes.unshareFolder, {
     name: 'unshare',
     description: 'remove a node from a folder; it keeps what it has, and cannot read later changes',
     examples: ['kairos folder unshare photos laptop'],
-    text: ({ members }) => membersText(members),
+    text: ({ members, warnings }) => changedText(members, warnings),
   })
   routeVerb(folder, io, routes.hostFolder, {
     name: 'hosts',
@@ -207,7 +159,7 @@ export const register: Register = (program, io) => {
     .command('folder')
     .description('sync encrypted folders, with copies at other operators')
     .helpGroup('Content')
-  examples(folder, 'kairos folder add ~/Photos --with beta', 'kairos folder status photos')
+  examples(folder, 'kairos folder add ~/Photos --with beta --key-file photos.key', 'kairos folder status photos')
   syncVerbs(folder, io)
   statusVerb(folder, io)
   settleVerb(folder, io)

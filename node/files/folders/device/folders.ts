@@ -191,7 +191,10 @@ export class Folders {
     const other = this.joined.values().find(({ record }) => overlaps(record.directory, directory))?.record
     if (other === undefined) return directory
     throw new CodedError('E_FOLDER_PATH', `${given} overlaps the folder "${other.name}" in ${other.directory}`, {
-      hint: 'folders cannot contain each other; choose another directory',
+      hint:
+        other.directory === directory
+          ? `it is a folder already; if its key file is lost or empty now, run "kairos folder key add ${other.name} --key-file FILE"`
+          : 'folders cannot contain each other; choose another directory',
     })
   }
 

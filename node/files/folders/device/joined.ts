@@ -25,7 +25,7 @@ const record = z.strictObject({
   /** The hashes of the access lists that this device has seen. */
   lists: z.array(z.string()),
 })
-const codec = defineCodec('folder record', 65_536, record)
+const codec = defineCodec('folder record', 327_680, record)
 export type FolderRecord = z.infer<typeof record>
 
 const storeOf = (node: NodeContext) => node.store('folder-devices')

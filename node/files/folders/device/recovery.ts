@@ -1,26 +1,28 @@
 /** Gets files back: from the home cell's history, or from a host with nothing but the recovery key. */
-import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
-import { sleep } from '../../../../protocols/shared/pause.ts'
+import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
+import { counted } from '../../../base/cli/text.ts'
 import { parseDuration } from '../../../base/config/units.ts'
-import type { NodeContext } from '../../../base/host/node-context.ts'
-import { hosting } from '../../hosting/index.ts'
+import type { Identity } from '../format/age-keys.ts'
 import {
   continuesAccess,
-  newestFirst,
-  openKeyring,
-  parseIdentities,
+  findKeys,
+  openWithKey,
+  peerIdOfKey,
   readVersion,
-  signingKeyOf,
+  roleOf,
+  type Get,
+  type Keyring,
   type Version,
 } from '../format/index.ts'
 import { extract } from '../sync/extract.ts'
 import type { VersionReader } from '../sync/ports.ts'
-import { getFrom, readerOf } from './blocks.ts'
+import { readerOf } from './blocks.ts'
 import type { Folders } from './folders.ts'
+import { hostBlocks, searchHosts, type Search, type Verified } from './host-search.ts'
+import { missingFrom } from './missing.ts'
 import { pathInFolder, usableDirectory } from './paths.ts'
-import type { Extracted } from './routes.ts'
-
-const CONNECTING_MS = 15_000
+import type { Extracted, Recovered } from './routes.ts'
+import type { Device } from './vault.ts'
 
 interface Dated {
   version: string
@@ -94,39 +96,6 @@ export async function restore(
   return { name, at: iso(version.at), ...(await extractVersion(vault, version, place, signal)) }
 }
 
-/** A new machine may not have reached the host yet, so the question is repeated while some cell is silent. */
-async function findHeads(node: NodeContext, publicKey: Uint8Array, signal: AbortSignal) {
-  const service = await node.load(hosting)
-  const deadlineMs = performance.now() + CONNECTING_MS
-  for (;;) {
-    const found = await service.find(publicKey, signal)
-    if (found.heads.length > 0 || found.silent.length === 0 || performance.now() > deadlineMs) return found
-    await sleep(1000, signal)
-  }
-}
-
-/** Asks all cells for their heads and verifies each. */
-async function verifiedHeads(node: NodeContext, publicKey: Uint8Array, signal: AbortSignal) {
-  const { heads, silent } = await findHeads(node, publicKey, signal)
-  const warnings = new Set(silent.map((cell) => `The cell ${cell} did not answer. It may hold a newer version.`))
-  const verify = async (head: (typeof heads)[number]) => {
-    try {
-      const verified = await readVersion(getFrom(node, [head.peerId], signal), head.version)
-      if (Buffer.compare(verified.access.recoveryKey, publicKey) === 0) return [{ ...head, verified }]
-      warnings.add(`The host ${head.host} offered a version of another folder.`)
-    } catch (error) {
-      warnings.add(`The host ${head.host} offered a version that cannot be used: ${messageOf(error)}.`)
-    }
-    return []
-  }
-  const valid = (await Promise.all(heads.map(verify))).flat()
-  signal.throwIfAborted()
-  valid.sort((a, b) => newestFirst(a.verified, b.verified))
-  for (const [host, [best]] of Map.groupBy(valid, (head) => head.host))
-    if (best!.version !== valid[0]!.version) warnings.add(`The host ${host} holds only an older version.`)
-  return { valid, warnings: [...warnings] }
-}
-
 /** An owner that was removed can still sign a longer chain of lists, so only a person can choose between two chains. */
 export function refuseFork(ranked: readonly (Dated & { host: string; verified: Version })[]): void {
   const [best] = ranked
@@ -140,30 +109,104 @@ export function refuseFork(ranked: readonly (Dated & { host: string; verified: V
   })
 }
 
+/** Returns the versions that may be written, newest first. */
+function candidatesOf({ valid, key }: Search & { key: Identity }, at: string | undefined, nowMs: number): Verified[] {
+  const whole = valid.filter(({ state }) => state !== 'lacking')
+  // Only a head is dated by the host's clock, which a thief at the guest cannot set back.
+  const heads = timeOf(at, nowMs) === undefined ? [] : whole.filter(({ state }) => state === 'head')
+  const allowed = allowedBy(heads.length > 0 ? heads : whole, at, nowMs)
+  refuseFork(allowed)
+  const [{ access }, peerId] = [allowed[0]!.verified, peerIdOfKey(key)]
+  if (roleOf(access, peerId) !== undefined || !access.issued.some((one) => one.peerId === peerId)) return allowed
+  const last = whole.find(({ verified }) => roleOf(verified.access, peerId) !== undefined)
+  throw new CodedError('E_FOLDER_KEY', 'this recovery key has been revoked', {
+    hint: `use another key of the folder${last === undefined ? '' : `, or get earlier files with --at ${last.version}`}`,
+  })
+}
+
+/** A keyring has all earlier identities, so a further key also opens the versions from before it was issued. */
+async function keyringFor(chosen: Version, { valid, key }: Search & { key: Identity }, get: Get): Promise<Keyring> {
+  const later = valid.filter(({ verified }) => continuesAccess(chosen, verified))
+  const lists = new Map(later.map(({ verified: { access } }) => [access.cid, access]))
+  const opened = await Promise.allSettled(lists.values().map((access) => openWithKey(get, access, key)))
+  const keyrings = opened.flatMap((one) => (one.status === 'fulfilled' ? one.value : []))
+  if (keyrings.length === 0) return openWithKey(get, chosen.access, key)
+  const identities = new Map(keyrings.flatMap((one) => one.identities).map((one) => [one.recipient.join(), one]))
+  return { name: keyrings.at(-1)!.name, identities: [...identities.values()] }
+}
+
+/** Says what is known of the changes after the version that was written. */
+async function gapAfter(chosen: Verified, { valid, lacking }: Search, reader: VersionReader, signal: AbortSignal) {
+  const { host, cell, verified } = chosen
+  const [newest] = valid
+  if (newest!.version !== chosen.version) {
+    const trees = { recovered: verified.tree, newer: newest!.verified.tree }
+    const missing = await missingFrom(reader, trees, signal).catch(() => undefined)
+    const what =
+      missing === undefined ? 'Its changes are missing' : `Missing from it: ${counted(missing.length, 'file')}`
+    const gap = `The host ${newest!.host} does not have all of the version from ${iso(newest!.at)}. ${what}.`
+    return { missing: missing ?? [], gaps: missing?.length === 0 ? [] : [gap] }
+  }
+  const later = lacking.find((one) => one.cell === cell && one.sequence > verified.sequence)
+  if (later !== undefined) {
+    const versions = counted(later.sequence - verified.sequence, 'later version')
+    return { missing: [], gaps: [`The host ${later.host} lacks ${versions}, whose changes are missing.`] }
+  }
+  const isConfirmed = valid.some(({ version, state }) => version === chosen.version && state === 'head')
+  const gap = `The host ${host} had not finished its copy. Files that were stored after ${iso(chosen.at)} are missing.`
+  return { missing: [], gaps: isConfirmed ? [] : [gap] }
+}
+
+function hostWarnings({ valid, older, warnings }: Search, chosen: Verified): string[] {
+  const whole = valid.filter(({ state }) => state !== 'lacking')
+  const behind = [...Map.groupBy(whole, ({ host }) => host)].filter(([, [best]]) => best!.version !== whole[0]!.version)
+  const unsure = `The host ${chosen.host} cannot tell whether later files are missing, as hosts from 0.5.0 on do.`
+  return [
+    ...warnings,
+    ...behind.map(([host]) => `The host ${host} holds only an older version.`),
+    ...(older.includes(chosen.host) ? [unsure] : []),
+  ]
+}
+
 /** Recovery only reads, so it works in a new cell and while the chain is halted. */
 export async function recover(
-  node: NodeContext,
+  device: Device,
   given: { directory: string; key: string; at?: string | undefined },
   signal: AbortSignal,
-): Promise<Extracted & { host: string; warnings: string[] }> {
-  const recovery = parseIdentities(given.key)[0]!
+): Promise<Recovered> {
+  const { node } = device
+  const saved = findKeys(given.key)
   const directory = await usableDirectory(node.paths, given.directory)
-  const { valid, warnings } = await verifiedHeads(node, (await signingKeyOf(recovery)).publicKey.raw, signal)
-  if (valid.length === 0)
-    throw new CodedError('E_FOLDER_KEY', 'no host that answered keeps a folder for this key', {
-      hint: ['check that this is the right key, and that "kairos peers" lists a node of the host.', ...warnings].join(
-        ' ',
-      ),
-    })
-  const allowed = allowedBy(valid, given.at, node.clock.now())
-  refuseFork(allowed)
-  const { verified, host, at } = allowed[0]!
-  const peers = [...new Set(valid.map(({ peerId }) => peerId))]
-  const keyring = await openKeyring(getFrom(node, peers, signal), verified.access, recovery)
-  const reader = readerOf(
-    (each) => getFrom(node, peers, each),
-    () => keyring,
-  )
-  const written = await extractVersion(reader, verified, { subpath: '', directory }, signal)
-  return { name: keyring.name, at: iso(at), host, warnings, ...written }
+  const found = await searchHosts(device, saved, signal)
+  if (saved.keys.length > 1)
+    found.warnings.push(`The file holds several keys, and only number ${saved.keys.indexOf(found.key) + 1} was used.`)
+  const get = hostBlocks(node, [...new Set(found.valid.map(({ host }) => host))], signal)
+  const write = async (chosen: Verified): Promise<Recovered> => {
+    const keyring = await keyringFor(chosen.verified, found, get)
+    const reader = (onLost?: (files: number) => void): VersionReader =>
+      readerOf(
+        () => get,
+        () => keyring,
+        onLost,
+      )
+    let unlisted = 0
+    const lenient = reader((files) => (unlisted += files))
+    const written = await extractVersion(lenient, chosen.verified, { subpath: '', directory }, signal)
+    const { missing = [], gaps = [] } = given.at === undefined ? await gapAfter(chosen, found, reader(), signal) : {}
+    if (unlisted > 0) gaps.push(`A listing is missing at the hosts, and with it ${counted(unlisted, 'file')}.`)
+    const warnings = [...hostWarnings(found, chosen), ...gaps]
+    const isComplete = gaps.length + written.skipped.length === 0
+    return { name: keyring.name, at: iso(chosen.at), host: chosen.host, warnings, isComplete, missing, ...written }
+  }
+  // A version whose keyring or top listing is lost has written nothing, so an earlier one can take its place.
+  for (const chosen of candidatesOf(found, given.at, node.clock.now()))
+    try {
+      return await write(chosen)
+    } catch (error) {
+      if (codeOf(error) !== 'E_CONTENT_NOT_FOUND') throw error
+      found.warnings.push(`The keys or the top listing of the version from ${iso(chosen.at)} are missing.`)
+    }
+  throw new CodedError('E_CONTENT_NOT_FOUND', 'the hosts have no version of the folder that can be read', {
+    hint: ['try again when all nodes of the hosts are running.', ...found.warnings].join(' '),
+  })
 }

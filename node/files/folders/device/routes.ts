@@ -5,6 +5,9 @@
 import { z } from 'zod'
 import { BYTES_TYPE, defineRoute, TAR_TYPE } from '../../../base/http/route.ts'
 import { nothing } from '../../../base/http/shapes.ts'
+import { force } from './key-routes.ts'
+
+export { addFolderKey, listFolderKeys, revokeFolderKey } from './key-routes.ts'
 
 const name = z.string().min(1).max(64).describe('The name or id of the folder')
 const directory = z.string().min(1).max(4096).describe('A directory on the machine of the node')
@@ -40,6 +43,8 @@ const status = folder
       unstored: z.number().describe('Files that no stored version has'),
     }),
     members: z.array(member),
+    olderDevices: z.array(member).optional().describe('The nodes that were last seen with a release before 0.5.0'),
+    warnings: z.array(z.string()).optional(),
     copies: z
       .object({ holders: z.number().describe('Nodes of the home cell that hold everything'), hosts: z.array(copy) })
       .nullable()
@@ -277,7 +282,9 @@ export const removeFolder = defineRoute({
 })
 
 const node = z.string().min(1).max(128).describe('The name or peer id of a node')
-const members = named.extend({ members: z.array(member) }).meta({ id: 'FolderMembers' })
+const members = named
+  .extend({ members: z.array(member), warnings: z.array(z.string()).optional() })
+  .meta({ id: 'FolderMembers' })
 
 export const shareFolder = defineRoute({
   method: 'PUT',
@@ -290,6 +297,7 @@ export const shareFolder = defineRoute({
     node,
     as: role.default('writer').describe('The role of the node'),
     dryRun: z.boolean().optional().describe('Only show which node is meant'),
+    force,
   }),
   answers: { document: members.extend({ peerId: z.string(), dryRun: z.boolean() }) },
 })
@@ -299,8 +307,8 @@ export const unshareFolder = defineRoute({
   path: '/api/v1/folders/{name}/nodes/{node}',
   policy: 'admin',
   subject: [],
-  summary: 'Removes a node from a folder, and makes a new key for later changes.',
-  params: z.strictObject({ name, node }),
+  summary: 'Removes a node and the recovery keys that it issued from a folder, and makes a new key for later changes.',
+  params: z.strictObject({ name, node, force }),
   answers: { document: members },
 })
 
@@ -329,6 +337,14 @@ export const restoreFolder = defineRoute({
   answers: { document: extracted },
 })
 
+const recovered = extracted.extend({
+  host: z.string(),
+  warnings: z.array(z.string()),
+  isComplete: z.boolean().optional().describe('False if a file was skipped, or the hosts lack a part of the folder'),
+  missing: skipped.optional().describe('The files of a newer version that the hosts had no room for'),
+})
+export type Recovered = z.output<typeof recovered>
+
 export const recoverFolder = defineRoute({
   method: 'POST',
   path: '/api/v1/folder-recovery',
@@ -336,5 +352,5 @@ export const recoverFolder = defineRoute({
   subject: [],
   summary: 'Finds a folder at its hosts by its recovery key, and writes its files to a directory.',
   params: z.strictObject({ directory, key: z.string().max(4096).describe('The recovery key'), at }),
-  answers: { document: extracted.extend({ host: z.string(), warnings: z.array(z.string()) }) },
+  answers: { document: recovered },
 })

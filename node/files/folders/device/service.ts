@@ -4,10 +4,12 @@ import { demand, mayAccess } from '../../../base/http/rights.ts'
 import { serve, type Handler } from '../../../base/http/serve.ts'
 import type { Member } from '../format/index.ts'
 import { folderHome } from '../home/feature.ts'
+import { accessStatus, checkAccess } from './access-health.ts'
 import { listFiles, sendFiles, settle } from './browse.ts'
 import type { FolderContents } from './contents.ts'
 import { Folders } from './folders.ts'
 import { checkFolder, checkTrash, measureFolders } from './health.ts'
+import { keyHandlers } from './keys.ts'
 import { pathInFolder } from './paths.ts'
 import { recover, restore, timeOf } from './recovery.ts'
 import * as routes from './routes.ts'
@@ -47,7 +49,7 @@ function reading(folders: Folders): Handler[] {
         conflicts,
         skipped,
         trash: folder.trashed(),
-        members: membersOf(node, folder.vault),
+        ...(await accessStatus(folders.device, folder.vault, signal)),
         copies,
       }
     }),
@@ -59,7 +61,7 @@ function reading(folders: Folders): Handler[] {
       return { name, id, versions: versions.map(({ version, at }) => ({ version, at: new Date(at).toISOString() })) }
     }),
     serve(routes.restoreFolder, ({ params, signal }) => restore(folders, params, signal)),
-    serve(routes.recoverFolder, ({ params, signal }) => recover(node, params, signal)),
+    serve(routes.recoverFolder, ({ params, signal }) => recover(folders.device, params, signal)),
   ]
 }
 
@@ -103,16 +105,17 @@ function changing(folders: Folders): Handler[] {
     })),
     serve(routes.shareFolder, async ({ params, signal }) => {
       const { name, id, vault } = await folders.find(params.name, signal)
-      const { dryRun = false } = params
+      const { dryRun = false, as: role, force } = params
       const peerId = peerIdFor(node, params.node)
       if (dryRun) requireOwner(node, (await vault.open(signal)).version.access)
-      else await setRole(node, vault, { peerId, role: params.as }, signal)
-      return { name, id, peerId, dryRun, members: membersOf(node, vault) }
+      const warnings = dryRun ? [] : await setRole(folders.device, vault, { peerId, role, force }, signal)
+      return { name, id, peerId, dryRun, members: membersOf(node, vault), warnings }
     }),
     serve(routes.unshareFolder, async ({ params, signal }) => {
       const { name, id, vault } = await folders.find(params.name, signal)
-      await setRole(node, vault, { peerId: peerIdFor(node, params.node), role: undefined }, signal)
-      return { name, id, members: membersOf(node, vault) }
+      const removal = { peerId: peerIdFor(node, params.node), role: undefined, force: params.force }
+      const warnings = await setRole(folders.device, vault, removal, signal)
+      return { name, id, members: membersOf(node, vault), warnings }
     }),
     serve(routes.hostFolder, async ({ params, signal }) => {
       const { name, id, vault } = await folders.find(params.name, signal)
@@ -142,9 +145,12 @@ export async function create(node: NodeContext): Promise<RunningFeature<FolderSh
         return id
       },
       share: async (id, peerId, role, signal) =>
-        setRole(node, (await folders.find(id, signal)).vault, { peerId, role }, signal),
+        void (await setRole(folders.device, (await folders.find(id, signal)).vault, { peerId, role }, signal)),
     },
-    handlers: [...reading(folders), ...browsing(folders), ...trashHandlers(folders), ...changing(folders)],
-    checks: () => [...folders.joined].flatMap((folder) => [checkFolder(folder), ...checkTrash(folder)]),
+    handlers: [reading, browsing, trashHandlers, changing, keyHandlers].flatMap((handlersOf) => handlersOf(folders)),
+    checks: async () => [
+      ...[...folders.joined].flatMap((folder) => [checkFolder(folder), ...checkTrash(folder)]),
+      ...(await checkAccess(folders)),
+    ],
   }
 }

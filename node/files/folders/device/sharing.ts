@@ -1,14 +1,20 @@
 /** Sharing and unsharing are commits with one more access list. */
+import { hash } from 'node:crypto'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { memberId } from '../../../../protocols/shared/peer-id.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { identityOf, roleOf, writeAccess, type Access, type Blocks, type Member } from '../format/index.ts'
+import { requireRoom, type NextList } from './list-room.ts'
 import type { FolderStatus } from './routes.ts'
-import type { Vault } from './vault.ts'
+import type { Device, Vault } from './vault.ts'
+
+export const keyIdOf = ({ peerId }: { peerId: string }): string => hash('sha256', peerId).slice(0, 12)
 
 export function membersOf({ membership }: NodeContext, vault: Vault): FolderStatus['members'] {
-  const members = vault.opened?.version.access.members ?? []
-  return members.map(({ peerId, role }) => ({ peerId, name: membership.member(peerId)?.name ?? null, role }))
+  const { members = [], keys = [] } = vault.opened?.version.access ?? {}
+  return members
+    .filter(({ peerId }) => !keys.some((key) => key.peerId === peerId))
+    .map(({ peerId, role }) => ({ peerId, name: membership.member(peerId)?.name ?? null, role }))
 }
 
 function isPeerId(text: string): boolean {
@@ -38,36 +44,65 @@ export function requireOwner({ membership }: NodeContext, access: Access): void 
     })
 }
 
-/** Gives a node a role, or removes it. A removal adds an identity, so that the node cannot read later changes. */
-export async function setRole(
-  node: NodeContext,
+/**
+ * Commits the list that `plan` returns, without the keys whose issuer it lacks. A removal adds an identity, so that
+ * whoever was removed cannot read later changes.
+ *
+ * @param plan - returns undefined if nothing is left to do; on a repeat, the earlier attempt may have landed
+ * @returns warnings for the owner
+ */
+export async function changeAccess(
+  device: Device,
   vault: Vault,
-  { peerId, role }: { peerId: string; role: Member['role'] | undefined },
+  plan: (access: Access, isRepeat: boolean) => NextList | undefined,
   signal: AbortSignal,
-): Promise<void> {
-  const self = node.membership.self.peerId
-  for (;;) {
+): Promise<string[]> {
+  const { node } = device
+  for (let warnings: string[] | undefined; ;) {
     signal.throwIfAborted()
     const { version, keyring } = await vault.open(signal)
     const { access, tree } = version
     requireOwner(node, access)
-    if (roleOf(access, peerId) === role) {
-      if (role !== undefined) return
-      throw new CodedError('E_INVALID_INPUT', `the folder is not shared with ${peerId}`, {
-        hint: '"kairos folder status" lists its nodes',
-      })
-    }
-    if (peerId === self)
-      throw new CodedError('E_FOLDER_DENIED', 'an owner cannot change its own role', {
-        hint: 'make another node an owner, and run the command there',
-      })
-    const others = access.members.filter((member) => member.peerId !== peerId)
-    const members = role === undefined ? others : [...others, { peerId, role }]
-    const keys = role === undefined ? { ...keyring, identities: [identityOf(), ...keyring.identities] } : keyring
+    const next = plan(access, warnings !== undefined)
+    if (next === undefined) return warnings ?? []
+    const orphans = access.keys.filter(({ issuer }) => roleOf(next, issuer) === undefined)
+    const members = next.members.filter(({ peerId }) => !orphans.some((key) => key.peerId === peerId))
+    warnings = [
+      ...(await requireRoom(device, vault.address, version, { ...next, members }, signal)),
+      ...orphans.map((key) => `The recovery key ${keyIdOf(key)} is revoked, because a removed node issued it.`),
+    ]
+    const isRemoval = access.members.some(({ peerId }) => roleOf({ members }, peerId) === undefined)
+    const keys = isRemoval ? { ...keyring, identities: [identityOf(), ...keyring.identities] } : keyring
     const draft = async ({ put }: Blocks) => ({
       access: await writeAccess(put, node.privateKey, access, members, keys),
       tree,
     })
-    if ((await vault.amend(version, draft, signal)) !== undefined) return
+    if ((await vault.amend(version, draft, signal)) !== undefined) return warnings
   }
+}
+
+/** Gives a node a role, or removes it. */
+export function setRole(
+  device: Device,
+  vault: Vault,
+  { peerId, role, force }: { peerId: string; role: Member['role'] | undefined } & Pick<NextList, 'force'>,
+  signal: AbortSignal,
+): Promise<string[]> {
+  const plan = (access: Access, isRepeat: boolean): NextList | undefined => {
+    if (roleOf(access, peerId) === role) {
+      if (role !== undefined || isRepeat) return undefined
+      throw new CodedError('E_INVALID_INPUT', `the folder is not shared with ${peerId}`, {
+        hint: '"kairos folder status" lists its nodes',
+      })
+    }
+    if (peerId === device.node.membership.self.peerId)
+      throw new CodedError('E_FOLDER_DENIED', 'an owner cannot change its own role', {
+        hint: 'make another node an owner, and run the command there',
+      })
+    // The node's release is noted now, because the node may be away when it matters.
+    device.home.releases.of(peerId)
+    const others = access.members.filter((member) => member.peerId !== peerId)
+    return { members: role === undefined ? others : [...others, { peerId, role }], force }
+  }
+  return changeAccess(device, vault, plan, signal)
 }

@@ -1,5 +1,5 @@
 import { counted, humanSize, list, printable, table } from '../../../base/cli/text.ts'
-import type { Extracted, FolderRow, FolderStatus } from './routes.ts'
+import type { Extracted, FolderRow, FolderStatus, Recovered } from './routes.ts'
 
 export const amount = ({ files, bytes }: { files: number; bytes: number }): string =>
   `${counted(files, 'file')}, ${humanSize(bytes)}`
@@ -63,6 +63,7 @@ export function statusText(status: FolderStatus): string {
       'Nodes',
       members.map((member) => `${member.name ?? member.peerId}: ${member.role}`),
     ),
+    ...section('Warnings', status.warnings ?? []),
     ...section('Conflict copies', status.conflicts),
     ...skippedLines(status.skipped),
   ].join('\n')
@@ -72,4 +73,10 @@ export function extractedText(done: Extracted): string {
   const { name, at, directory, version, skipped } = done
   const summary = printable(`Wrote ${amount(done)} of ${name} to ${directory}.`)
   return [summary, `The version is ${version}, from ${at}.`, ...skippedLines(skipped)].join('\n')
+}
+
+export function recoveredText(done: Recovered): string {
+  const missing = (done.missing ?? []).map(({ path, reason }) => `${path}: ${reason}`)
+  const verdict = done.isComplete === false ? ['', 'The recovery is incomplete.'] : []
+  return [extractedText(done), ...section('Missing', missing), ...verdict].join('\n')
 }

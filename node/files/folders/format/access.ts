@@ -12,12 +12,14 @@ import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
 import { sign, verify } from '../../../../protocols/shared/signature.ts'
 import { formatIdentity, identityOf, parseIdentities, type Identity } from './age-keys.ts'
 import { decrypt, derive, encrypt } from './age.ts'
+import { keysAfter, peerIdOfKey, type FurtherKey } from './further-keys.ts'
 import { getFile, invalid, putFile, type Get, type Put } from './unixfs.ts'
 
 const DOMAIN = 'kairos/folder-access/1'
 const NAME_COMMENT = '# folder: '
 const MAX_NODES = 64
-const MAX_LISTS = 256
+/** A host takes the hashes of this many lists. */
+export const MAX_LISTS = 4096
 
 const roles = z.enum(['owner', 'writer', 'reader'])
 export const signed = z.strictObject({ body: bytes(1, 32_768), signer: bytes(32), signature: bytes(64) })
@@ -29,11 +31,13 @@ const list = z.strictObject({
   members: z.array(z.strictObject({ peerId: z.string().max(64), role: roles, sealed: bytes(1, 320) })).max(MAX_NODES),
 })
 const listCodec = defineCodec('access list', 32_768, list)
-const chainCodec = defineCodec('access lists', 8_388_608, z.array(signed).min(1).max(MAX_LISTS))
+const chainCodec = defineCodec('access lists', 16_777_216, z.array(signed).min(1).max(MAX_LISTS))
 
 export interface Member {
   peerId: string
   role: z.infer<typeof roles>
+  /** It marks a further recovery key in the list that adds it. */
+  mark?: string
 }
 
 export interface Keyring {
@@ -51,6 +55,10 @@ export interface Access extends z.infer<typeof list> {
   hashes: string[]
   /** The public key that signed the first list. Hosts find the folder by it. */
   recoveryKey: Uint8Array
+  /** The members that are further recovery keys. */
+  keys: FurtherKey[]
+  /** These keys and the revoked ones. */
+  issued: FurtherKey[]
 }
 
 export function decodeAs<T>(codec: Codec<T>, encoded: Uint8Array): T {
@@ -67,10 +75,21 @@ export const roleOf = ({ members }: { members: readonly Member[] }, peerId: stri
 export const signingKeyOf = (recovery: Identity): Promise<Ed25519PrivateKey> =>
   generateKeyPairFromSeed('Ed25519', derive(recovery.secret, Buffer.alloc(0), 'kairos/folder-recovery/1'))
 
+/** Every version repeats the whole chain, so the chains that were verified last are remembered, by their first signature. */
+const verified = new Map<string, Access>()
+const REMEMBERED_CHAINS = 4
+const REMEMBERED_FROM_LISTS = 8
+
 function verifyChain(cid: string, lists: Access['lists']): Access {
-  const hashes: string[] = []
-  let newest: z.infer<typeof list> | undefined
-  for (const { body, signer, signature } of lists) {
+  const name = hash('sha256', lists[0]!.signature)
+  const known = verified.get(name)
+  const isSame = (one: Access['lists'][number], index: number): boolean =>
+    index < lists.length &&
+    (['body', 'signer', 'signature'] as const).every((field) => Buffer.compare(one[field], lists[index]![field]) === 0)
+  const start = known?.lists.every(isSame) === true ? known : undefined
+  const [hashes, issued] = [[...(start?.hashes ?? [])], new Set(start?.issued)]
+  let newest: (z.infer<typeof list> & Pick<Access, 'keys'>) | undefined = start
+  for (const { body, signer, signature } of lists.slice(hashes.length)) {
     if (!verify(signer, DOMAIN, body, signature)) throw invalid('an access list has a bad signature')
     const next = decodeAs(listCodec, body)
     if (next.previous !== (hashes.at(-1) ?? null)) throw invalid('an access list does not follow the one before it')
@@ -80,9 +99,13 @@ function verifyChain(cid: string, lists: Access['lists']): Access {
       throw invalid('an access list replaces the recovery key')
     // The hash covers the signer, so that nobody else can sign a first list with the same id.
     hashes.push(hash('sha256', Buffer.concat([signer, body])))
-    newest = next
+    newest = { ...next, keys: newest === undefined ? [] : keysAfter(newest, next.members, peerIdOf(signer)) }
+    for (const key of newest.keys) issued.add(key)
   }
-  return { ...newest!, cid, lists, hashes, recoveryKey: lists[0]!.signer }
+  const access = { ...newest!, cid, lists, hashes, recoveryKey: lists[0]!.signer, issued: [...issued] }
+  if (lists.length > REMEMBERED_FROM_LISTS) verified.set(name, access)
+  if (verified.size > REMEMBERED_CHAINS) verified.delete(verified.keys().next().value!)
+  return access
 }
 
 export async function readAccess(get: Get, cid: string): Promise<Access> {
@@ -99,28 +122,45 @@ function recipientOf(peerId: string): Uint8Array {
 export async function writeAccess(
   put: Put,
   signer: Ed25519PrivateKey,
-  before: Pick<Access, 'lists' | 'hashes' | 'recovery'>,
+  before: Pick<Access, 'lists' | 'hashes' | 'recovery'> & Partial<Pick<Access, 'keys'>>,
   members: readonly Member[],
   { name, identities }: Keyring,
 ): Promise<Access> {
   if (members.length > MAX_NODES || before.lists.length >= MAX_LISTS)
-    throw new CodedError('E_FOLDER_LIMIT', `a folder has at most ${MAX_NODES} nodes and ${MAX_LISTS} access lists`)
+    throw new CodedError(
+      'E_FOLDER_LIMIT',
+      `a folder has at most ${MAX_NODES} nodes and further keys, and ${MAX_LISTS} access lists`,
+    )
   const { secret, recipient } = identities[0]!
   const text = Buffer.from([`${NAME_COMMENT}${name}`, ...identities.map(formatIdentity), ''].join('\n'))
+  const further = members
+    .filter(({ peerId, mark }) => mark !== undefined || before.keys?.some((key) => key.peerId === peerId))
+    .map(({ peerId }) => recipientOf(peerId))
   const body = listCodec.encode({
     previous: before.hashes.at(-1) ?? null,
     recovery: before.recovery,
-    keyring: await putFile(put, encrypt(text, [before.recovery, recipient])),
-    members: members.map(({ peerId, role }) => ({ peerId, role, sealed: encrypt(secret, [recipientOf(peerId)]) })),
+    keyring: await putFile(put, encrypt(text, [before.recovery, recipient, ...further])),
+    members: members.map(({ peerId, role, mark }) => ({
+      peerId,
+      role,
+      sealed: encrypt(secret, [recipientOf(peerId)], mark),
+    })),
   })
   const lists = [...before.lists, { body, signer: signer.publicKey.raw, signature: await sign(signer, DOMAIN, body) }]
   return verifyChain(await putFile(put, chainCodec.encode(lists)), lists)
 }
 
 /** Opens the keyring with the recovery key or with the folder's current identity. */
-export async function openKeyring(get: Get, access: Access, key: Identity): Promise<Keyring> {
+async function openKeyring(get: Get, access: Access, key: Identity): Promise<Keyring> {
   const text = decrypt(await getFile(get, access.keyring), [key]).toString()
   return { name: text.slice(NAME_COMMENT.length, text.indexOf('\n')), identities: parseIdentities(text) }
+}
+
+/** Opens the keyring with any recovery key. An older owner encrypts only the sealed identity to a further key. */
+export function openWithKey(get: Get, access: Access, key: Identity): Promise<Keyring> {
+  const peerId = peerIdOfKey(key)
+  const member = access.members.find((listed) => listed.peerId === peerId)
+  return openKeyring(get, access, member === undefined ? key : identityOf(decrypt(member.sealed, [key])))
 }
 
 /** Opens the keyring with a listed node's key, so a device stores no key of the folder. */

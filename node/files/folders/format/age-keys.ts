@@ -46,14 +46,20 @@ export function formatIdentity({ secret }: Pick<Identity, 'secret'>): string {
   return `${PREFIX}1${[...words, ...checksum].map((word) => ALPHABET[word]).join('')}`.toUpperCase()
 }
 
+/** Returns undefined unless the line is one identity with the right checksum. */
+export function identityIn(line: string): Identity | undefined {
+  const words = Array.from(line.toLowerCase().slice(PREFIX.length + 1, -6), (c) => Math.max(0, ALPHABET.indexOf(c)))
+  const secret = Uint8Array.from(regroup(words, 5, 8).slice(0, 32))
+  return secret.length === 32 && formatIdentity({ secret }) === line.toUpperCase() ? identityOf(secret) : undefined
+}
+
 /** Reads a file of identities, one on each line. Empty lines and comments are skipped. */
 export function parseIdentities(text: string): Identity[] {
   const lines = text.split('\n').map((line) => line.trim())
   const keys = lines.filter((line) => line !== '' && !line.startsWith('#'))
   return (keys.length === 0 ? [''] : keys).map((line) => {
-    const words = Array.from(line.toLowerCase().slice(PREFIX.length + 1, -6), (c) => Math.max(0, ALPHABET.indexOf(c)))
-    const secret = Uint8Array.from(regroup(words, 5, 8).slice(0, 32))
-    if (secret.length === 32 && formatIdentity({ secret }) === line.toUpperCase()) return identityOf(secret)
+    const identity = identityIn(line)
+    if (identity !== undefined) return identity
     throw new CodedError('E_FOLDER_KEY', 'the key is incomplete or has a typing mistake', {
       hint: 'a recovery key is one line of 74 characters that begins with AGE-SECRET-KEY-1',
     })

@@ -54,7 +54,8 @@ function chunkNonce(index: number, isLast: boolean): Buffer {
   return nonce
 }
 
-export function encrypt(plain: Uint8Array, recipients: readonly Uint8Array[]): Buffer {
+/** @param mark - the arguments of a first stanza that has no body */
+export function encrypt(plain: Uint8Array, recipients: readonly Uint8Array[], mark?: string): Buffer {
   const fileKey = crypto.randomBytes(16)
   const stanzas = recipients.map((recipient) => {
     const { privateKey, publicKey } = crypto.generateKeyPairSync('x25519')
@@ -62,6 +63,7 @@ export function encrypt(plain: Uint8Array, recipients: readonly Uint8Array[]): B
     const body = seal(wrappingKey(sharedSecret(privateKey, recipient), share, recipient), ZERO_NONCE, fileKey)
     return `-> X25519 ${base64(share)}\n${base64(Buffer.concat(body))}\n`
   })
+  if (mark !== undefined) stanzas.unshift(`-> ${mark}\n\n`)
   const header = `${INTRO}\n${stanzas.join('')}---`
   const nonce = crypto.randomBytes(16)
   const key = derive(fileKey, nonce, 'payload')

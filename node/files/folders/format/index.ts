@@ -1,7 +1,8 @@
 // The stored form of a folder.
 export {
+  MAX_LISTS,
   openAsNode,
-  openKeyring,
+  openWithKey,
   roleOf,
   signingKeyOf,
   writeAccess,
@@ -9,7 +10,9 @@ export {
   type Keyring,
   type Member,
 } from './access.ts'
-export { formatIdentity, identityOf, parseIdentities } from './age-keys.ts'
+export { formatIdentity, identityOf } from './age-keys.ts'
+export { bindingOf, markOf, peerIdOfKey } from './further-keys.ts'
+export { findKeys, formatKeys } from './key-text.ts'
 export type { FileEntry, Piece } from './listing.ts'
 export { readPieces, writePieces } from './pieces.ts'
 export { Tree, type TreeChange } from './tree.ts'

@@ -1,6 +1,6 @@
 /** The encrypted directories of a version. A wide directory is split into parts, so that an edit rewrites little. */
 import { hash } from 'node:crypto'
-import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import type { Keyring } from './access.ts'
 import { decrypt, encrypt } from './age.ts'
 import { decodeListing, encodeListing, isName, type Entry, type FileEntry, type Listing, type Part } from './listing.ts'
@@ -73,8 +73,11 @@ export class Tree {
     this.#keyring = keyring
   }
 
-  /** @throws {CodedError} E_FOLDER_INVALID, E_FOLDER_KEY */
-  async list(directory: string): Promise<[name: string, entry: Entry][]> {
+  /**
+   * @param onLost - if given, a part that cannot be fetched is left out, and this receives the number of its files
+   * @throws {CodedError} E_FOLDER_INVALID, E_FOLDER_KEY
+   */
+  async list(directory: string, onLost?: (files: number) => void): Promise<[name: string, entry: Entry][]> {
     const found: [string, Entry][] = []
     const visit = async (cid: string, prefix: string): Promise<void> => {
       const { entries, parts } = await this.#read(cid)
@@ -84,9 +87,15 @@ export class Tree {
         throw invalid('a listing has a misplaced part')
       if (found.length + entries.size > MAX_ENTRIES) throw invalid('a listing has too many entries')
       found.push(...entries)
-      if (prefix === '') await Promise.all(Array.from(parts, ([digit, part]) => visit(part.cid, digit)))
-      else for (const [digit, part] of parts) await visit(part.cid, prefix + digit)
+      if (prefix === '') await Promise.all(Array.from(parts, ([digit, part]) => visitPart(part, digit)))
+      else for (const [digit, part] of parts) await visitPart(part, prefix + digit)
     }
+    let lost = 0
+    const visitPart = ({ cid, files }: Part, prefix: string): Promise<void> =>
+      visit(cid, prefix).catch((error: unknown) => {
+        if (onLost === undefined || codeOf(error) !== 'E_CONTENT_NOT_FOUND' || ++lost > MAX_ENTRIES) throw error
+        onLost(files)
+      })
     await visit(directory, '')
     return found
   }

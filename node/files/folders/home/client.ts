@@ -90,7 +90,10 @@ function answerIn<Op extends keyof FolderAnswers>(answers: Partial<FolderAnswers
   return answer as FolderAnswers[Op]
 }
 
-export function createClient(node: NodeContext, server: HomeServer | undefined): Omit<FolderHome, 'isSharedWith'> {
+export function createClient(
+  node: NodeContext,
+  server: HomeServer | undefined,
+): Omit<FolderHome, 'isSharedWith' | 'releases' | 'hosted'> {
   const home = new HomeCalls(node, server)
   // The home cell drops a node's commit when the node sends another, so the loop and the verbs take turns.
   const commits = new KeyedLock()

@@ -14,6 +14,12 @@ export const folderHome = defineFeature<FolderHome>({
         ['VERSION', 0, (row) => row.at('version').text()],
       ],
     },
+    'hosted-folders': {
+      columns: [
+        ['STATE', 8, (row) => row.at('state').text()],
+        ['VERSION', 0, (row) => row.at('version').text()],
+      ],
+    },
   },
   service: () => import('./service.ts'),
   onDemand: { paths: [], maps: ['folders'] },

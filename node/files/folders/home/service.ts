@@ -3,11 +3,15 @@ import { folderAnswerCodec, FOLDERS } from '../../../../protocols/folders/index.
 import { serveCalls } from '../../../../protocols/shared/call.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { RunningFeature } from '../../../base/host/feature.ts'
+import type { Finding } from '../../../base/host/findings.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import type { ScheduledTasks } from '../../../base/host/scheduler.ts'
+import type { CellState } from '../../../mesh/cell/index.ts'
 import { createClient } from './client.ts'
-import { folders } from './commands.ts'
+import { folderRoles, folders } from './commands.ts'
+import { HostedVersions } from './hosted.ts'
 import { foldersOf } from './records.ts'
+import { Releases } from './releases.ts'
 import { HomeServer } from './server.ts'
 import { SharedBlocks } from './shared-blocks.ts'
 import type { FolderHome } from './types.ts'
@@ -16,12 +20,27 @@ import { Upkeep } from './upkeep.ts'
 const UPKEEP_EVERY_MS = 2000
 
 export function create(node: NodeContext): RunningFeature<FolderHome> {
-  const { cellState: cell, network, membership } = node
-  if (cell === undefined)
-    return {
-      provides: { ...createClient(node, undefined), isSharedWith: async () => false },
-      answers: { async *folders() {} },
-    }
+  const releases = new Releases(node)
+  // The network ends with the node, as this feature does.
+  node.network.events.on('status', releases.onStatus)
+  if (node.cellState !== undefined) return onFullNode(node, node.cellState, releases)
+  return {
+    provides: { ...createClient(node, undefined), releases, hosted: async () => [], isSharedWith: async () => false },
+    answers: { async *folders() {}, async *'hosted-folders'() {} },
+  }
+}
+
+function checkDevices({ tree }: CellState, releases: Releases): Finding[] {
+  return folderRoles
+    .entries(tree)
+    .flatMap(([id, roles]) => releases.check(id, Object.values(roles).flat()))
+    .toArray()
+}
+
+function onFullNode(node: NodeContext, cell: CellState, releases: Releases): RunningFeature<FolderHome> {
+  const { network, membership } = node
+  const versions = new HostedVersions(node)
+  const hosted: FolderHome['hosted'] = (keys, signal) => versions.find(keys, undefined, signal)
   const stopped = new AbortController()
   const shared = new SharedBlocks(node, stopped.signal)
   const isSharedWith = shared.isSharedWith.bind(shared)
@@ -37,7 +56,7 @@ export function create(node: NodeContext): RunningFeature<FolderHome> {
     }
   }
   return {
-    provides: { ...createClient(node, server), isSharedWith },
+    provides: { ...createClient(node, server), releases, hosted, isSharedWith },
     async start() {
       await serveCalls(
         network.libp2p,
@@ -61,10 +80,13 @@ export function create(node: NodeContext): RunningFeature<FolderHome> {
       await upkeep.idle()
     },
     answers: {
+      async *'hosted-folders'({ key, further }, { peer, signal }) {
+        if (key !== undefined) yield* await versions.find([key, further].map(String), peer?.toString(), signal)
+      },
       async *folders(_params, { peer }) {
         yield* foldersOf(cell.tree, peer?.toString() ?? membership.self.peerId)
       },
     },
-    checks: () => upkeep.checks(),
+    checks: () => [...upkeep.checks(), ...checkDevices(cell, releases)],
   }
 }

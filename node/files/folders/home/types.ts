@@ -1,5 +1,7 @@
 import type { CID } from 'multiformats/cid'
 import type { FolderAnswers } from '../../../../protocols/folders/index.ts'
+import type { HostedRow } from './hosted.ts'
+import type { Releases } from './releases.ts'
 
 /** A folder's id and the name of its home cell. */
 export interface FolderAddress {
@@ -44,6 +46,9 @@ export interface FolderHome {
   remove(folder: FolderAddress, signal: AbortSignal): Promise<void>
   /** Returns the folders of a cell that list this node. */
   list(cell: string, signal: AbortSignal): Promise<(FolderAddress & { version: string; peerId: string })[]>
+  releases: Releases
+  /** Returns the versions that this node keeps as a host under any of these public keys. */
+  hosted(keys: readonly string[], signal: AbortSignal): Promise<HostedRow[]>
   /** Tells whether a block belongs to a folder that lists this peer. */
   isSharedWith(peerId: string, cid: CID): Promise<boolean>
 }

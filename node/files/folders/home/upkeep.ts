@@ -8,6 +8,7 @@ import { beginPeriod, claimsOn } from '../../pins/index.ts'
 import { readVersion } from '../format/index.ts'
 import { folders, type Folder } from './commands.ts'
 import { getterOf } from './commits.ts'
+import { versionOfRoot } from './hosted.ts'
 import { changeFolder, RETENTION_MS, rootsOf, subjectOf, tipsOf, type Proposer } from './records.ts'
 import { checkpointOf, releasesOf } from './retention.ts'
 
@@ -130,11 +131,16 @@ export class Upkeep {
     const { version, hosts } = folder
     await this.#releaseHosts(id, hosts, signal)
     if (hosts.length === 0) return true
-    const { access, sequence } = await readVersion(getterOf(this.#node, id, signal), version, id)
+    const get = getterOf(this.#node, id, signal)
+    const headOf = async (cid: string) => {
+      const { access, sequence } = await readVersion(get, cid, id)
+      return { key: access.recoveryKey, version: cid, lists: access.hashes, sequence }
+    }
     const wanted = {
       subject: subjectOf(id),
       roots: tipsOf(rootsOf(tree, id)).map(({ cid }) => cid),
-      head: { key: access.recoveryKey, version, lists: access.hashes, sequence },
+      head: await headOf(version),
+      headAt: async (root: string) => headOf((await versionOfRoot(root, get)).version),
     }
     const guest = await this.#node.load(hosting)
     const states = hosts.map(async ({ host, version: had }) => {

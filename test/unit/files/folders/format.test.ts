@@ -47,9 +47,9 @@ describe('the versions of a folder', () => {
   it('open with the recovery key and with each listed node’s key, and with no other', async () => {
     const { get, first, reader, recovery } = await folder()
     const { access } = await readVersion(get, first.cid, first.id)
-    assert.equal((await format.openKeyring(get, access, recovery)).name, 'photos')
+    assert.equal((await format.openWithKey(get, access, recovery)).name, 'photos')
     assert.equal((await openAsNode(get, access, reader)).name, 'photos')
-    await assert.rejects(format.openKeyring(get, access, identityOf()), { code: 'E_FOLDER_KEY' })
+    await assert.rejects(format.openWithKey(get, access, identityOf()), { code: 'E_FOLDER_KEY' })
     await assert.rejects(openAsNode(get, access, await generateKeyPair('Ed25519')), { code: 'E_FOLDER_DENIED' })
   })
 

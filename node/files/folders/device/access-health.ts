@@ -1,0 +1,55 @@
+/** Reports what an owner should change about who has a folder: older devices, and keys of removed nodes. */
+import { warning, type Finding } from '../../../base/host/findings.ts'
+import { roleOf } from '../format/index.ts'
+import { WHY_UPGRADE } from '../home/releases.ts'
+import type { Folders } from './folders.ts'
+import type { FolderStatus } from './routes.ts'
+import { keyIdOf, membersOf } from './sharing.ts'
+import type { Device, Vault } from './vault.ts'
+
+/** Alerts run the checks all the time, and a device may be away for months. */
+const CONTACT_AGAIN_MS = 3_600_000
+
+/** An owner of an older release removes a node without the keys that it issued. */
+function checkKeys({ opened, address }: Vault): Finding[] {
+  const [access, id] = [opened?.version.access, address.id.slice(0, 12)]
+  const orphans = access?.keys.filter(({ issuer }) => roleOf(access, issuer) === undefined) ?? []
+  return orphans
+    .map(keyIdOf)
+    .map((key) =>
+      warning(
+        'folder keys',
+        `a removed node issued the recovery key ${key}, which still opens folder ${id}`,
+        `run \`kairos folder key revoke ${id} ${key}\` on a device that owns it`,
+      ),
+    )
+}
+
+export async function accessStatus(
+  { node, home }: Device,
+  vault: Vault,
+  signal: AbortSignal,
+): Promise<Pick<FolderStatus, 'members' | 'olderDevices' | 'warnings'>> {
+  const members = membersOf(node, vault)
+  await home.releases.contact(
+    members.map(({ peerId }) => peerId),
+    signal,
+  )
+  const olderDevices = members.filter(({ peerId }) => home.releases.of(peerId) === 'older')
+  const warnings = [
+    ...olderDevices.map(({ name, peerId }) => `upgrade ${name ?? peerId}: ${WHY_UPGRADE}`),
+    ...checkKeys(vault).map(({ message, remedy }) => `${message}; ${remedy}`),
+  ]
+  return { members, olderDevices, warnings }
+}
+
+export async function checkAccess({ device: { node, home }, joined }: Folders): Promise<Finding[]> {
+  const check = async ({ vault }: { vault: Vault }): Promise<Finding[]> => {
+    const devices = membersOf(node, vault).map(({ peerId }) => peerId)
+    await home.releases.contact(devices, AbortSignal.timeout(1000), CONTACT_AGAIN_MS)
+    // A full node names the older devices of all folders of its own cell anyway.
+    const isHome = node.cellState !== undefined && vault.address.cell === node.membership.self.cell
+    return [...(isHome ? [] : home.releases.check(vault.address.id, devices)), ...checkKeys(vault)]
+  }
+  return (await Promise.all(Array.from(joined, check))).flat()
+}

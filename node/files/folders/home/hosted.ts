@@ -1,0 +1,90 @@
+/** Tells a recovery what this cell holds as a host, beyond the heads that it has confirmed under first keys. */
+import * as dagCbor from '@ipld/dag-cbor'
+import { CID } from 'multiformats/cid'
+import { z } from 'zod'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { TokenBuckets } from '../../../../protocols/shared/token-bucket.ts'
+import type { NodeContext } from '../../../base/host/node-context.ts'
+import { hostedFolders, outlineIn } from '../../hosting/index.ts'
+import { readVersion, type Get } from '../format/index.ts'
+
+const SEARCHES = { burst: 30, ratePerSecond: 0.5 }
+const VERSIONS_OF_FOLDER = 3
+const BLOCK_MS = 3000
+
+/** A `held` version is whole. The host had no room for a `lacking` one. `cell` is the guest. */
+export const hostedRow = z.object({
+  state: z.enum(['held', 'lacking']),
+  cell: z.string().max(64),
+  version: z.string().max(128),
+  sequence: z.int(),
+})
+export type HostedRow = z.output<typeof hostedRow>
+
+type HostedFolder = ReturnType<typeof hostedFolders>[number]
+
+interface Summary {
+  roots: string
+  /** The public recovery key in hexadecimal, and the peer ids of all further keys that the folder has had. */
+  keys: Set<string>
+  rows: HostedRow[]
+}
+
+const delta = z.object({ version: z.string().max(128), at: z.number() })
+
+/** Returns the version that a root completes or outlines. A host takes roots in their order, so it has those before it. */
+export async function versionOfRoot(
+  root: string,
+  get: Get,
+): Promise<{ version: string; at: number; sequence?: number }> {
+  const cid = CID.parse(root)
+  if (cid.code !== dagCbor.code) return { version: root, at: 0 }
+  const decoded = dagCbor.decode(await get(cid))
+  const outline = outlineIn(decoded)
+  return outline ? { version: outline.lacks, at: Number.MAX_VALUE, sequence: outline.sequence } : delta.parse(decoded)
+}
+
+export class HostedVersions {
+  readonly #node: NodeContext
+  readonly #searches = new TokenBuckets(1024)
+  readonly #summaries = new Map<string, Summary>()
+
+  constructor(node: NodeContext) {
+    this.#node = node
+  }
+
+  /** It reads the state as this node has it, because a recovery must not depend on a quorum. */
+  async find(keys: readonly string[], asker: string | undefined, signal: AbortSignal): Promise<HostedRow[]> {
+    if (asker !== undefined && !this.#searches.take(asker, SEARCHES, performance.now()))
+      throw new CodedError('E_HOST_BUSY', 'too many searches in this minute')
+    const all = new Map(hostedFolders(this.#node.cellState!.tree).map((one) => [`${one.cell}/${one.subject}`, one]))
+    for (const name of this.#summaries.keys()) if (!all.has(name)) this.#summaries.delete(name)
+    const rows = []
+    for (const [name, folder] of all) {
+      const known = this.#summaries.get(name)
+      const summary = known?.roots === folder.roots.join() ? known : await this.#summarize(folder, signal)
+      if (summary.keys.size > 0) this.#summaries.set(name, summary)
+      if (keys.some((key) => summary.keys.has(key))) rows.push(...summary.rows)
+    }
+    return rows
+  }
+
+  async #summarize({ cell, roots }: HostedFolder, signal: AbortSignal): Promise<Summary> {
+    const fetch = this.#node.content.fetching()
+    const get: Get = (cid) => fetch(cid, AbortSignal.any([signal, AbortSignal.timeout(BLOCK_MS)]))
+    const summary: Summary = { roots: roots.join(), keys: new Set(), rows: [] }
+    const found = []
+    for (const root of roots) found.push(await versionOfRoot(root, get).catch(() => []))
+    const newest = found.flat().sort((a, b) => b.at - a.at)
+    for (const { version, sequence } of newest.slice(0, VERSIONS_OF_FOLDER)) {
+      const read = await readVersion(get, version).catch(() => undefined)
+      if (sequence !== undefined) summary.rows.push({ state: 'lacking', cell, version, sequence })
+      else if (read !== undefined) summary.rows.push({ state: 'held', cell, version, sequence: read.sequence })
+      if (read === undefined) continue
+      summary.keys.add(Buffer.from(read.access.recoveryKey).toString('hex'))
+      for (const { peerId } of read.access.issued) summary.keys.add(peerId)
+    }
+    signal.throwIfAborted()
+    return summary
+  }
+}

@@ -1,0 +1,80 @@
+import assert from 'node:assert/strict'
+import { randomBytes } from 'node:crypto'
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { Checkout } from '../../helpers/checkout.ts'
+import { eventually, Stage, type RunningProcess } from '../../helpers/processes.ts'
+
+const PROFILE = ['--profile', 'test', '-q']
+
+// The node old is the host, and also a device that owns the folder.
+describe('a folder with a device and a host of release 1d45bbe', function () {
+  this.timeout(240_000)
+  let checkout: Checkout | undefined
+  let stage: Stage
+  let old: RunningProcess
+  const folder = (node: string, ...args: string[]) => stage.json(node, ['folder', ...args])
+  const status = (node: string) => folder(node, 'status', 'photos', '--wait')
+  const copyIs = (state: string) =>
+    eventually(`the copy is ${state}`, async () => (await status('new')).copies?.hosts[0].state === state)
+  const allow = (space: string) =>
+    eventually(
+      'the host makes room',
+      async () => (await stage.kairos('old', ['host', 'allow', 'alpha', '--space', space])).code === 0,
+    )
+  const recover = (node: string, to: string, key: string) =>
+    folder(node, 'recover', stage.path(to), '--key', stage.path(key))
+
+  before(async function () {
+    checkout = await Checkout.of('1d45bbe')
+    if (checkout === undefined) return this.skip()
+    stage = await Stage.open()
+    await stage.did('old', ['init', '--name', 'old', '--cell', 'beta', ...PROFILE], { bin: checkout.bin })
+    old = await stage.runApart('old', [], { bin: checkout.bin })
+    const ticket = (await stage.did('old', ['invite', '--cell', 'alpha', '-q'])).trim()
+    await stage.did('new', ['join', ticket, '--name', 'new', '--profile', 'test'])
+    await stage.run('new')
+    const { peerId } = await stage.json('new', ['id'])
+    await stage.did('old', `validator move operator --name alpha --cell alpha --weight 1 --member ${peerId}`.split(' '))
+    await eventually('the cell alpha runs', async () => (await stage.kairos('new', ['pin', 'ls'])).code === 0)
+    mkdirSync(stage.path('photos'))
+  })
+  after(async () => {
+    await stage?.close()
+    await checkout?.remove()
+  })
+
+  it('comes back in part from the old host when that is full', async () => {
+    // These directories have enough blocks to fill the folder's first root.
+    for (let index = 0; index < 500; index++) mkdirSync(stage.path('photos', `empty-${index}`))
+    writeFileSync(stage.path('photos', 'note'), 'text')
+    await folder('new', 'add', stage.path('photos'), '--key-file', stage.path('first.key'))
+    await status('new')
+    writeFileSync(stage.path('photos', 'film'), randomBytes(1_100_000))
+    await status('new')
+    await allow('1MiB')
+    await folder('new', 'hosts', 'photos', '--with', 'beta')
+    await copyIs('full')
+    assert.equal((await recover('old', 'part', 'first.key')).files, 1)
+    await allow('10MiB')
+  })
+
+  it('has a further key that the old node reads past, and keeps when it changes the folder’s key', async () => {
+    await folder('new', 'key', 'add', 'photos', '--key-file', stage.path('spare.key'))
+    await folder('new', 'share', 'photos', 'old', '--as', 'owner')
+    for (const verb of ['share', 'unshare'])
+      await folder('old', verb, 'photos', '12D3KooWGY9AZNG7NvzhyXexk6x1LuLhcqVZZns8yPsTJUPKuEnY')
+    writeFileSync(stage.path('photos', 'later'), 'under the new key')
+    await copyIs('held')
+    assert.equal((await recover('new', 'part', 'spare.key')).files, 3)
+    assert.equal(readFileSync(stage.path('part', 'later'), 'utf8'), 'under the new key')
+    assert.equal((await folder('old', 'restore', 'photos', 'later', '--to', stage.path('read'))).files, 1)
+  })
+
+  it('names the old device and the reason, also while it is away, until it is upgraded', async () => {
+    await old.stop()
+    assert.match(await stage.did('new', ['folder', 'status', 'photos']), /upgrade old: .*can delete files/)
+    assert.match((await stage.kairos('new', ['doctor', '--json'])).stdout, /older devices \(old\): .*can delete files/)
+    await stage.run('old')
+    await eventually('the upgrade is noticed', async () => (await status('new')).olderDevices.length === 0)
+  })
+})
