@@ -4,7 +4,7 @@ import type { CommitCertificate, Equivocation, Validator } from '../../wasm/bft/
 import type { Application, ProposedBlock } from '../bft/ports.ts'
 import { applyBlock, forgetBlock, openBlock, rememberBlock, type OpenedBlock } from './block.ts'
 import { buildBlock, witnessesFor } from './build-block.ts'
-import { extensionFor, witnessesOf } from './certificate.ts'
+import { extensionFor, medianTime, witnessesOf } from './certificate.ts'
 import { certificateCodec, extensionCodec } from './certificate-codec.ts'
 import { checkBlock, type EpochPorts } from './check-block.ts'
 import { plain } from './final.ts'
@@ -80,12 +80,14 @@ export class EpochApplication implements Application {
   readonly #ports: EpochPorts
   #state: MeshState
   #certificate: CommitCertificate | null
+  /** The time of this validator's latest precommit at each of the last two heights. */
+  readonly #votedAt = new Map<number, number>()
 
   constructor(init: ApplicationInit) {
     this.#init = init
     this.#state = init.state
     this.#certificate = init.certificate
-    this.reports = new ReportPool(init.state, init.ports.openReport)
+    this.reports = new ReportPool(init.state, init.ports.openReport, init.now)
     this.pending = new PendingPool(init.state, init.ports)
     // Reports in the pool were checked when they came in.
     const openReport: EpochPorts['openReport'] = (bytes, digest) =>
@@ -127,6 +129,7 @@ export class EpochApplication implements Application {
     if (lastValidators.length !== 1 || !equalBytes(vote.validator, own)) return
     const witnesses = witnessesOf(this.#certificate, lastValidators, reporters.length)
     if (witnesses && this.reports.missing(namedBy(witnesses, this.#state)).length === 0) return
+    this.#votedAt.set(this.height, this.#decidedAt())
     const bytes = extensionCodec.encode({ time: this.#init.now(), reports: [] })
     const signature = await sign(extensionBody(mesh, { ...this.#certificate, validator: own, extension: bytes }))
     this.#certificate = { ...this.#certificate, signatures: [{ ...vote, extension: { bytes, signature } }] }
@@ -163,7 +166,18 @@ export class EpochApplication implements Application {
   }
 
   extension(): Uint8Array {
-    return this.reports.extension(this.#init.now())
+    const now = this.#init.now()
+    this.#votedAt.set(this.height + 1, now)
+    return this.reports.extension(now, this.#decidedAt())
+  }
+
+  /** When the last epoch was decided. This validator's own vote comes first, because the other clocks may differ. */
+  #decidedAt(): number {
+    const { height, time, lastValidators, reporters } = this.#state
+    const own = this.#votedAt.get(height)
+    if (own !== undefined) return own
+    const witnesses = this.#certificate && witnessesOf(this.#certificate, lastValidators, reporters.length)
+    return Math.max(time, medianTime(witnesses ?? []))
   }
 
   isExtension(_validator: Uint8Array, bytes: Uint8Array): boolean {
@@ -234,6 +248,7 @@ export class EpochApplication implements Application {
   #enter(state: MeshState, block: OpenedBlock, certificate: CommitCertificate): void {
     this.#state = state
     this.#certificate = certificate
+    for (const height of this.#votedAt.keys()) if (height < state.height) this.#votedAt.delete(height)
     this.reports.enter(state, block.reports)
     this.pending.enter(state, block)
     this.#init.onFinal?.({ block, certificate }, state)

@@ -25,8 +25,13 @@ export function isQuiet(policy: Pace): boolean {
  * any change counts.
  */
 export function hasMoved(from: ComplexQ30, to: ComplexQ30, policy: Policy): boolean {
+  if (!hasSummaries(policy) || !isQuiet(policy)) return from[0] !== to[0] || from[1] !== to[1]
+  return isDistinct(from, to, policy)
+}
+
+/** Whether two values of T are too far apart for one to stand for the other. */
+export function isDistinct(from: ComplexQ30, to: ComplexQ30, policy: Pick<Policy, 'collapseThreshold'>): boolean {
   const distance = Math.hypot(to[0] - from[0], to[1] - from[1])
-  if (!hasSummaries(policy) || !isQuiet(policy)) return distance > 0
   const isCollapsed = ([re, im]: ComplexQ30): boolean => re * re + im * im >= policy.collapseThreshold * ONE
   return distance >= MIN_MOVE || isCollapsed(from) !== isCollapsed(to)
 }

@@ -3,6 +3,7 @@ import { compareBytes } from '../light/bytes.ts'
 import { maxNames } from './certificate.ts'
 import { extensionCodec } from './certificate-codec.ts'
 import { hex } from './cid.ts'
+import { isRepeated, maxAgeMs, type Heard } from './freshness.ts'
 import { MAX_REPORT_BYTES, MAX_TIME } from './limits.ts'
 import { reportersAfter, type Named, type OpenedReport, type OpenReport } from './reports.ts'
 import { countsSites, hasSummaries, knowsSites } from './sites.ts'
@@ -20,8 +21,10 @@ const EPOCHS_AFTER = 2
 const MAX_OF_AUTHOR = 2
 /** Validators wait for a member that has reported for one of this many latest final epochs. */
 const LATELY_EPOCHS = 2
+/** The period of a report that states none. */
+const LONGEST_PERIOD_MS = 60_000
 
-interface Held extends OpenedReport {
+interface Held extends OpenedReport, Heard {
   readonly bytes: Uint8Array
   readonly digest: Uint8Array
 }
@@ -37,6 +40,7 @@ interface Epoch {
  */
 export class ReportPool {
   readonly #open: OpenReport
+  readonly #now: () => number
   readonly #summaries: SummaryPool
   #state: MeshState
   /** whose reports of the epoch that is decided now are named */
@@ -51,7 +55,9 @@ export class ReportPool {
   /** The highest epoch of each member's reports, by key in hex. Reports that were too late for their block count too. */
   readonly #latest = new Map<string, number>()
 
-  constructor(state: MeshState, open: OpenReport) {
+  /** @param now - the clock that dates this validator's votes. Without one, nothing ages. */
+  constructor(state: MeshState, open: OpenReport, now: () => number = () => 0) {
+    this.#now = now
     this.#state = state
     this.#open = open
     this.#summaries = new SummaryPool(state)
@@ -77,20 +83,29 @@ export class ReportPool {
   }
 
   /**
-   * Takes a report in, its signature and numbers checked here unless the caller has.
+   * Takes a report in, its signature and numbers checked here unless the caller has. A repeated report becomes fresh again.
    *
    * @returns a code when it is not: `E_REPORT_KNOWN` for one that is here, or a third of its author
    */
   put(bytes: Uint8Array, checked?: OpenedReport): string | undefined {
+    return this.#put(bytes, checked, this.#now())
+  }
+
+  #put(bytes: Uint8Array, checked: OpenedReport | undefined, heardAt: number): string | undefined {
     if (bytes.byteLength > MAX_REPORT_BYTES && !isSummary(bytes)) return 'E_REPORT_MALFORMED'
     const digest = sha256(bytes)
     const name = hex(digest)
-    if (this.find(name) !== undefined) return 'E_REPORT_KNOWN'
+    const known = this.find(name)
+    if (known !== undefined) {
+      if (heardAt > -Infinity) this.#repeated(known, heardAt)
+      return 'E_REPORT_KNOWN'
+    }
     const report = checked ?? this.#open(bytes, name)
     if (report === undefined) return 'E_REPORT_MALFORMED'
     if (!this.#isTimely(report.epoch)) return 'E_REPORT_EPOCH'
     const { summary } = report
-    if (summary !== undefined) return this.#summaries.put({ ...report, summary, bytes, digest }, this.#wanted.has(name))
+    if (summary !== undefined)
+      return this.#summaries.put({ ...report, summary, bytes, digest, heardAt }, this.#wanted.has(name))
     // Validators of earlier releases would refuse a block with such a report, so it must not be named.
     if (report.omega !== undefined && !knowsSites(this.#state)) return 'E_REPORT_EPOCH'
     const author = hex(report.author)
@@ -100,18 +115,28 @@ export class ReportPool {
     const { byDigest, byAuthor } = this.#epoch(report.epoch)
     const others = byAuthor.get(author) ?? []
     if (others.length >= MAX_OF_AUTHOR && !this.#wanted.has(name)) return 'E_REPORT_KNOWN'
-    const held = { ...report, bytes, digest }
+    const held = { ...report, bytes, digest, heardAt }
     byDigest.set(name, held)
     byAuthor.set(author, [...others, held])
     return undefined
   }
 
-  /** Takes in a report that one of this validator's own votes named before a restart. */
+  #repeated(held: Held, heardAt: number): void {
+    held.heardAt = heardAt
+    // A summary that is kept only for a vote may now be the best one again.
+    const summary = this.#summaries.find(hex(held.digest))
+    if (summary !== undefined) this.#summaries.put(summary, false)
+  }
+
+  /**
+   * Takes in a report that one of this validator's own votes named before a restart. A block may have to carry it, but no
+   * new vote names it until it is repeated.
+   */
   restore(bytes: Uint8Array): void {
     const name = hex(sha256(bytes))
     if (isSummary(bytes)) this.#wanted = new Set([...this.#wanted, name])
     this.#summaries.keep(name)
-    this.put(bytes)
+    this.#put(bytes, undefined, -Infinity)
   }
 
   /** @param digest - sha-256 of the envelope, in hex */
@@ -131,16 +156,23 @@ export class ReportPool {
     })
   }
 
-  /** What this validator's precommit of the next height says. */
-  extension(time: number): Uint8Array {
-    const reports = hasSummaries(this.#state.policy) ? this.#summaries.names() : this.#names()
+  /**
+   * What this validator's precommit of the next height says.
+   *
+   * @param openedAt - when the last epoch was decided. A summary has no date, so its reports may be as old as that.
+   */
+  extension(time: number, openedAt = time): Uint8Array {
+    const { policy } = this.#state
+    const summaries = () => (time - openedAt > maxAgeMs(policy) ? [] : this.#summaries.names(this.#now()))
+    const reports = hasSummaries(policy) ? summaries() : this.#names(this.#now())
     return extensionCodec.encode({ time: Math.min(Math.max(0, Math.floor(time)), MAX_TIME), reports })
   }
 
-  #names(): Extension['reports'] {
+  #names(now: number): Extension['reports'] {
     const held = this.#epochs.get(this.#state.height + 1)?.byAuthor
     const digests = this.#reporters.map(({ key }) =>
       (held?.get(hex(key)) ?? [])
+        .filter((one) => isRepeated(one, one.periodMs ?? LONGEST_PERIOD_MS, now))
         .slice(0, MAX_OF_AUTHOR)
         .map(({ digest }) => digest)
         .sort(compareBytes),

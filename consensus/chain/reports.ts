@@ -18,6 +18,8 @@ export interface OpenedReport {
   readonly t: ComplexQ30
   /** ω in rad/s. A report of version 1 has none. */
   readonly omega?: number
+  /** How often the author repeats the report while its epoch lasts. */
+  readonly periodMs?: number
   /** Present if the envelope is a cell's summary, which takes the place of its sites' reports. */
   readonly summary?: SignedSummary
 }

@@ -1,6 +1,7 @@
 import { sha256 } from '../../protocols/shared/sha256.ts'
 import { compareBytes } from '../light/bytes.ts'
 import { hex } from './cid.ts'
+import { STALE_PERIODS } from './freshness.ts'
 import { MAX_RHYTHMS } from './limits.ts'
 import { compareSiteReports, merkleRoot, type Roster, type SiteReport } from './summary.ts'
 
@@ -8,8 +9,6 @@ import { compareSiteReports, merkleRoot, type Roster, type SiteReport } from './
 const MAX_OF_SITE = 2
 /** The limit for reports that proposals name, since each member may have received other ones from such a site. */
 const MAX_PROPOSED_OF_SITE = 8
-/** A report is left out when its site has not repeated it for this many of its periods. */
-const STALE_PERIODS = 3
 /** A member waits for a site that has reported for one of this many latest final epochs. */
 const LATELY_EPOCHS = 2
 
@@ -32,6 +31,11 @@ export class SiteReports {
   readonly #epochs = new Map<number, Map<string, HeldReport[]>>()
   /** The highest epoch of each site's reports. */
   readonly #latest = new Map<string, number>()
+  readonly #isTooOld: (report: SiteReport) => boolean
+
+  constructor(isTooOld: (report: SiteReport) => boolean) {
+    this.#isTooOld = isTooOld
+  }
 
   /** Forgets what is older than the last final epoch. */
   enter(height: number): void {
@@ -69,7 +73,8 @@ export class SiteReports {
    * policy's rhythm and the most common rhythms come first.
    */
   select(epoch: number, roster: Roster, limits: { now: number; most: number; rhythm: unknown }): HeldReport[] {
-    const isFresh = ({ heardAt, periodMs }: HeldReport): boolean => limits.now - heardAt <= STALE_PERIODS * periodMs
+    const isFresh = (report: HeldReport): boolean =>
+      limits.now - report.heardAt <= STALE_PERIODS * report.periodMs && !this.#isTooOld(report)
     const single = [...(this.#epochs.get(epoch)?.values() ?? [])].flatMap((all) => (all.length === 1 ? all : []))
     const usable = single.filter((report) => roster.keys.has(report.site) && isFresh(report)).sort(compareSiteReports)
     const rank = ([omega, group]: [number, HeldReport[]]): number =>

@@ -4,6 +4,7 @@ import { equalBytes } from '../light/bytes.ts'
 import type { MemberSignature } from './attestation-codec.ts'
 import { BuiltSummaries } from './built-summaries.ts'
 import { hex } from './cid.ts'
+import { maxAgeMs } from './freshness.ts'
 import { MAX_RHYTHMS } from './limits.ts'
 import { reportersAfter } from './reports.ts'
 import { DOMAIN, type Verify } from './signed-bytes.ts'
@@ -37,6 +38,8 @@ export interface SummariserInit {
   readonly cell: string
   readonly self: Uint8Array
   readonly clock: Clock
+  /** The clock that reports are dated by, in Unix milliseconds. The default is the time of the last epoch. */
+  readonly timeOfDay?: () => number
   readonly state: () => MeshState
   /** The sites that the cell has agreed on; undefined while this node does not know them. */
   readonly roster: () => Roster | undefined
@@ -77,7 +80,7 @@ interface Certified {
  */
 export class Summariser {
   readonly #init: SummariserInit
-  readonly #reports = new SiteReports()
+  readonly #reports = new SiteReports((report) => this.#isTooOld(report))
   /** The latest unanswered proposal of each member, by key in hex. */
   readonly #pending = new Map<string, SummaryProposal>()
   /** The roster with which a proposal was found wrong. Only another roster is worth building it again. */
@@ -155,6 +158,11 @@ export class Summariser {
 
   get #members(): readonly Uint8Array[] {
     return this.#init.state().operators.find(({ cell }) => cell === this.#init.cell)?.members ?? []
+  }
+
+  #isTooOld({ time }: SiteReport): boolean {
+    const state = this.#init.state()
+    return (this.#init.timeOfDay?.() ?? state.time) - time > maxAgeMs(state.policy)
   }
 
   #enter(height: number): void {
@@ -256,6 +264,7 @@ export class Summariser {
       reports.filter((one) => one.epoch === epoch && roster.keys.has(one.site)).map(({ site }) => site),
     )
     if (sites.size === 0 || sites.size !== digests.length) return false
+    if (reports.some((report) => this.#isTooOld(report))) return false
     if (new Set(reports.map(({ omega }) => omega)).size > MAX_RHYTHMS) return false
     const built = this.#build(reports, roster)
     if (!equalBytes(built.hash, hash)) {

@@ -1,5 +1,6 @@
 import { compareBytes } from '../light/bytes.ts'
 import { hex } from './cid.ts'
+import { isRepeated, STALE_PERIODS, type Heard } from './freshness.ts'
 import { hasMoved } from './pace.ts'
 import { reportersAfter, type OpenedReport } from './reports.ts'
 import { isCertified, sitesIn, type SignedSummary } from './summary.ts'
@@ -8,7 +9,7 @@ import type { Extension, MeshState, Policy } from './types.ts'
 /** Validators wait for a cell that has sent a summary for one of this many latest final epochs. */
 const LATELY_EPOCHS = 2
 
-export interface HeldSummary extends OpenedReport {
+export interface HeldSummary extends OpenedReport, Heard {
   readonly summary: SignedSummary
   readonly bytes: Uint8Array
   readonly digest: Uint8Array
@@ -16,7 +17,8 @@ export interface HeldSummary extends OpenedReport {
 
 /**
  * The summaries that this node holds for the chain: the best one of each cell and epoch, and those that a vote names.
- * A cell may sign several summaries for an epoch, because each is a subset of the same reports.
+ * A cell may sign several summaries for an epoch, because each is a subset of the same reports. The best one is the
+ * largest that the cell still repeats.
  */
 export class SummaryPool {
   #state: MeshState
@@ -58,7 +60,8 @@ export class SummaryPool {
     this.#latest.set(summary.cell, Math.max(epoch, this.#latest.get(summary.cell) ?? 0))
     const cells = this.#best.get(epoch) ?? new Map<string, HeldSummary>()
     const former = cells.get(summary.cell)
-    const isBest = former === undefined || !isCertified(former.summary, reporters) || isBetter(held, former)
+    if (former === held) return undefined
+    const isBest = former === undefined || !isCertified(former.summary, reporters) || displaces(held, former)
     if (!isBest && !isNamed) return 'E_REPORT_KNOWN'
     if (isNamed) this.#named.add(held)
     if (isBest) this.#best.set(epoch, cells.set(summary.cell, held))
@@ -79,10 +82,12 @@ export class SummaryPool {
   }
 
   /** Names the best summary of each cell for the next height, under the number of the cell's first member. */
-  names(): Extension['reports'] {
+  names(now: number): Extension['reports'] {
     const reporters = reportersAfter(this.#state)
     // A summary that came early was checked against the members of an earlier epoch.
-    const valid = this.#bestOf(this.#state.height + 1).filter(({ summary }) => isCertified(summary, reporters))
+    const valid = this.#bestOf(this.#state.height + 1).filter(
+      (held) => isCertified(held.summary, reporters) && isRepeated(held, held.summary.periodMs, now),
+    )
     for (const held of valid) this.#named.add(held)
     return valid
       .map(({ summary, digest }) => [reporters.findIndex(({ cell }) => cell === summary.cell), digest] as const)
@@ -111,6 +116,12 @@ type Ranked = Pick<HeldSummary, 'summary' | 'digest'>
 /** A total order, so that validators who have seen the same summaries name the same one. */
 export function isBetter(one: Ranked, than: Ranked): boolean {
   return (than.summary.size - one.summary.size || compareBytes(one.digest, than.digest)) < 0
+}
+
+function displaces(held: HeldSummary, former: HeldSummary): boolean {
+  // A summary from the write-ahead log was not heard at all.
+  if (held.heardAt === -Infinity) return false
+  return Math.abs(held.heardAt - former.heardAt) > STALE_PERIODS * former.summary.periodMs || isBetter(held, former)
 }
 
 function differs(summary: SignedSummary, counted: SignedSummary | undefined, policy: Policy): boolean {

@@ -34,6 +34,8 @@ export interface SiteReport {
   readonly bytes: Uint8Array
   readonly author: Uint8Array
   readonly epoch: number
+  /** When the site made the report, in Unix milliseconds. */
+  readonly time: number
   /** T_sync of a full node, or the Emissary's T of a light node. */
   readonly t: ComplexQ30
   readonly omega: number

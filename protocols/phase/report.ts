@@ -6,6 +6,8 @@ import { ignore, reject, type Verdict } from '../shared/verdict.ts'
 import { decodeReport, encodeReport, envelopeCodec, type PhaseReport } from './codec.ts'
 import { MAX_CLOCK_DIFFERENCE_MS, PHASE_DOMAIN } from './constants.ts'
 
+const USUAL_MAX_AGE_MS = 420_000
+
 /** @returns the envelope to publish, ≤ 512 bytes */
 export async function signReport(key: Ed25519PrivateKey, report: PhaseReport): Promise<Uint8Array> {
   if (!equals(key.publicKey.raw, report.author)) {
@@ -21,8 +23,10 @@ export interface ReportContext {
   /** Raw public key of the gossip message's origin. */
   from: Uint8Array
   nowMs: number
-  /** Whether the epoch is still open. A report for an open epoch may have been made long ago. */
+  /** Whether the epoch is still open. A report for an open epoch may be up to `maxAgeMs` old. */
   isOpen?: (epoch: number) => boolean
+  /** The default suits the policy of a new mesh. */
+  maxAgeMs?: number | undefined
 }
 
 /**
@@ -75,8 +79,8 @@ function judged(bytes: Uint8Array, fault: (report: PhaseReport) => Verdict | und
   }
 }
 
-/** A report of an open epoch is repeated unchanged, however long the epoch takes. */
-function isOfNow({ time, epoch }: PhaseReport, { nowMs, isOpen }: ReportContext): boolean {
+/** A report of an open epoch is repeated unchanged, so it may be older than the clocks differ. */
+function isOfNow({ time, epoch }: PhaseReport, { nowMs, isOpen, maxAgeMs = USUAL_MAX_AGE_MS }: ReportContext): boolean {
   if (time - nowMs > MAX_CLOCK_DIFFERENCE_MS) return false
-  return nowMs - time <= MAX_CLOCK_DIFFERENCE_MS || isOpen?.(epoch) === true
+  return nowMs - time <= MAX_CLOCK_DIFFERENCE_MS || (nowMs - time <= maxAgeMs && isOpen?.(epoch) === true)
 }

@@ -27,17 +27,19 @@ export function createEpochPorts(mesh: Uint8Array): EpochPorts {
 
 /** @returns undefined for a report that has no T to count */
 export function countedReport(report: PhaseReport): OpenedReport | undefined {
-  const { author, epoch, sync, omega } = report
-  return isMeanOfHalves(report) ? { author, epoch, t: sync, ...(omega !== undefined && { omega }) } : undefined
+  const { author, epoch, sync, omega, periodMs } = report
+  return isMeanOfHalves(report)
+    ? { author, epoch, t: sync, periodMs, ...(omega !== undefined && { omega }) }
+    : undefined
 }
 
 /** @returns undefined for a report that no summary may contain. A light node counts with its Emissary's T. */
 export function siteReport(report: PhaseReport, bytes: Uint8Array): SiteReport | undefined {
-  const { author, epoch, sync: t, emissary, omega, nEffMilli, periodMs, collapsed } = report
+  const { author, epoch, time, sync: t, emissary, omega, nEffMilli, periodMs, collapsed } = report
   const isLight = report.master === null
   const isValid = isLight ? t[0] === emissary[0] && t[1] === emissary[1] : isMeanOfHalves(report)
   if (!isValid || omega === undefined) return undefined
-  return { bytes, author, epoch, t, omega, nEffMilli, periodMs, isCollapsed: collapsed.sync, isLight }
+  return { bytes, author, epoch, time, t, omega, nEffMilli, periodMs, isCollapsed: collapsed.sync, isLight }
 }
 
 /** Aggregates an epoch's reports with the same kernels as the live value (docs/coherence.md P7, P8, P11). */

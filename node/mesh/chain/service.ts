@@ -291,6 +291,15 @@ export class NodeMesh implements MeshService {
     return this.#behind <= UNDER_WAY
   }
 
+  get contact(): MeshService['contact'] {
+    const { state } = this
+    if (state.operators.every(({ members }) => members.every((key) => this.#naming.isSelf(key))))
+      return { isCutOff: false, silenceMs: 0 }
+    const isAlone = this.#init.pollMs === undefined && keepers(this.#init).length === 0
+    const lacksQuorum = this.#isValidator && missingQuorum(state, this.#naming) !== undefined
+    return { isCutOff: isAlone || lacksQuorum || this.#recovery?.isStalled === true, silenceMs: this.pace.silenceMs }
+  }
+
   /** Handles the `HEIGHT:CID` in a peer's status, which is an unverified hint. */
   heard(head: string | undefined): void {
     const height = Number(/^(\d{1,15}):/.exec(head ?? '')?.[1])
@@ -305,7 +314,7 @@ export class NodeMesh implements MeshService {
   /** Accepts a signed report that gossip has verified, or one of this node's own. */
   readonly onReport = (envelope: Uint8Array, report: PhaseReport): void => {
     const counted = countedReport(report)
-    if (counted === undefined) return
+    if (counted === undefined || report.epoch === 0) return
     const code = this.#record.application.reports.put(envelope, counted)
     // Count these, because each one uses up part of its author's budget.
     if (code === 'E_REPORT_EPOCH') this.#tally.refused(code)

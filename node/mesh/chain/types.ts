@@ -29,6 +29,8 @@ import type { NodeLog } from '../../base/telemetry/log.ts'
 export interface MeshService extends Service, MeshOperations {
   /** Whether this node has every final epoch that it has heard of. */
   readonly isCurrent: boolean
+  /** Whether this node has lost the chain's other members, and how long they have given no sign of life. */
+  readonly contact: { readonly isCutOff: boolean; readonly silenceMs: number }
   /** Offers a valid signed phase report for the coming epochs. */
   onReport(envelope: Uint8Array, report: PhaseReport): void
   /** Offers a cell's summary with valid signatures for the coming epochs. */

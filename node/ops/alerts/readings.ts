@@ -73,8 +73,8 @@ export class Readings {
     if (cell !== undefined) add('apply-lag', Math.max(0, cell.status.commitIndex - cell.status.appliedIndex))
     const { t } = coherence.engine.own
     if (coherence.isLive) add('own-coherence', t.re ** 2 + t.im ** 2)
-    const { weightReporting, magnitudeSquared } = pool.global()
-    if (weightReporting > 0) add('coherence', magnitudeSquared)
+    const { weightReporting, magnitudeSquared, isUnknown } = pool.global()
+    if (weightReporting > 0 && !isUnknown) add('coherence', magnitudeSquared)
   }
 
   async sampleDisk(): Promise<void> {

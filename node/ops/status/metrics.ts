@@ -15,6 +15,7 @@ export function observeNode(metrics: Metrics, operations: Pick<Operations, 'stat
     [metrics.gauge('kairos_coherence_collapsed_ratio', '1 when collapsed'), (s) => toNumber(s.coherence?.collapsed)],
     [metrics.gauge('kairos_global_magnitude_ratio', '|T_global|²'), (s) => s.global.magnitudeSquared],
     [metrics.gauge('kairos_global_collapsed_ratio', '1 when the mesh collapsed'), (s) => Number(s.global.collapsed)],
+    [metrics.gauge('kairos_global_unknown_ratio', '1 when this node is cut off'), (s) => (s.global.isUnknown ? 1 : 0)],
     [metrics.gauge('kairos_global_reporting_ratio', 'Weight with fresh reports'), (s) => s.global.weightReporting],
     [metrics.gauge('kairos_global_agreeing_ratio', 'Weight that agrees'), (s) => s.global.weightAgreeing],
   ]

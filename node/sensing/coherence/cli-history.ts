@@ -91,7 +91,7 @@ function pointColumns({ time, magnitudeSquared, collapsed, global }: CoherencePo
     new Date(time).toISOString(),
     magnitudeSquared?.toFixed(3) ?? '-',
     flag(collapsed),
-    global.magnitudeSquared.toFixed(3),
+    global.isUnknown ? 'unknown' : global.magnitudeSquared.toFixed(3),
     flag(global.collapsed),
   ]
 }

@@ -8,6 +8,8 @@ import type { CoherenceService } from './service.ts'
 /** Points kept: an hour at one report a second. */
 export const MAX_POINTS = 3600
 
+const UNKNOWN: CoherencePoint['global'] = { t: [0, 0], magnitudeSquared: 0, collapsed: false, isUnknown: true }
+
 export interface History {
   /** Records one point per report period. */
   readonly task: PeriodicTask
@@ -27,6 +29,7 @@ export interface HistoryInit {
 export function createHistory({ config, coherence, pool, events, now }: HistoryInit): History {
   const kept: CoherencePoint[] = []
   const everyMs = config.phase.rate_s * 1000
+  let wasMeshCollapsed = false
 
   function look(): void {
     const { t, collapsed } = coherence.engine.own
@@ -37,7 +40,9 @@ export function createHistory({ config, coherence, pool, events, now }: HistoryI
       t: heard ? [t.re, t.im] : null,
       magnitudeSquared: heard ? t.re ** 2 + t.im ** 2 : null,
       collapsed: heard ? collapsed : null,
-      global: { t: global.t, magnitudeSquared: global.magnitudeSquared, collapsed: global.collapsed },
+      global: global.isUnknown
+        ? UNKNOWN
+        : { t: global.t, magnitudeSquared: global.magnitudeSquared, collapsed: global.collapsed },
     }
     tell(kept.at(-1), point)
     kept.push(point)
@@ -51,7 +56,9 @@ export function createHistory({ config, coherence, pool, events, now }: HistoryI
     if ((before?.collapsed ?? false) !== collapsed) {
       events.publish('collapse', { scope: 'node', collapsed, magnitudeSquared: now.magnitudeSquared })
     }
-    if ((before?.global.collapsed ?? false) !== now.global.collapsed) {
+    // A node that is cut off has not seen the mesh's collapse end.
+    if (!now.global.isUnknown && wasMeshCollapsed !== now.global.collapsed) {
+      wasMeshCollapsed = now.global.collapsed
       events.publish('collapse', { scope: 'mesh', ...now.global })
     }
   }

@@ -2,6 +2,8 @@ import type { Ed25519PrivateKey, PeerId } from '@libp2p/interface'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { CID } from 'multiformats/cid'
 import { equals } from 'uint8arrays/equals'
+import { maxAgeMs } from '../../../consensus/chain/freshness.ts'
+import type { Policy } from '../../../consensus/chain/types.ts'
 import {
   isReport,
   MIN_PERIOD_MS,
@@ -21,7 +23,7 @@ import type { GossipMessage, TopicSpec } from '../../mesh/network/index.ts'
 import type { Service } from '../../base/host/service.ts'
 import type { Log } from '../../base/telemetry/log.ts'
 import { quantise } from './global/quantise.ts'
-import { OwnReports } from './own-reports.ts'
+import { OwnReports, type OwnReportsInit } from './own-reports.ts'
 import type { ReportPool } from './reports.ts'
 import type { CoherenceService } from './service.ts'
 
@@ -41,11 +43,7 @@ export interface ReportPublisherInit {
   /** False on a node without a source, which never reports. */
   hasSignal?: boolean
   pool: ReportPool
-  /** `put` resolves when the value is durable. */
-  store: {
-    get: (key: string) => Promise<Uint8Array | undefined>
-    put: (key: string, value: Uint8Array) => Promise<void>
-  }
+  store: OwnReportsInit['store']
   publish: (topic: string, bytes: Uint8Array) => Promise<void>
   /** The machine's time: peers compare the time of a report with their own clocks. */
   now?: () => number
@@ -53,6 +51,8 @@ export interface ReportPublisherInit {
   height: () => number
   /** Least time between two epochs, ms. */
   paceMs: () => number
+  /** The chain's policy, which limits the age of reports. */
+  policy?: () => Policy | undefined
   /** The ω that this node's reports carry. It is undefined while the mesh uses reports of version 1. */
   omega?: () => number | undefined
   /** Whether all peers can read reports of version 2. Until then they are not forwarded, because peers would punish that. */
@@ -72,6 +72,8 @@ export interface ReportPublisherInit {
   onReport: (envelope: Uint8Array, report: PhaseReport) => void
   /** Called when a report is repeated because its epoch is not final yet, with its T and the present one. */
   onRepeat?: (reported: ComplexQ30, present: ComplexQ30) => void
+  /** Called once a period while this site has no report that can count for the open epoch. */
+  onWithdrawn?: () => void
   /** CIDs of the heads of this node's logs. */
   heads: () => Uint8Array[]
   /** Called for an author that is known to be a member. */
@@ -118,6 +120,8 @@ export class ReportPublisher implements Service {
       byEpoch,
       isLightSite: () => this.#isByEpoch,
       now: this.#now,
+      policy: () => init.policy?.(),
+      present: () => this.#present,
       make: (stamp) => reportOf(init, { ...stamp, mesh: this.#mesh, periodMs: this.#rateMs, time: this.#now() }),
       sign: (report) => signReport(privateKey, report),
       open: (bytes) => ownReport(bytes, this.#mesh, privateKey.publicKey.raw),
@@ -138,6 +142,11 @@ export class ReportPublisher implements Service {
     return byEpoch || (cell?.isSite === true && cell.isUsed())
   }
 
+  get #present(): ComplexQ30 {
+    const { re, im } = this.#init.coherence.engine.own.t
+    return q30([re, im])
+  }
+
   #validateInCell(message: GossipMessage): Verdict {
     const { cell, isMember } = this.#init
     const author = message.author.toString()
@@ -145,7 +154,7 @@ export class ReportPublisher implements Service {
   }
 
   async start(): Promise<void> {
-    await this.#own.open()
+    await this.#own.open(this.#init.height() + 1)
     if (this.#init.hasSignal === false) return
     this.#timer = setInterval(() => this.#tick(), this.#rateMs)
     if (this.#isByEpoch) this.#speak(true)
@@ -172,7 +181,9 @@ export class ReportPublisher implements Service {
       return ignore('E_REPORT_STRANGER')
     }
     const isOpen = (epoch: number): boolean => this.#isOpen(epoch)
-    const report = openReport(data, { mesh: this.#mesh, from: key.raw, nowMs: this.#now(), isOpen })
+    const policy = this.#init.policy?.()
+    const timing = { nowMs: this.#now(), isOpen, maxAgeMs: policy && maxAgeMs(policy) }
+    const report = openReport(data, { mesh: this.#mesh, from: key.raw, ...timing })
     if (!isReport(report)) return report
     if (report.omega !== undefined && this.#init.acceptsOmega?.() === false) return ignore('E_REPORT_EPOCH')
     this.#opened = { data, report }
@@ -220,9 +231,10 @@ export class ReportPublisher implements Service {
     if (!coherence.isLive) return
     const inCell = cell?.isUsed() === true ? cell : undefined
     const { bytes, report, isNew } = await this.#own.of(inCell?.isSite === false ? 0 : height() + 1)
-    if (!isNew && !isDue) return
-    const { re, im } = coherence.engine.own.t
-    if (!isNew) this.#init.onRepeat?.(report.sync, q30([re, im]))
+    const isWithdrawn = this.#isByEpoch && report.epoch === 0
+    if ((!isNew || isWithdrawn) && !isDue) return
+    if (isWithdrawn) this.#init.onWithdrawn?.()
+    if (!isNew) this.#init.onRepeat?.(report.sync, this.#present)
     this.#hasSpoken = true
     pool.put(this.#self, report)
     onReport(bytes, report)

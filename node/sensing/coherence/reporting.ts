@@ -6,14 +6,19 @@ import type { EarlyContext } from '../../base/host/node-context.ts'
 import { ROLES } from '../../base/host/roles.ts'
 import { ReportProofs } from '../../mesh/chain/index.ts'
 import { createAuthorLookup, type AuthorLookup } from '../../mesh/network/index.ts'
+import type { Contact } from './cut-off.ts'
 import { createHistory, type History } from './history.ts'
 import { signalOmega } from './ingest/index.ts'
 import { ReportPublisher } from './report-publisher.ts'
+import { reportTime } from './report-time.ts'
 import { ReportPool } from './reports.ts'
 import { createCoherence, type CoherenceService } from './service.ts'
 import { signalConfig } from './settings.ts'
-import { mayBeSite, SummaryExchange } from './summaries/exchange.ts'
+import { hearsSummaries, mayBeSite, SummaryExchange } from './summaries/exchange.ts'
 import { warningsOf } from './warnings.ts'
+
+/** The first epoch lets a site sign again, the votes for the second name the report, and the third counts it. */
+const EPOCHS_TO_COUNT = 3
 
 type Head = () => Uint8Array | undefined
 
@@ -37,12 +42,13 @@ export interface Reporting {
 /** Measures this node's signal, exchanges phase reports with the mesh, and passes them to the chain. */
 export async function create(node: EarlyContext): Promise<RunningFeature<Reporting>> {
   const { config, membership, events, mesh } = node
-  const pool = new ReportPool({
+  const pool: ReportPool = new ReportPool({
     operators: () => mesh.state.operators,
     chain: () => mesh.state,
     collapseThreshold: membership.genesis.collapseThreshold,
     member: (peerId) => membership.member(peerId),
     stalePeriods: config.phase.stale_periods,
+    contact: () => contactOf(node, pool),
     now: () => performance.now(),
   })
   const faults = node.metrics.counter('kairos_coherence_kernel_faults_total', 'Failures of the wasm kernels, by kind', [
@@ -93,7 +99,13 @@ export async function create(node: EarlyContext): Promise<RunningFeature<Reporti
   }
 }
 
-/** A site that falls silent has already signed for the next epoch, so only the third epoch from now shows its absence. */
+function contactOf(node: EarlyContext, pool: ReportPool): Contact {
+  const { contact } = node.mesh
+  const lacksEpoch = pool.isSummarised && !hearsSummaries(node) && !pool.summaries.hasFinal
+  return { ...contact, isCutOff: contact.isCutOff || lacksEpoch }
+}
+
+/** A site that falls silent has already signed for the next epoch, so it may be the third epoch from now that shows its absence. */
 function wakeOnSilence({ mesh }: EarlyContext, pool: ReportPool): void {
   let reports = 0
   let until = 0
@@ -130,6 +142,7 @@ function createPublisher(
     now: () => reportTime(node),
     height: () => mesh.state.height,
     paceMs: () => mesh.state.policy.epochMs,
+    policy: () => mesh.state.policy,
     omega: () => (countsSites(mesh.state.policy) ? omega : undefined),
     acceptsOmega: () => knowsSites(mesh.state),
     byEpoch: ROLES[membership.self.role].meshConsensus === 'validator',
@@ -144,18 +157,13 @@ function createPublisher(
       hasSummaries(mesh.state.policy) ? parts.summaries.report(envelope, report) : mesh.onReport(envelope, report),
     // A node signs one report for each epoch, so it needs the next epoch to report a change.
     onRepeat: (reported, present) => void (hasMoved(reported, present, mesh.state.policy) && mesh.pace.wake()),
+    onWithdrawn: () => mesh.pace.wake(EPOCHS_TO_COUNT),
     publish: (topic, bytes) => network.publish(topic, bytes),
     isMember: (peerId) => membership.member(peerId) !== undefined,
     onMember: (author) => network.spoke(author),
     onStranger: (author) => parts.authors.ask(author.toString()),
     log: node.log.forComponent('kairos:phase'),
   })
-}
-
-/** Peers ignore a report whose time is a minute off, so mesh time is used only while it is well within that. */
-function reportTime({ meshTime, clock }: EarlyContext): number {
-  if (meshTime.boundMs() < 30_000) return Math.floor(meshTime.now())
-  return clock.isInDoubt ? clock.likeliest() : clock.system()
 }
 
 declare module '../../base/host/node-context.ts' {

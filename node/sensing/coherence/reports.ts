@@ -4,6 +4,7 @@ import type { MeshState } from '../../../consensus/chain/types.ts'
 import type { Member } from '../../../protocols/admission/index.ts'
 import { isMeanOfHalves, type PhaseReport } from '../../../protocols/phase/index.ts'
 import type { GlobalCoherence, ReportRow } from './schemas.ts'
+import { CutOff, type Contact } from './cut-off.ts'
 import { decide, type Decision } from './global/decision.ts'
 import { dequantise, type QuantisedT } from './global/quantise.ts'
 import { orderedReports, type WeightedReport } from './global/reports.ts'
@@ -31,6 +32,8 @@ export interface ReportPoolInit {
   member: (peerId: string) => Member | undefined
   /** A report older than this many of its author's periods is stale. */
   stalePeriods: number
+  /** By default, the node hears the whole mesh. */
+  contact?: () => Contact
   /** Monotonic clock, ms. */
   now: () => number
 }
@@ -65,9 +68,11 @@ export class ReportPool {
   readonly summaries: SummaryView
   readonly #entries = new Map<string, Entry>()
   readonly #init: ReportPoolInit
+  readonly #cutOff: CutOff
 
   constructor(init: ReportPoolInit) {
     this.#init = init
+    this.#cutOff = new CutOff(init.contact ?? (() => ({ isCutOff: false, silenceMs: 0 })), init.now)
     this.summaries = new SummaryView({ ...init, chain: () => init.chain?.() })
   }
 
@@ -100,8 +105,12 @@ export class ReportPool {
 
   global(): GlobalCoherence {
     this.#forget()
-    if (this.isSummarised) return this.summaries.global()
+    if (this.isSummarised) return this.#cutOff.judge(this.summaries.global())
     const all = this.#weighed()
+    return this.#cutOff.judge(this.#valueOf(all), this.#bySites === undefined && all.reports.size === 1)
+  }
+
+  #valueOf(all: Weighed): GlobalCoherence {
     const { whole, rhythm, apart } = all
     const nameOf = (peerId: string): string => this.#init.member(peerId)?.name ?? peerId
     const reports = [...all.reports.values()]

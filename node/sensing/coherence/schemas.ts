@@ -6,6 +6,11 @@ const magnitudeSquared = z.number().describe('|T|², 0 to 1')
 const share = z.number().describe('0 to 1')
 const falseAlarm = z.number().describe('Chance that noise alone reaches this |T| with as many effective samples')
 
+const isUnknown = z
+  .literal(true)
+  .exactOptional()
+  .describe('This node is cut off from the mesh, so the other values do not describe the mesh at this time')
+
 export const coherenceValue = z
   .object({
     t: complex,
@@ -34,6 +39,7 @@ export const globalCoherence = z
       .object({ epoch: count, time: z.string() })
       .exactOptional()
       .describe('The epoch that these values come from, on a node that does not hear the summaries as they are sent'),
+    isUnknown,
     isFalseAlarmUnknown: z
       .literal(true)
       .exactOptional()
@@ -108,7 +114,7 @@ export const coherencePoint = z
     t: complex.nullable(),
     magnitudeSquared: magnitudeSquared.nullable(),
     collapsed: z.boolean().nullable(),
-    global: z.object({ t: complex, magnitudeSquared, collapsed: z.boolean() }),
+    global: z.object({ t: complex, magnitudeSquared, collapsed: z.boolean(), isUnknown }),
   })
   .meta({ id: 'CoherencePoint' })
 export type CoherencePoint = z.output<typeof coherencePoint>

@@ -6,6 +6,7 @@ import { errorBody, type ErrorDocument } from '../../base/host/errors.ts'
 import type { MeshTime } from '../../base/host/mesh-time.ts'
 import type { SignalDocument } from './schemas.ts'
 import type { Service } from '../../base/host/service.ts'
+import { machineTime } from '../../base/host/wall-clock.ts'
 import type { Log } from '../../base/telemetry/log.ts'
 import { DroppedReadings } from './dropped-readings.ts'
 import { createEngine, restarting, SILENT, type Engine } from './engine.ts'
@@ -19,6 +20,8 @@ import type { Sample } from './transducer.ts'
 const MAX_TOLD_BAD_SAMPLES = 10
 /** The limit on messages about the input of one stream. */
 const MAX_TOLD_TEXTS = 10
+/** The monotonic clock stands still while a machine sleeps. A time of day that has gained this much shows the pause. */
+const SUSPENDED_MS = 60_000
 
 export interface CoherenceService extends Service {
   readonly engine: Engine
@@ -70,7 +73,7 @@ export function createCoherence(init: CoherenceInit): CoherenceService {
   const abort = new AbortController()
   const [patienceMs, startedAt] = [silenceAfterMs(config, source), performance.now()]
   const engine = listens ? restarting(() => buildEngine(init, source), patienceMs / 1000) : SILENT
-  let [lastSampleAt, isMuted] = [-Infinity, false]
+  let [lastSample, isMuted] = [{ at: -Infinity, time: -Infinity }, false]
   const listeners: ((samples: readonly Sample[]) => void)[] = []
   let done: Promise<void> = Promise.resolve()
   const dropped = new DroppedReadings()
@@ -91,7 +94,7 @@ export function createCoherence(init: CoherenceInit): CoherenceService {
         if (isMuted) continue
         for (const listener of listeners) listener(batch)
         signal.samples += batch.length
-        lastSampleAt = performance.now()
+        lastSample = { at: performance.now(), time: machineTime() }
       }
       signal.state = 'ended'
     } catch (error) {
@@ -99,7 +102,7 @@ export function createCoherence(init: CoherenceInit): CoherenceService {
     }
   }
 
-  const isLive = (): boolean => performance.now() - lastSampleAt <= patienceMs
+  const isLive = (): boolean => isWithin(lastSample, patienceMs)
 
   return {
     name: 'coherence',
@@ -123,6 +126,10 @@ export function createCoherence(init: CoherenceInit): CoherenceService {
       await done
     },
   }
+}
+
+function isWithin({ at, time }: { at: number; time: number }, ms: number): boolean {
+  return performance.now() - at <= ms && machineTime() - time <= ms + SUSPENDED_MS
 }
 
 function depsOf(init: CoherenceInit): Pick<IngestDeps, 'kernels' | 'stdin' | 'meshTime'> {

@@ -8,6 +8,7 @@ export function coherenceText(value: CoherenceValue): string {
 }
 
 export function globalText(value: GlobalCoherence): string {
+  if (value.isUnknown) return 'unknown, because this node does not hear enough of the mesh'
   const { magnitudeSquared, collapsed, weightReporting, weightAgreeing, dissenters, falseAlarm } = value
   const dissent = dissenters.length === 0 ? '' : `, dissent: ${someOf(dissenters)}`
   const { otherRhythm = [], asOf } = value

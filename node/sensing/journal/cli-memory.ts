@@ -27,7 +27,7 @@ function memoryText({ time, magnitudeSquared, collapsed, mesh, height, reporting
   return list([
     ['time', time],
     ['node', state(magnitudeSquared, collapsed)],
-    ['mesh', `${state(mesh.magnitudeSquared, mesh.collapsed)}, by ${reporting} nodes`],
+    ['mesh', mesh.isUnknown ? 'unknown' : `${state(mesh.magnitudeSquared, mesh.collapsed)}, by ${reporting} nodes`],
     ['epoch', String(height)],
     ['entry', `${index} of the journal`],
   ])

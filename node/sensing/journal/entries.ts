@@ -30,7 +30,7 @@ const phase = z.strictObject({
   height: z.int().min(0),
   mesh: complex,
   meshCollapsed: z.boolean(),
-  /** The number of nodes whose reports were fresh. */
+  /** The number of nodes whose reports were fresh. If this and `mesh` are zero, the mesh's coherence was unknown. */
   reporting: z.int().min(0),
 })
 

@@ -22,13 +22,19 @@ function recordOf(data: unknown): Record<string, unknown> {
 
 export function valuesOf(entry: PhaseEntry): Omit<MemoryDocument, 'index' | 'time'> {
   const { own, emissary, master, collapsed, mesh, meshCollapsed, height, reporting } = entry
+  const isUnknown = reporting === 0 && power(mesh) === 0
   return {
     t: own && valueOf(own),
     magnitudeSquared: own && power(own),
     collapsed,
     emissary: emissary && valueOf(emissary),
     master: master && valueOf(master),
-    mesh: { t: valueOf(mesh), magnitudeSquared: power(mesh), collapsed: meshCollapsed },
+    mesh: {
+      t: valueOf(mesh),
+      magnitudeSquared: power(mesh),
+      collapsed: meshCollapsed,
+      ...(isUnknown && { isUnknown }),
+    },
     height,
     reporting,
   }

@@ -39,7 +39,12 @@ export const memoryDocument = z
     collapsed: z.boolean(),
     emissary: complex.nullable(),
     master: complex.nullable(),
-    mesh: z.object({ t: complex, magnitudeSquared: z.number(), collapsed: z.boolean() }),
+    mesh: z.object({
+      t: complex,
+      magnitudeSquared: z.number(),
+      collapsed: z.boolean(),
+      isUnknown: z.literal(true).exactOptional().describe('The node was cut off, or no site reported'),
+    }),
     height: count.describe('Of the last epoch that was final here'),
     reporting: count.describe('Nodes whose coherence was known then'),
   })

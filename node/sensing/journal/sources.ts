@@ -30,15 +30,17 @@ export function listen(node: Sources, say: (said: Said) => void): { stop(): void
   const stopped = new AbortController()
   const isDue = { emissary: paced(node.config, 'emissary'), master: paced(node.config, 'master') }
   let notedAt = -Infinity
+  let wasUnknown: true | undefined
   const notePhase = (): void => {
     notedAt = performance.now()
+    wasUnknown = node.pool.global().isUnknown
     note(phaseOf(node, isDue))
   }
   const onTimer = (): void => {
     const silentMs = performance.now() - notedAt
     const isHeard = node.coherence.isLive || node.pool.freshReports > 0
     const pauseMs = node.coherence.isLive ? 0 : isHeard ? LISTENING_MS : SILENT_MS
-    if (silentMs > pauseMs - PHASE_MS / 2) notePhase()
+    if (silentMs > pauseMs - PHASE_MS / 2 || wasUnknown !== node.pool.global().isUnknown) notePhase()
   }
   void noteEvents(node, stopped.signal, (type, data) => {
     // The periodic values could miss the moment of the change.
@@ -99,9 +101,9 @@ function phaseOf({ coherence, pool, mesh }: Sources, isDue: Record<'emissary' | 
     nEff: Math.round(nEff * 1000),
     collapsed: coherence.isLive && collapsed,
     height: mesh.state.height,
-    mesh: q30(global.t),
+    mesh: global.isUnknown ? [0, 0] : q30(global.t),
     meshCollapsed: global.collapsed,
-    reporting: pool.freshReports,
+    reporting: global.isUnknown ? 0 : pool.freshReports,
   }
 }
 

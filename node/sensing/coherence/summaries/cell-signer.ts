@@ -10,6 +10,7 @@ import { peerIdOf, peerOf } from '../../../../protocols/shared/peer-of-key.ts'
 import { sign, verify } from '../../../../protocols/shared/signature.ts'
 import type { EarlyContext } from '../../../base/host/node-context.ts'
 import { changesSites, lightSiteAdd, listedSites, MAX_ADDED_SITES, siteReport } from '../../../mesh/chain/index.ts'
+import { reportTime } from '../report-time.ts'
 import { CellRoster } from './roster.ts'
 
 export interface CellSignerInit {
@@ -53,6 +54,7 @@ export class CellSigner {
       cell: membership.self.cell,
       self: privateKey.publicKey.raw,
       clock: { now, after },
+      timeOfDay: () => reportTime(node),
       state: () => mesh.state,
       roster: () => this.#roster.roster,
       isConnected: (member) => network.libp2p.getConnections(peerOf(member)).length > 0,

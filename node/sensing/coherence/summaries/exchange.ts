@@ -1,4 +1,5 @@
 import type { PeerId } from '@libp2p/interface'
+import { maxAgeMs } from '../../../../consensus/chain/freshness.ts'
 import { reportersAfter } from '../../../../consensus/chain/reports.ts'
 import { hasSummaries, knowsSummaries } from '../../../../consensus/chain/sites.ts'
 import { cellMessageCodec } from '../../../../consensus/chain/summary-messages.ts'
@@ -19,6 +20,7 @@ import type { EarlyContext } from '../../../base/host/node-context.ts'
 import type { ReportProofs } from '../../../mesh/chain/index.ts'
 import { PEERS_OF_SITE, type AuthorLookup, type GossipMessage, type TopicSpec } from '../../../mesh/network/index.ts'
 import { reportBudget } from '../report-publisher.ts'
+import { reportTime } from '../report-time.ts'
 import type { ReportPool } from '../reports.ts'
 import { CellSigner } from './cell-signer.ts'
 import { MeshSize } from './mesh-size.ts'
@@ -40,6 +42,11 @@ export interface SummaryExchangeInit {
 /** A node in low power learns of an epoch too late to report for it. */
 export function mayBeSite({ config, membership }: Pick<EarlyContext, 'config' | 'membership'>): boolean {
   return membership.self.role === 'full' || (config.power !== 'low' && config.phase.light_site)
+}
+
+/** Other nodes take the mesh's value from the final epochs. */
+export function hearsSummaries({ config, membership }: Pick<EarlyContext, 'config' | 'membership'>): boolean {
+  return membership.self.role !== 'light' && config.power !== 'low'
 }
 
 /** Connects this node to the topics of a mesh with summaries (protocols/summary/spec.md). It is idle in other meshes. */
@@ -104,7 +111,10 @@ export class SummaryExchange {
     const { mesh, membership } = this.#node
     this.#unsubscribe = mesh.onFinal((final, state) => this.#final(final, state))
     // A light site stores no reports. After a restart it may sign a second one for an epoch, and then counts only in the next.
-    if (membership.self.role === 'light') mesh.pace.wakeWhile(() => mesh.state.height < (this.firstReportedEpoch ?? 0))
+    // Any light node needs a new epoch to know the mesh's value.
+    const next = this.#node.config.power === 'low' ? 0 : mesh.state.height + 1
+    if (membership.self.role === 'light')
+      mesh.pace.wakeWhile(() => mesh.state.height < (this.firstReportedEpoch ?? next))
     this.#noteSize(mesh.state)
     if (knowsSummaries(mesh.state)) await (this.#joining = this.#join())
   }
@@ -131,7 +141,7 @@ export class SummaryExchange {
   /** Takes a valid report of a node of this cell, or one of this node's own. */
   report(envelope: Uint8Array, report: PhaseReport): void {
     const isOwn = equalBytes(report.author, this.#node.privateKey.publicKey.raw)
-    if (isOwn) this.firstReportedEpoch ??= report.epoch
+    if (isOwn && report.epoch > 0) this.firstReportedEpoch ??= report.epoch
     if (this.#signer !== undefined) this.#signer.report(envelope, report)
     else if (isOwn) this.#reachMembers(report)
   }
@@ -150,15 +160,11 @@ export class SummaryExchange {
     for (let at = 0; at < missing; at++) this.#init.authors.ask(away[(first + at) % away.length]!.toString())
   }
 
-  get #hearsGossip(): boolean {
-    return this.#node.membership.self.role !== 'light' && this.#node.config.power !== 'low'
-  }
-
   /** It runs as soon as a motion names summaries, so that the first epoch with them is not empty. */
   async #join(): Promise<void> {
     const node = this.#node
     const { network, cellState: cell, metrics } = node
-    if (this.#hearsGossip) network.pubsub.subscribe(this.names.summaries)
+    if (hearsSummaries(node)) network.pubsub.subscribe(this.names.summaries)
     // A relay may be the only peer of a site, so it forwards the reports of its own cell.
     if (node.membership.self.role === 'relay') network.pubsub.subscribe(this.names.reports)
     if (cell === undefined) return
@@ -185,10 +191,13 @@ export class SummaryExchange {
     else this.#size.wholeEpoch()
     this.#joining ??= this.#join().catch(this.#node.fatal)
     if (!hasSummaries(state.policy) || !mesh.isCurrent) return
-    if (this.#signer === undefined && this.#hearsGossip) return
+    if (this.#signer === undefined && hearsSummaries(this.#node)) return
     const summaries = summariesIn(state.mesh, block.reports)
     if (this.#signer === undefined) {
-      pool.summaries.putFinal(block.header, summaries, this.#node.config.power === 'low' ? LOW_POWER_TICK_MS : 0)
+      const pollMs = this.#node.config.power === 'low' ? LOW_POWER_TICK_MS : 0
+      // The first epoch after a halt describes the time before it. In a healthy chain, the last one is two pauses old at most.
+      const isNews = reportTime(this.#node) - block.header.time <= state.policy.idleEpochMs + maxAgeMs(state.policy)
+      if (isNews) pool.summaries.putFinal(block.header, summaries, pollMs)
       return this.#meet(summaries)
     }
     const own = summaries.find(({ cell }) => cell === membership.self.cell)

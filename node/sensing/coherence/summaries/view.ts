@@ -128,6 +128,11 @@ export class SummaryView {
     this.#final = { header, receivedAt: now(), staleAt: now() + freshMs }
   }
 
+  /** Whether the last final epoch that this view took still holds. */
+  get hasFinal(): boolean {
+    return this.#final !== undefined && this.#final.staleAt >= this.#init.now()
+  }
+
   /** Whether the site is in the fresh summary of its cell. */
   isFresh({ summary, staleAt }: NamedSite): boolean {
     return this.#cells.get(summary.cell)?.summary === summary && staleAt >= this.#init.now()

@@ -6,7 +6,7 @@ import { isCertified, openSummary, type SignedSummary } from '../../../../consen
 import { reportersAfter } from '../../../../consensus/chain/reports.ts'
 import { siteReport } from '../../../../node/mesh/chain/epoch-ports.ts'
 import { isReport, readReport } from '../../../../protocols/phase/index.ts'
-import { keysOf, TestMesh, TestNode } from './mesh.ts'
+import { CREATED, keysOf, TestMesh, TestNode } from './mesh.ts'
 
 const LINK_MS = 10
 export const OMEGA = 2 * Math.PI
@@ -87,6 +87,7 @@ export class SummaryCell {
       cell: 'a',
       self: self.key,
       clock: { now: () => this.now, after: (ms, run) => this.#after(ms, run) },
+      timeOfDay: () => CREATED + this.now,
       state: () => mesh.state,
       roster: () => roster,
       isConnected: () => true,

@@ -39,7 +39,12 @@ describe('ports of epochs', () => {
     const key = await generateKeyPair('Ed25519')
     const { openReport } = createEpochPorts(MESH)
     const opened = async (change: Partial<PhaseReport>) => openReport(await signReport(key, reportBy(key, change)), '')
-    expect(await opened({ epoch: 9 })).to.deep.equal({ author: key.publicKey.raw, epoch: 9, t: [2 ** 29, 0] })
+    expect(await opened({ epoch: 9 })).to.deep.equal({
+      author: key.publicKey.raw,
+      epoch: 9,
+      t: [2 ** 29, 0],
+      periodMs: 1000,
+    })
     expect(await opened({ sync: [2 ** 28, 0] })).to.equal(undefined)
     expect(await opened({ master: null, alignment: null })).to.equal(undefined)
     expect(await opened({ mesh: Buffer.from('other') })).to.equal(undefined)

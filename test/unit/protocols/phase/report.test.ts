@@ -75,7 +75,7 @@ describe('phase report', () => {
     for (const time of [NOW + 60_000, NOW - 60_000]) expect(await opened({ time })).to.have.property('time', time)
   })
 
-  it('of an epoch that has no end yet may be of long ago, and of no other time to come', async () => {
+  it('of an epoch that has no end yet may be minutes old, but neither days old nor from the future', async () => {
     const openAt = async (time: number, isOpen: (epoch: number) => boolean) =>
       openReport(await signReport(key, { ...report, time }), {
         mesh: MESH,
@@ -84,8 +84,9 @@ describe('phase report', () => {
         isOpen,
       })
     const late = { kind: 'ignore', code: 'E_REPORT_TIME' }
-    expect(await openAt(NOW - 3_600_000, (epoch) => epoch === 7)).to.have.property('epoch', 7)
-    expect(await openAt(NOW - 3_600_000, (epoch) => epoch === 8)).to.deep.equal(late)
+    expect(await openAt(NOW - 300_000, (epoch) => epoch === 7)).to.have.property('epoch', 7)
+    expect(await openAt(NOW - 300_000, (epoch) => epoch === 8)).to.deep.equal(late)
+    expect(await openAt(NOW - 30 * 86_400_000, () => true)).to.deep.equal(late)
     expect(await openAt(NOW + 60_001, () => true)).to.deep.equal(late)
   })
 

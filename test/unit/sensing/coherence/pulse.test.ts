@@ -182,28 +182,20 @@ describe('pulse', () => {
       expect(told.filter((what) => what === 'stored')).to.have.lengthOf(1)
     })
 
-    it('says the same bytes after a crash between storing and sending', async () => {
-      let isDown = true
-      const publish: ReportPublisherInit['publish'] = (...message) =>
-        isDown ? Promise.reject(new Error('gone')) : init.publish(...message)
-      await beat(() => told.includes('warned'), { publish, ...slow })
-      expect([sent, told]).to.deep.equal([[], ['stored', 'warned']])
-      isDown = false
-      await beat(() => sent.length === 1, { publish, ...slow })
-      expect(sent[0]).to.deep.equal(recorded[0]![0])
-      expect(told).to.deep.equal(['stored', 'warned', 'sent'])
+    it('neither repeats nor replaces a report from before a restart, and asks for the next epoch', async () => {
+      await beat(() => sent.length === 1)
+      await beat(() => sent.length === 2, { onWithdrawn: () => told.push('asked') })
+      expect(reportsOf(sent).map(({ epoch }) => epoch)).to.deep.equal([1, 0])
+      expect(told).to.include('asked')
     })
 
     it('never says two things of one epoch, even when the record was put back to an older one', async () => {
       height = 8
       await beat(() => sent.length === 1)
       height = 3
-      await beat(() => sent.length === 2)
-      expect(sent[1]).to.deep.equal(sent[0])
-      height = 9
-      await beat(() => sent.length === 3)
-      const [first, , third] = reportsOf(sent)
-      expect([third!.epoch, third!.seq > first!.seq]).to.deep.equal([10, true])
+      await beat(() => sent.length === 3, { onWithdrawn: () => (height = 9) })
+      const [first, second, third] = reportsOf(sent)
+      expect([second!.epoch, third!.epoch, third!.seq > first!.seq]).to.deep.equal([0, 10, true])
     })
 
     it('takes what it stored in another mesh for nothing', async () => {
@@ -270,10 +262,10 @@ describe('pulse', () => {
       expect(recorded.map(([bytes]) => bytes)).to.deep.equal([heard.data])
     })
 
-    it('may be of long ago when its epoch has not ended', async () => {
+    it('may be as old as an idle epoch when its epoch has not ended', async () => {
       const { topic } = new ReportPublisher(init)
       height = 7
-      const time = Date.now() - 3_600_000
+      const time = Date.now() - 300_000
       const verdictOf = async (epoch: number) => topic.validate(message(await signed({ epoch, time })))
       expect(await Promise.all([8, 9].map(verdictOf))).to.deep.equal([{ kind: 'accept' }, { kind: 'accept' }])
       for (const epoch of [7, 10]) {

@@ -41,14 +41,16 @@ describe('a light site in a mesh with summaries', () => {
     return { exchange, network, fetched, thinEpoch, isWaiting: () => needs.some((need) => need()) }
   }
 
-  it('asks a quiet chain for the epoch of its first report, and for no later one', async () => {
+  it('asks a quiet chain for one epoch after its start and for that of its first report, and for no later one', async () => {
     const { exchange, thinEpoch, isWaiting } = await startSite()
     const report = (epoch: number) => exchange.report(new Uint8Array(), { author, epoch } as PhaseReport)
-    expect(isWaiting()).to.equal(false)
-    report(8)
     expect(isWaiting()).to.equal(true)
     thinEpoch()
+    expect(isWaiting()).to.equal(false)
     report(9)
+    expect(isWaiting()).to.equal(true)
+    thinEpoch()
+    report(10)
     expect(isWaiting()).to.equal(false)
   })
 

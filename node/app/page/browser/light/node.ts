@@ -137,6 +137,7 @@ export class LightNode {
       store: values,
       height: () => this.#epochs.last?.height ?? 0,
       paceMs: () => this.#mesh?.policy.epochMs ?? this.#place.genesis.epochMs,
+      policy: () => this.#mesh?.policy,
       byEpoch: false,
       heads: () => [],
       onReport: () => undefined,

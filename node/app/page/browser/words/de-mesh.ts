@@ -32,6 +32,8 @@ export const deMesh = {
     '{0} % des Stimmgewichts sind stetig und in derselben Phase; {1} % sind nötig.',
   '{0} The mean of all signals, including those out of phase, has |T|² {1}. Chance that this is noise: {2}':
     '{0} Das Mittel aller Signale, auch derer außer Phase, hat |T|² {1}. Wahrscheinlichkeit, dass das Rauschen ist: {2}',
+  Unknown: 'Unbekannt',
+  'This node does not hear enough of the mesh.': 'Dieser Knoten hört zu wenig vom Mesh.',
   'not known on this node': 'auf diesem Knoten nicht bekannt',
   'As of epoch {0}, at {1}.': 'Stand: Epoche {0}, um {1}.',
   'In phase': 'In Phase',

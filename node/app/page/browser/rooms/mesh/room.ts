@@ -248,6 +248,7 @@ function figure(name: string, value: unknown, more: unknown): TemplateResult {
 function phase({ status: { global } }: Known): TemplateResult | typeof nothing {
   const { magnitudeSquared, collapsed, weightAgreeing, weightReporting, falseAlarm } = global
   if (weightReporting === 0) return nothing
+  if (global.isUnknown) return figure(t('Signals'), t('Unknown'), t('This node does not hear enough of the mesh.'))
   const agree = t(
     '{0} % of the voting weight is steady and in the same phase; {1} % is needed.',
     Math.round(weightAgreeing * 100),

@@ -1,0 +1,38 @@
+import { expect } from 'chai'
+import { Operators } from '../../helpers/operators.ts'
+import { eventually, LONGEST_START_MS } from '../../helpers/processes.ts'
+
+const TONE = { KAIROS_MASTER_TAU_MAX: '2' }
+
+describe('a site that hears a tone, stops, and starts again with noise', () => {
+  let mesh: Operators
+  const remembered = () => mesh.stage.did('watcher', ['memory', new Date().toISOString()])
+
+  before(async function () {
+    this.timeout(2 * LONGEST_START_MS)
+    mesh = await Operators.open()
+    await mesh.found(['site'], 100, [], '--idle-epoch', '1h')
+    await mesh.run('site', TONE)
+    await mesh.join('watcher', 'site', 'light')
+    await mesh.run('watcher', { KAIROS_SIGNAL_SOURCE: 'none' })
+    await eventually('the watcher records the collapse', async () => /mesh:.*collapsed/.test(await remembered()))
+    await mesh.end('site')
+  })
+  after(() => mesh.close())
+
+  it('leaves a node that is cut off with an unknown mesh, in its status and in its journal', async () => {
+    await eventually('the journal says unknown', async () => /mesh: +unknown/.test(await remembered()))
+    expect((await mesh.status('watcher'))!.global).to.include({ isUnknown: true, collapsed: false })
+    expect(await mesh.stage.did('watcher', ['coherence'])).to.match(/mesh: +unknown/)
+  })
+
+  it('is counted again, and no epoch after the start says collapsed', async () => {
+    const [startedAt, height] = [Date.now(), (await mesh.chain('watcher'))!.height + 8]
+    await mesh.run('site', { ...TONE, KAIROS_SIGNAL_SYNTHETIC_SHAPE: 'noise' })
+    await mesh.reach(height, ['site'])
+    const later = (await mesh.epochs('site', height)).filter(({ time }) => Date.parse(time) >= startedAt)
+    expect(later.filter(({ collapsed }) => collapsed)).to.deep.equal([])
+    expect(later.map(({ reports }) => reports)).to.include(1)
+    await eventually('the watcher knows the mesh', async () => !(await mesh.status('watcher'))!.global.isUnknown)
+  })
+})
