@@ -37,6 +37,8 @@ export interface NewEpoch {
   readonly state: Uint8Array
   /** the validator sets that its header names */
   readonly sets: readonly (readonly Validator[])[]
+  /** Whether the epoch leaves the members, the validators, the revocations and the policy as they were. */
+  readonly isRoutine?: boolean
   /** The signed statement of a recovery epoch, which may skip heights. */
   readonly recovery?: Uint8Array
 }
@@ -217,6 +219,7 @@ export class EpochApplication implements Application {
         certificate: certificateCodec.encode(at === decided.length - 1 ? certificate : plain(certificate)),
         state: encodedState(state).bytes,
         sets: [before.validators, before.nextValidators],
+        isRoutine: isRoutine(before, state),
       })
     }
     await this.#init.store.commit(epochs)
@@ -265,6 +268,15 @@ export class EpochApplication implements Application {
     if (left === 0) return
     throw new CodedError('E_EPOCH_REPORT_MISSING', `${left} reports that epoch ${epoch + 1} must carry did not come`)
   }
+}
+
+function isRoutine(before: MeshState, after: MeshState): boolean {
+  const lists = ['nextValidators', 'revoked', 'out', 'policy', 'resolutions'] as const
+  if (lists.some((name) => before[name] !== after[name])) return false
+  if (before.operators === after.operators) return true
+  const membersOf = ({ operators }: MeshState) => operators.flatMap(({ members }) => members)
+  const [former, present] = [membersOf(before), membersOf(after)]
+  return former.length === present.length && former.every((key, at) => equalBytes(key, present[at]!))
 }
 
 function decidedBlock({ value, bytes }: ProposedBlock, height: number): OpenedBlock {

@@ -7,6 +7,10 @@ const MIN_PULSE_MS = 1000
 const ONE = 2 ** 30
 /** In a quiet mesh with summaries, a site's T counts as changed when it has moved this far in the complex plane. */
 const MIN_MOVE = 0.01 * ONE
+/** Sites that only turn together get an epoch after this many times `epochMs`. */
+const TURN_FACTOR = 5
+/** A site has left the common turn when it is this far from it. Sites sign at slightly different times. */
+const MIN_SLIP = 0.05 * ONE
 
 type Pace = Pick<Policy, 'epochMs' | 'idleEpochMs'>
 
@@ -21,17 +25,35 @@ export function isQuiet(policy: Pace): boolean {
 }
 
 /**
- * Whether a change of a site's T is worth an epoch. Without summaries, a site may run a release that sends no wake-ups, so
- * any change counts.
+ * Returns a function that tells, site by site, whether a change of T is worth an epoch. Without summaries, a site may run a
+ * release that sends no wake-ups, so any change counts.
+ *
+ * A signal beside the nominal frequency turns the T of all sites alike, and never stops. That changes neither the
+ * coherence nor the decision, so it waits for a few intervals.
+ *
+ * @param restedMs - the time since the last epoch
  */
-export function hasMoved(from: ComplexQ30, to: ComplexQ30, policy: Policy): boolean {
-  if (!hasSummaries(policy) || !isQuiet(policy)) return from[0] !== to[0] || from[1] !== to[1]
-  return isDistinct(from, to, policy)
+export function moveJudge(policy: Policy, restedMs: number): (from: ComplexQ30, to: ComplexQ30) => boolean {
+  if (!hasSummaries(policy) || !isQuiet(policy)) return (from, to) => from[0] !== to[0] || from[1] !== to[1]
+  if (restedMs >= TURN_FACTOR * policy.epochMs) return (from, to) => isDistinct(from, to, policy)
+  let commonTurn: number | undefined
+  return (from, to) => {
+    const size = Math.hypot(...to)
+    if (isDistinct([Math.hypot(...from), 0], [size, 0], policy)) return true
+    if (size < MIN_SLIP) return false
+    const turn = Math.atan2(to[1], to[0]) - Math.atan2(from[1], from[0])
+    commonTurn ??= turn
+    return 2 * size * Math.abs(Math.sin((turn - commonTurn) / 2)) >= MIN_SLIP
+  }
+}
+
+/** Whether the change of one site's T is worth an epoch. */
+export function hasMoved(from: ComplexQ30, to: ComplexQ30, policy: Policy, restedMs = Infinity): boolean {
+  return moveJudge(policy, restedMs)(from, to)
 }
 
 /** Whether two values of T are too far apart for one to stand for the other. */
 export function isDistinct(from: ComplexQ30, to: ComplexQ30, policy: Pick<Policy, 'collapseThreshold'>): boolean {
-  const distance = Math.hypot(to[0] - from[0], to[1] - from[1])
   const isCollapsed = ([re, im]: ComplexQ30): boolean => re * re + im * im >= policy.collapseThreshold * ONE
-  return distance >= MIN_MOVE || isCollapsed(from) !== isCollapsed(to)
+  return Math.hypot(to[0] - from[0], to[1] - from[1]) >= MIN_MOVE || isCollapsed(from) !== isCollapsed(to)
 }

@@ -43,6 +43,7 @@ export class ReportPool {
   readonly #now: () => number
   readonly #summaries: SummaryPool
   #state: MeshState
+  #enteredAt = 0
   /** whose reports of the epoch that is decided now are named */
   #reporters: readonly Reporter[] = []
   readonly #epochs = new Map<number, Epoch>()
@@ -73,6 +74,7 @@ export class ReportPool {
         : block.flatMap((bytes) => this.find(hex(sha256(bytes))) ?? [])
     this.#counted = new Map(included.map(({ author, t }) => [hex(author), t]))
     this.#state = state
+    this.#enteredAt = this.#now()
     const summaries = included.flatMap(({ summary }) => summary ?? [])
     this.#summaries.enter(state, summaries, (epoch) => this.#isTimely(epoch))
     this.#reporters = reportersAfter(state)
@@ -200,7 +202,7 @@ export class ReportPool {
 
   /** Whether a report for the current epoch has a different T from its author's last counted report. */
   get isMoving(): boolean {
-    if (hasSummaries(this.#state.policy)) return this.#summaries.isMoving
+    if (hasSummaries(this.#state.policy)) return this.#summaries.isMoving(Math.abs(this.#now() - this.#enteredAt))
     const isNews = ({ author, t }: Held): boolean => {
       const last = this.#counted.get(hex(author))
       return last === undefined || last[0] !== t[0] || last[1] !== t[1]

@@ -1,10 +1,10 @@
 import { compareBytes } from '../light/bytes.ts'
 import { hex } from './cid.ts'
 import { isRepeated, STALE_PERIODS, type Heard } from './freshness.ts'
-import { hasMoved } from './pace.ts'
+import { moveJudge } from './pace.ts'
 import { reportersAfter, type OpenedReport } from './reports.ts'
 import { isCertified, sitesIn, type SignedSummary } from './summary.ts'
-import type { Extension, MeshState, Policy } from './types.ts'
+import type { Extension, MeshState } from './types.ts'
 
 /** Validators wait for a cell that has sent a summary for one of this many latest final epochs. */
 const LATELY_EPOCHS = 2
@@ -94,11 +94,17 @@ export class SummaryPool {
       .sort(([a], [b]) => a - b)
   }
 
-  /** Whether a summary for the current epoch has other values than the last counted summary of its cell. */
-  get isMoving(): boolean {
+  /**
+   * Whether a summary for the current epoch has other values than the last counted summary of its cell.
+   *
+   * @param restedMs - the time since the last epoch
+   */
+  isMoving(restedMs: number): boolean {
     const { height, policy } = this.#state
-    const isNews = ({ summary }: HeldSummary): boolean => differs(summary, this.#counted.get(summary.cell), policy)
-    return this.#bestOf(height).some(isNews) || this.#bestOf(height + 1).some(isNews)
+    return [height, height + 1].some((epoch) => {
+      const hasMoved = moveJudge(policy, restedMs)
+      return this.#bestOf(epoch).some(({ summary }) => differs(summary, this.#counted.get(summary.cell), hasMoved))
+    })
   }
 
   /** Whether a cell that sent a summary lately has not yet sent one for the epoch that is decided now. */
@@ -124,8 +130,12 @@ function displaces(held: HeldSummary, former: HeldSummary): boolean {
   return Math.abs(held.heardAt - former.heardAt) > STALE_PERIODS * former.summary.periodMs || isBetter(held, former)
 }
 
-function differs(summary: SignedSummary, counted: SignedSummary | undefined, policy: Policy): boolean {
+function differs(
+  summary: SignedSummary,
+  counted: SignedSummary | undefined,
+  hasMoved: ReturnType<typeof moveJudge>,
+): boolean {
   if (counted?.sites !== summary.sites || counted.size !== summary.size) return true
   const before = sitesIn(counted)
-  return sitesIn(summary).some(({ t, omega }, at) => omega !== before[at]!.omega || hasMoved(before[at]!.t, t, policy))
+  return sitesIn(summary).some(({ t, omega }, at) => omega !== before[at]!.omega || hasMoved(before[at]!.t, t))
 }

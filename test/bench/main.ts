@@ -13,6 +13,7 @@ const GROUPS: Record<string, () => Promise<Bench>> = {
   idle: async () => (await import('./idle.ts')).benchIdle,
   mesh: async () => (await import('./mesh.ts')).benchMesh,
   epochs: async () => (await import('./epochs.ts')).benchEpochs,
+  writes: async () => (await import('./writes.ts')).benchWrites,
   scale: async () => (await import('./scale.ts')).benchScale,
   clock: async () => (await import('./clock.ts')).benchClock,
   journal: async () => (await import('./journal.ts')).benchJournal,

@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { CID } from 'multiformats/cid'
 import { cidOf } from '../../../consensus/chain/cid.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import type { Database } from '../../base/storage/database.ts'
+import type { Batches } from '../../base/storage/deferred.ts'
 import type { Sublevel, Write } from '../../base/storage/sublevel.ts'
 import { Gaps } from './gaps.ts'
 import { Landmarks } from './landmarks.ts'
@@ -64,6 +64,7 @@ export interface FinalRow extends StoredEpoch {
   state: Uint8Array
   /** The signed statement of a recovery epoch, which may skip heights. */
   recovery?: Uint8Array
+  isRoutine?: boolean
 }
 
 /** An encoded validator set. */
@@ -73,7 +74,9 @@ export interface StoredSet {
 }
 
 export interface ChainInit extends StoreOwner {
-  database: Database
+  database: Batches
+  /** Whether routine epochs may be lost in a crash, because this node neither votes on epochs nor serves them. */
+  isFollower?: boolean | undefined
   /** Shortens a certificate when the next epoch is stored, which carries the rest of it. */
   trim: (certificate: Uint8Array) => Uint8Array
   /** The number of newest epochs to keep; 0 keeps all. An epoch is never pruned by the batch that writes it. */
@@ -298,7 +301,7 @@ export class ChainStore {
     const recoveries = epochs.flatMap(({ height, recovery }) =>
       recovery === undefined ? [] : [byHeight(height, Buffer.concat([heightKey(this.#head.height), recovery]))],
     )
-    await this.#init.database.batch([
+    const parts = [
       { sublevel: this.#blocks, writes: [...rows, ...epochs.map(({ height, block }) => byHeight(height, block))] },
       {
         sublevel: this.#certificates,
@@ -318,7 +321,9 @@ export class ChainStore {
       { sublevel: this.#recoveries, writes: recoveries },
       { sublevel: this.#proposals, writes: gone.proposals },
       { sublevel: this.#store.meta, writes: this.#store.writes(next) },
-    ])
+    ]
+    const sync = !this.#init.isFollower || epochs.some(({ isRoutine }) => !isRoutine)
+    await this.#init.database.batch(parts, { sync })
     this.#head = next
     this.#gaps = gaps
     for (const { height, value, block, certificate } of certificates) {

@@ -36,6 +36,8 @@ export interface EpochRecordInit {
   keep: number
   now: () => number
   isValidator: boolean
+  /** Whether this node neither votes on epochs nor serves them. */
+  isFollower?: boolean
   ports: EpochPorts
   fetchReports: ApplicationInit['fetchReports']
   onFatal: (error: CodedError) => void

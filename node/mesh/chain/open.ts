@@ -1,18 +1,22 @@
 import { join } from 'node:path'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { openDatabase, type Database } from '../../base/storage/database.ts'
+import { DeferredWrites } from '../../base/storage/deferred.ts'
 import { ChainStore, damagedChain, type ChainInit } from './chain.ts'
 import type { StoreOwner } from './store-head.ts'
 import { damagedWal, MeshWal } from './wal.ts'
 
 /** Blocks are read once and passed on, so a large cache would only waste memory. */
 const LEVEL = { cacheSize: 1_048_576, writeBufferSize: 2_097_152 }
+/** A follower prunes most epochs before it writes them. After a crash it fetches those of this time again. */
+const DEFERRED = { delayMs: 900_000, bytes: 2_097_152 }
 
 export interface MeshStoresInit extends StoreOwner {
   /** The directory `mesh`. It holds two databases, so that damage to one does not affect the other. */
   directory: string
   keep: ChainInit['keep']
   trim: ChainInit['trim']
+  isFollower?: ChainInit['isFollower']
   /** Whether this node may ever vote, and therefore needs a write-ahead log. */
   isValidator: boolean
   /** Returns the first height at which this node may vote if its log is new. See {@link MeshWal.open}. */
@@ -33,7 +37,7 @@ export interface MeshStores {
  *   E_DISK_FULL, E_STORAGE_UNWRITABLE, E_STORAGE_IO
  */
 export async function openMeshStores(init: MeshStoresInit): Promise<MeshStores> {
-  const { directory, meshId, peerId, keep, trim } = init
+  const { directory, meshId, peerId, keep, trim, isFollower } = init
   const opened: Database[] = []
   // While the stores are being opened, failures are thrown instead of being reported through `onFatal`.
   let isListening = false
@@ -52,7 +56,10 @@ export async function openMeshStores(init: MeshStoresInit): Promise<MeshStores> 
   }
   try {
     const owner = { meshId, peerId }
-    const chain = await open('chain', damagedChain, (database) => ChainStore.open({ ...owner, database, keep, trim }))
+    const chain = await open('chain', damagedChain, (direct) => {
+      const database = isFollower ? new DeferredWrites(direct, DEFERRED) : direct
+      return ChainStore.open({ ...owner, database, keep, trim, isFollower })
+    })
     const firstVote = () => init.firstVote(chain)
     const wal = init.isValidator
       ? await open('wal', damagedWal, (database) => MeshWal.open({ ...owner, database, firstVote }))

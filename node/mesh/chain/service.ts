@@ -114,6 +114,7 @@ export class NodeMesh implements MeshService {
       keep: this.keep,
       now: this.#init.now,
       isValidator: role === 'validator',
+      isFollower: role === 'certificates',
       ports: this.#ports,
       fetchReports: (epoch, missing, signal) => this.#reports.fetch(epoch, missing, signal),
       onFatal,

@@ -131,6 +131,8 @@ function createPublisher(
 ): ReportPublisher {
   const { membership, network, mesh } = node
   const omega = roundedOmega(signalOmega(signalConfig(node.config)))
+  let finalAt = -Infinity
+  mesh.onFinal(() => void (finalAt = performance.now()))
   return new ReportPublisher({
     privateKey: node.privateKey,
     meshId: membership.meshId,
@@ -156,7 +158,8 @@ function createPublisher(
     onReport: (envelope, report) =>
       hasSummaries(mesh.state.policy) ? parts.summaries.report(envelope, report) : mesh.onReport(envelope, report),
     // A node signs one report for each epoch, so it needs the next epoch to report a change.
-    onRepeat: (reported, present) => void (hasMoved(reported, present, mesh.state.policy) && mesh.pace.wake()),
+    onRepeat: (reported, present) =>
+      void (hasMoved(reported, present, mesh.state.policy, performance.now() - finalAt) && mesh.pace.wake()),
     onWithdrawn: () => mesh.pace.wake(EPOCHS_TO_COUNT),
     publish: (topic, bytes) => network.publish(topic, bytes),
     isMember: (peerId) => membership.member(peerId) !== undefined,

@@ -12,7 +12,7 @@ describe('the record of a validator', () => {
   beforeEach(async () => (directory = await mkdtemp(join(tmpdir(), 'kairos-record-'))))
   afterEach(() => rm(directory, { recursive: true }))
 
-  const open = (mesh: TestMesh, path = directory) =>
+  const open = (mesh: TestMesh, path = directory, isFollower = false) =>
     EpochRecord.open({
       directory: path,
       genesis: mesh.founding,
@@ -20,7 +20,8 @@ describe('the record of a validator', () => {
       mesh: mesh.mesh,
       peerId: mesh.validators[0]!.peerId,
       keep: 0,
-      isValidator: true,
+      isValidator: !isFollower,
+      isFollower,
       ports: mesh.ports,
       fetchReports: async () => [],
       onFatal: (error) => {
@@ -50,6 +51,21 @@ describe('the record of a validator', () => {
 
   it('skips nothing after the loss of its log if it is the only validator', async () => {
     expect(await heightAfterLoss(new TestMesh({ a: 1 }))).to.equal(0)
+  })
+
+  it('writes the epochs of a follower when the policy changes and when it stops, and not in between', async () => {
+    const mesh = new TestMesh({ a: 1 })
+    mesh.carry({ type: 'policy-set', policy: { maxValidators: 3 } })
+    mesh.advanceTo(8)
+    const [running, crashed] = [join(directory, 'running'), join(directory, 'crashed')]
+    const record = await open(mesh, running, true)
+    for (const { bytes, block, certificate } of mesh.finals)
+      await record.application.commit({ value: block.value, bytes }, certificate)
+    await cp(running, crashed, { recursive: true })
+    await record.close()
+    const [stopped, copy] = [await open(mesh, running, true), await open(mesh, crashed, true)]
+    await Promise.all([stopped.close(), copy.close()])
+    expect([stopped.state.height, copy.state.height, copy.state.policy.maxValidators]).to.deep.equal([8, 1, 3])
   })
 
   describe('with proposed blocks', () => {

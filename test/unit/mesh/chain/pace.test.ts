@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import { ReportPool, type ComplexQ30, type MeshState } from '../../../../consensus/chain/index.ts'
-import { hasMoved } from '../../../../consensus/chain/pace.ts'
+import { hasMoved, moveJudge } from '../../../../consensus/chain/pace.ts'
 import { ChainPace } from '../../../../node/mesh/chain/pace.ts'
 import type { PaceMessage } from '../../../../protocols/pace/index.ts'
 import { VirtualClock } from '../../consensus/bft/ports.ts'
@@ -120,6 +120,17 @@ describe('the pace of a quiet chain', () => {
     expect(hasMoved(real(0.5), real(0.511), policy)).to.equal(true)
     expect(hasMoved(real(0.974), real(0.975), policy)).to.equal(true)
     expect(hasMoved(real(0.5), real(0.501), { ...policy, idleEpochMs: PULSE_MS })).to.equal(true)
+  })
+
+  it('lets a common turn wait for five intervals, but neither a change of size nor a site that slips', () => {
+    const { policy } = withPolicy(new TestMesh({ a: 1 }, {}, 3).state, QUIET)
+    const at = (angle: number, size = 0.99) => [Math.cos(angle), Math.sin(angle)].map((part) => part * size * 2 ** 30)
+    const isNews = (restedMs: number, second: number[]): boolean => {
+      const judge = moveJudge(policy, restedMs)
+      return judge(at(0), at(0.6)) || judge(at(3), second)
+    }
+    expect(isNews(4999, at(3.61))).to.equal(false)
+    expect([isNews(5000, at(3.6)), isNews(0, at(3.7)), isNews(0, at(3.6, 0.978))]).to.deep.equal([true, true, true])
   })
 
   it('begins an epoch for a summary only if a site has moved since the last counted one', () => {
