@@ -10,8 +10,8 @@ import { FedMesh, SITE } from './scale-mesh.ts'
 
 /** V8 compiles, the quick rounds of the mesh clock pass, and the site closes its spare connections. */
 const WARM_EPOCHS = 30
-/** Three rounds of the mesh clock. */
-const COUNTED_EPOCHS = 24
+/** The count spans four rounds of the mesh clock, and one of the checks that alerts run. */
+const COUNTED_EPOCHS = 32
 /** Linux counts CPU time in hundredths of a second. */
 const TICK_MS = 10
 const VERBS = ['status', 'doctor', 'peers', 'coherence']

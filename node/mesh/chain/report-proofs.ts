@@ -5,7 +5,7 @@ import { inclusionCodec, inclusionOf, summaryWith, type Inclusion } from '../../
 import { MAX_CELL_SITES, MAX_REPORT_BYTES } from '../../../consensus/chain/limits.ts'
 import { merkleRoot, type SignedSummary } from '../../../consensus/chain/summary.ts'
 import { equalBytes } from '../../../consensus/light/bytes.ts'
-import { isReport, readReport, reportIn } from '../../../protocols/phase/index.ts'
+import { isReport, readReport, reportIn, type PhaseReport } from '../../../protocols/phase/index.ts'
 import { callPeer, serveCalls } from '../../../protocols/shared/call.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { openStream } from '../../../protocols/shared/open-stream.ts'
@@ -25,6 +25,8 @@ const ANSWER_MS = 3000
 /** A proof costs a hash for each report of the cell. A journal's search asks for up to 33 in a row. */
 const PEER_BUDGET = { ratePerSecond: 10, burst: 100 }
 const MAX_ASKERS = 4096
+/** Stands for the root of the cell's summary in the final epoch, if the asker does not have that summary. */
+const ANY_ROOT = new Uint8Array(32)
 
 const reportsCodec: Codec<readonly Uint8Array[]> = defineCanonical(
   'reports of a summary',
@@ -102,12 +104,39 @@ export class ReportProofs {
     return found
   }
 
+  /**
+   * Asks the connected members of this node's cell whether a final epoch has its report. The answer is their word and no proof,
+   * but it spares fetching the summaries of all cells.
+   *
+   * @returns the report; undefined if no member confirms it
+   */
+  async confirmed(epoch: number, author: Uint8Array): Promise<PhaseReport | undefined> {
+    const { network, mesh, membership } = this.#node
+    const members = mesh.state.operators.find(({ cell }) => cell === membership.self.cell)?.members ?? []
+    const peers = members.map(peerOf).filter((peer) => network.libp2p.getConnections(peer).length > 0)
+    for (const peer of peers.slice(0, MAX_ASKED)) {
+      const inclusion = await this.#call(peer, { epoch, root: ANY_ROOT, author }).catch(() => undefined)
+      const report = inclusion && readReport(inclusion.report, mesh.state.mesh)
+      if (report && isReport(report) && report.epoch === epoch && equalBytes(report.author, author)) return report
+    }
+    return undefined
+  }
+
+  /** @returns undefined if the peer denies that the summary has the report */
+  async #call(peer: PeerId, request: InclusionRequest): Promise<Inclusion | undefined> {
+    const open = (signal: AbortSignal) => openStream(this.#node.network.libp2p, peer, INCLUSION.id, { signal })
+    const signal = AbortSignal.any([this.#stopped.signal, AbortSignal.timeout(ANSWER_MS)])
+    const answer = await callPeer(open, INCLUSION, request, { signal, maxBytes: inclusionCodec.maxBytes })
+    return answer.length === 0 ? undefined : inclusionCodec.decode(answer)
+  }
+
   async #stored({ epoch, root, author }: InclusionRequest): Promise<Inclusion | undefined> {
     const { cell } = this.#node.membership.self
     await this.#writing
     const stored = await this.#store.get(heightKey(epoch))
     const reports = stored && reportsCodec.decode(stored)
-    if (reports === undefined || !equalBytes(merkleRoot(reports), root)) throw notKept(epoch, cell)
+    if (reports === undefined || !(equalBytes(root, ANY_ROOT) || equalBytes(merkleRoot(reports), root)))
+      throw notKept(epoch, cell)
     // Searching the bytes first spares decoding every report.
     const isBy = (report: Uint8Array): boolean =>
       Buffer.from(report).includes(Buffer.from(author)) && equalBytes(reportIn(report).author, author)
@@ -127,11 +156,8 @@ export class ReportProofs {
     for (const peer of [...peers.values()].sort((a, b) => isAway(a) - isAway(b)).slice(0, MAX_ASKED)) {
       if (isDenied && isAway(peer) === 1) break
       try {
-        const open = (signal: AbortSignal) => openStream(libp2p, peer, INCLUSION.id, { signal })
-        const signal = AbortSignal.any([this.#stopped.signal, AbortSignal.timeout(ANSWER_MS)])
-        const answer = await callPeer(open, INCLUSION, request, { signal, maxBytes: inclusionCodec.maxBytes })
-        isDenied ||= answer.length === 0 && summary.names.length === 0
-        const inclusion = answer.length === 0 ? undefined : inclusionCodec.decode(answer)
+        const inclusion = await this.#call(peer, request)
+        isDenied ||= inclusion === undefined && summary.names.length === 0
         if (inclusion !== undefined && proves(inclusion, summary, request.author)) return inclusion
       } catch {
         // The next member may still have the reports.

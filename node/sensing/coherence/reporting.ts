@@ -30,7 +30,7 @@ export interface Reporting {
   pool: ReportPool
   history: History
   /** Proves that a report is in a cell's summary. */
-  proofs: Pick<ReportProofs, 'find'>
+  proofs: Pick<ReportProofs, 'find' | 'confirmed'>
   /** The epoch of the first report since this node started; undefined before it. */
   firstReportedEpoch(): number | undefined
   /** The number of epochs in a row that lack a summary of this cell, although this full node heard a site. */

@@ -42,6 +42,9 @@ export async function checkOwnReport(node: Parts): Promise<Finding[]> {
   // An epoch carries the reports of the one before it, and the first report may have come too late.
   const first = (node.firstReportedEpoch() ?? Infinity) + 2
   const heights = Array.from({ length: EXAMINED_EPOCHS }, (_, back) => height - back).filter((one) => one >= first)
+  for (const one of heights)
+    if (await isConfirmed(node, one))
+      return [good(CHECK, `epoch ${one} counted the report of this node, as its cell confirms`)]
   const findings: Finding[] = []
   for (const one of heights) {
     const finding = await examine(node, one).catch((error: unknown) =>
@@ -54,6 +57,15 @@ export async function checkOwnReport(node: Parts): Promise<Finding[]> {
   // A quiet chain would take long to make the epochs that the next check needs.
   if (Number.isFinite(first)) mesh.pace.wake(EXAMINED_EPOCHS)
   return []
+}
+
+/** Alerts run this check all day, and a large epoch costs a light site as much as a minute of its other traffic. */
+async function isConfirmed({ mesh, pool, privateKey, proofs }: Parts, height: number): Promise<boolean> {
+  const { sampledRhythm } = pool.summaries
+  if (sampledRhythm === undefined) return false
+  const { rhythm } = mesh.state.policy
+  const report = await proofs.confirmed(height - 1, privateKey.publicKey.raw)
+  return report?.omega === (typeof rhythm === 'number' ? rhythm : sampledRhythm)
 }
 
 async function examine({ mesh, membership, privateKey, proofs }: Parts, height: number): Promise<Finding> {

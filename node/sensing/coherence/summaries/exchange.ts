@@ -2,6 +2,7 @@ import type { PeerId } from '@libp2p/interface'
 import { maxAgeMs } from '../../../../consensus/chain/freshness.ts'
 import { reportersAfter } from '../../../../consensus/chain/reports.ts'
 import { hasSummaries, knowsSummaries } from '../../../../consensus/chain/sites.ts'
+import { countSites } from '../../../../consensus/chain/summary-count.ts'
 import { cellMessageCodec } from '../../../../consensus/chain/summary-messages.ts'
 import { isCertified, openSummary, summariesIn, type SignedSummary } from '../../../../consensus/chain/summary.ts'
 import type { FinalEpoch, MeshState } from '../../../../consensus/chain/types.ts'
@@ -77,7 +78,7 @@ export class SummaryExchange {
       cell: membership.self.cell,
       operators: () => mesh.state.operators,
       summaries: () => init.pool.summaries.fresh(),
-      fetch: async (height) => summariesIn(mesh.state.mesh, (await mesh.wholeEpoch(height)).block.reports),
+      fetch: (height) => this.#sample(height),
       met: () => membership.members(),
       now: () => performance.now(),
     })
@@ -189,6 +190,7 @@ export class SummaryExchange {
     const isThin = block.reports.length === 0 && block.header.decision.reportingWeight > 0
     if (isThin) this.#countThin(state.height).catch(this.#node.fatal)
     else this.#size.wholeEpoch()
+    if (block.reports.length > 0) pool.summaries.sampledRhythm = undefined
     this.#joining ??= this.#join().catch(this.#node.fatal)
     if (!hasSummaries(state.policy) || !mesh.isCurrent) return
     if (this.#signer === undefined && hearsSummaries(this.#node)) return
@@ -203,6 +205,13 @@ export class SummaryExchange {
     const own = summaries.find(({ cell }) => cell === membership.self.cell)
     const reports = this.#signer.final(state, own)
     if (own !== undefined && reports !== undefined) proofs.keep(own.epoch, reports)
+  }
+
+  async #sample(height: number): Promise<SignedSummary[]> {
+    const { mesh } = this.#node
+    const summaries = summariesIn(mesh.state.mesh, (await mesh.wholeEpoch(height)).block.reports)
+    this.#init.pool.summaries.sampledRhythm = countSites(mesh.state, summaries).rhythm
+    return summaries
   }
 
   async #countThin(height: number): Promise<void> {

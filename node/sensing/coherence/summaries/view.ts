@@ -43,6 +43,8 @@ interface Weighed {
 
 /** Holds the latest summary of each cell, and computes the mesh's live value from them as the chain does. */
 export class SummaryView {
+  /** While epochs come without their summaries, the rhythm of the last one that this node fetched whole. */
+  sampledRhythm: number | undefined
   readonly #init: SummaryViewInit
   readonly #cells = new Map<string, Timed & { summary: SignedSummary }>()
   /** By cell and peer id, so that no cell can replace what another has said. */

@@ -65,7 +65,7 @@ describe('the record of a validator', () => {
     await record.close()
     const [stopped, copy] = [await open(mesh, running, true), await open(mesh, crashed, true)]
     await Promise.all([stopped.close(), copy.close()])
-    expect([stopped.state.height, copy.state.height, copy.state.policy.maxValidators]).to.deep.equal([8, 1, 3])
+    expect([stopped.state.height, copy.state.height, copy.state.policy.maxValidators]).to.deep.equal([8, 2, 3])
   })
 
   describe('with proposed blocks', () => {

@@ -4,6 +4,7 @@ import { compareSiteReports, summariesIn } from '../../../../consensus/chain/sum
 import { siteReport } from '../../../../node/mesh/chain/epoch-ports.ts'
 import { ReportProofs } from '../../../../node/mesh/chain/report-proofs.ts'
 import { reportIn } from '../../../../protocols/phase/index.ts'
+import { connect, startLibp2p } from '../../../helpers/libp2p-pair.ts'
 import { MemorySublevel } from '../../../helpers/memory-sublevel.ts'
 import { TestMesh, TestNode } from '../../consensus/chain/mesh.ts'
 
@@ -36,6 +37,24 @@ describe('the reports that a cell of forty sites keeps', () => {
     expect(summaryWith(inclusion, summaries)).to.equal(summaries[0])
     expect(reportIn(inclusion.report).author).to.deep.equal(sites[7]!.key)
     expect(await proofs.find(summaries, sites[0]!.key)).to.equal(undefined)
+  })
+
+  it('confirm a report to a site that does not have the summary', async () => {
+    const [member, site] = await Promise.all([startLibp2p(), startLibp2p()])
+    const state = { ...mesh.state, operators: [{ cell: 'a', members: [member.peerId.publicKey!.raw] }] }
+    const common = { store: () => new MemorySublevel(), membership: { self: { cell: 'a' }, member: () => ({}) } }
+    const on = (libp2p: unknown) => new ReportProofs({ ...common, network: { libp2p }, mesh: { state } } as any)
+    try {
+      proofs = on(member)
+      await proofs.serve()
+      await connect(site, member)
+      keep(1)
+      expect(await on(site).confirmed(1, sites[7]!.key)).to.include({ epoch: 1, omega: 5 })
+      expect(await on(site).confirmed(1, sites[0]!.key)).to.equal(undefined)
+      expect(await on(site).confirmed(2, sites[7]!.key)).to.equal(undefined)
+    } finally {
+      await Promise.all([member.stop(), site.stop()])
+    }
   })
 
   it('are deleted after their epoch', async () => {
