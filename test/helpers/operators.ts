@@ -115,8 +115,8 @@ export class Operators {
   }
 
   /** In a process of its own, which can be killed. */
-  async runApart(name: string, env: NodeJS.ProcessEnv = {}): Promise<void> {
-    this.#running.set(name, await this.stage.runApart(name, [], { env: this.#settings(name, env) }))
+  async runApart(name: string, env: NodeJS.ProcessEnv = {}, bin?: string): Promise<void> {
+    this.#running.set(name, await this.stage.runApart(name, [], { env: this.#settings(name, env), bin }))
   }
 
   /**

@@ -1,7 +1,7 @@
 import { partsCodec } from '../../../consensus/chain/block-codec.ts'
 import { equalBytes } from '../../../consensus/light/bytes.ts'
 import { readHeader } from '../../../consensus/light/wire.ts'
-import type { Database } from '../../base/storage/database.ts'
+import type { Batches } from '../../base/storage/deferred.ts'
 import type { Sublevel, Write } from '../../base/storage/sublevel.ts'
 import { heightKey, heightOfKey } from './store-head.ts'
 
@@ -33,7 +33,7 @@ export class Landmarks {
   readonly #regular: Shelf
   readonly #most: number
 
-  constructor(database: Database, keep: number, most = MAX_LANDMARKS) {
+  constructor(database: Batches, keep: number, most = MAX_LANDMARKS) {
     this.interval = Math.min(LONGEST_INTERVAL, 2 ** Math.floor(Math.log2(keep || Infinity)))
     this.#changes = { sublevel: database.sublevel('mesh-changes'), heights: [] }
     this.#regular = { sublevel: database.sublevel('mesh-landmarks'), heights: [] }
