@@ -48,6 +48,10 @@ export class MemorySublevel implements Sublevel {
   }
 
   async get(key: Key): Promise<Uint8Array | undefined> {
+    return this.getSync(key)
+  }
+
+  getSync(key: Key): Uint8Array | undefined {
     this.#fuse.check()
     return this.#rows.get(textOf(key))?.slice()
   }

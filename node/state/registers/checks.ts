@@ -1,17 +1,37 @@
 import { shellWord } from '../../base/cli/text.ts'
 import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
+import { isOnTrial } from '../../base/host/trial.ts'
+import { archivedBytes, MAX_ARCHIVED_BYTES, OWN_LIMITS } from './limits.ts'
 import type { Replication } from './replication.ts'
-import { fullName, type Space } from './spaces.ts'
+import { fullName, type Space, type Spaces } from './spaces.ts'
 import type { Views } from './views.ts'
 
 const CHECK = 'registers'
+const NEARLY = 0.9
 
-export function checksOf(spaces: readonly Space[], views: Views, replication: Replication): Finding[] {
+export function checksOf(held: Spaces, views: Views, replication: Replication): Finding[] {
+  const spaces = held.all()
   if (spaces.length === 0) return []
-  const findings = spaces.flatMap((space) => problemsOf(space, views, replication.intake.refusals.get(space.id)))
+  const findings = spaces.flatMap((space) => problemsOf(space, views, replication.intake.refusalIn(space)))
+  findings.push(...roomOf(spaces))
+  const outdated = replication.outdated().join(', ')
+  if (outdated !== '' && !isOnTrial() && held.removals.replica.keyCount > 0)
+    findings.push(warning(CHECK, `the release of ${outdated} may still write to removed spaces`, `upgrade ${outdated}`))
   const { length } = replication.neighbours()
   const summary = `spaces on this node: ${spaces.length}; connected replicas: ${length}`
   return findings.length > 0 ? findings : [good(CHECK, summary)]
+}
+
+function roomOf(spaces: readonly Space[]): Finding[] {
+  const findings = spaces
+    .filter(({ replica }) => replica.keyCount - replica.unexaminedCount > NEARLY * OWN_LIMITS.keys)
+    .map(({ label }) =>
+      warning(CHECK, `${label} is near its limit of ${OWN_LIMITS.keys} keys`, 'delete registers, or use another space'),
+    )
+  if (archivedBytes(spaces) < NEARLY * MAX_ARCHIVED_BYTES) return findings
+  const { label } = spaces.reduce((a, b) => (b.archive.bytes > a.archive.bytes ? b : a))
+  const remedy = `copy the values of ${label} to a new space, and then run \`kairos space rm ${label} --force\``
+  return [...findings, warning(CHECK, 'the room for deleted keys is nearly used up', remedy)]
 }
 
 function problemsOf(space: Space, views: Views, limit: string | undefined): Finding[] {

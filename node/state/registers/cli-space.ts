@@ -1,7 +1,7 @@
 import { examples, type Register } from '../../base/cli/program.ts'
 import { routeVerb } from '../../base/cli/route-verb.ts'
 import { humanSize, table } from '../../base/cli/text.ts'
-import { createSpace, listSpaces, type SpaceDocument } from './routes.ts'
+import { createSpace, listSpaces, removeSpace, type SpaceDocument } from './routes.ts'
 
 export const register: Register = (program, io) => {
   const space = program.command('space').helpGroup('State').description('manage the spaces that hold registers')
@@ -14,6 +14,13 @@ export const register: Register = (program, io) => {
     examples: ['kairos space create crew --writers alpha,beta'],
     text: ({ name, writers }) => `the space ${name} can be written by ${writers.join(', ')}`,
   })
+  routeVerb(space, io, removeSpace, {
+    name: 'rm',
+    arguments: ['name'],
+    description: 'remove a space and its registers from every node; this cannot be undone',
+    examples: ['kairos space rm crew', 'kairos space rm crew --force'],
+    text: ({ name }) => `removed the space ${name}`,
+  })
   routeVerb(space, io, listSpaces, {
     name: 'ls',
     isDefault: true,
@@ -22,10 +29,10 @@ export const register: Register = (program, io) => {
     text: ({ spaces }) =>
       spaces.length === 0
         ? 'this node holds no spaces'
-        : table(['NAME', 'WRITERS', 'KEYS', 'SIZE', 'DIGEST'], spaces.map(cellsOf)),
+        : table(['NAME', 'WRITERS', 'KEYS', 'SIZE', 'DIGEST', 'DELETED KEYS'], spaces.map(cellsOf)),
   })
 }
 
-function cellsOf({ name, writers, keys, bytes, digest }: SpaceDocument): string[] {
-  return [name, writers.join(','), `${keys}`, humanSize(bytes), digest.slice(0, 12) || '-']
+function cellsOf({ name, writers, keys, deletedKeys, bytes, digest }: SpaceDocument): string[] {
+  return [name, writers.join(','), `${keys}`, humanSize(bytes), digest.slice(0, 12) || '-', `${deletedKeys}`]
 }

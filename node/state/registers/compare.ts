@@ -19,12 +19,13 @@ export function* answersTo(spaces: Pick<Spaces, 'all' | 'byId'>, request: Replic
       yield { type: 'space', definition: { name, writers }, digest: fromHex(replica.tree.digest('')) }
     return
   }
-  const replica = spaces.byId(toHex(request.space))?.replica
-  if (replica === undefined) return
+  const space = spaces.byId(toHex(request.space))
+  if (space === undefined) return
+  const { replica, archive } = space
   if (request.type === 'fetch') {
     for (const id of request.ids) {
-      const entry = replica.entry(toHex(id))
-      if (entry !== undefined) yield { type: 'entry', entry: entry.bytes }
+      const entry = replica.entry(toHex(id))?.bytes ?? archive.read(toHex(id))
+      if (entry !== undefined) yield { type: 'entry', entry }
     }
     return
   }
@@ -34,6 +35,18 @@ export function* answersTo(spaces: Pick<Spaces, 'all' | 'byId'>, request: Replic
       yield { type: 'ids', ids: tree.ids(prefix).slice(0, MAX_LISTED_IDS).map(fromHex) }
     else yield { type: 'digests', digests: DIGITS.map((digit) => fromHex(tree.digest(prefix + digit))) }
   }
+}
+
+export async function allAnswers(ask: Ask, request: ReplicaRequest): Promise<ReplicaAnswer[]> {
+  const answers = []
+  for await (const answer of ask(request)) answers.push(answer)
+  return answers
+}
+
+/** A replica answers no comparison for a space that it does not hold. */
+export async function holds(spaceId: string, ask: Ask): Promise<boolean> {
+  const answers = await allAnswers(ask, { type: 'compare', space: fromHex(spaceId), prefixes: ['000'] })
+  return answers.length > 0
 }
 
 /**
@@ -51,7 +64,7 @@ export async function* missingEntries(space: Compared, ask: Ask): AsyncIterable<
       const prefix = asked.shift()
       if (prefix !== undefined && answer.type === 'ids') {
         // The rest of an unusually long list is fetched by the next comparison.
-        const lacking = answer.ids.map(toHex).filter((id) => replica.entry(id) === undefined)
+        const lacking = answer.ids.map(toHex).filter((id) => !replica.tree.has(id))
         ids.push(...lacking.slice(0, MAX_ASKED))
       } else if (prefix !== undefined && answer.type === 'digests' && prefix.length < TREE_DEPTH) {
         for (const [at, digest] of answer.digests.map(toHex).entries())
@@ -64,7 +77,7 @@ export async function* missingEntries(space: Compared, ask: Ask): AsyncIterable<
 
 async function* fetched({ id, replica }: Compared, ids: readonly string[], ask: Ask): AsyncIterable<Entry[]> {
   // Another peer may have sent some of them meanwhile.
-  const wanted = new Set(ids.filter((one) => replica.entry(one) === undefined))
+  const wanted = new Set(ids.filter((one) => !replica.tree.has(one)))
   if (wanted.size === 0) return
   let batch: Entry[] = []
   let bytes = 0

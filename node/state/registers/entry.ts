@@ -17,7 +17,7 @@ export interface Entry extends Stamp {
   space: string
   /** The writer's public key. Ids and keys are hexadecimal. */
   writer: string
-  writes: { key: string; seen: (Stamp & { writer: string })[] }[]
+  writes: { key: string; isDeletion: boolean; seen: (Stamp & { writer: string })[] }[]
   bytes: Uint8Array
 }
 
@@ -39,8 +39,9 @@ export function decodeEntry(bytes: Uint8Array): Entry {
     writer: toHex(writer),
     counter,
     time,
-    writes: writes.map(({ key, seen }) => ({
+    writes: writes.map(({ key, value, seen }) => ({
       key,
+      isDeletion: value === null,
       seen: seen.map((one) => ({ writer: toHex(one[0]), counter: one[1], time: one[2] })),
     })),
     // A view would keep the whole frame in memory.

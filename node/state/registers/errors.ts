@@ -4,6 +4,7 @@ export const ERRORS: ErrorTable = {
   E_SPACE_UNKNOWN: refused('This node knows no such space.', 404),
   E_SPACE_EXISTS: refused('A space of this name exists with other writers.'),
   E_SPACE_READ_ONLY: denied('This node’s cell is not a writer of the space.'),
+  E_SPACE_NOT_EMPTY: refused('The space holds values, so removing it needs --force.'),
   E_SPACE_FULL: refused('A space, or the number of spaces, has reached a limit.', 507),
   E_REG_UNKNOWN: refused('The register has no value.', 404),
   E_REG_CHANGED: refused('The register has changed since it was read; nothing was written.'),

@@ -8,11 +8,13 @@ import type { ParamsOf } from '../../base/http/route.ts'
 import { serve, type Call, type Handler } from '../../base/http/serve.ts'
 import { checkValues } from '../schemas/index.ts'
 import { peerOfWriter } from './entry.ts'
+import { HELD_LIMITS } from './limits.ts'
 import { groupOf, planObservation, planSeparation, planWrite, type Plan } from './plans.ts'
+import { mayRemove, signRemoval } from './removals.ts'
 import type { Replication } from './replication.ts'
 import * as routes from './routes.ts'
 import { candidatesOf, type Candidate } from './rules.ts'
-import { spaceIdOf, type Space, type Spaces } from './spaces.ts'
+import type { Space, Spaces } from './spaces.ts'
 import { hasValue, versionOf, type Selection, type Views } from './views.ts'
 import type { Writer } from './writer.ts'
 
@@ -34,6 +36,7 @@ export function createHandlers(parts: Parts): Handler[] {
       return { spaces: readable.map((space) => views.space(space)) }
     }),
     serve(routes.createSpace, async ({ params }) => views.space(await createSpace(parts, params))),
+    serve(routes.removeSpace, (call) => removeSpace(parts, call)),
     serve(routes.getRegister, async ({ params }) => {
       const { space, key } = await locate(parts, params.key)
       const document = views.register(space, key)
@@ -56,7 +59,7 @@ export function createHandlers(parts: Parts): Handler[] {
     serve(routes.removeRegister, ({ params, caller }) =>
       change(parts, caller, params, (space, key) => {
         if (!hasValue(views.register(space, key))) throw noValue(params.key)
-        return [planWrite(space.replica, new Map([[key, null]]))]
+        return [{ ...planWrite(space.replica, new Map([[key, null]])), isTidying: true }]
       }),
     ),
     serve(routes.observeRegister, (call) => observe(parts, call)),
@@ -78,17 +81,49 @@ async function createSpace(
     })
   if (spaces.find(name) === undefined) await replication.compare()
   const known = spaces.find(name)
-  if (known !== undefined && known.id !== spaceIdOf({ name, writers }))
+  if (known !== undefined && known.id !== spaces.current({ name, writers }).id)
     throw new CodedError(
       'E_SPACE_EXISTS',
       `the space ${name} exists, and its writers are ${known.writers.join(', ')}`,
       {
-        hint: 'the writers of a space cannot be changed, so choose another name',
+        hint: 'the writers of a space cannot be changed, so choose another name or remove it with `kairos space rm`',
       },
     )
   const space = await spaces.define({ name, writers }, membership.self.cell)
   replication.announce()
   return space
+}
+
+async function removeSpace(parts: Parts, { params, caller }: CallOf<'removeSpace'>): Promise<routes.SpaceDocument> {
+  const { node, spaces, views, replication } = parts
+  await replication.compare(Infinity)
+  const space = await spaceOf(parts, params.name)
+  const { label, writers, replica } = space
+  if (!mayRemove(node, node.membership.self.peerId, space))
+    throw new CodedError('E_SPACE_READ_ONLY', `only the writers of the space ${label} may remove it`, {
+      hint: `remove it on a node of ${writers.join(' or ')}`,
+    })
+  demand(caller, 'reg.write', { prefix: `${label}/` })
+  for (const key of replica.keys('')) demand(caller, 'reg.write', `${label}/${key}`)
+  const outdated = replication.outdated().join(', ')
+  if (outdated !== '')
+    throw new CodedError('E_MEMBER_OUTDATED', `the release of ${outdated} cannot remove a space yet`, {
+      hint: `finish the upgrade of ${outdated} and try again; \`kairos peer rm NAME\` removes a node that is gone for good`,
+    })
+  const document = views.space(space)
+  if (document.keys > document.deletedKeys && params.force !== true)
+    throw new CodedError('E_SPACE_NOT_EMPTY', `the space ${label} still holds values`, {
+      hint: `\`kairos reg ls ${label}\` lists them; add --force to delete them on every node`,
+    })
+  const removal = await signRemoval(node.privateKey, space, node.clock.now())
+  const limit = spaces.limitFor(spaces.removals, removal, HELD_LIMITS)
+  if (limit !== undefined)
+    throw new CodedError('E_SPACE_FULL', `the list of removed spaces has reached the limit of ${limit}`, {
+      hint: 'delete the registers with `kairos reg rm`, and use the space again',
+    })
+  await spaces.merge(spaces.removals, [removal])
+  replication.announce()
+  return document
 }
 
 function set(parts: Parts, { params, caller }: CallOf<'setRegister'>): Promise<routes.RegisterDocument> {

@@ -2,11 +2,24 @@ import { TREE_DEPTH } from '../../../protocols/registers/index.ts'
 import { idOf } from './entry.ts'
 
 export const DIGITS = '0123456789abcdef'.split('')
+const ID_CHARS = 32
 
 interface TreeNode {
   count: number
   digest: string | undefined
-  ids?: Set<string>
+  /** The sorted ids of a leaf. One text takes far less memory than a set, and the ids of archived entries stay here. */
+  ids: string
+}
+
+/** Returns the offset of the first id that is not less than this one. */
+function placeOf(ids: string, id: string): number {
+  let [low, high] = [0, ids.length / ID_CHARS]
+  while (low < high) {
+    const middle = (low + high) >> 1
+    if (ids.slice(middle * ID_CHARS, (middle + 1) * ID_CHARS) < id) low = middle + 1
+    else high = middle
+  }
+  return low * ID_CHARS
 }
 
 /** A Merkle tree over the prefixes of ids. Two replicas find their differences by descending where digests differ. */
@@ -15,12 +28,21 @@ export class HashTree {
 
   /** @param id - must not be in the tree */
   add(id: string): void {
-    ;(this.#change(id, 1).ids ??= new Set()).add(id)
+    const leaf = this.#change(id, 1)
+    const at = placeOf(leaf.ids, id)
+    leaf.ids = [leaf.ids.slice(0, at), id, leaf.ids.slice(at)].join('')
   }
 
   /** @param id - must be in the tree */
   delete(id: string): void {
-    this.#change(id, -1).ids?.delete(id)
+    const leaf = this.#change(id, -1)
+    const at = placeOf(leaf.ids, id)
+    leaf.ids = leaf.ids.slice(0, at) + leaf.ids.slice(at + ID_CHARS)
+  }
+
+  has(id: string): boolean {
+    const ids = this.#nodes.get(id.slice(0, TREE_DEPTH))?.ids ?? ''
+    return ids.startsWith(id, placeOf(ids, id))
   }
 
   count(prefix: string): number {
@@ -29,7 +51,7 @@ export class HashTree {
 
   ids(prefix: string): string[] {
     if (this.count(prefix) === 0) return []
-    if (prefix.length === TREE_DEPTH) return [...this.#nodes.get(prefix)!.ids!]
+    if (prefix.length === TREE_DEPTH) return this.#nodes.get(prefix)!.ids.match(/.{32}/g)!
     return DIGITS.flatMap((digit) => this.ids(prefix + digit))
   }
 
@@ -37,9 +59,7 @@ export class HashTree {
     const node = this.#nodes.get(prefix)
     if (node === undefined) return ''
     return (node.digest ??= idOf(
-      prefix.length === TREE_DEPTH
-        ? this.ids(prefix).sort().join('')
-        : DIGITS.map((digit) => this.digest(prefix + digit)).join(),
+      prefix.length === TREE_DEPTH ? node.ids : DIGITS.map((digit) => this.digest(prefix + digit)).join(),
     ))
   }
 
@@ -47,7 +67,7 @@ export class HashTree {
   #change(id: string, by: number): TreeNode {
     for (let length = 0; ; length++) {
       const prefix = id.slice(0, length)
-      const node = this.#nodes.get(prefix) ?? { count: 0, digest: undefined }
+      const node = this.#nodes.get(prefix) ?? { count: 0, digest: undefined, ids: '' }
       node.count += by
       node.digest = undefined
       if (node.count === 0) this.#nodes.delete(prefix)

@@ -11,6 +11,8 @@ export interface Plan {
   values: Values
   weight?: number | undefined
   rule?: Rule
+  /** The entry deletes or resolves, which a full space must still allow. */
+  isTidying?: boolean
 }
 
 /** Returns these keys and all that are entangled with them. It stops once there are too many for one entry. */
@@ -59,7 +61,14 @@ export function planObservation(
   const keys = group.length > MAX_LINKED_KEYS ? [...from.values.keys()] : group
   const valueOf = (one: string): string | null =>
     from.values.has(one) ? from.values.get(one)! : (candidatesOf(replica, one)[0]?.value ?? null)
-  return [{ values: new Map(keys.map((one) => [one, one === key ? value : valueOf(one)])), weight: from.weight, rule }]
+  return [
+    {
+      values: new Map(keys.map((one) => [one, one === key ? value : valueOf(one)])),
+      weight: from.weight,
+      rule,
+      isTidying: true,
+    },
+  ]
 }
 
 function onlyValue(replica: Replica, key: string): string | null {
@@ -73,7 +82,7 @@ function onlyValue(replica: Replica, key: string): string | null {
 /** Returns the entry that carries out a plan over everything that the replica shows now. */
 export function bodyFor(replica: Replica, space: string, writer: string, now: number, plan: Plan): EntryBody {
   const writes = [...plan.values].map(([key, value]) => {
-    const others = [...replica.context(key)].filter(([other]) => other !== writer)
+    const others = replica.context(key, writer)
     return { key, value, seen: others.map(([other, { counter, time }]): Seen => [fromHex(other), counter, time]) }
   })
   const stamp = replica.nextStamp(writer, [...plan.values.keys()], now)

@@ -6,6 +6,7 @@ import {
   MAX_ASKED,
   REGISTERS_PROTOCOL,
   serveReplica,
+  type SpaceDefinition,
 } from '../../../protocols/registers/index.ts'
 import { codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { rest } from '../../../protocols/shared/pause.ts'
@@ -13,12 +14,14 @@ import { shuffled } from '../../../protocols/shared/shuffled.ts'
 import { TokenBuckets } from '../../../protocols/shared/token-bucket.ts'
 import { ACCEPT, ignore, reject, type Verdict } from '../../../protocols/shared/verdict.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import { isOnTrial } from '../../base/host/trial.ts'
 import { createAuthorLookup, type AuthorLookup, type GossipMessage, type TopicSpec } from '../../mesh/network/index.ts'
-import { answersTo, missingEntries, type Ask } from './compare.ts'
+import { allAnswers, answersTo, holds, missingEntries, type Ask } from './compare.ts'
 import { decodeEntry, peerOfWriter, toHex, type Entry } from './entry.ts'
 import { registersTopic } from './feature.ts'
 import { Intake } from './intake.ts'
-import type { Spaces } from './spaces.ts'
+import { mayRemove, REMOVALS_ID } from './removals.ts'
+import type { Space, Spaces } from './spaces.ts'
 
 const PEERS_PER_ROUND = 3
 const PULL_MS = 120_000
@@ -43,6 +46,8 @@ export class Replication {
   readonly #stopped = new AbortController()
   readonly #pulls = new Map<string, { isDue: boolean; done: Promise<void> }>()
   readonly #work = new Set<Promise<void>>()
+  /** The peers that ran an earlier release at the last comparison. */
+  readonly #outdated = new Set<string>()
   #outbox: Uint8Array[] = []
   #hasMore = false
   #isSending = false
@@ -100,7 +105,7 @@ export class Replication {
       },
       { signal: this.#stopped.signal },
     )
-    if (this.#spaces.all().length > 0) network.pubsub.subscribe(this.#topic)
+    if (this.#spaces.all().length + this.#spaces.removals.replica.keyCount > 0) network.pubsub.subscribe(this.#topic)
   }
 
   async stop(): Promise<void> {
@@ -114,10 +119,22 @@ export class Replication {
     return this.#node.network.pubsub.getSubscribers(this.#topic)
   }
 
+  /** Names the replicas that know no removals and still count deleted keys, even if they are offline now. */
+  outdated(): string[] {
+    const { membership } = this.#node
+    const names = isOnTrial() ? [membership.self.name] : []
+    for (const peerId of this.#outdated) {
+      const member = membership.member(peerId)
+      if (member === undefined) this.#outdated.delete(peerId)
+      else names.push(member.name)
+    }
+    return names
+  }
+
   /** Pulls from a few neighbours. It never fails, and a slow neighbour does not hold it up for long. */
-  async compare(): Promise<void> {
+  async compare(count = PEERS_PER_ROUND): Promise<void> {
     const pulls = shuffled(this.neighbours())
-      .slice(0, PEERS_PER_ROUND)
+      .slice(0, count)
       .map((peer) => this.#pull(peer))
     await Promise.race([Promise.all(pulls), delay(CATCH_UP_MS, undefined, { ref: false })])
   }
@@ -166,7 +183,7 @@ export class Replication {
     const isNeighbour = this.neighbours().some((peer) => peer.equals(author))
     let isBehind = false
     for (const [id, group] of Map.groupBy(entries.map(decodeEntry), (entry) => entry.space)) {
-      const space = this.#spaces.byId(id)
+      const space = id === REMOVALS_ID ? undefined : this.#spaces.byId(id)
       const waiting = space?.replica.waitingCount ?? 0
       if (space !== undefined) await this.intake.take(space, group)
       isBehind ||= space === undefined || space.replica.waitingCount > waiting
@@ -199,11 +216,14 @@ export class Replication {
     const known = this.#spaces.all().length
     let kept = 0
     try {
-      const answers = []
-      for await (const answer of ask({ type: 'spaces' })) answers.push(answer)
+      const [answers, removed] = await Promise.all([
+        allAnswers(ask, { type: 'spaces' }),
+        this.#pullRemovals(peer.toString(), ask),
+      ])
+      kept += removed
       for (const answer of answers) {
         if (answer.type !== 'space') continue
-        const space = await this.#spaces.define(answer.definition, from).catch(unlessFull)
+        const space = await this.#spaceFor(answer.definition, from, ask)
         if (space === undefined || space.replica.tree.digest('') === toHex(answer.digest)) continue
         for await (const entries of missingEntries(space, ask))
           kept += await this.intake.take(space, entries, peer.toString())
@@ -211,6 +231,31 @@ export class Replication {
     } finally {
       if (kept > 0 || this.#spaces.all().length > known) this.announce()
     }
+  }
+
+  /** @returns the number of removals that were new */
+  async #pullRemovals(peerId: string, ask: Ask): Promise<number> {
+    if (isOnTrial()) return 0
+    let [kept, hasAnswered] = [0, false]
+    const noting: Ask = async function* (request) {
+      for await (const answer of ask(request)) {
+        hasAnswered = true
+        yield answer
+      }
+    }
+    for await (const entries of missingEntries(this.#spaces.removals, noting))
+      kept += await this.intake.takeRemovals(entries, peerId, (by, definition) => mayRemove(this.#node, by, definition))
+    if (hasAnswered) this.#outdated.delete(peerId)
+    else this.#outdated.add(peerId)
+    return kept
+  }
+
+  /** A definition does not tell the generation, so the peer may hold a space that was removed. */
+  async #spaceFor(definition: SpaceDefinition, from: string, ask: Ask): Promise<Space | undefined> {
+    const { id } = this.#spaces.current(definition)
+    const known = this.#spaces.byId(id)
+    if (known !== undefined || !(await holds(id, ask))) return known
+    return this.#spaces.define(definition, from, id).catch(unlessFull)
   }
 
   /** A failure needs no retry here, because the next comparison repairs it. */

@@ -22,6 +22,7 @@ const spaceDocument = z
     writers: z.array(z.string()).describe('The cells that may write'),
     isWritable: z.boolean().describe('Whether this node may write'),
     keys: count.describe('Deleted keys count too'),
+    deletedKeys: count.describe('How many of the keys are deleted'),
     bytes: count,
     digest: z.string().describe('Equal on nodes that hold the same entries'),
   })
@@ -84,6 +85,23 @@ export const createSpace = defineRoute({
       .max(MAX_CELLS)
       .exactOptional()
       .describe('The cells that may write; the default is this node’s cell'),
+  }),
+  answers: { document: spaceDocument },
+})
+
+export const removeSpace = defineRoute({
+  method: 'POST',
+  path: '/api/v1/spaces/rm',
+  policy: 'admin',
+  action: 'reg.write',
+  resources: ({ name }) => [{ prefix: `${name}/` }],
+  summary: 'Removes a space and its registers from every node.',
+  params: z.strictObject({
+    name: z
+      .string()
+      .regex(/^[a-z0-9._~-]{1,77}$/, 'must be the name of a space, without a key')
+      .describe('NAME, or NAME~ID'),
+    force: z.boolean().exactOptional().describe('Remove the space even if it holds values'),
   }),
   answers: { document: spaceDocument },
 })

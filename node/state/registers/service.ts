@@ -2,7 +2,9 @@ import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { MetricName } from '../../base/telemetry/metrics.ts'
 import { checksOf } from './checks.ts'
+import type { Entry } from './entry.ts'
 import { createHandlers } from './handlers.ts'
+import { storedBytes } from './limits.ts'
 import { Replication } from './replication.ts'
 import { Spaces, type Space } from './spaces.ts'
 import { Views } from './views.ts'
@@ -16,16 +18,21 @@ export function create(node: NodeContext): RunningFeature {
   const spaces = new Spaces(node.store('registers'), (space, keys) => views.changed(space, keys))
   const replication = new Replication(node, spaces)
   const writes = metrics.counter('kairos_register_writes_total', 'Register entries that this node has written')
-  const writer = new Writer(node, spaces, (entry) => {
+  const send = (entry: Entry): void => {
     writes.inc()
     replication.announce(entry)
-  })
+  }
+  const writer = new Writer(node, spaces, send, () => replication.outdated())
   const measure = (name: MetricName, help: string, of: (space: Space) => number): void => {
     const gauge = metrics.gauge(name, help)
     metrics.beforeScrape(() => gauge.set(spaces.all().reduce((sum, space) => sum + of(space), 0)))
   }
-  measure('kairos_register_key_entries', 'Keys in all spaces of registers', ({ replica }) => replica.keyCount)
-  measure('kairos_register_stored_bytes', 'Size of all register entries', ({ replica }) => replica.bytes)
+  measure(
+    'kairos_register_key_entries',
+    'Keys in all spaces of registers',
+    (space) => space.replica.keyCount + space.archive.keyCount,
+  )
+  measure('kairos_register_stored_bytes', 'Size of all register entries', storedBytes)
   measure(
     'kairos_register_waiting_entries',
     'Entries that wait for earlier ones',
@@ -39,7 +46,10 @@ export function create(node: NodeContext): RunningFeature {
     stop: () => replication.stop(),
     handlers: createHandlers({ node, spaces, views, writer, replication }),
     gossip: [replication.gossip],
-    tasks: [{ name: 'compare registers', everyMs: COMPARE_EVERY_MS, run: () => replication.compare() }],
-    checks: () => checksOf(spaces.all(), views, replication),
+    tasks: [
+      { name: 'compare registers', everyMs: COMPARE_EVERY_MS, run: () => replication.compare() },
+      { name: 'archive deleted registers', everyMs: COMPARE_EVERY_MS, run: () => spaces.archive() },
+    ],
+    checks: () => checksOf(spaces, views, replication),
   }
 }

@@ -1,39 +1,57 @@
 import { z } from 'zod'
-import {
-  definitionCodec,
-  MAX_HELD_WRITERS,
-  MAX_SPACES,
-  type SpaceDefinition,
-} from '../../../protocols/registers/index.ts'
+import { definitionCodec, MAX_SPACES, type SpaceDefinition } from '../../../protocols/registers/index.ts'
 import { defineCodec } from '../../../protocols/shared/codec.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { bytes } from '../../../protocols/shared/fields.ts'
 import { Semaphore } from '../../../protocols/shared/semaphore.ts'
+import { isOnTrial } from '../../base/host/trial.ts'
 import type { Sublevel } from '../../base/storage/sublevel.ts'
-import { decodeEntry, idOf, type Entry } from './entry.ts'
+import { Archive } from './archive.ts'
+import { decodeEntry, type Entry } from './entry.ts'
 import { USED_KEY } from './feature.ts'
-import { Replica } from './replica.ts'
+import {
+  archivedBytes,
+  HELD_LIMITS,
+  limitFor,
+  MAX_ARCHIVED_BYTES,
+  MAX_SPACES_FROM_CELL,
+  type Limits,
+} from './limits.ts'
+import { REMOVALS_ID, spaceIdOf } from './removals.ts'
+import { Replica, type Group } from './replica.ts'
 
-const MIB = 1_048_576
-export const OWN_LIMITS = { writers: 64, keys: 100_000, bytes: 128 * MIB, nodeBytes: 384 * MIB }
-/** The sides of a partition can each fill a space, so a replica accepts more from others than it writes itself. */
-export const HELD_LIMITS = { writers: MAX_HELD_WRITERS, keys: 200_000, bytes: 256 * MIB, nodeBytes: 512 * MIB }
-/** A node learns at most this many spaces from one cell, so that no cell can use up the room for the others. */
-const MAX_SPACES_FROM_CELL = 128
 const SHORT_ID_CHARS = 12
+/** Deleted keys are archived once there are this many, or when a limit is reached. */
+const ARCHIVE_BATCH = 1024
+const ARCHIVE_BATCH_BYTES = 1_048_576
+const USED = { type: 'put', key: USED_KEY, value: Uint8Array.of(1) } as const
 
-const spaceRecord = defineCodec('stored space', 8192, z.strictObject({ definition: bytes(1, 4096), from: z.string() }))
+const spaceRecord = defineCodec(
+  'stored space',
+  8192,
+  z.strictObject({ definition: bytes(1, 4096), from: z.string(), generation: z.int().min(1).exactOptional() }),
+)
+const recordKey = (number: number): string => `space/${String(number).padStart(4, '0')}`
 
-export interface Space extends SpaceDefinition {
+interface Origin extends SpaceDefinition {
+  /** The cell from which this node learned the space. */
+  from: string
+  /** How often a space with this definition was removed before. */
+  generation: number
+  /** The order of arrival, which decides who gets a name. */
+  number: number
+}
+
+export interface Space extends Origin {
   id: string
   /** The name under which this node offers the space. It is `NAME~ID` if an earlier space has the same name. */
   label: string
-  /** The cell from which this node learned the space. */
-  from: string
   replica: Replica
+  archive: Archive
+  /** Aborts with E_SPACE_UNKNOWN when the space is removed. */
+  removed: AbortController
 }
 
-export const spaceIdOf = (definition: SpaceDefinition): string => idOf(definitionCodec.encode(definition))
 export const fullName = ({ name, id }: Pick<Space, 'name' | 'id'>): string => `${name}~${id.slice(0, SHORT_ID_CHARS)}`
 
 /** The spaces of this node, in memory and on disk. Nothing is visible or sent before it is on disk. */
@@ -41,32 +59,53 @@ export class Spaces {
   readonly #store: Sublevel
   readonly #onChange: (space: Space, keys: readonly string[]) => void
   readonly #byId = new Map<string, Space>()
-  readonly #defining = new Semaphore(1)
+  /** Spaces are defined, archived and deleted one at a time. */
+  readonly #lock = new Semaphore(1)
+  /** The built-in space whose keys are the ids of the removed spaces. */
+  readonly removals: Space
 
   constructor(store: Sublevel, onChange: (space: Space, keys: readonly string[]) => void) {
     this.#store = store
     this.#onChange = onChange
+    this.removals = this.#open(REMOVALS_ID, { name: 'removals', writers: [], from: '', generation: 0, number: -1 })
   }
 
   async load(): Promise<void> {
-    for await (const [, value] of this.#store.entries({ gt: 'space/', lt: 'space0' })) {
-      const { definition, from } = spaceRecord.decode(value)
-      this.#register(definitionCodec.decode(definition), from)
+    const origins: Origin[] = []
+    for await (const [key, value] of this.#store.entries({ gt: 'space/', lt: 'space0' })) {
+      const { definition, from, generation = 0 } = spaceRecord.decode(value)
+      const number = Number(Buffer.from(key).toString().slice('space/'.length))
+      origins.push({ ...definitionCodec.decode(definition), from, generation, number })
+    }
+    for (const origin of origins.sort((a, b) => a.number - b.number)) {
+      const { archive, replica } = this.#register(origin)
+      await archive.load(replica)
     }
     const dropped: Entry[] = []
     for await (const [, value] of this.#store.entries({ gt: 'entry/', lt: 'entry0' })) {
       const entry = decodeEntry(value)
-      dropped.push(...(this.#byId.get(entry.space)?.replica.add(entry).dropped ?? []))
+      const space = entry.space === REMOVALS_ID ? this.removals : this.#byId.get(entry.space)
+      dropped.push(...(space?.replica.add(entry).dropped ?? []))
     }
     await this.#delete(dropped)
+    await this.#dropRemoved()
   }
 
   all(): Space[] {
     return [...this.#byId.values()]
   }
 
+  /** A release on trial shares no removals, because the program that it has replaced may have to run again. */
   byId(id: string): Space | undefined {
-    return this.#byId.get(id)
+    return id === REMOVALS_ID && !isOnTrial() ? this.removals : this.#byId.get(id)
+  }
+
+  /** Returns the first generation of a definition that is not known to be removed. */
+  current(definition: SpaceDefinition): { id: string; generation: number } {
+    for (let generation = 0; ; generation++) {
+      const id = spaceIdOf(definition, generation)
+      if (!this.removals.replica.hasKey(id)) return { id, generation }
+    }
   }
 
   /** @param label - `NAME` or `NAME~ID` */
@@ -74,50 +113,72 @@ export class Spaces {
     return this.all().find((space) => space.label === label || fullName(space) === label)
   }
 
-  /** Adds a space unless it is known. @throws {CodedError} E_SPACE_FULL */
-  define(definition: SpaceDefinition, from: string): Promise<Space> {
-    return this.#defining.run(async () => {
-      const known = this.#byId.get(spaceIdOf(definition))
+  /**
+   * Adds a space unless it is known.
+   *
+   * @param expectedId - the id under which a peer holds it
+   * @throws {CodedError} E_SPACE_FULL; E_SPACE_UNKNOWN if the expected space was removed
+   */
+  define(definition: SpaceDefinition, from: string, expectedId?: string): Promise<Space> {
+    return this.#lock.run(async () => {
+      const { id, generation } = this.current(definition)
+      if (id !== (expectedId ?? id)) throw removedError(definition.name)
+      const known = this.#byId.get(id)
       if (known !== undefined) return known
       const { size } = this.#byId
       if (size >= MAX_SPACES || this.all().filter((space) => space.from === from).length >= MAX_SPACES_FROM_CELL)
         throw new CodedError('E_SPACE_FULL', `this node holds ${size} spaces and takes no more from the cell ${from}`, {
-          hint: 'use keys with a common prefix in an existing space',
+          hint: 'remove a space with `kairos space rm`, or use keys with a common prefix in an existing space',
         })
-      const value = spaceRecord.encode({ definition: definitionCodec.encode(definition), from })
-      // The keys keep the order of arrival, which decides who gets a name.
-      await this.#store.batch([
-        { type: 'put', key: `space/${String(size).padStart(4, '0')}`, value },
-        { type: 'put', key: USED_KEY, value: Uint8Array.of(1) },
-      ])
-      return this.#register(definition, from)
+      const value = spaceRecord.encode({
+        definition: definitionCodec.encode(definition),
+        from,
+        ...(generation > 0 && { generation }),
+      })
+      const number = (this.all().at(-1)?.number ?? -1) + 1
+      await this.#store.batch([{ type: 'put', key: recordKey(number), value }, USED])
+      return this.#register({ ...definition, from, generation, number })
     })
   }
 
   /** @returns the limit that an entry would exceed, or undefined */
-  limitFor({ replica }: Space, { writer, writes, bytes }: Entry, limits: typeof OWN_LIMITS): string | undefined {
-    const keys = writes.map(({ key }) => key)
-    if (!replica.writers.has(writer) && replica.writers.size >= limits.writers) return `${limits.writers} writing nodes`
-    const newKeys = keys.filter((key) => !replica.hasKey(key)).length
-    if (newKeys > 0 && replica.keyCount + newKeys > limits.keys) return `${limits.keys} keys`
-    const growth = bytes.length - replica.replaceableBytes(writer, keys)
-    if (growth <= 0) return undefined
-    if (replica.bytes + growth > limits.bytes) return `${limits.bytes / MIB} MiB`
-    const total = this.all().reduce((sum, space) => sum + space.replica.bytes, growth)
-    return total > limits.nodeBytes ? `${limits.nodeBytes / MIB} MiB for all spaces of a node` : undefined
+  limitFor(space: Space, entry: Entry, limits: Limits): string | undefined {
+    // A node whose spaces are full must still be able to remove one.
+    return limitFor(space, entry, limits, space === this.removals ? [] : this.all())
+  }
+
+  /** Archives the deleted keys of each space that has at least so many, after which they no longer count. */
+  async archive(least = ARCHIVE_BATCH): Promise<void> {
+    if (isOnTrial()) return
+    await this.#lock.run(async () => {
+      for (const { replica, archive } of this.all()) {
+        // Keys that are deleted meanwhile must not keep this loop going.
+        let left = replica.unexaminedCount < least ? 0 : replica.unexaminedCount
+        while (left > 0 && replica.unexaminedCount > 0 && archivedBytes(this.all()) < MAX_ARCHIVED_BYTES) {
+          const groups = batchOf(replica.deletedGroups())
+          left -= groups.length
+          if (groups.length > 0) await archive.take(replica, groups)
+        }
+      }
+    })
   }
 
   /** Stores entries and then merges them. @returns those that were kept */
   async merge(space: Space, entries: readonly Entry[]): Promise<Entry[]> {
     const { replica } = space
     if (entries.length === 0) return []
-    await this.#store.batch(entries.map(({ id, bytes: value }) => ({ type: 'put', key: `entry/${id}`, value })))
+    const { signal } = space.removed
+    signal.throwIfAborted()
+    const puts = entries.map(({ id, bytes: value }) => ({ type: 'put' as const, key: `entry/${id}`, value }))
+    await this.#store.batch(space === this.removals ? [...puts, USED] : puts)
+    if (signal.aborted) await this.#delete(entries)
+    signal.throwIfAborted()
     const changed = new Set<string>()
     const dropped: Entry[] = []
     for (const entry of entries) {
       if (replica.entry(entry.id) !== undefined) continue
       // Several batches can pass the check of the limits at the same time, so this one is checked again.
-      const isOver = !replica.writers.has(entry.writer) && replica.writers.size >= MAX_HELD_WRITERS
+      const isOver = entry.writes.some(({ key }) => !replica.hasRoomFor(entry.writer, key, HELD_LIMITS.writers))
       const merged = isOver ? { changed: [], dropped: [entry] } : replica.add(entry)
       for (const key of merged.changed) changed.add(key)
       dropped.push(...merged.dropped)
@@ -125,6 +186,8 @@ export class Spaces {
     const kept = entries.filter((entry) => replica.entry(entry.id) === entry)
     this.#onChange(space, [...changed])
     await this.#delete(dropped.filter(({ id }) => replica.entry(id) === undefined))
+    if (space === this.removals) await this.#dropRemoved()
+    else if (replica.unexaminedCount >= ARCHIVE_BATCH) await this.archive()
     return kept
   }
 
@@ -134,12 +197,47 @@ export class Spaces {
     if (deletions.length > 0) await this.#store.batch(deletions, { sync: false })
   }
 
-  #register(definition: SpaceDefinition, from: string): Space {
-    const { name } = definition
-    const id = spaceIdOf(definition)
-    const label = this.find(name) === undefined ? name : fullName({ name, id })
-    const space = { ...definition, id, label, from, replica: new Replica() }
-    this.#byId.set(id, space)
+  /** The record of a space is deleted last, so the next start finishes what a crash has interrupted. */
+  #dropRemoved(): Promise<void> {
+    return this.#lock.run(async () => {
+      for (const space of this.all().filter(({ id }) => this.removals.replica.hasKey(id))) {
+        this.#byId.delete(space.id)
+        const heir = this.all().find(({ name }) => name === space.name)
+        if (heir !== undefined) heir.label = heir.name
+        space.removed.abort(removedError(space.label))
+        // The archive is cleared while no entry is left that could recall a part of it at the next start.
+        space.archive.close()
+        await this.#delete(space.replica.entries())
+        await space.archive.clear()
+        await this.#store.del(recordKey(space.number))
+      }
+    })
+  }
+
+  #register(origin: Origin): Space {
+    const space = this.#open(spaceIdOf(origin, origin.generation), origin)
+    this.#byId.set(space.id, space)
     return space
   }
+
+  #open(id: string, origin: Origin): Space {
+    const { name } = origin
+    const label = this.find(name) === undefined ? name : fullName({ name, id })
+    const archive = new Archive(this.#store, id)
+    return { ...origin, id, label, archive, replica: new Replica(archive.recall), removed: new AbortController() }
+  }
+}
+
+function batchOf(groups: Iterable<Group>): Group[] {
+  const batch: Group[] = []
+  let size = 0
+  for (const group of groups) {
+    for (const entry of [...group.values()].flat()) size += entry.bytes.length
+    if (batch.push(group) === ARCHIVE_BATCH || size >= ARCHIVE_BATCH_BYTES) break
+  }
+  return batch
+}
+
+function removedError(label: string): CodedError {
+  return new CodedError('E_SPACE_UNKNOWN', `the space ${label} was removed`, { hint: 'see `kairos space ls`' })
 }

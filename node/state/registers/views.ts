@@ -39,10 +39,11 @@ export class Views {
     return this.#membership.member(peerId)?.name ?? peerId
   }
 
-  space({ label, id, writers, replica }: Space): SpaceDocument {
+  space({ label, id, writers, replica, archive }: Space): SpaceDocument {
     const isWritable = writers.includes(this.#membership.self.cell)
-    const { keyCount: keys, bytes } = replica
-    return { name: label, id, writers, isWritable, keys, bytes, digest: replica.tree.digest('') }
+    const [keys, deletedKeys] = [replica.keyCount + archive.keyCount, replica.deletedCount + archive.keyCount]
+    const bytes = replica.bytes + archive.bytes
+    return { name: label, id, writers, isWritable, keys, deletedKeys, bytes, digest: replica.tree.digest('') }
   }
 
   register(space: Space, key: string): RegisterDocument {
@@ -79,8 +80,9 @@ export class Views {
       new CodedError('E_REG_SLOW', 'the watcher fell 4 MiB behind', {
         hint: 'watch again, which begins with the present values',
       })
+    const removed = selection.space.removed.signal
     const left = new AbortController()
-    const queue = new ReaderQueue<WatchRow>(AbortSignal.any([signal, left.signal]), tooSlow, () =>
+    const queue = new ReaderQueue<WatchRow>(AbortSignal.any([signal, left.signal, removed]), tooSlow, () =>
       this.#watchers.delete(watcher),
     )
     const watcher = (space: Space, keys: readonly string[]): void => {
@@ -99,6 +101,7 @@ export class Views {
       for (const document of this.list(selection)) yield { type: 'present', ...document }
       yield { type: 'ready' }
       for await (const rows of queue) yield* rows
+      removed.throwIfAborted()
     } finally {
       left.abort()
     }

@@ -2,18 +2,22 @@ import { MAX_VALUE_BYTES, MAX_WRITE_BYTES } from '../../../protocols/registers/i
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { signEntry, toHex, type Entry } from './entry.ts'
+import { earlierLimitFor, HELD_LIMITS, OWN_LIMITS } from './limits.ts'
 import { bodyFor, type Plan } from './plans.ts'
-import { HELD_LIMITS, OWN_LIMITS, type Space, type Spaces } from './spaces.ts'
+import type { Space, Spaces } from './spaces.ts'
 
 /** Signs and stores this node's own writes. It needs no other node. */
 export class Writer {
   readonly #node: Pick<NodeContext, 'privateKey' | 'clock' | 'membership'>
   readonly #spaces: Spaces
   readonly #send: (entry: Entry) => void
+  readonly #outdated: () => string[]
   /** The writes that are not on disk yet, by `SPACE/KEY`. */
   readonly #writing = new Map<string, Promise<unknown>>()
 
-  constructor(node: NodeContext, spaces: Spaces, send: (entry: Entry) => void) {
+  /** @param outdated - names the replicas that run an earlier release */
+  constructor(node: NodeContext, spaces: Spaces, send: (entry: Entry) => void, outdated: () => string[]) {
+    this.#outdated = outdated
     this.#node = node
     this.#spaces = spaces
     this.#send = send
@@ -55,21 +59,30 @@ export class Writer {
     const bodies = plans.map((plan) => bodyFor(space.replica, space.id, writer, clock.now(), plan))
     await check(plans)
     const entries = await Promise.all(bodies.map((body) => signEntry(privateKey, body)))
-    for (const [at, entry] of entries.entries()) {
-      const { values, rule } = plans[at]!
-      // A full space must still allow deleting and resolving.
-      const isTidying = rule !== undefined || [...values.values()].every((value) => value === null)
-      const limit = this.#spaces.limitFor(
-        space,
-        entry,
-        isTidying ? { ...HELD_LIMITS, writers: OWN_LIMITS.writers, keys: OWN_LIMITS.keys } : OWN_LIMITS,
-      )
-      if (limit !== undefined)
-        throw new CodedError('E_SPACE_FULL', `the space ${space.label} has reached the limit of ${limit}`, {
-          hint: 'shorten or delete values that this node wrote, or create another space',
-        })
-    }
+    for (const [at, entry] of entries.entries()) await this.#requireRoom(space, entry, plans[at]!)
     for (const entry of await this.#spaces.merge(space, entries)) this.#send(entry)
+  }
+
+  async #requireRoom(space: Space, entry: Entry, { isTidying }: Plan): Promise<void> {
+    const limits = isTidying === true ? HELD_LIMITS : OWN_LIMITS
+    const full = (limit: string, hint: string) =>
+      new CodedError('E_SPACE_FULL', `the space ${space.label} has reached the limit of ${limit}`, { hint })
+    if (this.#spaces.limitFor(space, entry, limits) !== undefined) {
+      await this.#spaces.archive(1)
+      const limit = this.#spaces.limitFor(space, entry, limits)
+      if (limit !== undefined)
+        throw full(
+          limit,
+          'delete registers with `kairos reg rm` or a space with `kairos space rm`, or use another space',
+        )
+    }
+    const outdated = this.#outdated()
+    const limit = outdated.length === 0 ? undefined : earlierLimitFor(space, entry, limits, this.#spaces.all())
+    if (limit !== undefined)
+      throw full(
+        limit,
+        `upgrade ${outdated.join(', ')}, because earlier releases also count deleted keys and former writers`,
+      )
   }
 }
 

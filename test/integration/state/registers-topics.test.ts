@@ -215,4 +215,21 @@ describe('registers, topics and schemas in a mesh', () => {
     await did('alpha', 'reg', 'observe', 'crew/log')
     expect(await doctor()).not.to.include('reused a counter')
   })
+
+  it('remove a space for good, also on a node that returns after the name is in use again', async () => {
+    const watching = refused('guest', 'reg', 'watch', 'own')
+    expect(await refused('alpha', 'space', 'rm', 'own')).to.include('E_SPACE_NOT_EMPTY')
+    for (const name of ['crew', 'own']) await did('alpha', 'space', 'rm', name, '--force')
+    expect(await watching).to.include('E_SPACE_UNKNOWN')
+    await did('guest', 'space', 'create', 'own')
+    await did('guest', 'reg', 'set', 'own/window', 'open')
+    await mesh.run('beta', SILENT)
+    for (const node of ['beta', 'alpha', 'guest']) {
+      await shows(node, 'own/window', 'open')
+      expect((await mesh.call(node, 'spaces')).data.spaces.map(({ name, keys }) => [name, keys])).to.deep.equal([
+        ['own', 1],
+      ])
+    }
+    expect(await refused('beta', 'space', 'rm', 'own', '--force')).to.include('E_SPACE_READ_ONLY')
+  })
 })

@@ -4,7 +4,8 @@ import { expect } from 'chai'
 import { signEntry, toHex } from '../../../../node/state/registers/entry.ts'
 import { Intake } from '../../../../node/state/registers/intake.ts'
 import { bodyFor } from '../../../../node/state/registers/plans.ts'
-import { OWN_LIMITS, Spaces } from '../../../../node/state/registers/spaces.ts'
+import { OWN_LIMITS } from '../../../../node/state/registers/limits.ts'
+import { Spaces } from '../../../../node/state/registers/spaces.ts'
 import { MemorySublevel } from '../../../helpers/memory-sublevel.ts'
 
 const [writer, reader, stranger] = await Promise.all([0, 1, 2].map(() => generateKeyPair('Ed25519')))
@@ -57,7 +58,7 @@ describe('a replica of registers', () => {
     expect(entries.map((entry) => spaces.limitFor(space, entry, limits))).to.deep.equal([
       undefined,
       '1 keys',
-      '1 writing nodes',
+      '1 writing nodes for one key',
     ])
   })
 })

@@ -1,0 +1,163 @@
+import { generateKeyPair } from '@libp2p/crypto/keys'
+import { expect } from 'chai'
+import { beginTrial, endTrial } from '../../../../node/base/host/trial.ts'
+import { answersTo, missingEntries } from '../../../../node/state/registers/compare.ts'
+import { bodyOf, decodeEntry, signEntry } from '../../../../node/state/registers/entry.ts'
+import { Intake } from '../../../../node/state/registers/intake.ts'
+import { OWN_LIMITS } from '../../../../node/state/registers/limits.ts'
+import { bodyFor } from '../../../../node/state/registers/plans.ts'
+import { signRemoval } from '../../../../node/state/registers/removals.ts'
+import { Replica } from '../../../../node/state/registers/replica.ts'
+import { candidatesOf } from '../../../../node/state/registers/rules.ts'
+import { Spaces } from '../../../../node/state/registers/spaces.ts'
+import { Writer } from '../../../../node/state/registers/writer.ts'
+import { bodyCodec, entryCodec } from '../../../../protocols/registers/index.ts'
+import { Crashed, Fuse, MemorySublevel } from '../../../helpers/memory-sublevel.ts'
+import { newSeeds, rounds } from '../../../helpers/seeds.ts'
+import { Dice } from '../../../simulation/dice.ts'
+
+const CREW = { name: 'crew', writers: ['alpha'] }
+const privateKey = await generateKeyPair('Ed25519')
+const valuesOf = (replica, key) => candidatesOf(replica, key).map(({ value }) => value)
+const planOf = (values) => ({ values: new Map(Object.entries(values)) })
+let time = 0
+
+function entryIn({ replica, id }, writer, values) {
+  const body = bodyFor(replica, id, writer.toString(16).padStart(64, '0'), ++time, planOf(values))
+  return decodeEntry(entryCodec.encode({ body: bodyCodec.encode(body), signature: new Uint8Array(64) }))
+}
+
+async function open(rows = new Map(), fuse = new Fuse()) {
+  const spaces = new Spaces(new MemorySublevel(rows, fuse), () => undefined)
+  await spaces.load()
+  const space = await spaces.define(CREW, 'alpha')
+  const write = (writer, values) => spaces.merge(space, [entryIn(space, writer, values)])
+  const pull = async (from) => {
+    for await (const entries of missingEntries(space, (request) => answersTo(from.spaces, request)))
+      await spaces.merge(space, entries)
+  }
+  return { rows, spaces, space, write, pull }
+}
+
+describe('registers over the years', () => {
+  const limits = { ...OWN_LIMITS }
+  afterEach(() => {
+    Object.assign(OWN_LIMITS, limits)
+    return endTrial()
+  })
+
+  it('count only keys that have values, once no replica runs an earlier release', async () => {
+    OWN_LIMITS.keys = 2
+    const { spaces, space } = await open()
+    const outdated = []
+    const node = { privateKey, clock: { now: () => ++time }, membership: { self: { cell: 'alpha' } } }
+    const writer = new Writer(
+      node,
+      spaces,
+      () => undefined,
+      () => outdated,
+    )
+    const set = (key, value) =>
+      writer.write(
+        space,
+        () => [planOf({ [key]: value })],
+        async () => undefined,
+      )
+    for (let n = 0; n < 10; n++) for (const value of ['v', null]) await set(`k${n}`, value)
+    outdated.push('old')
+    expect((await set('a', 'v').catch((error) => error)).hint).to.include('upgrade old')
+    outdated.pop()
+    for (const key of ['a', 'k0']) await set(key, 'v')
+    for (const key of ['b', 'k1']) expect(await set(key, 'v').catch(({ code }) => code)).to.equal('E_SPACE_FULL')
+  })
+
+  it('revive nothing when a node returns after all others were replaced, and keep what it wrote meanwhile', async () => {
+    const [first, sleeper, successor] = [await open(), await open(), await open()]
+    for (const key of ['a', 'b']) await first.write(1, { [key]: 'old' })
+    await sleeper.pull(first)
+    for (const key of ['a', 'b']) await first.write(1, { [key]: null })
+    await sleeper.write(2, { b: 'offline' })
+    await first.spaces.archive(1)
+    await successor.pull(first)
+    await successor.spaces.archive(1)
+    const restarted = await open(successor.rows)
+    expect(restarted.space.replica).to.include({ keyCount: 0, bytes: 0 })
+    await restarted.pull(sleeper)
+    await sleeper.pull(restarted)
+    for (const { space } of [restarted, sleeper])
+      expect(['a', 'b'].map((key) => valuesOf(space.replica, key))).to.deep.equal([[null], ['offline', null]])
+  })
+
+  it('show the same with an archive as without, under concurrent merges and restarts', async () => {
+    const keys = ['a', 'b', 'c', 'd']
+    let archived = 0
+    for (const seed of newSeeds(rounds(15))) {
+      const [dice, plain, log] = [new Dice(seed), new Replica(), []]
+      let node = await open()
+      const authors = [plain, plain, new Replica()]
+      for (let step = 0; step < 40; step++) {
+        const at = dice.whole(0, 2)
+        const written = dice.chance(0.2) ? [dice.pick(keys), dice.pick(keys)] : [dice.pick(keys)]
+        const values = Object.fromEntries(written.map((key) => [key, dice.chance(0.7) ? null : `${step}`]))
+        log.push(entryIn({ replica: authors[at], id: node.space.id }, at, values))
+        const entries = [log.at(-1), dice.pick(log)]
+        for (const entry of entries) for (const replica of [plain, authors[at]]) replica.add(entry)
+        const archiving = dice.chance(0.7) && node.spaces.archive(1)
+        for (let turns = dice.whole(0, 6); turns > 0; turns--) await Promise.resolve()
+        await Promise.all([archiving, node.spaces.merge(node.space, entries)])
+        if (dice.chance(0.2)) node = await open(node.rows)
+        const { replica, archive } = node.space
+        const key = dice.pick(keys)
+        archived += archive.keyCount
+        expect(
+          [replica.tree.digest(''), replica.bytes + archive.bytes, valuesOf(replica, key)],
+          `seed ${seed}`,
+        ).to.deep.equal([plain.tree.digest(''), plain.bytes, valuesOf(plain, key)])
+      }
+    }
+    expect(archived).to.be.above(0)
+  })
+
+  it('let more nodes write one key than an entry can name', () => {
+    const space = { replica: new Replica(), id: 'ab'.repeat(16) }
+    for (let n = 1; n <= 140; n++)
+      for (const writer of [n, 0]) space.replica.add(entryIn(space, writer, { a: `${writer}/${n}` }))
+    expect(valuesOf(space.replica, 'a')).to.deep.equal(['0/140'])
+    expect(space.replica.waitingCount).to.equal(0)
+  })
+
+  it('archive nothing while the release is on trial', async () => {
+    const { spaces, space, write } = await open()
+    await write(1, { a: null })
+    beginTrial({})
+    await spaces.archive(1)
+    expect(space.archive.keyCount).to.equal(0)
+  })
+
+  it('leave nothing of a removed space, wherever a crash interrupts the removal', async () => {
+    const { rows, spaces, space, write } = await open()
+    await write(1, { a: null })
+    await write(1, { b: 'v' })
+    await spaces.archive(1)
+    const removal = await signRemoval(privateKey, space, 1)
+    for (let steps = 1; steps <= 4; steps++) {
+      const node = await open(new Map(rows), new Fuse(steps))
+      await node.spaces.merge(node.spaces.removals, [removal]).catch((error) => expect(error).to.be.instanceOf(Crashed))
+      expect((await open(node.rows)).space.id).not.to.equal(space.id)
+      expect([...node.rows.keys()]).to.have.members(['used', 'space/0000', `entry/${removal.id}`])
+    }
+  })
+
+  it('take no removal from a reader, and none that names another space', async () => {
+    const { spaces, space } = await open()
+    const intake = new Intake(spaces, { member: () => undefined }, () => undefined)
+    const take = (entry, holder) =>
+      intake.takeRemovals([entry], holder, (peerId, { writers }) => writers.includes(peerId))
+    const removal = await signRemoval(privateKey, space, 1)
+    const own = bodyOf(await signRemoval(privateKey, { ...space, writers: ['beta'] }, 1))
+    const misnamed = await signEntry(privateKey, { ...own, writes: [{ ...own.writes[0], key: space.id }] })
+    expect(await take(misnamed, 'beta').catch(({ code }) => code)).to.equal('E_FRAME_MALFORMED')
+    expect([await take(removal, 'beta'), spaces.all().length]).to.deep.equal([0, 1])
+    expect([await take(removal, 'alpha'), spaces.all().length]).to.deep.equal([1, 0])
+  })
+})
