@@ -60,10 +60,10 @@ export const HOP_PROTOCOL = '/libp2p/circuit/relay/0.2.0/hop'
 export const MAX_CIRCUITS_PER_SOURCE = 16
 
 /**
- * How long the address of a silent peer is kept. libp2p would forget it after an hour, so members that had been
- * connected for longer could not find one that comes back elsewhere.
+ * Addresses do not expire; peer-store-sweep.ts limits their number. libp2p counts an address's age from when it first saw
+ * it, so any finite age would also end the addresses that are in daily use.
  */
-export const ADDRESS_AGE_MS = 30 * 86_400_000
+export const ADDRESS_AGE_MS = Infinity
 
 /** What a peer may send on one stream before it is read. Only streams of blocks grow beyond it (yamux-window.ts). */
 export const MAX_STREAM_WINDOW_BYTES = 1_048_576

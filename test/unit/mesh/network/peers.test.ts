@@ -1,9 +1,11 @@
+import { mock } from 'node:test'
 import { expect } from 'chai'
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import type { Peer, PeerId } from '@libp2p/interface'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { multiaddr } from '@multiformats/multiaddr'
-import { MAX_ADDRESSES_PER_PEER, MAX_PEER_STORE_PEERS } from '../../../../node/mesh/network/limits.ts'
+import { createLibp2p } from 'libp2p'
+import { ADDRESS_AGE_MS, MAX_ADDRESSES_PER_PEER, MAX_PEER_STORE_PEERS } from '../../../../node/mesh/network/limits.ts'
 import { MAX_GOOD_PEERS, PeerMemory } from '../../../../node/mesh/network/peer-memory.ts'
 import { sweepPeerStore } from '../../../../node/mesh/network/peer-store-sweep.ts'
 import { ROLES } from '../../../../node/base/host/roles.ts'
@@ -92,5 +94,23 @@ describe('roles', () => {
     expect(ROLES.relay).to.include({ relay: 'mesh', content: 'forward' })
     expect(ROLES.witness).to.include({ meshConsensus: 'evidence', emissary: false })
     expect(ROLES.full).to.include({ cellConsensus: 'voter', master: true })
+  })
+})
+
+describe('the peer store', () => {
+  afterEach(() => mock.timers.reset())
+
+  it('keeps an address that a peer has announced for months', async () => {
+    const { peerStore } = await createLibp2p({
+      start: false,
+      peerStore: { maxAddressAge: ADDRESS_AGE_MS, maxPeerAge: ADDRESS_AGE_MS },
+    })
+    const peer = peerIdFromPrivateKey(await generateKeyPair('Ed25519'))
+    mock.timers.enable({ apis: ['Date'], now: Date.now() })
+    for (let week = 0; week < 10; week++) {
+      await peerStore.patch(peer, { multiaddrs: [multiaddr('/ip4/127.0.0.1/tcp/1')] })
+      expect((await peerStore.get(peer)).addresses, `week ${week}`).to.have.length(1)
+      mock.timers.tick(7 * 86_400_000)
+    }
   })
 })
