@@ -1,5 +1,6 @@
 import { CommanderError, type Command } from 'commander'
 import { CodedError } from '../protocols/shared/errors.ts'
+import { setLongTimeout } from '../protocols/shared/pause.ts'
 import { loaderOf, VERBS } from './verbs.ts'
 import { EXIT } from './base/host/error-kinds.ts'
 import { usageError, report } from './base/cli/failure.ts'
@@ -62,9 +63,6 @@ export async function runCommand(args: string[], streams: Streams, interrupt: Ab
   }
 }
 
-/** The longest that a timer can wait, 24 days; a longer one would fire at once. */
-const LONGEST_TIMER_MS = 2 ** 31 - 1
-
 /** Loads the verb that was called. Help, completion and an unknown verb load all of them. */
 async function registerVerbs(program: Command, io: Io, verb = ''): Promise<void> {
   const alone = verb === 'completion' ? undefined : loaderOf(verb)
@@ -96,7 +94,7 @@ function limitTime(io: Io, controller: AbortController): void {
   const { timeout } = io.flags
   if (timeout === undefined) return
   const expire = () => controller.abort(tooLate(timeout))
-  setTimeout(expire, Math.min(timeout * 1000, LONGEST_TIMER_MS)).unref()
+  setLongTimeout(expire, timeout * 1000, { ref: false })
 }
 
 function tooLate(seconds: number): CodedError {

@@ -1,4 +1,4 @@
-import { setTimeout as delay } from 'node:timers/promises'
+import { sleep } from '../../../protocols/shared/pause.ts'
 import type { Io } from './io.ts'
 
 export interface View {
@@ -21,6 +21,6 @@ export async function watch(io: Io, flags: { watch?: true; every: number }, look
   for (;;) {
     const { document, text } = await look()
     await io.row(document, (width) => `${clear}${text(width)}`)
-    await delay(flags.every * 1000, undefined, { signal: io.signal })
+    await sleep(flags.every * 1000, io.signal)
   }
 }

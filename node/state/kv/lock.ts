@@ -1,6 +1,7 @@
 import { once } from 'node:events'
 import { setTimeout as delay } from 'node:timers/promises'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
+import { setLongTimeout } from '../../../protocols/shared/pause.ts'
 import { createClient, type Client } from '../../base/cli/client.ts'
 import type { Io } from '../../base/cli/io.ts'
 import { renewalPauseMs } from './cli-lease.ts'
@@ -10,7 +11,6 @@ const RETRY_MS = 250
 const RELEASE_MS = 3_000
 /** The holder gives up when this share of the TTL has passed since it sent its last successful renewal. */
 const TRUSTED_SHARE = 0.8
-const LONGEST_TIMER_MS = 2 ** 31 - 1
 const PASSING = /^E_(NO_QUORUM|OUTCOME_UNKNOWN|CELL_BUSY|STOPPING|TIMEOUT|NODE_|PEER_UNREACHABLE|KV_(BROKEN|SLOW))/
 
 /**
@@ -24,7 +24,7 @@ export class Lock {
   readonly #ttl: number
   readonly #lost = new AbortController()
   readonly #released = new AbortController()
-  #deadline: NodeJS.Timeout | undefined
+  #cancelDeadline = (): void => {}
 
   private constructor(io: Io, name: string, { id, ttl }: { id: string; ttl: number }) {
     this.#io = io
@@ -81,7 +81,7 @@ export class Lock {
 
   async release(): Promise<void> {
     this.#released.abort()
-    clearTimeout(this.#deadline)
+    this.#cancelDeadline()
     try {
       await this.#client(AbortSignal.timeout(RELEASE_MS)).ask(revokeLease, { id: this.#lease })
     } catch (error) {
@@ -103,10 +103,10 @@ export class Lock {
   }
 
   #trustFrom(sent: number): void {
-    clearTimeout(this.#deadline)
+    this.#cancelDeadline()
     const leftMs = sent + this.#ttl * 1000 * TRUSTED_SHARE - performance.now()
     const giveUp = (): void => this.#lost.abort(lostError('its lease could not be renewed in time'))
-    this.#deadline = setTimeout(giveUp, Math.max(0, Math.min(leftMs, LONGEST_TIMER_MS)))
+    this.#cancelDeadline = setLongTimeout(giveUp, Math.max(0, leftMs))
   }
 
   async #guardKey(key: string, createRevision: number): Promise<void> {
