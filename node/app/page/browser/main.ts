@@ -11,6 +11,7 @@ import { loadRoom, ROOMS, SEARCH } from './rooms.ts'
 import { locale, t } from './words.ts'
 
 const AGAIN_MS = 2000
+const RENEW_MS = 86_400_000
 /** The start of the fragment in an address that signs a browser in. The address of a room may follow the code. */
 const CODE = '#code='
 
@@ -37,6 +38,7 @@ class KairosPage extends LitElement {
     // The room loads while the session is being requested.
     loadRoom(here()).catch(() => undefined)
     void this.#open()
+    setInterval(() => this.session !== undefined && void renewSession(), RENEW_MS)
   }
 
   /** Waits until the node says who is signed in. Without the node, the page continues with stored data. */
@@ -49,6 +51,7 @@ class KairosPage extends LitElement {
     try {
       const session = (await signedIn()) ?? (await get<typeof showSession>('/api/v1/page/rights', {}))
       keep('session', session)
+      void renewSession()
       await this.#begin(session)
     } catch (error) {
       if (before === undefined || !isAway(error)) this.#leave(error)
@@ -219,6 +222,7 @@ async function signedIn(): Promise<PageSession | undefined> {
   const [, code, room] = /^#code=([\w-]+)(\/.*)?$/.exec(location.hash) ?? []
   if (code === undefined) return undefined
   hadCode = true
+  keep('renewed', Date.now())
   history.replaceState(null, '', addressOf(room === undefined ? '/' : `/#${room}`))
   const path: (typeof signIn)['path'] = '/api/v1/page/session'
   const headers = { authorization: `Bearer ${code}`, 'content-type': 'application/json' }
@@ -229,6 +233,15 @@ async function signedIn(): Promise<PageSession | undefined> {
     if (isAway(error)) throw error
     return undefined
   }
+}
+
+/** A sign-in lasts as long as the page is in use. A failed renewal is tried again later. */
+async function renewSession(): Promise<void> {
+  if (Math.abs(Date.now() - (recall<number>('renewed')?.value ?? 0)) < RENEW_MS) return
+  await post<typeof signIn>('/api/v1/page/session', {}).then(
+    () => keep('renewed', Date.now()),
+    () => undefined,
+  )
 }
 
 /** Browsers cache a page for offline use only if it came over TLS or from this machine. */

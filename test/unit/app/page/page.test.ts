@@ -73,6 +73,15 @@ describe('the page: who is signed in', () => {
     expect(codeOf(await ask(api, '/api/v1/id', { headers: otherPort }))).to.equal('E_UNAUTHORIZED')
   })
 
+  it('renews a sign-in with its cookie, and keeps its right', async () => {
+    const { headers } = await post('/api/v1/page/session', {
+      ...NO_TOKEN,
+      cookie: await signIn('read'),
+      origin: api.url,
+    })
+    expect(headers['set-cookie']![0]).to.match(/=read\..*Max-Age=2592000/)
+  })
+
   it('lets a page that was opened to look change nothing', async () => {
     const headers = { ...NO_TOKEN, cookie: await signIn('read'), origin: api.url }
     expect(JSON.parse((await ask(api, '/api/v1/page/rights', { headers })).body)).to.deep.equal({ right: 'read' })
