@@ -44,6 +44,7 @@ const OF_CELL = new Set([
   'record split',
   'reports',
   'schemas',
+  'token expiry',
   'tokens',
 ])
 

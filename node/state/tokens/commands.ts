@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { defineCommand, defineFeatureMap, generationOf, peerIdSchema } from '../../../consensus/cell-state/index.ts'
 import type { Tree } from '../../../consensus/cell-state/index.ts'
+import { defineCodec } from '../../../protocols/shared/codec.ts'
 
 export const MAX_TOKENS = 16_384
 /** How many renewals of one token are valid at the same time. */
@@ -23,6 +24,7 @@ export const records = defineFeatureMap('tokens', recordSchema, LIMITS)
 export const keys = defineFeatureMap('token-keys', z.array(keySchema).max(MAX_KEYS), LIMITS)
 /** The members that were removed as stolen, by peer id. */
 export const stolen = defineFeatureMap('token-stolen', whole, { maxKeys: 4096, maxBytes: 524_288 })
+const stolenRecord = defineCodec('time of a theft', 16, whole)
 /** The deflated text of the policy, in parts whose keys sort in their order. */
 export const policyParts = defineFeatureMap<Uint8Array>('policy', partSchema, { maxKeys: 16, maxBytes: 131_072 })
 const authoritySchema = { cert: z.string().max(2000), sealedKey: partSchema.refine(({ length }) => length <= 1000) }
@@ -143,6 +145,35 @@ export const tokenForget = defineCommand({
   },
 })
 
+/** Like `token-stolen`, but beyond the map's limit and in a full state, because ending access must always work. */
+export const tokenStolenMore = defineCommand({
+  type: 'token-stolen-more',
+  since: 7,
+  schema: tokenStolen.schema,
+  grows: 0,
+  apply(draft, { peerId }) {
+    draft.set(stolen.keyOf(peerId), stolenRecord, draft.time)
+    return { ok: true }
+  },
+})
+
+/** Drops the records of tokens that were ended before their expiry. A token without a record is refused too. */
+export const tokenForgetEnded = defineCommand({
+  type: 'token-forget-ended',
+  since: 7,
+  schema: tokenForget.schema,
+  grows: 0,
+  apply(draft, { names }) {
+    for (const name of names) {
+      const record = records.get(draft.tree, name)
+      if (record === undefined || endOf(draft.tree, record) === undefined) continue
+      records.delete(draft, name)
+      keys.delete(draft, name)
+    }
+    return { ok: true }
+  },
+})
+
 export const policySet = defineCommand({
   type: 'policy-set',
   since: 5,
@@ -165,7 +196,9 @@ export const COMMANDS = [
   tokenCertify,
   tokenRevoke,
   tokenStolen,
+  tokenStolenMore,
   tokenForget,
+  tokenForgetEnded,
   policySet,
 ]
 

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
-import { execute, requestOf } from '../../../consensus/cell-state/index.ts'
-import { CodedError } from '../../../protocols/shared/errors.ts'
+import { execute, requestOf, type FeatureRequest } from '../../../consensus/cell-state/index.ts'
+import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { TokenBuckets } from '../../../protocols/shared/token-bucket.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
@@ -11,10 +11,12 @@ import {
   MAX_TOKENS,
   records,
   tokenForget,
+  tokenForgetEnded,
   tokenIssue,
   tokenRenew,
   tokenRevoke,
   tokenStolen,
+  tokenStolenMore,
 } from './commands.ts'
 import { rightText, type Right } from '../../base/http/right-list.ts'
 import { requireTrustedTime } from '../../mesh/clock/index.ts'
@@ -35,6 +37,7 @@ export class Ledger {
   readonly #node: Pick<NodeContext, 'clock' | 'membership' | 'events'>
   readonly #cell: CellState
   readonly #renewals = new TokenBuckets(MAX_TOKENS)
+  readonly #retained: (() => Iterable<string>)[] = []
 
   constructor(node: Pick<NodeContext, 'clock' | 'membership' | 'events'>, cell: CellState) {
     this.#node = node
@@ -52,7 +55,7 @@ export class Ledger {
     const terms = { id: randomBytes(8).toString('hex'), subject, rights, expires: this.#after(lifetimeMs) }
     const { token, key } = this.#mint(terms)
     const fields = { name: recordName(terms), key, rights: rights.map(rightText), lifetimeMs, renewUntil }
-    await this.#cell.submit(requestOf(tokenIssue, fields))
+    await this.#submitWithRoom(requestOf(tokenIssue, fields))
     this.#node.events.publish('token', { change: 'issued', subject, id: terms.id })
     return { ...documentOf(terms, renewUntil), token }
   }
@@ -77,7 +80,7 @@ export class Ledger {
       )
     const terms = { ...grant, expires: Math.min(this.#after(lifetimeMs), renewUntil!) }
     const { token, key } = this.#mint(terms)
-    await this.#cell.submit(requestOf(tokenRenew, { name, key }))
+    await this.#submitWithRoom(requestOf(tokenRenew, { name, key }))
     this.#node.events.publish('token', { change: 'renewed', subject: grant.subject, id: grant.id })
     return { ...documentOf(terms, renewUntil), token }
   }
@@ -106,7 +109,11 @@ export class Ledger {
   async endIssuedBy(peerId: string): Promise<void> {
     await this.#cell.read()
     // Without tokens nothing is proposed, so that this also works in a cell that is not yet upgraded.
-    if (records.use(this.#cell.tree).keys > 0) await this.#cell.submit(requestOf(tokenStolen, { peerId }))
+    if (records.use(this.#cell.tree).keys === 0) return
+    await this.#cell.submit(requestOf(tokenStolen, { peerId })).catch((error: unknown) => {
+      if (!isFull(error)) throw error
+      return this.#cell.submit(requestOf(tokenStolenMore, { peerId }))
+    })
   }
 
   /** As this node has applied them. */
@@ -128,15 +135,41 @@ export class Ledger {
     })
   }
 
-  async forgetExpired(retained: readonly (() => Iterable<string>)[]): Promise<void> {
+  /** The records of these tokens are never forgotten, because what they started depends on their standing. */
+  retain(tokenNames: () => Iterable<string>): void {
+    this.#retained.push(tokenNames)
+  }
+
+  async forgetExpired(): Promise<void> {
     if (!this.#cell.isLeader) return
     const now = this.#node.clock.earliest()
-    const kept = new Set(retained.flatMap((names) => [...names()]))
+    const kept = this.#keptNames()
     const expired = [...keys.entries(this.#cell.tree)]
       .filter(([name, all]) => lastExpiry(all) <= now && !kept.has(name))
       .map(([name]) => name)
     while (expired.length > 0)
       await this.#cell.submit(requestOf(tokenForget, { names: expired.splice(0, FORGET_BATCH) }))
+  }
+
+  /** The records of ended tokens explain a refusal, so they stay until their room is needed. */
+  async #submitWithRoom(request: FeatureRequest): Promise<void> {
+    try {
+      await this.#cell.submit(request)
+    } catch (error) {
+      if (!isFull(error)) throw error
+      const { tree } = this.#cell
+      const kept = this.#keptNames()
+      const ended = [...records.entries(tree)]
+        .filter(([name, record]) => endOf(tree, record) !== undefined && !kept.has(name))
+        .map(([name]) => name)
+      while (ended.length > 0)
+        await this.#cell.submit(requestOf(tokenForgetEnded, { names: ended.splice(0, FORGET_BATCH) }))
+      await this.#cell.submit(request)
+    }
+  }
+
+  #keptNames(): Set<string> {
+    return new Set(this.#retained.flatMap((names) => [...names()]))
   }
 
   #mint(terms: Terms): { token: string; key: [hash: string, expires: number, by: string] } {
@@ -149,6 +182,8 @@ export class Ledger {
     return Math.ceil((this.#node.clock.latest() + ms) / 1000) * 1000
   }
 }
+
+const isFull = (error: unknown): boolean => ['E_FEATURE_FULL', 'E_STATE_FULL'].includes(codeOf(error))
 
 function obstacleToRenewal({ isNarrowed, expires }: Grant, renewUntil: number | null): string | undefined {
   if (isNarrowed) return 'a narrowed token cannot be renewed; renew the original and narrow that'

@@ -17,7 +17,7 @@ import { agreedPolicy, type Policy } from './policy.ts'
 import { parseRights } from '../../base/http/right-list.ts'
 import type { TokenRow } from './routes.ts'
 import { answerStanding } from './standing-query.ts'
-import { tokensAt, withdrawalOf } from './standing.ts'
+import { recordName, tokensAt, withdrawalOf } from './standing.ts'
 import type { Tokens } from './types.ts'
 import { Verifier } from './verifier.ts'
 import { withLastingExpiry } from './refusals.ts'
@@ -42,7 +42,6 @@ function createOnFullNode(node: NodeContext): RunningFeature<Tokens> {
     verifier.onChange(keys)
   }
   const unsubscribe = cell.subscribe(onChange, onChange)
-  const retained: (() => Iterable<string>)[] = []
   const provides: Tokens = {
     authenticate: withLastingExpiry(node, (proof) => verifier.authenticate(proof)),
     certifyServer: (hosts, expires) => certificates.forServer(hosts, expires),
@@ -54,7 +53,7 @@ function createOnFullNode(node: NodeContext): RunningFeature<Tokens> {
     },
     withdrawalOf: (name, signer) => withdrawalOf(cell.tree, name, signer),
     tokensAt: (subject, index) => tokensAt(cell.tree, subject, index),
-    retain: (tokenNames) => void retained.push(tokenNames),
+    retain: (tokenNames) => ledger.retain(tokenNames),
     endIssuedBy: (peerId) => ledger.endIssuedBy(peerId),
     seal: async (purpose, secret) => secretsOf(node).seal(purpose, secret),
     unseal: async (purpose, box) => secretsOf(node).unseal(purpose, box),
@@ -74,20 +73,21 @@ function createOnFullNode(node: NodeContext): RunningFeature<Tokens> {
     answers: { tokens: answerStanding(node) },
     tasks: [
       { name: 'end expired tokens', everyMs: 250, isPunctual: true, run: () => verifier.endExpired() },
-      { name: 'forget expired tokens', everyMs: 600_000, delayMs: 60_000, run: () => ledger.forgetExpired(retained) },
+      { name: 'forget expired tokens', everyMs: 600_000, delayMs: 60_000, run: () => ledger.forgetExpired() },
     ],
     checks: () => [
       ...checkTokens(ledger.rows()),
-      ...checkExpiry(ledger.rows(), node.clock.latest()),
+      ...checkExpiry(ledger.rows(), node.clock.latest(), (row) => records.get(cell.tree, recordName(row))!.lifetimeMs),
       ...checkPolicy(policy()),
     ],
   }
 }
 
 function checkTokens(rows: readonly TokenRow[]): Finding[] {
-  if (rows.length > MAX_TOKENS * 0.9) {
-    const remedy = 'issue tokens with shorter lifetimes, or let programs narrow one token instead'
-    return [warning('tokens', `the cell records ${rows.length} of at most ${MAX_TOKENS} tokens`, remedy)]
+  const { length } = rows.filter(({ state }) => state === 'valid' || state === 'expired')
+  if (length > MAX_TOKENS * 0.9) {
+    const remedy = 'revoke unused tokens, issue tokens with shorter lifetimes, or let programs narrow one token instead'
+    return [warning('tokens', `the cell records ${length} of at most ${MAX_TOKENS} tokens`, remedy)]
   }
   const valid = rows.filter(({ state }) => state === 'valid').map(({ subject }) => subject)
   const voided = new Set(rows.filter(({ state }) => state === 'void').map(({ subject }) => subject))

@@ -8,9 +8,11 @@ const token = (from, to, more = {}) => ({
   created: day(from),
   expires: day(to),
   renewUntil: null,
+  days: to - from,
   ...more,
 })
-const warnings = (today, ...rows) => checkExpiry(rows, Date.parse(day(today))).map(({ message }) => message)
+const warnings = (today, ...rows) =>
+  checkExpiry(rows, Date.parse(day(today)), ({ days }) => days * 86_400_000).map(({ message }) => message)
 
 describe('doctor’s check of token expiry', () => {
   it('warns in the last tenth of a long lifetime', () => {
@@ -18,10 +20,15 @@ describe('doctor’s check of token expiry', () => {
     expect(warnings(330, token(0, 365))).to.deep.equal(['these tokens expire soon: kube on 1971-01-01'])
   })
 
+  it('warns before the renewals end, and if nobody renews a long-lived token', () => {
+    for (const row of [token(0, 331, { renewUntil: day(365), days: 1 }), token(0, 365, { renewUntil: day(700) })])
+      expect(warnings(330, row)).to.deep.equal(['these tokens expire soon: kube on 1971-01-01'])
+  })
+
   it('ignores tokens that are short-lived, renewable, revoked or already replaced', () => {
     const cases = [
       [token(350, 365)],
-      [token(0, 365, { renewUntil: day(700) })],
+      [token(0, 365, { renewUntil: day(700), days: 1 })],
       [token(0, 365, { state: 'revoked' })],
       [token(340, 705), token(0, 365)],
     ]
