@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { defineCommand, defineFeatureMap } from '../../../consensus/cell-state/index.ts'
+import { defineCommand, defineFeatureMap, requireVersion, type Tree } from '../../../consensus/cell-state/index.ts'
 import { bytes } from '../../../protocols/shared/fields.ts'
 
 export const NAME = /^[a-z0-9][a-z0-9._-]{0,63}$/
@@ -64,6 +64,32 @@ export const schemaAdd = defineAdd('schema-add', 5)
 /** Adds a version that members of earlier releases could not check. */
 export const schemaAddExtended = defineAdd('schema-add-extended', 6)
 
+/** The number of a schema's dropped versions is kept among its parts, so that `schema-remove` deletes it too. */
+const droppedKey = (name: string): string => `${name}/dropped`
+export const droppedOf = (tree: Tree, name: string): number =>
+  Number(new TextDecoder().decode(parts.get(tree, droppedKey(name))))
+
+/** Adds a version in place of the oldest. The other versions keep their numbers. */
+export const schemaAddDropping = defineCommand({
+  ...schemaAdd,
+  type: 'schema-add-dropping',
+  since: 7,
+  apply(draft, fields) {
+    const { name } = fields
+    const subject = subjects.get(draft.tree, name)
+    if (subject?.versions.length !== MAX_VERSIONS) return { ok: false, code: 'E_SCHEMA_CHANGED' }
+    const [oldest, ...versions] = subject.versions
+    if (!versions.includes(oldest!))
+      for (const key of Array.from(parts.keys(draft.tree, `${name}/${oldest}/`))) parts.delete(draft, key)
+    subjects.set(draft, name, { ...subject, versions })
+    const counted = parts.set(draft, droppedKey(name), new TextEncoder().encode(`${droppedOf(draft.tree, name) + 1}`))
+    const result = counted.ok ? schemaAdd.apply(draft, fields) : counted
+    if (result.ok) requireVersion(draft, 7)
+    else draft.discard()
+    return result
+  },
+})
+
 export const schemaBind = defineCommand({
   type: 'schema-bind',
   since: 5,
@@ -101,4 +127,4 @@ export const schemaRemove = defineCommand({
   },
 })
 
-export const COMMANDS = [schemaAdd, schemaAddExtended, schemaBind, schemaUnbind, schemaRemove]
+export const COMMANDS = [schemaAdd, schemaAddExtended, schemaAddDropping, schemaBind, schemaUnbind, schemaRemove]

@@ -3,9 +3,11 @@ import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
 import {
   bindings,
+  droppedOf,
   MAX_VERSIONS,
   parts,
   schemaAdd,
+  schemaAddDropping,
   schemaAddExtended,
   schemaBind,
   schemaRemove,
@@ -53,16 +55,19 @@ export class Registry {
     const { compatibility, versions } = this.#subject(name)
     const bound = [...bindings.entries(this.#cell.tree)].filter(([, to]) => to === name)
     const targets = bound.map(([key]) => decodeTarget(key))
-    return { name, version: versions.length, cid: versions.at(-1)!, compatibility, versions, bindings: targets }
+    const version = droppedOf(this.#cell.tree, name) + versions.length
+    return { name, version, cid: versions.at(-1)!, compatibility, versions, bindings: targets }
   }
 
   /** @param wanted - a number from 1 or a CID; the default is the newest version */
   version(name: string, wanted?: string): Version {
     const { versions } = this.#subject(name)
-    const cid = wanted === undefined ? versions.at(-1) : versions.find((one, at) => [one, `${at + 1}`].includes(wanted))
+    const first = droppedOf(this.#cell.tree, name) + 1
+    const cid =
+      wanted === undefined ? versions.at(-1) : versions.find((one, at) => [one, `${first + at}`].includes(wanted))
     if (cid === undefined)
       throw new CodedError('E_SCHEMA_UNKNOWN', `the schema ${name} has no version ${wanted}`, {
-        hint: `give a number from 1 to ${versions.length}, or a CID from \`kairos schema ls --json\``,
+        hint: `give a number from ${first} to ${first + versions.length - 1}, or a CID from \`kairos schema ls --json\``,
       })
     const stored = [...parts.entries(this.#cell.tree, undefined, `${name}/${cid}/`)]
     return unpack(cid, Buffer.concat(stored.map(([, part]) => part)))
@@ -76,13 +81,14 @@ export class Registry {
     const known = subjects.get(this.#cell.tree, name)
     const mode = compatibility ?? known?.compatibility ?? 'backward'
     if (known === undefined || mode === 'none' || known.versions.at(-1) === version.cid) return { version, mode }
+    const first = droppedOf(this.#cell.tree, name) + 1
     const earlier = known.versions.map((cid) => this.version(name, cid).expanded)
     const problem = withDeadline('comparing the versions', COMPARE_MS, () => {
       for (const [at, old] of [...earlier.entries()].reverse()) {
         const backward = mode === 'forward' ? undefined : whyUnreadable(old, version.expanded)
-        if (backward !== undefined) return `the new version cannot read values of version ${at + 1}: ${backward}`
+        if (backward !== undefined) return `the new version cannot read values of version ${first + at}: ${backward}`
         const forward = mode === 'backward' ? undefined : whyUnreadable(version.expanded, old)
-        if (forward !== undefined) return `version ${at + 1} cannot read values of the new version: ${forward}`
+        if (forward !== undefined) return `version ${first + at} cannot read values of the new version: ${forward}`
       }
       return undefined
     })
@@ -99,13 +105,11 @@ export class Registry {
       })
     const versions = subjects.get(this.#cell.tree, name)?.versions ?? []
     const was = versions.at(-1) ?? null
-    if (was !== version.cid && versions.length >= MAX_VERSIONS)
-      throw new CodedError('E_FEATURE_FULL', `${name} has ${MAX_VERSIONS} versions, which is the limit`, {
-        hint: 'add the schema under another name',
-      })
+    const isFull = was !== version.cid && versions.length >= MAX_VERSIONS
+    const add = version.isExtended ? schemaAddExtended : schemaAdd
     for (const target of bind) this.#requireFree(target, name)
     const fields = { name, cid: version.cid, was, compatibility: mode, packed: pack(version), bind }
-    await this.#cell.submit(requestOf(version.isExtended ? schemaAddExtended : schemaAdd, fields))
+    await this.#cell.submit(requestOf(isFull ? schemaAddDropping : add, fields))
   }
 
   async bind(name: string, given: string): Promise<void> {

@@ -15,7 +15,7 @@ const schemaRow = z
     version: count.describe('The number of the newest version'),
     cid: z.string().describe('The CID of the newest version'),
     compatibility,
-    versions: z.array(z.string()).describe('The CIDs of all versions, oldest first'),
+    versions: z.array(z.string()).describe('The CIDs of the newest 50 versions, oldest first'),
     bindings: z.array(z.string()),
   })
   .meta({ id: 'SchemaRow' })
