@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { defineCodec } from '../../protocols/shared/codec.ts'
-import { defineCommand } from './command-table.ts'
+import { defineCommand, requestOf, type FeatureRequest } from './command-table.ts'
 import type { Draft } from './draft.ts'
 import { peerIdSchema, whole } from './fields.ts'
 import { MAX_GRANTS, MAX_VALUE_BYTES } from './limits.ts'
@@ -16,15 +16,29 @@ export const memberGrant = defineCommand({
   since: 5,
   schema: { peerId: peerIdSchema, by: peerIdSchema },
   grows: 1,
+  apply: (draft, { peerId, by }) => grantIssue(draft, peerId, by, MAX_GRANTS),
+})
+
+/** Like `member-grant-issue`, however many former members had the right. */
+export const memberGrantMore = defineCommand({
+  type: 'member-grant-more',
+  since: 7,
+  schema: memberGrant.schema,
+  grows: 1,
   apply: (draft, { peerId, by }) => grantIssue(draft, peerId, by),
 })
 
+/** Chooses the earlier command while it has room, because members of earlier releases know only that. */
+export function grantRequest(tree: Tree, peerId: string, by: string): FeatureRequest {
+  return requestOf(grantees(tree).length < MAX_GRANTS ? memberGrant : memberGrantMore, { peerId, by })
+}
+
 /** The record outlives the membership, because the certificates that the member signed still start from it. */
-export function grantIssue(draft: Draft, peerId: string, by: string): Result {
+export function grantIssue(draft: Draft, peerId: string, by: string, limit = Infinity): Result {
   const member = draft.get(KEY.member(peerId), memberRecord)
   if (member === undefined || member.status === 'removed') return { ok: false, code: 'E_MEMBER_UNKNOWN' }
   if (isGranted(draft.tree, peerId)) return { ok: true }
-  if (grantees(draft.tree).length >= MAX_GRANTS) return { ok: false, code: 'E_GRANTS_FULL' }
+  if (grantees(draft.tree).length >= limit) return { ok: false, code: 'E_GRANTS_FULL' }
   draft.set(PREFIX + peerId, grantRecord, { by, time: draft.time })
   return { ok: true }
 }
@@ -34,7 +48,10 @@ export function isGranted(tree: Tree, peerId: string): boolean {
   return get(tree, PREFIX + peerId) !== undefined
 }
 
-/** @returns the peer ids of all nodes that the cell has ever granted the right `issue` */
+/** @returns the peer ids of all nodes that the cell has ever granted the right `issue`, the newest first */
 export function grantees(tree: Tree): string[] {
-  return [...entries(tree, { prefix: PREFIX })].map(([key]) => key.slice(PREFIX.length))
+  return [...entries(tree, { prefix: PREFIX })]
+    .map(([key, value]) => ({ peerId: key.slice(PREFIX.length), time: grantRecord.decode(value).time }))
+    .sort((a, b) => b.time - a.time)
+    .map(({ peerId }) => peerId)
 }

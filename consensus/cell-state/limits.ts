@@ -38,7 +38,7 @@ export const MAX_FEATURE_KEYS = 131_072
 export const MAX_FEATURE_BYTES = 33_554_432
 /** Members of one cell at a time: each is a voter or on the way to be one. */
 export const MAX_MEMBERS = 64
-/** Nodes that one cell has ever granted the right `issue`. */
+/** The grants of the right `issue` that `member-grant-issue` allows, and that one answer to a peer lists. */
 export const MAX_GRANTS = 1000
 /** Labels of one member. */
 export const MAX_LABELS = 64

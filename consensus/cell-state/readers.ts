@@ -50,6 +50,11 @@ export function certificates(tree: Tree): Generator<CertificateRecord> {
   return listed(tree, 'cert/', (_subject, value) => certificateRecord.decode(value))
 }
 
+/** Lists the peer ids that have a certificate of the cell. */
+export function certified(tree: Tree): Generator<string> {
+  return listed(tree, KEY.certificate(''), (peerId) => peerId)
+}
+
 export function revocationOf(tree: Tree, peerId: string): RevocationRecord | undefined {
   return read(tree, KEY.revocation(peerId), revocationRecord)
 }

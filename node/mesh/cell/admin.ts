@@ -9,10 +9,12 @@ import {
   isLeftBehind,
   isQuarantined,
   memberByRaftId,
-  memberGrant,
+  certificateOf,
+  grantRequest,
+  memberOf,
   members,
   neededVersion,
-  requestOf,
+  revocationOf,
 } from '../../../consensus/cell-state/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { clock } from '../../base/host/monotonic-clock.ts'
@@ -73,7 +75,7 @@ export class CellAdmin implements Omit<CellService, 'name' | 'start' | 'stop' | 
       throw new CodedError('E_MEMBER_UNKNOWN', `${this.#nameOf(peerId) || peerId} is not a member of this cell`, {
         hint: 'only a full node that `kairos members` lists can get a right',
       })
-    await commands.submit(requestOf(memberGrant, { peerId, by: this.#init.membership.self.peerId }))
+    await commands.submit(grantRequest(this.#tree, peerId, this.#init.membership.self.peerId))
   }
 
   async transfer(to?: string): Promise<{ leader: string }> {
@@ -112,7 +114,9 @@ export class CellAdmin implements Omit<CellService, 'name' | 'start' | 'stop' | 
     const { cell, commands } = running()
     await cell.read(READ_TIMEOUT_MS)
     const isMember = this.#members().some((member) => member.peerId === peerId)
-    const isKnown = isMember || isLeftBehind(this.#tree, peerId) || membership.member(peerId) !== undefined
+    // The node may not have connected since this one started, and a removal that was interrupted is repeated.
+    const isRecorded = [memberOf, certificateOf, revocationOf].some((read) => read(this.#tree, peerId) !== undefined)
+    const isKnown = isRecorded || membership.member(peerId) !== undefined
     if (!isKnown) throw unknownMember(peerId)
     const by = membership.self.peerId
     // Remove the voter before revoking it, or a two-node cell loses quorum.

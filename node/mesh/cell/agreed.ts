@@ -4,7 +4,9 @@ import {
   defineFeatureMap,
   limitRaise,
   MAX_MEMBERS,
+  memberExpelled,
   memberGrant,
+  memberGrantMore,
   members,
   peerIdSchema,
   requireVersion,
@@ -95,7 +97,15 @@ export const secretReplace = defineCommand({
 })
 
 /** The commands of the cell that came after its core commands. */
-export const COMMANDS = [memberGrant, secretShare, limitRaise, secretReplace, voterLimitSet]
+export const COMMANDS = [
+  memberGrant,
+  memberGrantMore,
+  memberExpelled,
+  secretShare,
+  limitRaise,
+  secretReplace,
+  voterLimitSet,
+]
 
 /** The cell makes a first secret only if it has none. */
 export const SEALED_MAPS = [secrets, newestSecrets, replacedSecrets]

@@ -6,8 +6,7 @@ import {
   isGranted,
   isQuarantined,
   labelsOf,
-  memberGrant,
-  requestOf,
+  grantRequest,
   memberOf,
   members,
   revocationOf,
@@ -73,7 +72,7 @@ export function cellRecord(
       return committed !== undefined && Buffer.from(certificateCodec.encode(certificate)).equals(committed)
     },
     isGranted: (peerId) => isGranted(tree(), peerId),
-    grantSelf: async () => void (await commands.submit(requestOf(memberGrant, { peerId: issuer, by: issuer }))),
+    grantSelf: async () => void (await commands.submit(grantRequest(tree(), issuer, issuer))),
     async requireLimits() {
       const names = (await membersBelow(LIMITS_SINCE)).join(', ')
       if (names === '') return

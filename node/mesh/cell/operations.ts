@@ -1,4 +1,4 @@
-import { requestOf } from '../../../consensus/cell-state/index.ts'
+import { certified, requestOf } from '../../../consensus/cell-state/index.ts'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { peerIdNamed } from '../membership/index.ts'
@@ -126,15 +126,26 @@ function documentOf(status: CellStatusDocument, nameOf: Names): CellDocument {
  * @param text - any peer id, or a name, which is looked up first in the cell and then in the mesh
  * @throws {CodedError} E_MEMBER_UNKNOWN, E_INVALID_INPUT
  */
-async function find(cell: CellService, { membership }: CellParts, text: string): Promise<string> {
+async function find(cell: CellService, { membership, cellState }: CellParts, text: string): Promise<string> {
   if (membership.member(text) !== undefined || isPeerId(text)) return text
-  for (const members of [await cell.members({ stale: true }), cell.status.leftBehind, membership.members()]) {
+  for (const members of [
+    await cell.members({ stale: true }),
+    cell.status.leftBehind,
+    membership.members(),
+    certifiedIn(cellState),
+  ]) {
     const found = peerIdNamed(members, text)
     if (found !== undefined) return found
   }
   throw new CodedError('E_MEMBER_UNKNOWN', `no node that is known here is named ${text}`, {
     hint: '`kairos members` lists the cell, `kairos peers` all others',
   })
+}
+
+/** Lists the nodes that the cell has admitted, including those that have been away since this node started. */
+function* certifiedIn(state: CellState | undefined): Iterable<{ peerId: string; name: string }> {
+  if (state === undefined) return
+  for (const peerId of certified(state.tree)) yield { peerId, name: certifiedName(state.tree, peerId) }
 }
 
 function isPeerId(text: string): boolean {

@@ -33,7 +33,7 @@ export interface CellService extends Service {
    * @throws CodedError E_NO_QUORUM, E_OUTCOME_UNKNOWN, E_MEMBER_UNKNOWN, E_MEMBER_LAST
    */
   remove(peerId: string, reason: string): Promise<void>
-  /** Gives a member the right `issue`. @throws CodedError as remove, and E_MEMBER_OUTDATED, E_GRANTS_FULL */
+  /** Gives a member the right `issue`. @throws CodedError as remove, and E_MEMBER_OUTDATED */
   grant(peerId: string): Promise<void>
   /**
    * Removes this node from the voters, after transferring leadership if it is the leader.

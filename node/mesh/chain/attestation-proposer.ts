@@ -19,6 +19,7 @@ import {
   attestedOf,
   generationOf,
   memberOf,
+  isExpelled,
   revocationOf,
   revocations,
   root,
@@ -246,7 +247,9 @@ function membersOf(tree: Tree, epoch: number, { members }: Operator, gone: Reado
     const member = memberOf(tree, peerId)
     const isLeaving = member?.leaving !== undefined && epoch < member.leaving
     const isOut = member?.status === 'removed' || revocationOf(tree, peerId) !== undefined || gone.has(hex(key))
-    return isOut || isLeaving ? [] : [{ key, raftId: member?.id ?? Number.MAX_SAFE_INTEGER }]
+    return isOut || isExpelled(tree, peerId) || isLeaving
+      ? []
+      : [{ key, raftId: member?.id ?? Number.MAX_SAFE_INTEGER }]
   })
 }
 

@@ -5,27 +5,42 @@ import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
 import { serve } from '../../base/http/serve.ts'
+import { checkExpulsion, recordExpulsions } from './expulsions.ts'
 import { Guests } from './guests.ts'
 import { checkAddresses } from './invite.ts'
 import { answerIssuers, issuerNetwork } from './issuer-queries.ts'
 import { explainLimit } from './limits.ts'
+import { OlderRevocations } from './older-revocations.ts'
 import { inviteMember, type InviteDocument } from './routes.ts'
 
 export function create(node: NodeContext): RunningFeature {
   const { role } = node.membership.self
   const guests = role === 'full' || role === 'relay' ? new Guests(node) : undefined
   if (node.membership.self.allow !== undefined) node.api.authorize(explainLimit(node.membership.self))
+  const { revocations } = node.membership
+  const older = revocations && new OlderRevocations(node, revocations)
+  let endRecording: (() => void) | undefined
   return {
     async start() {
       node.membership.useNetwork(issuerNetwork(node))
       const gated = allFeatures().find((feature) => feature.tpmGate !== undefined)
       if (gated !== undefined) node.membership.tpmGate = () => gated.tpmGate!(node)
+      older?.start()
+      endRecording = recordExpulsions(node)
       await guests?.start()
     },
-    stop: async () => guests?.stop(),
-    answers: { issuers: () => answerIssuers(node) },
+    async stop() {
+      endRecording?.()
+      await Promise.all([guests?.stop(), older?.stop()])
+    },
+    answers: {
+      issuers: (params) => answerIssuers(node, params),
+      async *revocations(params) {
+        yield* older?.answer(params) ?? []
+      },
+    },
     handlers: [serve(inviteMember, ({ params, signal }) => inviteWithLink(node, params, signal))],
-    checks: async () => [await checkAddresses(node)],
+    checks: async () => [await checkAddresses(node), ...(older?.checks() ?? []), ...checkExpulsion(node)],
   }
 }
 

@@ -1,5 +1,6 @@
 import { parseTicket } from '../../../protocols/admission/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { shellWord } from '../../base/cli/text.ts'
 
 /** An email may have wrapped the text, quoted it or put it in quotation marks. */
 function partsOf(pasted: string): RegExpExecArray | null {
@@ -38,4 +39,10 @@ export function readable(text: string): string {
       cause,
     })
   }
+}
+
+export function mayNotInvite(name: string): CodedError {
+  return new CodedError('E_TICKET_RIGHTS', 'this node may not invite, because it does not have the right `issue`', {
+    hint: `have the cell grant it with \`kairos member grant ${shellWord(name)} issue\`, or invite from a node that has the right`,
+  })
 }

@@ -9,16 +9,18 @@ import type { LedgerStore } from './ticket-ledger.ts'
 const ROUND_MS = 1_000
 /** A node that has just started waits this long for its network; the whole handshake has 10 s. */
 const NETWORK_WAIT_MS = 3_000
-/** The limit against dishonest members. It is several times the number of grants that a cell may have. */
+/** Beyond this many the oldest is forgotten, and its cell is asked again when a chain starts from it. */
 const MAX_KEPT = 4_000
+/** This many peer ids fit into one parameter of a query. */
+const MAX_WANTED = 4
 
 const codec = defineCodec<string[]>('granted issuers', 524_288, z.array(z.string()).max(MAX_KEPT))
 
 /** How the members of a cell are asked whom the cell has granted the right `issue`. */
 export interface IssuerNetwork {
   connected(): string[]
-  /** Gives up within a few seconds. @returns peer ids */
-  ask(peerId: string): Promise<string[]>
+  /** Gives up within a few seconds. @returns peer ids, which include those of `wanted` that have the right */
+  ask(peerId: string, wanted: readonly string[]): Promise<string[]>
 }
 
 export interface IssuersInit {
@@ -41,6 +43,8 @@ interface Known {
   readonly confirmed: Set<string>
   /** The last answer of each node that was asked. */
   readonly answers: Map<string, ReadonlySet<string>>
+  /** The issuers that the next round asks about, because an answer cannot hold all grants of an old cell. */
+  wanted: string[]
   round: { readonly answers: Promise<void>[]; readonly over: Promise<unknown> } | undefined
 }
 
@@ -77,12 +81,13 @@ export class Issuers {
   }
 
   /** Asks the members of the cell for its issuers. Resolves as soon as `isEnough` holds, or when all have answered. */
-  async learn(cell: string, isEnough: () => boolean): Promise<void> {
+  async learn(cell: string, issuer: string, isEnough: () => boolean): Promise<void> {
     const coming = this.#init.network
     const network = coming && (await Promise.race([coming, delay(NETWORK_WAIT_MS, undefined, { ref: false })]))
     const exists = cell === this.#init.self.cell || this.#operators.some((operator) => operator.cell === cell)
     if (network === undefined || !exists) return
     const known = await this.#load(cell)
+    known.wanted = [...new Set([issuer, ...known.wanted])].slice(0, MAX_WANTED)
     // A round that is under way may have begun before the grant, so another one follows it.
     const earlier = known.round
     if (earlier !== undefined && !(await until(isEnough, earlier.answers))) await earlier.over
@@ -106,6 +111,7 @@ export class Issuers {
     const known = this.#cells.get(cell) ?? {
       confirmed: new Set(bytes && codec.decode(bytes)),
       answers: new Map(),
+      wanted: [],
       round: undefined,
     }
     this.#cells.set(cell, known)
@@ -119,7 +125,7 @@ export class Issuers {
     for (const peerId of known.answers.keys()) if (!asked.has(peerId)) known.answers.delete(peerId)
     const answers = [...asked].map(async (peerId) => {
       try {
-        known.answers.set(peerId, new Set(await network.ask(peerId)))
+        known.answers.set(peerId, new Set(await network.ask(peerId, known.wanted)))
         await this.#confirm(cell, known)
       } catch {
         // A member that does not answer confirms nothing, and a failed store stops the node by itself.
@@ -135,9 +141,11 @@ export class Issuers {
     const before = confirmed.size
     for (const issuer of new Set(members.flatMap((member) => [...(answers.get(member) ?? [])]))) {
       const votes = members.filter((member) => answers.get(member)?.has(issuer) === true).length
-      if (2 * votes > members.length && confirmed.size < MAX_KEPT) confirmed.add(issuer)
+      if (2 * votes > members.length) confirmed.add(issuer)
     }
-    if (confirmed.size > before) await this.#init.store.put(`issuers/${cell}`, codec.encode([...confirmed]))
+    if (confirmed.size === before) return
+    for (const oldest of confirmed) if (confirmed.size > MAX_KEPT) confirmed.delete(oldest)
+    await this.#init.store.put(`issuers/${cell}`, codec.encode([...confirmed]))
   }
 }
 

@@ -42,8 +42,7 @@ import {
   type RefusalInfo,
   type Ticket,
 } from '../../../protocols/admission/index.ts'
-import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
-import { shellWord } from '../../base/cli/text.ts'
+import { codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { declareFormat, writableVersion } from '../../base/host/trial.ts'
 import type { TpmGate } from '../../base/host/feature.ts'
 import { steadyClock, type WallClock } from '../../base/host/wall-clock.ts'
@@ -51,10 +50,10 @@ import type { InviteDocument, InviteRequest } from './routes.ts'
 import type { CellRecord } from './cell-record.ts'
 import { chainTo } from './chain-to.ts'
 import { folded, requireFree } from './free-name.ts'
-import { readable, requireWhole } from './invitation.ts'
+import { mayNotInvite, readable, requireWhole } from './invitation.ts'
 import { Issuers, type IssuerNetwork } from './issuers.ts'
 import { KnownMembers } from './known-members.ts'
-import type { MeshRevocations, MeshView, Revoked } from './revocations.ts'
+import type { MeshRevocations, MeshView, Revoked, Taken } from './revocations.ts'
 import { TicketLedger, type LedgerStore } from './ticket-ledger.ts'
 
 declareFormat('chain', CHAIN_VERSION)
@@ -116,7 +115,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
   readonly #ledger: TicketLedger
   readonly #cell: Promise<CellRecord> | undefined
   #record: CellRecord | undefined
-  readonly #revocations: MeshRevocations | undefined
+  readonly revocations: MeshRevocations | undefined
   readonly #fatal: (error: unknown) => void
   readonly #known: KnownMembers
   readonly #issuers: Issuers
@@ -144,7 +143,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     )
     this.#fatal = init.fatal ?? (() => undefined)
     this.#ledger = new TicketLedger(init.store, this.#fatal)
-    this.#revocations = init.revocations
+    this.revocations = init.revocations
     this.#cell = init.cell
     this.#cell?.then((record) => (this.#record = record)).catch(() => undefined)
     this.#known = new KnownMembers([...foundersOf(this.genesis), this.self], this.self.cell)
@@ -220,7 +219,10 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
   noteRecord(record: MeshView & ChainFeatures): void {
     this.#neededVersion = versionToFollow(record)
     this.#issuers.noteRecord(record)
-    const { added, stored } = this.#revocations?.take(record) ?? { added: [], stored: Promise.resolve() }
+    if (this.revocations !== undefined) this.noteRevoked(this.revocations.take(record))
+  }
+
+  noteRevoked({ added, stored }: Taken): void {
     stored.catch(this.#fatal)
     for (const detail of added) {
       const { cell = detail.cell } = this.#known.get(detail.peerId, this.#clock.now()) ?? {}
@@ -337,7 +339,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
       const isRooted = () => this.#isGranted(first.issuer, cell)
       const isVouchedFor = () =>
         role === 'full' && (this.#isGranted(peerId, cell) || this.#issuers.membersOf(cell).includes(peerId))
-      if (!isVouchedFor()) await this.#issuers.learn(cell, () => isRooted() || isVouchedFor())
+      if (!isVouchedFor()) await this.#issuers.learn(cell, first.issuer, () => isRooted() || isVouchedFor())
       if (isRooted()) return member
       if (isVouchedFor()) return { ...member, rights: [] }
       throw error
@@ -359,7 +361,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
   }
 
   isRevoked(peerId: string, cell: string | undefined): boolean {
-    return this.#record?.isRevoked(peerId) === true || this.#revocations?.isRevoked(peerId, cell) === true
+    return this.#record?.isRevoked(peerId) === true || this.revocations?.isRevoked(peerId, cell) === true
   }
 
   /**
@@ -377,7 +379,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
       cell === certificate.cell && this.#issuers.membersOf(cell).includes(subject)
     const isDoubtful =
       this.#record?.isRevoked(certificate.issuer) === true ||
-      (this.#revocations?.isVoid(certificate, issuerCell) === true && !chain.slice(at + 1).some(isOfMember))
+      (this.revocations?.isVoid(certificate, issuerCell) === true && !chain.slice(at + 1).some(isOfMember))
     return isDoubtful && this.#record?.isCommitted(certificate) !== true
   }
 
@@ -475,12 +477,6 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     if (brokenBy(this.genesis, this.self, grant) !== undefined) throw refuse('E_TICKET_RIGHTS')
     if (this.#chain.length >= MAX_CHAIN_DEPTH) throw refuse('E_CERT_DEPTH')
   }
-}
-
-function mayNotInvite(name: string): CodedError {
-  return new CodedError('E_TICKET_RIGHTS', 'this node may not invite, because it does not have the right `issue`', {
-    hint: `have the cell grant it with \`kairos member grant ${shellWord(name)} issue\`, or invite from a node that has the right`,
-  })
 }
 
 function orUndefined<T>(attempt: () => T): T | undefined {

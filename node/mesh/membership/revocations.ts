@@ -1,11 +1,16 @@
 import { z } from 'zod'
+import { MAX_REVOKED } from '../../../consensus/chain/limits.ts'
 import type { MeshState, Revocation } from '../../../consensus/chain/types.ts'
 import { peerIdFromKey, strictKeyFrom, type Certificate } from '../../../protocols/admission/index.ts'
 import { defineCodec } from '../../../protocols/shared/codec.ts'
 import type { LedgerStore } from './ticket-ledger.ts'
 
+/** Earlier releases stored the chain's list under this key. All further revocations are in the pages `KEY/0`, `KEY/1` and so on. */
 const KEY = 'mesh/revocations'
-/** The most revocations that the chain holds. */
+const ASKED_KEY = `${KEY}/asked`
+const PAGE_SIZE = 256
+/** The limit for each other cell. A node never forgets a revocation, so at the limit it admits only that cell's voters. */
+export const MAX_KEPT_OF_CELL = 131_072
 const MAX_REVOCATIONS = 4096
 const MAX_BYTES = 1_048_576
 
@@ -25,27 +30,75 @@ const codec = defineCodec<Revoked[]>(
   z.array(z.strictObject({ peerId: z.string(), cell: z.string(), time: z.int().min(0) })).max(MAX_REVOCATIONS),
 )
 
-/** The members that their own cells have revoked, according to the chain. The list is stored to survive a restart. */
+const askedCodec = defineCodec('fetched revocations', MAX_BYTES, z.array(z.tuple([z.string(), z.string()])))
+
+/** A cell of which this node may lack revocations, and the newest of them that the chain lists. */
+export interface Gap {
+  readonly cell: string
+  readonly newest: string
+}
+
+/** `stored` resolves when the added revocations are durable, or rejects with the store's error. */
+export interface Taken {
+  added: Revoked[]
+  stored: Promise<unknown>
+}
+
+/** The members that their own cells have revoked. The node keeps them for good, also when the chain has dropped them. */
 export class MeshRevocations {
+  /** Is called when the chain's list has changed. */
+  onChange = (): void => {}
+  /** This node's cell, whose revocations have no limit. */
+  readonly #ownCell: string | undefined
   readonly #store: LedgerStore
-  readonly #byPeer = new Map<string, Revoked>()
+  /** The time of each revocation, by cell and peer id. */
+  readonly #times = new Map<string, Map<string, number>>()
+  #page = { number: 0, rows: [] as Revoked[] }
+  /** For each cell, the newest listed revocation at the time when this node last fetched the whole list. */
+  #asked = new Map<string, string>()
+  /** The chain's list by cell, oldest first. */
+  #listed = new Map<string, Revoked[]>()
   #operators: MeshState['operators'] = []
   #seen: readonly Revocation[] | undefined
 
-  private constructor(store: LedgerStore, revoked: readonly Revoked[]) {
+  private constructor(store: LedgerStore, ownCell: string | undefined) {
+    this.#ownCell = ownCell
     this.#store = store
-    for (const one of revoked) this.#byPeer.set(idOf(one), one)
   }
 
   /** @throws {CodedError} a storage error, or E_FRAME_… if the stored list is damaged */
-  static async open(store: LedgerStore): Promise<MeshRevocations> {
-    const bytes = await store.get(KEY)
-    return new MeshRevocations(store, bytes === undefined ? [] : codec.decode(bytes))
+  static async open(store: LedgerStore, ownCell?: string): Promise<MeshRevocations> {
+    const opened = new MeshRevocations(store, ownCell)
+    const load = async (key: string): Promise<Revoked[]> => {
+      const bytes = await store.get(key)
+      return bytes === undefined ? [] : codec.decode(bytes)
+    }
+    for (let number = 0; number === 0 || opened.#page.rows.length === PAGE_SIZE; number++) {
+      opened.#page = { number, rows: await load(`${KEY}/${number}`) }
+      for (const one of opened.#page.rows) opened.#remember(one)
+    }
+    for (const one of await load(KEY)) opened.#remember(one)
+    const asked = await store.get(ASKED_KEY)
+    opened.#asked = new Map(asked && askedCodec.decode(asked))
+    return opened
   }
 
   /** @param cell - the peer's cell; a revocation by any other cell does not count */
   isRevoked(peerId: string, cell: string | undefined): boolean {
-    return this.#byPeer.size > 0 && cell !== undefined && this.#byPeer.has(idOf({ peerId, cell }))
+    if (cell === undefined) return false
+    if (this.#times.get(cell)?.has(peerId) === true) return true
+    return (
+      this.#isFull(cell) &&
+      !this.#operators.some((one) => one.cell === cell && one.members.map(peerIdFromKey).includes(peerId))
+    )
+  }
+
+  of(cell: string): Revoked[] {
+    return [...(this.#times.get(cell) ?? [])].map(([peerId, time]) => ({ peerId, cell, time }))
+  }
+
+  countOf(cell: string): number {
+    return this.#times.get(cell)?.size ?? 0
   }
 
   /**
@@ -57,38 +110,60 @@ export class MeshRevocations {
     const { issuer, cell, subject, role, issued } = certificate
     if (!this.isRevoked(issuer, issuerCell)) return false
     const operator = this.#operators.find((operator) => operator.cell === cell)
-    if (role !== 'full' || operator === undefined)
-      return issued >= this.#byPeer.get(idOf({ peerId: issuer, cell: issuerCell! }))!.time
+    if (role !== 'full' || operator === undefined) return issued >= (this.#times.get(issuerCell!)?.get(issuer) ?? 0)
     const key = strictKeyFrom(subject)
     return !operator.members.some((member) => Buffer.compare(member, key) === 0)
   }
 
-  /**
-   * Adopts the chain's current revocations, and forgets those that it no longer holds.
-   *
-   * @returns `added`, the new revocations, and `stored`, which resolves when they are durable or rejects with the
-   * store's error
-   */
-  take({ time, revoked, operators }: MeshView): { added: Revoked[]; stored: Promise<void> } {
+  /** Adopts the chain's current revocations. */
+  take({ time, revoked, operators }: MeshView): Taken {
     this.#operators = operators
     if (revoked === this.#seen) return { added: [], stored: Promise.resolve() }
     this.#seen = revoked
-    const before = new Map(this.#byPeer)
-    this.#byPeer.clear()
-    for (const { subject, cell } of revoked) {
-      const peerId = peerIdFromKey(subject)
-      const id = idOf({ peerId, cell })
-      this.#byPeer.set(id, before.get(id) ?? { peerId, cell, time })
-    }
-    const added = [...this.#byPeer].filter(([id]) => !before.has(id)).map(([, one]) => one)
-    const isSame = added.length === 0 && before.size === this.#byPeer.size
-    return {
-      added,
-      stored: isSame ? Promise.resolve() : this.#store.put(KEY, codec.encode([...this.#byPeer.values()])),
-    }
+    const listed = revoked.map(({ subject, cell }) => ({ peerId: peerIdFromKey(subject), cell, time }))
+    this.#listed = Map.groupBy(listed, ({ cell }) => cell)
+    const taken = this.add(listed)
+    this.onChange()
+    return taken
   }
-}
 
-function idOf({ peerId, cell }: Pick<Revoked, 'peerId' | 'cell'>): string {
-  return `${cell} ${peerId}`
+  add(revoked: readonly Revoked[]): Taken {
+    const added = revoked.filter((one) => !this.#isFull(one.cell) && this.#remember(one))
+    const writes = []
+    for (const [at, one] of added.entries()) {
+      const { number, rows } = this.#page
+      const isFull = rows.push(one) === PAGE_SIZE
+      if (isFull || at === added.length - 1) writes.push(this.#store.put(`${KEY}/${number}`, codec.encode(rows)))
+      if (isFull) this.#page = { number: number + 1, rows: [] }
+    }
+    return { added, stored: Promise.all(writes) }
+  }
+
+  /** The chain lists all revocations of a cell until they fill the cell's share. From then on it lists at least the newest share. */
+  gaps(): Gap[] {
+    const cells = new Set([...this.#listed.keys(), ...this.#operators.map(({ cell }) => cell)])
+    const share = Math.floor(MAX_REVOKED / cells.size)
+    return [...this.#listed].flatMap(([cell, listed]) => {
+      const isWhole =
+        listed.length < share || listed.slice(-share).some(({ peerId }) => peerId === this.#asked.get(cell))
+      return isWhole ? [] : [{ cell, newest: listed.at(-1)!.peerId }]
+    })
+  }
+
+  /** Call this when the cell's whole list is stored. */
+  close({ cell, newest }: Gap): Promise<void> {
+    return this.#store.put(ASKED_KEY, askedCodec.encode([...this.#asked.set(cell, newest)]))
+  }
+
+  #isFull(cell: string): boolean {
+    return cell !== this.#ownCell && this.countOf(cell) >= MAX_KEPT_OF_CELL
+  }
+
+  /** @returns whether the revocation is new */
+  #remember({ peerId, cell, time }: Revoked): boolean {
+    const times = this.#times.get(cell) ?? new Map<string, number>()
+    if (times.has(peerId)) return false
+    this.#times.set(cell, times.set(peerId, time))
+    return true
+  }
 }

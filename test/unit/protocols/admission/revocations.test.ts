@@ -1,7 +1,8 @@
+import { randomBytes } from 'node:crypto'
 import { expect } from 'chai'
 import type { Operator } from '../../../../consensus/chain/types.ts'
 import type { CellRecord } from '../../../../node/mesh/membership/cell-record.ts'
-import { MeshRevocations, type MeshView } from '../../../../node/mesh/membership/revocations.ts'
+import { MAX_KEPT_OF_CELL, MeshRevocations, type MeshView } from '../../../../node/mesh/membership/revocations.ts'
 import { strictKeyFrom, type Certificate, type Role } from '../../../../protocols/admission/index.ts'
 import {
   codeThrownBy,
@@ -91,13 +92,38 @@ describe('admission: revocations of other cells, by the record of the mesh', () 
     expect(told).to.deep.equal([])
   })
 
-  it('holds over a restart, before the record is here again; and no longer than the record says so', async () => {
+  it('holds over a restart, before the record is here again; and also when the chain has dropped it', async () => {
     const { beta, second } = await scene()
     beta.noteRecord(record([put(second, 'alpha')]))
     const restarted = await MeshRevocations.open(store)
     expect(restarted.isRevoked(second.id, 'alpha')).to.equal(true)
     await restarted.take(record([])).stored
-    expect((await MeshRevocations.open(store)).isRevoked(second.id, 'alpha')).to.equal(false)
+    expect((await MeshRevocations.open(store)).isRevoked(second.id, 'alpha')).to.equal(true)
+  })
+
+  it('lacks older revocations once a cell fills its share of the chain, until the whole list is fetched', async () => {
+    const all = Array.from({ length: 300 }, () => ({ subject: randomBytes(32), cell: 'alpha', height: 7 }))
+    const operators = Array.from({ length: 64 }, (_, n) => ({ cell: n === 0 ? 'alpha' : `c${n}`, members: [] }))
+    const restartedAt = async (from: number, to: number) => {
+      const revocations = await MeshRevocations.open(store)
+      await revocations.take({ time: LATER, operators, revoked: all.slice(from, to) }).stored
+      return revocations
+    }
+    expect((await restartedAt(0, 63)).gaps()).to.deep.equal([])
+    const filled = await restartedAt(0, 64)
+    await filled.close(filled.gaps()[0])
+    expect((await restartedAt(63, 127)).gaps()).to.deep.equal([])
+    expect((await restartedAt(64, 300)).gaps()).to.have.length(1)
+    expect((await restartedAt(0, 0)).countOf('alpha')).to.equal(300)
+  })
+
+  it('admits only the voters of a cell whose revocations it cannot keep', async () => {
+    const { second, third } = await scene()
+    const revocations = await MeshRevocations.open(store)
+    revocations.take(record([], [second]))
+    revocations.countOf = (cell) => (cell === 'alpha' ? MAX_KEPT_OF_CELL : 0)
+    expect(revocations.add([{ peerId: third.id, cell: 'alpha', time: 1 }]).added).to.deep.equal([])
+    expect([second, third].map(({ id }) => revocations.isRevoked(id, 'alpha'))).to.deep.equal([false, true])
   })
 
   it('is written when it changes, and not with every epoch', async () => {
