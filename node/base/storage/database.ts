@@ -35,6 +35,8 @@ export interface Database {
   rows(prefix?: string): AsyncIterable<DatabaseRow>
   /** Returns the space of deleted rows between two keys to the file system. LevelDB alone may take long to do so. */
   compact(sublevel: Sublevel, from: Uint8Array, to: Uint8Array): Promise<void>
+  /** Like `compact`, for all rows. */
+  compactAll(): Promise<void>
   /** Waits for accepted writes. Idempotent. */
   close(): Promise<void>
 }
@@ -175,6 +177,12 @@ class LevelDatabase implements Database {
   async compact({ name }: Sublevel, from: Uint8Array, to: Uint8Array): Promise<void> {
     const prefix = Buffer.from(`!${name}!`)
     await this.#level.compactRange(Buffer.concat([prefix, from]), Buffer.concat([prefix, to]))
+  }
+
+  async compactAll(): Promise<void> {
+    await this.#level.compactRange(Buffer.of(0), Buffer.of(0xff)).catch((error: unknown) => {
+      throw this.#failures.explain(error)
+    })
   }
 
   async close(): Promise<void> {

@@ -45,7 +45,7 @@ export async function checkGrowth(parts: Pick<Parts, 'paths' | 'config' | 'conte
   const epochs = config.node.role === 'full' && keepsAll ? (await content.repo.stat()).uses?.epochBytes : undefined
   const findings = [
     keepsAll && (await archive('epoch archive', chainDirectory(paths), 'limit mesh.keep_epochs on a full node')),
-    await archive('journal size', paths.memory, 'limit journal.keep_s'),
+    await archive('journal size', paths.memory, 'limit journal.keep_s or journal.max_bytes'),
     epochs !== undefined && pinnedEpochs(epochs, config.content),
   ]
   return findings.filter((finding) => finding !== false)

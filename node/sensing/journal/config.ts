@@ -27,7 +27,14 @@ export const section = z
       .min(0)
       .default(0)
       .describe(
-        'How long entries are kept; 0 keeps them forever. Hashes and summaries of pruned entries are always kept.',
+        'How long entries are kept; 0 keeps them forever. `kairos init` and `kairos join` set 400 days for a new node.',
+      ),
+    max_bytes: z
+      .int()
+      .min(0)
+      .optional()
+      .describe(
+        'The size beyond which the longest journals on this node lose their oldest entries; 0 sets no limit. The default is 4 GiB, or 0 if `keep_s` is 0 or an earlier release began the journal.',
       ),
     witnesses: z
       .array(witness)

@@ -110,6 +110,10 @@ export class JournalCopies {
     await Promise.all([this.#looking, ...this.#checks.values()])
   }
 
+  get stores(): JournalStore[] {
+    return Array.from(this.#followed.values(), ({ store }) => store)
+  }
+
   get isFull(): boolean {
     return this.#followed.size >= MAX_JOURNALS
   }

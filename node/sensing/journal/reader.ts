@@ -200,7 +200,7 @@ export async function prove(journal: Journal, index: number, { size, signatures 
       'E_JOURNAL_EMPTY',
       `entry ${index} is not kept any more: the first that is has ${store.first}`,
       {
-        hint: 'journal.keep_s says how long entries are kept',
+        hint: 'journal.keep_s and journal.max_bytes say how long entries are kept',
       },
     )
   const proof = await store.tree.inclusion(index, checkpoint.size)

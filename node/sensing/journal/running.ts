@@ -10,6 +10,7 @@ import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { isOfCell } from '../../mesh/membership/index.ts'
 import { openDatabase, type Database } from '../../base/storage/database.ts'
+import { directorySize } from '../../base/storage/directory-size.ts'
 import { journalRemedy } from '../../base/storage/storage-error.ts'
 import type { JournalConfig } from './config.ts'
 import { JournalCopies, MAX_JOURNALS } from './copies.ts'
@@ -25,12 +26,20 @@ import { openRemote, type RemoteJournal } from './remote.ts'
 import type { JournalHead } from './schemas.ts'
 import { listen } from './sources.ts'
 import { headAnswer } from './head-answer.ts'
+import { DEFAULT_MAX_BYTES, trimJournals } from './size-limit.ts'
 import { JournalStore, readOrHashes } from './store.ts'
 import type { Source } from './tiles.ts'
 import { meetFullNodes, visitsOf, type WitnessVisits } from './visits.ts'
 
 /** Entries are read once and written in order, so a large cache would only waste memory. */
 const LEVEL = { cacheSize: 1_048_576, writeBufferSize: 1_048_576 }
+/** Marks a database that began with a default limit on its size. An upgrade deletes no history. */
+const BOUNDED = 'bounded'
+const TOO_LARGE = warning(
+  'journal limit',
+  'the journals exceed journal.max_bytes, although they have been shortened',
+  'raise journal.max_bytes, or begin a new journal with `kairos journal renew`',
+)
 /** The key of the current journal's number, which rises when a journal is abandoned. */
 const GENERATION = 'generation'
 /** The bytes that precede the hash in the CID of a raw SHA-256 block. */
@@ -67,6 +76,7 @@ export class RunningJournal {
   #announced: { size: number; cid: Uint8Array } | undefined
   #sizeAtStart = 0
   #isStarted = false
+  #isTooLarge = false
   #leaving: Promise<void> | undefined
 
   constructor(node: NodeContext, config: JournalConfig) {
@@ -108,6 +118,7 @@ export class RunningJournal {
     const stored = await this.#meta.get(GENERATION)
     await this.#begin(stored === undefined ? 0 : Number(Buffer.from(stored).toString()))
     const { store } = this.#journal
+    if (stored === undefined && store.size === 0) await this.#meta.put(BOUNDED, Uint8Array.of(1))
     if (await wasKilled(store)) {
       const data = { since: new Date(store.lastTime).toISOString() }
       this.#journal.say({ kind: 'event', type: 'journal.gap', data })
@@ -160,6 +171,21 @@ export class RunningJournal {
       await journal?.close()
       await this.#database.close()
     }
+  }
+
+  /** Keeps all journals on this node within `journal.max_bytes`. */
+  async limitSize(signal: AbortSignal): Promise<void> {
+    const { max_bytes: given, keep_s: keepS } = this.#config
+    const maxBytes = given ?? (keepS > 0 && (await this.#meta.has(BOUNDED)) ? DEFAULT_MAX_BYTES : 0)
+    const measure = () => directorySize(this.#node.paths.memory)
+    if (maxBytes === 0 || (await measure()) <= maxBytes) return void (this.#isTooLarge = false)
+    const [own, others, current] = [this.#journal.store, this.#copies?.stores ?? [], this.#generation]
+    for (let generation = 0; generation < current; generation++)
+      others.push(await JournalStore.open(this.#database.sublevel(`journal-${generation}`)))
+    const log = this.#node.log.forComponent('kairos:journal')
+    log.warn('the journals exceed journal.max_bytes, so the longest lose their oldest entries', { maxBytes })
+    const compactedBytes = () => this.#database.compactAll().then(measure)
+    this.#isTooLarge = !(await trimJournals({ own, others, compactedBytes }, maxBytes, signal))
   }
 
   /** Starts a new journal at the operator's request. */
@@ -231,6 +257,7 @@ export class RunningJournal {
       waiting < MAX_WAITING
         ? good('journal', `${store.size} entries`)
         : bad('journal', `${waiting} entries wait for the disk`, slow),
+      ...(this.#isTooLarge ? [TOO_LARGE] : []),
       ...this.#outside.checks(),
       ...(this.#visits?.checks() ?? []),
       ...(this.#copies?.isFull === true ? [FULL] : []),

@@ -19,6 +19,7 @@ import { MAX_LISTED_WITNESSES } from './visits.ts'
 /** A site signs its next report after one epoch. The second epoch names that report, and the third carries it. */
 const EPOCHS_TO_CARRY = 3
 const CARRY_TIMEOUT_MS = 8000
+const LIMIT_PACE = { everyMs: 600_000, delayMs: 10_000 }
 
 /** The journal on this node, and the answers to questions about it. */
 export function create(node: NodeContext, config: JournalConfig): RunningFeature {
@@ -32,6 +33,7 @@ export function create(node: NodeContext, config: JournalConfig): RunningFeature
   return {
     start: () => running.start(),
     stop: () => running.stop(),
+    tasks: [{ name: 'limit the size of the journals', ...LIMIT_PACE, run: (signal) => running.limitSize(signal) }],
     checks: () => running.checks(),
     answers: {
       async *journal() {

@@ -20,6 +20,7 @@ const [ENTRY, BUNDLE, TILE, PARTIAL] = ['e', 'b', 't', 'p'] as const
 const LEVELS = 6
 /** Marks a bundle whose entries were pruned. */
 const DROPPED = new Uint8Array()
+const DROPPED_AT_ONCE = 4096
 
 /** An entry that is ready for the store. The expensive work is done before the entry is written in a batch. */
 export interface Ready {
@@ -140,13 +141,31 @@ export class JournalStore {
    * remain valid.
    */
   async prune(before: number): Promise<void> {
+    await this.pruneTo(await this.indexAt(before))
+  }
+
+  /** Like `prune`, for the entries before an index. */
+  async pruneTo(index: number): Promise<void> {
     // The last entry stays in any case.
-    const end = Math.floor(Math.min(await this.indexAt(before), this.size - 1) / TILE_WIDTH)
+    const end = Math.floor(Math.min(index, this.size - 1) / TILE_WIDTH)
+    while (this.#kept < end) {
+      const [from, length] = [this.#kept, Math.min(end - this.#kept, DROPPED_AT_ONCE)]
+      await this.#rows.batch(
+        Array.from({ length }, (_, at): Write => ({ type: 'put', key: keyOf(BUNDLE, from + at), value: DROPPED })),
+      )
+      this.#kept = Math.max(this.#kept, from + length)
+    }
+  }
+
+  /**
+   * Drops the hashes of the pruned entries too. Later entries can still be checked and proved, but no other node can
+   * begin to follow this journal from here.
+   */
+  async dropHashes(): Promise<void> {
     const writes: Write[] = []
-    for await (const [key, value] of this.#rows.entries({ gte: keyOf(BUNDLE, this.#kept), lt: keyOf(BUNDLE, end) }))
-      if (value.byteLength > 0) writes.push({ type: 'put', key, value: DROPPED })
+    for await (const key of this.#rows.keys({ gte: keyOf(TILE, 0), lt: keyOf(TILE, this.#kept) }))
+      if (writes.push({ type: 'del', key }) === DROPPED_AT_ONCE) await this.#rows.batch(writes.splice(0))
     if (writes.length > 0) await this.#rows.batch(writes)
-    this.#kept = Math.max(this.#kept, end)
   }
 
   /** Returns up to 256 encoded entries from an index on, or none if they were pruned. */
@@ -255,6 +274,10 @@ export class JournalStore {
   async #hashes(level: number, index: number): Promise<readonly Uint8Array[]> {
     if (index === Math.floor(this.size / TILE_WIDTH ** (level + 1))) return this.#tail.partial(level)
     const bytes = await this.#rows.get(keyOf(TILE, index, level))
+    if (bytes === undefined && level === 0 && index < this.#kept)
+      throw new CodedError('E_JOURNAL_EMPTY', `the hashes of the entries before ${this.first} are not kept any more`, {
+        hint: 'ask the node that wrote the journal; journal.max_bytes limits what this node keeps',
+      })
     return (bytes && hashesOf(bytes)) ?? raise(`tile ${index} of level ${level} is not there`)
   }
 }
