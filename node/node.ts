@@ -8,7 +8,7 @@ import { startContent, startPins } from './app/start/content.ts'
 import { earlyContext, partsOf } from './app/start/context.ts'
 import { startNetwork } from './app/start/network.ts'
 import { Runtime, type NodeInit } from './app/start/runtime.ts'
-import { openStorage } from './app/start/storage.ts'
+import { openStorage, startReserves } from './app/start/storage.ts'
 
 export type { NodeInit }
 
@@ -47,6 +47,7 @@ export async function startNode(init: NodeInit): Promise<RunningNode> {
   const api = new Api(runtime)
   const context: NodeContext = { ...parts, operations, ...api.hooks, started: runtime.started.promise }
   await features.start(context)
+  await startReserves(runtime)
 
   const url = await api.start()
   await runtime.life.create('the counter of the TPM', async () => stored.sealing?.started())

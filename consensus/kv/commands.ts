@@ -17,7 +17,7 @@ const STAGED_MS = 60_000
 /** 64 MiB. */
 const MAX_STAGED_CHUNKS = 16_384
 
-const salt = z.string().regex(/^[\w-]{8}$/)
+export const salt = z.string().regex(/^[\w-]{8}$/)
 /** The proposer's time, written by `sortable`, and a random part. */
 const upload = z.string().regex(/^[0-9a-z]{23}$/)
 

@@ -20,6 +20,8 @@ export const MAX_LEASES = 100_000
 /** So few entries fit into one node of the state's tree, whichever keys a client chooses. */
 export const MAX_SHARED_KEYS = 10_000
 
+/** A store can be advanced up to this revision, which leaves half of the safe integers for its writes. */
+export const MAX_ADVANCED_REVISION = 2 ** 52
 export const MAX_HISTORY_REVISIONS = 100_000
 export const MAX_HISTORY_EVENTS = 200_000
 export const MAX_HISTORY_BYTES = 268_435_456

@@ -77,9 +77,17 @@ export interface KeyValue {
   readonly expires: number
 }
 
+/**
+ * Reads a long list of keys in pages, and gives the same keys each time. An answer that has a listing has an empty array.
+ *
+ * @param sizesOnly - the values need only have the right lengths
+ */
+export type Listing = (sizesOnly?: boolean) => AsyncIterable<readonly KeyValue[]>
+
 export interface RangeResponse {
   readonly revision: number
   readonly kvs: readonly KeyValue[]
+  readonly listing?: Listing
   readonly more: boolean
   readonly count: number
 }
@@ -93,6 +101,7 @@ export interface DeleteRangeResponse {
   readonly revision: number
   readonly deleted: number
   readonly prevKvs: readonly KeyValue[]
+  readonly listing?: Listing
 }
 
 export interface TxnResponse {

@@ -266,6 +266,6 @@ export function isHistoryFull({ events, eventBytes }: Meta): boolean {
 }
 
 /** A long value is kept for as long as the change that replaced it. */
-function weightOf(change: Uint8Array, replaced: KeyRecord | null): number {
+export function weightOf(change: Uint8Array, replaced: KeyRecord | null): number {
   return change.length + (replaced === null || replaced[5] instanceof Uint8Array ? 0 : sizeOf(replaced))
 }

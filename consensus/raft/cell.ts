@@ -79,6 +79,11 @@ export class Cell {
     return this.#driver.snapshot.index
   }
 
+  /** Whether another member may still be fetching a snapshot from this one. */
+  get isSendingSnapshot(): boolean {
+    return this.#driver.fetching.length > 0
+  }
+
   /**
    * Proposes a command, on the leader or on a follower. The command is resent until the timeout, so the state machine
    * must deduplicate it.

@@ -27,7 +27,7 @@ export class KvCell {
   /** Appends every command twice, as a retry would. */
   repeats = false
   /** The newest version of the commands that all members know. */
-  version = 6
+  version = 7
   readonly store: LocalStore
   readonly #listeners = []
   readonly #commands: Commands

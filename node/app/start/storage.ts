@@ -1,3 +1,4 @@
+import { dirname } from 'node:path'
 import type { Ed25519PrivateKey } from '@libp2p/interface'
 import { finishRestore } from '../../ops/backup/commit.ts'
 import { clockConfigOf } from '../../mesh/clock/config.ts'
@@ -12,6 +13,7 @@ import { openNodeKey, SEALED_STORES, sealOf, type AskPassphrase } from '../../ba
 import type { Sealing } from '../../base/sealing/start.ts'
 import { openDatabase, type Database } from '../../base/storage/database.ts'
 import { acquireLock } from '../../base/storage/lock.ts'
+import { adjustReserves } from '../../base/storage/reserve.ts'
 import { mainDatabaseRemedy } from '../../base/storage/storage-error.ts'
 import type { Runtime } from './runtime.ts'
 
@@ -27,11 +29,15 @@ export interface Stored {
   onCellRecord: (record: CellRecord) => void
 }
 
+const RESERVE_EVERY_MS = 10_000
+
 const nothingToRelease = async (): Promise<void> => undefined
 
 /** Locks the node's directory and opens its database, clock and identity. */
 export async function openStorage(runtime: Runtime, passphrase?: AskPassphrase): Promise<Stored> {
   const { life, paths, config, fatal } = runtime
+  // Even the lock needs room.
+  await keepReserves(runtime, { isStarting: true })
   await life.hold(
     'lock',
     () => prepareDirectories(paths).then(() => acquireLock(paths.lock)),
@@ -69,6 +75,25 @@ export async function openStorage(runtime: Runtime, passphrase?: AskPassphrase):
   )
   cacheKeys(privateKey)
   return { database, clock, privateKey, membership, sealing, onCellRecord: cellRecord.resolve }
+}
+
+/** Call this when all stores are open, because opening them may need the room. */
+export async function startReserves(runtime: Runtime): Promise<void> {
+  const run = () => keepReserves(runtime)
+  const task = { name: 'keep room for a full disk', everyMs: RESERVE_EVERY_MS, delayMs: RESERVE_EVERY_MS, run }
+  await runtime.life.hold(
+    'reserve',
+    () => run().then(() => runtime.scheduler.schedule([task])),
+    (tasks) => tasks.stop(),
+  )
+}
+
+async function keepReserves({ paths, main }: Runtime, options?: { isStarting: boolean }): Promise<void> {
+  const releasedBytes = await adjustReserves([paths.root, dirname(paths.data), paths.blocks, paths.memory], options)
+  if (releasedBytes > 0)
+    main.warn('the disk is full, so the node uses its reserve; delete something now (docs/recovery.md)', {
+      releasedBytes,
+    })
 }
 
 async function openSealing(file: string, key: Ed25519PrivateKey, database: Database): Promise<Sealing | undefined> {

@@ -35,6 +35,11 @@ function collect(options: NodeJS.GCOptions): void {
   gc(options)
 }
 
+/** Collects the whole heap, for a caller that learns from weak references what is still in use. */
+export function collectGarbage(): void {
+  collect({ type: 'major' })
+}
+
 /** Collects the whole heap and returns its empty pages, also those of the young generation, to the system. */
 export function shrinkHeap(): void {
   collect({ type: 'major', flavor: 'last-resort' })

@@ -36,7 +36,7 @@ export interface CellAdminInit {
   membership: Pick<CellServiceInit['membership'], 'self' | 'member' | 'genesis'>
   headsOf: CellServiceInit['headsOf']
   machine: CellMachine
-  stores: Pick<CellStores, 'log'>
+  stores: Pick<CellStores, 'log' | 'blocks' | 'state'>
   /** Undefined while this node has no raft id. */
   cell: () => Cell | undefined
   /** @throws {CodedError} if this node is not taking part in its cell */
@@ -107,6 +107,22 @@ export class CellAdmin implements Omit<CellService, 'name' | 'start' | 'stop' | 
     await this.#init.running().cell.snapshot()
     const { index, root } = this.#init.stores.log.snapshot
     return { index, root: index === 0 ? '' : CID.decode(root).toString() }
+  }
+
+  async defragment(): Promise<void> {
+    const { running, machine, stores } = this.#init
+    const { cell } = running()
+    if (cell.isSendingSnapshot)
+      throw new CodedError('E_CELL_BUSY', 'another member is fetching a snapshot from this node', {
+        hint: 'try again when `kairos cell status` shows that the member has caught up',
+      })
+    // The first call may only join a snapshot that began earlier.
+    const { applied } = cell
+    if ((await cell.snapshot()) < applied) await cell.snapshot()
+    await stores.log.defragment()
+    await stores.blocks.defragment(cell.snapshotIndex)
+    await machine.renewView()
+    await stores.state.defragment(cell.snapshotIndex)
   }
 
   async remove(peerId: string, reason: string): Promise<void> {

@@ -44,6 +44,7 @@ export interface KeptSnapshot {
  */
 export class SnapshotBlocks {
   readonly #database: Database
+  readonly #isDiskFull: () => boolean
   readonly #blocks: Sublevel
   readonly #meta: Sublevel
   /** The blocks that the kept snapshots reached at the last sweep. The set is emptied when damage is found. */
@@ -52,7 +53,8 @@ export class SnapshotBlocks {
   #sweeping: Promise<number> | undefined
   readonly #keeping = new Semaphore(1)
 
-  constructor(database: Database) {
+  constructor(database: Database, isDiskFull = (): boolean => false) {
+    this.#isDiskFull = isDiskFull
     this.#database = database
     this.#blocks = database.sublevel('cell-blocks')
     this.#meta = database.sublevel('cell-snapshots')
@@ -72,20 +74,25 @@ export class SnapshotBlocks {
     })
   }
 
-  /** Durably keeps a tree as a snapshot, and deletes the blocks that no kept snapshot needs any longer. */
-  async copy(tree: Tree, index: number): Promise<void> {
-    await this.#copy(tree, index, KEPT_SNAPSHOTS)
+  /**
+   * Durably keeps a tree as a snapshot, and deletes the blocks that no kept snapshot needs any longer.
+   *
+   * @returns false if the disk has no room for the copy; the caller should then `clear` the store
+   */
+  async copy(tree: Tree, index: number): Promise<boolean> {
+    if (!(await this.#copy(tree, index, KEPT_SNAPSHOTS))) return false
     try {
       await this.sweep()
     } catch (error) {
       if (!isBroken(error)) throw error
       // Drop the damaged older snapshot. The blocks that it shares with the new one are written again.
-      await this.#copy(tree, index, 1)
+      if (!(await this.#copy(tree, index, 1))) return false
       await this.sweep()
     }
+    return true
   }
 
-  async #copy(tree: Tree, index: number, most: 1 | typeof KEPT_SNAPSHOTS): Promise<void> {
+  async #copy(tree: Tree, index: number, most: 1 | typeof KEPT_SNAPSHOTS): Promise<boolean> {
     const release = await this.hold()
     try {
       let batch: SnapshotBlock[] = []
@@ -94,12 +101,18 @@ export class SnapshotBlocks {
         batch.push(block)
         bytes += block.bytes.byteLength
         if (bytes < BATCH_BYTES) continue
+        if (this.#isDiskFull()) {
+          // The store now has blocks that no snapshot reaches, so `clear` must not take it for empty.
+          this.#reached = undefined
+          return false
+        }
         await this.put(batch)
         batch = []
         bytes = 0
       }
       await this.put(batch)
       await this.keep({ index, root: rootOf(tree) }, most)
+      return true
     } finally {
       release()
     }
@@ -108,9 +121,16 @@ export class SnapshotBlocks {
   /** Deletes all snapshots. */
   async clear(): Promise<void> {
     if (this.#reached?.size === 0 && (await this.snapshots()).length === 0) return
-    await this.#meta.del(ROOTS_KEY)
+    await this.#keeping.run(() => this.#meta.del(ROOTS_KEY))
     await this.sweep()
     await this.#database.compact(this.#blocks, Uint8Array.of(0), Uint8Array.of(0xff))
+  }
+
+  /** Forgets the snapshots before `index`, and returns the space of their blocks to the file system. */
+  async defragment(index: number): Promise<void> {
+    await this.#keeping.run(async () => this.#record((await this.snapshots()).filter((one) => one.index >= index)))
+    await this.sweep().catch(unlessBroken)
+    await this.#database.compactAll()
   }
 
   /** Stores the blocks atomically and durably. */
@@ -157,7 +177,10 @@ export class SnapshotBlocks {
   async #keep(snapshot: KeptSnapshot, most: number): Promise<void> {
     if (!(await this.has(snapshot.root))) throw missing(snapshot.root)
     const others = (await this.snapshots()).filter(({ index }) => index !== snapshot.index)
-    const kept = [...others, snapshot].sort((a, b) => a.index - b.index).slice(-most)
+    await this.#record([...others, snapshot].sort((a, b) => a.index - b.index).slice(-most))
+  }
+
+  async #record(kept: readonly KeptSnapshot[]): Promise<void> {
     const record = rootsCodec.encode(kept.map(({ index, root }) => ({ index, root: root.bytes })))
     await this.#meta.put(ROOTS_KEY, record)
   }

@@ -137,6 +137,12 @@ export class DurableLog implements Log {
     await this.#flush(this.#head, [], [])
   }
 
+  /** Deletes all entries that the snapshot covers, and returns their space to the file system. */
+  async defragment(): Promise<void> {
+    while (this.#covered.from <= this.#covered.to) await this.#flush(this.#head, [], [])
+    await this.#init.database.compactAll()
+  }
+
   async #create({ identity, snapshot, head }: LogState): Promise<void> {
     const value = identityFormat.encode(IDENTITY_KEY, identity)
     await this.#flush(head, [{ type: 'put', key: IDENTITY_KEY, value }, snapshotWrite(snapshot)], [])

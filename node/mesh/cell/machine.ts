@@ -43,6 +43,7 @@ export class CellMachine implements StateMachine {
   readonly #onDiverged: (message: string) => Promise<CodedError | undefined>
   readonly #commands: CommandTable | undefined
   #state: State
+  #isInstalling = false
 
   private constructor(init: MachineInit, state: State) {
     this.#store = init.state
@@ -131,10 +132,21 @@ export class CellMachine implements StateMachine {
     return { index: applied.index, root: root(tree).bytes }
   }
 
+  /** Ties the latest view to the latest checkpoint, so that an idle cell does not keep the checkpoint before it on disk. */
+  async renewView(): Promise<void> {
+    await this.#writer.settled()
+    // During an install, the latest checkpoint is that of another tree.
+    if (this.#isInstalling) return
+    this.#state = { ...this.#state, tree: this.#store.held(this.#state.tree) }
+    this.#onChanges(new Map())
+  }
+
   async install({ index, root: bytes }: SnapshotMeta): Promise<void> {
     await this.#writer.settled()
     const state = await readSnapshot({ index, root: CID.decode(bytes) }, { state: this.#store, blocks: this.#blocks })
+    this.#isInstalling = true
     await this.#keep(state.tree, index)
+    this.#isInstalling = false
     this.#state = { ...state, tree: this.#store.held(state.tree) }
     this.#onReplaced()
   }
@@ -150,10 +162,9 @@ export class CellMachine implements StateMachine {
 
   async #keep(tree: Tree, index: number): Promise<void> {
     await this.#store.save(tree, index, { isSnapshot: true })
-    const isSmall = hasSpare(tree)
-    if (isSmall) await this.#blocks.copy(tree, index)
-    await this.#store.allowEarlierReleases(isSmall && neededVersion(tree) === 0)
-    if (!isSmall) await this.#blocks.clear()
+    const isCopied = hasSpare(tree) && (await this.#blocks.copy(tree, index))
+    await this.#store.allowEarlierReleases(isCopied && neededVersion(tree) === 0)
+    if (!isCopied) await this.#blocks.clear()
   }
 }
 

@@ -2,6 +2,7 @@ import { rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { openDatabase, type Database, type DatabaseOptions } from '../../base/storage/database.ts'
+import { roomFor } from '../../base/storage/disk-room.ts'
 import { storageError } from '../../base/storage/storage-error.ts'
 import { SnapshotBlocks } from './block-store.ts'
 import { refuseDiverged } from './divergence.ts'
@@ -50,7 +51,7 @@ export async function openCellStores(init: CellStoresInit): Promise<CellStores> 
     const log = await openLog(init, opened, fatal)
     const mirror = { init, opened, renewed, fatal }
     const blocks = await openMirror({ ...mirror, name: 'blocks' }, async (database) => {
-      const blocks = new SnapshotBlocks(database)
+      const blocks = new SnapshotBlocks(database, () => roomFor('content', init.directory) < 0)
       await blocks.bind(log.incarnation)
       await blocks.snapshots()
       return blocks

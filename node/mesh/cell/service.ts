@@ -224,6 +224,7 @@ export class NodeCell implements CellService {
   readonly members: CellService['members'] = (options) => this.#admin.members(options)
   readonly transfer: CellService['transfer'] = (to) => this.#admin.transfer(to)
   readonly snapshot: CellService['snapshot'] = () => this.#admin.snapshot()
+  readonly defragment: CellService['defragment'] = () => this.#admin.defragment()
   readonly remove: CellService['remove'] = (peerId, reason) => this.#admin.remove(peerId, reason)
   readonly grant: CellService['grant'] = (peerId) => this.#admin.grant(peerId)
   readonly leave: CellService['leave'] = () => this.#admin.leave()

@@ -1,3 +1,4 @@
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { CID } from 'multiformats/cid'
 import { z } from 'zod'
 import {
@@ -12,6 +13,7 @@ import {
 } from '../../../consensus/cell-state/index.ts'
 import { defineCodec } from '../../../protocols/shared/codec.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
+import { collectGarbage } from '../../base/host/heap.ts'
 import { DATA_VERSION, setVersion, type DatabaseOptions } from '../../base/storage/database.ts'
 import { BlockIndex } from './block-index.ts'
 import { KEPT_SNAPSHOTS } from './block-store.ts'
@@ -231,6 +233,29 @@ export class StateStore {
   sweep(): Promise<void> {
     this.#sweeping ??= this.#inBackground(this.#sweep()).finally(() => (this.#sweeping = undefined))
     return this.#sweeping
+  }
+
+  /** Forgets the snapshots before `index`, and returns the space of all unneeded nodes to the file system. */
+  async defragment(index: number): Promise<void> {
+    await this.#inTurn(async () => {
+      const head = { ...this.#head, snapshots: this.#head.snapshots.filter((root) => root.index >= index) }
+      await this.#init.database.batch(this.#headParts(head))
+      this.#saved(head)
+    })
+    // The index for sending snapshots keeps the old roots. It is built again if a member asks for a block.
+    const served = this.#served
+    await served?.index
+    if (served !== undefined && served === this.#served) {
+      clearTimeout(served.timer)
+      this.#served = undefined
+    }
+    // A weak reference keeps its target until the end of the turn in which it was read.
+    await nextTurn()
+    collectGarbage()
+    await this.#sweeping
+    await this.sweep()
+    this.throwIfFailed()
+    await this.#init.database.compactAll()
   }
 
   /** Ends the work in the background. The caller closes the database afterwards. */

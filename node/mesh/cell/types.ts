@@ -27,6 +27,8 @@ export interface CellService extends Service {
   transfer(to?: string): Promise<{ leader: string }>
   /** Takes a snapshot now. */
   snapshot(): Promise<{ index: number; root: string }>
+  /** Takes a snapshot, and returns the space of all that came before it to the file system. @throws CodedError E_CELL_BUSY */
+  defragment(): Promise<void>
   /**
    * Removes a member and revokes its certificate, after which its connections are closed and refused.
    *

@@ -1,16 +1,21 @@
+import { once } from 'node:events'
 import { constants, type IncomingHttpHeaders, type OutgoingHttpHeaders, type ServerHttp2Stream } from 'node:http2'
 import type { Socket } from 'node:net'
+import { countBuffers } from '../../base/host/heap.ts'
 import { FrameReader } from './frames.ts'
+import type { Message } from './protobuf.ts'
 import { CODES, etcdError, GrpcError } from './status.ts'
 
 const RESPONSE = { ':status': 200, 'content-type': 'application/grpc' }
 /** A request must arrive within this time, and a large answer must not stall for longer. */
-const TIMEOUT_MS = 30_000
+export const TIMEOUT_MS = 30_000
 /** After a failure, the client has this long to read the status. */
 const LINGER_MS = 1000
 const MAX_STATUS_CHARS = 1000
 /** Smaller messages are bounded by the number of streams, so they pass even when the budget is used up. */
 const SMALL_BYTES = 16_384
+/** What an answer that is sent in pieces counts as. */
+const PIECES_BYTES = 8_388_608
 
 /** Counts the bytes of unanswered requests and unread answers. */
 export class Budget {
@@ -134,13 +139,30 @@ export class GrpcCall {
   answer(frame: Uint8Array): void {
     if (this.isEnded) return
     if (frame.length > SMALL_BYTES) {
-      const text = 'kairos: too many answers are unread, so this one was dropped; its changes, if any, were applied'
-      if (this.#budget.isUsedUp) throw new GrpcError('ResourceExhausted', text)
+      if (this.#budget.isUsedUp) throw tooManyUnread()
       this.#stream.setTimeout(TIMEOUT_MS, () => this.#stream.close(constants.NGHTTP2_CANCEL))
     }
     this.#hold(frame.length)
     this.#respond()
     this.#stream.write(frame)
+    this.end()
+  }
+
+  /** Like `answer`, for a message with long lists. Each piece is read when the client has taken the one before. */
+  async answerInPieces(message: Message<object>, value: object): Promise<void> {
+    if (this.isEnded) return
+    if (this.#budget.isUsedUp) throw tooManyUnread()
+    const stream = this.#stream
+    this.#hold(PIECES_BYTES)
+    for await (const piece of message.pieces(value, this.signal)) {
+      if (this.isEnded) return
+      if (!stream.headersSent) {
+        stream.setTimeout(TIMEOUT_MS, () => stream.destroy(new Error('the client does not read')))
+        this.#respond()
+      }
+      countBuffers(piece.length)
+      if (!stream.write(piece)) await once(stream, 'drain', { signal: this.signal })
+    }
     this.end()
   }
 
@@ -215,6 +237,11 @@ export class GrpcCall {
     this.#budget.add(bytes - this.#heldBytes)
     this.#heldBytes = bytes
   }
+}
+
+function tooManyUnread(): GrpcError {
+  const text = 'kairos: too many answers are unread, so this one was dropped; its changes, if any, were applied'
+  return new GrpcError('ResourceExhausted', text)
 }
 
 function notOneMessage(): GrpcError {

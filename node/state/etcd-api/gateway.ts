@@ -7,7 +7,7 @@ import type { MethodName } from './messages.ts'
 import { VERSION } from './methods-cluster.ts'
 import type { Router } from './router.ts'
 import { callEtcdGateway, showEtcdHealth, showEtcdVersion } from './routes.ts'
-import { GrpcError, type CODES } from './status.ts'
+import { notServed, type CODES, type GrpcError } from './status.ts'
 
 const BY_PATH = new Map<string, MethodName>([
   ['kv/range', 'Range'],
@@ -25,6 +25,7 @@ const BY_PATH = new Map<string, MethodName>([
   ['kv/lease/timetolive', 'LeaseTimeToLive'],
   ['kv/lease/leases', 'LeaseLeases'],
   ['maintenance/status', 'Status'],
+  ['maintenance/defragment', 'Defragment'],
   ['maintenance/alarm', 'Alarm'],
   ['cluster/member/list', 'MemberList'],
   ['auth/authenticate', 'Authenticate'],
@@ -46,10 +47,7 @@ export function gatewayHandlers(backend: Backend, router: Router, outcomes: Outc
     }),
     serve(callEtcdGateway, (http) => {
       const name = BY_PATH.get(http.params.rest)
-      if (name === undefined)
-        return errorReply(
-          new GrpcError('Unimplemented', `kairos: /v3/${http.params.rest} is not served; see docs/etcd.md`),
-        )
+      if (name === undefined) return errorReply(notServed(`/v3/${http.params.rest}`))
       const call = new JsonCall(name, http, (status) => outcomes.count(name, status))
       router
         .serve(name, call, () => undefined)

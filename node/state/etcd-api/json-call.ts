@@ -6,8 +6,8 @@ import { json, text } from '../../base/http/answer.ts'
 import { Reply } from '../../base/http/reply.ts'
 import { JSON_TYPE } from '../../base/http/route.ts'
 import type { Call as HttpCall } from '../../base/http/serve.ts'
-import type { Call } from './call.ts'
-import { fromJson, parseObjects, toJson } from './json.ts'
+import { TIMEOUT_MS, type Call } from './call.ts'
+import { fromJson, jsonPieces, parseObjects, toJson } from './json.ts'
 import { METHODS, type MethodName } from './messages.ts'
 import type { Message } from './protobuf.ts'
 import { CODES, etcdError, GrpcError } from './status.ts'
@@ -98,6 +98,13 @@ export class JsonCall implements Call {
 
   answer(frame: Uint8Array): void {
     this.#reply.resolve(json(this.#decode(frame)))
+    this.end()
+  }
+
+  async answerInPieces(message: Message<object>, value: object): Promise<void> {
+    // The listing keeps a state on disk, so the server cuts off a client that stops reading.
+    this.socket.setTimeout(TIMEOUT_MS)
+    this.#reply.resolve(new Reply(200, STREAM_HEADERS, jsonPieces(message, value)))
     this.end()
   }
 

@@ -1,5 +1,5 @@
 /** Converts etcd's messages from and to protobuf's JSON form, with the field names of etcd's gateway. */
-import { idOf, MAX_DEPTH, MAX_ELEMENTS, type Kind, type Message, type Values } from './protobuf.ts'
+import { idOf, isDefault, LongList, MAX_DEPTH, MAX_ELEMENTS, type Kind, type Message, type Values } from './protobuf.ts'
 import { etcdError, GrpcError } from './status.ts'
 
 /** A body has room for as many messages as the protobuf decoder takes, with a list and several fields for each. */
@@ -13,10 +13,44 @@ export function toJson(message: Message<object>, values: object): Values {
   const json: Values = {}
   for (const [name, [, kind, repeated]] of message.fields) {
     const value = (values as Values)[name]
-    if (value === undefined || (repeated && (value as unknown[]).length === 0)) continue
+    if (isLeftOut(kind, value)) continue
     json[nameOf(message, name)] = repeated ? (value as unknown[]).map((one) => write(kind, one)) : write(kind, value)
   }
   return json
+}
+
+/** Writes the JSON of a message that has long lists, piece by piece. Like protobuf, it leaves out default values. */
+export async function* jsonPieces(message: Message<object>, values: object): AsyncGenerator<string> {
+  let separator = ''
+  yield '{'
+  for (const [name, [, kind, repeated]] of message.fields) {
+    const value = (values as Values)[name]
+    if (!(value instanceof LongList) && isLeftOut(kind, value)) continue
+    yield `${separator}"${nameOf(message, name)}":`
+    separator = ','
+    if (typeof kind !== 'function') yield JSON.stringify(toJson(message, { [name]: value })[nameOf(message, name)])
+    else yield* repeated ? listPieces(kind(), value as LongList | object[]) : jsonPieces(kind(), value as object)
+  }
+  yield '}'
+}
+
+async function* listPieces(message: Message<object>, list: LongList | object[]): AsyncGenerator<string> {
+  let count = 0
+  const comma = (): string => (count++ === 0 ? '' : ',')
+  yield '['
+  if (list instanceof LongList)
+    for await (const page of list.pages())
+      yield page.map((one) => comma() + JSON.stringify(toJson(message, one))).join('')
+  else
+    for (const one of list) {
+      yield comma()
+      yield* jsonPieces(message, one)
+    }
+  yield ']'
+}
+
+function isLeftOut(kind: Kind, value: unknown): boolean {
+  return value === undefined || (Array.isArray(value) ? value.length === 0 : isDefault(kind, value))
 }
 
 /** Like etcd, it takes names in snake case or camel case, and ignores unknown fields. @throws {GrpcError} */

@@ -251,6 +251,7 @@ export const METHODS = {
   ),
   LeaseLeases: method('Lease', empty, new Message({ header, leases: [2, () => leaseId, 'repeated'] })),
   Status: method('Maintenance', empty, statusResponse),
+  Defragment: method('Maintenance', empty, onlyHeader),
   Alarm: method(
     'Maintenance',
     new Message<{ action?: string; alarm?: string }>({

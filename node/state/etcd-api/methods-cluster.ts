@@ -6,11 +6,11 @@ import { GrpcError } from './status.ts'
 /** Clients such as Kubernetes choose features by this version. */
 export const VERSION = '3.6.0'
 
-/** Each method first asks for the status of the store, which also checks that the caller may read keys. */
+/** A method that reads first asks for the status of the store, which also checks that the caller may read keys. */
 export function clusterMethods(
-  { node, keys, header }: Backend,
+  { node, keys, header, revision: revisionFor }: Backend,
   addresses: Addresses,
-): UnaryMethods<'Status' | 'Alarm' | 'MemberList'> {
+): UnaryMethods<'Status' | 'Defragment' | 'Alarm' | 'MemberList'> {
   const { self } = node.membership
   return {
     async Status(_, caller) {
@@ -31,10 +31,17 @@ export function clusterMethods(
         errors: [...(cell?.leader === null ? ['etcdserver: no leader'] : []), ...(isFull ? ['alarm:NOSPACE'] : [])],
       }
     },
+    async Defragment(_, caller) {
+      await keys.defragment(caller)
+      return { header: header(await revisionFor(caller)) }
+    },
     async Alarm({ action = 'get', alarm }, caller) {
       const { revision, isFull } = await keys.status(caller)
       if (action !== 'get')
-        throw new GrpcError('Unimplemented', 'kairos: alarms can only be listed; NOSPACE ends when keys are deleted')
+        throw new GrpcError(
+          'Unimplemented',
+          'kairos: alarms can only be listed; NOSPACE ends when keys are deleted and compacted',
+        )
       const alarms = isFull && alarm !== 'corrupt' ? [{ memberId: etcdIdOf(self.peerId), alarm: 'noSpace' }] : []
       return { header: header(revision), alarms }
     },

@@ -1,6 +1,7 @@
 import type * as kv from '../../../consensus/kv/index.ts'
 import type { Backend, UnaryMethods } from './backend.ts'
 import type { Compare, RequestOp, TxnRequest } from './messages.ts'
+import { LongList } from './protobuf.ts'
 import { etcdError } from './status.ts'
 
 const EMPTY = new Uint8Array(0)
@@ -11,15 +12,29 @@ export function kvMethods({
 }: Backend): UnaryMethods<'Range' | 'Put' | 'DeleteRange' | 'Txn' | 'Compact'> {
   const headed = <T extends { revision: number }>(answer: T) => ({ ...answer, header: header(answer.revision) })
   return {
-    Range: async (request, caller) => headed(await keys.range(caller, rangeOf(request))),
+    Range: async (request, caller) =>
+      headed(withLongList(await keys.withListings(caller, { type: 'range', ...rangeOf(request) }))),
     Put: async (request, caller) => headed(await keys.put(caller, { key: EMPTY, ...request })),
-    DeleteRange: async (request, caller) => headed(await keys.deleteRange(caller, { key: EMPTY, ...request })),
+    DeleteRange: async (request, caller) =>
+      headed(withLongList(await keys.withListings(caller, { type: 'deleteRange', key: EMPTY, ...request }))),
     async Txn(request, caller) {
-      const answer = await keys.txn(caller, txnOf(request))
-      return headed({ ...answer, responses: answer.responses.map(responseOpOf) })
+      const answer = await keys.withListings(caller, { type: 'txn', ...txnOf(request) })
+      return headed({ ...answer, isLong: hasListing(answer), responses: answer.responses.map(responseOpOf) })
     },
     Compact: async ({ revision = 0 }, caller) => headed(await keys.compact(caller, revision)),
   }
+}
+
+type Answer = kv.RangeResponse | kv.DeleteRangeResponse | kv.PutResponse | kv.TxnResponse
+
+/** The router sends an answer in pieces if it has `isLong`. */
+function withLongList(answer: Answer): { revision: number; isLong?: true } {
+  if (!('listing' in answer)) return answer
+  return { ...answer, isLong: true, ['kvs' in answer ? 'kvs' : 'prevKvs']: new LongList(answer.listing) }
+}
+
+function hasListing(answer: Answer): boolean {
+  return 'responses' in answer ? answer.responses.some(hasListing) : 'listing' in answer
 }
 
 function rangeOf(request: Partial<kv.RangeRequest>): kv.RangeRequest {
@@ -49,6 +64,7 @@ function operationOf({ range, put, deleteRange, txn }: RequestOp): kv.Operation 
 
 /** As in etcd, the header of an inner answer has only the revision, and that of an inner transaction is empty. */
 function responseOpOf(answer: kv.OperationResponse): object {
-  if (answer.type !== 'txn') return { [answer.type]: { ...answer, header: { revision: answer.revision } } }
+  if (answer.type !== 'txn')
+    return { [answer.type]: { ...withLongList(answer), header: { revision: answer.revision } } }
   return { txn: { header: {}, succeeded: answer.succeeded, responses: answer.responses.map(responseOpOf) } }
 }

@@ -11,8 +11,24 @@ import { etcdError, GrpcError } from './status.ts'
 export type Kind = 'bytes' | 'string' | 'bool' | 'int' | 'id' | 'uid' | readonly string[] | (() => Message<object>)
 type Field = readonly [number: number, kind: Kind, repeated?: 'repeated']
 export type Values = Record<string, unknown>
-/** Bytes, or an unsigned number of 32 bits that is written as a varint. */
-type Part = Uint8Array | number
+/** Bytes, a long list, or an unsigned number of 32 bits that is written as a varint. */
+type Part = Uint8Array | number | LongList
+
+/** The value of a repeated field of messages that is too long to be held in memory. */
+export class LongList {
+  /** Must yield the same messages each time. With `sizesOnly`, their bytes need only have the right lengths. */
+  readonly pages: (sizesOnly?: boolean) => AsyncIterable<readonly object[]>
+  /** The encoder fills these in. */
+  length = 0
+  field: Field | undefined
+
+  constructor(pages: LongList['pages']) {
+    this.pages = pages
+  }
+}
+
+/** gRPC's clients take no larger message. */
+const MAX_MESSAGE_BYTES = 2 ** 31 - 1
 
 /** Only transactions nest and repeat. These limits are above those of the store, and stop the decoder early. */
 export const MAX_DEPTH = 20
@@ -35,11 +51,44 @@ export class Message<T extends object> {
   frame(value: T): Uint8Array {
     const parts: Part[] = []
     const size = this.#write(parts, value as Values)
-    const frame = Buffer.allocUnsafe(5 + size)
+    const frame = joined(parts, size, 5)
     frame[0] = 0
-    let at = frame.writeUInt32BE(size, 1)
-    for (const part of parts) at = writePart(frame, at, part)
+    frame.writeUInt32BE(size, 1)
     return frame
+  }
+
+  /** Like `frame`, for a message with long lists. The length comes first, so each list is measured before it is read. */
+  async *pieces(value: T, signal: AbortSignal): AsyncGenerator<Uint8Array> {
+    const parts: Part[] = []
+    let size = this.#write(parts, value as Values)
+    for (const list of parts.splice(0).filter((part) => part instanceof LongList)) {
+      for await (const page of list.pages(true)) {
+        signal.throwIfAborted()
+        list.length += Message.#writePage([], list, page)
+        checkSize(size + list.length)
+      }
+      size += list.length
+    }
+    const prefix = Buffer.alloc(5)
+    prefix.writeUInt32BE(checkSize(this.#write(parts, value as Values)), 1)
+    const waiting: Part[] = [prefix]
+    const flush = (): Buffer => {
+      const bytes = waiting.reduce((sum: number, part) => sum + sizeOf(part), 0)
+      return joined(waiting.splice(0), bytes)
+    }
+    for (const part of parts) {
+      if (!(part instanceof LongList)) waiting.push(part)
+      else
+        for await (const page of part.pages()) {
+          Message.#writePage(waiting, part, page)
+          yield flush()
+        }
+    }
+    yield flush()
+  }
+
+  static #writePage(parts: Part[], { field }: LongList, page: readonly object[]): number {
+    return page.reduce((size: number, one) => size + Message.#writeValue(parts, field![0], field![1], one), 0)
   }
 
   /** @throws {GrpcError} */
@@ -58,7 +107,10 @@ export class Message<T extends object> {
     for (const [name, [number, kind, repeated]] of this.fields) {
       const value = values[name]
       if (value === undefined) continue
-      if (repeated) for (const one of value as unknown[]) size += Message.#writeValue(parts, number, kind, one)
+      if (repeated && value instanceof LongList) {
+        value.field = [number, kind]
+        size += add(parts, value)
+      } else if (repeated) for (const one of value as unknown[]) size += Message.#writeValue(parts, number, kind, one)
       else if (!isDefault(kind, value)) size += Message.#writeValue(parts, number, kind, value)
     }
     return size
@@ -111,6 +163,21 @@ export class Message<T extends object> {
   }
 }
 
+function checkSize(bytes: number): number {
+  if (bytes <= MAX_MESSAGE_BYTES) return bytes
+  throw new GrpcError(
+    'ResourceExhausted',
+    `grpc: trying to send message larger than max (${bytes} vs. ${MAX_MESSAGE_BYTES})`,
+  )
+}
+
+/** @param at - the room that is left before the parts, of which none may be a long list */
+function joined(parts: readonly Part[], size: number, at = 0): Buffer {
+  const bytes = Buffer.allocUnsafe(at + size)
+  for (const part of parts) at = writePart(bytes, at, part as Exclude<Part, LongList>)
+  return bytes
+}
+
 function add(parts: Part[], part: Part): number {
   parts.push(part)
   return sizeOf(part)
@@ -121,7 +188,7 @@ function sizeOf(part: Part): number {
 }
 
 /** @returns the position after the part */
-function writePart(frame: Buffer, at: number, part: Part): number {
+function writePart(frame: Buffer, at: number, part: Exclude<Part, LongList>): number {
   if (typeof part !== 'number') {
     frame.set(part, at)
     return at + part.length
@@ -161,7 +228,7 @@ function wireTypeOf(kind: Kind): WireType {
   return hasLength ? WireType.LengthDelimited : WireType.Varint
 }
 
-function isDefault(kind: Kind, value: unknown): boolean {
+export function isDefault(kind: Kind, value: unknown): boolean {
   if (typeof kind === 'object') return value === kind[0]
   return kind === 'bytes' ? (value as Uint8Array).length === 0 : !value
 }

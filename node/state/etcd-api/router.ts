@@ -8,7 +8,7 @@ import { METHODS, type MethodName } from './messages.ts'
 import { clusterMethods } from './methods-cluster.ts'
 import { kvMethods } from './methods-kv.ts'
 import { keepAlive, leaseMethods } from './methods-lease.ts'
-import { etcdError, grpcErrorOf, GrpcError } from './status.ts'
+import { etcdError, grpcErrorOf, GrpcError, notServed } from './status.ts'
 import { WatchStream } from './watch-stream.ts'
 
 /** As in etcd, this is 512 KiB more than the largest request that the store takes. */
@@ -38,8 +38,7 @@ export class Router {
 
   /** @param onAuthenticated - may throw to refuse the call */
   async serve(name: MethodName | undefined, call: Call, onAuthenticated: () => void): Promise<void> {
-    if (name === undefined)
-      throw new GrpcError('Unimplemented', `kairos: ${call.headers[':path']} is not served; see docs/etcd.md`)
+    if (name === undefined) throw notServed(`${call.headers[':path']}`)
     if (name === 'Authenticate') return this.#authenticate(call, onAuthenticated)
     // No byte of the request is read before its token is known to be valid.
     const caller = await this.#callerOf(call)
@@ -49,7 +48,9 @@ export class Router {
     if (name === 'Watch' || name === 'LeaseKeepAlive') return this.#stream(name, caller, call)
     const { request, response } = METHODS[name]
     const message = request.decode(await call.request(MAX_MESSAGE_BYTES))
-    call.answer(response.frame(await this.#unary[name](message as never, caller, call)))
+    const answer = await this.#unary[name](message as never, caller, call)
+    if ('isLong' in answer && answer.isLong) await call.answerInPieces(response, answer)
+    else call.answer(response.frame(answer))
   }
 
   /** Call this every second. */

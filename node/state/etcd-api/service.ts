@@ -13,6 +13,7 @@ import { Budget, GrpcCall } from './call.ts'
 import type { EtcdConfig } from './config.ts'
 import type { CellTls } from './feature.ts'
 import { gatewayHandlers } from './gateway.ts'
+import { probeHandlers } from './probes.ts'
 import { methodAt, Router } from './router.ts'
 import { etcdError, grpcErrorOf, type CODES, type GrpcError } from './status.ts'
 import { ServerTls } from './tls.ts'
@@ -43,7 +44,11 @@ export async function create(node: NodeContext, config: EtcdConfig): Promise<Run
   const provides: CellTls = { secure: (socket) => tls.secure(socket) }
   const accept = (connection: RawConnection): void => server.accept(connection)
   const handlers = gatewayHandlers(backend, router, server)
-  const own = createOwnPort(node, config, { handlers, accept, ...provides })
+  const own = createOwnPort(node, config, {
+    handlers: [...handlers, ...probeHandlers(backend, router)],
+    accept,
+    ...provides,
+  })
   return {
     provides,
     accept,

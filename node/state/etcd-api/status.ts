@@ -40,6 +40,7 @@ const ETCD_ERRORS: Readonly<Record<string, readonly [Code, string]>> = {
   E_KV_COMPACTED: ['OutOfRange', 'mvcc: required revision has been compacted'],
   E_KV_FUTURE_REVISION: ['OutOfRange', 'mvcc: required revision is a future revision'],
   E_KV_FULL: ['ResourceExhausted', 'mvcc: database space exceeded'],
+  E_DISK_FULL: ['ResourceExhausted', 'mvcc: database space exceeded'],
   E_KV_LEASE_NOT_FOUND: ['NotFound', 'requested lease not found'],
   E_KV_LEASE_EXISTS: ['FailedPrecondition', 'lease already exists'],
   E_KV_TTL_TOO_LARGE: ['OutOfRange', 'too large lease TTL'],
@@ -72,6 +73,14 @@ const BY_HTTP_STATUS: Readonly<Record<number, Code>> = {
 export function etcdError(code: string): GrpcError {
   const [status, text] = ETCD_ERRORS[code]!
   return new GrpcError(status, `etcdserver: ${text}`)
+}
+
+/** @param path - of gRPC or of the JSON gateway */
+export function notServed(path: string): GrpcError {
+  const advice = /maintenance\/snapshot$/i.test(path)
+    ? 'save the cell with `kairos backup -o FILE`, and restore it with `kairos restore FILE`'
+    : 'see docs/etcd.md'
+  return new GrpcError('Unimplemented', `kairos: ${path} is not served; ${advice}`)
 }
 
 export function grpcErrorOf(error: unknown): GrpcError {

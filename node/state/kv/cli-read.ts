@@ -11,7 +11,7 @@ import { listKeys, watchKeys } from './routes.ts'
 import type { WatchRow } from './schemas.ts'
 
 /** A page of the largest values stays within the limit of an answer. */
-const PAGE = 200
+const PAGE = 160
 const PAGE_OF_KEYS = 10_000
 const WHOLE_VALUES = 'show long values whole on a terminal'
 

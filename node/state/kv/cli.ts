@@ -13,7 +13,16 @@ import { EXIT } from '../../base/host/error-kinds.ts'
 import { registerLeases } from './cli-lease.ts'
 import { bytesIn, lineOf, registerReading, type Shown } from './cli-read.ts'
 import { registerTransfer } from './cli-transfer.ts'
-import { compactKeys, deleteKeys, getKey, putKey, runTransaction, showKeyStatus } from './routes.ts'
+import {
+  advanceKeys,
+  compactKeys,
+  defragmentKeys,
+  deleteKeys,
+  getKey,
+  putKey,
+  runTransaction,
+  showKeyStatus,
+} from './routes.ts'
 
 const MAX_TXN_BYTES = 10_485_760
 
@@ -38,6 +47,20 @@ export const register: Register = (program, io) => {
     description: 'discard the history before a revision',
     examples: ['kairos kv compact 1200'],
     text: ({ compactRevision }) => `the history before revision ${compactRevision} is discarded`,
+  })
+  routeVerb(kv, io, defragmentKeys, {
+    name: 'defrag',
+    description: 'return the room of deleted keys and compacted history to this node’s disk',
+    examples: ['kairos kv defrag'],
+    text: ({ bytesBefore, bytes }) =>
+      `the cell’s files took ${humanSize(bytesBefore)}, and now take ${humanSize(bytes)}`,
+  })
+  routeVerb(kv, io, advanceKeys, {
+    name: 'advance',
+    arguments: ['revision'],
+    description: 'move the store past a revision that clients have seen elsewhere, and discard its history',
+    examples: ['kairos kv advance 48000000'],
+    text: ({ revision }) => `the store is at revision ${revision}`,
   })
   routeVerb(kv, io, showKeyStatus, {
     name: 'status',

@@ -1,3 +1,3 @@
-import { kvBatch, kvStage, kvWrite } from '../../../consensus/kv/index.ts'
+import { kvAdvance, kvBatch, kvDiscard, kvStage, kvWrite } from '../../../consensus/kv/index.ts'
 
-export const COMMANDS = [kvBatch, kvWrite, kvStage]
+export const COMMANDS = [kvBatch, kvWrite, kvStage, kvAdvance, kvDiscard]

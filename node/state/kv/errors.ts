@@ -11,6 +11,9 @@ import {
 export const MAKE_ROOM =
   'delete keys that are no longer needed with `kairos kv rm PREFIX --prefix`, or raise kv.quota_bytes'
 
+export const FREE_DISK =
+  'free some space, or delete keys with `kairos kv rm PREFIX --prefix`, and then run `kairos kv compact REVISION` and `kairos kv defrag`'
+
 /** What to do about the refusals that the state machine gives as a bare code. */
 export const HINTS: Readonly<Record<string, string>> = {
   E_KV_FULL: `\`kairos kv status\` shows its size; ${MAKE_ROOM}`,

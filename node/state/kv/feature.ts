@@ -15,6 +15,7 @@ export const kv = defineFeature<KeyService>({
     'lease grant': 'kv lease grant --for DURATION',
     watch: 'kv watch PREFIX',
     compaction: 'kv compact REVISION',
+    defrag: 'kv defrag',
     'kv del': 'kv rm KEY',
     'kv delete': 'kv rm KEY',
   },

@@ -1,27 +1,36 @@
 import { randomBytes } from 'node:crypto'
 import { MIN_LEASE_SECONDS, type Operation } from '../../../consensus/kv/index.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
 import { checkRight, type Caller } from '../../base/http/caller.ts'
 import { ALL_RESOURCES, demand, mayAccess, type Resource } from '../../base/http/rights.ts'
 import { leavesOf } from './check.ts'
 import { needsOf, READ, resourceOf, WRITE } from './rights.ts'
-import type { Answers, Call, KeyService, Store, Watch, WatchRequest } from './types.ts'
+import type { Answers, Call, Defragmented, KeyService, Store, Watch, WatchRequest } from './types.ts'
 
 /** Puts the checks of rights and policy in front of a store. */
-export function guard(store: Store, onCall: (type: string) => void): KeyService {
-  const ask = <C extends Call>(caller: Caller, call: C): Promise<Answers[C['type']]> => {
+export function guard(
+  store: Store,
+  onCall: (type: string) => void,
+  defragment?: () => Promise<Defragmented>,
+): KeyService {
+  const ask = <C extends Call>(caller: Caller, call: C, mayList = false): Promise<Answers[C['type']]> => {
     onCall(call.type)
-    return store.call(call, caller.subject)
+    return store.call(call, caller.subject, mayList)
   }
-  const operate = async <C extends Operation>(caller: Caller, operation: C): Promise<Answers[C['type']]> => {
+  const operate = async <C extends Operation>(
+    caller: Caller,
+    operation: C,
+    mayList = false,
+  ): Promise<Answers[C['type']]> => {
     checkRight(caller, 'read')
     if (caller.may !== undefined || caller.right !== 'admin') {
       for (const { action, resource } of needsOf(operation)) permit(caller, action, resource)
       if (leavesOf(operation).next().done) permit(caller, READ)
     }
-    return ask(caller, operation)
+    return ask(caller, operation, mayList)
   }
   const withAction = async <C extends Call>(caller: Caller, action: string, call: C): Promise<Answers[C['type']]> => {
-    permit(caller, action, call.type === 'compact' ? ALL_RESOURCES : undefined)
+    permit(caller, action, call.type === 'compact' || call.type === 'advance' ? ALL_RESOURCES : undefined)
     return ask(caller, call)
   }
   return {
@@ -30,6 +39,15 @@ export function guard(store: Store, onCall: (type: string) => void): KeyService 
     deleteRange: (caller, request) => operate(caller, { ...request, type: 'deleteRange' }),
     txn: (caller, request) => operate(caller, { ...request, type: 'txn' }),
     compact: (caller, revision) => withAction(caller, WRITE, { type: 'compact', revision }),
+    advance: (caller, revision) => withAction(caller, WRITE, { type: 'advance', revision }),
+    async defragment(caller) {
+      permit(caller, WRITE, ALL_RESOURCES)
+      if (defragment !== undefined) return defragment()
+      throw new CodedError('E_NOT_IN_ROLE', 'a light node stores no keys', {
+        hint: 'defragment each full node of the cell',
+      })
+    },
+    withListings: (caller, operation) => operate(caller, operation, true),
     watch: (caller, request, signal) => guardedWatch(store, caller, request, signal),
     leaseGrant: (caller, ttl, id) =>
       withAction(caller, WRITE, { type: 'grant', id: id || newLeaseId(), ttl: Math.max(ttl, MIN_LEASE_SECONDS) }),

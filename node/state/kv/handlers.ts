@@ -13,7 +13,7 @@ import { leaseOf, rangeAfter, Translator } from './translate.ts'
 import type { KeyService, LeaseState, WatchResponse } from './types.ts'
 
 /** A page of the largest values stays within the limit of an answer. */
-const PRESENT_PAGE = 200
+const PRESENT_PAGE = 160
 
 export function createHandlers(node: PeerNode, keys: KeyService): Handler[] {
   return [
@@ -40,6 +40,8 @@ export function createHandlers(node: PeerNode, keys: KeyService): Handler[] {
       ...(await keys.compact(caller, params.revision)),
       compactRevision: params.revision,
     })),
+    serve(route.advanceKeys, ({ params, caller }) => keys.advance(caller, params.revision)),
+    serve(route.defragmentKeys, ({ caller }) => keys.defragment(caller)),
     serve(route.showKeyStatus, ({ caller }) => keys.status(caller)),
     ...leaseHandlers(keys),
   ]

@@ -1,3 +1,4 @@
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import * as kv from '../../../consensus/kv/index.ts'
 import { codeOf, type CodedError } from '../../../protocols/shared/errors.ts'
 import type { AttestingState } from '../../mesh/cell/index.ts'
@@ -11,6 +12,17 @@ import { WatchHub } from './watch-hub.ts'
 import { KEY_DEADLINES, restartKeys, writeInDoubt } from './doubted-expiry.ts'
 
 const EXPIRED_AT_ONCE = 256
+/** Fewer rows of replaced values are not worth a command. The next compaction removes them. */
+const LEAST_DISCARDED_ROWS = 512
+
+/** The disk under the store. */
+export interface Disk {
+  readonly isFull: boolean
+  /** Called after each change of the store. */
+  noteSize?(): void
+  /** @throws {CodedError} E_DISK_FULL, without a call of `write` */
+  write<T>(bytes: number, write: () => Promise<T>): Promise<T>
+}
 
 /** Throws to refuse values before they are proposed. */
 export type Validate = (puts: { key: Uint8Array; value: Uint8Array }[]) => Promise<void>
@@ -22,6 +34,7 @@ type Cell = Pick<
 /** The keys of the cell on a full node. */
 export class LocalStore implements Store {
   readonly hub: WatchHub
+  disk: Disk = { isFull: false, write: (_bytes, write) => write() }
   readonly #cell: Cell
   readonly #clock: WallClock
   readonly #validate: Validate
@@ -30,6 +43,8 @@ export class LocalStore implements Store {
   #view: kv.KeyView
   #leadership = ''
   #hadLeader = true
+  /** The last compacted revision whose replaced values have been discarded. */
+  #discarded = -1
   #unsubscribe = (): void => undefined
 
   constructor(cell: Cell, clock: WallClock, validate: Validate, quotaBytes: number, timers = new LeaseTimers()) {
@@ -51,6 +66,7 @@ export class LocalStore implements Store {
     const changed = (names?: readonly string[]): void => {
       this.#timers.update(this.view, this.#cell.applied, names)
       this.hub.advance(names === undefined)
+      this.disk.noteSize?.()
     }
     this.#unsubscribe = this.#cell.subscribe(changed, changed)
     changed()
@@ -61,9 +77,9 @@ export class LocalStore implements Store {
     this.hub.stop()
   }
 
-  async call<C extends Call>(call: C, subject?: string): Promise<Answers[C['type']]> {
+  async call<C extends Call>(call: C, subject?: string, mayList = false): Promise<Answers[C['type']]> {
     try {
-      return (await this.#answer(call, subject)) as Answers[C['type']]
+      return (await this.#answer(call, subject, mayList)) as Answers[C['type']]
     } catch (error) {
       // The state machine gives only the code.
       if (codeOf(error) === 'E_KV_COMPACTED' && (error as CodedError).hint === undefined)
@@ -80,7 +96,7 @@ export class LocalStore implements Store {
   status(): Required<StoreStatus> {
     const { revision, compacted, keys, bytes, eventBytes: historyBytes, leases } = this.view.meta
     const { keys: maxKeys, storeBytes: quotaBytes, valueBytes } = this.#proposer.limits
-    const isFull = keys >= maxKeys || bytes > quotaBytes - Math.min(valueBytes, quotaBytes / 100)
+    const isFull = keys >= maxKeys || bytes > quotaBytes - Math.min(valueBytes, quotaBytes / 100) || this.disk.isFull
     const compactRevision = Math.max(0, compacted)
     return { revision, compactRevision, keys, bytes, historyBytes, leases, isFull, maxKeys, quotaBytes }
   }
@@ -112,6 +128,32 @@ export class LocalStore implements Store {
     return { cell: this.#cell, clock: this.#clock, proposer: this.#proposer }
   }
 
+  /** Whether deleted keys or compacted history still wait to be removed from the state. */
+  get needsSweep(): boolean {
+    return kv.needsSweep(this.view, 0)
+  }
+
+  /** Removes from the state all that deletions and compactions have made unreadable. Any member may call this. */
+  async purge(signal: AbortSignal): Promise<void> {
+    const { compacted, revision } = this.view.meta
+    // Writers may keep adding work, so the sweeps end when the history of this moment is gone.
+    while (this.needsSweep && this.view.meta.kept <= revision) {
+      signal.throwIfAborted()
+      // A sweep also deletes expired keys, so it must wait until their deadlines are right.
+      if (this.#clock.deadlines.areDue(KEY_DEADLINES))
+        throw kvError('E_CELL_BUSY', 'the node is correcting the deadlines of keys', 'try again in a moment')
+      await this.#proposer.propose({ type: 'sweep' })
+    }
+    if (this.#discarded === compacted) return
+    for (let from: string | undefined = ''; from !== undefined;) {
+      signal.throwIfAborted()
+      const { rows, next } = kv.replacedValues(this.view, from)
+      await (rows < LEAST_DISCARDED_ROWS ? nextTurn() : this.#proposer.discard(from))
+      from = next
+    }
+    this.#discarded = compacted
+  }
+
   /** Call this every five seconds. An election between two calls does not end the watches that require a leader. */
   notifyWatchers(): void {
     const hasLeader = this.#cell.leadership.leader !== 0
@@ -119,8 +161,13 @@ export class LocalStore implements Store {
     this.#hadLeader = hasLeader
   }
 
-  async #answer(call: Call, subject: string | undefined): Promise<Answers[Call['type']]> {
+  async #answer(call: Call, subject: string | undefined, mayList: boolean): Promise<Answers[Call['type']]> {
     if (call.type === 'status') return this.status()
+    if (call.type === 'advance') {
+      await this.#cell.read()
+      if (this.view.meta.revision < call.revision) await this.#proposer.advance(call.revision)
+      return { revision: this.view.meta.revision }
+    }
     if (call.type === 'leases' || call.type === 'timeToLive') {
       await this.#cell.read()
       const { view } = this
@@ -129,7 +176,7 @@ export class LocalStore implements Store {
       return { revision: view.meta.revision, leases: Array.from(own, ([id]) => id) }
     }
     checkRequest(call)
-    if (isOperation(call)) return new Responder().respond(await this.#operate(call, subject))
+    if (isOperation(call)) return new Responder(mayList).respond(await this.#operate(call, subject))
     const { view } = await this.#proposer.propose(call, subject)
     return call.type === 'grant' || call.type === 'renew' ? leaseState(view, call.id) : { revision: view.meta.revision }
   }
@@ -139,9 +186,12 @@ export class LocalStore implements Store {
     if (leaves.some(({ type }) => type === 'put' || type === 'deleteRange')) {
       const puts = leaves.filter((leaf) => leaf.type === 'put').filter(({ ignoreValue }) => !ignoreValue)
       await this.#validate(puts.map(({ key, value = new Uint8Array(0) }) => ({ key, value })))
-      if (puts.some(({ ttl }) => ttl !== undefined) && this.#clock.isInDoubt)
-        return writeInDoubt(this.#parts, operation, subject)
-      return (await this.#proposer.propose(operation, subject)).step!
+      const bytes = puts.reduce((sum, { key, value }) => sum + key.length + (value?.length ?? 0), 0)
+      const propose = async (): Promise<kv.Step> =>
+        puts.some(({ ttl }) => ttl !== undefined) && this.#clock.isInDoubt
+          ? writeInDoubt(this.#parts, operation, subject)
+          : (await this.#proposer.propose(operation, subject)).step!
+      return bytes === 0 ? propose() : this.disk.write(bytes, propose)
     }
     const ranges = leaves.filter((leaf) => leaf.type === 'range')
     if (ranges.length === 0 || !ranges.every(({ serializable }) => serializable)) await this.#cell.read()

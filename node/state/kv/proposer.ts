@@ -71,6 +71,14 @@ export class Proposer {
     })
   }
 
+  async advance(revision: number): Promise<void> {
+    await this.#submit(requestOf(kv.kvAdvance, { salt: this.#salt, revision }))
+  }
+
+  async discard(from: string): Promise<void> {
+    await this.#submit(requestOf(kv.kvDiscard, { from }))
+  }
+
   #gather(request: kv.Request, write: kv.Write): Promise<kv.Answer> {
     if (this.#pending >= MAX_PENDING) return Promise.reject(busy())
     const pending = { request, write, ...Promise.withResolvers<kv.Answer>() }

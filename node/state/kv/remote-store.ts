@@ -3,6 +3,7 @@ import type { Stream } from '@libp2p/interface'
 import { askKeys } from '../../../protocols/kv/index.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { checkRange, checkRequest, encodeRequest, isOperation, kvError, needsVersion6 } from './check.ts'
+import { isPageable, pagedRange } from './listing.ts'
 import { fullNodesOf, openKeyStream, type PeerNode } from './peers.ts'
 import { MAX_ANSWER_BYTES } from './responses.ts'
 import type { Answers, Call, Store, Watch, WatchRequest, WatchResponse } from './types.ts'
@@ -22,7 +23,7 @@ export class RemoteStore implements Store {
     this.#stopped = stopped
   }
 
-  async call<C extends Call>(call: C, subject?: string): Promise<Answers[C['type']]> {
+  async call<C extends Call>(call: C, subject?: string, mayList = false): Promise<Answers[C['type']]> {
     if (isOperation(call)) checkRequest(call)
     try {
       let answer: Answers[C['type']] | undefined
@@ -30,6 +31,8 @@ export class RemoteStore implements Store {
       if (answer === undefined) throw kvError('E_KV_BROKEN')
       return answer
     } catch (cause) {
+      if (mayList && call.type === 'range' && codeOf(cause) === 'E_KV_TOO_LARGE' && isPageable(call))
+        return (await pagedRange(call, (page) => this.call({ ...page, type: 'range' }, subject))) as Answers[C['type']]
       if (READS.has(call.type) || !BROKEN.has(codeOf(cause))) throw cause
       const hint = 'look whether it took effect before you try again'
       throw new CodedError('E_OUTCOME_UNKNOWN', 'the full node did not answer: the request may have been applied', {

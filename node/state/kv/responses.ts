@@ -1,6 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import * as kv from '../../../consensus/kv/index.ts'
 import { compactedError, kvError } from './check.ts'
+import { localListing } from './listing.ts'
 
 /** A long read pauses after this many keys, so that it does not delay Raft's heartbeats. */
 const KEYS_PER_TURN = 4096
@@ -12,12 +13,31 @@ export const MAX_CHANGES = kv.MAX_HISTORY_EVENTS + kv.MAX_TOUCHED_KEYS
 /** What an entry of an answer costs beside its key and value. */
 export const ENTRY_BYTES = 100
 
+/** Beyond this size an answer has listings, if its reader takes them. */
+const HELD_BYTES = 8_388_608
+const HELD_KEYS = 32_768
+/** gRPC carries 2 GiB. A page with a limit ends before that, and says that there are more keys. */
+const MAX_LISTED_BYTES = 2_130_706_432
+
 type Found = kv.Found
+
+/** The keys of an answer, which can be visited more than once, and their size in it. */
+interface Selection {
+  /** A key that a filter leaves out is undefined, so that a reader can pause among many of them. */
+  readonly found: Iterable<Found | undefined>
+  readonly bytes: number
+  readonly more: boolean
+}
 
 /** Builds the answer to one request from the states that its operations left. */
 export class Responder {
+  readonly #mayList: boolean
   #bytes = 0
   #steps = 0
+
+  constructor(mayList = false) {
+    this.#mayList = mayList
+  }
 
   async respond(step: kv.Step): Promise<kv.OperationResponse> {
     const { view, type } = step
@@ -28,15 +48,18 @@ export class Responder {
       for (const inner of step.steps) responses.push(await this.respond(inner))
       return { type, revision, succeeded: step.succeeded, responses }
     }
-    const prevKvs = step.wantsPrevious ? await this.#keyValues(view, step.previous) : []
-    if (type === 'deleteRange') return { type, revision, deleted: step.count, prevKvs }
-    return { type, revision, ...(prevKvs[0] && { prevKv: prevKvs[0] }) }
+    if (type === 'put') {
+      const [previous] = step.wantsPrevious ? step.previous : []
+      return { type, revision, ...(previous && { prevKv: this.#keyValue(view, previous) }) }
+    }
+    const { kvs, ...listed } = await this.#read(view, await this.#select(step.wantsPrevious ? step.previous : []))
+    return { type, revision, deleted: step.count, prevKvs: kvs, ...listed }
   }
 
   async range(view: kv.KeyView, request: kv.RangeRequest): Promise<kv.RangeResponse> {
     const { revision } = view.meta
     const span = kv.spanOf(request)
-    if (kv.isSingle(span)) {
+    if (kv.isSingle(span) && this.#bytes <= HELD_BYTES) {
       // One lookup is enough, unless the key has changed since the revision that is asked for.
       const [record, wanted] = [view.record(span.from), (request.revision ?? 0) > 0 ? request.revision! : revision]
       if (wanted >= (record?.[1] ?? revision)) {
@@ -50,19 +73,59 @@ export class Responder {
     if (request.countOnly) return { revision, kvs: [], more: false, count }
     const limit = (request.limit ?? 0) > 0 ? request.limit! : Infinity
     const order = orderOf(view, request)
-    const endsAtLimit = order === undefined || isLimitedBeforeSorting(request)
-    let found: Found[] = []
-    for (const one of past.size === 0 ? view.records(span) : withPast(view.records(span), past)) {
-      if (this.#isPauseDue()) await nextTurn()
-      if (!passes(one[1], request)) continue
-      found.push(one)
-      if (Math.min(found.length, limit) * ENTRY_BYTES > MAX_ANSWER_BYTES) throw tooLarge()
-      if (endsAtLimit && found.length > limit) break
-      if (order !== undefined && found.length > 2 * limit + KEYS_PER_TURN) found = found.sort(order).slice(0, limit + 1)
+    const passing = {
+      *[Symbol.iterator]() {
+        for (const one of past.size === 0 ? view.records(span) : withPast(view.records(span), past))
+          yield passes(one[1], request) ? one : undefined
+      },
     }
-    if (order !== undefined) found.sort(order)
-    const kvs = await this.#keyValues(view, found.slice(0, limit), request.keysOnly)
-    return { revision, kvs, more: found.length > limit, count }
+    const all =
+      order === undefined ? passing : await this.#sorted(passing, order, limit, isLimitedBeforeSorting(request))
+    const selection = await this.#select(all, limit, request.keysOnly)
+    return { revision, ...(await this.#read(view, selection, request.keysOnly)), more: selection.more, count }
+  }
+
+  /** @returns at least the first `limit + 1` keys in this order */
+  async #sorted(
+    all: Selection['found'],
+    order: (a: Found, b: Found) => number,
+    limit: number,
+    endsAtLimit: boolean,
+  ): Promise<Found[]> {
+    let found: Found[] = []
+    for (const one of all) {
+      if (this.#isPauseDue()) await nextTurn()
+      if (one === undefined) continue
+      found.push(one)
+      if (this.#bytes + Math.min(found.length, limit) * ENTRY_BYTES > MAX_ANSWER_BYTES) throw tooLarge()
+      if (endsAtLimit && found.length > limit) break
+      if (found.length > 2 * limit + KEYS_PER_TURN) found = found.sort(order).slice(0, limit + 1)
+    }
+    // A listing keeps these records in memory.
+    if (this.#mayList) this.#bytes += found.length * ENTRY_BYTES
+    return found.sort(order)
+  }
+
+  /** Measures the first keys without reading their values. Many keys are not held, but visited again later. */
+  async #select(all: Selection['found'], limit = Infinity, keysOnly = false): Promise<Selection> {
+    const held: Found[] = []
+    let [visited, count, bytes, more] = [0, 0, 0, false]
+    for (const one of all) {
+      if (this.#isPauseDue()) await nextTurn()
+      if (one !== undefined) {
+        if ((more = count === limit || (limit !== Infinity && bytes > MAX_LISTED_BYTES))) break
+        bytes += ENTRY_BYTES + one[0].length + (keysOnly ? 0 : kv.sizeOf(one[1]))
+        if (!this.#mayList && this.#bytes + bytes > MAX_ANSWER_BYTES) throw tooLarge()
+        if (++count <= HELD_KEYS) held.push(one)
+      }
+      visited += 1
+    }
+    const isHeld = count === held.length && !this.#isListed(bytes)
+    return { found: isHeld ? held : { [Symbol.iterator]: () => Iterator.from(all).take(visited) }, bytes, more }
+  }
+
+  #isListed(bytes: number): boolean {
+    return this.#mayList && bytes > 0 && this.#bytes + bytes > HELD_BYTES
   }
 
   /** Finds the keys of a span that have changed since a revision, and how many more keys the span had then. */
@@ -79,13 +142,18 @@ export class Responder {
     return { past, difference }
   }
 
-  async #keyValues(view: kv.KeyView, found: Iterable<Found>, keysOnly = false): Promise<kv.KeyValue[]> {
+  async #read(
+    view: kv.KeyView,
+    { found, bytes }: Selection,
+    keysOnly = false,
+  ): Promise<Pick<kv.RangeResponse, 'kvs' | 'listing'>> {
+    if (this.#isListed(bytes)) return { kvs: [], listing: localListing(view, found, keysOnly) }
     const kvs: kv.KeyValue[] = []
     for (const one of found) {
       if (this.#isPauseDue()) await nextTurn()
-      kvs.push(this.#keyValue(view, one, keysOnly))
+      if (one !== undefined) kvs.push(this.#keyValue(view, one, keysOnly))
     }
-    return kvs
+    return { kvs }
   }
 
   #keyValue(view: kv.KeyView, [key, record]: Found, keysOnly = false): kv.KeyValue {

@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { MAX_ADVANCED_REVISION } from '../../../consensus/kv/index.ts'
 import { defineRoute } from '../../base/http/route.ts'
 import { count, nothing, stale, staleMark } from '../../base/http/shapes.ts'
 import { needsOf, READ, resourceOf, WRITE } from './rights.ts'
@@ -105,6 +106,29 @@ export const compactKeys = defineRoute({
   subject: ['revision'],
   params: z.strictObject({ revision: z.int().min(1).describe('The oldest revision to keep') }),
   answers: { document: z.object({ revision: count, compactRevision: count }) },
+})
+
+export const advanceKeys = defineRoute({
+  method: 'POST',
+  policy: 'admin',
+  action: WRITE,
+  path: '/api/v1/kv/advance',
+  summary: 'Moves a store that is behind a revision past it, and discards its history.',
+  subject: ['revision'],
+  params: z.strictObject({
+    revision: z.int().min(1).max(MAX_ADVANCED_REVISION).describe('The last revision that clients have seen elsewhere'),
+  }),
+  answers: { document: z.object({ revision: count }) },
+})
+
+export const defragmentKeys = defineRoute({
+  method: 'POST',
+  policy: 'admin',
+  action: WRITE,
+  path: '/api/v1/kv/defrag',
+  summary: 'Returns the room of deleted keys and compacted history to this node’s disk.',
+  params: nothing,
+  answers: { document: z.object({ bytesBefore: count, bytes: count }) },
 })
 
 export const showKeyStatus = defineRoute({

@@ -1,7 +1,7 @@
 import * as dagCbor from '@ipld/dag-cbor'
 import type { PeerId } from '@libp2p/interface'
 import { z } from 'zod'
-import { MAX_KEY_BYTES, parseRequest } from '../../../consensus/kv/index.ts'
+import { MAX_ADVANCED_REVISION, MAX_KEY_BYTES, parseRequest } from '../../../consensus/kv/index.ts'
 import { serveKeys, type KvRequest } from '../../../protocols/kv/index.ts'
 import { decodeBounded } from '../../../protocols/shared/codec.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
@@ -21,10 +21,11 @@ const MAX_SUBJECT_CHARS = 256
 const key = bytes(0, MAX_KEY_BYTES + 1)
 const flag = z.boolean().optional()
 
-/** The calls that do not go through the log. */
+/** The calls that are no requests of the state machine. */
 const otherCall = z.discriminatedUnion('type', [
   z.strictObject({ type: z.literal('prove'), key, root: bytes(36) }),
   z.strictObject({ type: z.literal('timeToLive'), id: z.string().max(16), keys: z.boolean() }),
+  z.strictObject({ type: z.literal('advance'), revision: z.int().min(1).max(MAX_ADVANCED_REVISION) }),
   z.strictObject({ type: z.literal('leases') }),
   z.strictObject({ type: z.literal('status') }),
   z.strictObject({
@@ -49,7 +50,7 @@ export function usesKeys({ membership }: Pick<NodeContext, 'membership'>, peer: 
 /** A limited member needs the same rights for a call as a token does (guard.ts). */
 function authorize(limit: Limit, call: Call | z.output<typeof otherCall>): void {
   if (call.type === 'watch' || call.type === 'prove') return requireRight(limit, [READ], resourceOf(call))
-  if (call.type === 'compact') return requireRight(limit, [WRITE], ALL_RESOURCES)
+  if (call.type === 'compact' || call.type === 'advance') return requireRight(limit, [WRITE], ALL_RESOURCES)
   if (call.type === 'status' || call.type === 'leases' || call.type === 'timeToLive') return requireRight(limit, [READ])
   if (!isOperation(call)) return requireRight(limit, [WRITE])
   for (const { action, resource } of needsOf(call)) requireRight(limit, [action], resource)

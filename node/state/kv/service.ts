@@ -4,6 +4,7 @@ import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { checkValues } from '../schemas/index.ts'
 import type { KeysConfig } from './config.ts'
+import { KeyDisk } from './disk.ts'
 import { guard } from './guard.ts'
 import { createHandlers } from './handlers.ts'
 import { LocalStore, type Validate } from './local-store.ts'
@@ -17,14 +18,18 @@ export function create(node: NodeContext, config: KeysConfig): RunningFeature<Ke
   const validate: Validate = (puts) => checkValues(node, 'kv', puts)
   const local = node.cellState && new LocalStore(node.cellState, node.clock, validate, config.quota_bytes)
   const calls = node.metrics.counter('kairos_kv_requests_total', 'Requests for keys, by type', ['type'])
-  const keys = guard(local ?? new RemoteStore(node, stopping.signal), (type) => calls.inc({ type }))
+  const disk = local && (local.disk = new KeyDisk(node, local))
+  const defragment = disk && (() => disk.defragment(stopping.signal))
+  const keys = guard(local ?? new RemoteStore(node, stopping.signal), (type) => calls.inc({ type }), defragment)
   const common = { provides: keys, handlers: createHandlers(node, keys) }
   const abort = (): void => stopping.abort(new CodedError('E_STOPPING', 'the node is stopping'))
-  if (local === undefined) return { ...common, answers: { async *kv() {} }, stop: async () => abort() }
+  if (local === undefined || disk === undefined)
+    return { ...common, answers: { async *kv() {} }, stop: async () => abort() }
   measure(node, local)
   return {
     ...common,
     async start() {
+      await disk.start()
       local.start()
       await servePeers(node, local, stopping.signal)
     },
@@ -36,6 +41,7 @@ export function create(node: NodeContext, config: KeysConfig): RunningFeature<Ke
     tasks: [
       { name: 'expire leases and keys', everyMs: 200, run: (signal) => local.maintain(signal) },
       { name: 'restart the expiry of keys', everyMs: 5000, run: () => local.restartExpiry() },
+      { name: 'free the room of deleted keys', everyMs: 5_000, run: (signal) => disk.maintain(signal) },
       { name: 'report progress to watchers', everyMs: 5_000, run: () => local.notifyWatchers() },
     ],
     answers: {
@@ -43,7 +49,7 @@ export function create(node: NodeContext, config: KeysConfig): RunningFeature<Ke
         if (peer === undefined || usesKeys(node, peer)) yield local.status()
       },
     },
-    checks: () => [checkRoom(local.status())],
+    checks: () => [checkRoom(local.status(), disk.isFull)],
   }
 }
 

@@ -63,10 +63,17 @@ export interface StoreStatus {
   readonly quotaBytes?: number
 }
 
+/** The size of the cell's files on one node, before and after a defragmentation. */
+export interface Defragmented {
+  readonly bytesBefore: number
+  readonly bytes: number
+}
+
 /** What a store can be asked, apart from watching. */
 export type Call =
   | Exclude<kv.Request, { type: 'sweep' | 'checkpoint' }>
   | { readonly type: 'timeToLive'; readonly id: kv.LeaseId; readonly keys: boolean }
+  | { readonly type: 'advance'; readonly revision: number }
   | { readonly type: 'leases' }
   | { readonly type: 'status' }
 
@@ -76,6 +83,7 @@ export interface Answers {
   deleteRange: kv.DeleteRangeResponse
   txn: kv.TxnResponse
   compact: { readonly revision: number }
+  advance: { readonly revision: number }
   grant: LeaseState
   renew: LeaseState
   revoke: { readonly revision: number }
@@ -86,8 +94,11 @@ export interface Answers {
 
 /** The keys of the cell without any check of rights: on a full node its own copy, on a light node a full node's. */
 export interface Store {
-  /** @param subject - limits the call to the leases of this subject */
-  call<C extends Call>(call: C, subject?: string): Promise<Answers[C['type']]>
+  /**
+   * @param subject - limits the call to the leases of this subject
+   * @param mayList - lets a long list of keys be answered with a listing
+   */
+  call<C extends Call>(call: C, subject?: string, mayList?: boolean): Promise<Answers[C['type']]>
   watch(request: WatchRequest, signal: AbortSignal): Watch
 }
 
@@ -102,6 +113,12 @@ export interface KeyService {
   deleteRange(caller: Caller, request: kv.DeleteRangeRequest): Promise<Answers['deleteRange']>
   txn(caller: Caller, request: kv.TxnRequest): Promise<Answers['txn']>
   compact(caller: Caller, revision: number): Promise<Answers['compact']>
+  /** Moves a store that is behind `revision` past it, and discards its history. */
+  advance(caller: Caller, revision: number): Promise<Answers['advance']>
+  /** Returns the room of deleted keys and compacted history to this node's disk. */
+  defragment(caller: Caller): Promise<Defragmented>
+  /** Runs an operation whose answer may be larger than the memory. The caller must read each `listing` in the answer. */
+  withListings<C extends kv.Operation>(caller: Caller, operation: C): Promise<Answers[C['type']]>
   watch(caller: Caller, request: WatchRequest, signal: AbortSignal): Watch
   /** @param id - chosen at random if it is omitted or empty */
   leaseGrant(caller: Caller, ttl: number, id?: kv.LeaseId): Promise<LeaseState>

@@ -292,6 +292,8 @@ describe('nodes that a person runs', () => {
       const small = cidOf(await add('small'))
       const [used, many] = [await ticketOf('disk/n'), await ticketOf('disk/n', '--uses', '100')]
       await enter('guest', used)
+      // Another program takes the room of the reserve too.
+      await rm(stage.path('disk/n', 'reserve'))
       // dd ends when there is no space left.
       spawnSync('dd', ['if=/dev/zero', `of=${join(disk(), 'filler')}`, 'bs=4096'], { stdio: 'ignore' })
       // The last page of the database's log still takes some.

@@ -52,6 +52,18 @@ describe('client certificates', () => {
     expect(Date.parse(tokens[0].expires) - Date.parse(tokens[0].created)).to.be.closeTo(365 * 86_400_000, 86_400_000)
   })
 
+  it('are not needed for etcd’s probes on etcd.port', async () => {
+    const probe = async (path) => {
+      const response = await openRequest(urls.a + path, { ca: shop.tls.ca })
+      return `${response.statusCode} ${(await response.toArray()).join('')}`
+    }
+    for (const path of ['/livez', '/readyz', '/readyz/linearizable_read'])
+      expect(await probe(path)).to.equal('200 ok\n')
+    expect(await probe('/readyz?verbose&exclude=non_learner&exclude=data_corruption')).to.equal(
+      '200 [+]serializable_read ok\n[+]linearizable_read ok\nok\n',
+    )
+  })
+
   it('have the rights of their token on every member, on both ports', async () => {
     for (const name of cell.names)
       for (const url of [urls[name], (await apiOf(name)).replace('http:', 'https:')]) {

@@ -28,6 +28,8 @@ export const CASES: Cases = {
     says: /discarded/,
     has: 'compactRevision',
   },
+  'kv defrag': { says: /now take/, has: 'bytesBefore' },
+  'kv advance': { args: ['5000'], says: /at revision 5\d{3}/, has: 'revision' },
   'kv export': {
     args: async (s) => ['--prefix', ...(await stored(s)), '-o', await s.file()],
     says: /exported 1 key/,

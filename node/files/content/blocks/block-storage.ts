@@ -7,7 +7,7 @@ import { MAX_BLOCK_BYTES } from '../constants.ts'
 import { BlockFiles } from './block-files.ts'
 import type { BlockIndex, State, Totals } from './block-index.ts'
 import { checksumOf } from './checksum.ts'
-import { DiskRoom } from './disk-room.ts'
+import { DiskRoom } from '../../../base/storage/disk-room.ts'
 import { matches } from './hashes.ts'
 import { pipelined } from './pipelined.ts'
 import { RecentRows } from './recent-rows.ts'
@@ -75,7 +75,9 @@ export class BlockStorage {
   constructor(init: BlockStoreInit) {
     this.#init = init
     this.#files = new BlockFiles(init.path)
-    this.#room = new DiskRoom(init.path, () => this.#files.free())
+    const hint =
+      'free some space, also with `kairos repo gc`, or choose another place with content.path in the configuration'
+    this.#room = new DiskRoom({ path: init.path, writer: 'content', hint, look: () => this.#files.free() })
   }
 
   async open(): Promise<void> {

@@ -1,7 +1,7 @@
 import { MAX_KEY_BYTES, MAX_VALUE_BYTES } from '../../../../consensus/kv/index.ts'
 import { codeOf } from '../../../../protocols/shared/errors.ts'
 import type { Client } from '../../../base/cli/client.ts'
-import { getLease, grantLease, listKeys, putKey, runTransaction } from '../routes.ts'
+import { advanceKeys, getLease, grantLease, listKeys, putKey, runTransaction } from '../routes.ts'
 import { secondsUntil, type Entry, type KeyStore } from './types.ts'
 
 const encoding = 'base64'
@@ -40,6 +40,7 @@ export function cellStore(client: Client): KeyStore {
       }
     },
     grant: (id, ttl) => client.ask(grantLease, { id, ttl }),
+    advance: (revision) => client.ask(advanceKeys, { revision }),
     put: (entries) =>
       entries.length === 1
         ? client.ask(putKey, { ...fieldsOf(entries[0]!), encoding })

@@ -9,7 +9,7 @@ import { createTemporary, isStdout, STDOUT, writeNew, writeOutput } from '../../
 import { readBytes } from '../../../base/cli/read-text.ts'
 import { counted } from '../../../base/cli/text.ts'
 import { cellStore } from './cell-store.ts'
-import { copy, emptyTally, living, revisionOf, storeSource, type Tally } from './copy.ts'
+import { advance, copy, emptyTally, living, revisionOf, storeSource, type Tally } from './copy.ts'
 import { etcdStore } from './etcd-store.ts'
 import { fileSource, linesOf } from './file.ts'
 import { Connection } from './grpc.ts'
@@ -65,6 +65,7 @@ export async function importKeys(io: Io, file: string | undefined, flags: Flags)
     if (folder !== undefined) await writeNew(path, readSource(io, file), 0o600)
     const source = await fileSource(file === '-' ? 'the input' : file, () => readSource(io, path))
     const tally = await copy(source, cell, prefixOf(flags), flags.overwrite === true)
+    await warnIfBehind(io, cell, flags, source.revision)
     await report(io, 'imported', { ...tally, revision: source.revision })
   } finally {
     await folder?.remove()
@@ -76,7 +77,20 @@ async function between(io: Io, from: KeyStore, to: KeyStore, flags: Flags): Prom
   const tally = await copy(source, to, prefixOf(flags), flags.overwrite === true)
   const now = await revisionOf(from, prefixOf(flags)).catch(() => 0)
   if (now > source.revision) io.note(`${from.name} is now at revision ${now}; its later changes were not copied`)
+  if (now > source.revision) await advance(to, prefixOf(flags), now)
+  await warnIfBehind(io, to, flags, Math.max(now, source.revision))
   return { ...tally, revision: source.revision }
+}
+
+async function warnIfBehind(io: Io, target: KeyStore, flags: Flags, revision: number): Promise<void> {
+  const reached = await revisionOf(target, prefixOf(flags))
+  if (reached >= revision) return
+  const remedy =
+    target.advance === undefined
+      ? `restore a snapshot of etcd with \`etcdutl snapshot restore --bump-revision ${revision} --mark-compacted\``
+      : `run \`kairos kv advance ${revision}\`, which needs kv.write for all keys and this release on every full node`
+  const problem = `${target.name} is at revision ${reached}, but clients of the source have seen ${revision}`
+  io.note(`warning: ${problem}; restart those clients, or ${remedy}`)
 }
 
 async function withEtcd<T>(io: Io, given: string, flags: Flags, work: (etcd: KeyStore) => Promise<T>): Promise<T> {

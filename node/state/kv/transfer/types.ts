@@ -39,6 +39,8 @@ export interface KeyStore {
   /** @returns undefined if the lease has ended */
   lease(id: string): Promise<Lease | undefined>
   grant(id: string, ttl: number): Promise<unknown>
+  /** Moves the store past a revision. etcd has no such call. */
+  advance?(revision: number): Promise<unknown>
   /** Writes all entries or none. */
   put(entries: readonly Entry[]): Promise<unknown>
 }

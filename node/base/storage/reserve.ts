@@ -1,0 +1,56 @@
+import { randomBytes } from 'node:crypto'
+import { statSync } from 'node:fs'
+import { appendFile, rm, truncate } from 'node:fs/promises'
+import { join } from 'node:path'
+import { marginOf, setAside, spaceAt, type DiskSpace } from './disk-room.ts'
+
+const RESERVE_FILE = 'reserve'
+const MAX_BYTES = 67_108_864
+/** LevelDB may rewrite the whole of a small database at once, so a small disk needs a large share. */
+const MAX_SHARE = 1 / 3
+/** A disk with more free space gets no reserve, so most nodes never write one. */
+const PLENTY_BYTES = 4_294_967_296
+const CHUNK_BYTES = 1_048_576
+
+/** A running node gives up only half of its reserve, and keeps the rest for its next start. */
+function wantedBytes(space: DiskSpace, held: number, whole: number, isStarting: boolean): number {
+  const spare = space.free - marginOf('databases', space)
+  if (spare < 0) return isStarting ? 0 : Math.min(held, Math.floor(whole / 2))
+  return !isStarting && spare >= whole - held ? whole : held
+}
+
+/**
+ * Keeps a file of useless bytes on each disk of the node, and shrinks it when that disk is full. A database must write in
+ * order to open and to delete, so without this room the node could not start and free the disk.
+ *
+ * @returns the number of bytes that were given up. It never rejects, because the node also works without a reserve.
+ */
+export async function adjustReserves(directories: readonly string[], { isStarting = false } = {}): Promise<number> {
+  const disks = new Set<number>()
+  let releasedBytes = 0
+  for (const directory of new Set(directories)) {
+    try {
+      const { dev } = statSync(directory)
+      if (disks.has(dev)) continue
+      disks.add(dev)
+      releasedBytes += await adjust(directory, dev, isStarting)
+    } catch {
+      // The directory does not exist yet, or the disk has filled meanwhile. The next call tries again.
+    }
+  }
+  return releasedBytes
+}
+
+async function adjust(directory: string, device: number, isStarting: boolean): Promise<number> {
+  const file = join(directory, RESERVE_FILE)
+  const held = statSync(file, { throwIfNoEntry: false })?.size ?? 0
+  const space = spaceAt(directory)
+  const whole = space.free > PLENTY_BYTES ? held : Math.floor(Math.min(MAX_BYTES, space.total * MAX_SHARE))
+  const wanted = wantedBytes(space, held, whole, isStarting)
+  setAside(device, space, whole - wanted)
+  if (wanted < held) await (wanted === 0 ? rm(file) : truncate(file, wanted))
+  // Random bytes also take their room on a file system that compresses.
+  for (let size = held; size < wanted; size += CHUNK_BYTES)
+    await appendFile(file, randomBytes(Math.min(CHUNK_BYTES, wanted - size)), { mode: 0o600 })
+  return Math.max(0, held - wanted)
+}
