@@ -3,7 +3,7 @@ import { CellClients } from '../helpers/cell-clients.ts'
 import { RealCell, type CellOptions } from '../helpers/cell.ts'
 import { Checkout } from '../helpers/checkout.ts'
 import { eventually, LONGEST_START_MS } from '../helpers/processes.ts'
-import { RELEASES } from '../helpers/releases.ts'
+import { isSince, RELEASES } from '../helpers/releases.ts'
 
 const ANSWERS = 20
 
@@ -57,7 +57,7 @@ for (const release of RELEASES)
       this.timeout(8 * LONGEST_START_MS)
       await cell.stage.did('a', ['stable', '--wait'])
       // The chain's only validator is `a`, and the first two releases cannot hand its vote over.
-      if (release !== '754b92c')
+      if (!isSince(release, '754b92c'))
         expect((await cell.stage.kairos('a', ['stable', '--without', 'a'])).stdout).to.include('the chain would pause')
       await restart('b', 'b', { bin: undefined })
       await restart('a', 'b', { bin: undefined })

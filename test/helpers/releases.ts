@@ -1,10 +1,12 @@
-import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 
 const FIXTURES = new URL('../fixtures/released/', import.meta.url)
 
-/** Commits that were released, by how their ids begin: what each of them offered and stored works for good. */
-export const RELEASES: readonly string[] = readdirSync(FIXTURES).filter((name) => /^[0-9a-f]{7}$/.test(name))
+/** The commits that were released, oldest first. What each of them offered and stored works for good. */
+export const RELEASES: readonly string[] = ['6a3f853', '5d40c5f', '754b92c', '1d45bbe']
+
+export const isSince = (release: string, first: string): boolean => RELEASES.indexOf(release) >= RELEASES.indexOf(first)
 
 /** What a program that was written against a release can rely on. */
 export interface Surface {

@@ -4,7 +4,7 @@ import { plant, writePastTheLog } from '../bench/state-nodes.ts'
 import { RealCell } from '../helpers/cell.ts'
 import { Checkout } from '../helpers/checkout.ts'
 import { eventually, LONGEST_START_MS } from '../helpers/processes.ts'
-import { RELEASES } from '../helpers/releases.ts'
+import { isSince, RELEASES } from '../helpers/releases.ts'
 
 const UPGRADED = { bin: undefined }
 /** A state of this size has no spare copy. */
@@ -65,19 +65,20 @@ for (const release of RELEASES)
       expect(await cell.labels('c', 'a')).to.deep.equal(await cell.labels('a', 'a'))
     })
 
-    it('bring a large state to the release, which refuses the store of that state and leaves it whole', async () => {
-      await restart('a', UPGRADED)
-      await cell.leader()
-      await cell.end('a')
-      await plant(cell, () => labels(LARGE))
-      await cell.run('a', UPGRADED)
-      await compact()
-      await cell.end('a')
-      const refused = await cell.stage.kairos('a', ['run'], { bin: old!.bin })
-      expect(refused.stderr).to.include('was written by a newer release')
-      await cell.run('a', UPGRADED)
-      await cell.leader()
-      await cell.join('b', 'a')
-      await agrees('b')
-    })
+    if (!isSince(release, '1d45bbe'))
+      it('bring a large state to the release, which refuses the store of that state and leaves it whole', async () => {
+        await restart('a', UPGRADED)
+        await cell.leader()
+        await cell.end('a')
+        await plant(cell, () => labels(LARGE))
+        await cell.run('a', UPGRADED)
+        await compact()
+        await cell.end('a')
+        const refused = await cell.stage.kairos('a', ['run'], { bin: old!.bin })
+        expect(refused.stderr).to.include('was written by a newer release')
+        await cell.run('a', UPGRADED)
+        await cell.leader()
+        await cell.join('b', 'a')
+        await agrees('b')
+      })
   })

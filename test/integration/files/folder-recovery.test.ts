@@ -112,6 +112,7 @@ describe('the recovery of folders in a mesh of two operators', function () {
         continue
       }
       if (args[0] === 'join') args.push('--name', 'new', '--profile', 'test')
+      if (args[1] === 'add') await succeeds('new', 'pin', 'ls')
       const said = await mesh.stage.did(place === 'at beta' ? 'beta' : 'new', args)
       if (args[0] === 'invite') values['"$TICKET"'] = said.trim()
       if (args[0] === 'join') values['"$PEER"'] = /12D3\w+/.exec(said)![0]

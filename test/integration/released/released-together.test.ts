@@ -3,13 +3,13 @@ import { expect } from 'chai'
 import type { CellDocument, EpochRow, PinListDocument, QueryRow, ValidatorsDocument } from '../../../node/operations.ts'
 import { Checkout } from '../../helpers/checkout.ts'
 import { document, eventually, LONGEST_START_MS, Stage, type RunningProcess } from '../../helpers/processes.ts'
-import { RELEASES } from '../../helpers/releases.ts'
+import { isSince, RELEASES } from '../../helpers/releases.ts'
 
 const PROFILE = ['--profile', 'test', '-q']
 
 for (const release of RELEASES) {
   describe(`a node of release ${release} and one of today`, () => {
-    const knowsVersion5 = release === '754b92c'
+    const knowsVersion5 = isSince(release, '754b92c')
     let checkout: Checkout | undefined
     let stage: Stage
     let oldNode: RunningProcess
@@ -50,10 +50,11 @@ for (const release of RELEASES) {
       }
     })
 
-    it('invite no limited member, and name the node to upgrade', async () => {
-      const { stderr } = await stage.kairos('new', ['invite', '--role', 'light', '--allow', 'signal.write'])
-      expect(stderr).to.include('E_MEMBER_OUTDATED').and.include('start old with this release')
-    })
+    if (!isSince(release, '1d45bbe'))
+      it('invite no limited member, and name the node to upgrade', async () => {
+        const { stderr } = await stage.kairos('new', ['invite', '--role', 'light', '--allow', 'signal.write'])
+        expect(stderr).to.include('E_MEMBER_OUTDATED').and.include('start old with this release')
+      })
 
     if (!knowsVersion5)
       it('have no mesh clock while the validator is the old one, and say so', async () => {
@@ -118,21 +119,21 @@ for (const release of RELEASES) {
       }
     })
 
-    if (knowsVersion5)
+    if (release === '754b92c')
       it('add no WhatsApp channel, and name the node to upgrade', async () => {
         const flags = ['--whatsapp', 'http://127.0.0.1:9/v23.0/1', '--recipients', '15551234567', '--access-token', 'k']
         const { stderr } = await stage.kairos('new', ['channel', 'add', 'chat', ...flags])
         expect(stderr).to.include('E_MEMBER_OUTDATED').and.include('start old with this release')
       })
 
-    if (knowsVersion5)
+    if (release === '754b92c')
       it('deploy no function, and name the node to upgrade', async () => {
         await writeFile(stage.path('hello.js'), 'export default { fetch: () => new Response() }')
         const { stderr } = await stage.kairos('new', ['function', 'deploy', 'hello', stage.path('hello.js')])
         expect(stderr).to.include('E_MEMBER_OUTDATED').and.include('start old with this release')
       })
 
-    if (knowsVersion5)
+    if (release === '754b92c')
       it('run scripts with web APIs on the upgraded node, and otherwise name the node to upgrade', async () => {
         const [job, plain, web] = ['job.js', 'plain.js', 'web.js'].map((name) => stage.path(name))
         await writeFile(job, 'export default () => new Response().status')
@@ -260,7 +261,7 @@ for (const release of RELEASES) {
         expect(await chainOf('new')).to.include({ problem: null })
       })
 
-    if (knowsVersion5)
+    if (release === '754b92c')
       it('switch to summaries only after the upgrade, and then turn the release away', async function () {
         this.timeout(3 * LONGEST_START_MS)
         const motion = ['validators', 'move', 'policy', 'summaries=on']
