@@ -179,7 +179,7 @@ export async function recover(
   const directory = await usableDirectory(node.paths, given.directory)
   const found = await searchHosts(device, saved, signal)
   if (saved.keys.length > 1)
-    found.warnings.push(`The file holds several keys, and only number ${saved.keys.indexOf(found.key) + 1} was used.`)
+    found.warnings.push(`The file holds ${saved.keys.length} keys. Only the first folder that was found is recovered.`)
   const get = hostBlocks(node, [...new Set(found.valid.map(({ host }) => host))], signal)
   const write = async (chosen: Verified): Promise<Recovered> => {
     const keyring = await keyringFor(chosen.verified, found, get)

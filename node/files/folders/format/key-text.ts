@@ -21,7 +21,10 @@ export const formatKeys = ({ keys, locators }: SavedKeys): string =>
 /** Only ASCII letters and digits count, so `text` may be any encoding read as Latin-1. The checksum rules out a misreading. */
 export function findKeys(text: string, source = 'the key'): SavedKeys {
   const narrow = text.replaceAll('\0', '')
-  const letters = [narrow, narrow.replace(MARKUP, '')].map((one) => one.replace(/[^a-z\d]/gi, '').toUpperCase())
+  // A key that is commented out comes last.
+  const letters = [narrow.replace(/^[ \t]*#.*/gm, ''), narrow, narrow.replace(MARKUP, '')].map((one) =>
+    one.replace(/[^a-z\d]/gi, '').toUpperCase(),
+  )
   const matches = (pattern: RegExp): string[] => [
     ...new Set(letters.flatMap((one) => Array.from(one.matchAll(pattern), (match) => match[1]!))),
   ]
@@ -32,7 +35,7 @@ export function findKeys(text: string, source = 'the key'): SavedKeys {
   const locators = matches(/LOCATOR([\dA-F]{64})/g).map((hex) => Buffer.from(hex, 'hex'))
   if (keys.length > 0) return { keys: keys.slice(0, MAX_KEYS), locators: locators.slice(0, MAX_KEYS) }
   const problem = candidates.length > 0 ? 'is incomplete or has a typing mistake' : 'holds no recovery key'
-  throw new CodedError('E_FOLDER_KEY', `${source} ${letters[0] === '' ? 'is empty' : problem}`, {
+  throw new CodedError('E_FOLDER_KEY', `${source} ${letters[1] === '' ? 'is empty' : problem}`, {
     hint: 'a recovery key has 74 characters and begins with AGE-SECRET-KEY-1; if it is lost, run "kairos folder key add" on a device that owns the folder',
   })
 }

@@ -9,7 +9,7 @@ import { hostedFolders, outlineIn } from '../../hosting/index.ts'
 import { readVersion, type Get } from '../format/index.ts'
 
 const SEARCHES = { burst: 30, ratePerSecond: 0.5 }
-const VERSIONS_OF_FOLDER = 3
+const HELD_OF_FOLDER = 2
 const BLOCK_MS = 3000
 
 /** A `held` version is whole. The host had no room for a `lacking` one. `cell` is the guest. */
@@ -24,7 +24,8 @@ export type HostedRow = z.output<typeof hostedRow>
 type HostedFolder = ReturnType<typeof hostedFolders>[number]
 
 interface Summary {
-  roots: string
+  /** The roots that the summary stands for. It is undefined if a read failed, which the next search repeats. */
+  roots: string | undefined
   /** The public recovery key in hexadecimal, and the peer ids of all further keys that the folder has had. */
   keys: Set<string>
   rows: HostedRow[]
@@ -41,7 +42,7 @@ export async function versionOfRoot(
   if (cid.code !== dagCbor.code) return { version: root, at: 0 }
   const decoded = dagCbor.decode(await get(cid))
   const outline = outlineIn(decoded)
-  return outline ? { version: outline.lacks, at: Number.MAX_VALUE, sequence: outline.sequence } : delta.parse(decoded)
+  return outline ? { version: outline.lacks, at: outline.sequence, sequence: outline.sequence } : delta.parse(decoded)
 }
 
 export class HostedVersions {
@@ -63,7 +64,7 @@ export class HostedVersions {
     for (const [name, folder] of all) {
       const known = this.#summaries.get(name)
       const summary = known?.roots === folder.roots.join() ? known : await this.#summarize(folder, signal)
-      if (summary.keys.size > 0) this.#summaries.set(name, summary)
+      this.#summaries.set(name, summary)
       if (keys.some((key) => summary.keys.has(key))) rows.push(...summary.rows)
     }
     return rows
@@ -76,10 +77,15 @@ export class HostedVersions {
     const found = []
     for (const root of roots) found.push(await versionOfRoot(root, get).catch(() => []))
     const newest = found.flat().sort((a, b) => b.at - a.at)
-    for (const { version, sequence } of newest.slice(0, VERSIONS_OF_FOLDER)) {
+    if (newest.length < roots.length) summary.roots = undefined
+    const { held = [], lacking = [] } = Object.groupBy(newest, (one) =>
+      one.sequence === undefined ? 'held' : 'lacking',
+    )
+    for (const { version, sequence } of [...lacking.slice(0, 1), ...held.slice(0, HELD_OF_FOLDER)]) {
       const read = await readVersion(get, version).catch(() => undefined)
       if (sequence !== undefined) summary.rows.push({ state: 'lacking', cell, version, sequence })
       else if (read !== undefined) summary.rows.push({ state: 'held', cell, version, sequence: read.sequence })
+      else summary.roots = undefined
       if (read === undefined) continue
       summary.keys.add(Buffer.from(read.access.recoveryKey).toString('hex'))
       for (const { peerId } of read.access.issued) summary.keys.add(peerId)

@@ -22,6 +22,7 @@ describe('a saved recovery key', () => {
   it('is found beside other keys, and keeps its locator', () => {
     const text = formatKeys({ keys: [identityOf(), identityOf()], locators: [Buffer.alloc(32, 7)] })
     assert.equal(formatKeys(findKeys(text)), text)
+    assert.equal(read(`# ${formatIdentity(identityOf())}\n${key}`)[0], key)
   })
 
   it('is refused with the cause if it is empty, absent, cut short or mistyped', () => {
