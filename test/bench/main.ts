@@ -14,6 +14,7 @@ const GROUPS: Record<string, () => Promise<Bench>> = {
   mesh: async () => (await import('./mesh.ts')).benchMesh,
   epochs: async () => (await import('./epochs.ts')).benchEpochs,
   writes: async () => (await import('./writes.ts')).benchWrites,
+  catchup: async () => (await import('./catch-up.ts')).benchCatchUp,
   scale: async () => (await import('./scale.ts')).benchScale,
   clock: async () => (await import('./clock.ts')).benchClock,
   journal: async () => (await import('./journal.ts')).benchJournal,

@@ -1,0 +1,233 @@
+import type { Libp2p } from '@libp2p/interface'
+import { expect } from 'chai'
+import { join } from 'node:path'
+import { cidText, type Checkpoint } from '../../../consensus/light/text.ts'
+import { Epochs } from '../../../node/app/page/browser/light/epochs.ts'
+import { openDatabase } from '../../../node/base/storage/database.ts'
+import { createLog } from '../../../node/base/telemetry/log.ts'
+import { Navigator, type NavigatorInit, type Skip } from '../../../node/mesh/chain/catch-up/navigator.ts'
+import { ChainTrust } from '../../../node/mesh/chain/catch-up/trust.ts'
+import { ChainCounters } from '../../../node/mesh/chain/counters.ts'
+import { EpochReader, type EpochReaderInit } from '../../../node/mesh/chain/epoch-reader.ts'
+import { EpochRecord } from '../../../node/mesh/chain/epoch-record.ts'
+import { Landmarks } from '../../../node/mesh/chain/landmarks.ts'
+import { syncClient } from '../../../node/mesh/chain/sync.ts'
+import { createServing } from '../../../node/mesh/chain/wire.ts'
+import { PATH_PROTOCOL } from '../../../protocols/sync/constants.ts'
+import { askPath } from '../../../protocols/sync/index.ts'
+import { connect, startLibp2p, until } from '../../helpers/libp2p-pair.ts'
+import { CREATED, keysOf, TestMesh, TestNode } from '../../unit/consensus/chain/mesh.ts'
+import { MeshDirectory } from '../../unit/mesh/chain/mesh-directory.ts'
+
+const HEAD = 30
+const SOON = CREATED + 60_000
+const LATE = CREATED + 15 * 86_400_000
+const log = createLog({ level: 'silent', format: 'text' })
+
+/** A chain whose only validator is replaced after epochs 5 and 13. Each name gives another history. */
+function history(name: string): TestMesh {
+  const mesh = new TestMesh({ alpha: 1 })
+  for (const height of [4, 12]) {
+    mesh.advanceTo(height)
+    const keys = keysOf(mesh.newCell(`${name}-${height}`, 1))
+    const attestation = mesh.attest(mesh.attestation('alpha', { members: keys, validators: keys }), mesh.validators)
+    mesh.advance({ pending: { attestations: [attestation] } })
+  }
+  mesh.advanceTo(HEAD)
+  return mesh
+}
+
+describe('whom a node believes when it catches up', () => {
+  const directory = new MeshDirectory()
+  const ends: (() => unknown)[] = []
+  let mesh: TestMesh
+  let self: Libp2p
+  let peers: Record<'pruned' | 'whole' | 'forked' | 'released', Libp2p>
+
+  before(async () => {
+    await directory.make()
+    mesh = history('true')
+    self = await startLibp2p()
+    ends.push(() => self.stop())
+    peers = {
+      pruned: await serve(mesh, 4),
+      whole: await serve(mesh, 0),
+      forked: await serve(history('false'), 4),
+      released: await serve(mesh, 4),
+    }
+    await peers.released.unhandle(PATH_PROTOCOL)
+  })
+  after(async () => {
+    for (const end of ends.reverse()) await end()
+    await directory.remove()
+  })
+
+  const at = (height: number): Checkpoint => ({ height, cid: mesh.finals[height - 1]!.block.value })
+
+  async function recordOf(of: TestMesh, height: number, keep: number): Promise<EpochRecord> {
+    const record = await EpochRecord.open({
+      directory: join(directory.root, String(ends.length)),
+      genesis: of.founding,
+      meshId: cidText(of.mesh),
+      mesh: of.mesh,
+      peerId: 'self',
+      keep,
+      now: () => SOON,
+      isValidator: false,
+      ports: of.ports,
+      fetchReports: async () => [],
+      onFatal: (error) => expect.fail(error.message),
+      log: log.forComponent('kairos:test'),
+    })
+    ends.push(() => record.close())
+    for (const { bytes, block, certificate } of of.finals.slice(0, height))
+      await record.application.commit({ value: block.value, bytes }, certificate)
+    return record
+  }
+
+  async function serve(of: TestMesh, keep: number): Promise<Libp2p> {
+    const [libp2p, record] = [await startLibp2p(), await recordOf(of, HEAD, keep)]
+    const reader = new EpochReader({ record, genesis: of.founding } as EpochReaderInit)
+    const open = { membership: { member: () => ({}) }, judge: () => undefined, tally: new ChainCounters() }
+    await createServing({ ...open, libp2p, record, reader, log } as never).start()
+    await connect(self, libp2p)
+    ends.push(() => libp2p.stop())
+    return libp2p
+  }
+
+  /** Lets a node of this height meet one peer. The outcome is the basis of its skip, `replays` or `waits`. */
+  async function meet(height: number, { peerId: peer }: Libp2p, given: Partial<NavigatorInit> = {}) {
+    const [record, client] = [await recordOf(mesh, height, 64), syncClient(self)]
+    const { now = () => SOON } = given
+    const signal = AbortSignal.timeout(30_000)
+    let skipped: Skip | undefined
+    const navigator = new Navigator({
+      record,
+      client,
+      now,
+      trust: new ChainTrust({ record, client, now, fellows: () => [] }),
+      verify: mesh.ports.verify,
+      self: { key: new TestNode('alpha', 'sensor').key, cell: 'alpha' },
+      keep: 64,
+      configured: undefined,
+      ticket: undefined,
+      inviter: undefined,
+      isFellow: () => false,
+      isStalled: () => false,
+      isAcross: () => false,
+      mayCross: async () => false,
+      askForRecoveries: () => undefined,
+      askPath: (source, from) => askPath(self, source, from, signal),
+      skipTo: (skip) => record.skipTo((skipped = skip), 'checkpoint'),
+      elapsed: () => 0,
+      ...given,
+    })
+    const chosen = await navigator.choose([{ peer, ...(await client.head(peer, signal)) }], signal)
+    expect(record.state.height).to.equal(skipped === undefined ? height : HEAD)
+    return { outcome: skipped?.basis ?? (chosen!.length > 0 ? 'replays' : 'waits'), skipped, navigator, record }
+  }
+
+  const outcome = async (...meeting: Parameters<typeof meet>) => (await meet(...meeting)).outcome
+  const late = { now: () => LATE }
+  const fellow = { isFellow: () => true }
+
+  it('follows signatures through pruned changes of the validators, from every height', async () => {
+    for (const height of [0, 3, 5, 6, 7, 13, 14, 15, 25])
+      expect(await outcome(height, peers.pruned), String(height)).to.equal('signatures')
+    expect(await outcome(26, peers.pruned)).to.equal('replays')
+  })
+
+  it('refuses a history that former validators have made', async () => {
+    expect(await outcome(9, peers.forked, { isStalled: () => true })).to.equal('waits')
+    expect(await outcome(0, peers.forked, { ticket: at(20) })).to.equal('waits')
+    expect(await outcome(0, peers.forked, { ...fellow, configured: at(20) })).to.equal('waits')
+  })
+
+  it('takes nothing from another cell beyond the trusting period, and says what helps', async () => {
+    for (const peer of [peers.pruned, peers.whole, peers.forked]) {
+      const met = await meet(3, peer, late)
+      expect(met.outcome).to.equal('waits')
+      expect(met.navigator.problem!.hint).to.contain('kairos chain follow')
+    }
+    expect(await outcome(3, peers.pruned, { ...late, ticket: at(20) })).to.equal('waits')
+  })
+
+  it('believes its own cell beyond the trusting period, and its inviter only while it is new', async () => {
+    expect(await outcome(3, peers.pruned, { ...late, ...fellow })).to.equal('own cell')
+    expect(await outcome(3, peers.whole, { ...late, ...fellow })).to.equal('replays')
+    const invited = { ...late, inviter: peers.pruned.peerId.toString() }
+    expect(await outcome(0, peers.pruned, invited)).to.equal('inviter')
+    expect(await outcome(3, peers.pruned, invited)).to.equal('waits')
+  })
+
+  it('uses a pruned checkpoint, also when it has epochs', async () => {
+    const expired = { trust: { isExpired: true } }
+    expect(await outcome(0, peers.pruned, { ...expired, ticket: at(8) })).to.equal('checkpoint')
+    expect(await outcome(3, peers.pruned, { ...expired, configured: at(8) })).to.equal('checkpoint')
+    expect(await outcome(3, peers.whole, { ...expired, configured: at(9) })).to.equal('checkpoint')
+  })
+
+  it('believes its cell without a path only while its own chain stands still', async () => {
+    expect(await outcome(17, peers.released)).to.equal('signatures')
+    expect(await outcome(3, peers.released, fellow)).to.equal('waits')
+    expect(await outcome(3, peers.released, { ...fellow, isStalled: () => true })).to.equal('own cell')
+  })
+
+  it('lets a witness wait for a peer with all epochs, and keeps its epochs when it skips', async () => {
+    expect(await outcome(3, peers.pruned, { keep: 0 })).to.equal('waits')
+    let ms = 0
+    const met = await meet(3, peers.pruned, { keep: 0, elapsed: () => (ms += 10_000) })
+    expect([met.outcome, await met.record.chain.firstFrom(1)]).to.deep.equal(['signatures', 1])
+  })
+
+  it('tells a restored validator that it has signed later epochs', async () => {
+    const { skipped } = await meet(17, peers.pruned, { self: { key: mesh.validators[0]!.key, cell: 'alpha' } })
+    expect(skipped!.signed).to.equal(HEAD)
+  })
+
+  it('marks what a lone node replays late as unconfirmed, until a checkpoint or its cell confirms it', async () => {
+    const alone = { ...late, self: { key: new TestNode('beta', 'beta').key, cell: 'beta' } }
+    const { navigator, record } = await meet(28, peers.whole, alone)
+    const trust = (now: number, ...fellows: Libp2p[]) =>
+      new ChainTrust({ record, client: syncClient(self), now: () => now, fellows: () => fellows.map((one) => one.peerId) })
+    await navigator.beforeReplay()
+    await trust(LATE).compare(at(28))
+    expect([await trust(SOON).confidence(), await trust(SOON).checkpoint()]).to.deep.equal(['unconfirmed', undefined])
+    expect(await trust(SOON, peers.forked).confidence()).to.equal('contradicted')
+    expect(await trust(SOON, peers.pruned).confidence()).to.equal('confirmed')
+    await navigator.beforeReplay()
+    await trust(SOON).compare(at(28))
+    expect(await trust(SOON).confidence()).to.equal('confirmed')
+  })
+
+  it('brings an absent browser up to date through its own cell alone', async () => {
+    Object.assign(globalThis, { self: globalThis })
+    ends.push(() => Reflect.deleteProperty(globalThis, 'self'))
+    for (const [peer, isOfCell] of [peers.pruned, peers.whole].flatMap((one) => [[one, true], [one, false]] as const)) {
+      const epochs = new Epochs({
+        libp2p: self,
+        meshId: cidText(mesh.mesh),
+        keepers: () => [peer.peerId],
+        isOfCell: () => isOfCell,
+        last: { ...at(3), time: CREATED, signed: 1, trust: 'genesis', recovery: undefined },
+        checkpoint: undefined,
+        onVerified: () => undefined,
+        onLie: () => undefined,
+      })
+      epochs.start()
+      await until(() => epochs.problem !== undefined || epochs.last!.height > 3).finally(() => epochs.stop())
+      expect(epochs.last!.height, epochs.problem?.message).to.equal(isOfCell ? HEAD : 3)
+    }
+  })
+
+  it('drops the oldest landmarks of each kind beyond their limit', async () => {
+    const database = await openDatabase(join(directory.root, 'landmarks'), { onFatal: () => undefined })
+    ends.push(() => database.close())
+    const landmarks = new Landmarks(database, 4, 1)
+    for (const { bytes, block } of mesh.finals)
+      await database.batch(await landmarks.keep(block.header.height, bytes, async () => Uint8Array.of(1)))
+    const reopened = new Landmarks(database, 4)
+    await reopened.open()
+    expect([13, 27, HEAD].map((height) => reopened.atOrBefore(height))).to.deep.equal([0, 14, 28])
+  })
+})
