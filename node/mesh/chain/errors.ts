@@ -30,7 +30,7 @@ export const ERRORS: ErrorTable = {
   E_SYNC_BUSY: unhealthy('The peer has reached its limit of concurrent epoch transfers.'),
   E_SYNC_REPLACED: failed('A newer stream from the same follower replaced this one.'),
   E_SYNC_PROTOCOL: invalid('A request for epochs, or its response, violates the protocol.'),
-  E_SYNC_PRUNED: refused('The peer has pruned the epoch; nodes that keep all epochs still have it.', 404),
+  E_SYNC_PRUNED: refused('The peer has pruned the epoch, or this node has no reason to trust a later one.', 404),
   E_SYNC_RECOVERED: refused('The chain was recovered at that height; recoveries are fetched with a separate protocol.'),
   E_SYNC_UNKNOWN: refused('The peer does not store the state after this epoch.', 404),
   E_SYNC_STALLED: late('A peer that requested epochs stopped reading them and timed out.'),

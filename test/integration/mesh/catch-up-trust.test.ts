@@ -9,7 +9,7 @@ import { Navigator, type NavigatorInit, type Skip } from '../../../node/mesh/cha
 import { ChainTrust } from '../../../node/mesh/chain/catch-up/trust.ts'
 import { ChainCounters } from '../../../node/mesh/chain/counters.ts'
 import { EpochReader, type EpochReaderInit } from '../../../node/mesh/chain/epoch-reader.ts'
-import { EpochRecord } from '../../../node/mesh/chain/epoch-record.ts'
+import { EpochRecord, type EpochRecordInit } from '../../../node/mesh/chain/epoch-record.ts'
 import { Landmarks } from '../../../node/mesh/chain/landmarks.ts'
 import { syncClient } from '../../../node/mesh/chain/sync.ts'
 import { createServing } from '../../../node/mesh/chain/wire.ts'
@@ -65,7 +65,7 @@ describe('whom a node believes when it catches up', () => {
   const at = (height: number): Checkpoint => ({ height, cid: mesh.finals[height - 1]!.block.value })
 
   async function recordOf(of: TestMesh, height: number, keep: number): Promise<EpochRecord> {
-    const record = await EpochRecord.open({
+    const init: EpochRecordInit = {
       directory: join(directory.root, String(ends.length)),
       genesis: of.founding,
       meshId: cidText(of.mesh),
@@ -78,10 +78,14 @@ describe('whom a node believes when it catches up', () => {
       fetchReports: async () => [],
       onFatal: (error) => expect.fail(error.message),
       log: log.forComponent('kairos:test'),
-    })
-    ends.push(() => record.close())
+    }
+    const filled = await EpochRecord.open(init)
     for (const { bytes, block, certificate } of of.finals.slice(0, height))
-      await record.application.commit({ value: block.value, bytes }, certificate)
+      await filled.application.commit({ value: block.value, bytes }, certificate)
+    // The cache of an open store still holds epochs that are pruned.
+    await filled.close()
+    const record = await EpochRecord.open(init)
+    ends.push(() => record.close())
     return record
   }
 
@@ -189,7 +193,12 @@ describe('whom a node believes when it catches up', () => {
     const alone = { ...late, self: { key: new TestNode('beta', 'beta').key, cell: 'beta' } }
     const { navigator, record } = await meet(28, peers.whole, alone)
     const trust = (now: number, ...fellows: Libp2p[]) =>
-      new ChainTrust({ record, client: syncClient(self), now: () => now, fellows: () => fellows.map((one) => one.peerId) })
+      new ChainTrust({
+        record,
+        client: syncClient(self),
+        now: () => now,
+        fellows: () => fellows.map((one) => one.peerId),
+      })
     await navigator.beforeReplay()
     await trust(LATE).compare(at(28))
     expect([await trust(SOON).confidence(), await trust(SOON).checkpoint()]).to.deep.equal(['unconfirmed', undefined])
@@ -203,7 +212,13 @@ describe('whom a node believes when it catches up', () => {
   it('brings an absent browser up to date through its own cell alone', async () => {
     Object.assign(globalThis, { self: globalThis })
     ends.push(() => Reflect.deleteProperty(globalThis, 'self'))
-    for (const [peer, isOfCell] of [peers.pruned, peers.whole].flatMap((one) => [[one, true], [one, false]] as const)) {
+    for (const [peer, isOfCell] of [peers.pruned, peers.whole].flatMap(
+      (one) =>
+        [
+          [one, true],
+          [one, false],
+        ] as const,
+    )) {
       const epochs = new Epochs({
         libp2p: self,
         meshId: cidText(mesh.mesh),
