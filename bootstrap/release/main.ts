@@ -72,6 +72,11 @@ async function release({
     throw invalid(
       `the root has expired; make the next one with \`npm run release -- root --previous ${keys} --keys NEW\``,
     )
+  if (signers.root.isExpired(inSeconds(expires)))
+    console.error(
+      `The root expires at ${signers.root.expires}, and nodes refuse this release from then on. ` +
+        `Make the next root with \`npm run release -- root --previous ${shellWord(keys)} --keys NEW\`.`,
+    )
   const scratch = await mkdtemp(join(tmpdir(), 'kairos-release-'))
   try {
     const archive = join(scratch, PROGRAM_TARGET)

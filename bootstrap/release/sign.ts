@@ -9,7 +9,7 @@ import {
   type KeyObject,
 } from 'node:crypto'
 import { createReadStream, existsSync } from 'node:fs'
-import { copyFile, mkdir, readdir, readFile, stat, writeFile } from 'node:fs/promises'
+import { appendFile, copyFile, mkdir, readdir, readFile, stat, writeFile } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import { MetaFile, Metadata, Root, Signature, Snapshot, TargetFile, Targets, Timestamp } from '@tufjs/models'
 import { createWhole } from '../../node/base/cli/output.ts'
@@ -46,11 +46,19 @@ export async function makeRoot({ keys, signers, threshold, expires, previous }: 
   const text = signed(root, [...made, ...(earlier?.keys ?? [])])
   await createWhole(keys, async (place) => {
     await mkdir(place, { mode: 0o700 })
+    await hideFromGit(place)
     if (previous !== undefined) await copyRoots(previous, place)
     for (const name of ['root.json', `${version}.root.json`]) await writeFile(join(place, name), text)
     for (const [at, key] of made.entries())
       await writeFile(join(place, `key-${at + 1}.pem`), key.export({ type: 'pkcs8', format: 'pem' }), { mode: 0o600 })
   })
+}
+
+/** The rule lies beside the keys, so it holds in any repository, and also for `npm pack`. */
+async function hideFromGit(directory: string): Promise<void> {
+  const file = join(directory, '.gitignore')
+  const rules = existsSync(file) ? await readFile(file, 'utf8') : ''
+  if (!/^\*\.pem$/m.test(rules)) await appendFile(file, '\n# These are private keys.\n*.pem\n')
 }
 
 export interface Signers {
@@ -67,6 +75,8 @@ export async function openKeys(directory: string, role = 'targets'): Promise<Sig
       hint: `make it with \`npm run release -- root --keys ${directory}\``,
     })
   const { root } = readRoot(await readFile(file, 'utf8'))
+  // A directory of an earlier release lacks the rule. It may be on a medium that is read-only.
+  await hideFromGit(directory).catch(() => undefined)
   const { keyIDs, threshold } = root.roles[role]!
   const names = (await readdir(directory)).filter((name) => name.endsWith('.pem'))
   const found = await Promise.all(names.map(async (name) => createPrivateKey(await readFile(join(directory, name)))))

@@ -140,6 +140,16 @@ describe('a cell of three nodes that updates itself under writes', function () {
       expect(readdirSync(cell.stage.path(name, 'update/releases'))).to.have.members([good, cid])
   })
 
+  it('moves every member to a new root, although the release that brings it is not newer', async () => {
+    const next = await makeSigners(cell.stage.path('next'), signers.directory)
+    const { stderr } = await update('apply', await cell.add(await makeRelease(next, '91.0.0')))
+    expect(stderr).to.include('not newer').and.include('version 2 of the root')
+    for (const name of cell.names)
+      await cell.untilUpdate(name, 'it has the new root', ({ newestRoot }) => newestRoot?.version === 2)
+    const byOldKeys = await cell.stage.kairos('b', ['update', 'apply', await release('92.0.0', PROGRAMS.good)], LONG)
+    expect(byOldKeys.stderr).to.match(/E_UPDATE_RELEASE: .* too few/)
+  })
+
   it('has lost no acknowledged write, and has never run fewer than two nodes', async () => {
     await writers.stop()
     expect(writers.fewestRunning).to.equal(2)

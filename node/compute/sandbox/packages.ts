@@ -3,6 +3,7 @@ import { createRequire } from 'node:module'
 import { dirname, join, posix, relative, resolve, sep } from 'node:path'
 import type { build as esbuild, BuildFailure, BuildOptions, Plugin } from 'esbuild'
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { programFiles } from '../../base/host/optional-packages.ts'
 import type { Script } from './script.ts'
 
 /** One file's import of a package. `place` is the file and line for messages. */
@@ -27,7 +28,7 @@ const OPTIONS = {
 } satisfies BuildOptions
 
 function loadEsbuild(path: string, { place, specifier }: PackageImport): { build: typeof esbuild } {
-  for (const from of [resolve(path), import.meta.url]) {
+  for (const from of [resolve(path), ...programFiles()]) {
     try {
       return createRequire(from)('esbuild')
     } catch (error) {

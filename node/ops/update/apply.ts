@@ -7,11 +7,12 @@ import { updateSet } from './commands.ts'
 import type { Driver } from './driver.ts'
 import { begin, type Terms } from './rollout.ts'
 import { refusal } from './refusal.ts'
+import { shareRoot } from './rotation.ts'
 import { membersWhere } from './standing.ts'
 import { isOlder } from './versions.ts'
-import type { View } from './view.ts'
+import type { Release, View } from './view.ts'
 
-/** Members that were away, and other operators, can fetch a release for this long. */
+/** Members that were away, and other operators, can fetch a release until it expires, and at least this long. */
 const PINNED_MS = 30 * 86_400_000
 
 export interface Updates {
@@ -45,22 +46,54 @@ export async function applyRelease(updates: Updates, request: ApplyRequest, sign
   const terms = { ...given, allowPause: given.allowPause || view.members.length === 1 }
   if (!terms.allowPause) await refusePause(node, view, signal)
   const cid = (await node.content.resolve(path, signal)).toV1().toString()
-  const version = await driver.stage(cid, view, signal, (signed) => {
-    const { running } = driver
-    onVersion?.(signed)
-    if (isOlder(signed, running.version)) throw refusal(`${signed} is older than ${running.version}, which runs`)
-    // The release that runs here can be applied again, for members that lack it.
-    if (!isOlder(running.version, signed) && cid !== running.cid && cid !== view.confirmed?.cid)
-      throw refusal(`it is not newer than ${running.version}, which runs`)
-    begin(view, { cid, version: signed }, terms)
-  })
+  const release = await stageNewer(updates, { cid, view, terms, onVersion }, signal)
   if (node.cellState !== undefined) {
     const period = beginPeriod(node.clock)
-    const claim = { by: 'update', name: `kairos ${version}`, expires: period.start + PINNED_MS, period }
+    const expires = Math.max(release.expiresMs, period.start + PINNED_MS)
+    const claim = { by: 'update', name: `kairos ${release.version}`, expires, period }
     await claimUntil({ cell: node.cellState, self: node.membership.self.peerId }, [cid], claim)
   }
   if ((await isStillDue?.()) === false) return
-  await board.change((latest) => (isWanted(latest) ? begin(latest, { cid, version }, terms) : {}))
+  await board.change((latest) => (isWanted(latest) ? begin(latest, release, terms) : {}))
+}
+
+async function stageNewer(
+  updates: Updates,
+  { cid, view, terms, onVersion }: { cid: string; view: View; terms: Terms; onVersion: ApplyRequest['onVersion'] },
+  signal: AbortSignal,
+): Promise<Release & { expiresMs: number }> {
+  const { node, driver } = updates
+  const { running, trust } = driver
+  const lacking = await membersWhere(
+    node,
+    view.members,
+    (one) => !!one && isOlder(one.version, running.version),
+    signal,
+  )
+  // The version that runs here can be applied again for members that lack it, also with new signatures.
+  const mayRepeat = cid === running.cid || cid === view.confirmed?.cid || lacking.length > 0
+  const before = ((await trust.newest()) ?? trust.own)?.version ?? 0
+  let expiresMs = 0
+  try {
+    const version = await driver.stage(cid, view, signal, (signed, expires) => {
+      expiresMs = expires
+      onVersion?.(signed)
+      if (isOlder(signed, running.version)) throw refusal(`${signed} is older than ${running.version}, which runs`)
+      if (!isOlder(running.version, signed) && !mayRepeat)
+        throw refusal(`it is not newer than ${running.version}, which runs`)
+      begin(view, { cid, version: signed }, terms)
+    })
+    return { cid, version, expiresMs }
+  } catch (error) {
+    const { version = 0 } = (await trust.newest()) ?? {}
+    if (version <= before || !(error instanceof CodedError)) throw error
+    throw new CodedError(error.code, error.message, {
+      hint: `nothing was installed, but version ${version} of the root is trusted from now on, and replaced keys are refused`,
+      cause: error,
+    })
+  } finally {
+    await shareRoot(updates, cid, signal)
+  }
 }
 
 /** A member that does not answer now halts the rollout later, if it has no root. */

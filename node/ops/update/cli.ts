@@ -18,6 +18,7 @@ import {
   type UpdateDocument,
 } from './routes.ts'
 import { stepText, updateText } from './text.ts'
+import { RESTART_BY_HAND } from './view.ts'
 
 const LOOK_MS = 500
 /** The asked node restarts during the update, and then has a new token. */
@@ -55,14 +56,30 @@ export const register: Register = (program, io) => {
     .option(...DETACH)
     .action(async ({ detach }: { detach?: true }) => {
       const begun = await createClient(io).ask(rollBackUpdate)
-      const isOver = ({ rollout }: UpdateDocument): boolean => rollout?.state !== 'rolling back'
+      const isOver = ({ rollout }: UpdateDocument): boolean =>
+        rollout?.state !== 'rolling back' || waitingForPeople(rollout).length > 0
       const last = detach === true ? begun : await watch(io, begun, isOver, READY_WITHIN_S)
+      if (detach !== true) requireReturned(last)
       await io.document(last, (width) => updateText(last, width))
       const kept = last.rollout?.members.filter(({ step }) => step === 'done').map(({ name }) => name) ?? []
       if (kept.length > 0)
         io.note(printable(`not taken back, because the release was confirmed or installed before: ${kept.join(', ')}`))
     })
   examples(rollback, 'kairos update rollback')
+}
+
+/** @returns the members that are still on trial, if none of them can restart by itself */
+function waitingForPeople(rollout: UpdateDocument['rollout']): string[] {
+  const left = rollout?.members.filter(({ step }) => step === 'trying' || step === 'passed') ?? []
+  return left.every(({ note }) => note?.startsWith(RESTART_BY_HAND)) ? left.map(({ name }) => name) : []
+}
+
+function requireReturned({ rollout }: UpdateDocument): void {
+  const names = waitingForPeople(rollout).join(', ')
+  if (names !== '')
+    throw new CodedError('E_UPDATE_BY_HAND', `the release still runs on ${names}, where a start needs a passphrase`, {
+      hint: 'restart each of these nodes by hand, after `kairos stable --without NODE --wait`',
+    })
 }
 
 function registerTrust(update: Command, io: Io): void {

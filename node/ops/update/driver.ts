@@ -7,14 +7,14 @@ import { stable } from '../maintenance/index.ts'
 import type { Board } from './board.ts'
 import type { UpdateConfig } from './config.ts'
 import { Health } from './health.ts'
-import { changeLaunchState, failTrial, releasePath, type LaunchState } from './launch-state.ts'
+import { changeLaunchState, failTrial, readLaunchState, releasePath, type LaunchState } from './launch-state.ts'
 import { tellLauncher, thisProcess } from './launched.ts'
-import { obstacleOf, runHook, surroundingsOf } from './method.ts'
+import { needsPassphrase, obstacleOf, runHook, surroundingsOf } from './method.ts'
 import { confirm, hasTurn, nextAction, report, type Action, type Self } from './rollout.ts'
-import { Releases } from './stage.ts'
+import { Releases, type StageRequest } from './stage.ts'
 import type { Trust } from './trust.ts'
 import { isOlder } from './versions.ts'
-import type { Rollout, Step, View } from './view.ts'
+import { RESTART_BY_HAND, type Rollout, type Step, type View } from './view.ts'
 
 /** Waiting does not mend these, so they halt the rollout. */
 export const LASTING = /^E_UPDATE_(RELEASE|UNTRUSTED|BY_HAND|LAUNCH)$/
@@ -24,7 +24,7 @@ const NOTE_EVERY_MS = 10_000
 /** Carries out this node's part of a rollout. It writes `launch.json` before it restarts, and before it migrates. */
 export class Driver {
   readonly trust: Trust
-  readonly #releases: Releases
+  readonly releases: Releases
   readonly #node: NodeContext
   readonly #config: UpdateConfig
   readonly #board: Board
@@ -42,7 +42,7 @@ export class Driver {
     this.#log = node.log.forComponent('kairos:update')
     this.#health = new Health(node, config.settle_s, () => this.#turn())
     this.trust = trust
-    this.#releases = new Releases(node.paths.root)
+    this.releases = new Releases(node.paths.root)
   }
 
   get running(): { version: string; cid: string | null; isOnTrial: boolean } {
@@ -65,12 +65,12 @@ export class Driver {
   }
 
   /** Verifies and unpacks a release. @returns its version */
-  async stage(cid: string, view: View, signal: AbortSignal, accept: (version: string) => void): Promise<string> {
+  async stage(cid: string, view: View, signal: AbortSignal, accept: StageRequest['accept']): Promise<string> {
     const obstacle = await this.obstacle()
     if (obstacle !== undefined) throw obstacle
     const read = (path: string) => this.#node.content.cat(`${cid}/${path}`, {}, signal)
     const anchor = await this.trust.require(view.root)
-    return this.#releases.stage({ cid, read, anchor, image: this.#config.image, accept, signal })
+    return this.releases.stage({ cid, read, anchor, image: this.#config.image, accept, now: this.#node.clock.latest(), signal })
   }
 
   /** Does what is due. @returns whether more may be due although the agreed state stays the same */
@@ -159,6 +159,7 @@ export class Driver {
   }
 
   async #return(view: View, signal: AbortSignal): Promise<void> {
+    if (await needsPassphrase(this.#node.paths)) return this.#returnByHand(view)
     if (!(await this.#takeLease(view, signal))) return
     const { hook } = this.#config
     this.#announce('going back from the release on trial', this.running.version)
@@ -167,6 +168,14 @@ export class Driver {
     else await runHook(hook, 'rollback')
     this.#isRestarting = true
     if (hook === undefined) this.#restart()
+  }
+
+  /** The key was sealed during the trial. This process stays on trial, and the next start runs the earlier program. */
+  async #returnByHand(view: View): Promise<void> {
+    const [{ root }, { hook }] = [this.#node.paths, this.#config]
+    if (hook === undefined && (await readLaunchState(root)).trial !== undefined)
+      await changeLaunchState(root, { trial: undefined })
+    await this.#note(view, hook === undefined ? RESTART_BY_HAND : `${RESTART_BY_HAND} with \`${hook} rollback\``)
   }
 
   async #keep(): Promise<void> {
@@ -197,7 +206,7 @@ export class Driver {
       const { current, trial } = this.#launch
       return [current?.cid, trial?.cid, rollout?.state === 'confirmed' ? undefined : rollout?.cid]
     }
-    await this.#releases
+    await this.releases
       .prune(kept)
       .catch((error: unknown) => this.#log.warn('an earlier release was not removed', { reason: messageOf(error) }))
   }

@@ -1,4 +1,5 @@
 import { resolvePaths, type Paths } from '../../base/config/paths.ts'
+import { setInstalledProgram } from '../../base/host/optional-packages.ts'
 import { LAUNCH_VARIABLE, thisProcess, type Launched } from './launched.ts'
 import { hasUpdates } from './places.ts'
 
@@ -17,6 +18,7 @@ export async function withUpdates(
   // The commands that this process starts must not take it for their own.
   delete process.env[LAUNCH_VARIABLE]
   thisProcess.launched = given === undefined ? undefined : (JSON.parse(given) as Launched)
+  setInstalledProgram(thisProcess.launched?.installed)
   const paths = findPaths(path)
   if (paths === undefined) return runHere()
   const launcher = () => import('./launcher.ts')

@@ -1,6 +1,7 @@
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { ScheduledTasks } from '../../base/host/scheduler.ts'
 import { tellLauncher } from './launched.ts'
+import { needsPassphrase } from './method.ts'
 
 const LOOK_MS = 500
 /** If the chain halts, no member is ready. They then go back this far apart, so that the cell keeps its quorum. */
@@ -50,6 +51,7 @@ export class Health {
     this.#readySince = isReady ? (this.#readySince ?? performance.now()) : undefined
     if (this.isSettled) this.#settledAt = performance.now()
     const isSpared = isCaughtUp && performance.now() - this.#settledAt < this.#turn() * APART_MS
-    if (this.isSettled || isSpared) tellLauncher('ready')
+    // The launcher would end an unready node, and nobody would be there to type the passphrase.
+    if (this.isSettled || isSpared || (await needsPassphrase(this.#node.paths))) tellLauncher('ready')
   }
 }

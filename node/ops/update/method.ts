@@ -29,7 +29,7 @@ export interface Surroundings {
 }
 
 /** Whether somebody must type a passphrase when the node starts. */
-async function needsPassphrase({ key }: Pick<Paths, 'key'>): Promise<boolean> {
+export async function needsPassphrase({ key }: Pick<Paths, 'key'>): Promise<boolean> {
   return (await sealOf(key))?.with === 'passphrase'
 }
 

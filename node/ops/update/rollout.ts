@@ -87,7 +87,11 @@ function confirmOrWait(view: View, now: number): Action {
 export function confirm(view: View, now: number): Changes {
   if (confirmOrWait(view, now) !== 'confirm') return {}
   const rollout = view.rollout!
-  return { rollout: { ...rollout, state: 'confirmed' }, confirmed: { cid: rollout.cid, version: rollout.version } }
+  return { rollout: { ...rollout, state: 'confirmed' }, confirmed: releaseOf(rollout) }
+}
+
+function releaseOf({ cid, version, expiresMs }: Release): Release {
+  return { cid, version, ...(expiresMs !== undefined && { expiresMs }) }
 }
 
 /** Begins a rollout. For the release of the present rollout, it changes the terms and lets failed members try again. */
@@ -98,7 +102,7 @@ export function begin(view: View, release: Release, terms: Terms): Changes {
       'E_UPDATE_RELEASE',
       `release ${release.version} is older than ${confirmed.version}, which was confirmed`,
     )
-  const running = { cid: release.cid, version: release.version, ...terms, generation, state: 'running', reason: null }
+  const running = { ...releaseOf(release), ...terms, generation, state: 'running', reason: null }
   const without = (keys: string[]) => Object.fromEntries(keys.slice(0, MAX_CLEARED).map((key) => [key, null]))
   const state = stateOf(view)
   if (rollout?.cid === release.cid && (state === 'running' || state === 'halted')) {

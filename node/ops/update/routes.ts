@@ -16,6 +16,10 @@ const updateDocument = z
       isOnTrial: z.boolean(),
     }),
     root: z.object({ digest: z.string(), version: count }).nullable().describe('This node’s root of trust'),
+    newestRoot: z
+      .object({ version: count, expires: isoTime })
+      .nullable()
+      .describe('That root, or the last one that has replaced it'),
     obstacle: z.string().nullable().describe('Why this node cannot update itself, and what to do instead'),
     image: z.string().nullable().describe('On an appliance, the system image that a release must hold'),
     follow: z.object({ resolution: z.string(), note: z.string().nullable() }).nullable(),
@@ -23,6 +27,7 @@ const updateDocument = z
       .object({
         cid: z.string(),
         version: z.string(),
+        expires: isoTime.nullable().describe('Until when the release can be installed'),
         state: z.enum(STATES),
         reason: z.string().nullable().describe('Why it has halted'),
         confirmsAt: isoTime.nullable().describe('Set while the cell waits for the end of a long trial'),

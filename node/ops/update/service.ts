@@ -10,14 +10,17 @@ import { openBoard } from './board.ts'
 import { updateSet } from './commands.ts'
 import type { UpdateConfig } from './config.ts'
 import { Driver } from './driver.ts'
+import { expiryFindings } from './expiry.ts'
 import { Follower } from './follow.ts'
 import { failTrial, readLaunchState, type LaunchState } from './launch-state.ts'
 import { Loop } from './loop.ts'
 import { confirmsAt, rollBack, stateOf, STATES } from './rollout.ts'
+import { followRoot } from './rotation.ts'
 import { applyUpdate, rollBackUpdate, showUpdate, trustRoot, type UpdateDocument } from './routes.ts'
 import { membersWhere, type Standing } from './standing.ts'
 import { Trust } from './trust.ts'
 import { isOlder } from './versions.ts'
+import { RESTART_BY_HAND } from './view.ts'
 
 const STEP_MS = 1000
 const FOLLOW_MS = 5000
@@ -35,7 +38,11 @@ export async function create(node: NodeContext, config: UpdateConfig): Promise<R
     log.debug('a step of the update is tried again', { reason: messageOf(error) })
   const driving = new Loop((signal) => driver.step(signal), STEP_MS, onError)
   // Outside a cell's consensus, nothing else tells the driver that the follower has begun a rollout.
-  const loops = [driving, new Loop((signal) => follower.step(signal).finally(driving.wake), FOLLOW_MS, onError)]
+  const loops = [
+    driving,
+    new Loop((signal) => follower.step(signal).finally(driving.wake), FOLLOW_MS, onError),
+    new Loop((signal) => followRoot(updates, signal).then(() => false), FOLLOW_MS, onError),
+  ]
   const wake = (): void => loops.forEach((loop) => loop.wake())
   const subscriptions: (() => void)[] = []
   addMetrics(updates)
@@ -67,7 +74,10 @@ export async function create(node: NodeContext, config: UpdateConfig): Promise<R
         { label: 'update', text: `${rollout.version} ${stateOf(board.view())}, on ${passed} of ${members.length}` },
       ]
     },
-    checks: async () => checksOf(updates, follower),
+    checks: async () => [
+      ...checksOf(updates, follower),
+      ...expiryFindings(board.view(), await driver.trust.newest(), driver.running.version, node.clock.latest()),
+    ],
   }
 }
 
@@ -101,13 +111,13 @@ async function trust({ node, board, driver }: Updates, call: Call<{ root: string
       hint: 'run the command on the node’s machine without --api, or set update.remote_trust there',
     })
   const { root, anchor } = (await import('./root.ts')).readRoot(call.params.root)
-  if (root.isExpired(new Date(node.clock.now())))
+  if (root.isExpired(new Date(node.clock.latest())))
     throw new CodedError('E_UPDATE_ROOT', `the root of trust expired at ${root.expires}`, {
       hint: 'ask whoever makes your releases for the current root.json',
     })
   await node.cellState?.requireKnown(updateSet.type)
   const { members } = await board.read()
-  await driver.trust.choose(anchor)
+  await driver.trust.choose(anchor, call.params.root)
   await board.change((view) => (view.root?.digest === anchor.digest ? {} : { root: anchor }))
   const lacksIt = (answer: Standing | undefined): boolean =>
     answer?.root !== anchor.digest && answer?.wouldAdopt !== true
@@ -122,6 +132,7 @@ async function documentOf(
   follower: Follower,
 ): Promise<UpdateDocument> {
   const obstacle = await driver.obstacle()
+  const newestRoot = (await driver.trust.newest()) ?? null
   const view = board.view()
   const [{ rollout, members }, root] = [view, driver.trust.own]
   const at = confirmsAt(view)
@@ -129,6 +140,7 @@ async function documentOf(
     revision: view.revision,
     running: driver.running,
     root: root === undefined ? null : { digest: root.digest, version: root.version },
+    newestRoot,
     obstacle: obstacle === undefined ? null : `${obstacle.message}: ${obstacle.hint}`,
     image: config.image ?? null,
     follow: config.follow === undefined ? null : { resolution: config.follow, note: follower.note },
@@ -138,6 +150,7 @@ async function documentOf(
         : {
             cid: rollout.cid,
             version: rollout.version,
+            expires: rollout.expiresMs === undefined ? null : new Date(rollout.expiresMs).toISOString(),
             state: stateOf(view)!,
             reason: rollout.reason,
             confirmsAt: at === undefined || at === 0 ? null : new Date(at).toISOString(),
@@ -146,8 +159,8 @@ async function documentOf(
   }
 }
 
-function checksOf({ board, driver }: Updates, follower: Follower): Finding[] {
-  const { root, rollout, confirmed } = board.view()
+function checksOf({ node, board, driver }: Updates, follower: Follower): Finding[] {
+  const { root, rollout, confirmed, members } = board.view()
   const [own, { version }] = [driver.trust.own, driver.running]
   const finding = (message: string, remedy: string, kind = warning): Finding[] => [kind('update', message, remedy)]
   if (rollout?.state === 'halted')
@@ -156,6 +169,9 @@ function checksOf({ board, driver }: Updates, follower: Follower): Finding[] {
       'run `kairos update rollback`, or apply it again',
       bad,
     )
+  const { note } = members.find(({ peerId }) => peerId === node.membership.self.peerId) ?? {}
+  if (note?.startsWith(RESTART_BY_HAND) === true)
+    return finding(`this node still runs ${version}: ${note}`, 'restart the node by hand')
   if (root !== undefined && own?.digest !== root.digest)
     return finding(
       'this node lacks the root of trust that was chosen last in its cell',

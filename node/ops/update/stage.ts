@@ -6,13 +6,14 @@ import { createGunzip } from 'node:zlib'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../protocols/shared/semaphore.ts'
 import { humanSize } from '../../base/cli/text.ts'
-import { ensureDirectory, syncDirectory, writeFileDurable } from '../../base/storage/files.ts'
+import { ensureDirectory, syncDirectory } from '../../base/storage/files.ts'
 import { storageError } from '../../base/storage/storage-error.ts'
 import { extractTar } from '../../files/content/index.ts'
+import { KeptMetadata } from './kept-metadata.ts'
 import { PROGRAM_BIN, releasePath } from './launch-state.ts'
 import { updatePath } from './places.ts'
 import { refusal } from './refusal.ts'
-import type { ReadRelease, Verified } from './verify.ts'
+import type { ReadRelease, Verified, VerifyInit } from './verify.ts'
 import type { Anchor } from './view.ts'
 
 /** The target that holds the program with its libraries, for every system. */
@@ -31,8 +32,9 @@ export interface StageRequest {
   anchor: Anchor
   /** The target of an appliance; undefined for the program. */
   image: string | undefined
-  /** Throws to refuse the verified version, before anything is written. */
-  accept(version: string): void
+  /** Throws to refuse the verified version, before anything is unpacked. */
+  accept(version: string, expiresMs: number): void
+  now?: VerifyInit['now']
   signal: AbortSignal
 }
 
@@ -47,18 +49,39 @@ export class Releases {
 
   /** Verifies a release, and puts it beside the running one. @returns its version */
   stage(request: StageRequest): Promise<string> {
+    const { cid, read, image, anchor, now } = request
+    const place = releasePath(this.#root, cid)
+    // A release that is unpacked here has been compared before. A later one must not halt its rollout.
+    const init = { read, anchor, now, target: image ?? PROGRAM_TARGET, mayBeEarlier: existsSync(place) }
+    return this.#verify(init, async (verified, scratch) => {
+      request.accept(verified.version, verified.expiresMs)
+      if (!existsSync(place)) await this.#place(await unpack(verified, scratch, request), place)
+    })
+  }
+
+  /** Keeps the roots of a release that follow from the trusted one, also if it then throws. It installs nothing. */
+  async followRoots(read: ReadRelease, anchor: Anchor): Promise<void> {
+    await this.#verify({ read, anchor, target: PROGRAM_TARGET, mayBeEarlier: true }, async () => {})
+  }
+
+  /** Whatever TUF has verified is kept, even if the release is then refused. */
+  #verify(
+    init: Omit<VerifyInit, 'kept' | 'metadataDir'>,
+    use: (verified: Verified, scratch: string) => Promise<void>,
+  ): Promise<string> {
     return this.#turns.run(async () => {
-      const { cid, read, image, anchor } = request
-      const [scratch, place] = [updatePath(this.#root, 'incoming'), releasePath(this.#root, cid)]
-      const rootFile = updatePath(this.#root, `root-${anchor.digest.slice(0, 16)}.json`)
+      const scratch = updatePath(this.#root, 'incoming')
+      const [kept, metadataDir] = [new KeptMetadata(this.#root, init.anchor), join(scratch, 'metadata')]
       try {
         await rm(scratch, { recursive: true, force: true })
         await ensureDirectory(scratch)
+        await mkdir(metadataDir)
         const { verifyRelease } = await import('./verify.ts')
-        const verified = await verifyRelease({ read, anchor, rootFile, scratch, target: image ?? PROGRAM_TARGET })
-        request.accept(verified.version)
-        if (!existsSync(place)) await this.#place(await unpack(verified, scratch, request), place)
-        await writeFileDurable(rootFile, verified.root)
+        const verified = await verifyRelease({ ...init, kept, metadataDir }).finally(() =>
+          kept.advance(metadataDir, init.mayBeEarlier),
+        )
+        await use(verified, scratch)
+        await kept.keep(metadataDir, init.mayBeEarlier)
         return verified.version
       } catch (error) {
         throw (error as NodeJS.ErrnoException).syscall === undefined ? error : storageError(error, scratch)

@@ -27,7 +27,7 @@ function applianceAdvice(image: string): string {
 }
 
 export function updateText(
-  { running, root, obstacle, image, follow, rollout }: UpdateDocument,
+  { running, root, newestRoot, obstacle, image, follow, rollout }: UpdateDocument,
   width: number | undefined,
 ): string {
   const source = running.cid === null ? 'as installed' : running.cid
@@ -40,10 +40,12 @@ export function updateText(
         : `${root.digest}, version ${root.version}`,
     ],
   ]
+  if (newestRoot) pairs.push(['keys', `those of version ${newestRoot.version}, until ${newestRoot.expires}`])
   if (obstacle !== null) pairs.push(['by hand', obstacle])
   else if (image !== null) pairs.push(['appliance', applianceAdvice(image)])
   if (follow !== null) pairs.push(['follows', `${follow.resolution}${follow.note === null ? '' : `: ${follow.note}`}`])
   if (rollout !== null) pairs.push(['update', `${rollout.version} ${rollout.state}, ${rollout.cid}`])
+  if (rollout?.expires != null) pairs.push(['expires', rollout.expires])
   if (rollout?.state === 'halted') pairs.push(['halted at', rollout.reason ?? ''])
   if (rollout?.confirmsAt != null) pairs.push(['confirms', rollout.confirmsAt])
   const head = list(

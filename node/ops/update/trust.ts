@@ -1,6 +1,7 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { UpdateConfig } from './config.ts'
 import { readJson, writeJson } from './json-file.ts'
+import { KeptMetadata, type Edition } from './kept-metadata.ts'
 import { updatePath } from './places.ts'
 import { anchor, type Anchor } from './view.ts'
 
@@ -11,10 +12,12 @@ import { anchor, type Anchor } from './view.ts'
 export class Trust {
   /** The API may set the root, and the node adopts the first root of its cell. */
   readonly isRemote: boolean
+  readonly #root: string
   readonly #file: string
   #own: Anchor | undefined
 
   private constructor(root: string, { remote_trust, hook }: UpdateConfig) {
+    this.#root = root
     this.#file = updatePath(root, 'trust.json')
     // An appliance has no login by default, and its firmware verifies every system as well.
     this.isRemote = remote_trust ?? hook !== undefined
@@ -34,9 +37,16 @@ export class Trust {
     return this.isRemote && this.#own === undefined
   }
 
-  async choose(chosen: Anchor): Promise<void> {
+  /** The chosen root, or the one that has replaced it. A root that was adopted is unknown until its first release. */
+  async newest(): Promise<Edition | undefined> {
+    return this.#own && new KeptMetadata(this.#root, this.#own).edition('root')
+  }
+
+  /** @param text - the root itself */
+  async choose(chosen: Anchor, text?: string): Promise<void> {
     await writeJson(this.#file, chosen)
     this.#own = chosen
+    if (text !== undefined) await new KeptMetadata(this.#root, chosen).begin(text)
   }
 
   /**

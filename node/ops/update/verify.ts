@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto'
-import { copyFile, mkdir, readFile, writeFile } from 'node:fs/promises'
+import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Updater, type Fetcher, type TargetFile } from 'tuf-js'
 import { DownloadHTTPError } from 'tuf-js/dist/error.js'
 import { codeOf, messageOf } from '../../../protocols/shared/errors.ts'
-import { isMissing } from '../../base/storage/storage-error.ts'
+import { editionOf, type KeptMetadata } from './kept-metadata.ts'
 import { refusal } from './refusal.ts'
 import { readRoot } from './root.ts'
 import { VERSION } from './versions.ts'
@@ -13,6 +13,7 @@ import type { Anchor } from './view.ts'
 /** The library wants a URL. Its path is one in the release. */
 const METADATA_URL = 'release:/metadata'
 const MAX_ROOT_BYTES = 512_000
+const MAX_TIMESTAMP_BYTES = 16_384
 const NOT_IN_RELEASE = /^E_(PATH_NOT_FOUND|IS_DIRECTORY|NOT_UNIXFS|CONTENT_MALFORMED)$/
 
 /** Reads a file of a release, by its path below the release's CID. */
@@ -20,8 +21,8 @@ export type ReadRelease = (path: string) => AsyncIterable<Uint8Array>
 
 export interface Verified {
   version: string
-  /** The newest root, which the release may have replaced. */
-  root: Buffer
+  /** When the release can no longer be installed, in Unix milliseconds. */
+  expiresMs: number
   /** The signed size of the target in bytes. */
   length: number
   /** Yields the bytes of the target, and throws at their end if they are not those that were signed. */
@@ -31,25 +32,26 @@ export interface Verified {
 export interface VerifyInit {
   read: ReadRelease
   anchor: Anchor
-  /** The newest root that this node has accepted, if the file exists. */
-  rootFile: string
-  /** An empty directory. The metadata go here, so that a refused release changes nothing. */
-  scratch: string
+  kept: KeptMetadata
+  /** An empty directory. Each file of metadata is written there as soon as it is verified. */
+  metadataDir: string
+  /** The release may have been signed before the newest one that this node has seen. */
+  mayBeEarlier: boolean
   target: string
+  /** The library judges expiry by the machine's clock, which may be behind this time. */
+  now?: number | undefined
 }
 
 /** Verifies the metadata of a release with TUF. @throws {CodedError} E_UPDATE_RELEASE, or why the content cannot be read */
-export async function verifyRelease({ read, anchor, rootFile, scratch, target }: VerifyInit): Promise<Verified> {
-  const metadataDir = join(scratch, 'metadata')
+export async function verifyRelease(init: VerifyInit): Promise<Verified> {
+  const { read, anchor, kept, metadataDir, mayBeEarlier, target, now = 0 } = init
   const fetcher = new BlockFetcher(read)
-  await mkdir(metadataDir)
   const trusted = join(metadataDir, 'root.json')
   let info: TargetFile | undefined
   try {
-    await copyFile(rootFile, trusted).catch(async (error: unknown) => {
-      if (!isMissing(error)) throw error
-      await writeFile(trusted, await chosenRoot(fetcher, anchor))
-    })
+    if (!(await kept.lend('root', metadataDir))) await writeFile(trusted, await chosenRoot(fetcher, anchor))
+    if (!mayBeEarlier && !(await hasKeptVersion(read, kept)))
+      for (const role of ['timestamp', 'snapshot'] as const) await kept.lend(role, metadataDir)
     info = await new Updater({ metadataDir, metadataBaseUrl: METADATA_URL, fetcher }).getTargetInfo(target)
   } catch (error) {
     if (fetcher.failure !== undefined || (error as NodeJS.ErrnoException).syscall !== undefined)
@@ -59,9 +61,22 @@ export async function verifyRelease({ read, anchor, rootFile, scratch, target }:
   if (info === undefined) throw refusal(`it has no ${target}, which this node needs`)
   const { version } = info.custom
   if (typeof version !== 'string' || !VERSION.test(version)) throw refusal(`${target} has no valid version`)
-  const root = await readFile(trusted)
-  const prefix = readRoot(root.toString()).root.consistentSnapshot ? `${Object.values(info.hashes)[0]}.` : ''
-  return { version, root, length: info.length, content: () => checked(read(`targets/${prefix}${target}`), info) }
+  const { root } = readRoot(await readFile(trusted, 'utf8'))
+  const prefix = root.consistentSnapshot ? `${Object.values(info.hashes)[0]}.` : ''
+  const expiresMs = Date.parse(editionOf(await readFile(join(metadataDir, 'timestamp.json')))!.expires)
+  if (Math.min(expiresMs, Date.parse(root.expires)) <= now) throw refusal('it has expired, or its root has')
+  return { version, expiresMs, length: info.length, content: () => checked(read(`targets/${prefix}${target}`), info) }
+}
+
+/**
+ * Two releases that were signed in one second have one version. Neither is a rollback, but the library would take the
+ * kept metadata for those of both. A file that cannot be read is left to the library, which reads the roots first.
+ */
+async function hasKeptVersion(read: ReadRelease, kept: KeptMetadata): Promise<boolean> {
+  const known = await kept.edition('timestamp')
+  if (known === undefined) return false
+  const reading = new BlockFetcher(read).downloadBytes(`${METADATA_URL}/timestamp.json`, MAX_TIMESTAMP_BYTES)
+  return editionOf(await reading.catch(() => undefined))?.version === known.version
 }
 
 async function chosenRoot(fetcher: BlockFetcher, anchor: Anchor): Promise<Buffer> {
@@ -75,6 +90,8 @@ function reasonOf(error: unknown, missing: string | undefined): string {
   const message = messageOf(error).replace(/^Unable to load .*? error \w*Error: /, '')
   if (message === NOT_FOUND) return `it has no ${missing}`
   if (/is expired/.test(message)) return `it has expired (${message})`
+  if (/less than current version/.test(message))
+    return 'it is older than a release that this node has already verified, so it must be signed again'
   if (/was signed by/.test(message)) return `too few trusted keys have signed it, or it was altered (${message})`
   return /Expected (hash|length)|JSON/.test(message) ? `it was altered (${message})` : message
 }

@@ -2,8 +2,14 @@ import { z } from 'zod'
 import { REVISION } from './commands.ts'
 import { VERSION } from './versions.ts'
 
+const cid = z.string().regex(/^[a-z\d]{1,100}$/)
+const timeMs = z.number().min(0).max(8.64e15)
+
 // Members of two releases read each other's records, so unknown fields are kept.
-const release = z.looseObject({ cid: z.string().regex(/^[a-z\d]{1,100}$/), version: z.string().regex(VERSION) })
+const release = z.looseObject({ cid, version: z.string().regex(VERSION), expiresMs: timeMs.optional() })
+
+/** A root that has replaced the chosen one. The CID is that of a release's metadata. */
+const rotation = z.looseObject({ cid, version: z.int(), expiresMs: timeMs })
 
 /** Identifies a root of trust. Every release contains the root itself. */
 export const anchor = z.looseObject({ digest: z.string().regex(/^[\da-f]{64}$/), version: z.int().min(1) })
@@ -20,6 +26,9 @@ const rollout = release.extend({
   /** How long the cell waits with its confirmation after the last member has passed. */
   trialS: z.number(),
 })
+
+/** The note of a member that cannot go back by itself. */
+export const RESTART_BY_HAND = 'its key needs a passphrase, so it goes back when somebody restarts it'
 
 export const STEPS = ['fetching', 'staged', 'trying', 'passed', 'done', 'failed'] as const
 
@@ -42,6 +51,7 @@ export interface View {
   generation: number
   /** The root of trust that was chosen last on any member. */
   root: Anchor | undefined
+  rotation?: z.output<typeof rotation> | undefined
   rollout: Rollout | undefined
   /** The last release that was confirmed. It outlasts its rollout, for a member that was away at that moment. */
   confirmed: Release | undefined
@@ -78,6 +88,7 @@ export function viewOf(stored: Record<string, string | null>, members: readonly 
     revision: Number(stored[REVISION] ?? 0),
     generation,
     root: read('root', anchor),
+    rotation: read('rotation', rotation),
     rollout: current,
     confirmed: read('confirmed', release),
     members: members

@@ -1,10 +1,10 @@
 import { fork } from 'node:child_process'
 import { existsSync } from 'node:fs'
-import { createRequire } from 'node:module'
 import { extname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { shellWord } from '../../../base/cli/text.ts'
+import { enginePlaces } from '../../../base/host/optional-packages.ts'
 import { embedEach, tooLong, type Embedding, type Engine } from './engine.ts'
 import { forkOptions, whenLoaded } from './onnx-process.ts'
 
@@ -24,10 +24,7 @@ export type OnnxAnswer = Embedding | { tooMany: number }
 
 /** Looks in the node's directory, and then beside Kairos itself. @returns the `node_modules` that has both packages */
 export function findOnnx(root: string): string | undefined {
-  const places = [
-    join(root, 'engines/node_modules'),
-    ...(createRequire(import.meta.url).resolve.paths('onnxruntime-node') ?? []),
-  ]
+  const places = enginePlaces(root, 'onnxruntime-node')
   return places.find((place) => Object.keys(PACKAGES).every((name) => existsSync(join(place, name, 'package.json'))))
 }
 

@@ -1,9 +1,11 @@
+import { execFileSync } from 'node:child_process'
 import { createReadStream, existsSync } from 'node:fs'
 import { appendFile, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
+import { mock } from 'node:test'
 import { gzipSync } from 'node:zlib'
 import { expect } from 'chai'
 import { openKeys, signRelease, type Signers } from '../../../../bootstrap/release/sign.ts'
@@ -64,6 +66,10 @@ describe('the releases in a node’s directory', () => {
     )
   })
 
+  it('refuses a release that has expired by a later time than the machine shows', async () => {
+    expect(await refused(await makeRelease(signers, '1.2.0'), { now: inDays(2).getTime() })).to.include('has expired')
+  })
+
   it('refuses a release that too few keys have signed', async () => {
     const release = await makeRelease({ ...signers, keys: [signers.keys[0]!, signers.keys[0]!] }, '1.2.0')
     expect(await refused(release)).to.match(/^E_UPDATE_RELEASE.*too few.*1\/2 keys/)
@@ -105,6 +111,46 @@ describe('the releases in a node’s directory', () => {
     const next = await makeSigners(join(folder, 'next'), signers.directory)
     expect(await stage(await makeRelease(next, '1.2.0'))).to.equal('1.2.0')
     expect(await refused(await makeRelease(signers, '1.3.0'), { cid: 'two' })).to.match(/too few/)
+  })
+
+  for (const fault of ['is not newer', 'has expired', 'metadata/timestamp.json', 'targets/kairos.tar.gz'])
+    it(`keeps the new root of a release that ${fault.includes('/') ? `lacks ${fault}` : fault}`, async () => {
+      const next = await makeSigners(join(folder, 'next'), signers.directory)
+      const release = await makeRelease(next, '1.2.0', '', inDays(fault === 'has expired' ? -1 : 1))
+      await rm(join(release, fault), { force: true })
+      const accept = () => {
+        if (fault === 'is not newer') throw new CodedError('E_UPDATE_RELEASE', fault)
+      }
+      expect(await stage(release, { accept }).catch((error) => error.code)).to.equal('E_UPDATE_RELEASE')
+      const trust = await Trust.open(join(folder, 'node'), section.parse({}))
+      await trust.choose(anchor, await readFile(join(signers.directory, 'root.json'), 'utf8'))
+      expect(await trust.newest()).to.include({ version: 2 })
+      expect(await refused(await makeRelease(signers, '1.3.0'))).to.match(/too few/)
+    })
+
+  it('refuses metadata older than those it has verified, until the keys are replaced', async () => {
+    const now = Date.now()
+    const signedAt = (seconds: number, version: string, by = signers) => {
+      const clock = mock.method(Date, 'now', () => now + seconds * 1000)
+      return makeRelease(by, version).finally(() => clock.mock.restore())
+    }
+    const first = await signedAt(0, '1.1.0')
+    await stage(first)
+    await stage(await signedAt(20, '1.2.0'), { cid: 'two' })
+    expect(await stage(await signedAt(20, '1.2.1'), { cid: 'same' })).to.equal('1.2.1')
+    expect(await stage(first), 'a release that is unpacked').to.equal('1.1.0')
+    expect(await refused(await signedAt(10, '1.3.0'), { cid: 'three' })).to.match(/must be signed again/)
+    const next = await makeSigners(join(folder, 'next'), signers.directory)
+    expect(await stage(await signedAt(10, '1.3.0', next), { cid: 'three' })).to.equal('1.3.0')
+  })
+
+  it('hides the private keys from git, also those that an earlier release made', async () => {
+    const git = (...args: string[]) => execFileSync('git', ['-C', folder, ...args], { encoding: 'utf8' })
+    git('init', '-q')
+    expect(git('add', '-An')).to.include('root.json').and.not.include('.pem')
+    await rm(join(signers.directory, '.gitignore'))
+    await openKeys(signers.directory)
+    expect(git('add', '-An')).to.not.include('.pem')
   })
 
   it('takes the root of its cell only if its owner allows that, and then only the first one', async () => {
