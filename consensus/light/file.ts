@@ -34,6 +34,8 @@ export interface ExportBytes {
   readonly state: Uint8Array | null
   /** One report with its Merkle path to a summary of the block. A file with it has version 2. */
   readonly report?: Uint8Array
+  /** The state before the first epoch of the path, which has its trusting period. A file with it has version 3. */
+  readonly firstState?: Uint8Array
 }
 
 export function encodeExport({
@@ -44,9 +46,20 @@ export function encodeExport({
   certificate,
   state,
   report,
+  firstState,
 }: ExportBytes): Uint8Array {
   const hops = path.map((hop) => [hop.header, hop.validators, hop.next, hop.certificate])
-  const fields = { v: 1, genesis, path: hops, epoch, validators, certificate, state, ...(report && { v: 2, report }) }
+  const fields = {
+    v: 1,
+    genesis,
+    path: hops,
+    epoch,
+    validators,
+    certificate,
+    state,
+    ...(report && { v: 2, report }),
+    ...(firstState && { v: 3, firstState }),
+  }
   const bytes = encode(new Map<string, Data>(Object.entries(fields)))
   if (path.length <= MAX_HOPS && bytes.length <= MAX_EXPORT_BYTES) return bytes
   throw new CodedError('E_LIGHT_EXPORT_TOO_LARGE', `the way to this epoch takes ${path.length} epochs`, {
@@ -58,13 +71,16 @@ export function encodeExport({
 export function decodeExport(bytes: Uint8Array): ExportBytes {
   const file = decodeWithin('the file', bytes, FILE)
   const hasReport = file instanceof Map && file.has('report')
-  const { v, genesis, path, epoch, validators, certificate, state, report } = fieldsOf(
+  const hasFirst = file instanceof Map && file.has('firstState')
+  const { v, genesis, path, epoch, validators, certificate, state, report, firstState } = fieldsOf(
     'the file',
     file,
     ...(['v', 'genesis', 'path', 'epoch', 'validators', 'certificate', 'state'] as const),
     ...(hasReport ? (['report'] as const) : []),
+    ...(hasFirst ? (['firstState'] as const) : []),
   )
-  if (v !== (hasReport ? 2 : 1)) throw malformed('the file is of a later version than this program reads')
+  if (v !== (hasFirst ? 3 : hasReport ? 2 : 1))
+    throw malformed('the file is of a later version than this program reads')
   return {
     genesis: bytesOf('the genesis', genesis),
     path: listOf('the path', path, MAX_HOPS).map(hopOf),
@@ -73,6 +89,7 @@ export function decodeExport(bytes: Uint8Array): ExportBytes {
     certificate: bytesOf('the certificate', certificate),
     state: state === null ? null : bytesOf('the state', state),
     ...(hasReport && { report: bytesOf('the report', report) }),
+    ...(hasFirst && { firstState: bytesOf('the first state', firstState) }),
   }
 }
 

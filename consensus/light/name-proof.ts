@@ -48,14 +48,8 @@ export function encodeNameProof({ cell, name, path, epoch }: NameProof): Uint8Ar
   return encode(new Map<string, Data>(Object.entries({ v: 1, cell, name, path, epoch })))
 }
 
-/**
- * Verifies what content a name of a cell stands for: more than half of the cell's members have signed the state that
- * contains the name, and the mesh's validators have signed an epoch with that attestation.
- *
- * @throws {CodedError} as `verifyExport`; E_LIGHT_PATH: the blocks prove nothing; E_LIGHT_NO_NAME: they prove that
- *   there is no such name
- */
-export function verifyName(bytes: Uint8Array, trust: ExportTrust): VerifiedName {
+/** @throws {CodedError} E_LIGHT_FILE */
+export function decodeNameProof(bytes: Uint8Array): NameProof {
   const file = fieldsOf(
     'the file',
     decodeWithin('the file', bytes, FILE),
@@ -64,7 +58,19 @@ export function verifyName(bytes: Uint8Array, trust: ExportTrust): VerifiedName 
   if (file.v !== 1) throw malformed('the file is of a later version than this program reads')
   const [cell, name] = [textOf('the cell', file.cell), textOf('the name', file.name)]
   const path = listOf('the path', file.path, MAX_PATH).map((block) => bytesOf('a block of the path', block))
-  const epoch = verifyExport(bytesOf('the epoch', file.epoch), trust)
+  return { cell, name, path, epoch: bytesOf('the epoch', file.epoch) }
+}
+
+/**
+ * Verifies what content a name of a cell stands for: more than half of the cell's members have signed the state that
+ * contains the name, and the mesh's validators have signed an epoch with that attestation.
+ *
+ * @throws {CodedError} as `verifyExport`; E_LIGHT_PATH: the blocks prove nothing; E_LIGHT_NO_NAME: they prove that
+ *   there is no such name
+ */
+export function verifyName(bytes: Uint8Array, trust: ExportTrust): VerifiedName {
+  const { cell, name, path, epoch: exported } = decodeNameProof(bytes)
+  const epoch = verifyExport(exported, trust)
   const { index, root } = attestedIn(epoch.content, cell)
   const versions = versionsIn(root, name, path)
   if (versions === undefined)

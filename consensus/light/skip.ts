@@ -118,12 +118,12 @@ export function requireFresh({ height, time }: Trusted, { trustingMs, now }: Tru
     'E_LIGHT_TRUST_EXPIRED',
     `${root} is ${age} old, and the validators of that time are trusted for ${limit}: whoever has their keys by now could have written another history`,
     {
-      hint: 'a checkpoint is needed: HEIGHT:CID of a recent epoch, from somebody you trust (--checkpoint), and a file that was exported from it',
+      hint: 'a checkpoint is needed, from somebody you trust: give --checkpoint with the HEIGHT:CID that was printed when the proof was made, or with a recent epoch that the file was exported from',
     },
   )
 }
 
-function requireOverlap(trusted: Trusted, height: number, { signers }: Signed): void {
+export function requireOverlap(trusted: Trusted, height: number, { signers }: Signed): void {
   const [known, whole] = [powerAmong(trusted.next.validators, signers), sum(trusted.next.validators)]
   if (known * 3 > whole) return
   throw new CodedError(

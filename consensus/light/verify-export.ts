@@ -19,6 +19,7 @@ import {
 } from './skip.ts'
 import { verifyStrict, type Verifier } from './strict.ts'
 import { cidText, type Checkpoint } from './text.ts'
+import { trustingMsIn } from './trusting-period.ts'
 import { encodeSet, readSet } from './wire.ts'
 
 /** What the reader knows already, and not from the file: the mesh, a checkpoint, or both. */
@@ -31,7 +32,10 @@ export interface ExportTrust {
   readonly recoveries?: readonly Checkpoint[] | undefined
   /** Unix ms */
   readonly now: number
-  /** The trusting period of the mesh's policy. The default is 14 days, as in a genesis. */
+  /**
+   * The trusting period, from an epoch that the reader already trusts. The default is that of the checkpoint if the file
+   * has the state that the checkpoint names, and otherwise 14 days, as in a genesis.
+   */
   readonly trustingMs?: number | undefined
   readonly verify?: Verifier | undefined
 }
@@ -67,19 +71,30 @@ export function verifyExport(bytes: Uint8Array, trust: ExportTrust): VerifiedExp
   if (trust.mesh === undefined && trust.checkpoint === undefined) throw untrusted(mesh)
   if (trust.mesh !== undefined && !equalBytes(mesh, trust.mesh)) throw foreign(mesh, trust.mesh)
   const genesis = readGenesis(content.genesis)
-  const policy = {
-    now: trust.now,
-    trustingMs: trust.trustingMs ?? DEFAULT_TRUSTING_MS,
-    verify: trust.verify ?? verifyStrict,
-  }
   const hops = content.path.map(readHop)
   const checkpoint = checkpointOf(trust, [...hops, target])
+  const policy = {
+    now: trust.now,
+    trustingMs: trust.trustingMs ?? periodAt(checkpoint, hops, content) ?? DEFAULT_TRUSTING_MS,
+    verify: trust.verify ?? verifyStrict,
+  }
   const walk = checkpoint === undefined ? fromGenesis : fromCheckpoint(checkpoint)
   const { signed, path, passed } = walk({ mesh, genesis, hops }, target, policy)
   const { cid, header } = target
   const kind = checkpoint === undefined ? 'genesis' : 'checkpoint'
   const recoveries = recoveriesOn([...passed, target], checkpoint)
   return { trust: kind, name: genesis.name, mesh, path, recoveries, cid, header, content, ...signed }
+}
+
+/** The file cannot choose the period: the reader's checkpoint names the header, and the header names the state. */
+function periodAt(
+  checkpoint: Checkpoint | undefined,
+  [first]: readonly Hop[],
+  { firstState }: ExportBytes,
+): number | undefined {
+  if (checkpoint === undefined || first === undefined || firstState === undefined) return undefined
+  const isNamed = equalBytes(first.cid, checkpoint.cid) && equalBytes(first.header.state, cidOf(firstState))
+  return isNamed ? trustingMsIn(firstState) : undefined
 }
 
 /** The reader's checkpoint, or a later recovery in the file that the reader accepts. */
@@ -138,7 +153,7 @@ function fromCheckpoint(checkpoint: Checkpoint) {
 
 type Hop = Target & { readonly next: ValidatorSet }
 
-function along(root: Trusted, hops: readonly Hop[], target: Target, policy: TrustPolicy): Walk {
+export function along(root: Trusted, hops: readonly Hop[], target: Target, policy: TrustPolicy): Walk {
   let trusted = root
   const path = [root.height]
   const recoveries = [...hops, target].map(({ header }) => header).filter(isRecovery)

@@ -4,8 +4,8 @@ import { expect } from 'chai'
 import { signRelease } from '../../bootstrap/release/sign.ts'
 import { changeLaunchState, readLaunchState, releasePath, type Trial } from '../../node/ops/update/launch-state.ts'
 import { BIN, startKairos } from '../helpers/kairos.ts'
-import { eventually, isRunning, Stage } from '../helpers/processes.ts'
-import { inDays, makeSigners } from '../helpers/update-releases.ts'
+import { eventually, isRunning, LONGEST_START_MS, Stage } from '../helpers/processes.ts'
+import { inDays, makeRelease, makeSigners } from '../helpers/update-releases.ts'
 
 const RELEASE = { cid: 'one', version: '90.0.0' }
 const TRIAL: Trial = { ...RELEASE, rollout: 1, readyWithinS: 600, starts: 0, formats: {}, isImage: false }
@@ -41,6 +41,32 @@ describe('the launcher', () => {
     return { ...running, pid: Number.parseInt(printed, 10) }
   }
   const apart = (...args: string[]) => stage.kairos('node', args, { bin: BIN })
+
+  it('does not restart a node whose key was sealed during the trial, which goes back at its next start', async function () {
+    this.timeout(3 * LONGEST_START_MS)
+    const [passphrase, backup] = [stage.path('passphrase'), stage.path('backup')]
+    const env = { KAIROS_UPDATE_METHOD: 'launcher', KAIROS_UPDATE_SETTLE_S: '0', KAIROS_PASSPHRASE_FILE: passphrase }
+    const did = (...args: string[]) => stage.did('node', args, { env, timeoutMs: LONGEST_START_MS })
+    await writeFile(passphrase, 'five words make a passphrase\n', { mode: 0o600 })
+    await did('init', '--profile', 'test')
+    const release = await makeRelease(await makeSigners(stage.path('keys')), '90.0.0', undefined, inDays(90))
+    const first = await stage.runApart('node', [], { env })
+    await did('update', 'trust', stage.path('keys/root.json'))
+    const cid = (await did('add', '-r', '-Q', release)).trim()
+    await did('update', 'apply', cid, '--trial', '1h')
+    const [, lastDay] = /^expires: +(\S+)T/m.exec(await did('update'))!
+    expect(await did('pin', 'ls', '--json'), 'the pin lasts as long as the release').to.include(lastDay)
+    await first.stop()
+    await did('key', 'export', '-o', backup)
+    await did('key', 'seal', '--passphrase', '--backup', backup)
+
+    const sealed = await stage.runApart('node', [], { env })
+    expect((await stage.kairos('node', ['update', 'rollback'])).stderr).to.include('E_UPDATE_BY_HAND')
+    expect(await did('update')).to.include('90.0.0 on trial')
+    await sealed.stop()
+    const back = await stage.runApart('node', [], { env })
+    await back.until('it is back', async () => /as installed.*rolled back/s.test(await did('update')))
+  })
 
   it('leaves no process beside a confirmed release, which also runs the other verbs', async () => {
     await install({ current: RELEASE })

@@ -98,6 +98,7 @@ export function fakeMesh(changes: Partial<MeshService> & { chain?: ChainSummary;
       for (let i = 0; i < Math.min(limit, 3); i++) yield { ...EPOCH_ROW, height: CHAIN.height - i }
     },
     epoch: async () => EPOCH,
+    cidAt: async () => undefined,
     exportEpoch: async () => new Uint8Array(),
     validators: async () => VALIDATORS,
     motions: async () => mesh.rows,

@@ -2,7 +2,8 @@
  * Verifies an epoch of a mesh's record, or what a name of a cell stands for, in Node or in a page, without a node and without asking anybody.
  *
  * `kairos epoch export HEIGHT -o FILE` writes an epoch with all that proves it. Whoever reads the file must know one
- * thing from elsewhere: the mesh's id (`kairos id`), or a recent epoch as a checkpoint.
+ * thing from elsewhere: the mesh's id (`kairos id`) while the mesh is young, or a checkpoint. The checkpoint that the command
+ * prints never expires. An earlier one lasts for the trusting period, which {@link trustingMsIn} reads from a verified epoch.
  *
  * ```ts
  * const epoch = verifyExport(bytes, { mesh: parseCid(meshId), now: Date.now() })
@@ -30,6 +31,7 @@ export {
 } from '../../../consensus/light/name-proof.ts'
 export type { VerifiedRecovery } from '../../../consensus/light/recovery.ts'
 export { DEFAULT_TRUSTING_MS } from '../../../consensus/light/skip.ts'
+export { trustingMsIn } from '../../../consensus/light/trusting-period.ts'
 export { verifyStrict, type Verifier } from '../../../consensus/light/strict.ts'
 export { cidText, parseCheckpoint, parseCid, type Checkpoint } from '../../../consensus/light/text.ts'
 export { verifyExport, type ExportTrust, type VerifiedExport } from '../../../consensus/light/verify-export.ts'

@@ -64,6 +64,10 @@ export async function startPins(
     return openPins(node, { content, database, pinsetIndex, counts: pinCounts })
   })
   if (cell === undefined) return pins
+  chain.useArchive(async function* (height) {
+    const { pinnedEpochs } = await import('../../files/pins/epochs/pinned-epochs.ts')
+    yield* pinnedEpochs({ index: pinsetIndex!, cell: cell.state, content }, height)
+  })
   await life.start('epoch content', async () => {
     const { EpochContent } = await import('../../files/pins/epochs/epoch-content.ts')
     const agreed = (await import('../../files/pins/epochs/epoch-pins.ts')).agreedPins(pinsetIndex!, cell.state)

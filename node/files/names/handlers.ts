@@ -60,8 +60,8 @@ function reading({ own, proofs, resolver, ipns, nameOf }: Names): Handler[] {
       const rows = versions.map(([cid, by, time]) => ({ cid, by, time: timeOf(time) }))
       return { name: plainName(name), versions: rows, names: namesOf(new Set(rows.map(({ by }) => by)), nameOf) }
     }),
-    serve(route.proveName, async function* ({ params: { name }, signal }) {
-      yield await proofs.file(...resolver.parts(name), signal)
+    serve(route.proveName, async function* ({ params: { name, from }, signal }) {
+      yield await proofs.file(...resolver.parts(name), signal, from)
     }),
     serve(route.exportNames, async function* ({ params, caller }) {
       for await (const row of own().export(params.stale)) if (mayAccess(caller, 'name.read', row.name)) yield row

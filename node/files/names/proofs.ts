@@ -9,7 +9,7 @@ import type { Operator } from '../../../consensus/chain/types.ts'
 import { MAX_PATH } from '../../../consensus/light/state-entry.ts'
 import { query } from '../../../protocols/query/index.ts'
 import { defineCodec } from '../../../protocols/shared/codec.ts'
-import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
+import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { peerOf } from '../../../protocols/shared/peer-of-key.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { AttestedStates } from './attested-states.ts'
@@ -21,6 +21,8 @@ const PATIENCE_MS = 5_000
 /** How long a proof waits for the chain to attest a change, and how often it looks. */
 const ATTESTED_MS = 15_000
 const LOOK_MS = 250
+/** This node has no epoch yet, none that attests the cell, or only one without the state before it. */
+const NOT_YET = /^E_(EPOCH_UNKNOWN|LIGHT_NO_NAME|LIGHT_FILE)$/
 /** The bytes of a proof per row. As base64 they fit with room to spare. */
 const PART_BYTES = 36_000
 /** A few blocks, each of a few KiB. */
@@ -90,18 +92,25 @@ export class NameProofs {
 
   /**
    * A file that proves to a stranger what a name stands for. For a name of the own cell that has just changed, this waits
-   * until the change is attested, since a proof of the version before would mislead.
+   * until the change is attested, since a proof of the version before would mislead. On a new node it also waits for
+   * the first epoch and the first attestation.
    *
    * @throws {CodedError} as `find`
    */
-  async file(cell: string, name: string, signal: AbortSignal): Promise<Uint8Array> {
+  async file(cell: string, name: string, signal: AbortSignal, from?: number): Promise<Uint8Array> {
     const own = cell === this.#node.membership.self.cell ? this.#own : undefined
     const changedAt = own?.changedAt ?? 0
     const until = performance.now() + ATTESTED_MS
     for (;;) {
-      const { index, versions, ...proof } = await this.#newest(cell, name, signal)
-      if (own === undefined || index >= changedAt || own.isCurrent(name, versions))
-        return versions === undefined ? refuseUnknown(cell, name) : encodeNameProof({ cell, name, ...proof })
+      const newest = await this.#newest(cell, name, signal, from).catch((error: unknown) => {
+        // A member that has just started does not have the state that was attested before.
+        const isEarly = NOT_YET.test(codeOf(error)) || (own !== undefined && codeOf(error) === 'E_NAME_UNPROVEN')
+        if (!isEarly) throw error
+        if (performance.now() > until) throw NOT_YET.test(codeOf(error)) ? unproven(cell, messageOf(error)) : error
+        this.#node.mesh.pace.wake()
+      })
+      if (newest && (own === undefined || newest.index >= changedAt || own.isCurrent(name, newest.versions)))
+        return newest.versions === undefined ? refuseUnknown(cell, name) : encodeNameProof({ cell, name, ...newest })
       if (performance.now() > until)
         throw new CodedError('E_NAME_UNPROVEN', `${name} has changed, and no epoch attests the change yet`, {
           hint: 'try again in a moment; `kairos status` tells whether the chain advances',
@@ -110,9 +119,9 @@ export class NameProofs {
     }
   }
 
-  async #newest(cell: string, name: string, signal: AbortSignal) {
+  async #newest(cell: string, name: string, signal: AbortSignal, from: number | undefined) {
     this.#operator(cell)
-    const epoch = await this.#node.mesh.exportEpoch('latest')
+    const epoch = await this.#node.mesh.exportEpoch('latest', from)
     const { root, index } = attestedIn(decodeExport(epoch), cell)
     return { epoch, index, ...(await this.#prove({ cell, name, root }, signal)) }
   }

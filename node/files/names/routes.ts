@@ -143,7 +143,16 @@ export const proveName = defineRoute({
   action: 'name.read',
   resources: ({ name }) => [plainName(name)],
   summary: 'Exports a proof of a name’s value, in any cell, that a third party can verify.',
-  params: z.strictObject({ name: askedName }),
+  params: z.strictObject({
+    name: askedName,
+    from: z
+      .number()
+      .int()
+      .min(1)
+      .max(Number.MAX_SAFE_INTEGER)
+      .exactOptional()
+      .describe('Height of the checkpoint at which the proof starts'),
+  }),
   answers: { bytes: [BYTES_TYPE] },
 })
 

@@ -1,19 +1,18 @@
 import type { Command } from 'commander'
-import { stat } from 'node:fs/promises'
+import { buffer } from 'node:stream/consumers'
 import { recoveryText } from '../../../consensus/light/recovery.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { exportEpoch, listEpochs, showEpoch } from './routes.ts'
 import type { EpochRow } from './schemas.ts'
 import { createClient, type Client } from '../../base/cli/client.ts'
 import { epochsText, epochText, resolutionPairs } from './text.ts'
-import { readInput } from '../../base/cli/input.ts'
-import { STDOUT, writeOutput } from '../../base/cli/output.ts'
+import { STDOUT } from '../../base/cli/output.ts'
 import { usualCid } from '../../../protocols/shared/content-path.ts'
 import { widthOf, type Io } from '../../base/cli/io.ts'
 import { countArgument, defaultVerb, examples, longFlag, type Register } from '../../base/cli/program.ts'
 import type { VerifiedEpoch } from './epoch-file.ts'
 import { list, printable } from '../../base/cli/text.ts'
-import { textOf } from '../../base/storage/text-file.ts'
+import { nodeWordPairs, readBounded, trustFlags, type NodeWord, type TrustFlags } from './proofs/flags.ts'
 
 const MAX_LISTED = 1000
 /** A CID prefix needs ten characters, because all epoch CIDs share the first seven. */
@@ -79,8 +78,9 @@ function registerExport(epoch: Command, io: Io): void {
     .action(async (epoch: number | string, { from, report, output = STDOUT }: ExportFlags) => {
       const client = createClient(io)
       const height = (await heightOf(client, epoch)) ?? 'latest'
-      const chunks = client.bytes(exportEpoch, { height, from, report })
-      if (await writeOutput(io, output, chunks)) await io.document({ height, output }, () => `saved to ${output}`)
+      const file = await buffer(client.bytes(exportEpoch, { height, from, report }))
+      const { saveProof } = await import('./proofs/announce.ts')
+      await saveProof(io, { file, output, verb: ['epoch', 'verify'] }, { height, output }, `saved to ${output}`)
     })
   examples(command, 'kairos epoch export 7 -o epoch-7.kairos', 'kairos epoch export latest | wc -c')
 }
@@ -104,11 +104,6 @@ async function heightOf(client: Client, epoch: number | string | undefined): Pro
   })
 }
 
-export interface TrustFlags {
-  readonly genesis?: string
-  readonly checkpoint?: string
-}
-
 const MESH = 'bafyreibktxmqsilj77dmhxsyuwoipknvlebezzrgwysixtpkpa3qyj2vtq'
 
 /** Registers `epoch verify FILE`, which works without a running node. */
@@ -118,13 +113,9 @@ function registerVerify(epoch: Command, io: Io): void {
     .description('verify the signatures of an exported epoch; no node is needed')
   trustFlags(command).action(async (file: string, flags: TrustFlags) => {
     const { verifyEpochFile } = await import('./epoch-file.ts')
-    const verified = verifyEpochFile(
-      await readBounded(file, 'give a file that `kairos epoch export` wrote', io.signal),
-      {
-        ...(await trustOf(io, flags)),
-        now: Date.now(),
-      },
-    )
+    const { verifyTrusting } = await import('./proofs/verify.ts')
+    const bytes = await readBounded(file, 'give a file that `kairos epoch export` wrote', io.signal)
+    const verified = await verifyTrusting(io, flags, { file: bytes }, (trust) => verifyEpochFile(bytes, trust))
     await io.document(verified, (width) => verifiedText(verified, width))
   })
   examples(
@@ -135,63 +126,14 @@ function registerVerify(epoch: Command, io: Io): void {
   )
 }
 
-export function trustFlags(command: Command): Command {
-  return command
-    .option('--genesis <file>', 'the genesis file or id of the mesh; by default that of the local node')
-    .option('--checkpoint <height:cid>', 'a recent epoch from a source that you trust; verification starts there')
-}
-
-/** Returns the root of trust from the flags. The default is the mesh of the local node. */
-export async function trustOf(io: Io, { genesis, checkpoint }: TrustFlags) {
-  const { parseCheckpoint, parseCid } = await import('../../../consensus/light/index.ts')
-  const { meshIdOf, parseGenesis } = await import('../../../protocols/admission/index.ts')
-  if (genesis !== undefined) {
-    const text = async () =>
-      textOf(await readBounded(genesis, 'name the genesis of the mesh, or give its id', io.signal), genesis)
-    const mesh = parseCid(usualCid(genesis)) ?? parseCid(meshIdOf(parseGenesis(await text())))
-    return { mesh, checkpoint: checkpoint === undefined ? undefined : parseCheckpoint(usualPoint(checkpoint)) }
-  }
-  if (checkpoint !== undefined) return { mesh: undefined, checkpoint: parseCheckpoint(usualPoint(checkpoint)) }
-  const { readMembership } = await import('../membership/index.ts')
-  const { resolvePaths } = await import('../../base/config/paths.ts')
-  const own = await readMembership(resolvePaths({ path: io.flags.path, env: io.env }))
-  const { acceptedRecoveries } = await import('./recovery/accepted.ts')
-  const recoveries = own && (await acceptedRecoveries(io))
-  return { mesh: own && parseCid(meshIdOf(own.genesis)), checkpoint: undefined, recoveries }
-}
-
-/** Normalises the CID in `HEIGHT:CID`. */
-function usualPoint(checkpoint: string): string {
-  const [height = '', cid] = checkpoint.split(':')
-  return cid === undefined ? checkpoint : `${height}:${usualCid(cid)}`
-}
-
-/** Reads a file or a pipe. It stops one byte past the limit, which is enough to refuse the input. */
-export async function readBounded(
-  file: string,
-  hint: string,
-  signal: AbortSignal = new AbortController().signal,
-): Promise<Uint8Array> {
-  const { MAX_EXPORT_BYTES } = await import('../../../consensus/light/index.ts')
-  const found = await stat(file)
-  if (!found.isFile() && !found.isFIFO()) throw new CodedError('E_LIGHT_FILE', `${file} is no file`, { hint })
-  const chunks: Uint8Array[] = []
-  let size = 0
-  for await (const chunk of readInput(file, signal)) {
-    chunks.push(chunk)
-    size += chunk.byteLength
-    if (size > MAX_EXPORT_BYTES) break
-  }
-  return new Uint8Array(Buffer.concat(chunks, Math.min(size, MAX_EXPORT_BYTES + 1)))
-}
-
 /** Shows the root of trust, the path of the proof and the epoch. */
-function verifiedText(verified: VerifiedEpoch, width: number | undefined): string {
+function verifiedText(verified: VerifiedEpoch & { trustedNode: NodeWord | null }, width: number | undefined): string {
   const { trust, path, recomputed, epoch } = verified
   const facts = list(
     [
       ['valid', 'yes'],
       ['trusted', trustedText(verified)],
+      ...nodeWordPairs(verified.trustedNode),
       ['way', wayText(trust, path)],
       ...verified.recoveries.map((recovery): [string, string] => ['break', recoveryText(recovery)]),
       [

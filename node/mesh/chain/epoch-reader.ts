@@ -17,8 +17,10 @@ import { MAX_PROOF_BYTES } from '../../../protocols/sync/index.ts'
 import type { EpochDocument, EpochRow, ValidatorsDocument } from './schemas.ts'
 import { epochDocument, epochRow, validatorsDocument, type Naming } from './documents.ts'
 import type { EpochRecord } from './epoch-record.ts'
+import { archivedEpoch, type EpochArchive } from './proofs/archive.ts'
+import { withPeriod } from './proofs/period.ts'
 import type { WholeEpochs } from './thin-epochs.ts'
-import { STATE_EVERY, type ChainStore } from './chain.ts'
+import { STATE_EVERY, type ChainStore, type StoredEpoch } from './chain.ts'
 
 export interface EpochReaderInit {
   record: EpochRecord
@@ -29,6 +31,7 @@ export interface EpochReaderInit {
 
 /** Answers questions about epochs: rows, documents, exports. */
 export class EpochReader {
+  archive: EpochArchive | undefined
   readonly #init: EpochReaderInit
   /** The two newest states that this process has seen. */
   #states: [MeshState | undefined, MeshState]
@@ -91,17 +94,38 @@ export class EpochReader {
 
   /** @throws {CodedError} E_EPOCH_UNKNOWN, E_INVALID_INPUT, E_LIGHT_NOT_KEPT, E_LIGHT_EXPORT_TOO_LARGE */
   async export(height: number | 'latest', from?: number): Promise<Uint8Array> {
-    const { block } = await this.#final(height)
-    if (from !== undefined && from > block.header.height) throw backwards(from, block.header.height)
-    const chain = this.#exportChain(block.header.height)
-    if (from !== undefined) return buildExport(chain, block.header.height, from)
-    try {
-      return await buildExport(chain, block.header.height)
-    } catch (error) {
-      if (codeOf(error) !== 'E_LIGHT_NOT_KEPT') throw error
-      // The path from the genesis is pruned, so the verifier needs the oldest stored epoch as a checkpoint.
-      return buildExport(chain, block.header.height, this.#init.record.chain.head.oldest)
+    const final = await this.#final(height)
+    const target = final.block.header.height
+    if (from !== undefined && from > target) throw backwards(from, target)
+    const kept = this.#exportChain(target)
+    const { oldest } = this.#init.record.chain.head
+    const epoch: ExportChain['epoch'] = async (at) => {
+      if (at === target && at < oldest)
+        return { block: blockCodec.encode(final.block), certificate: certificateCodec.encode(final.certificate) }
+      return (await kept.epoch(at)) ?? (at === from ? this.#archived(at).catch(() => undefined) : undefined)
     }
+    const chain = { ...kept, epoch }
+    if (from !== undefined) return withPeriod(await buildExport(chain, target, from), chain, Date.now())
+    // Without a path from the genesis, the verifier needs the oldest stored epoch or this one as a checkpoint.
+    for (const start of [0, Math.min(oldest, target)]) {
+      try {
+        return await buildExport(chain, target, start)
+      } catch (error) {
+        if (!['E_LIGHT_NOT_KEPT', 'E_LIGHT_EXPORT_TOO_LARGE'].includes(codeOf(error))) throw error
+      }
+    }
+    return buildExport(chain, target, target)
+  }
+
+  /** Pins are left out, because only the store shows which epoch this node has followed. */
+  async cidAt(height: number): Promise<Uint8Array | undefined> {
+    return (await this.#init.record.chain.epoch(height))?.value
+  }
+
+  async #archived(height: number): Promise<StoredEpoch | undefined> {
+    const { chain, state } = this.#init.record
+    if (this.archive === undefined || height < 1 || height >= chain.head.oldest) return undefined
+    return archivedEpoch(this.archive, chain, state.mesh, height)
   }
 
   /**
@@ -142,6 +166,9 @@ export class EpochReader {
     const wanted = height === 'latest' ? record.state.height : height
     const final = await record.final(wanted)
     if (final !== undefined) return final
+    const pinned = await this.#archived(wanted)
+    if (pinned !== undefined)
+      return { block: blockCodec.decode(pinned.block), certificate: certificateCodec.decode(pinned.certificate) }
     const { oldest, height: last } = record.chain.head
     const recovered = record.chain.gaps.atOrAfter(wanted)
     if (

@@ -6,6 +6,7 @@ import { checkMesh, checkSigners } from './checks.ts'
 import { publishMeshEvents } from './events.ts'
 import { observeMesh } from './metrics.ts'
 import { keyOfMember } from './operations.ts'
+import { keepTrust, trustOfNode } from './proofs/node-trust.ts'
 import { checkRecovery } from './recovery/checks.ts'
 import * as route from './routes.ts'
 import { checkSites, registerSite, removeSite } from './sites.ts'
@@ -17,14 +18,21 @@ export function create(node: NodeContext): RunningFeature {
   observeMesh(node.metrics, node.mesh)
   publishMeshEvents(node.mesh, node.events)
   const stopRegistering = registerSite(node)
+  const stopKeeping = keepTrust(node)
   return {
-    stop: async () => stopRegistering(),
+    async stop() {
+      stopRegistering()
+      await stopKeeping()
+    },
     answers: { epochs: answerEpochs(mesh) },
     handlers: [
       serve(route.listEpochs, ({ params }) => mesh.epochs(params)),
       serve(route.showEpoch, ({ params }) => mesh.epoch(params.height)),
       serve(route.exportEpoch, async ({ params: { height, from, report } }) =>
         whole(await mesh.exportEpoch(height, from, report)),
+      ),
+      serve(route.showTrust, async ({ params: { height } }) =>
+        trustOfNode(node, height === undefined ? undefined : await node.mesh.cidAt(height)),
       ),
       serve(route.showValidators, () => mesh.validators()),
       serve(route.removeSignalSite, ({ params }) => removeSite(node, params.peer)),

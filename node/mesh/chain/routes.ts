@@ -110,3 +110,4 @@ export const voteOnMotion = defineRoute({
 })
 
 export { cancelRecovery, followRecovery, recoverChain, showRecovery } from './recovery/routes.ts'
+export { showTrust } from './proofs/routes.ts'

@@ -328,6 +328,12 @@ export class NodeMesh implements MeshService {
     this.#validating.look()
   }
 
+  /** Lets pruned epochs be shown and exported from their pins. */
+  useArchive(archive: EpochReader['archive']): void {
+    this.#reader.archive = archive
+  }
+
+  readonly cidAt: MeshService['cidAt'] = (height) => this.#reader.cidAt(height)
   readonly wholeEpoch: MeshService['wholeEpoch'] = (height) => this.#reader.whole(height)
 
   readonly summary = (): ChainSummary =>

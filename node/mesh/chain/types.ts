@@ -38,6 +38,8 @@ export interface MeshService extends Service, MeshOperations {
   readonly directSummaries: Pick<DirectSummaries, 'send' | 'listen'>
   /** Returns a final epoch with all its lists. @throws {CodedError} E_EPOCH_UNKNOWN, E_EPOCH_THIN */
   wholeEpoch(height: number): Promise<FinalEpoch>
+  /** Returns the CID of a final epoch; undefined if it is not kept. */
+  cidAt(height: number): Promise<Uint8Array | undefined>
   /** The number of newest epochs that are kept; 0 keeps all. */
   readonly keep: number
   /** The state after the last final epoch, or the genesis state before the first. */

@@ -1,12 +1,13 @@
 import { createHash } from 'node:crypto'
 import { stat } from 'node:fs/promises'
+import { buffer } from 'node:stream/consumers'
 import type { Command } from 'commander'
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import { readBounded, trustFlags, trustOf, type TrustFlags } from '../chain/index.ts'
+import { nodeWordPairs, readBounded, trustFlags, type NodeWord, type TrustFlags } from '../chain/index.ts'
 import { createClient } from '../../base/cli/client.ts'
 import { readSource } from '../../base/cli/input.ts'
 import type { Io } from '../../base/cli/io.ts'
-import { STDOUT, writeOutput } from '../../base/cli/output.ts'
+import { STDOUT } from '../../base/cli/output.ts'
 import { countArgument, examples } from '../../base/cli/program.ts'
 import { counted, list, printable } from '../../base/cli/text.ts'
 import { stampTime } from './routes.ts'
@@ -24,8 +25,10 @@ export function registerStamps(time: Command, io: Io): void {
     .action(async (file: string, flags: { output?: string; from?: number }) => {
       const { from, output = file === '-' ? STDOUT : `${file}${EXTENSION}` } = flags
       const sha256 = (await hashOf(io, file)).toString('hex')
-      if (await writeOutput(io, output, createClient(io).bytes(stampTime, { sha256, from })))
-        await io.document({ sha256, output }, () => `saved to ${printable(output)}`)
+      const proof = await proofOf(await buffer(createClient(io).bytes(stampTime, { sha256, from })))
+      const { saveProof } = await import('../chain/index.ts')
+      const made = { ...proof, output, verb: ['time', 'verify', file], isSignedApart: true as const }
+      await saveProof(io, made, { sha256, output }, `saved to ${printable(output)}`)
     })
   examples(stamp, 'kairos time stamp report.pdf -o report.stamp')
 
@@ -44,10 +47,16 @@ export function registerStamps(time: Command, io: Io): void {
       'give a proof that `kairos time stamp` wrote',
       io.signal,
     )
-    const verified = verifyStamp(proof, sha256, { ...(await trustOf(io, flags)), now: Date.now() })
+    const { verifyTrusting } = await import('../chain/index.ts')
+    const verified = await verifyTrusting(io, flags, await proofOf(proof), (trust) => verifyStamp(proof, sha256, trust))
     await io.document(verified, (width) => verifiedText(verified, width))
   })
   examples(verify, 'kairos time verify report.pdf report.stamp', 'kairos time verify report.pdf --genesis genesis.json')
+}
+
+async function proofOf(file: Uint8Array) {
+  const { decodeStamp } = await import('./stamp.ts')
+  return { file, epochIn: () => decodeStamp(file).epoch }
 }
 
 async function hashOf(io: Io, file: string): Promise<Buffer> {
@@ -60,7 +69,7 @@ async function hashOf(io: Io, file: string): Promise<Buffer> {
   return hash.digest()
 }
 
-function verifiedText(stamp: VerifiedStamp, width: number | undefined): string {
+function verifiedText(stamp: VerifiedStamp & { trustedNode: NodeWord | null }, width: number | undefined): string {
   const { existedBy, isUtc, sha256, mesh, signers, power, checkpoint } = stamp
   const signed = `${counted(signers.length, 'validator')} with ${Math.floor(100 * power)} % of the voting power`
   const facts: [string, string][] = [
@@ -68,6 +77,7 @@ function verifiedText(stamp: VerifiedStamp, width: number | undefined): string {
     ['signed by', signed],
     ['mesh', `“${printable(mesh.name)}” (${mesh.id})`],
     ['checkpoint', checkpoint],
+    ...nodeWordPairs(stamp.trustedNode),
   ]
   return `The file existed by ${existedBy} (${isUtc ? 'UTC' : 'mesh time; UTC is not vouched for'}).\n${list(facts, width)}`
 }

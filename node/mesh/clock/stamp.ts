@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { isOneHonest, isQuorum, powerOf, totalPower } from '../../../consensus/chain/validators.ts'
 import { equalBytes } from '../../../consensus/light/bytes.ts'
-import { cidText, MAX_EXPORT_BYTES, verifyExport, type ExportTrust } from '../../../consensus/light/index.ts'
+import { cidText, MAX_EXPORT_BYTES, verifyExport } from '../../../consensus/light/index.ts'
 import { readSet } from '../../../consensus/light/wire.ts'
 import { defineCodec } from '../../../protocols/shared/codec.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
@@ -9,6 +9,7 @@ import { bytes } from '../../../protocols/shared/fields.ts'
 import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
 import { verify, verifyBytes } from '../../../protocols/shared/signature.ts'
 import { signedTime, STAMP_DOMAIN, stampBody } from '../../../protocols/time/index.ts'
+import { formerSigners, type ProofTrust } from '../chain/index.ts'
 
 export const STAMP_FORMAT = 'kairos-time-stamp/1'
 const MAX_SIGNATURES = 1024
@@ -71,7 +72,7 @@ export function signedPower(signatures: readonly StampSignature[], validators: V
 }
 
 /** Verifies a stamp offline. @throws {CodedError} E_STAMP_FILE, E_STAMP_INVALID, or what `verifyExport` throws */
-export function verifyStamp(file: Uint8Array, sha256: Uint8Array, trust: ExportTrust): VerifiedStamp {
+export function verifyStamp(file: Uint8Array, sha256: Uint8Array, trust: ProofTrust): VerifiedStamp {
   const stamp = decodeStamp(file)
   const hex = Buffer.from(stamp.sha256).toString('hex')
   if (!equalBytes(stamp.sha256, sha256))
@@ -94,6 +95,9 @@ export function verifyStamp(file: Uint8Array, sha256: Uint8Array, trust: ExportT
         hint: 'the proof is damaged or forged',
       },
     )
+  // More than a third of the power can date a stamp back.
+  const former = stamp.signatures.filter(({ key }) => trust.isFormer?.(key))
+  if (isOneHonest(signedPower(former, validators), totalPower(validators))) throw formerSigners()
   return {
     sha256: hex,
     existedBy: new Date(found.time).toISOString(),

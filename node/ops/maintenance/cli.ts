@@ -1,13 +1,13 @@
+import { buffer } from 'node:stream/consumers'
 import { setTimeout as delay } from 'node:timers/promises'
 import { Option, type Command } from 'commander'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
-import { readBounded, trustFlags, trustOf, type TrustFlags } from '../../mesh/chain/index.ts'
+import { nodeWordPairs, readBounded, trustFlags, type TrustFlags } from '../../mesh/chain/index.ts'
 import { createClient } from '../../base/cli/client.ts'
 import type { Io } from '../../base/cli/io.ts'
-import { writeOutput } from '../../base/cli/output.ts'
 import { countArgument, defaultVerb, examples, type Register } from '../../base/cli/program.ts'
 import { withOrderlyEnd } from '../../base/cli/termination.ts'
-import { printable } from '../../base/cli/text.ts'
+import { list, printable } from '../../base/cli/text.ts'
 import { EXIT } from '../../base/host/error-kinds.ts'
 import { askWithout, proveStable, releaseStop, showStable, type StableDocument } from './routes.ts'
 import { answerText, reasonsOf, verifiedText } from './text.ts'
@@ -28,7 +28,7 @@ interface Flags {
 
 interface Answer {
   document: StableDocument | StopVerdict
-  proof?: Uint8Array[]
+  proof?: Uint8Array
 }
 
 export const register: Register = (program, io) => {
@@ -50,10 +50,11 @@ export const register: Register = (program, io) => {
   registerRelease(stable, io)
   const verify = stable.command('verify <file>').description('verify a file of `kairos stable -o`; no node is needed')
   trustFlags(verify).action(async (file: string, flags: TrustFlags) => {
-    const { verifyProof } = await import('./verify.ts')
+    const { verifyTrusting } = await import('../../mesh/chain/index.ts')
+    const { epochIn, verifyProof } = await import('./verify.ts')
     const proof = await readBounded(file, 'name a file that `kairos stable -o` wrote', io.signal)
-    const verified = verifyProof(proof, { ...(await trustOf(io, flags)), now: Date.now() })
-    await io.document(verified, () => verifiedText(verified))
+    const verified = await verifyTrusting(io, flags, { file: proof, epochIn }, (trust) => verifyProof(proof, trust))
+    await io.document(verified, () => verifiedText(verified) + list(nodeWordPairs(verified.trustedNode)))
   })
   examples(verify, 'kairos stable verify stable.proof --genesis genesis.json')
 }
@@ -84,9 +85,11 @@ async function run(io: Io, flags: Flags): Promise<void> {
     throw new CodedError('E_USAGE', '--from needs -o', { hint: 'name the file to be written' })
   const { document, proof } = await (flags.wait === true ? waitForYes(io, flags) : ask(io, flags))
   io.exitCode = document.isStable ? EXIT.ok : EXIT.unhealthy
-  if (proof !== undefined && !(await writeOutput(io, flags.output!, proof))) return
-  const saved = proof === undefined ? '' : `saved to ${printable(flags.output!)}\n`
-  await io.document(document, () => answerText(document) + saved)
+  if (proof === undefined) return io.document(document, () => answerText(document))
+  const { saveProof } = await import('../../mesh/chain/index.ts')
+  const { epochIn } = await import('./verify.ts')
+  const made = { file: proof, epochIn, output: flags.output!, verb: ['stable', 'verify'], isSignedApart: true as const }
+  await saveProof(io, made, document, `${answerText(document)}saved to ${printable(made.output)}`)
 }
 
 async function waitForYes(io: Io, flags: Flags): Promise<Answer> {
@@ -124,9 +127,7 @@ async function ask(io: Io, { without, allowPause, dryRun, output, from }: Flags)
     })
   })
   if (output === undefined || !document.isStable) return { document }
-  const proof: Uint8Array[] = []
-  for await (const chunk of client.bytes(proveStable, { from })) proof.push(chunk)
-  return { document, proof }
+  return { document, proof: await buffer(client.bytes(proveStable, { from })) }
 }
 
 /** During an upgrade the new program is installed while the released node still runs. @throws any other error again */

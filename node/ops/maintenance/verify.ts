@@ -1,9 +1,10 @@
 import { stateCodec } from '../../../consensus/chain/index.ts'
 import { equalBytes } from '../../../consensus/light/bytes.ts'
-import { cidText, verifyExport, type ExportTrust } from '../../../consensus/light/index.ts'
+import { cidText, verifyExport } from '../../../consensus/light/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
 import { verifyBytes } from '../../../protocols/shared/signature.ts'
+import { formerSigners, type ProofTrust } from '../../mesh/chain/index.ts'
 import { openStatement, proofFile, type SignedStatement } from './statement.ts'
 
 /** The node that wrote the file may have been a little behind the signers. */
@@ -17,10 +18,11 @@ export interface VerifiedProof {
 }
 
 /** Verifies offline that a member of each cell said that its cell was stable. @throws {CodedError} E_STABLE_FILE, E_LIGHT_* */
-export function verifyProof(file: Uint8Array, trust: ExportTrust): VerifiedProof {
+export function verifyProof(file: Uint8Array, trust: ProofTrust): VerifiedProof {
   const proof = decodeProof(file)
   const { mesh, name, header, cid, content } = verifyExport(proof.epoch, { ...trust, verify: verifyBytes })
   const cells = checkStatements(proof.statements, content.state)
+  if (proof.statements.some(({ key }) => trust.isFormer?.(key))) throw formerSigners()
   return { mesh: { id: cidText(mesh), name }, checkpoint: `${header.height}:${cidText(cid)}`, cells }
 }
 
@@ -47,6 +49,11 @@ export function checkStatements(
     const { epoch, versions } = own
     return { cell, signer: peerIdOf(own.key), time: new Date(own.time).toISOString(), epoch, versions }
   })
+}
+
+/** @returns the exported epoch in a proof of stability. @throws {CodedError} E_STABLE_FILE */
+export function epochIn(file: Uint8Array): Uint8Array {
+  return decodeProof(file).epoch
 }
 
 function decodeProof(file: Uint8Array): ReturnType<typeof proofFile.decode> {

@@ -8,7 +8,7 @@ import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { createClient, type Client } from '../../base/cli/client.ts'
 import { readSource } from '../../base/cli/input.ts'
 import type { Io } from '../../base/cli/io.ts'
-import { STDOUT, writeOutput } from '../../base/cli/output.ts'
+import { STDOUT } from '../../base/cli/output.ts'
 import { countArgument, examples, type Register } from '../../base/cli/program.ts'
 import { shellWord } from '../../base/cli/text.ts'
 import { BYTES_TYPE } from '../../base/http/route.ts'
@@ -71,8 +71,9 @@ function registerProve(validators: Command, io: Io): void {
       if (at === undefined) await untilInEffect(client, name, io.signal)
       const file = await buffer(client.bytes(exportEpoch, { height: at ?? 'latest', from }))
       const resolution = provedIn(file, name, at)
-      if (await writeOutput(io, output, whole(file)))
-        await io.document({ ...resolution, output }, () => `saved to ${output}: ${name} is ${resolution.document}`)
+      const { saveProof } = await import('../../mesh/chain/index.ts')
+      const text = `saved to ${output}: ${name} is ${resolution.document}`
+      await saveProof(io, { file, output, verb: ['epoch', 'verify'] }, { ...resolution, output }, text)
     })
   examples(command, 'kairos validator prove terms -o terms.proof')
 }
@@ -133,8 +134,4 @@ function provedIn(file: Uint8Array, name: string, at: number | undefined) {
   throw new CodedError('E_RESOLUTION_UNKNOWN', `no resolution named ${name} ${when}`, {
     hint: '`kairos validators` lists the resolutions, and `kairos validator motions` those that are still voted on',
   })
-}
-
-async function* whole(bytes: Uint8Array): AsyncIterable<Uint8Array> {
-  yield bytes
 }

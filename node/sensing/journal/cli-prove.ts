@@ -5,7 +5,7 @@ import { exportEpoch } from '../../mesh/chain/index.ts'
 import { createClient, type Client } from '../../base/cli/client.ts'
 import type { Io } from '../../base/cli/io.ts'
 import { examples } from '../../base/cli/program.ts'
-import { printable } from '../../base/cli/text.ts'
+import { printable, shellWord } from '../../base/cli/text.ts'
 import { isStdout, STDOUT, writeOutput } from '../../base/cli/output.ts'
 import { fixedBy, proveEntry, showMemory } from './routes.ts'
 import { timeArgument } from './time-argument.ts'
@@ -38,20 +38,31 @@ export function registerProve(journal: Command, io: Io): void {
       const index = 'index' in entry ? entry.index : (await client.ask(showMemory, entry)).index
       const fixed = epoch === undefined ? undefined : await fixedAt(client, index)
       const proof = await buffer(client.bytes(proveEntry, { index, size: fixed?.size }))
-      if (epoch !== undefined && fixed !== undefined)
-        await writeOutput(io, epoch, client.bytes(exportEpoch, { height: fixed.height }))
-      await writeOutput(io, output, [proof], { isText: true })
-      const files = [output, ...(epoch === undefined ? [] : [epoch])]
-      if (files.some(isStdout)) return
-      await io.document({ index, file: output, epoch: epoch ?? null, height: fixed?.height ?? null }, () =>
-        files.map((file) => `${printable(file)}\n`).join(''),
-      )
+      const write = () => writeOutput(io, output, [proof], { isText: true })
+      const document = { index, file: output, epoch: epoch ?? null, height: fixed?.height ?? null }
+      const verb = ['journal', 'verify', isStdout(output) ? 'ENTRY' : output]
+      if (epoch === undefined || fixed === undefined) {
+        if (await write()) await io.document(document, () => printable(output))
+        return io.flags.json ? undefined : io.note(await adviceOf(proof, verb))
+      }
+      const file = await buffer(client.bytes(exportEpoch, { height: fixed.height }))
+      const { saveProof } = await import('../../mesh/chain/index.ts')
+      const made = { file, output: epoch, verb: [...verb, '--epoch'], afterWrite: write }
+      await saveProof(io, made, isStdout(output) ? undefined : document, `${printable(output)}\n${printable(epoch)}`)
     })
   examples(
     command,
     'kairos journal prove 12 -o entry.tlog-proof',
     'kairos journal prove 2h -o entry.tlog-proof --epoch entry.kairos',
   )
+}
+
+/** A proof without an epoch rests on the node's key alone. */
+async function adviceOf(proof: Buffer, verb: string[]): Promise<string> {
+  const { parseProof } = await import('../../../consensus/tlog/index.ts')
+  const peerId = parseProof(proof.toString())?.checkpoint.origin.split('/')[2]
+  const command = verb.map((word) => shellWord(word)).join(' ')
+  return printable(`Anybody can verify it at any time with \`kairos ${command}\`, which must name the node ${peerId}.`)
 }
 
 async function fixedAt(client: Client, index: number): Promise<{ size: number; height: number }> {

@@ -8,6 +8,7 @@ import { examples, listArgument } from '../../base/cli/program.ts'
 import { createStatusLine } from '../../base/cli/progress.ts'
 import { list, printable } from '../../base/cli/text.ts'
 import { isMissing } from '../../base/storage/storage-error.ts'
+import { nodeWordPairs, trustFlags, type TrustFlags } from '../../mesh/chain/index.ts'
 import type { ReadFile } from './log-files.ts'
 import { journalStatus, readTlog } from './routes.ts'
 import type { Fixed } from './verify-fixed.ts'
@@ -16,10 +17,9 @@ import type { Older, VerifiedLog } from './verify-log.ts'
 /** Twice the maximum size of a proof, because the file may have been saved as UTF-16. */
 const MAX_TEXT_BYTES = 131_072
 
-interface ProofFlags {
+interface ProofFlags extends TrustFlags {
   witness?: string[]
   epoch?: string
-  checkpoint?: string
 }
 
 export function registerVerify(journal: Command, io: Io): void {
@@ -33,7 +33,7 @@ export function registerVerify(journal: Command, io: Io): void {
       listArgument,
     )
     .option('--epoch <file>', 'the epoch that anchors the proof, as written by `journal prove`')
-    .option('--checkpoint <height:cid>', 'with --epoch, a recent epoch from a source that you trust')
+  trustFlags(command)
     .description('verify a proof or a whole journal, and name the first entry that was changed')
     .action(async (what: string, { since, ...flags }: ProofFlags & { since?: string }) => {
       const kind = await kindOf(what)
@@ -41,7 +41,7 @@ export function registerVerify(journal: Command, io: Io): void {
         if (since !== undefined) throw new CodedError('E_USAGE', '--since is for whole journals, not for a proof')
         return verifyFile(io, what, flags)
       }
-      const [flag] = Object.keys(flags)
+      const [flag] = Object.keys(flags).map((name) => name.replace('Period', '-period'))
       if (flag !== undefined) throw new CodedError('E_USAGE', `--${flag} is for a proof, not for whole journals`)
       const [{ verifyLog }, { filesIn }] = await Promise.all([import('./verify-log.ts'), import('./log-files.ts')])
       const read = kind === 'directory' ? filesIn(what) : named(what, filesOfNode(createClient(io), what))
@@ -126,7 +126,11 @@ function named(what: string, read: ReadFile): ReadFile {
     })
 }
 
-async function verifyFile(io: Io, file: string, { witness, epoch, checkpoint }: ProofFlags): Promise<void> {
+async function verifyFile(io: Io, file: string, { witness, epoch, ...flags }: ProofFlags): Promise<void> {
+  if (epoch === undefined && (flags.genesis ?? flags.trustingPeriod) !== undefined)
+    throw new CodedError('E_USAGE', '--genesis and --trusting-period need --epoch', {
+      hint: 'name the epoch that anchors the proof',
+    })
   if (witness?.length === 0)
     throw new CodedError('E_USAGE', '--witness is empty', {
       hint: 'give the verifier key of a witness, or omit the flag',
@@ -135,7 +139,7 @@ async function verifyFile(io: Io, file: string, { witness, epoch, checkpoint }: 
   const text = await textIn(file)
   const proven = verifyProof(text, file, witness)
   const fixed =
-    epoch === undefined ? null : await (await import('./verify-fixed.ts')).verifyFixed(io, text, epoch, checkpoint)
+    epoch === undefined ? null : await (await import('./verify-fixed.ts')).verifyFixed(io, text, epoch, flags)
   const { recoveryText } = await import('../../../consensus/light/recovery.ts')
   await io.document({ ...proven, fixed }, () =>
     list([
@@ -146,6 +150,7 @@ async function verifyFile(io: Io, file: string, { witness, epoch, checkpoint }: 
       [proven.row.type, printable(JSON.stringify(proven.row.data))],
       ['checked by', proven.witnesses.length === 0 ? 'nobody but its node' : proven.witnesses.join(', ')],
       ...(fixed === null ? [] : [['fixed by', fixedText(fixed)] as [string, string]]),
+      ...nodeWordPairs(fixed?.trustedNode),
       ...(fixed?.recoveries ?? []).map((recovery): [string, string] => ['break', recoveryText(recovery)]),
     ]),
   )

@@ -1,13 +1,19 @@
 import { decodeExport, readEpoch } from '../../../../consensus/light/file.ts'
+import { equalBytes } from '../../../../consensus/light/bytes.ts'
+import { vouchFrom } from '../../../../consensus/light/vouch.ts'
+import { readSet } from '../../../../consensus/light/wire.ts'
 import {
   cidText,
+  DEFAULT_TRUSTING_MS,
   parseCid,
+  trustingMsIn,
+  verifyStrict,
   verifyExport,
   type Break,
   type Checkpoint,
   type VerifiedExport,
 } from '../../library/verify.ts'
-import type { exportEpoch, showEpoch } from '../../../mesh/chain/routes.ts'
+import type { exportEpoch, showTrust } from '../../../mesh/chain/routes.ts'
 import type { showId, showStatus } from '../../../ops/status/routes.ts'
 import { bytes, get, isAway, refusalOf } from './api.ts'
 import { keep, recall } from './kept.ts'
@@ -28,25 +34,32 @@ export interface VerifiedEpoch {
   since: { height: number; at: number } | null
   /** The last break of the chain. */
   recovery?: Break | undefined
+  /** The mesh's trusting period in this epoch. */
+  trustingMs?: number | undefined
+  /** Its time and its encoded validators, unless they change with it. They verify a later epoch when this one is pruned. */
+  signers?: { time: number; set: number[] } | undefined
 }
 
 /**
  * Verifies the newest epoch's certificate in this page: first from the genesis, and later from the last verified epoch,
  * even after a reload. The node is trusted for the mesh's id and, if the genesis is too old to prove anything, for one
- * epoch.
+ * epoch. The trusting period is that of the last verified epoch.
  */
 export async function verifyNewest(): Promise<VerifiedEpoch> {
   const mesh = await meshOf()
   const before = recall<VerifiedEpoch>('trusted')?.value
   const anew = () => orElse(fromGenesis(mesh), () => fromNode(mesh))
-  const newest = await (before?.mesh === mesh ? orElse(goOn(before), anew) : anew())
+  const newest = await (before?.mesh === mesh ? orElse(goOn(before), () => orElse(skipFrom(before), anew)) : anew())
   keep('trusted', newest)
   return newest
 }
 
-async function orElse(way: Promise<VerifiedEpoch>, next: () => Promise<VerifiedEpoch>): Promise<VerifiedEpoch> {
+async function orElse(
+  way: Promise<VerifiedEpoch | undefined>,
+  next: () => Promise<VerifiedEpoch>,
+): Promise<VerifiedEpoch> {
   try {
-    return await way
+    return (await way) ?? next()
   } catch (error) {
     if (hasNoWay(error)) return next()
     throw refusalOf(error)
@@ -62,9 +75,32 @@ function hasNoWay(error: unknown): boolean {
   return ['E_LIGHT_TRUST_EXPIRED', 'E_LIGHT_OVERLAP', 'E_LIGHT_NOT_KEPT', 'E_LIGHT_RECOVERY'].includes(code)
 }
 
-async function goOn({ height, cid, mesh, since }: VerifiedEpoch): Promise<VerifiedEpoch> {
+async function goOn({ height, cid, mesh, since, trustingMs }: VerifiedEpoch): Promise<VerifiedEpoch> {
   const file = await bytes<typeof exportEpoch>('/api/v1/epochs/export', { from: height })
-  return told(verifyExport(file, { checkpoint: { height, cid: parseCid(cid)! }, ...trustIn(mesh) }), since)
+  const checkpoint = { height, cid: parseCid(cid)! }
+  return told(verifyExport(file, { checkpoint, trustingMs, ...trustIn(mesh) }), since, trustingMs)
+}
+
+/** The node has pruned the last verified epoch, but the page still knows who signed it. */
+async function skipFrom(before: VerifiedEpoch): Promise<VerifiedEpoch | undefined> {
+  const file = await bytes<typeof exportEpoch>('/api/v1/epochs/export', {})
+  const checkpoint = vouched(file, before)
+  return (
+    checkpoint && told(verifyExport(file, { checkpoint, ...trustIn(before.mesh) }), before.since, before.trustingMs)
+  )
+}
+
+/** @returns the epoch of the file, if the validators of a verified epoch prove it */
+function vouched(file: Uint8Array, known: VerifiedEpoch | undefined): Checkpoint | undefined {
+  if (known?.signers === undefined) return undefined
+  const { height, signers, recovery, trustingMs = DEFAULT_TRUSTING_MS } = known
+  const [mesh, cid, next] = [parseCid(known.mesh)!, parseCid(known.cid)!, readSet(Uint8Array.from(signers.set))]
+  const trusted = { mesh, cid, height, next, time: signers.time, recovered: recovery?.height }
+  try {
+    return vouchFrom(trusted, file, { trustingMs, now: Date.now(), verify: verifyStrict })
+  } catch {
+    return undefined
+  }
 }
 
 async function fromGenesis(mesh: string): Promise<VerifiedEpoch> {
@@ -82,8 +118,9 @@ async function fromNode(mesh: string): Promise<VerifiedEpoch> {
 
 const trustIn = (mesh: string) => ({ mesh: parseCid(mesh), now: Date.now() })
 
-function told(verified: VerifiedExport, since: VerifiedEpoch['since']): VerifiedEpoch {
-  const { header, cid, mesh } = verified
+function told(verified: VerifiedExport, since: VerifiedEpoch['since'], lastTrustingMs?: number): VerifiedEpoch {
+  const { header, cid, mesh, content } = verified
+  const isSameSet = equalBytes(header.validators, header.nextValidators)
   return {
     height: header.height,
     cid: cidText(cid),
@@ -91,6 +128,8 @@ function told(verified: VerifiedExport, since: VerifiedEpoch['since']): Verified
     signed: signedPartOf(verified),
     since,
     recovery: header.recovery,
+    trustingMs: trustingMsIn(content.state) ?? lastTrustingMs,
+    signers: isSameSet ? { time: header.time, set: [...content.validators] } : undefined,
   }
 }
 
@@ -115,7 +154,7 @@ export interface CheckedFile {
 export async function checkFile(file: Blob): Promise<CheckedFile> {
   const [mesh, content] = [await meshOf(), new Uint8Array(await file.arrayBuffer())]
   try {
-    const verified = await verifyFile(content, mesh)
+    const { verified, byNode } = await verifyFile(content, mesh)
     const { height, time, decision, t } = verified.header
     return {
       height,
@@ -124,7 +163,7 @@ export async function checkFile(file: Blob): Promise<CheckedFile> {
       collapsed: decision.collapsed,
       magnitudeSquared: (t[0] / Q30_ONE) ** 2 + (t[1] / Q30_ONE) ** 2,
       signed: signedPartOf(verified),
-      byNode: verified.trust === 'checkpoint',
+      byNode,
       recovery: verified.header.recovery,
     }
   } catch (error) {
@@ -132,20 +171,25 @@ export async function checkFile(file: Blob): Promise<CheckedFile> {
   }
 }
 
-async function verifyFile(content: Uint8Array, mesh: string): Promise<VerifiedExport> {
+async function verifyFile(content: Uint8Array, mesh: string): Promise<{ verified: VerifiedExport; byNode: boolean }> {
+  const last = await verifyNewest().catch(() => recall<VerifiedEpoch>('trusted')?.value)
+  const known = last?.mesh === mesh ? last : undefined
   try {
-    return verifyExport(content, trustIn(mesh))
+    return { verified: verifyExport(content, { trustingMs: known?.trustingMs, ...trustIn(mesh) }), byNode: false }
   } catch (error) {
-    const checkpoint = hasNoWay(error) ? await ofNode(readEpoch(decodeExport(content)).header.height) : undefined
+    if (!hasNoWay(error)) throw error
+    const same = await ofNode(readEpoch(decodeExport(content)).header.height)
+    const checkpoint = same ?? vouched(content, known)
     if (checkpoint === undefined) throw error
-    return verifyExport(content, { checkpoint, ...trustIn(mesh) })
+    const byNode = same !== undefined
+    return { verified: verifyExport(content, { checkpoint, ...trustIn(mesh) }), byNode }
   }
 }
 
 /** @returns undefined if the node no longer has an epoch of that height, or does not answer */
 async function ofNode(height: number): Promise<Checkpoint | undefined> {
-  const epoch = await get<typeof showEpoch>('/api/v1/epochs/show', { height }).catch(() => undefined)
-  return epoch && { height, cid: parseCid(epoch.cid)! }
+  const known = await get<typeof showTrust>('/api/v1/epochs/trust', { height }).catch(() => undefined)
+  return known?.cid == null ? undefined : { height, cid: parseCid(known.cid)! }
 }
 
 function signedPartOf({ signedPower, totalPower }: VerifiedExport): number {

@@ -54,3 +54,10 @@ export function isSegmentRoot(bytes: Uint8Array | undefined): boolean {
     return false
   }
 }
+
+/** @returns the link to the header of an epoch, if the block is the root of its segment */
+export function headerIn(root: Uint8Array, height: number): CID | undefined {
+  if (!isSegmentRoot(root)) return undefined
+  const { from, epochs } = rootCodec.decode(root)
+  return CID.asCID(epochs[height - from]) ?? undefined
+}

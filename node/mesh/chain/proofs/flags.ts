@@ -1,0 +1,60 @@
+import { stat } from 'node:fs/promises'
+import type { Command } from 'commander'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { readInput } from '../../../base/cli/input.ts'
+import { durationArgument } from '../../../base/cli/program.ts'
+import { printable } from '../../../base/cli/text.ts'
+
+export interface TrustFlags {
+  readonly genesis?: string
+  readonly checkpoint?: string
+  /** In seconds. */
+  readonly trustingPeriod?: number
+}
+
+export function trustFlags(command: Command): Command {
+  return command
+    .option('--genesis <file>', 'trust this genesis file or mesh id instead of the local node')
+    .option('--checkpoint <height:cid>', 'trust this epoch instead of the local node; verification starts there')
+    .option(
+      '--trusting-period <duration>',
+      'how long former validators are trusted, as the operators have told you',
+      durationArgument,
+    )
+}
+
+const BASES = {
+  path: 'is a member of this mesh',
+  epoch: 'has the same epoch',
+  validators: 'trusts the validators that signed the epoch',
+  made: 'made this proof',
+} as const
+
+/** The node on whose word a proof is believed. */
+export interface NodeWord {
+  name: string
+  basis: keyof typeof BASES
+}
+
+export function nodeWordPairs(word: NodeWord | null | undefined): [string, string][] {
+  return word ? [['trust from', `the node ${printable(word.name)}, which ${BASES[word.basis]}`]] : []
+}
+
+/** Reads a file or a pipe. It stops one byte past the limit, which is enough to refuse the input. */
+export async function readBounded(
+  file: string,
+  hint: string,
+  signal: AbortSignal = new AbortController().signal,
+): Promise<Uint8Array> {
+  const { MAX_EXPORT_BYTES } = await import('../../../../consensus/light/index.ts')
+  const found = await stat(file)
+  if (!found.isFile() && !found.isFIFO()) throw new CodedError('E_LIGHT_FILE', `${file} is no file`, { hint })
+  const chunks: Uint8Array[] = []
+  let size = 0
+  for await (const chunk of readInput(file, signal)) {
+    chunks.push(chunk)
+    size += chunk.byteLength
+    if (size > MAX_EXPORT_BYTES) break
+  }
+  return new Uint8Array(Buffer.concat(chunks, Math.min(size, MAX_EXPORT_BYTES + 1)))
+}
