@@ -70,7 +70,15 @@ export class Driver {
     if (obstacle !== undefined) throw obstacle
     const read = (path: string) => this.#node.content.cat(`${cid}/${path}`, {}, signal)
     const anchor = await this.trust.require(view.root)
-    return this.releases.stage({ cid, read, anchor, image: this.#config.image, accept, now: this.#node.clock.latest(), signal })
+    return this.releases.stage({
+      cid,
+      read,
+      anchor,
+      image: this.#config.image,
+      accept,
+      now: this.#node.clock.latest(),
+      signal,
+    })
   }
 
   /** Does what is due. @returns whether more may be due although the agreed state stays the same */

@@ -17,7 +17,12 @@ export async function shareRoot({ node, board, driver }: Updates, release: strin
   if ((await resolve(`metadata/${version}.root.json`).catch(() => undefined)) === undefined) return
   const cid = (await resolve('metadata')).toV1().toString()
   const period = beginPeriod(node.clock)
-  const claim = { by: 'update', name: `kairos root ${version}`, expires: Math.max(expiresMs, period.start + FETCH_MS), period }
+  const claim = {
+    by: 'update',
+    name: `kairos root ${version}`,
+    expires: Math.max(expiresMs, period.start + FETCH_MS),
+    period,
+  }
   await claimUntil({ cell, self: node.membership.self.peerId }, [cid], claim)
   await board.change(() => ({ rotation: { cid, version, expiresMs } }))
 }
