@@ -12,7 +12,6 @@ const sources = globSync('{node,protocols,consensus}/**/*.ts', { cwd: ROOT })
 const OUTSIDE_A_NODE = [
   'node/mesh/cell/start-generation.ts',
   'node/sensing/journal/time-argument.ts',
-  'node/sensing/journal/verify-fixed.ts',
   'node/compute/sandbox/runtime/console.ts',
   'node/compute/sandbox/runtime/forms.ts',
   'node/state/kv/transfer/copy.ts',

@@ -79,7 +79,7 @@ function registerExport(epoch: Command, io: Io): void {
       const client = createClient(io)
       const height = (await heightOf(client, epoch)) ?? 'latest'
       const file = await buffer(client.bytes(exportEpoch, { height, from, report }))
-      const { saveProof } = await import('./proofs/announce.ts')
+      const { saveProof } = await import('./proofs/cli-save.ts')
       await saveProof(io, { file, output, verb: ['epoch', 'verify'] }, { height, output }, `saved to ${output}`)
     })
   examples(command, 'kairos epoch export 7 -o epoch-7.kairos', 'kairos epoch export latest | wc -c')
@@ -113,7 +113,7 @@ function registerVerify(epoch: Command, io: Io): void {
     .description('verify the signatures of an exported epoch; no node is needed')
   trustFlags(command).action(async (file: string, flags: TrustFlags) => {
     const { verifyEpochFile } = await import('./epoch-file.ts')
-    const { verifyTrusting } = await import('./proofs/verify.ts')
+    const { verifyTrusting } = await import('./proofs/cli-trust.ts')
     const bytes = await readBounded(file, 'give a file that `kairos epoch export` wrote', io.signal)
     const verified = await verifyTrusting(io, flags, { file: bytes }, (trust) => verifyEpochFile(bytes, trust))
     await io.document(verified, (width) => verifiedText(verified, width))

@@ -14,6 +14,7 @@ import { genesisCodec } from '../../../protocols/admission/codec.ts'
 import type { Genesis } from '../../../protocols/admission/index.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { MAX_PROOF_BYTES } from '../../../protocols/sync/index.ts'
+import { machineTime } from '../../base/host/wall-clock.ts'
 import type { EpochDocument, EpochRow, ValidatorsDocument } from './schemas.ts'
 import { epochDocument, epochRow, validatorsDocument, type Naming } from './documents.ts'
 import type { EpochRecord } from './epoch-record.ts'
@@ -93,7 +94,7 @@ export class EpochReader {
   }
 
   /** @throws {CodedError} E_EPOCH_UNKNOWN, E_INVALID_INPUT, E_LIGHT_NOT_KEPT, E_LIGHT_EXPORT_TOO_LARGE */
-  async export(height: number | 'latest', from?: number): Promise<Uint8Array> {
+  async export(height: number | 'latest', from?: number, now = machineTime()): Promise<Uint8Array> {
     const final = await this.#final(height)
     const target = final.block.header.height
     if (from !== undefined && from > target) throw backwards(from, target)
@@ -105,7 +106,7 @@ export class EpochReader {
       return (await kept.epoch(at)) ?? (at === from ? this.#archived(at).catch(() => undefined) : undefined)
     }
     const chain = { ...kept, epoch }
-    if (from !== undefined) return withPeriod(await buildExport(chain, target, from), chain, Date.now())
+    if (from !== undefined) return withPeriod(await buildExport(chain, target, from), chain, now)
     // Without a path from the genesis, the verifier needs the oldest stored epoch or this one as a checkpoint.
     for (const start of [0, Math.min(oldest, target)]) {
       try {

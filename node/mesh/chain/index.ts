@@ -1,8 +1,8 @@
 // What other features may import from this one.
 export { ChainStore, damagedChain } from './chain.ts'
-export { saveProof } from './proofs/announce.ts'
+export { saveProof } from './proofs/cli-save.ts'
 export { nodeWordPairs, readBounded, trustFlags, type NodeWord, type TrustFlags } from './proofs/flags.ts'
-export { formerSigners, verifyTrusting, type ProofTrust } from './proofs/verify.ts'
+export { formerSigners, verifyTrusting, type ProofTrust } from './proofs/cli-trust.ts'
 export { sendMotion, whenFlags, type When } from './cli-validators.ts'
 export { resolutionsInExport, verifyEpochFile } from './epoch-file.ts'
 export { isUsed } from './hear-others.ts'

@@ -362,7 +362,8 @@ export class NodeMesh implements MeshService {
 
   readonly epochs: MeshOperations['epochs'] = (options) => this.#reader.rows(options)
   readonly epoch: MeshOperations['epoch'] = (height) => this.#reader.document(height)
-  readonly exportEpoch: MeshOperations['exportEpoch'] = (height, from) => this.#reader.export(height, from)
+  readonly exportEpoch: MeshOperations['exportEpoch'] = (height, from) =>
+    this.#reader.export(height, from, this.#init.system?.())
   readonly validators: MeshOperations['validators'] = async () => this.#reader.validators()
   readonly motions: MeshOperations['motions'] = async () => this.#motions.list()
   readonly move: MeshOperations['move'] = async (change, options) => {

@@ -8,7 +8,7 @@ import { isStdout, writeOutput } from '../../../base/cli/output.ts'
 import { printable, shellWord } from '../../../base/cli/text.ts'
 import { chainDirectoryOf } from '../recovery/accepted.ts'
 import { digestOf, remember } from './made-here.ts'
-import type { Proof } from './verify.ts'
+import type { Proof } from './cli-trust.ts'
 
 const DAY_MS = 86_400_000
 
