@@ -141,8 +141,9 @@ describe('a cell of three nodes that updates itself under writes', function () {
   })
 
   it('moves every member to a new root, although the release that brings it is not newer', async () => {
+    const [version] = await running()
     const next = await makeSigners(cell.stage.path('next'), signers.directory)
-    const { stderr } = await update('apply', await cell.add(await makeRelease(next, '91.0.0')))
+    const { stderr } = await update('apply', await cell.add(await makeRelease(next, version!)))
     expect(stderr).to.include('not newer').and.include('version 2 of the root')
     for (const name of cell.names)
       await cell.untilUpdate(name, 'it has the new root', ({ newestRoot }) => newestRoot?.version === 2)

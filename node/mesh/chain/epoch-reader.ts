@@ -101,9 +101,10 @@ export class EpochReader {
     const kept = this.#exportChain(target)
     const { oldest } = this.#init.record.chain.head
     const epoch: ExportChain['epoch'] = async (at) => {
-      if (at === target && at < oldest)
+      const stored = await kept.epoch(at)
+      if (stored === undefined && at === target)
         return { block: blockCodec.encode(final.block), certificate: certificateCodec.encode(final.certificate) }
-      return (await kept.epoch(at)) ?? (at === from ? this.#archived(at).catch(() => undefined) : undefined)
+      return stored ?? (at === from ? this.#archived(at).catch(() => undefined) : undefined)
     }
     const chain = { ...kept, epoch }
     if (from !== undefined) return withPeriod(await buildExport(chain, target, from), chain, now)
@@ -116,11 +117,6 @@ export class EpochReader {
       }
     }
     return buildExport(chain, target, target)
-  }
-
-  /** Pins are left out, because only the store shows which epoch this node has followed. */
-  async cidAt(height: number): Promise<Uint8Array | undefined> {
-    return (await this.#init.record.chain.epoch(height))?.value
   }
 
   async #archived(height: number): Promise<StoredEpoch | undefined> {

@@ -333,7 +333,7 @@ export class NodeMesh implements MeshService {
     this.#reader.archive = archive
   }
 
-  readonly cidAt: MeshService['cidAt'] = (height) => this.#reader.cidAt(height)
+  readonly cidAt: MeshService['cidAt'] = (height) => this.#record.chain.valueAt(height)
   readonly wholeEpoch: MeshService['wholeEpoch'] = (height) => this.#reader.whole(height)
 
   readonly summary = (): ChainSummary =>

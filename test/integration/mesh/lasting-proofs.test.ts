@@ -87,7 +87,7 @@ describe('the proofs of a mesh that grows old', function () {
   it('are exported from pins when the epochs have been pruned', async () => {
     node = await stage.runApart('one')
     for (const height of [2, 3]) await did('pin', 'add', (await epoch(height))!.cid, '--wait')
-    await did('validator', 'move', 'policy', 'epochMs=100ms', 'idleEpochMs=100ms')
+    await did('validator', 'move', 'policy', 'epochMs=10ms', 'idleEpochMs=10ms')
     await node.stop()
     node = await stage.runApart('one', [], { env: { KAIROS_MESH_KEEP_EPOCHS: '16' } })
     await reach(30)
@@ -96,5 +96,28 @@ describe('the proofs of a mesh that grows old', function () {
     const words = [...made.get('pinned')!.words, '--checkpoint', made.get('epoch')!.checkpoint]
     expect(await later(FIVE_YEARS, 'stranger', words)).to.match(/^valid/)
     expect((await stage.kairos('one', ['epoch', 'show', '3'])).stderr).to.include('the signatures are in epoch 4')
+  })
+
+  it('are exported from a segment that the owner has kept under another name', async () => {
+    await node.stop()
+    node = await stage.runApart('one')
+    const pinned = async () => /(baf\w+).*epochs 257-512/.exec(await did('pin', 'ls', '-l'))?.[1]
+    await did(
+      'pin',
+      'add',
+      await eventually('the segment is pinned', pinned, LONGEST_START_MS),
+      '--name',
+      'kept',
+      '--wait',
+    )
+    const kept = await Promise.all([257, 300, 512].map(epoch))
+    await node.stop()
+    node = await stage.runApart('one', [], { env: { KAIROS_MESH_KEEP_EPOCHS: '16' } })
+    await eventually('the segment is pruned', async () => (await epoch(513)) === undefined, LONGEST_START_MS)
+    for (const { height, cid } of kept.map((one) => one!)) {
+      await make(`epoch-${height}`, 'epoch', 'export', String(height))
+      const words = [...made.get(`epoch-${height}`)!.words, '--checkpoint', `${height}:${cid}`]
+      expect(await later(FIVE_YEARS, 'stranger', words)).to.match(/^valid/)
+    }
   })
 })

@@ -3,16 +3,12 @@ import { certificateCodec, openBlock, plain, validatorsCodec } from '../../../..
 import { equalBytes } from '../../../../consensus/light/bytes.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { verify } from '../../../../protocols/shared/signature.ts'
-import type { StoredEpoch } from '../chain.ts'
+import type { ChainStore, StoredEpoch } from '../chain.ts'
 
 /** Yields the unverified blocks that are kept for a height outside the chain's store. */
 export type EpochArchive = (height: number) => AsyncIterable<Uint8Array>
 
-interface Kept {
-  /** An epoch of the store. Of a pruned one, only the header and the certificate may be left. */
-  epoch(height: number): Promise<Pick<StoredEpoch, 'block' | 'certificate'> | undefined>
-  set(cid: Uint8Array): Promise<Uint8Array | undefined>
-}
+type Kept = Pick<ChainStore, 'epoch' | 'set' | 'landmarks'>
 
 /**
  * Restores a pruned epoch. A validator set that this node knows must have signed it.
@@ -47,12 +43,14 @@ export async function archivedEpoch(
   )
 }
 
-/** The next epoch carries the certificate. */
+/** The next epoch carries the certificate. That of a segment's last epoch is also a landmark. */
 async function* certificatesOf(archive: EpochArchive, kept: Kept, height: number) {
   const carried = (block: Uint8Array) => {
     const opened = openBlock(block)
     return typeof opened === 'string' || opened.precommits === null ? [] : [opened.precommits]
   }
+  const landmark = await kept.landmarks.get(height)
+  if (landmark !== undefined) yield certificateCodec.decode(landmark.certificate)
   const next = await kept.epoch(height + 1)
   if (next !== undefined) yield* carried(next.block)
   for await (const block of archive(height + 1)) yield* carried(block)

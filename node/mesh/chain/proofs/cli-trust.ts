@@ -2,7 +2,7 @@
 import { equalBytes } from '../../../../consensus/light/bytes.ts'
 import { decodeExport, readEpoch } from '../../../../consensus/light/file.ts'
 import { cidText, parseCheckpoint, parseCid, type ExportTrust, type Target } from '../../../../consensus/light/index.ts'
-import { foreign } from '../../../../consensus/light/skip.ts'
+import { DEFAULT_TRUSTING_MS, foreign } from '../../../../consensus/light/skip.ts'
 import { vouchFrom } from '../../../../consensus/light/vouch.ts'
 import { readSet } from '../../../../consensus/light/wire.ts'
 import { meshIdOf, parseGenesis } from '../../../../protocols/admission/index.ts'
@@ -15,7 +15,7 @@ import { resolvePaths } from '../../../base/config/paths.ts'
 import { textOf } from '../../../base/storage/text-file.ts'
 import { readMembership } from '../../membership/index.ts'
 import { acceptedRecoveries, chainDirectoryOf } from '../recovery/accepted.ts'
-import { readBounded, type NodeWord, type TrustFlags } from './flags.ts'
+import { nodeWordText, readBounded, type NodeWord, type TrustFlags } from './flags.ts'
 import { isRemembered } from './made-here.ts'
 import { base64Of, readTrust } from './node-trust.ts'
 import { showTrust, type NodeTrust } from './routes.ts'
@@ -37,6 +37,14 @@ export interface ProofTrust extends ExportTrust {
   readonly isFormer?: (key: Uint8Array) => boolean
 }
 
+interface LocalTrust {
+  name: string
+  trust: ExportTrust
+  /** Undefined if the node does not answer and has left no file. */
+  known: NodeTrust | undefined
+  isMadeHere: boolean
+}
+
 type Check<T> = (trust: ProofTrust) => T
 type WithWord<T> = T & { trustedNode: NodeWord | null }
 
@@ -51,28 +59,36 @@ export async function verifyTrusting<T extends object>(
   if (flags.genesis !== undefined || flags.checkpoint !== undefined) return { ...check(given), trustedNode: null }
   const epoch = proof.epochIn?.(proof.file) ?? proof.file
   const target = readEpoch(decodeExport(epoch))
-  const local = await localTrust(io, target.header.height, given)
+  const local = await localTrust(io, proof.file, target.header.height, given)
   if (local === undefined) return { ...check(given), trustedNode: null }
-  const { name, trust, known, directory } = local
+  const verified = verifyBeside(local, { epoch, target }, check)
+  const { trustedNode } = verified
+  if (trustedNode.basis === 'genesis' && !io.flags.json) io.note(`The trust comes from ${nodeWordText(trustedNode)}.`)
+  return verified
+}
+
+function verifyBeside<T>(
+  { name, trust, known, isMadeHere }: LocalTrust,
+  { epoch, target }: { epoch: Uint8Array; target: Target },
+  check: Check<T>,
+): T & { trustedNode: NodeWord } {
   const by = (basis: NodeWord['basis'], used: ProofTrust) => ({ ...check(used), trustedNode: { name, basis } })
   const { height, time } = target.header
-  const isOther = known?.cid != null && known.cid !== cidText(target.cid)
+  const { now, trustingMs = DEFAULT_TRUSTING_MS } = trust
+  if (known?.cid != null && known.cid !== cidText(target.cid) && known.mesh === cidText(target.header.mesh))
+    throw otherEpoch(target, known)
   try {
-    const verified = by('path', trust)
-    if (!isOther) return verified
+    return by(trustingMs === DEFAULT_TRUSTING_MS ? 'genesis' : 'period', trust)
   } catch (error) {
-    if (!NO_PATH.test(codeOf(error)) || (isOther && codeOf(error) === 'E_LIGHT_RECOVERY')) throw error
+    if (!NO_PATH.test(codeOf(error))) throw error
     const atEpoch = { ...trust, checkpoint: { height, cid: target.cid } }
-    if (!isOther) {
-      if (directory !== undefined && (await isRemembered(directory, proof.file))) return by('made', atEpoch)
-      if (known === undefined || (known.cid === null && !isSignedByKnown(epoch, known, trust)))
-        throw unvouched(error as CodedError, name, height)
-      const isOld = trust.now - time > trust.trustingMs!
-      const isFormer = (key: Uint8Array): boolean => isOld && !known.members.includes(base64Of(key))
-      return by(known.cid === null ? 'validators' : 'epoch', { ...atEpoch, isFormer })
-    }
+    if (isMadeHere) return by('made', atEpoch)
+    if (known === undefined || (known.cid === null && !isSignedByKnown(epoch, known, trust)))
+      throw unvouched(error as CodedError, name, height)
+    const isOld = Math.max(now, known.head.timeMs) - time > trustingMs
+    const isFormer = (key: Uint8Array): boolean => isOld && !known.members.includes(base64Of(key))
+    return by(known.cid === null ? 'validators' : 'epoch', { ...atEpoch, isFormer })
   }
-  throw otherEpoch(target, known!)
 }
 
 async function trustOfFlags(io: Io, flags: TrustFlags, named: Uint8Array | undefined): Promise<ExportTrust> {
@@ -94,7 +110,12 @@ async function meshOf(io: Io, genesis: string): Promise<Uint8Array> {
 }
 
 /** @returns undefined if there is no node here, or if the caller asks about another mesh */
-async function localTrust(io: Io, height: number, given: ExportTrust) {
+async function localTrust(
+  io: Io,
+  file: Uint8Array,
+  height: number,
+  given: ExportTrust,
+): Promise<LocalTrust | undefined> {
   const own = await readMembership(resolvePaths({ path: io.flags.path, env: io.env })).catch((error: unknown) => {
     if (given.mesh === undefined) throw error
   })
@@ -113,7 +134,8 @@ async function localTrust(io: Io, height: number, given: ExportTrust) {
     trustingMs: given.trustingMs ?? known?.trustingMs,
     now: Date.now(),
   }
-  return { name: known?.node ?? 'in this directory', trust, known, directory }
+  const isMadeHere = directory !== undefined && (await isRemembered(directory, file))
+  return { name: known?.node ?? 'in this directory', trust, known, isMadeHere }
 }
 
 function isSignedByKnown(epoch: Uint8Array, { head }: NodeTrust, { mesh, trustingMs, now }: ExportTrust): boolean {

@@ -24,7 +24,8 @@ export function trustFlags(command: Command): Command {
 }
 
 const BASES = {
-  path: 'is a member of this mesh',
+  genesis: 'is a member of this mesh',
+  period: 'is a member of this mesh and knows its trusting period',
   epoch: 'has the same epoch',
   validators: 'trusts the validators that signed the epoch',
   made: 'made this proof',
@@ -36,8 +37,11 @@ export interface NodeWord {
   basis: keyof typeof BASES
 }
 
+export const nodeWordText = ({ name, basis }: NodeWord): string => `the node ${printable(name)}, which ${BASES[basis]}`
+
+/** If the node has only named the mesh, the result is the same as with `--genesis`, and a note tells the user. */
 export function nodeWordPairs(word: NodeWord | null | undefined): [string, string][] {
-  return word ? [['trust from', `the node ${printable(word.name)}, which ${BASES[word.basis]}`]] : []
+  return word && word.basis !== 'genesis' ? [['trust from', nodeWordText(word)]] : []
 }
 
 /** Reads a file or a pipe. It stops one byte past the limit, which is enough to refuse the input. */
