@@ -27,6 +27,7 @@ export class Submitters {
   readonly #local = new Map<string, Submitter[]>()
   #tokens: Tokens | undefined
   #isBusy = false
+  #hasRead = false
 
   constructor(node: NodeContext, book: Book) {
     this.#node = node
@@ -107,6 +108,11 @@ export class Submitters {
 
   /** Keeps this node's own records up to date with the jobs that have ended or been forgotten. */
   async tidy(): Promise<void> {
+    // After a start the state may be older than the records, and a job that it lacks may still be running.
+    if (this.#local.size > 0 && !this.#hasRead) {
+      this.#hasRead = (await this.#node.cellState!.read().catch(() => false)) !== false
+      if (!this.#hasRead) return
+    }
     for (const [id, list] of this.#local) {
       const job = this.#book.get(id)
       if (job === undefined && this.#local.delete(id)) await this.#store().del(id)

@@ -28,15 +28,29 @@ describe('the submitters of a job', () => {
       return { ok: true, value: false }
     }
     const node = {
-      cellState: { tree: initialState().tree, isLeader: false, submit },
-      store: () => ({ entries: () => disk, put: async (id, list) => disk.set(id, list) }),
+      cellState: {
+        tree: initialState().tree,
+        isLeader: false,
+        submit,
+        read: () => Promise.reject(new Error('no quorum')),
+      },
+      store: () => ({
+        entries: () => disk,
+        put: async (id, list) => disk.set(id, list),
+        del: async (id) => disk.delete(id),
+      }),
       load: async () => ({ retain() {}, withdrawalOf: () => 'the token was revoked' }),
     }
     const book = { get() {}, open: () => [{ id: 'j', turn: 1 }] }
     await new Submitters(node, book).submit({ job: 'j' }, { name: 'token:a', tokenName: 'a/1' })
     const restarted = new Submitters(node, book)
     await restarted.start()
+    // The node has not caught up, so the job's absence proves nothing.
+    await restarted.tidy()
     await restarted.cancelWithdrawn()
     expect(sent).to.deep.equal(['job-submit', 'job-report'])
+    node.cellState.read = async () => {}
+    await restarted.tidy()
+    expect(disk.size).to.equal(0)
   })
 })
