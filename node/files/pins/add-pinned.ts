@@ -67,7 +67,7 @@ async function* addPinned(
     yield* pinAll(pins, roots, { pin: placed, wait }, signal)
   } finally {
     pushes.abort()
-    // The lease lasts until the tracker has the blocks. It starts at the commit, and gc spares what a pin counts.
+    // From the commit on, a full node's gc spares the blocks until their holders have them.
     lease.release()
   }
 }

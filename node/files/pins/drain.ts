@@ -12,7 +12,12 @@ export interface DrainInit {
   cell: PinCell
   mesh: Pick<PinMesh, 'self' | 'isConnected'>
   pinsetIndex: Pick<PinsetIndex, 'find'>
+  /** Counts the copies that are not allocated here, but that their holders have not fetched yet. */
+  countLeaving: () => number
 }
+
+const copiesLeft = ({ cell, mesh, countLeaving }: DrainInit): number =>
+  pinsHeldBy(cell.tree, mesh.self) + countLeaving()
 
 export interface Drain {
   /** Whether the leader repairs, as far as it can be told. */
@@ -34,13 +39,14 @@ export async function* drainAndLeave(init: DrainInit, drain: Drain, signal: Abor
   const { cell, mesh } = init
   await cell.read()
   // A lone member has nobody to drain to; `leave` refuses with a better reason.
-  if (pinsHeldBy(cell.tree, mesh.self) === 0 || seats(cell.tree).length < 2) return drain.leave()
+  if (copiesLeft(init) === 0 || seats(cell.tree).length < 2) return drain.leave()
   const wasDraining = isDraining(cell.tree, mesh.self)
   let hasLeft = false
   try {
     if (!wasDraining) await cell.submit({ type: 'member-drain', peerId: mesh.self, on: true })
     await refuseShort(init)
-    if (!(await drain.isRepairing())) throw stalled(pinsHeldBy(cell.tree, mesh.self), 'repair is off at the leader')
+    const allocated = pinsHeldBy(cell.tree, mesh.self)
+    if (allocated > 0 && !(await drain.isRepairing())) throw stalled(allocated, 'repair is off at the leader')
     yield* untilNone(init, drain.stallMs ?? STALL_MS, signal)
     await drain.leave()
     hasLeft = true
@@ -51,10 +57,10 @@ export async function* drainAndLeave(init: DrainInit, drain: Drain, signal: Abor
   }
 }
 
-async function* untilNone({ cell, mesh }: DrainInit, stallMs: number, signal: AbortSignal): AsyncGenerator<number> {
+async function* untilNone(init: DrainInit, stallMs: number, signal: AbortSignal): AsyncGenerator<number> {
   let last: number | undefined
   for (let since = performance.now(); ; await sleep(LOOK_MS, signal)) {
-    const left = pinsHeldBy(cell.tree, mesh.self)
+    const left = copiesLeft(init)
     if (left === 0) return
     if (left !== last) {
       since = performance.now()

@@ -32,6 +32,8 @@ export interface HoldingInit {
   tracker: Pick<Tracker, 'want' | 'drop' | 'statusOf' | 'cids' | 'queued' | 'size' | 'forget'>
   observer: Pick<Observer, 'statuses'>
   pinsetIndex: Pick<PinsetIndex, 'find' | 'setBacklog' | 'isBacklogWhole' | 'refillBacklog' | 'isReplaying'>
+  /** Whether the store has this block, pinned or not. */
+  isStored?: (cid: CID) => Promise<boolean>
   maxQueued?: number | undefined
   /** The index here could not be read. */
   onFailed?: (cid: string, error: unknown) => void
@@ -43,8 +45,8 @@ export interface HoldingInit {
  * Tells the tracker what this node is to hold. A pin stays in the backlog on disk until its copy here is as agreed, so a
  * start looks only at the backlog, and pins for which the tracker has no room wait there.
  *
- * A whole copy that is no longer allocated here is kept until its new holders are seen to have it. So the last copy of
- * a pin is deleted only when the pin is removed.
+ * A whole copy that is no longer allocated here is kept until its new holders are seen to have it, and so is content
+ * that was added here for other holders. So the last copy of a pin is deleted only when the pin is removed.
  */
 export class Reconciler {
   readonly #init: HoldingInit
@@ -86,11 +88,12 @@ export class Reconciler {
     return this.#pass !== undefined && this.#fills === 0 && this.#init.tracker.queued() < this.#maxQueued / 4
   }
 
-  /** Yields the pins that are allocated here and may be unknown to the tracker. Their blocks are not garbage. */
+  /** Yields the pins that may be unknown to the tracker, although their blocks here are not garbage. */
   async *waiting(): AsyncGenerator<string> {
+    yield* this.#leaving.cids.filter((cid) => this.#isSource(cid))
     if (!this.hasBacklog) return
     for await (const { cid } of this.#init.pinsetIndex.find({ by: 'backlog' }))
-      if (this.#mine(cid) !== undefined) yield cid
+      if (this.#mine(cid) !== undefined || this.#isSource(cid)) yield cid
   }
 
   /** Continues with the backlog. All pins are compared first if the backlog may lack some. */
@@ -225,11 +228,14 @@ export class Reconciler {
 
   /** @returns whether nothing is left to do for a pin that is not allocated here */
   async #letGo(cid: string): Promise<boolean> {
-    const { local, tracker, pinsetIndex } = this.#init
+    const { local, tracker, pinsetIndex, isStored } = this.#init
+    const isSource = isStored !== undefined && this.#isSource(cid)
+    if (isSource) local.expectListed(cid)
+    const isAwaited = isSource && (await isStored(CID.parse(cid)))
     const held = await local.get(CID.parse(cid))
     // It may have become ours while that was read.
     if (this.#keep(cid)) return false
-    if (held?.state === 'pinned' && this.#pin(cid) !== undefined) {
+    if ((held?.state === 'pinned' || isAwaited) && this.#pin(cid) !== undefined) {
       this.#leaving.add(cid)
       return false
     }
@@ -279,6 +285,12 @@ export class Reconciler {
 
   #isMoving(cid: string): boolean {
     return this.#leaving.has(cid) || this.#init.tracker.statusOf(cid) !== undefined
+  }
+
+  /** The node that was asked for a pin may have its only copy, without being a holder. Every node has the epochs. */
+  #isSource(cid: string): boolean {
+    const pin = this.#pin(cid)
+    return pin?.owner === this.#init.self && pin.metadata['kind'] !== 'epochs'
   }
 
   #mine(cid: string): AgreedPin | undefined {

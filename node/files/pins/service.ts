@@ -122,6 +122,7 @@ export class NodePins implements PinOperations, Service {
       tracker: this.#tracker,
       observer: this.#observer,
       pinsetIndex,
+      isStored: (cid) => local.isStored(cid),
       maxQueued: init.maxQueued,
       onFailed: (cid, error) => log.error('a changed pin was not looked at', { cid, reason: messageOf(error) }),
     })
@@ -195,8 +196,9 @@ export class NodePins implements PinOperations, Service {
   }
 
   /** @see drainAndLeave */
-  drain(how: Drain, signal: AbortSignal): AsyncGenerator<number> {
-    return drainAndLeave(this.#init, how, signal)
+  async *drain(how: Drain, signal: AbortSignal): AsyncGenerator<number> {
+    await this.caughtUp()
+    yield* drainAndLeave({ ...this.#init, countLeaving: () => this.#reconciler.leaving.length }, how, signal)
   }
 
   add(path: string, options: PinOptions, signal: AbortSignal) {

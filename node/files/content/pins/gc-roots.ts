@@ -100,7 +100,7 @@ export class Sparing {
   }
 }
 
-/** Yields each block below a root that is in the store once, parents before their children. */
+/** Yields each block below a root that is in the store once for each codec, parents before their children. */
 export async function* storedBlocks(
   root: CID,
   { store, signal }: Pick<SparingInit, 'store' | 'signal'>,
@@ -109,7 +109,8 @@ export async function* storedBlocks(
   const waiting = [root]
   for (let cid = waiting.pop(); cid !== undefined; cid = waiting.pop()) {
     signal.throwIfAborted()
-    const name = keyOf(cid.multihash.bytes)
+    // A link with the raw codec says nothing about what lies below the same block under another codec.
+    const name = keyOf(asV1(cid).bytes)
     if (seen.has(name) || !(await store.has(cid))) continue
     seen.add(name)
     yield cid

@@ -160,6 +160,10 @@ class PinIndex implements LocalPins {
     return this.#leases.isHeld(cid) || (await this.#isPinned(cid))
   }
 
+  async isStored(cid: CID): Promise<boolean> {
+    return this.#store.has(cid)
+  }
+
   hold(): Lease {
     return this.#leases.hold()
   }

@@ -112,6 +112,8 @@ export interface LocalPins {
   blocksOf(cid: CID, page: { after?: Uint8Array; limit: number }): Promise<CID[]>
   /** Whether a pin or a lease holds the block. */
   isHeld(cid: CID): Promise<boolean>
+  /** Whether the store has the block, held or not. */
+  isStored(cid: CID): Promise<boolean>
   hold(): Lease
   /** To be called by the store for each new block: gc spares what came after it began. */
   stored(cid: CID): void

@@ -15,8 +15,6 @@ import { changeFolder, rootsOf, rootsOfHead, tipsOf } from './records.ts'
 /** A call must be answered before its stream counts as silent. */
 export const ANSWER_WITHIN_MS = 20_000
 const ABANDONED_MS = 120_000
-/** A node that gets no copy keeps the new blocks this long for the nodes that do. */
-const HANDOVER_MS = 600_000
 const MAX_COMMITS = 64
 /** A host takes 1024 roots of a folder. The rest is for checkpoints. */
 const MAX_TIPS = 980
@@ -105,7 +103,6 @@ async function commit(
   if (head() !== base) return head() === version
   await cell.requireKnown('folder-change')
   const lease = node.content.local.hold()
-  let isHandedOver = false
   try {
     const fetch = getterOf(node, id, signal, peerId)
     // A limited member could otherwise read any block by linking to it.
@@ -127,14 +124,12 @@ async function commit(
     const isSharing = previous?.tree === next.tree && previous.access.hashes.length < next.access.hashes.length
     const blocks = await fetchNewBlocks(CID.parse(version), base === null ? undefined : CID.parse(base), get)
     const tip = await swapHead(node, request, { roles: rolesOf(next), blocks, lease, isSharing })
-    isHandedOver =
-      tip !== undefined && pinOf(cell.tree, tip)?.allocations.includes(node.membership.self.peerId) !== true
     return tip !== undefined || head() === version
   } catch (error) {
     throw codeOf(error) === 'E_QUOTA' ? homeIsFull(node, error) : error
   } finally {
-    if (isHandedOver) setTimeout(() => lease.release(), HANDOVER_MS).unref()
-    else lease.release()
+    // Even if this node gets no copy of the delta, its gc now spares the blocks until the holders have them.
+    lease.release()
   }
 }
 

@@ -28,7 +28,7 @@ function nodeA(replica: Replica, away = '') {
   const controller = new AbortController()
   const start = (how: Partial<Drain> = {}) =>
     drainAndLeave(
-      { cell, mesh, pinsetIndex },
+      { cell, mesh, pinsetIndex, countLeaving: () => 0 },
       { isRepairing: async () => true, leave: async () => void left.push('left'), ...how },
       controller.signal,
     )

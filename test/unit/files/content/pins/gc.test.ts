@@ -78,6 +78,16 @@ describe('gc', () => {
     expect(store.blocks.size).to.equal(0)
   })
 
+  it('spares what lies below a block that an expected pin also links with the raw codec', async () => {
+    const asRaw = { ...root, cid: CID.createV1(a.cid.code, root.cid.multihash) }
+    const top = node('top', [asRaw, root, asRaw])
+    const { pins, store } = await openIndex()
+    await put(store, top, root, a, b)
+    pins.expect(top.cid.toString())
+    await sweep(pins)
+    expect([...store.blocks.keys()].toSorted()).to.deep.equal(namesOf([top, root, a, b]))
+  })
+
   it('spares what is to be pinned since it began', async () => {
     const { pins, store } = await openIndex()
     // In the order of their names these are the last ones.
