@@ -40,8 +40,9 @@ export class Operators {
     this.stage = stage
   }
 
-  static async open(): Promise<Operators> {
-    return new Operators(await Stage.open())
+  /** @param bin - the program, if it is not that of this checkout */
+  static async open(bin?: string): Promise<Operators> {
+    return new Operators(await Stage.open(bin))
   }
 
   async close(): Promise<void> {
@@ -58,6 +59,16 @@ export class Operators {
   /** Between one that runs apart and all others; undefined mends all. */
   disturb(name: string, fault: Fault | undefined): void {
     disturb(this.#wires, name, this.pid(name), fault)
+  }
+
+  /** Ends every connection that runs through a wire. What was under way is lost. */
+  hangUp(): void {
+    for (const wire of this.#wires.values()) wire.hangUp()
+  }
+
+  /** Keeps nodes that start later from dialling a node that is gone for good. */
+  forget(name: string): void {
+    this.#ports.delete(name)
   }
 
   /** What is set up as this name, in the hands of the test. */

@@ -35,18 +35,21 @@ export interface RunningProcess {
  */
 export class Stage {
   readonly #root: string
+  readonly #bin: string | undefined
   readonly #children = new Set<ChildProcess>()
   readonly #nodes = new Map<NodeHere, string>()
   /** What ran, in this order, for its log. */
   readonly #runs: { name: string; end: Promise<Ended> }[] = []
   #kept: Record<string, string> | undefined
 
-  private constructor(root: string) {
+  private constructor(root: string, bin: string | undefined) {
     this.#root = root
+    this.#bin = bin
   }
 
-  static async open(): Promise<Stage> {
-    return new Stage(await mkdtemp(join(temporaryParent(), 'k-')))
+  /** @param bin - the default program for commands and for nodes that run apart */
+  static async open(bin?: string): Promise<Stage> {
+    return new Stage(await mkdtemp(join(temporaryParent(), 'k-')), bin)
   }
 
   path(...names: string[]): string {
@@ -56,9 +59,9 @@ export class Stage {
   /** One command on the directory of one node; in a process of its own where it is another program than this checkout's. */
   kairos(node: string, args: string[], options: RunOptions = {}): Promise<Ended> {
     const line = ['--path', this.path(node), ...args]
-    const { bin, timeoutMs = LONGEST_COMMAND_MS } = options
+    const { bin, timeoutMs = LONGEST_COMMAND_MS } = { bin: this.#bin, ...options }
     if (bin === undefined) return kairosHere(line, options, AbortSignal.timeout(timeoutMs))
-    const child = startKairos(line, options)
+    const child = startKairos(line, { ...options, bin })
     child.stdin.end(options.input)
     return this.watch(child).end
   }
@@ -99,7 +102,7 @@ export class Stage {
 
   /** Runs a node in a process of its own, and waits until it says that it is ready. */
   async runApart(node: string, args: string[] = [], options: RunOptions & { keepStdin?: true } = {}) {
-    const child = startKairos(['--path', this.path(node), 'run', ...args], options)
+    const child = startKairos(['--path', this.path(node), 'run', ...args], { bin: this.#bin, ...options })
     const process = this.watch(child, node)
     if (options.keepStdin !== true) child.stdin.end(options.input)
     const isReady = new Promise<'ready'>((resolve) => {

@@ -35,6 +35,7 @@ writeFileSync(countsFile, '')
 const SLOWEST = [
   'integration/app/verbs',
   'faults/update',
+  'faults/folders/random',
   'faults/rolling',
   'integration/ops/backup',
   'faults/cell',

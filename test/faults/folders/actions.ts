@@ -1,0 +1,237 @@
+/** What happens while files are on their way. To cover a new verb, add it to an action, or add an action to a table. */
+import { once } from 'node:events'
+import { existsSync, readFileSync, rmSync, watch } from 'node:fs'
+import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
+import { eventually } from '../../helpers/processes.ts'
+import type { Dice } from '../../simulation/dice.ts'
+import { checkTrash, joinFolder, share } from './checks.ts'
+import { contentOf } from './oracle.ts'
+import { LARGE_BYTES } from './person.ts'
+import { DEVICES, type World } from './world.ts'
+
+/** @param device - one that was chosen at random */
+export type Action = (world: World, dice: Dice, device: string) => Promise<unknown>
+
+const OWNERS = ['desk', 'laptop']
+/** No node of the mesh has this id. */
+const STRANGER = '12D3KooWBmAwcd4PJNJvfV89HwE48nwkRmAgo8Vy3uQEyNNHBox2'
+
+/** Starts a transfer, and returns at a random moment of it. A device begins to scan after 200 ms. */
+async function transfer(world: World, dice: Dice, device: string): Promise<void> {
+  world.edit(device, dice, (person) => person.addAlbum())
+  await delay(dice.between(150, 500))
+}
+
+/** Starts each command during a transfer from its node. */
+async function during(world: World, dice: Dice, node: string, ...commands: string[]): Promise<void> {
+  for (const command of commands) {
+    await transfer(world, dice, node)
+    await world.attempt(node, command)
+  }
+}
+
+/** Returns when the home cell writes to its log, which it does just before it answers a commit. */
+async function nextCommit(world: World): Promise<void> {
+  const log = world.path('desk', 'cell', 'log')
+  if (!existsSync(log) && world.wasRolledBack) return
+  const watcher = watch(log)
+  await once(watcher, 'change', { signal: AbortSignal.timeout(3000) }).catch(() => undefined)
+  watcher.close()
+}
+
+async function admit(world: World, name: string, role: string, ...invitation: string[]): Promise<string> {
+  await eventually(`${name} joins`, () =>
+    world.mesh.join(name, 'desk', role, ...invitation).then(
+      () => true,
+      (error: unknown) => world.note(String(error)),
+    ),
+  )
+  await world.start(name)
+  return (await world.insist(name, 'id')).peerId
+}
+
+/** The commands of these actions must succeed, unless the round also has an action of another table. */
+export const HARMLESS: Record<string, Action> = {
+  async share(world, dice) {
+    const whom = `${world.folder} ${STRANGER}`
+    const commands = [`folder share ${whom} --as reader`, `folder share ${whom} --as writer`, `folder unshare ${whom}`]
+    await during(world, dice, dice.pick(OWNERS)!, ...commands)
+  },
+  async 'issue and revoke a key'(world, dice) {
+    const owner = dice.pick(OWNERS)!
+    await transfer(world, dice, owner)
+    const issued = await world.attempt(owner, `folder key add ${world.folder}`)
+    await during(
+      world,
+      dice,
+      owner,
+      `folder key ls ${world.folder}`,
+      `folder key revoke ${world.folder} ${issued?.key} --yes`,
+    )
+  },
+  pause: (world, dice, device) =>
+    during(world, dice, device, `folder pause ${world.folder}`, `folder resume ${world.folder}`),
+  async look(world, dice, device) {
+    await during(world, dice, device, `folder status ${world.folder} --verify`, `folder history ${world.folder}`)
+    await world.attempt(device, ['folder', 'restore', world.folder, '--to', world.path(world.newName('restored'))])
+    await world.attempt('desk', 'member ls')
+    await world.attempt('friend', 'host ls')
+  },
+  async 'collect garbage'(world, dice) {
+    await Promise.all(DEVICES.map((device) => during(world, dice.fork(), device, 'repo gc')))
+  },
+  async 'restore missing files'(world, dice, device) {
+    world.oracle.mayRepeatThePast = true
+    await transfer(world, dice, device)
+    const history = await world.attempt(device, `folder history ${world.folder}`)
+    const at = dice.pick<{ version: string }>(history?.versions.slice(0, 5) ?? [])?.version ?? '0s'
+    await world.attempt(device, `folder restore ${world.folder} --at ${at}`, /"skipped"/)
+    const trash = await world.attempt(device, `folder trash ls ${world.folder}`)
+    const id = dice.pick<{ id: string }>(trash?.files ?? [])?.id ?? 'nothing'
+    await world.attempt(device, `folder trash restore ${world.folder} ${id}`, /"skipped"|has no/)
+    await during(world, dice, device, `folder trash empty ${world.folder} --stored --yes`)
+  },
+  async settle(world, dice, device) {
+    const [name, keep] = [world.newName('letter'), dice.pick(['original', 'copy', 'both'])]
+    for (const writer of DEVICES) world.edit(writer, dice, (person) => person.write(name))
+    for (const writer of DEVICES) await world.attempt(writer, `folder status ${world.folder} --wait`)
+    await transfer(world, dice, device)
+    const copy = dice.pick<string>((await world.attempt(device, `folder status ${world.folder}`))?.conflicts ?? [])
+    const bytes = await Promise.try(() => readFileSync(join(world.directory(device), copy!))).catch(() => undefined)
+    if (bytes !== undefined) world.oracle.settled({ device, path: copy!, content: contentOf(bytes) }, keep)
+    // Somebody may move or delete the copy at any time.
+    const command = ['folder', 'settle', world.folder, bytes === undefined ? name : copy, '--keep', keep]
+    await world.attempt(device, command, /E_FOLDER_(PATH|UNKNOWN)|not a conflict copy/)
+  },
+  async 'change hosts'(world, dice) {
+    const hosts = `folder hosts ${world.folder} --with=`
+    await during(world, dice, dice.pick(OWNERS)!, hosts, `${hosts}friend`)
+  },
+}
+
+export const DISTURBING: Record<string, Action> = {
+  async recover(world, dice, device) {
+    await transfer(world, dice, device)
+    const directory = world.path(world.newName('recovered'))
+    await world.attempt(device, ['folder', 'recover', directory, '--key', world.path('recovery.key')])
+  },
+  async 'stop hosting'(world, dice) {
+    const end = dice.pick(['host rm desk --yes', 'host rm desk --now --yes'])!
+    await during(world, dice, 'friend', 'host allow desk --space 1KiB', end, 'repo gc')
+    await world.insist('friend', 'host allow desk --space 1GiB')
+  },
+  async 'take a role away'(world, dice) {
+    const device = dice.pick(['laptop', 'friend'])!
+    await transfer(world, dice, device)
+    if (dice.chance(0.5)) await share(world, device, 'reader')
+    else await world.attempt('desk', `folder unshare ${world.folder} ${world.peerIds[device]}`)
+    // A reader receives again what was deleted on its disk.
+    world.oracle.mayUndoDeletions = true
+    await transfer(world, dice, device)
+    await share(world, device)
+  },
+  async 'leave and join'(world, dice, device) {
+    world.oracle.mayRepeatThePast = true
+    await during(world, dice, device, `folder rm ${world.folder} --yes`)
+    await transfer(world, dice, dice.pick(DEVICES)!)
+    await joinFolder(world, device)
+  },
+  kill: (world, dice, device) =>
+    world.alone(device, async () => {
+      await transfer(world, dice, dice.pick(DEVICES)!)
+      await world.kill(device)
+      await transfer(world, dice, device)
+      await world.start(device)
+    }),
+  async 'kill at a commit'(world, dice, device) {
+    const victim = dice.pick([device, 'desk'])!
+    await world.alone(victim, async () => {
+      world.edit(device, dice, (person) => person.addAlbum())
+      await nextCommit(world)
+      await world.kill(victim)
+      await transfer(world, dice, device)
+      await world.start(victim)
+    })
+  },
+  async 'lose an answer'(world, dice) {
+    const device = dice.pick(['laptop', 'friend'])!
+    world.edit(device, dice, (person) => person.addAlbum())
+    await nextCommit(world)
+    world.mesh.disturb(device, 'inbound')
+    world.note(`${device} hears nothing`)
+    await transfer(world, dice, 'desk')
+    await transfer(world, dice, device)
+    world.mesh.hangUp()
+    world.mesh.disturb(device, undefined)
+  },
+  /** Often the room that is left takes listings and small files, but not the large ones. */
+  'fill a store': (world, dice, device) =>
+    world.alone(device, async () => {
+      await world.insist(device, 'repo gc')
+      const { usedBytes } = await world.insist(device, 'repo stat')
+      const freeBytes = dice.pick([0, 0.1, 0.5, 0.9, 0.9, 1.5])! * LARGE_BYTES
+      await world.kill(device)
+      await world.start(device, { KAIROS_CONTENT_QUOTA_BYTES: String(usedBytes + freeBytes) })
+      const mover = dice.pick([device, device, 'laptop'])!
+      world.edit(mover, dice, (person) => person.moveAll())
+      world.suspectVersions.add((await world.attempt(mover, `folder status ${world.folder}`))?.version)
+      await during(world, dice, device, `folder status ${world.folder}`)
+      await world.kill(device)
+      await world.start(device)
+    }),
+}
+
+/** A round has at most one of these, because two together would rightly lose files or the quorum. */
+export const EXCLUSIVE: Record<string, Action> = {
+  async 'invite a device'(world, dice) {
+    const tablet = world.newName('tablet')
+    const peerId = await world.alone('desk', async () => {
+      await world.insist('desk', `folder history ${world.folder}`)
+      return admit(world, tablet, 'light', '--folder', world.folder)
+    })
+    await transfer(world, dice, 'desk')
+    await world.insist(tablet, ['folder', 'join', world.folder, world.directory(tablet)], /E_FOLDER_EXISTS/)
+    for (let edits = 0; edits < 3; edits++) {
+      await transfer(world, dice, tablet)
+      world.edit(tablet, dice, (person) => person.changeSomething())
+    }
+    const status = () => world.attempt(tablet, `folder status ${world.folder} --wait`)
+    await eventually(`${tablet} is in sync`, async () => (await status())?.state === 'in sync')
+    await checkTrash(world, tablet)
+    await during(world, dice, 'desk', `member rm ${peerId} --stolen`, `folder unshare ${world.folder} ${peerId}`)
+    await world.kill(tablet)
+    world.mesh.forget(tablet)
+  },
+  async 'add a full node'(world, dice) {
+    const spare = world.newName('spare')
+    await world.alone('desk', () => admit(world, spare, 'full'))
+    await world.insist('desk', `member label ${spare} room=attic`)
+    await during(world, dice, 'desk', `member grant ${spare} issue`, `member release ${spare}`, 'member drain desk')
+    await during(world, dice, 'desk', `cell transfer ${spare}`)
+    await world.insist('desk', 'member undrain desk')
+    await transfer(world, dice, 'laptop')
+    await world.alone('desk', () => world.insist(spare, 'leave --yes'))
+    await world.mesh.end(spare)
+    world.mesh.forget(spare)
+  },
+  'restore the home cell': (world, dice, device) =>
+    world.alone('desk', async () => {
+      const backup = world.path(world.newName('backup'))
+      await transfer(world, dice, device)
+      await world.insist('desk', ['backup', '--secrets', '--content', '-o', backup])
+      await during(world, dice, device, `folder status ${world.folder}`)
+      await world.kill('desk')
+      world.wasRolledBack = world.oracle.hasLostHistory = world.oracle.mayRepeatThePast = true
+      if (dice.chance(0.5)) rmSync(world.path('desk'), { recursive: true })
+      await world.insist('desk', ['restore', backup, '--yes'])
+      await world.start('desk')
+    }),
+  async 'begin a new folder'(world, dice) {
+    world.oracle.hasLostHistory = world.oracle.mayRepeatThePast = true
+    await during(world, dice, dice.pick(OWNERS)!, `folder rm ${world.folder} --everywhere --yes`)
+    await world.addFolder()
+    for (const device of ['laptop', 'friend']) await share(world, device)
+    await world.attempt('desk', `folder hosts ${world.folder} --with friend`)
+  },
+}

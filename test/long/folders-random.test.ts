@@ -1,0 +1,35 @@
+import assert from 'node:assert/strict'
+import { runSeed } from '../faults/folders/run.ts'
+import { Checkout } from '../helpers/checkout.ts'
+import { SEED } from '../helpers/seeds.ts'
+
+const MINUTES = Number(process.env['FOLDER_MINUTES'] ?? 10)
+
+describe('a folder under random operations and faults', function () {
+  this.timeout((MINUTES + 20) * 60_000)
+
+  it(`loses no file in ${MINUTES} minutes`, async () => {
+    const endMs = performance.now() + MINUTES * 60_000
+    for (let seed = SEED; performance.now() < endMs; seed++) {
+      console.log(`      seed ${seed}`)
+      await runSeed(seed)
+    }
+  })
+
+  describe('on the release 1d45bbe', () => {
+    let release: Checkout | undefined
+    const repeat = (action: string) =>
+      runSeed(SEED, { bin: release!.bin, rounds: Array.from({ length: 30 }, () => [action]) })
+
+    before(async function () {
+      release = (await Checkout.of('1d45bbe')) ?? this.skip()
+    })
+    after(() => release?.remove())
+
+    it('is found to lose files when it is shared during an upload', () =>
+      assert.rejects(repeat('share'), /the folder lost/))
+
+    it('is found to commit half of a move when a store is full', () =>
+      assert.rejects(repeat('fill a store'), /a stored version lacks/))
+  })
+})
