@@ -34,5 +34,5 @@ export const register: Register = (program, io) => {
 }
 
 function cellsOf({ name, writers, keys, deletedKeys, bytes, digest }: SpaceDocument): string[] {
-  return [name, writers.join(','), `${keys}`, humanSize(bytes), digest.slice(0, 12) || '-', `${deletedKeys}`]
+  return [name, writers.join(','), `${keys}`, humanSize(bytes), digest.slice(0, 12) || '-', `${deletedKeys ?? '-'}`]
 }
