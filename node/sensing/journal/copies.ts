@@ -16,7 +16,9 @@ import { Semaphore } from '../../../protocols/shared/semaphore.ts'
 import { TokenBuckets } from '../../../protocols/shared/token-bucket.ts'
 import { machineTime } from '../../base/host/wall-clock.ts'
 import type { Database } from '../../base/storage/database.ts'
+import type { Sublevel } from '../../base/storage/sublevel.ts'
 import type { Log } from '../../base/telemetry/log.ts'
+import type { Membership } from '../../mesh/membership/index.ts'
 import type { Said } from './entries.ts'
 import { keyOfOrigin, parseOrigin } from './origin.ts'
 import { PRUNE_MS } from './journal.ts'
@@ -36,7 +38,10 @@ const MAX_STEPS = 16
 const GROWTH = { burst: 1_048_576, ratePerSecond: 20 }
 /** The minimum interval between two `seen` entries about the same journal. */
 const NOTE_MS = 600_000
-/** The most journals that are followed, counting those that members started afresh. All sites of a cell fit. */
+/**
+ * The most journals that are followed, counting those that members started afresh. All sites of a cell fit. As many
+ * journals of revoked nodes are kept besides.
+ */
 export const MAX_JOURNALS = 2_560
 /** The number of visitors whose journals are checked at the same time. */
 const MAX_VISITORS = 8
@@ -53,6 +58,9 @@ export interface CopiesInit {
   /** Returns the connected members whose journals are followed. */
   peers: () => PeerId[]
   nameOf: (peerId: string) => string
+  /** Without this, the journals of revoked nodes count like all others. */
+  membership?: Pick<Membership, 'self' | 'member' | 'isRevoked'>
+  maxJournals?: number
   say: (said: Said) => void
   /** Returns the time before which entries are pruned, in Unix ms. */
   keptFrom: () => number
@@ -69,6 +77,8 @@ interface Followed {
   readonly peerId: string
   /** The node's last known name. It is stored because an absent node is unknown after a restart. */
   name: string
+  /** Only this cell can revoke the node. Earlier releases did not store it. */
+  cell?: string | undefined
   readonly store: JournalStore
   /** The newest consistent checkpoint and a conflicting one. Together they prove that the journal was rewritten. */
   checkpoint: string
@@ -115,7 +125,7 @@ export class JournalCopies {
   }
 
   get isFull(): boolean {
-    return this.#followed.size >= MAX_JOURNALS
+    return this.#followed.size - this.#ofRevoked().length >= this.#maxJournals
   }
 
   /** Checks the journal of a peer that will not stay connected until the next polling round. It never rejects. */
@@ -163,7 +173,35 @@ export class JournalCopies {
   }
 
   #open(origin: string): Promise<JournalStore> {
-    return JournalStore.open(this.#init.database.sublevel(`mirror-${origin.replaceAll('/', '-')}`))
+    return JournalStore.open(this.#mirror(origin))
+  }
+
+  #mirror(origin: string): Sublevel {
+    return this.#init.database.sublevel(`mirror-${origin.replaceAll('/', '-')}`)
+  }
+
+  get #maxJournals(): number {
+    return this.#init.maxJournals ?? MAX_JOURNALS
+  }
+
+  /** A rewritten journal is evidence, so it is never among these. */
+  #ofRevoked(): [origin: string, Followed][] {
+    const { membership } = this.#init
+    return [...this.#followed].filter(
+      ([, { peerId, cell, conflict }]) =>
+        conflict === undefined && membership?.isRevoked(peerId, cell ?? membership.self.cell),
+    )
+  }
+
+  /** Deletes the journal of a revoked node that was checked longest ago, if there are too many. */
+  async #dropOldestRevoked(): Promise<void> {
+    const revoked = this.#ofRevoked().sort(([, a], [, b]) => a.checkedAt - b.checkedAt)
+    if (revoked.length <= this.#maxJournals) return
+    const [origin] = revoked[0]!
+    this.#followed.delete(origin)
+    await this.#heads.del(origin)
+    const mirror = this.#mirror(origin)
+    for await (const key of mirror.keys()) await mirror.del(key, { sync: false })
   }
 
   #lookIn(ms: number): void {
@@ -283,6 +321,7 @@ export class JournalCopies {
     const { size, root } = head
     followed.checkpoint = formatNote(head.note)
     followed.checkedAt = (this.#init.now ?? machineTime)()
+    followed.cell ??= this.#init.membership?.member(peer)?.cell
     followed.name = this.#nameOf(followed)
     await this.#keep(head.origin, followed)
     if (isWitness) await this.#cosign(peer, followed, head)
@@ -320,6 +359,7 @@ export class JournalCopies {
     const known = this.#followed.get(origin)
     if (known !== undefined) return known
     if (this.isFull) throw new CodedError('E_JOURNAL_FULL', 'as many journals are followed as may be')
+    await this.#dropOldestRevoked()
     const store = await this.#open(origin)
     const kept = { peerId: peer.toString(), name: '', checkpoint: '', conflict: undefined, checkedAt: 0 }
     const followed = { ...kept, store, notedAt: 0 }
@@ -327,10 +367,10 @@ export class JournalCopies {
     return followed
   }
 
-  async #keep(origin: string, { peerId, name, checkpoint, conflict, checkedAt }: Followed): Promise<void> {
-    const kept: Kept = { peerId, name, checkpoint, conflict, checkedAt }
+  async #keep(origin: string, { peerId, name, cell, checkpoint, conflict, checkedAt }: Followed): Promise<void> {
+    const kept: Kept = { peerId, name, cell, checkpoint, conflict, checkedAt }
     await this.#heads.put(origin, Buffer.from(JSON.stringify(kept)))
   }
 }
 
-type Kept = Pick<Followed, 'peerId' | 'name' | 'checkpoint' | 'conflict' | 'checkedAt'>
+type Kept = Pick<Followed, 'peerId' | 'name' | 'cell' | 'checkpoint' | 'conflict' | 'checkedAt'>

@@ -53,7 +53,7 @@ const REMOTE_MS = 30_000
 const FULL = warning(
   'witness',
   `this node follows ${MAX_JOURNALS} journals, and has no room for more`,
-  'add witnesses to the mesh, and full nodes to a cell with many light nodes',
+  'revoke the nodes that are gone for good, or add witnesses to the mesh, and full nodes to a cell with many light nodes',
 )
 const STOPPED = { state: 'stopped' }
 
@@ -306,6 +306,7 @@ export class RunningJournal {
       origin: originOf(membership.meshId, membership.self.peerId),
       sign: (message) => privateKey.sign(message),
       database: this.#database,
+      membership,
       isWitness: copies === 'mesh',
       // A witness signs the time at which it saw a head, so it waits until it knows the time.
       peers: () =>

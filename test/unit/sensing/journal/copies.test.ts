@@ -43,6 +43,7 @@ describe('a witness of journals', () => {
   let said: Said[]
   let judged: Verdict[]
   let watching: JournalCopies
+  const revoked = new Set<string>()
 
   const shownBy = (entries: typeof HONEST, privateKey = key): Promise<Journal> =>
     journalOf(node!.peerId.toString(), privateKey, entries)
@@ -76,6 +77,12 @@ describe('a witness of journals', () => {
       judge: (_peer, verdict) => void judged.push(verdict),
       log: createLog({ level: 'silent', format: 'text' }).forComponent('witness'),
       lookMs: 10,
+      maxJournals: 2,
+      membership: {
+        self: { cell: 'alpha' },
+        member: () => ({ cell: 'beta' }),
+        isRevoked: (peerId, cell) => cell === 'beta' && revoked.has(peerId),
+      },
     })
     await watching.start()
     await until(() => told.some((one) => one.type === 'cosigned' && one.size === HONEST.length))
@@ -124,6 +131,25 @@ describe('a witness of journals', () => {
     for await (const [index] of entriesFromIndex(copy.store, 0)) indexes.push(index)
     const kept = [...Array(size).keys()].filter((index) => index < 256 || index >= journal.store.first)
     expect(indexes).to.deep.equal(kept)
+  })
+
+  it('does not count the journals of revoked nodes, and keeps the newest of them', async () => {
+    for (let count = 0; count < 4; count++) {
+      const privateKey = await generateKeyPair('Ed25519')
+      const visitor = await startLibp2p({ privateKey })
+      const journal = await journalOf(visitor.peerId.toString(), privateKey, AFTER)
+      await showJournal(
+        visitor,
+        () => journal,
+        () => undefined,
+      )
+      await connect(witness, visitor)
+      await watching.visit(visitor.peerId)
+      await visitor.stop()
+      expect(watching.isFull).to.equal(true)
+      revoked.add(visitor.peerId.toString())
+    }
+    expect([...revoked].map((peerId) => watching.copyOf(peerId)?.store.size)).to.deep.equal([undefined, 20, 20, 20])
   })
 
   it('takes no head of another signer', async () => {
