@@ -22,6 +22,7 @@ const GROUPS: Record<string, () => Promise<Bench>> = {
   cell: async () => (await import('./cell.ts')).benchCell,
   state: async () => (await import('./state.ts')).benchState,
   disk: async () => (await import('./state-keys.ts')).benchStateKeys,
+  room: async () => (await import('./kv-room.ts')).benchRoom,
   recover: async () => (await import('./cell-recover.ts')).benchRecover,
   jobs: async () => (await import('./jobs.ts')).benchJobs,
   functions: async () => (await import('./functions.ts')).benchFunctions,

@@ -2,8 +2,9 @@ import { generateKeyPairSync, randomBytes } from 'node:crypto'
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect } from 'chai'
+import { RealCell } from '../helpers/cell.ts'
 import { startEtcdCell } from '../helpers/etcd-cell.ts'
-import { linesOf, openRequest, requestJson } from '../helpers/etcd-client.ts'
+import { endpointOf, EtcdClient, linesOf, openRequest, requestJson } from '../helpers/etcd-client.ts'
 import { requireEtcdProgram, startEtcd } from '../helpers/etcd-server.ts'
 import { freePort } from '../helpers/ports.ts'
 import { LONGEST_START_MS } from '../helpers/processes.ts'
@@ -57,6 +58,59 @@ async function startApiServer(directory: string, etcdFlags: string[]) {
   return { ...server, open, ask }
 }
 
+/** Writes the API server's own files. @returns the flags with which it reaches the cell */
+async function prepare(cell: RealCell, urls: string[], certificates: string): Promise<string[]> {
+  const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 })
+  await writeFile(cell.stage.path('accounts.key'), privateKey.export({ type: 'pkcs1', format: 'pem' }))
+  await writeFile(cell.stage.path('users.csv'), `${ADMIN},admin,1,system:masters\n`)
+  return [
+    `--etcd-servers=${urls.join()}`,
+    `--etcd-cafile=${join(certificates, 'ca.crt')}`,
+    `--etcd-certfile=${join(certificates, 'client.crt')}`,
+    `--etcd-keyfile=${join(certificates, 'client.key')}`,
+  ]
+}
+
+describe('a cluster that has grown', function () {
+  this.timeout(5 * LONGEST_START_MS)
+  let cell, client, api
+  after(async () => {
+    client?.close()
+    await api?.stop('SIGKILL')
+    await cell?.close()
+  })
+
+  it('becomes ready with 276 Secrets of 1 MB', async () => {
+    requireProgram('kube-apiserver', 'conda-forge has it in the package kubernetes-server')
+    cell = await RealCell.open({ apart: true })
+    await cell.found('a')
+    client = await EtcdClient.of(cell.stage.path('a'))
+    const data = { key: Buffer.alloc(750_000).toString('base64') }
+    for (let n = 0; n < 276; n++) {
+      const secret = { apiVersion: 'v1', kind: 'Secret', metadata: { name: `s${n}`, namespace: 'kube-public' }, data }
+      await client.call('Put', {
+        key: Buffer.from(`/registry/secrets/kube-public/s${n}`),
+        value: Buffer.from(JSON.stringify(secret)),
+      })
+    }
+    const pki = cell.stage.path('pki')
+    await cell.stage.did('a', [
+      'token',
+      'create',
+      'kube',
+      '--allow',
+      'kv.read',
+      '--allow',
+      'kv.write',
+      '--certificate',
+      pki,
+    ])
+    const { url } = await endpointOf(cell.stage.path('a'))
+    api = await startApiServer(cell.stage.path(), await prepare(cell, [url.replace('http:', 'https:')], pki))
+    expect((await api.ask(`${SPACE}/secrets?limit=1`)).body.metadata.remainingItemCount).to.equal(275)
+  })
+})
+
 describe('kube-apiserver', function () {
   this.timeout(5 * LONGEST_START_MS)
   let cell, cellFlags, api, etcd, firstVersion
@@ -93,15 +147,7 @@ describe('kube-apiserver', function () {
     const started = await startEtcdCell('api.port', { apart: true })
     cell = started.cell
     const { directory } = await started.certify('kube', '--allow', 'kv.read', '--allow', 'kv.write')
-    cellFlags = [
-      `--etcd-servers=${Object.values(started.urls).join()}`,
-      `--etcd-cafile=${join(directory, 'ca.crt')}`,
-      `--etcd-certfile=${join(directory, 'client.crt')}`,
-      `--etcd-keyfile=${join(directory, 'client.key')}`,
-    ]
-    const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 })
-    await writeFile(cell.stage.path('accounts.key'), privateKey.export({ type: 'pkcs1', format: 'pem' }))
-    await writeFile(cell.stage.path('users.csv'), `${ADMIN},admin,1,system:masters\n`)
+    cellFlags = await prepare(cell, Object.values(started.urls), directory)
     api = await startApiServer(cell.stage.path(), [...cellFlags, '--etcd-compaction-interval=30s'])
     firstVersion = (await api.ask(MAPS)).body.metadata.resourceVersion
     // This one watch is never opened again. An event of the type ERROR would show that the API server has lost its own.

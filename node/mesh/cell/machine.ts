@@ -32,6 +32,8 @@ export type Changes = ReadonlyMap<string, Uint8Array | null>
 
 /** A long run of entries is applied in slices of this size, between which memory and the event loop are relieved. */
 const SLICE = { entries: 256, bytes: 131_072, changes: 4096, ms: 20 }
+/** The annex with the users' keys, and the records that every command changes. None of them decides who has access. */
+const MINOR_KEY = /^(~|session|meta\/(applied|sessions)$)/
 
 /** The cell's state machine. The state lives on disk, and its latest changes are written there lazily. */
 export class CellMachine implements StateMachine {
@@ -112,7 +114,11 @@ export class CellMachine implements StateMachine {
 
   async #take({ state, changes }: Batch): Promise<void> {
     this.#state = state
-    const room = this.#writer.push(state, changes.size)
+    const room = this.#writer.push(
+      state,
+      changes.size,
+      changes.keys().every((key) => MINOR_KEY.test(key)),
+    )
     this.#onChanges(changes)
     await room
   }

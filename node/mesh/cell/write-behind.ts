@@ -4,6 +4,11 @@ import type { StateStore } from './state-store.ts'
 
 /** Changes within this time are written together, because each checkpoint hashes and writes whole blocks. */
 const PACE_MS = 1000
+/**
+ * A checkpoint writes some fifty times the size of a small put. So `after` this many checkpoints in a short time,
+ * minor changes wait this many paces, or until this many keys have changed.
+ */
+const TRICKLE = { after: 8, paces: 30, changes: 4096 }
 /** Above this much memory in unwritten nodes a checkpoint begins at once, and above twice as much entries wait. */
 const UNWRITTEN_BYTES = 12_582_912
 /** The unwritten nodes are measured each time that this many keys have changed. */
@@ -20,12 +25,18 @@ export class WriteBehind {
   #pushed = 0
   #unmeasured = 0
   #isDue = false
+  /** The number of unwritten changes, or Infinity if one of them is not minor. */
+  #minorChanges = 0
+  /** Rises with each checkpoint, and falls by one in the time that a trickle may wait. */
+  #recent = { count: 0, at: 0 }
+  readonly #paceMs: number
   /** The callers that wait in `settled`. While there are any, writes are not delayed. */
   #settling: { readonly upTo: number; readonly resolve: () => void }[] = []
   readonly #pause = new Pause()
   #failure: { cause: unknown } | undefined
 
-  constructor(store: Pick<StateStore, 'save'>) {
+  constructor(store: Pick<StateStore, 'save'>, paceMs = PACE_MS) {
+    this.#paceMs = paceMs
     this.#store = store
   }
 
@@ -33,12 +44,14 @@ export class WriteBehind {
    * Resolves when there is room for more changes.
    *
    * @param changed - the number of keys that differ from the previous state
+   * @param isMinor - a node that restarts may do without these changes until it has read its log
    * @throws the error of an earlier failed write
    */
-  async push(state: State, changed: number): Promise<void> {
+  async push(state: State, changed: number, isMinor = false): Promise<void> {
     this.#rethrow()
     this.#waiting = state
     this.#pushed += 1
+    this.#minorChanges += isMinor ? changed : Infinity
     this.#writing ??= this.#run()
     this.#unmeasured += changed
     if (this.#unmeasured < MEASURED_EVERY) return
@@ -67,7 +80,8 @@ export class WriteBehind {
   async #run(): Promise<void> {
     try {
       while (this.#waiting !== undefined) {
-        if (this.#settling.length === 0 && !this.#isDue) await this.#pause.for(PACE_MS)
+        if (this.#settling.length === 0 && !this.#isDue) await this.#gather()
+        this.#minorChanges = 0
         const [{ tree, applied }, pushed] = [this.#waiting, this.#pushed]
         this.#waiting = undefined
         this.#isDue = false
@@ -79,6 +93,17 @@ export class WriteBehind {
       this.#release(Infinity)
     } finally {
       this.#writing = undefined
+    }
+  }
+
+  async #gather(): Promise<void> {
+    const at = performance.now()
+    const faded = (at - this.#recent.at) / (TRICKLE.paces * this.#paceMs)
+    const count = Math.max(0, this.#recent.count - faded) + 1
+    this.#recent = { count: Math.min(count, 2 * TRICKLE.after), at }
+    for (let paces = count > TRICKLE.after ? TRICKLE.paces : 1; paces > 0; paces--) {
+      await this.#pause.for(this.#paceMs)
+      if (this.#settling.length > 0 || this.#isDue || this.#minorChanges >= TRICKLE.changes) return
     }
   }
 

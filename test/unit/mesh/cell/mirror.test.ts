@@ -1,4 +1,5 @@
-import { setImmediate as turn } from 'node:timers/promises'
+import { mock } from 'node:test'
+import { setImmediate as turn, setTimeout as delay } from 'node:timers/promises'
 import { expect } from 'chai'
 import { fromSorted, initialState, type Tree } from '../../../../consensus/cell-state/index.ts'
 import { WriteBehind } from '../../../../node/mesh/cell/write-behind.ts'
@@ -21,6 +22,24 @@ describe('cell: checkpoints of the state', () => {
     await mirror.push(stateAt(2), 1)
     await mirror.settled()
     expect(written).to.deep.equal([2])
+  })
+
+  it('writes a steady trickle of minor changes seldom, and other changes at its usual pace', async () => {
+    const checkpoints = async (isMinor: boolean) => {
+      let count = 0
+      const mirror = new WriteBehind({ save: async () => void count++ }, 2)
+      const clock = mock.method(performance, 'now', () => 0)
+      try {
+        // Timers of the same length fire in order, so one pace passes between two changes.
+        for (let index = 1; index <= 60; index++) await mirror.push(stateAt(index), 9, isMinor).then(() => delay(2))
+        await mirror.settled()
+      } finally {
+        clock.mock.restore()
+      }
+      return count
+    }
+    expect(await checkpoints(true)).to.be.within(9, 12)
+    expect(await checkpoints(false)).to.be.at.least(30)
   })
 
   it('makes the next entries wait while too much is unwritten', async () => {
