@@ -12,7 +12,7 @@ const PACE_MS = 750
 
 export async function benchRoom(): Promise<Report> {
   const remarks = [
-    'One node stores random values. The small puts come every 750 ms into a store of 3000 keys, and their figure is all that the process writes meanwhile (`write_bytes`).',
+    'One node stores random values. The small puts come every 750 ms into a store of 3000 keys, and their figure is all that the process writes meanwhile (`write_bytes`), without LevelDB’s later compactions.',
     'The sizes are those of the node’s whole directory. The last one follows `DeleteRange`, `Compact` and `Defragment`.',
   ]
   return { figures: await Array.fromAsync(roomFigures()), remarks }
@@ -33,6 +33,8 @@ async function* roomFigures(): AsyncGenerator<Figure> {
     await cell.leader()
     client = await EtcdClient.of(cell.stage.path('a'))
     for (let n = 0; n < 30; n++) await Promise.all(Array.from({ length: 100 }, () => put(1000)))
+    // This empties LevelDB's buffers, whose flush would otherwise fall into the measurement by chance.
+    await client.call('Defragment')
     const before = await paced(PACED_PUTS / 2)
     yield {
       name: 'written for a put of 1 kB',

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { statSync } from 'node:fs'
-import { appendFile, rm, truncate } from 'node:fs/promises'
+import { appendFile, truncate } from 'node:fs/promises'
 import { join } from 'node:path'
 import { marginOf, setAside, spaceAt, type DiskSpace } from './disk-room.ts'
 
@@ -12,10 +12,13 @@ const MAX_SHARE = 1 / 3
 const PLENTY_BYTES = 4_294_967_296
 const CHUNK_BYTES = 1_048_576
 
-/** A running node gives up only half of its reserve, and keeps the rest for its next start. */
+/**
+ * A running node gives up only half of its reserve, and keeps the rest for its next start. A start leaves a little for another
+ * try, because LevelDB deletes the files of a failed compaction only after it has opened.
+ */
 function wantedBytes(space: DiskSpace, held: number, whole: number, isStarting: boolean): number {
   const spare = space.free - marginOf('databases', space)
-  if (spare < 0) return isStarting ? 0 : Math.min(held, Math.floor(whole / 2))
+  if (spare < 0) return isStarting ? Math.floor(held / 8) : Math.min(held, Math.floor(whole / 2))
   return !isStarting && spare >= whole - held ? whole : held
 }
 
@@ -48,7 +51,7 @@ async function adjust(directory: string, device: number, isStarting: boolean): P
   const whole = space.free > PLENTY_BYTES ? held : Math.floor(Math.min(MAX_BYTES, space.total * MAX_SHARE))
   const wanted = wantedBytes(space, held, whole, isStarting)
   setAside(device, space, whole - wanted)
-  if (wanted < held) await (wanted === 0 ? rm(file) : truncate(file, wanted))
+  if (wanted < held) await truncate(file, wanted)
   // Random bytes also take their room on a file system that compresses.
   for (let size = held; size < wanted; size += CHUNK_BYTES)
     await appendFile(file, randomBytes(Math.min(CHUNK_BYTES, wanted - size)), { mode: 0o600 })

@@ -61,7 +61,7 @@ export async function readEntries(store: Sublevel, head: Head): Promise<Entry[]>
   let previousTerm = head.snapshotTerm
   await reading(async () => {
     // Earlier entries are covered by the snapshot and are waiting to be deleted.
-    for await (const [key, value] of store.entries({ gte: entryKey(head.snapshotIndex + 1) })) {
+    for await (const [key, value] of rowsFrom(store, head.snapshotIndex + 1)) {
       const index = head.snapshotIndex + 1 + entries.length
       checkPlace(indexOfKey(key), index, head.last)
       const record = entryFormat.decode(entryKey(index), value)
@@ -76,6 +76,15 @@ export async function readEntries(store: Sublevel, head: Head): Promise<Entry[]>
   if (last !== head.last) throw corruptLog(`it ends at entry ${last}, ${head.last} was written`)
   if (previousTerm !== head.lastTerm) throw corruptLog(`its last entry has term ${previousTerm}, not ${head.lastTerm}`)
   return entries
+}
+
+/**
+ * Reads consecutive entries by their keys, and then any rows that follow a gap. An iterator over all of them would keep
+ * the files that LevelDB rewrites meanwhile, so a start would need free space for several copies of the log.
+ */
+async function* rowsFrom(store: Sublevel, index: number): AsyncGenerator<[key: Uint8Array, value: Uint8Array]> {
+  for (let value; (value = store.getSync(entryKey(index))) !== undefined; index++) yield [entryKey(index), value]
+  yield* store.entries({ gte: entryKey(index) })
 }
 
 /** @returns the Raft invariant that the head violates; undefined if there is none */
