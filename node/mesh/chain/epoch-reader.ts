@@ -95,6 +95,8 @@ export class EpochReader {
 
   /** @throws {CodedError} E_EPOCH_UNKNOWN, E_INVALID_INPUT, E_LIGHT_NOT_KEPT, E_LIGHT_EXPORT_TOO_LARGE */
   async export(height: number | 'latest', from?: number, now = machineTime()): Promise<Uint8Array> {
+    // The store drops the state before the newest epoch as soon as the next one is final.
+    const states = this.#states
     const final = await this.#final(height)
     const target = final.block.header.height
     if (from !== undefined && from > target) throw backwards(from, target)
@@ -106,7 +108,11 @@ export class EpochReader {
         return { block: blockCodec.encode(final.block), certificate: certificateCodec.encode(final.certificate) }
       return stored ?? (at === from ? this.#archived(at).catch(() => undefined) : undefined)
     }
-    const chain = { ...kept, epoch }
+    const stateBefore: ExportChain['stateBefore'] = async (at) => {
+      const known = states.find((state) => state?.height === at - 1)
+      return known === undefined ? kept.stateBefore(at) : stateCodec.encode(known)
+    }
+    const chain = { ...kept, epoch, stateBefore }
     if (from !== undefined) return withPeriod(await buildExport(chain, target, from), chain, now)
     // Without a path from the genesis, the verifier needs the oldest stored epoch or this one as a checkpoint.
     for (const start of [0, Math.min(oldest, target)]) {
