@@ -120,7 +120,7 @@ export class Device {
     this.merger = undefined
   }
 
-  async round() {
+  async round(signal = new AbortController().signal) {
     if (this.merger === undefined) {
       const { name, disk } = this
       const store = this.#versions.storeFor(name, (call) => disk.before(call, ''))
@@ -134,7 +134,7 @@ export class Device {
       await merger.load()
       this.merger = merger
     }
-    return this.merger.round(new AbortController().signal)
+    return this.merger.round(signal)
   }
 
   async sync() {

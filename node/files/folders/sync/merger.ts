@@ -18,6 +18,9 @@ import { Writer } from './writer.ts'
 /** `again` asks for another round at once, and `later` for one after a pause, because something failed. */
 export type Outcome = 'settled' | 'again' | 'later' | 'mass change'
 
+/** Deletions that never end must not hold up the other changes. */
+const MAX_LOOKS = 8
+
 const LOCAL = new Set(['download', 'remove', 'set aside', 'make directory', 'remove directory'])
 const REMOTE = new Set(['upload', 'copy aside', 'add directory', 'erase'])
 const isLocal = (step: Step): step is LocalStep => LOCAL.has(step.do)
@@ -39,7 +42,8 @@ export class Merger {
   readonly #plan: typeof plan
   #waiting: ReadonlySet<string> = new Set()
   #accepted: ReadonlySet<string> = new Set()
-  #hasLookedAgain = false
+  #absent: ReadonlySet<string> = new Set()
+  #looks = 0
 
   /** @param planner - simulations pass one with a planted defect */
   constructor(options: SyncOptions, disk: Disk, onHint: () => void, planner = plan) {
@@ -76,9 +80,7 @@ export class Merger {
       readOnly: folder.options.readOnly(),
     })
     folder.unsettled = new Set(steps.map((step) => step.path))
-    // A file that moved during the scan may have been seen at neither of its places.
-    this.#hasLookedAgain = !this.#hasLookedAgain && this.scanner.hasHints && steps.some((step) => step.do === 'erase')
-    if (this.#hasLookedAgain) return 'again'
+    if (this.#mustLookAgain(steps)) return 'again'
     if (this.acceptsMassChange) this.#massChange.forget()
     else if (this.#massChange.isSeenIn(steps, trees, folder.options.now())) return 'mass change'
     const entries: Entries = steps.filter((step) => step.do === 'record').map((step) => [step.path, step.entry ?? null])
@@ -113,6 +115,15 @@ export class Merger {
     const entries = incoming.filter(([path, entry]) => same(local.get(path), entry ?? undefined))
     for (const [path] of entries) folder.unsettled.add(path)
     await index.save({ entries, incoming: [] })
+  }
+
+  /** A file that moved during the scan may have been seen at neither of its places, so on a busy disk two scans must miss it. */
+  #mustLookAgain(steps: Step[]): boolean {
+    const absent = new Set(steps.flatMap((step) => (step.do === 'erase' ? step.path : [])))
+    const isUnsure = this.scanner.hasHints && !absent.isSubsetOf(this.#absent)
+    this.#absent = absent
+    this.#looks = isUnsure && this.#looks < MAX_LOOKS ? this.#looks + 1 : 0
+    return this.#looks > 0
   }
 
   #mayHoldFiles(path: string): boolean {

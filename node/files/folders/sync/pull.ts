@@ -1,3 +1,4 @@
+import { rest } from '../../../../protocols/shared/pause.ts'
 import { Changed, inParallel } from './content.ts'
 import { unlessAbsent } from './disk.ts'
 import { isPrivate } from './permissions.ts'
@@ -9,6 +10,7 @@ import { directoryOf, parentOf, same, upFrom, type BaseEntry, type LocalFile } f
 
 /** Removals come first, so that a name which differs only in case is free when it is needed. */
 const ORDER = ['remove', 'set aside', 'remove directory', 'make directory', 'download']
+const RECORD_MS = 250
 
 const folded = (path: string): string => path.normalize('NFC').toUpperCase()
 
@@ -103,16 +105,49 @@ export class Pull {
         }
       })
     }
-    for (const [kind, group] of Map.groupBy(batch, (step) => step.do)) {
-      if (kind === 'download' || kind === 'remove') await inParallel(group, run)
-      else for (const step of group) await run(step)
+    const ended = new AbortController()
+    const recording = this.#keepRecording(entries, ended.signal)
+    try {
+      for (const [kind, group] of Map.groupBy(batch, (step) => step.do)) {
+        if (kind === 'download' || kind === 'remove') await inParallel(group, run)
+        else for (const step of group) await run(step)
+      }
+    } finally {
+      ended.abort()
+      await recording
+      await this.#flush(entries)
+      if (writer.needsRecovery) await writer.recover()
+      await folder.index.save({ entries, incoming: [] })
     }
-    // If the index got ahead of the disk, a power cut would look like a deletion.
-    await inParallel([...new Set(entries.map(([path]) => parentOf(path)))], (path) =>
+  }
+
+  /**
+   * Records the finished steps of a long batch. After a kill, an edit of a file that had arrived without being recorded
+   * looks like a conflict.
+   */
+  async #keepRecording(entries: Entries, ended: AbortSignal): Promise<void> {
+    for (;;) {
+      await rest(RECORD_MS, ended)
+      if (ended.aborted) return
+      const done = [...entries]
+      if (done.length === 0) continue
+      try {
+        await this.#flush(done)
+        await this.#transfer.parts.folder.index.save({ entries: done })
+        entries.splice(0, done.length)
+      } catch {
+        // The end of the batch tries again, and reports the failure.
+        return
+      }
+    }
+  }
+
+  /** If the index got ahead of the disk, a power cut would look like a deletion. */
+  #flush(entries: Entries): Promise<void> {
+    const { folder } = this.#transfer.parts
+    return inParallel([...new Set(entries.map(([path]) => parentOf(path)))], (path) =>
       folder.disk.flushDirectory(folder.at(path)).catch(unlessAbsent),
     )
-    if (writer.needsRecovery) await writer.recover()
-    await folder.index.save({ entries, incoming: [] })
   }
 
   async #write(step: LocalStep): Promise<BaseEntry | null> {

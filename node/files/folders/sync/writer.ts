@@ -177,10 +177,12 @@ export class Writer {
     if (now === undefined || stampOf(now) !== stampOf(before)) throw new Changed()
     await disk.rename(this.#folder.at(path), aside)
     let wasSynced = false
+    let isDone = false
     try {
       await place?.()
+      isDone = true
     } finally {
-      wasSynced = await this.#dispose(aside, path, old.hash, place === undefined).catch((error: unknown) => {
+      wasSynced = await this.#dispose(aside, path, old.hash, isDone).catch((error: unknown) => {
         this.needsRecovery = true
         throw error
       })
@@ -189,14 +191,14 @@ export class Writer {
   }
 
   /**
-   * Puts a file that was moved aside into the trash, if it has the synced content and its path is filled or meant to be empty.
+   * Puts a file that was moved aside into the trash, if it has the synced content and its step is done or its path is filled.
    * Otherwise the file returns to its path, or becomes a conflict copy. @returns whether it is in the trash
    */
   async #dispose(
     aside: string,
     path: string | undefined,
     synced: string | undefined,
-    isRemoval: boolean,
+    isDone: boolean,
   ): Promise<boolean> {
     const { disk, options } = this.#folder
     const facts = await disk.stat(aside)
@@ -209,7 +211,7 @@ export class Writer {
         () => false,
       ))
     if (path !== undefined && hash !== undefined && hash === synced) {
-      if (isRemoval || !isReachable || (await disk.stat(this.#folder.at(path))) !== undefined) {
+      if (isDone || !isReachable || (await disk.stat(this.#folder.at(path))) !== undefined) {
         await this.#folder.trash.put(aside, path)
         return true
       }
