@@ -5,6 +5,7 @@ import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { declareFormat, writableVersion } from '../host/trial.ts'
 import { checkFiles } from './check-files.ts'
 import { unseal } from './checksum.ts'
+import { spaceAt } from './disk-room.ts'
 import { ensureDirectory } from './files.ts'
 import { GroupCommit, type Commit } from './group-commit.ts'
 import { GroupRead } from './group-read.ts'
@@ -73,6 +74,8 @@ function splitKey(prefixed: Uint8Array): { name: string; key: Uint8Array } {
 
 /** LevelDB maps each open 2 MiB table into memory. With its default of 1000, a large database would use most of it. */
 const MAX_OPEN_FILES = 64
+/** With less free space, a database takes a smaller write buffer, which makes its compactions need less room. */
+const TIGHT_DISK = { freeBytes: 268_435_456, writeBufferSize: 1_048_576 }
 
 export interface DatabaseOptions {
   /** Called once when the store can no longer be trusted (a failed write or fsync, a corrupt read): stop the node. */
@@ -97,8 +100,10 @@ export async function openDatabase(directory: string, options: DatabaseOptions):
   await ensureDirectory(directory, options.configKey)
   const explain = (error: unknown) => withRemedy(levelError(error, directory, options.configKey), options.remedy)
   const sequence = await checkFiles(directory).catch((error: unknown) => Promise.reject(explain(error)))
+  const isTight = spaceAt(directory).free < TIGHT_DISK.freeBytes
   const level: Level = new ClassicLevel(directory, {
     maxOpenFiles: MAX_OPEN_FILES,
+    ...(isTight && { writeBufferSize: TIGHT_DISK.writeBufferSize }),
     ...options.level,
     keyEncoding: 'view',
     valueEncoding: 'view',
@@ -109,6 +114,7 @@ export async function openDatabase(directory: string, options: DatabaseOptions):
   const onFatal = (error: CodedError) => void (opened && options.onFatal(error))
   try {
     await level.open()
+    if (isTight) await awaitCompactions(level)
     mark = await SyncMark.open(directory, sequence)
     const database = new LevelDatabase(level, mark, { explain, onFatal })
     declareFormat(USUAL_FORMAT, DATA_VERSION)
@@ -123,6 +129,18 @@ export async function openDatabase(directory: string, options: DatabaseOptions):
     await mark?.close()
     throw explain(error)
   }
+}
+
+/**
+ * Waits for the compactions that LevelDB begins when it opens. A read during one of them keeps its old files until the
+ * next one ends, which doubles the room that they need. Compacting an empty range waits for the one that is under way.
+ */
+async function awaitCompactions(level: Level): Promise<void> {
+  let tables: string
+  do {
+    tables = level.getProperty('leveldb.sstables')
+    await level.compactRange(Buffer.of(0), Buffer.of(0))
+  } while (tables !== level.getProperty('leveldb.sstables'))
 }
 
 interface Failures {

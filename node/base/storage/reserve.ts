@@ -6,8 +6,8 @@ import { marginOf, setAside, spaceAt, type DiskSpace } from './disk-room.ts'
 
 const RESERVE_FILE = 'reserve'
 const MAX_BYTES = 67_108_864
-/** LevelDB may rewrite the whole of a small database at once, so a small disk needs a large share. */
-const MAX_SHARE = 1 / 3
+/** LevelDB may rewrite the whole of a small database at once, so a small disk with the cell's state needs a large share. */
+const SHARES = { state: 1 / 3, other: 1 / 16 }
 /** A disk with more free space gets no reserve, so most nodes never write one. */
 const PLENTY_BYTES = 4_294_967_296
 const CHUNK_BYTES = 1_048_576
@@ -26,6 +26,7 @@ function wantedBytes(space: DiskSpace, held: number, whole: number, isStarting: 
  * Keeps a file of useless bytes on each disk of the node, and shrinks it when that disk is full. A database must write in
  * order to open and to delete, so without this room the node could not start and free the disk.
  *
+ * @param directories - the first one holds the cell's state
  * @returns the number of bytes that were given up. It never rejects, because the node also works without a reserve.
  */
 export async function adjustReserves(directories: readonly string[], { isStarting = false } = {}): Promise<number> {
@@ -36,7 +37,12 @@ export async function adjustReserves(directories: readonly string[], { isStartin
       const { dev } = statSync(directory)
       if (disks.has(dev)) continue
       disks.add(dev)
-      releasedBytes += await adjust(directory, dev, isStarting)
+      releasedBytes += await adjust(
+        directory,
+        dev,
+        directory === directories[0] ? SHARES.state : SHARES.other,
+        isStarting,
+      )
     } catch {
       // The directory does not exist yet, or the disk has filled meanwhile. The next call tries again.
     }
@@ -44,11 +50,11 @@ export async function adjustReserves(directories: readonly string[], { isStartin
   return releasedBytes
 }
 
-async function adjust(directory: string, device: number, isStarting: boolean): Promise<number> {
+async function adjust(directory: string, device: number, share: number, isStarting: boolean): Promise<number> {
   const file = join(directory, RESERVE_FILE)
   const held = statSync(file, { throwIfNoEntry: false })?.size ?? 0
   const space = spaceAt(directory)
-  const whole = space.free > PLENTY_BYTES ? held : Math.floor(Math.min(MAX_BYTES, space.total * MAX_SHARE))
+  const whole = space.free > PLENTY_BYTES ? held : Math.floor(Math.min(MAX_BYTES, space.total * share))
   const wanted = wantedBytes(space, held, whole, isStarting)
   setAside(device, space, whole - wanted)
   if (wanted < held) await truncate(file, wanted)

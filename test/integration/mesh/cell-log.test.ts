@@ -165,7 +165,7 @@ describe('the cell’s stores on a real disk', () => {
       await cell.using(
         async ({ log }) => {
           const append = (index: number) =>
-            log.append(write([{ ...entry(index), data: new Uint8Array(100_000) }], { term: 1, vote: 0, commit: 0 }))
+            log.append(write([{ ...entry(index), data: randomBytes(100_000) }], { term: 1, vote: 0, commit: 0 }))
           const error = await refused(
             (async () => {
               for (; kept < 100; kept++) await append(kept + 1)
