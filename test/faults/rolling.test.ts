@@ -19,7 +19,8 @@ for (const release of RELEASES)
       if (old === undefined) return this.skip()
       cell = await RealCell.open({ apart: true, bin: old.bin })
       await cell.stage.keeping(async () => {
-        await cell.found('a')
+        // From this release on a new chain is quiet, and would decide no epoch by itself.
+        await cell.found('a', {}, ...(isSince(release, '1d45bbe') ? ['--idle-epoch', '2s'] : []))
         for (const name of ['b', 'c']) await cell.join(name, 'a')
         await cell.voters(3)
         await cell.acquainted()
