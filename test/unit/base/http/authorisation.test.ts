@@ -134,13 +134,23 @@ describe('API authorisation: every route of the table', () => {
 
   for (const route of ROUTES) {
     const { path, ...asked } = good(route)
-    const name = `${route.method} ${route.path}`
+    const checks: Array<[string, () => Promise<void>]> = []
+    const check = (...one: (typeof checks)[number]) => checks.push(one)
+
+    it(`guards ${route.method} ${route.path}`, async () => {
+      const faults: string[] = []
+      for (const [what, run] of checks) {
+        operations.calls.splice(0)
+        await run().catch((error: Error) => faults.push(`${what}: ${error.message}`))
+      }
+      expect(faults).to.deep.equal([])
+    })
 
     // These need real stores, so backup.test.ts and mesh-sites.test.ts in test/integration/ test their answers.
     const answers = !['/api/v1/backup', '/api/v1/validators/remove-site'].includes(route.path)
 
     if (answers)
-      it(`${name} answers the right token`, async () => {
+      check(`answers the right token`, async () => {
         const answer = await ask(api, path, asked)
         expect(answer.status, answer.body).to.equal(200)
         expect(answer.headers['content-type']).to.satisfy((type: string) =>
@@ -150,38 +160,41 @@ describe('API authorisation: every route of the table', () => {
       })
 
     if (answers)
-      it(`${name} answers a page of its own`, async () => {
+      check(`answers a page of its own`, async () => {
         const origin = api.url
         expect((await ask(api, path, { ...asked, headers: { ...asked.headers, origin } })).status).to.equal(200)
       })
 
     for (const [what, authorization] of TOKENS)
-      it(`${name} with ${what}`, async () => {
+      check(`with ${what}`, async () => {
         const headers = { ...asked.headers, authorization }
         if (route.policy === 'none') expect((await ask(api, path, { ...asked, headers })).status).to.equal(200)
         else await refused(path, { ...asked, headers }, 401, 'E_UNAUTHORIZED')
       })
 
     for (const host of HOSTS)
-      it(`${name} refuses the Host ${host}`, () =>
-        refused(path, { ...asked, headers: { ...asked.headers, host } }, 403, 'E_HOST_REFUSED'))
+      check(`refuses the Host ${host}`, () =>
+        refused(path, { ...asked, headers: { ...asked.headers, host } }, 403, 'E_HOST_REFUSED'),
+      )
 
     for (const origin of ORIGINS)
-      it(`${name} refuses the Origin ${origin}`, () =>
-        refused(path, { ...asked, headers: { ...asked.headers, origin } }, 403, 'E_ORIGIN_REFUSED'))
+      check(`refuses the Origin ${origin}`, () =>
+        refused(path, { ...asked, headers: { ...asked.headers, origin } }, 403, 'E_ORIGIN_REFUSED'),
+      )
 
     for (const method of ['PUT', 'DELETE', 'PATCH', 'OPTIONS', route.method === 'GET' ? 'POST' : 'GET'])
-      it(`${name} refuses ${method}`, async () => {
+      check(`refuses ${method}`, async () => {
         await refused(path, { method }, 405, 'E_METHOD')
         expect((await ask(api, path, { method })).headers.allow).to.equal(route.method)
       })
 
     if (route.method === 'POST' && route.policy !== 'none')
       for (const type of FORM_TYPES)
-        it(`${name} refuses the content type ${type}, which a page of another site can send`, () =>
-          refused(path, { ...asked, headers: { 'content-type': type } }, 415, 'E_CONTENT_TYPE'))
+        check(`refuses the content type ${type}, which a page of another site can send`, () =>
+          refused(path, { ...asked, headers: { 'content-type': type } }, 415, 'E_CONTENT_TYPE'),
+        )
 
-    it(`${name} refuses a parameter that it does not have`, async () => {
+    check(`refuses a parameter that it does not have`, async () => {
       if (route.accepts.includes(JSON_TYPE)) {
         const body = JSON.stringify({ ...PARAMETERS[route.path], bogus: 1 })
         await refused(path, { ...asked, body }, 400, 'E_PARAMETER')

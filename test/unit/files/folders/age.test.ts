@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict'
 import { execFileSync, spawnSync } from 'node:child_process'
 import { hash, randomBytes } from 'node:crypto'
-import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { inflateSync } from 'node:zlib'
+import * as vectors from 'cctv-age'
 import { formatIdentity, identityOf, parseIdentities } from '../../../../node/files/folders/format/age-keys.ts'
 import { decrypt, encrypt } from '../../../../node/files/folders/format/age.ts'
 
@@ -58,24 +59,21 @@ describe('the age format', () => {
     }
   })
 
-  // AGE_VECTORS names the directory `age/testdata` of the C2SP test vectors (CCTV).
-  const vectors = process.env.AGE_VECTORS
-  if (vectors !== undefined)
-    it('agrees with the published test vectors for X25519', async () => {
-      let tried = 0
-      for (const name of await readdir(vectors)) {
-        const bytes = await readFile(join(vectors, name))
-        const end = bytes.indexOf('\n\n')
-        const lines = bytes.toString('utf8', 0, end).split('\n')
-        const fields = Object.fromEntries(lines.map((line) => line.split(': ')))
-        if (fields.armored || fields.passphrase || !fields.identity?.startsWith('AGE-SECRET-KEY-1')) continue
-        const file = fields.compressed ? inflateSync(bytes.subarray(end + 2)) : bytes.subarray(end + 2)
-        const open = () => hash('sha256', decrypt(file, parseIdentities(fields.identity)))
-        const code = fields.expect === 'no match' ? 'E_FOLDER_KEY' : 'E_FOLDER_INVALID'
-        if (fields.expect === 'success') assert.equal(open(), fields.payload, name)
-        else assert.throws(open, { code }, name)
-        tried++
-      }
-      assert.ok(tried > 40, `only ${tried} vectors were found`)
-    })
+  it('agrees with the published test vectors for X25519', () => {
+    let tried = 0
+    for (const [name, vector] of Object.entries(vectors)) {
+      const bytes = Buffer.from(vector)
+      const end = bytes.indexOf('\n\n')
+      const lines = bytes.toString('utf8', 0, end).split('\n')
+      const fields = Object.fromEntries(lines.map((line) => line.split(': ')))
+      if (fields.armored || fields.passphrase || !fields.identity?.startsWith('AGE-SECRET-KEY-1')) continue
+      const file = fields.compressed ? inflateSync(bytes.subarray(end + 2)) : bytes.subarray(end + 2)
+      const open = () => hash('sha256', decrypt(file, parseIdentities(fields.identity)))
+      const code = fields.expect === 'no match' ? 'E_FOLDER_KEY' : 'E_FOLDER_INVALID'
+      if (fields.expect === 'success') assert.equal(open(), fields.payload, name)
+      else assert.throws(open, { code }, name)
+      tried++
+    }
+    assert.ok(tried > 40, `only ${tried} vectors were found`)
+  })
 })
