@@ -17,12 +17,4 @@ export type { FileEntry, Piece } from './listing.ts'
 export { readPieces, writePieces } from './pieces.ts'
 export { Tree, type TreeChange } from './tree.ts'
 export type { Blocks, Get, Put } from './unixfs.ts'
-export {
-  checkSuccessor,
-  continuesAccess,
-  newestFirst,
-  readVersion,
-  sumOf,
-  writeVersion,
-  type Version,
-} from './version.ts'
+export { checkSuccessor, continuesAccess, newestFirst, readVersion, writeVersion, type Version } from './version.ts'
