@@ -66,13 +66,14 @@ export async function bundle() {
 /**
  * Makes a script of a module that changes the program and then starts it, for tests that start it often.
  *
+ * @param options - `rewrite(text, path)` changes the text of each source, and `name` tells variants of one start apart
  * @returns the path of the script, which lies beside the bundle so that it finds the same libraries
  */
-export async function bundleVariant(start) {
+export async function bundleVariant(start, { name = basename(start, extname(start)), rewrite } = {}) {
   const { build } = await import('esbuild')
-  const outdir = `${folder}-${basename(start, extname(start))}`
+  const outdir = `${folder}-${name}`
   mkdirSync(outdir, { recursive: true })
-  await bundleScript(build, program('node/main.ts', outdir), start)
+  await bundleScript(build, program('node/main.ts', outdir, {}, undefined, rewrite), start)
   return join(outdir, 'script.js')
 }
 
@@ -92,7 +93,7 @@ async function buildBoth(build, options) {
   await bundleScript(build, options)
 }
 
-const program = (entry, outdir, times = {}, runnerFiles = undefined) => ({
+const program = (entry, outdir, times = {}, runnerFiles = undefined, rewrite = (text) => text) => ({
   absWorkingDir: root,
   entryPoints: [entry],
   outdir,
@@ -106,7 +107,7 @@ const program = (entry, outdir, times = {}, runnerFiles = undefined) => ({
   lineLimit: 500,
   logLevel: 'error',
   external: [LEVEL_BINDING, ...ON_DEMAND],
-  plugins: [sources(outdir, times, runnerFiles), lazyBuiltins],
+  plugins: [sources(outdir, times, runnerFiles, rewrite), lazyBuiltins],
   banner: { js: BANNER },
 })
 
@@ -125,7 +126,7 @@ function removeOld() {
  * @param times - gets the last change of each, as it was when it was read
  * @param runnerFiles - gets the main files of runners by their names in the bundle; without it they stay where they are
  */
-const sources = (outdir, times, runnerFiles) => ({
+const sources = (outdir, times, runnerFiles, rewrite) => ({
   name: 'sources',
   setup(build) {
     const note = (path) => (times[relative(root, path)] ??= statSync(path).mtimeMs)
@@ -140,7 +141,7 @@ const sources = (outdir, times, runnerFiles) => ({
         runnerFiles[bundled] = join(dirname(path), `${name}.ts`)
         return `new URL(${JSON.stringify(`${relative(dirname(path), outdir)}/${bundled}.js`)}, import.meta.url)`
       }
-      const text = withDirectImports(readFileSync(path, 'utf8'), path, note)
+      const text = withDirectImports(rewrite(readFileSync(path, 'utf8'), path), path, note)
         .replace(RUNNER_FILE, inBundle)
         .replaceAll('import.meta.url', here)
       // A script cannot import by itself.

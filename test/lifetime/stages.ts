@@ -1,0 +1,194 @@
+import { expect } from 'chai'
+import { mkdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { eventually } from '../helpers/processes.ts'
+import { complaints } from './inspection.ts'
+import { FOUNDERS, settles, type Role, type World } from './world.ts'
+
+const EPOCH_MS = 250
+
+/** The chain can go on without gamma. Alpha has a sensor and a folder, and beta hosts for alpha. */
+export async function found(world: World): Promise<void> {
+  await world.mesh.found(FOUNDERS, EPOCH_MS, ['alpha=2', 'beta=2'], '--idle-epoch', `${EPOCH_MS}ms`)
+  await world.start(...FOUNDERS)
+  await world.did('beta', 'host', 'allow', 'alpha', '--space', '100MiB')
+  await mkdir(world.stage.path('docs'))
+  for (const name of ['a', 'b', 'c']) await writeFile(world.stage.path('docs', name), name)
+  await world.did('alpha', 'folder', 'add', world.stage.path('docs'))
+  await world.untilPruned()
+  await join(world, 'light', 'alpha')
+}
+
+export async function join(world: World, role: Role, cell: string): Promise<string> {
+  const name = await admit(world, role, cell)
+  world.nodes.set(name, { cell, role })
+  await world.mesh.place(name)
+  await world.start(name)
+  if (role === 'full')
+    await eventually(`${name} votes`, async () => new RegExp(`${name} .*voter`).test(await world.did(cell, 'members')))
+  return name
+}
+
+export async function admit(world: World, role: Role, cell: string): Promise<string> {
+  const name = world.unique(role)
+  const ticket = await world.did(cell, 'invite', '--role', role, '-q')
+  await world.typed(name, 'join', ticket, '--name', name, '--profile', 'test', '-q')
+  return name
+}
+
+/** A new node takes the place of the oldest one of its role, whose machine is lost. */
+export async function replace(world: World, role: Role): Promise<void> {
+  const [old] = world.joined(role)
+  const { cell } = world.nodes.get(old)!
+  const peerId = await world.did(old, 'id', '-q')
+  const name = await join(world, role, cell)
+  if (role === 'full') await world.did(cell, 'member', 'grant', name, 'issue')
+  await world.mesh.kill(old)
+  world.awake.delete(old)
+  world.nodes.delete(old)
+  world.mesh.forget(old)
+  await settles(`${old} is removed`, () => world.did(cell, 'member', 'rm', peerId))
+}
+
+/** Time passes in steps that raise no doubt, and each step gets an epoch. */
+export async function live(world: World, days: number): Promise<void> {
+  for (let left = days; left > 0; left -= 6) {
+    await world.pass(Math.min(6, left))
+    await world.mesh.reach((await world.height()) + 2, ['alpha'])
+  }
+}
+
+export async function sleep(world: World, names: string[], meanwhile: () => Promise<void>): Promise<void> {
+  await world.stop(...names)
+  await meanwhile()
+  await world.untilPruned()
+  await world.start(...names)
+}
+
+/** Nobody in its cell can vouch for the chain when a whole operator returns, so `doctor` must ask for a checkpoint. */
+export async function operatorSleeps(world: World, days: number): Promise<void> {
+  const names = [...world.awake].filter((name) => world.nodes.get(name)!.cell === 'gamma')
+  await sleep(world, names, () => live(world, days))
+  await settles('doctor asks for a checkpoint', async () =>
+    expect((await complaints(world, 'gamma')).join('\n')).to.include('chain follow'),
+  )
+  await settles('gamma takes the checkpoint', async () => {
+    const { checkpoint } = JSON.parse(await world.did('alpha', 'chain', 'status', '--json'))
+    await world.did('gamma', 'chain', 'follow', checkpoint)
+  })
+}
+
+/** All machines are off. Alpha's founder comes back first, and its owner deletes a file by mistake. */
+export async function blackout(world: World, days: number): Promise<void> {
+  const others = [...world.awake].filter((name) => name !== 'alpha')
+  const file = world.unique('thesis')
+  const sync = () => world.did('alpha', 'folder', 'status', 'docs', '--wait')
+  const tend = () => world.did('alpha', 'task', 'run', 'maintain-folders')
+  await writeFile(world.stage.path('docs', file), file)
+  await sync()
+  const [version] = /baf\w+/.exec(await world.did('alpha', 'folder', 'history', 'docs'))!
+  // The folder gets its daily checkpoint, and the next one becomes due.
+  for (const _ of [1, 2]) await world.pass(2).then(tend)
+  const works = await tokenOf(world, 'alpha', 1)
+  await world.stop(...world.awake)
+  world.calendar.pass(days)
+  await world.start('alpha')
+  expect(await works(), 'an ended token works after a long pause').to.equal(false)
+  await expectDoubt(world, 'alpha')
+  await rm(world.stage.path('docs', file))
+  await sync().then(tend)
+  await pinForAMonth(world, 'alpha')
+  world.promise('a deleted file can be restored', 30, async () => {
+    const to = world.stage.path(world.unique('restored'))
+    expect(await world.did('alpha', 'folder', 'history', 'docs')).to.include(version)
+    await world.did('alpha', 'folder', 'restore', 'docs', '--at', version, '--to', to)
+    expect(await readFile(`${to}/${file}`, 'utf8')).to.equal(file)
+  })
+  // The chain waits for beta, so no operator finds its epochs pruned.
+  await world.start(...others.filter((name) => name !== 'beta'), 'beta')
+}
+
+/** The host is off for weeks and boots with an old date. Its guest releases a copy before the clock is set. */
+export async function hostBootsInThePast(world: World, daysOff: number): Promise<void> {
+  const cid = (await world.stage.did('alpha', ['add', '-Q', '-'], { input: world.unique('photo') })).trim()
+  await world.did('alpha', 'pin', 'add', cid, '--with', 'beta', '--wait')
+  const works = await tokenOf(world, 'beta', 1)
+  await world.pass(2)
+  await world.stop('beta')
+  // Without beta, too few operators are left to confirm a leap.
+  for (let day = 0; day < daysOff; day += 5) await world.pass(5)
+  world.calendar.setError('beta', -400)
+  await world.start('beta')
+  expect(await works(), 'an ended token works after a boot with an old date').to.equal(false)
+  await expectDoubt(world, 'beta')
+  await world.did('alpha', 'pin', 'add', cid, '--without', 'beta')
+  await eventually(
+    'the copy is released',
+    async () => !(await world.did('alpha', 'pin', 'status', cid)).includes('at beta'),
+  )
+  await pinForAMonth(world, 'beta')
+  world.calendar.setError('beta', 0)
+  world.promise('a host retains a released copy', 30, async () => {
+    await world.did('beta', 'task', 'run', 'released-copies')
+    await world.did('beta', 'pin', 'ls', cid)
+  })
+}
+
+/** These machines lose power, boot with the same wrong date, and get the right one while they run. */
+export async function bootWrongly(world: World, names: string[], errorDays: number): Promise<void> {
+  const cells = new Set(names.map((name) => world.nodes.get(name)!.cell))
+  for (const cell of cells) {
+    const works = await tokenOf(world, cell, 30)
+    world.promise('a token works', 30, async () => expect(await works()).to.equal(true))
+    await pinForAMonth(world, cell)
+  }
+  for (const name of names) {
+    await world.mesh.kill(name)
+    world.calendar.setError(name, errorDays)
+  }
+  await world.start(...names)
+  for (const name of names) {
+    await expectDoubt(world, name)
+    if (world.nodes.get(name)!.role === 'full')
+      await settles(`the owner writes on ${name}`, () => pinForAMonth(world, name))
+  }
+  for (const name of names) world.calendar.setError(name, 0)
+}
+
+async function expectDoubt(world: World, name: string): Promise<void> {
+  expect((await complaints(world, name)).join('\n'), `doctor on ${name}`).to.include('the time is in doubt')
+}
+
+/** @returns a function that tells whether the token works */
+async function tokenOf(world: World, name: string, days: number): Promise<() => Promise<boolean>> {
+  const token = await world.did(
+    name,
+    'token',
+    'create',
+    world.unique('guest'),
+    '--allow',
+    'kv.write',
+    '--for',
+    `${days}d`,
+    '-q',
+  )
+  return async () => (await world.stage.kairos(name, ['kv', 'put', 'visit', 'yes', '--token', token])).code === 0
+}
+
+async function pinForAMonth(world: World, name: string): Promise<void> {
+  const [input, { cell }] = [world.unique('draft'), world.nodes.get(name)!]
+  const cid = (await world.stage.did(name, ['add', '-Q', '-', '--pin', '--expire-in', '30d'], { input })).trim()
+  await world.did(name, 'kv', 'put', input, cid, '--for', '30d')
+  const made = world.calendar.today
+  world.promise(`${input} on ${name} is kept for 30 days, and no longer`, 400, async () => {
+    const codes = () =>
+      Promise.all(
+        [
+          ['pin', 'ls', cid],
+          ['kv', 'get', input],
+        ].map(async (args) => (await world.stage.kairos(cell, args)).code),
+      )
+    const age = world.calendar.today - made
+    if (age < 30) expect(await codes()).to.deep.equal([0, 0])
+    else if (age > 30) await eventually('both expire', async () => !(await codes()).includes(0))
+  })
+}
