@@ -68,7 +68,7 @@ export class Tallies {
       privateKey: node.privateKey,
       mesh: membership.meshId,
       cell: membership.self.cell,
-      now: () => node.clock.now(),
+      now: node.clock.latest,
       generation: () => Buffer.from((cellState && generationOf(cellState.tree)?.id) ?? []).toString('hex'),
       cellOf: (peer) => this.#peers.cellOf(peer),
       memberCellOf: (peer) => membership.member(peer)?.cell,
@@ -145,7 +145,7 @@ export class Tallies {
     const store = this.#node.store('tally')
     for await (const [key, value] of store.entries({ gt: 'sent/', lt: 'sent0' }))
       if (dagCbor.decode<Sent>(value).expiresMs < this.#node.clock.earliest()) await store.del(key)
-    await this.trustee.sweep()
+    await this.trustee.sweep(this.#node.clock.earliest())
   }
 
   #split(text: string): [cell: string, name: string] {

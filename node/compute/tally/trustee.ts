@@ -134,9 +134,9 @@ export class Trustee {
     return signAs('receipt', this.#init.privateKey, [id, signer, a, b])
   }
 
-  async sweep(): Promise<void> {
+  async sweep(now = this.#init.now()): Promise<void> {
     for (const [id, { draft }] of this.all) {
-      if (draft.expiresMs >= this.#init.now()) continue
+      if (draft.expiresMs >= now) continue
       await this.#lock.run(nameOf(draft), undefined, () => this.#drop(id))
     }
   }

@@ -1,3 +1,4 @@
+import { codeOf } from '../../../protocols/shared/errors.ts'
 import type { DoubtedDeadline, DoubtedDeadlines, WallClock } from '../../base/host/wall-clock.ts'
 import type { Sublevel } from '../../base/storage/sublevel.ts'
 
@@ -37,7 +38,7 @@ export class StoredDeadlines implements DoubtedDeadlines {
       await written
       for await (const { row, ...noted } of this.#rows(`${PREFIX}${kind}/`)) {
         if (this.#clock.isInDoubt) return
-        await move(noted, Math.ceil(this.#clock.now() + noted.periodMs))
+        await move(noted, Math.ceil(this.#clock.now() + noted.periodMs)).catch(unlessFull)
         await this.#store.del(row, { sync: false })
       }
       if (this.#kinds.get(kind) === written) this.#kinds.delete(kind)
@@ -60,4 +61,9 @@ export class StoredDeadlines implements DoubtedDeadlines {
       yield { row, key: text.slice(prefix.length, space), deadline: Number(text.slice(space + 1)), periodMs }
     }
   }
+}
+
+/** A full store keeps the old deadline, because expiry waits for the move and may be the only thing that makes room. */
+function unlessFull(error: unknown): void {
+  if (!/^E_(KV|STATE)_FULL$/.test(codeOf(error))) throw error
 }

@@ -45,6 +45,11 @@ export class IpnsPublisher {
     return [...this.#due].filter(([, { isTaken }]) => !isTaken).map(([name]) => name)
   }
 
+  /** The records that were signed under a wrong clock may have expired already. */
+  renewAll(): void {
+    for (const due of this.#due.values()) due.at = 0
+  }
+
   async run(signal: AbortSignal): Promise<void> {
     if (!this.#cell.isLeader) return this.#due.clear()
     for (const name of this.#due.keys())

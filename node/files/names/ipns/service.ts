@@ -57,6 +57,7 @@ export function createIpns(node: NodeContext, own: OwnNames | undefined): Ipns {
   const { peerId: self } = node.membership.self
   const log = node.log.forComponent('kairos:names')
   const publisher = new IpnsPublisher(cell, secretsOf(node), resolver, log)
+  node.clock.onChange(() => publisher.renewAll())
   const importer = new IpnsImporter(cell, self, resolver, node.events, log, node.clock.now)
   return {
     resolver,
