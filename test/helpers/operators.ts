@@ -126,11 +126,6 @@ export class Operators {
     this.#ports.set(name, await freePort())
   }
 
-  /** Nodes that start later no longer dial this one. */
-  forget(name: string): void {
-    this.#ports.delete(name)
-  }
-
   async run(name: string, env: NodeJS.ProcessEnv = {}): Promise<void> {
     this.#running.set(name, await this.stage.run(name, this.#settings(name, env)))
   }
