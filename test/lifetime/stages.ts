@@ -39,7 +39,7 @@ export async function admit(world: World, role: Role, cell: string): Promise<str
 export async function replace(world: World, role: Role): Promise<void> {
   const [old] = world.joined(role)
   const { cell } = world.nodes.get(old)!
-  const peerId = await world.did(old, 'id', '-q')
+  const { peerId } = await world.ask(old, 'id')
   const name = await join(world, role, cell)
   if (role === 'full') await world.did(cell, 'member', 'grant', name, 'issue')
   await world.mesh.kill(old)
