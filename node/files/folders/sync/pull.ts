@@ -89,12 +89,9 @@ export class Pull {
           ]
     }
     await folder.check()
-    await folder.trash
-      .trim(
-        signal,
-        batch.reduce((sum, step) => sum + (this.#moves.has(step) ? 0 : bytesOf(step)), 0),
-      )
-      .catch(unlessAbsent)
+    const neededBytes = batch.reduce((sum, step) => sum + (this.#moves.has(step) ? 0 : bytesOf(step)), 0)
+    // A trash that cannot be trimmed must not stop the sync. A download that finds no room reports that itself.
+    await folder.trash.trim(signal, neededBytes).catch(() => signal.throwIfAborted())
     await folder.index.save({ incoming: batch.flatMap((step) => entriesOf(step, outcomeOf(step))) })
     const entries: Entries = []
     const run = async (step: LocalStep): Promise<void> => {
