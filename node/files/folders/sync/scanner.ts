@@ -102,8 +102,15 @@ export class Scanner {
       if (this.#folder.local.size > MAX_ENTRIES) throw new Error(TOO_MANY_FILES)
       await this.#folder.check()
       if (await this.#readMounts()) throw new Changed()
-      this.#rules = rules
-      return hasNewRules
+      if (rules === (await this.#readRules(false))) {
+        this.#rules = rules
+        return hasNewRules
+      }
+      // An editor empties or removes the ignore file while it saves, so this scan may have let secrets through.
+      this.ignores = ignoresOf(this.#rules)
+      this.hint()
+      await this.scan(signal)
+      return true
     } catch (error) {
       this.#everything = true
       this.ignores = ignoresOf(this.#rules)

@@ -38,12 +38,35 @@ describe('the safeguards of folder sync', () => {
     return inTrash(device)
   }
 
+  it('sends no ignored file when a scan begins while an editor saves the rules', async () => {
+    await start({ '.kairosignore': 'secret\n', secret: 'password' })
+    a.write({ '.kairosignore': '' })
+    a.disk.before = (call, path) => {
+      if (call !== 'stat' || path !== '/f/secret') return
+      a.disk.before = () => {}
+      a.write({ '.kairosignore': 'secret\nother\n' })
+    }
+    await a.sync()
+    expect(versions.contents()).to.deep.equal({ '.kairosignore': 'secret\nother\n' })
+  })
+
   describe('the trash', () => {
     beforeEach(async () => {
       await start({ 'd/replaced': 'one', deleted: 'two' })
       a.write({ 'd/replaced': 'new' })
       a.remove('deleted')
       await a.sync()
+    })
+
+    it('does not stop the sync when it cannot delete an old file', async () => {
+      await b.sync()
+      await tidy(b)
+      b.disk.now += 31 * DAY_MS
+      fail(b, 'unlink', '/f/.kairos-folder/trash', 'EPERM')
+      a.write({ theirs: 'three' })
+      b.write({ ours: 'four' })
+      await syncAll()
+      for (const { files } of [a, b]) expect(files).to.include({ theirs: 'three', ours: 'four' })
     })
 
     it('keeps stored content for 30 days, also across a restart', async () => {
