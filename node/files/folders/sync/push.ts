@@ -95,7 +95,8 @@ export class Push {
       ...steps.flatMap((step) => (step.do === 'upload' && transfer.isHeldBack(step.path) ? step.path : [])),
     ]
     const known = new Set(index.notes.unsent)
-    const suspect = unsent.find((path) => !known.has(path))
+    const marks = await Promise.all(unsent.slice(0, MAX_UNSENT).map((path) => this.#markOf(path)))
+    const suspect = unsent.find((path, at) => !known.has(marks[at] ?? path))
     for (const step of suspect === undefined ? [] : steps) {
       const deletes = (step.do === 'erase' || step.do === 'add directory') && remote.get(step.path)?.kind === 'file'
       if (!deletes || moves.isDeparture(step) || accepted.has(step.path) || transfer.isHeldBack(step.path)) continue
@@ -109,8 +110,15 @@ export class Push {
     for (const step of stuck === undefined ? [] : steps)
       if (moves.isDeparture(step) && !transfer.isHeldBack(step.path))
         transfer.holdBack(step.path, `it stays in the stored version until the move to ${stuck!.path} can be sent`)
-    const kept = unsent.filter((path) => this.waiting.size === 0 || known.has(path)).slice(0, MAX_UNSENT)
-    if (kept.length !== known.size || kept.some((path) => !known.has(path))) await index.save({ unsent: kept })
+    const kept = marks.filter((mark) => this.waiting.size === 0 || known.has(mark))
+    if (kept.length !== known.size || kept.some((mark) => !known.has(mark))) await index.save({ unsent: kept })
+  }
+
+  /** A move into a skipped directory changes the directory's time, which makes it count as a new failure. */
+  async #markOf(path: string): Promise<string> {
+    const { folder } = this.#parts
+    const facts = await folder.disk.stat(folder.at(path)).catch(() => undefined)
+    return facts?.kind === 'directory' ? `${path}/${facts.mtimeMs}` : path
   }
 
   #mayCommit(step: RemoteStep): boolean {

@@ -25,7 +25,7 @@ interface Notes {
   incoming: Entries
   /** The commits whose outcome is not known yet. They have the same parent, so at most one of them lands. */
   offers: Offer[]
-  /** The paths that could not be sent while no deletion waited. No later deletion can be a move to one of them. */
+  /** The paths that could not be sent while no deletion waited, directories with their time. They hold up no deletion. */
   unsent: string[]
   /** The marker's file. A copy of the folder has the same marker in another file. */
   markerFile: { ino: number; ctimeMs: number } | null

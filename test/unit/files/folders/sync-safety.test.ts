@@ -50,6 +50,22 @@ describe('the safeguards of folder sync', () => {
     expect(versions.contents()).to.deep.equal({ '.kairosignore': 'secret\nother\n' })
   })
 
+  it('keeps a file that moves into a directory which was already skipped, and sends other deletions', async () => {
+    await start({ moved: 'one', deleted: 'two', 'd/x': 'three' })
+    fail(a, 'list', '/f/d', 'EACCES')
+    a.merger!.scanner.hint()
+    await a.sync()
+    a.remove('deleted')
+    await a.sync()
+    a.disk.move('/f/moved', '/f/d/moved')
+    a.disk.find('/f/d')!.mtimeMs++
+    await syncAll()
+    expect(b.files).to.have.keys('moved', 'd', 'd/x')
+    a.disk.before = () => {}
+    await syncAll()
+    expect(b.files).to.have.keys('d/moved', 'd', 'd/x')
+  })
+
   describe('the trash', () => {
     beforeEach(async () => {
       await start({ 'd/replaced': 'one', deleted: 'two' })
