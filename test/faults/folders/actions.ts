@@ -73,7 +73,9 @@ export const HARMLESS: Record<string, Action> = {
   pause: (world, dice, device) =>
     during(world, dice, device, `folder pause ${world.folder}`, `folder resume ${world.folder}`),
   async look(world, dice, device) {
-    await during(world, dice, device, `folder status ${world.folder} --verify`, `folder history ${world.folder}`)
+    await transfer(world, dice, device)
+    await world.attempt(device, `folder status ${world.folder} --verify`, /is paused/)
+    await during(world, dice, device, `folder history ${world.folder}`)
     await world.attempt(device, ['folder', 'restore', world.folder, '--to', world.path(world.newName('restored'))])
     await world.attempt('desk', 'member ls')
     await world.attempt('friend', 'host ls')
