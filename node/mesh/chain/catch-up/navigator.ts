@@ -92,8 +92,8 @@ export class Navigator {
     if (isBlocked) for (const { peer } of ahead) this.#init.askForRecoveries(peer)
     const skip = await this.#find(this.#worthSkipping(ahead, isBlocked), isBlocked, signal)
     if (skip !== undefined && !signal.aborted) {
-      await this.#init.skipTo(skip)
       this.problem = this.#failure = this.#waitingSince = undefined
+      await this.#init.skipTo(skip)
       return undefined
     }
     this.problem = isBlocked && (ahead.length > 0 || this.isBeginning) ? this.#stuck() : undefined
@@ -238,9 +238,9 @@ export class Navigator {
   #stuck(): CodedError {
     const why = this.#failure === undefined ? '' : `: ${this.#failure}`
     const checkpoint = 'the checkpoint that `kairos chain status` prints on a node that you trust'
-    const explicit = this.#explicit
-    if (explicit !== undefined)
-      return new CodedError('E_MESH_CHECKPOINT', `the chain cannot continue at epoch ${explicit.height} yet${why}`, {
+    const configured = this.#ifAhead(this.#init.configured)
+    if (configured !== undefined)
+      return new CodedError('E_MESH_CHECKPOINT', `the chain cannot continue at epoch ${configured.height} yet${why}`, {
         hint: `unset mesh.checkpoint or set it to ${checkpoint}, and restart this node`,
       })
     return new CodedError('E_SYNC_PRUNED', `this node cannot catch up from epoch ${this.#state.height} yet${why}`, {

@@ -38,7 +38,7 @@ export class ChainTrust {
   /** @returns `HEIGHT:CID` of a recent epoch, if possible of one that peers keep as a landmark */
   async checkpoint(): Promise<string | undefined> {
     const { chain, state } = this.#init.record
-    if (state.height === 0 || chain.isUnconfirmed) return undefined
+    if (state.height === 0 || chain.isUnconfirmed || this.isExpired) return undefined
     const regular = state.height - (state.height % chain.landmarks.interval)
     const epoch = regular > (state.recovery?.height ?? 0) ? await chain.epoch(regular) : undefined
     const isRecent = epoch !== undefined && state.time - headerOf(epoch.block).time < state.policy.trustingMs / 4
