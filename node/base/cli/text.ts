@@ -99,7 +99,7 @@ export function humanDuration(seconds: number): string {
 const MAX_NAMED = 10
 
 /** Names the first few, and counts the rest. @param count - how many there are, if `names` has only the first */
-export function someOf(names: readonly string[], count = names.length): string {
-  const named = names.slice(0, MAX_NAMED)
+export function someOf(names: readonly string[], count = names.length, maxNamed = MAX_NAMED): string {
+  const named = names.slice(0, maxNamed)
   return `${named.join(', ')}${count > named.length ? ` and ${count - named.length} more` : ''}`
 }

@@ -1,3 +1,4 @@
+import { backoffMs } from '../../../protocols/shared/backoff.ts'
 import { messageOf } from '../../../protocols/shared/errors.ts'
 import type { Log } from '../telemetry/log.ts'
 import { createSlice, untilIdle, type Slice } from './idle.ts'
@@ -156,8 +157,8 @@ class Runner {
     return (this.#running ??= this.#run(idleWithinMs).then(() => {
       this.#running = undefined
       const { everyMs } = this.task
-      const factor = Math.min(MAX_BACKOFF_FACTOR, 2 ** Math.max(0, this.#failures - 1))
-      this.#runAfter(Math.max(everyMs, Math.min(factor * everyMs, MAX_BACKOFF_MS)))
+      const longestMs = Math.min(MAX_BACKOFF_FACTOR * everyMs, MAX_BACKOFF_MS)
+      this.#runAfter(Math.max(everyMs, backoffMs(this.#failures - 1, everyMs, longestMs)))
     }))
   }
 

@@ -1,3 +1,4 @@
+import { backoffMs } from '../../../protocols/shared/backoff.ts'
 import { codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import type { Effect } from './outcome.ts'
 import { wholeBox } from './parts.ts'
@@ -44,7 +45,7 @@ export class Outbox {
       const blame = result === undefined ? 'outage' : isNew && 'error' in result ? blameOf(result.error) : undefined
       const isPassing = blame === 'unavailable' && !FINAL.includes(codeOf((result as { error: unknown }).error))
       if (result === undefined || blame === 'outage' || (isPassing && tries++ < MAX_TRIES)) {
-        const pauseMs = isPassing ? 250 * 2 ** tries : OUTAGE_PAUSE_MS
+        const pauseMs = isPassing ? backoffMs(tries, 250, Infinity) : OUTAGE_PAUSE_MS
         await new Promise<void>((resolve) => this.#ports.clock.after(pauseMs, resolve))
         continue
       }

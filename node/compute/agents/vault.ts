@@ -1,10 +1,8 @@
-import { createCipheriv, createDecipheriv, createHmac, createSecretKey, randomBytes, type KeyObject } from 'node:crypto'
+import { createHmac, createSecretKey, randomBytes, type KeyObject } from 'node:crypto'
+import { openEnvelope, sealEnvelope, singleUse } from '../../base/sealing/envelope.ts'
 import { derive, openWithAny } from '../../mesh/cell/index.ts'
 
 const SALT_BYTES = 16
-const TAG_BYTES = 16
-/** Every box has a key of its own, so the nonce can be constant. */
-const NONCE = new Uint8Array(12)
 
 /** Encrypts what agents keep in the agreed state, because the proof of a name discloses neighbouring entries. */
 export class Vault {
@@ -26,16 +24,12 @@ export class Vault {
 
   seal(content: string | Uint8Array): Uint8Array {
     const salt = randomBytes(SALT_BYTES)
-    const cipher = createCipheriv('aes-256-gcm', keyOf(this.#keys()[0]!, salt), NONCE)
-    return Buffer.concat([salt, cipher.update(content), cipher.final(), cipher.getAuthTag()])
+    return sealEnvelope(singleUse(keyOf(this.#keys()[0]!, salt)), salt, content)
   }
 
   open(box: Uint8Array): Buffer {
-    return openWithAny(this.#keys(), (key) => {
-      const decipher = createDecipheriv('aes-256-gcm', keyOf(key, box.subarray(0, SALT_BYTES)), NONCE)
-      decipher.setAuthTag(box.subarray(-TAG_BYTES))
-      return Buffer.concat([decipher.update(box.subarray(SALT_BYTES, -TAG_BYTES)), decipher.final()])
-    })
+    const salt = box.subarray(0, SALT_BYTES)
+    return openWithAny(this.#keys(), (key) => openEnvelope(singleUse(keyOf(key, salt)), SALT_BYTES, box))
   }
 
   read<Value>(box: Uint8Array): Value {

@@ -1,5 +1,6 @@
 import type { IncomingMessage } from 'node:http'
 import { z } from 'zod'
+import { backoffMs } from '../../../protocols/shared/backoff.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { readUpTo, reasonOf, retryAfterMs, sendRequest } from '../../base/http/outgoing.ts'
 import { parseJson } from './manifest.ts'
@@ -128,7 +129,7 @@ export class Hub {
       if (status < 300) return answer
       const askedMs = retryAfterMs(answer.response)
       if (status !== 429 && (status !== 503 || askedMs === undefined)) throw this.#refusal(status, ask.what)
-      const waitMs = Math.ceil(askedMs ?? 1000 * 2 ** waits)
+      const waitMs = Math.ceil(askedMs ?? backoffMs(waits, 1000, Infinity))
       if (waits >= MAX_WAITS || waitMs > MAX_WAIT_MS) throw new RateLimited(this.#endpoint.host, askedMs)
       await this.#wait(waitMs, signal)
     }

@@ -4,6 +4,7 @@ import { basename, join, resolve } from 'node:path'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { readInput } from '../../base/cli/input.ts'
 import { createTemporary, writeNew } from '../../base/cli/output.ts'
+import { someOf } from '../../base/cli/text.ts'
 import { countBuffers } from '../../base/host/heap.ts'
 import { temporaryParent } from '../../base/storage/temporary.ts'
 import { checkEncoding, decodeName, encodeName, notUtf8 } from './file-names.ts'
@@ -40,7 +41,8 @@ export async function* localEntries(paths: string[], options: FilesOptions): Asy
   const roots = await Promise.all(paths.map((path) => rootAt(path, options)))
   if (options.wrap || roots.some(({ found }) => found.isDirectory())) refuseSameNames(roots)
   for (const root of roots) yield* entriesAt(root, { ...options, others })
-  for (const [kind, names] of others) options.note(`left out: ${counted(names, kind)}: ${someOf(names)}`)
+  for (const [kind, names] of others)
+    options.note(`left out: ${counted(names, kind)}: ${someOf(names, names.length, MAX_NAMED)}`)
 }
 
 async function rootAt(path: string, { recursive }: FilesOptions): Promise<Place> {
@@ -122,7 +124,8 @@ async function* entriesOf({ path, name, above }: Omit<Place, 'found'>, walk: Wal
   yield { path: name, type: 'directory', size: 0 }
   const children = (await readdir(path, 'latin1')).map((child) => decodeName(Buffer.from(child, 'latin1'))).sort()
   const hidden = walk.hidden ? [] : children.filter((child) => child.startsWith('.'))
-  if (hidden.length > 0) walk.note(`left out: ${hidden.length} hidden in ${path}: ${someOf(hidden)}; -H adds them`)
+  if (hidden.length > 0)
+    walk.note(`left out: ${hidden.length} hidden in ${path}: ${someOf(hidden, hidden.length, MAX_NAMED)}; -H adds them`)
   for (const child of children) {
     if (!walk.hidden && child.startsWith('.')) continue
     const below = join(path, child)
@@ -148,11 +151,6 @@ function leaveOut(others: Others, kind: string, path: string): void {
 
 function counted({ length }: readonly string[], kind: string): string {
   return length === 1 ? `1 ${kind}` : `${length} ${kind.replace(/^(\w+(?: pipe)?)/, '$1s')}`
-}
-
-function someOf(names: readonly string[]): string {
-  const more = names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : ''
-  return `${names.slice(0, MAX_NAMED).join(', ')}${more}`
 }
 
 /** Opened when its turn comes; a file that grows meanwhile is read to the size that was announced. */

@@ -1,19 +1,15 @@
 import type { Ed25519PrivateKey } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { ed25519, x25519 } from '@noble/curves/ed25519.js'
-import { createCipheriv, createDecipheriv, hash, hkdfSync, randomBytes } from 'node:crypto'
+import { hash, hkdfSync, randomBytes } from 'node:crypto'
+import { openEnvelope, sealEnvelope, singleUse, TAG_BYTES } from '../../base/sealing/envelope.ts'
 
-/** A box holds its unique part, the sealed data, and its tag, in this order. */
 type Box = Uint8Array<ArrayBuffer>
 const HALF_BYTES = 32
-const TAG_BYTES = 16
 export const BOX_BYTES = 2 * HALF_BYTES + TAG_BYTES
 /** The length of the cell's secret. */
 export const SECRET_BYTES = HALF_BYTES
 
-const CIPHER = 'aes-256-gcm'
-/** Each key seals one box, so it needs no nonce of its own. */
-const NONCE = new Uint8Array(12)
 const FOR_MEMBER = 'kairos: secret of the names of a cell'
 const forPurpose = (purpose: string): string => `kairos: secret for ${hash('sha256', purpose)}`
 
@@ -63,15 +59,11 @@ export function close(
   content: Uint8Array,
   once: Uint8Array = randomBytes(HALF_BYTES),
 ): Box {
-  const cipher = createCipheriv(CIPHER, derive(from, once, purpose), NONCE)
-  return Uint8Array.from([...once, ...cipher.update(content), ...cipher.final(), ...cipher.getAuthTag()])
+  return new Uint8Array(sealEnvelope(singleUse(derive(from, once, purpose)), once, content))
 }
 
 export function open(from: Uint8Array, purpose: string, box: Uint8Array): Uint8Array {
-  const key = derive(from, box.subarray(0, HALF_BYTES), purpose)
-  const decipher = createDecipheriv(CIPHER, key, NONCE, { authTagLength: TAG_BYTES })
-  decipher.setAuthTag(box.subarray(-TAG_BYTES))
-  return Buffer.concat([decipher.update(box.subarray(HALF_BYTES, -TAG_BYTES)), decipher.final()])
+  return openEnvelope(singleUse(derive(from, box.subarray(0, HALF_BYTES), purpose)), HALF_BYTES, box)
 }
 
 export function derive(from: Uint8Array, salt: Uint8Array, purpose: string): Uint8Array {

@@ -1,3 +1,5 @@
+import { Zone } from '../../base/host/time-zone.ts'
+
 export const DAY_MS = 86_400_000
 export const DAYS = ['mon', 'tue', 'wed', 'thu', 'fri', 'sat', 'sun'] as const
 
@@ -9,7 +11,12 @@ export interface Schedule {
   zone: string
 }
 
-const formats = new Map<string, Intl.DateTimeFormat>()
+const zones = new Map<string, Zone>()
+
+function zoneOf(name: string): Zone {
+  if (!zones.has(name)) zones.set(name, new Zone(name))
+  return zones.get(name)!
+}
 
 /** Returns the usual spelling of a time zone, or undefined if it is unknown. A fixed offset is no zone. */
 export function zoneCalled(name: string): string | undefined {
@@ -23,10 +30,7 @@ export function zoneCalled(name: string): string | undefined {
 
 /** Returns how far the clocks of a zone are ahead of UTC at an instant. */
 export function offsetMs(zone: string, unixMs: number): number {
-  if (!formats.has(zone))
-    formats.set(zone, new Intl.DateTimeFormat('en-US', { timeZone: zone, timeZoneName: 'longOffset' }))
-  const [, sign, hours = 0, minutes = 0] = /GMT([+-])(\d\d):(\d\d)/.exec(formats.get(zone)!.format(unixMs)) ?? []
-  return (sign === '-' ? -1 : 1) * (60 * Number(hours) + Number(minutes)) * 60_000
+  return 1000 * zoneOf(zone).offsetAt(Math.floor(unixMs / 1000))
 }
 
 /**
@@ -48,6 +52,5 @@ export function nextDue({ at, days, zone }: Schedule, afterMs: number): { dueMs:
 
 /** As in calendars (RFC 5545 §3.3.5), a time that occurs twice means the first, and a skipped one moves on by the gap. */
 function instantOf(zone: string, wallMs: number): number {
-  const candidates = [-DAY_MS, DAY_MS].map((shift) => wallMs - offsetMs(zone, wallMs + shift))
-  return candidates.find((unixMs) => unixMs + offsetMs(zone, unixMs) === wallMs) ?? candidates[0]!
+  return 1000 * zoneOf(zone).timesOf(wallMs / 1000)[0]!
 }

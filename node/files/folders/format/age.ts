@@ -12,16 +12,18 @@ const ZERO_NONCE = Buffer.alloc(12)
 
 const damaged = (what: string): CodedError => new CodedError('E_FOLDER_INVALID', `an encrypted file ${what}`)
 const base64 = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64').replace(/=+$/, '')
-const hmac = (key: Uint8Array, data: Uint8Array | string): Buffer =>
-  crypto.createHmac('sha256', key).update(data).digest()
 
 /** HKDF-SHA-256 with one block of output. */
 export const derive = (secret: Uint8Array, salt: Uint8Array, info: string): Buffer =>
-  hmac(hmac(salt, secret), `${info}\x01`)
+  Buffer.from(crypto.hkdfSync('sha256', secret, salt, info, 32))
 
 const wrappingKey = (shared: Uint8Array, share: Uint8Array, recipient: Uint8Array): Buffer =>
   derive(shared, Buffer.concat([share, recipient]), `${INTRO}/X25519`)
-const macOf = (fileKey: Uint8Array, header: string): Buffer => hmac(derive(fileKey, Buffer.alloc(0), 'header'), header)
+const macOf = (fileKey: Uint8Array, header: string): Buffer =>
+  crypto
+    .createHmac('sha256', derive(fileKey, Buffer.alloc(0), 'header'))
+    .update(header)
+    .digest()
 
 function fromBase64(text: string): Buffer {
   const bytes = Buffer.from(text, 'base64')

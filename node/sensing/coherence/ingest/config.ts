@@ -1,6 +1,6 @@
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { checkBlocks } from '../goertzel.ts'
-import { Zone } from './zone.ts'
+import { Zone } from '../../../base/host/time-zone.ts'
 
 export type SyntheticShape = 'tone' | 'chirp' | 'noise'
 

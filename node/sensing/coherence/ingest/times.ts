@@ -2,7 +2,7 @@ import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { DateReader } from './dates.ts'
 import { excerpt, type NumberReader } from './numbers.ts'
 import { WallClock } from './wall-clock.ts'
-import { offsetOf, Zone } from './zone.ts'
+import { offsetOf, Zone } from '../../../base/host/time-zone.ts'
 
 const [DAY_S, HOUR_S] = [86_400, 3600]
 /** The years 1970 and 2100 as spreadsheet day numbers. */

@@ -1,4 +1,4 @@
-import type { Zone } from './zone.ts'
+import type { Zone } from '../../../base/host/time-zone.ts'
 
 const [DAY_S, HOUR_S] = [86_400, 3600]
 /** The weeks on whose Sundays Europe, North America or Australasia change their clocks, as 100 × month + first day. */

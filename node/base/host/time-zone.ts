@@ -1,4 +1,4 @@
-import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
 
 const DAY_S = 86_400
 const OFFSET = /^(?:utc|gmt)?([+-])(\d{1,2})(?::?(\d\d))?(?::(\d\d))?$/i
@@ -21,14 +21,15 @@ export function offsetOf(text: string): number | undefined {
 
 /** Converts the local times of one time zone to Unix time. */
 export class Zone {
-  readonly #offsetAt: (time: number) => number
+  /** Returns the seconds by which the zone is ahead of UTC at a Unix time. */
+  readonly offsetAt: (time: number) => number
   /** The offsets before and after the day that was converted last. */
   #around = { day: NaN, offsets: [0] }
 
   /** @throws CodedError E_INVALID_INPUT unless `name` is like `Europe/Berlin` or `+01:00` */
   constructor(name: string) {
     const fixed = OFFSET.test(name) ? offsetOf(name) : undefined
-    this.#offsetAt = fixed === undefined ? offsetsOf(name) : () => fixed
+    this.offsetAt = fixed === undefined ? offsetsOf(name) : () => fixed
   }
 
   /**
@@ -38,9 +39,9 @@ export class Zone {
   timesOf(wall: number): number[] {
     const day = Math.floor(wall / DAY_S)
     if (day !== this.#around.day)
-      this.#around = { day, offsets: [...new Set([day - 1, day + 2].map((one) => this.#offsetAt(one * DAY_S)))] }
+      this.#around = { day, offsets: [...new Set([day - 1, day + 2].map((one) => this.offsetAt(one * DAY_S)))] }
     const { offsets } = this.#around
-    const valid = offsets.length === 1 ? [] : offsets.filter((offset) => this.#offsetAt(wall - offset) === offset)
+    const valid = offsets.length === 1 ? [] : offsets.filter((offset) => this.offsetAt(wall - offset) === offset)
     // A time in the hour that was skipped comes from a clock that has not been changed yet.
     return (valid.length > 0 ? valid : offsets.slice(0, 1)).map((offset) => wall - offset)
   }
