@@ -21,7 +21,7 @@ export const benchCell: Bench = async (peers) => {
   ]
   if (version !== undefined)
     remarks.push(
-      `Ratios are to the HTTP gateway of etcd ${version}, asked by the same client as the cell. Its gRPC is asked over one connection of Node's HTTP/2.`,
+      `The HTTP peer is the gateway of etcd ${version}, asked by the same client as the cell. Its gRPC is asked over one connection of Node's HTTP/2.`,
     )
   else if (peers.has('etcd')) remarks.push('No etcd on the PATH: `apt install etcd-server`.')
   return {

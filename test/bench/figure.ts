@@ -1,4 +1,4 @@
-/** One line of test/bench/RESULTS.md. */
+/** One line of the benchmark's output. results-rows.ts chooses the figures for RESULTS.md. */
 export interface Figure {
   name: string
   value: number
@@ -66,13 +66,4 @@ export function isMet({ value, target }: Figure): boolean | undefined {
   if (target === undefined) return undefined
   const limit = Number(target.replace(/^[≤≥] /, ''))
   return target.startsWith('≤') ? value <= limit : value >= limit
-}
-
-/** The report as RESULTS.md shows it. A remark counts the details that are left out, so that no missed target is hidden. */
-export function withoutDetails({ figures, remarks }: Report): Report {
-  const details = figures.filter(({ isDetail }) => isDetail)
-  if (details.length === 0) return { figures, remarks }
-  const missed = details.filter((figure) => isMet(figure) === false).length
-  const note = `The benchmark prints more than this page keeps. Figures left out here: ${details.length}. Missed targets among them: ${missed}.`
-  return { figures: figures.filter(({ isDetail }) => !isDetail), remarks: [...remarks, note] }
 }

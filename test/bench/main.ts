@@ -3,8 +3,8 @@ import { readFile, writeFile } from 'node:fs/promises'
 import { cpus, totalmem } from 'node:os'
 import { parseArgs, promisify } from 'node:util'
 import { bundle } from '../../bootstrap/bundle.js'
-import { withGroupsOf, withSummary } from './results-page.ts'
-import { isMet, PEERS, withoutDetails, type Bench, type Figure, type Peer, type Report } from './figure.ts'
+import { row, shown, updatedPage, type Measured } from './results-page.ts'
+import { isMet, PEERS, type Bench, type Figure, type Peer, type Report } from './figure.ts'
 
 /** Each is loaded and measured in a process of its own, so that none warms or burdens another. */
 const GROUPS: Record<string, () => Promise<Bench>> = {
@@ -57,8 +57,6 @@ const RESULTS = new URL('./RESULTS.md', import.meta.url)
 /** The time limit of one group. Writing gigabytes, watching idle nodes and running a hundred can take longer than the others need. */
 const longestMs = (name: string) =>
   ['disk', 'folders', 'idle', 'pins', 'scale', 'search'].includes(name) ? 3_600_000 : 900_000
-
-type Measured = Record<string, Report | { error: string }>
 
 const USAGE = `usage: npm run bench -- [${Object.keys(GROUPS).join('|')}]… [--json] [--write] ${PEERS.map((peer) => `[--${peer}]`).join(' ')}`
 const { values, positionals } = argumentsGiven()
@@ -122,11 +120,7 @@ async function measureAll(groups: string[]): Promise<Measured> {
 
 async function writeResults(measured: Measured): Promise<void> {
   const old = await readFile(RESULTS, 'utf8').catch(() => '')
-  const kept = Object.entries(measured).map(([name, report]) => [
-    name,
-    'error' in report ? report : withoutDetails(report),
-  ])
-  await writeFile(RESULTS, withSummary(withGroupsOf(resultsPage(Object.fromEntries(kept)), old)))
+  await writeFile(RESULTS, updatedPage(old, measured, machine().join(' ')))
 }
 
 async function measure(name: string): Promise<Report> {
@@ -140,7 +134,7 @@ async function measure(name: string): Promise<Report> {
 
 function resultsPage(measured: Measured): string {
   const sections = Object.entries(measured).flatMap(([name, report]) => [`## ${name}`, '', ...section(report)])
-  return ['# Benchmarks', '', 'Written by `npm run bench -- --write`.', '', ...machine(), '', ...sections].join('\n')
+  return ['# Benchmarks', '', ...machine(), '', ...sections].join('\n')
 }
 
 function section(report: Report | { error: string }): string[] {
@@ -161,10 +155,6 @@ function table(figures: Figure[]): string[] {
   return [row(head), row(head.map(() => '---')), ...rows]
 }
 
-function row(cells: string[]): string {
-  return `| ${cells.join(' | ')} |`
-}
-
 function asked(figure: Figure): string {
   const { target } = figure
   if (target === undefined) return ''
@@ -174,10 +164,6 @@ function asked(figure: Figure): string {
 function ratio({ value, baseline }: Figure, figures: Figure[]): string {
   const other = figures.find(({ name }) => name === baseline)
   return other === undefined ? '' : `${(value / other.value).toFixed(2)} × ${other.name}`
-}
-
-function shown(value: number): string {
-  return value.toLocaleString('en', { maximumSignificantDigits: 4 }).replaceAll(',', ' ')
 }
 
 function machine(): string[] {

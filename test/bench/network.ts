@@ -8,7 +8,7 @@ import { createLog } from '../../node/base/telemetry/log.ts'
 import { addressOf, openTopic, TestMesh, until } from '../integration/mesh/network/mesh.ts'
 import type { FlooderOrder } from './network-flooder.ts'
 
-/** One line of test/bench/RESULTS.md. */
+/** One line of the benchmark's output. */
 export interface Figure {
   name: string
   value: number

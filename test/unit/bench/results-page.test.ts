@@ -1,62 +1,52 @@
 import { expect } from 'chai'
 import { readFileSync } from 'node:fs'
-import { withoutDetails } from '../../bench/figure.ts'
-import { withGroupsOf, withSummary } from '../../bench/results-page.ts'
+import type { Report } from '../../bench/figure.ts'
+import { updatedPage } from '../../bench/results-page.ts'
 
 describe('the page of results', () => {
-  const pageOf = (day: string, groups: Record<string, string>): string =>
-    `${[`# Benchmarks\n\n${day}`, ...Object.entries(groups).map(([name, text]) => `## ${name}\n\n${text}`)].join('\n\n')}\n`
-  const old = pageOf('Monday', { node: '1 s', cell: 'not measured', page: '3 kB' })
+  const reportOf = (unit: string, values: Record<string, number>): Report => ({
+    figures: Object.entries(values).map(([name, value]) => ({ name, value, unit, target: '≤ 777' })),
+    remarks: ['It ran for 9 s.'],
+  })
+  const kv = (value: number, name = 'puts, 64 clients', unit = '/s') =>
+    reportOf(unit, { [`etcd: ${name}`]: 100, [name]: value })
+  const node = reportOf('ms', { 'process start to ready, median': 800, 'process start to ready, worst': 999 })
+  const old = updatedPage('', { node, kv: kv(50) }, 'Monday')
 
-  it('leaves out details, and counts them and their missed targets', () => {
-    const headline = { name: 'f32', value: 5, unit: '×', target: '≥ 4' }
-    const details = [2, 4].map((value) => ({ ...headline, value, isDetail: true }))
-    const { figures, remarks } = withoutDetails({ figures: [headline, ...details], remarks: [] })
-    expect(figures).to.deep.equal([headline])
-    expect(remarks.join()).to.include('left out here: 2. Missed targets among them: 1.')
+  it('shows the chosen figures and their method, without targets', () => {
+    expect(old).to.include('| start a node | 800 ms |').and.include('It ran for 9 s.')
+    expect(old).not.to.match(/777|999/)
   })
 
-  it('takes a group that was measured again in its place', () => {
-    expect(withGroupsOf(pageOf('Monday', { cell: '2 ms' }), old)).to.equal(
-      pageOf('Monday', { node: '1 s', cell: '2 ms', page: '3 kB' }),
+  it('calls a lower rate slower, and a lower time faster', () => {
+    expect(old).to.include('| 50 /s | etcd: 100 /s | 2.00 × slower |')
+    expect(updatedPage('', { kv: kv(50, 'delay of a watch event', 'ms') }, 'Monday')).to.include('2.00 × faster')
+  })
+
+  it('does not compare a new figure with the peer of an earlier run', () => {
+    const page = updatedPage(old, { kv: reportOf('/s', { 'puts, 64 clients': 70 }) }, 'Monday')
+    expect(page).to.include('| 70 /s | etcd: not measured |  |')
+  })
+
+  it('replaces only the groups that were measured without failure', () => {
+    expect(updatedPage(old, { kv: kv(70), node: { error: 'timeout' } }, 'Monday')).to.equal(
+      updatedPage('', { node, kv: kv(70) }, 'Monday'),
     )
   })
 
-  it('keeps the other groups, and says so when a group is of another day or machine', () => {
-    expect(withGroupsOf(pageOf('Tuesday', { internet: '4 s' }), old)).to.equal(
-      pageOf('Monday', { node: '1 s', cell: 'not measured', page: '3 kB', internet: 'This group: Tuesday\n\n4 s' }),
+  it('puts a new group in its place, and notes its other day', () => {
+    const soak = reportOf('MB', { 'private memory at the end': 150, 'private memory, slope': -2 })
+    expect(updatedPage(old, { soak }, 'Tuesday')).to.match(
+      /Monday\n\n## node.*## soak.*150 MB; -2 MB.*This group: Tuesday\n\n## kv/s,
     )
   })
 
-  it('is replaced when all groups were measured again', () => {
-    const page = pageOf('Tuesday', { node: '2 s', cell: '2 ms', page: '4 kB' })
-    expect(withGroupsOf(page, old)).to.equal(page)
+  it('takes the new day when all groups were measured again', () => {
+    expect(updatedPage(old, { node, kv: kv(50) }, 'Tuesday')).to.equal(old.replace('Monday', 'Tuesday'))
   })
 
-  describe('summary', () => {
-    const cell = (writes: string): string =>
-      `| cell, 64 clients: writes of 256 B | ${writes} writes/s |  |\n| etcd, 64 clients: writes of 256 B | 2 000 writes/s |  |`
-    const page = withSummary(pageOf('Monday', { node: '1 s', cell: cell('1 500') }))
-
-    it('comes before the groups and compares our figure with that of the peer', () => {
-      expect(page.match(/^## .*/gm)).to.deep.equal(['## At a glance', '## node', '## cell'])
-      expect(page).to.include('(#cell) | 1 500 writes/s | etcd over HTTP | 2 000 writes/s | 0.75 |')
-      expect(page).not.to.include('gRPC')
-    })
-
-    it('follows a group that was measured again', () => {
-      expect(withSummary(withGroupsOf(pageOf('Monday', { cell: cell('500') }), page))).to.equal(
-        withSummary(pageOf('Monday', { node: '1 s', cell: cell('500') })),
-      )
-    })
-
-    it('is left out when no peer was measured', () => {
-      expect(withSummary(old)).to.equal(old)
-    })
-
-    it('matches the groups in the committed page', () => {
-      const committed = readFileSync(new URL('../../bench/RESULTS.md', import.meta.url), 'utf8')
-      expect(withSummary(committed)).to.equal(committed)
-    })
+  it('loses nothing of the committed page', () => {
+    const committed = readFileSync(new URL('../../bench/RESULTS.md', import.meta.url), 'utf8')
+    expect(updatedPage(committed, {}, 'Tuesday')).to.equal(committed)
   })
 })

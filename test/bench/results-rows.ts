@@ -1,0 +1,253 @@
+/** A row names figures as the benchmark prints them, where `*` stands for any text. It compares one figure, or lists several. */
+export type Row = [task: string, ours: string, peer: string, theirs: string] | [task: string, ours: string[]]
+
+interface Section {
+  rows: Row[]
+  method?: string
+  /** Selects the remarks of the run that follow the method, such as a peer's version. All are kept by default. */
+  remarks?: RegExp
+}
+
+/** Returns a row whose peer has the same figure under its own name. */
+const beside = (task: string, peer: string, figure: string, ourPrefix = ''): Row => [
+  task,
+  ourPrefix + figure,
+  peer,
+  `${peer}*: ${figure}`,
+]
+const fed = (role: string): string[] =>
+  ['CPU', 'peak RSS', 'traffic', 'connections'].map((what) => `fed: a ${role} among 10000 nodes, ${what}`)
+const NONE = /^$/
+const ONE = 'one client: writes of 256 B'
+const MANY = '64 clients: writes of 256 B'
+const FETCH = '64 MiB fetched and pinned'
+const PINS = '100 of 1 KiB by 16 clients'
+const FOUR = 'four validators: '
+
+/** RESULTS.md shows these groups, in this order. Do not remove a row because it is unfavourable. */
+export const SECTIONS: Record<string, Section> = {
+  node: {
+    rows: [
+      ['start a node', ['process start to ready, median']],
+      [
+        'memory of an idle full node; a light node; one with a signal in the small profile',
+        ['idle full node, RSS*', 'idle light node, RSS*', 'light node with one signal*'],
+      ],
+    ],
+    method: 'The time is a median, from the start of the process until the node is ready. Memory is the resident size.',
+    remarks: NONE,
+  },
+  idle: {
+    rows: [
+      ['an idle day: bytes written; syncs; CPU time', ['written in a day', 'syncs in a day', 'CPU time in a day']],
+    ],
+  },
+  writes: {
+    rows: ['a 49.98 Hz signal', 'noise'].map((signal) => [
+      `written in a day with ${signal}: light site; full node`,
+      ['light site', 'full node'].map((role) => `written in a day with ${signal}: ${role}`),
+    ]),
+  },
+  soak: {
+    rows: [
+      ['private memory under a mixed load: at the end; slope', ['private memory at the end', 'private memory, slope']],
+      ['disk: at the end; slope; bytes written', ['disk at the end', 'disk, slope', 'written']],
+      ['requests answered: puts; reads; pins', ['answered, * puts *', 'answered, * reads', 'answered, * pins *']],
+    ],
+  },
+  upkeep: {
+    rows: [
+      ['an idle light node: CPU time; traffic', ['CPU of an idle light node', 'traffic of an idle light node']],
+      ['the same in low power', ['CPU in low power', 'traffic in low power']],
+    ],
+  },
+  update: {
+    rows: [['update three nodes; longest pause in writes', ['updating three nodes', 'longest pause in writes*']]],
+  },
+  cell: {
+    rows: [
+      ['write with one client', `cell, ${ONE}`, 'etcd over HTTP', `etcd, ${ONE}`],
+      ['write with 64 clients', `cell, ${MANY}`, 'etcd over HTTP', `etcd, ${MANY}`],
+      ['write with 64 clients', `cell, ${MANY}`, 'etcd over gRPC', `etcd over gRPC, ${MANY}`],
+      ['write again after the leader is killed, median', ['leader killed *, p50 *']],
+    ],
+    method: 'Three nodes commit values of 256 bytes.',
+  },
+  kv: {
+    rows: [
+      beside('put keys with 64 clients', 'etcd', 'puts, 64 clients'),
+      beside('read keys linearizably with 64 clients', 'etcd', 'linearizable reads, 64 clients'),
+      beside('deliver a watch event', 'etcd', 'delay of a watch event'),
+    ],
+  },
+  disk: {
+    rows: [
+      [
+        'two million keys: restart; a new follower catches up; its memory',
+        ['restart until a read', 'a fresh follower catches up', 'memory of the follower'].map(
+          (what) => `2000000 keys, *: ${what}`,
+        ),
+      ],
+    ],
+  },
+  room: {
+    rows: [
+      [
+        'disk with 129 MiB of keys; after deleting them; written for a put of 1 kB',
+        ['disk with 129 MiB of keys', 'disk after deleting*', 'written for a put of 1 kB'],
+      ],
+    ],
+  },
+  content: {
+    rows: [
+      beside('add a file of 256 MiB', 'Kubo', 'add a file of 256 MiB, the whole command', 'content: '),
+      ...['Kubo', 'iroh'].map((peer): Row => [
+        'fetch and pin 64 MiB on loopback',
+        `two running nodes, Kairos: ${FETCH}`,
+        peer,
+        `two running nodes, ${peer}: ${FETCH}`,
+      ]),
+    ],
+    method: 'Adding includes the start of the command. Kairos has synced its blocks when they are counted.',
+    remarks: /^(Kubo|iroh|Two running)/,
+  },
+  pins: {
+    rows: [
+      beside('commit 100 pins', 'IPFS Cluster', `${PINS}, committed`, 'pins: '),
+      beside('hold three copies of 100 pins', 'IPFS Cluster', `${PINS}, three copies seen pinned`, 'pins: '),
+      ['restart with a million pins', ['a million pins: restart after a clean stop*']],
+    ],
+    method: 'Sixteen clients add the 100 pins, which have 1 KiB each.',
+  },
+  folders: {
+    rows: [
+      beside('first sync of 10 000 files of 4 KiB', 'Syncthing', 'first sync of 10000 files of 4 KiB', 'Kairos: '),
+      beside('first sync of 1 GiB', 'Syncthing', 'first sync of 1024 MiB', 'Kairos: '),
+      [
+        '100 000 files: a small edit arrives; extra memory when idle',
+        ['a small edit among 100000 files arrives', 'idle with 100000 files: more memory'],
+      ],
+    ],
+  },
+  gateway: {
+    rows: [
+      ['serve a file of 256 MiB', 'gateway: 256 MiB as a file', 'Kubo', 'gateway: 256 MiB as a file, Kubo'],
+      ['pin 64 MiB from a gateway', '64 MiB pinned from a gateway', 'Kubo', '64 MiB pinned from a gateway, `ipfs*'],
+    ],
+    method: 'The gateways run on loopback. Kubo pins with `ipfs dag import`.',
+  },
+  backup: {
+    rows: [['back up 512 MB of content; restore it', ['backup of 512 MB *: time', 'restore of 512 MB *: time']]],
+    method: 'One client writes during the backup.',
+    remarks: NONE,
+  },
+  internet: {
+    rows: [
+      ...['Kubo', 'bare TCP'].map((peer) =>
+        beside('fetch 64 MiB at a round trip of 80 ms', peer, '64 MiB fetched at 80 ms'),
+      ),
+      ['during that fetch: a write, p99; elections', ['a write during * 80 ms, p99', 'elections during * 80 ms']],
+      beside('write with 20 ms between three members, median', 'etcd', 'a write at the leader, 20 ms *, median'),
+      [
+        'voters behind routers: connect directly; work after a new address; work after losing the public node',
+        ['two hidden voters directly*', 'working again after a new address*', 'the hidden voters working*'],
+      ],
+    ],
+    remarks: /^(?!The slow peers)/,
+  },
+  mesh: {
+    rows: [
+      beside('make a block, median', 'CometBFT', 'a block every, p50', FOUR),
+      beside('make a block, p99', 'CometBFT', 'a block every, p99', FOUR),
+      beside('make a command final, median', 'CometBFT', 'a command until it is final, p50', FOUR),
+      beside('make a command final, p99', 'CometBFT', 'a command until it is final, p99', FOUR),
+      ['start a new local mesh of nine nodes', ['local mesh of nine, from nothing: ready']],
+    ],
+    method: 'Each side has four validators, and CometBFT runs at its best setting.',
+  },
+  catchup: {
+    rows: [['join a mesh at epoch 1 000 000: light site; full node', ['a new light site*', 'a new full site*']]],
+  },
+  scale: {
+    rows: [
+      ['a validator among 10 000 nodes: CPU; peak memory; traffic; connections', fed('validator')],
+      ['the same for a site', fed('site')],
+      ['an epoch among 10 000 nodes', ['fed: time for an epoch']],
+    ],
+    method:
+      'The validator and the site are whole nodes, which a simulated crowd feeds over loopback with real signatures. The crowd sends no attestations and no named signals. CPU time and traffic are those of one epoch, and are too high if it takes over a second. Traffic is the TCP payload in both directions. [Scale](../../docs/scale.md) has the details.',
+    remarks: NONE,
+  },
+  clock: {
+    rows: [
+      [
+        'mesh time of four nodes with UDP: spread, p99; stated bound, median',
+        ['spread * with UDP, *', 'stated bound with UDP, median'],
+      ],
+    ],
+  },
+  coherence: {
+    rows: [
+      ['parse a recording of two columns', 'recording of 2 columns*', 'uDSV', 'uDSV: recording of 2 columns*'],
+      [
+        'speed of the phase-locking value; of the matrix of 64 channels',
+        ['phase-locking value, f32, 65*NumPy by*', 'phase-locking matrix, f32, 64*NumPy by*'],
+      ],
+    ],
+    method:
+      'The kernels run in WebAssembly on large f32 inputs, and a speed below 1 is slower than NumPy. In f64 and on small inputs they gain less, and can be slower than TypeScript.',
+    remarks: /^NumPy/,
+  },
+  watch: {
+    rows: [['anomalies: NAB score; forecasts: MASE on M4', ['NAB, standard profile', 'M4 hourly, MASE']]],
+    method:
+      'The data are series of the Numenta Anomaly Benchmark, scored with its standard profile, and the hourly series of the M4 competition. A higher score and a lower MASE are better.',
+    remarks: NONE,
+  },
+  jobs: {
+    rows: [
+      [
+        'a small job, median; durable steps of 64 agents',
+        ['a small job from submission*', 'durable steps, 64 agents*'],
+      ],
+    ],
+    method:
+      'The cell has three nodes. A job is timed from its submission to its result, and each agent has two HTTP clients.',
+    remarks: NONE,
+  },
+  functions: {
+    rows: [
+      ['answer requests to a small Hono route', 'a small Hono route, requests*', 'workerd', 'the same under workerd'],
+      [
+        'a write, p99: calm; while a function on the leader is flooded',
+        ['cell write p99, calm', 'cell write p99 while*'],
+      ],
+    ],
+  },
+  models: {
+    rows: [
+      [
+        'generate text with SmolLM2-135M',
+        'models: Smol* through another node',
+        'llama-server',
+        'models: Smol* directly',
+      ],
+    ],
+    method: 'Kairos is asked through another node, and llama-server is asked directly.',
+  },
+  search: {
+    rows: [
+      [
+        'search 100 000 passages, p95; extra memory',
+        ['search: p95 of a query * in 100* passages', 'search: more memory*'],
+      ],
+    ],
+  },
+  page: {
+    rows: [
+      ['size of the page; of the light node for browsers', ['the page, compressed', 'the light node, compressed']],
+    ],
+    method: 'The sizes are those after gzip, with all rooms.',
+    remarks: NONE,
+  },
+}
