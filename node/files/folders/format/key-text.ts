@@ -33,7 +33,11 @@ export function findKeys(text: string, source = 'the key'): SavedKeys {
     (body) => identityIn(`AGE-SECRET-KEY-1${body.replace(/[OI1B]/g, (one) => MISREAD[one]!)}`) ?? [],
   )
   const locators = matches(/LOCATOR([\dA-F]{64})/g).map((hex) => Buffer.from(hex, 'hex'))
-  if (keys.length > 0) return { keys: keys.slice(0, MAX_KEYS), locators: locators.slice(0, MAX_KEYS) }
+  if (keys.length > MAX_KEYS)
+    throw new CodedError('E_FOLDER_KEY', `${source} holds more than ${MAX_KEYS} keys`, {
+      hint: 'copy the key of this folder into a file of its own',
+    })
+  if (keys.length > 0) return { keys, locators: locators.slice(0, MAX_KEYS) }
   const problem = candidates.length > 0 ? 'is incomplete or has a typing mistake' : 'holds no recovery key'
   throw new CodedError('E_FOLDER_KEY', `${source} ${letters[1] === '' ? 'is empty' : problem}`, {
     hint: 'a recovery key has 74 characters and begins with AGE-SECRET-KEY-1; if it is lost, run "kairos folder key add" on a device that owns the folder',

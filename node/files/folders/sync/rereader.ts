@@ -8,6 +8,7 @@ const RECENT_MS = 600_000
 /** One pass reads so much, besides the files whose pages may not have been flushed. */
 const PASS_FILES = 1000
 const PASS_BYTES = 64 * 1024 * 1024
+const MAX_RECENT_BYTES = 1024 ** 3
 const MAX_RECENT_FILES = 10_000
 /** At one sweep an hour, the largest folder is read once in 30 days. */
 const MAX_SWEEPS = 720
@@ -43,7 +44,7 @@ export class Rereader {
       const ageMs = Math.abs(this.#folder.options.now() - file.modifiedMs)
       if (ageMs > RECENT_MS) this.#recent.delete(path)
       if (!file.mayBeUnflushed) {
-        if (files === PASS_FILES || bytes + file.size > PASS_BYTES) continue
+        if (files === PASS_FILES || bytes >= PASS_BYTES || file.size > MAX_RECENT_BYTES) continue
         files++
         bytes += file.size
       }

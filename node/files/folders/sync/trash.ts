@@ -127,7 +127,8 @@ export class Trash {
     const cutoff = this.#options.clock.cutoff(KEEP_MS)
     for (const [index, file] of stored.entries()) {
       if (excessBytes <= 0 && file.atMs >= cutoff && stored.length - index <= MAX_STORED_FILES) return
-      if (await this.removeIfStored(file, signal)) excessBytes -= file.size
+      // One file that cannot be deleted must not keep the others.
+      if (await this.removeIfStored(file, signal).catch(() => signal.throwIfAborted())) excessBytes -= file.size
     }
   }
 
