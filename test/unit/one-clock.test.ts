@@ -5,7 +5,7 @@ import { ROOT } from '../helpers/kairos.ts'
 import { declaredList } from '../../node/base/host/catalog.ts'
 
 const sources = globSync('{node,protocols,consensus}/**/*.ts', { cwd: ROOT })
-  .filter((path) => !/^node\/(base\/cli|app\/library|app\/page\/browser)\/|\/cli(-[\w-]+)?\.ts$/.test(path))
+  .filter((path) => !/^node\/(base\/cli|app\/library|app\/page\/browser)\/|\/cli([-/][\w-]+)?\.ts$/.test(path))
   .map((path) => ({ path, text: readFileSync(join(ROOT, path), 'utf8') }))
 
 /** These files run only in verbs or in the sandbox, or default to the machine's clock for verbs. */
@@ -22,8 +22,8 @@ const OUTSIDE_A_NODE = [
   'protocols/admission/join-host.ts',
 ]
 
-/** These files compare with times that libp2p took from the machine, or measure short intervals. */
-const ON_MACHINE_TIME = /^node\/mesh\/(network\/|membership\/guests\.ts)/
+/** These files compare with times that libp2p took from the machine, measure short intervals, or notice a suspend. */
+const ON_MACHINE_TIME = /^node\/(mesh\/(network\/|membership\/guests\.ts)|sensing\/coherence\/service\.ts)/
 
 describe('the sources of a running node', () => {
   it('read the time of day only from the clock of the node', () => {

@@ -134,13 +134,8 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     this.#clock = init.clock ?? steadyClock(init.now)
     this.genesis = parseGenesis(init.genesis)
     this.meshId = meshIdOf(this.genesis)
-    this.self = checkChain(
-      this.genesis,
-      init.chain,
-      peerIdFromPrivateKey(init.privateKey),
-      this.#clock.now(),
-      () => true,
-    )
+    const peerId = peerIdFromPrivateKey(init.privateKey)
+    this.self = checkChain(this.genesis, init.chain, peerId, this.#clock.now(), () => true)
     this.#fatal = init.fatal ?? (() => undefined)
     this.#ledger = new TicketLedger(init.store, this.#fatal)
     this.revocations = init.revocations

@@ -127,6 +127,7 @@ export const QUERY_RULES: Readonly<Record<string, Need>> = {
   epochs: ['chain.read'],
   etcd: KEYS,
   hosting: NOBODY,
+  'hosted-folders': NOBODY,
   folders: ['folder.sync'],
   jobs: ['job.read'],
   journal: ['journal.read'],

@@ -4,7 +4,7 @@ import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
 import { readBytes } from '../../../../node/base/cli/read-text.ts'
-import { readBounded } from '../../../../node/mesh/chain/cli-epoch.ts'
+import { readBounded } from '../../../../node/mesh/chain/proofs/flags.ts'
 import { kairosHere } from '../../../helpers/here.ts'
 import { temporaryDirectory } from '../../../helpers/node-directory.ts'
 

@@ -2,6 +2,7 @@ import { expect } from 'chai'
 import { CID } from 'multiformats/cid'
 import { Draft } from '../../../../consensus/cell-state/draft.ts'
 import { requestOf } from '../../../../consensus/cell-state/index.ts'
+import { steadyClock } from '../../../../node/base/host/wall-clock.ts'
 import { COMMANDS } from '../../../../node/files/pins/commands.ts'
 import { publicSet, publicTerms, publicTermsSet } from '../../../../node/files/pins/mark-commands.ts'
 import { AgreedPins } from '../../../../node/files/pins/pinset.ts'
@@ -44,7 +45,7 @@ describe('a public claim', () => {
     }
     const mesh = { self: peer('A'), peerIdOf: (name) => name, nameOf: (peerId) => peerId }
     const content = { resolve: async (path) => CID.parse(path) }
-    pins = new AgreedPins({ cell, mesh, content, pinsetIndex: {}, system: () => NOW })
+    pins = new AgreedPins({ cell, mesh, content, pinsetIndex: {}, clock: steadyClock(() => NOW) })
   })
 
   for (const [when, steps] of [
