@@ -2,7 +2,7 @@ import type { RunningNode } from '../../node.ts'
 import { saveCode } from '../../base/host/code-cache.ts'
 import { EXIT } from '../../base/host/error-kinds.ts'
 import type { Config } from '../../base/config/schema.ts'
-import { keepHeapSmall, shrinkHeap, tuneHeap } from '../../base/host/heap.ts'
+import { fitHeapToLoad, keepHeapSmall, shrinkHeap, tuneHeap } from '../../base/host/heap.ts'
 import { advise, type Io } from '../../base/cli/io.ts'
 import { examples, type Register } from '../../base/cli/program.ts'
 import { whenLeftBehind } from '../../base/cli/termination.ts'
@@ -60,6 +60,7 @@ function endLoading({ footprint }: Config): void {
   // The flags change only now, because V8 ignores a compile cache that was made under other flags.
   tuneHeap()
   if (footprint === 'small') keepHeapSmall()
+  else fitHeapToLoad()
   shrinkHeap()
 }
 

@@ -3,17 +3,51 @@ import { runInNewContext } from 'node:vm'
 import { isOwnProcess } from './own-process.ts'
 
 const SCAVENGE_AFTER_BYTES = 4 * 1_048_576
+/** A process is calm while it uses less than this share of a core. Its young generation then stops at this size. */
+const CALM = { share: 0.15, youngBytes: 12 * 1_048_576, checkedEveryMs: 500 }
 
 let gc: NodeJS.GCFunction | undefined
 let bufferBytes = 0
 
+const isGiven = (name: string): boolean => process.execArgv.some((flag) => flag.includes(name))
+
 /** Tunes V8's garbage collector, unless Node was started with these flags (docs/dependencies.md, "Node"). */
 export function tuneHeap(): void {
-  const isGiven = (name: string): boolean => process.execArgv.some((flag) => flag.includes(name))
   // V8 would let the heap grow by a factor of 1.1 (too little to move blocks) to 4 (too much to load a large state).
   if (!isGiven('heap-growing-percent')) v8.setFlagsFromString('--heap-growing-percent=100')
   // After one burst of requests V8 would treat the objects of all later requests as long-lived.
   if (!isGiven('allocation-site-pretenuring')) v8.setFlagsFromString('--no-allocation-site-pretenuring')
+}
+
+/**
+ * Lets the heap grow freely only while the process is busy. V8 doubles the young generation whenever enough objects
+ * have survived, however long that took, so a trickle of requests would take it to 128 MiB.
+ */
+export function fitHeapToLoad(): void {
+  const flags = new Map<string, number>()
+  const set = (name: string, value: number): void => {
+    if (flags.get(name) !== value && !isGiven(name)) v8.setFlagsFromString(`--${name}=${value}`)
+    flags.set(name, value)
+  }
+  let [before, share] = [cpuMs(), 0]
+  setInterval(() => {
+    const now = cpuMs()
+    // The average passes over a single costly request, and over a short pause in a burst.
+    share += ((now - before) / CALM.checkedEveryMs - share) / 4
+    before = now
+    const isCalm = share < CALM.share
+    set('semi-space-growth-factor', isCalm && youngBytes() >= CALM.youngBytes ? 1 : 2)
+    set('heap-growing-percent', isCalm ? 20 : 100)
+  }, CALM.checkedEveryMs).unref()
+}
+
+function cpuMs(): number {
+  const { user, system } = process.cpuUsage()
+  return (user + system) / 1000
+}
+
+function youngBytes(): number {
+  return v8.getHeapSpaceStatistics().find((space) => space.space_name === 'new_space')?.space_size ?? 0
 }
 
 /**

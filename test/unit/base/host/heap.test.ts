@@ -15,4 +15,27 @@ describe('the heap', () => {
     })
     expect(trace.match(/Scavenge.*testing/g)).to.have.length.within(60, 64)
   })
+
+  it('grows its young generation beyond 16 MiB only while the process is busy', () => {
+    const program = `
+      import v8 from 'node:v8'
+      import { fitHeapToLoad } from '${HEAP}'
+      let check, user = 0
+      globalThis.setInterval = (callback) => ((check = callback), { unref() {} })
+      process.cpuUsage = () => ({ user, system: 0 })
+      fitHeapToLoad()
+      const kept = []
+      for (const microseconds of [10_000, 400_000]) {
+        for (let turn = 0; turn < 500; turn++) {
+          kept[turn % 100] = new Array(12_000).fill(turn)
+          user += microseconds
+          check()
+        }
+        console.log(v8.getHeapSpaceStatistics().find((space) => space.space_name === 'new_space').space_size / 2 ** 20)
+      }`
+    const sizes = execFileSync(process.execPath, ['--input-type=module', '-e', program], { encoding: 'utf8' })
+    const [calm, busy] = sizes.split('\n').map(Number)
+    expect(calm).to.be.at.most(17)
+    expect(busy).to.be.above(24)
+  })
 })
