@@ -95,12 +95,15 @@ export class NodeCache implements NodeSource {
     this.#add(node, node.store(this, id))
   }
 
+  /** Drops the older generation, and begins a new one. */
+  age(): void {
+    this.#older = this.#newer
+    this.#newer = new Map()
+    this.#bytes = 0
+  }
+
   #add(node: TreeNode, body: NodeBody): NodeBody {
-    if (this.#bytes > this.#maxBytes / 2) {
-      this.#older = this.#newer
-      this.#newer = new Map()
-      this.#bytes = 0
-    }
+    if (this.#bytes > this.#maxBytes / 2) this.age()
     this.#newer.set(node.id, body)
     this.#bytes += weightOf(node, body.block.byteLength, body.children)
     return body

@@ -17,6 +17,8 @@ import type { Database } from '../../base/storage/database.ts'
 import type { Sublevel, Write } from '../../base/storage/sublevel.ts'
 
 const CACHE_BYTES = 16_777_216
+/** Writes age the cache this often, because it would otherwise fill with the nodes that they have replaced. */
+const CACHE_AGE_MS = 30_000
 const BATCH_BYTES = 1_048_576
 /** The longest time for which a walk keeps the event loop busy. */
 const TURN_MS = 5
@@ -81,6 +83,7 @@ export class NodeStore {
   /** Lists the ids of each batch, because a scan of the blocks' keys would read all blocks. */
   readonly #list: Sublevel
   readonly #cache = new NodeCache(this, CACHE_BYTES)
+  #agedAt = performance.now()
   #failure: unknown
 
   /** @throws {CodedError} E_CELL_STATE_CORRUPT, E_STORAGE_CORRUPT */
@@ -134,6 +137,10 @@ export class NodeStore {
    * @param last - returns rows that are written atomically with the last nodes
    */
   async write(tops: readonly TreeNode[], last?: (refOf: (node: TreeNode) => NodeRef) => Part[]): Promise<void> {
+    if (performance.now() - this.#agedAt > CACHE_AGE_MS) {
+      this.#agedAt = performance.now()
+      this.#cache.age()
+    }
     const ids = new Map<TreeNode, number>()
     const refOf = (node: TreeNode): NodeRef => ({
       id: ids.get(node) ?? node.id,
