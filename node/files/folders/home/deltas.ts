@@ -6,11 +6,13 @@ import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { keyOf } from '../../../../protocols/shared/key-of.ts'
 import { checkWalkable, isInline, isLeaf, linksOf } from '../../content/index.ts'
 import type { Folder } from './commands.ts'
-import { tipsOf, type NumberedRoot } from './records.ts'
+import { rootsOfHead, tipsOf, type NumberedRoot } from './records.ts'
 
 const MAX_DELTA_BLOCKS = 10_000
 const MAX_COMMIT_BLOCKS = 1_000_000
 const CHAIN_BLOCKS = 1000
+/** The pin of a delta reads and records its whole chain, so chains are short while a folder has few roots. */
+const SHORT_CHAINS = { tips: 128, tipsOfHead: 32, blocks: 100 }
 /** A pin follows at most 1024 links from its root, and one commit adds at most 100 deltas. */
 const MAX_CHAIN_DELTAS = 900
 const MAX_LEVELS = 512
@@ -77,7 +79,9 @@ export async function buildDeltas(
 ): Promise<{ chain: NonNullable<Folder['chain']>; deltas: { cid: CID; bytes: Uint8Array }[] }> {
   const { version, at, blocks } = commit
   // Longer chains make a commit cost more, but keep a busy folder within the roots that a host takes.
-  const room = CHAIN_BLOCKS * 2 ** Math.floor(tipsOf(roots).length / 128)
+  const tips = tipsOf(roots).length
+  const isShort = tips < SHORT_CHAINS.tips && rootsOfHead(roots).length < SHORT_CHAINS.tipsOfHead
+  const room = isShort ? SHORT_CHAINS.blocks : CHAIN_BLOCKS * 2 ** Math.floor(tips / 128)
   const last = before?.chain
   const open = last && last.blocks < room && last.deltas < MAX_CHAIN_DELTAS ? last : undefined
   let previous = open === undefined ? null : CID.parse(open.tip)

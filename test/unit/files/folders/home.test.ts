@@ -256,7 +256,7 @@ describe('the home cell of a folder', () => {
   })
 
   it('keeps one pin for a chain of deltas, and stages a large commit', async () => {
-    for (let save = 0; save < 40; save++) await home.save(`save ${save}`)
+    for (let save = 0; save < 15; save++) await home.save(`save ${save}`)
     await home.pass(0)
     expect([...pins(home.tree)]).to.have.length(1)
     const blocks = Array.from({ length: 20_001 }).fill(CID.parse(home.head.cid))
@@ -264,6 +264,18 @@ describe('the home cell of a folder', () => {
     expect(deltas).to.have.length(3)
     expect(linksOf(deltas[2].cid, deltas[2].bytes).map(String)).to.include(String(deltas[1].cid))
     expect(chain.tip).to.equal(String(deltas[2].cid))
+  })
+
+  it('keeps chains short until the head has many roots', async () => {
+    const folder = folders.get(home.tree, home.folder.id)
+    const { version } = folder
+    const deltasAfter = async (blocks: number, tips: number) => {
+      const roots = Array.from({ length: tips }, (_, number) => ({ number, chain: number, cid: version, at: 0 }))
+      const before = { ...folder, chain: { ...folder.chain, blocks, deltas: 20 } }
+      return (await buildDeltas(before, roots, { version, at: 0, blocks: [CID.parse(version)] })).chain.deltas
+    }
+    expect([await deltasAfter(99, 31), await deltasAfter(100, 31)]).to.deep.equal([21, 1])
+    expect([await deltasAfter(999, 32), await deltasAfter(1000, 32)]).to.deep.equal([21, 1])
   })
 
   it('lets an owner remove a writer that has used up the roots', async () => {
