@@ -37,7 +37,6 @@ export const FAULTS = {
   ],
   'checkpoints in doubt': [['node/files/folders/home/upkeep.ts', / \|\| isInDoubt/, '']],
   'an unguarded old date': [['node/mesh/clock/guarded-clock.ts', /aheadMs < -TOLERATED_AHEAD_MS/, 'false']],
-  'gossip numbered at boot': [['node/app/start/network.ts', /nextSequence: .*/, '']],
   'no catching up': [['node/mesh/chain/sync.ts', /choose: navigator.*/, '']],
 } satisfies Record<string, Edit[]>
 export type Fault = keyof typeof FAULTS

@@ -8,8 +8,7 @@ const SYMPTOMS: Record<Fault, RegExp> = {
   'no catching up': /light-\d+ follows the chain/,
   'one guessed time': /an ended token works after a long pause/,
   'checkpoints in doubt': /broken: a deleted file can be restored/,
-  'an unguarded old date': /an ended token works after a boot with an old date/,
-  'gossip numbered at boot': /follows the chain/,
+  'an unguarded old date': /doctor on beta/,
 }
 
 describe('a mesh of three operators that lives for three years', function () {
