@@ -49,6 +49,20 @@ describe('network: gossip', () => {
     expect(heard.delivered.map(({ carrier }) => carrier.toString())).to.deep.equal([mesh.seat(1).peerId])
   })
 
+  it('signs its messages with the numbers that the node chooses', async () => {
+    mesh = await TestMesh.create(['full', 'full'])
+    const numbers = [7n, 5000n]
+    const target = await mesh.start(0, { topics: [openTopic(TOPIC)] })
+    const author = await mesh.start(1, { topics: [openTopic(TOPIC)], nextSequence: () => numbers.shift()! })
+    const heard: bigint[] = []
+    target.pubsub.addEventListener('message', ({ detail }) => heard.push(detail.sequenceNumber))
+    await author.connect(addressOf(target), patience())
+    await until(() => author.pubsub.getSubscribers(TOPIC).length === 1)
+    for (const byte of [1, 2]) await author.publish(TOPIC, Uint8Array.of(byte))
+    await until(() => heard.length === 2)
+    expect(heard).to.deep.equal([7n, 5000n])
+  })
+
   it('takes a message once, however often it is replayed, and after a restart', async () => {
     mesh = await TestMesh.create(['full', 'full', 'full'])
     const heard = openTopic(TOPIC)
