@@ -10,9 +10,6 @@ import { peerIdOfKey } from '../../base/sealing/node-key.ts'
 import { createNodeKey } from '../../base/storage/key-file.ts'
 import type { Workplace } from '../../base/cli/workplace.ts'
 
-/** A new node can still compare a month with the same month of the year before. */
-const JOURNAL_KEPT = '400d'
-
 /** New values by dotted key. A key whose value is undefined stays unchanged. */
 type Changes = Record<string, string | undefined>
 
@@ -25,18 +22,16 @@ export async function ensureKey({ paths }: Workplace): Promise<string> {
 /**
  * Plans the configuration. Nothing is written yet, so that a refused flag leaves nothing behind.
  *
- * @returns the changes, which name an unnamed node after its machine, and limit the journal of a new node
+ * @returns the changes, which name an unnamed node after its machine
  * @throws {CodedError} E_CONFIG_INVALID
  */
 export async function planConfig(
   { paths, env }: Workplace,
   wanted: Changes,
 ): Promise<{ config: Config; changes: Changes }> {
-  const { sources, config: present } = await loadConfig({ path: paths.config, env })
+  const { sources } = await loadConfig({ path: paths.config, env })
   const name = wanted['name'] ?? (sources['name'] === 'default' ? defaultName() : undefined)
-  // The default of the key keeps everything, because an upgrade must delete no history.
-  const isNew = sources['journal.keep_s'] === 'default' && !(await exists(applyConfiguredPaths(paths, present).memory))
-  const changes = { ...(isNew && { 'journal.keep_s': JOURNAL_KEPT }), ...wanted, name }
+  const changes = { ...wanted, name }
   const { config } = await loadConfig({ path: paths.config, env, flags: changes })
   return { config, changes }
 }

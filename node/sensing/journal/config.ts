@@ -27,14 +27,14 @@ export const section = z
       .min(0)
       .default(0)
       .describe(
-        'How long entries are kept; 0 keeps them forever. `kairos init` and `kairos join` set 400 days for a new node.',
+        'How long entries are kept; 0 sets no limit on their age.',
       ),
     max_bytes: z
       .int()
       .min(0)
       .optional()
       .describe(
-        'The size beyond which the longest journals on this node lose their oldest entries; 0 sets no limit. The default is 4 GiB, or 0 if `keep_s` is 0 or an earlier release began the journal.',
+        'The size beyond which the longest journals on this node lose their oldest entries; 0 sets no limit. The default is 4 GiB, or 0 if an earlier release began the journal.',
       ),
     witnesses: z
       .array(witness)

@@ -175,8 +175,7 @@ export class RunningJournal {
 
   /** Keeps all journals on this node within `journal.max_bytes`. */
   async limitSize(signal: AbortSignal): Promise<void> {
-    const { max_bytes: given, keep_s: keepS } = this.#config
-    const maxBytes = given ?? (keepS > 0 && (await this.#meta.has(BOUNDED)) ? DEFAULT_MAX_BYTES : 0)
+    const maxBytes = this.#config.max_bytes ?? ((await this.#meta.has(BOUNDED)) ? DEFAULT_MAX_BYTES : 0)
     const measure = () => directorySize(this.#node.paths.memory)
     if (maxBytes === 0 || (await measure()) <= maxBytes) return void (this.#isTooLarge = false)
     const [own, others, current] = [this.#journal.store, this.#copies?.stores ?? [], this.#generation]

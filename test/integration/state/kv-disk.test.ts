@@ -82,11 +82,8 @@ describe('keys and the disk', () => {
     expect((await post('maintenance/snapshot', {})).message).to.include('kairos backup -o FILE')
   })
 
-  it('limits the journal of a new node, but not a journal that is already there', async () => {
-    await mkdir(stage.path('old', 'memory'), { recursive: true, mode: 0o700 })
-    await stage.did('old', ['init', '--profile', 'test'])
-    expect(await readFile(stage.path('one', 'config.yaml'), 'utf8')).to.include('keep_s: 400d')
-    expect(await readFile(stage.path('old', 'config.yaml'), 'utf8')).not.to.include('keep_s')
+  it('leaves the journal out of a new configuration, so that a script can append that section', async () => {
+    expect(await readFile(stage.path('one', 'config.yaml'), 'utf8')).not.to.match(/^journal:/m)
   })
 
   it('refuses puts before the disk is full, and starts on a full disk to delete keys and pins', async function () {
