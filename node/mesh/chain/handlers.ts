@@ -31,9 +31,11 @@ export function create(node: NodeContext): RunningFeature {
       serve(route.exportEpoch, async ({ params: { height, from, report } }) =>
         whole(await mesh.exportEpoch(height, from, report)),
       ),
-      serve(route.showTrust, async ({ params: { height } }) =>
-        trustOfNode(node, height === undefined ? undefined : await node.mesh.cidAt(height)),
-      ),
+      serve(route.showTrust, async ({ params: { height } }) => {
+        // The node's cell may be able to confirm its epochs by now.
+        await mesh.trust.confidence()
+        return trustOfNode(node, height === undefined ? undefined : await mesh.cidAt(height))
+      }),
       serve(route.showValidators, () => mesh.validators()),
       serve(route.removeSignalSite, ({ params }) => removeSite(node, params.peer)),
       serve(route.listMotions, async () => ({ motions: await mesh.motions() })),

@@ -48,7 +48,7 @@ export interface MeshService extends Service, MeshOperations {
   readonly head: Uint8Array
   /** Calls the listener in order for each epoch that becomes final, by consensus or by sync. */
   onFinal(listener: (final: FinalEpoch, state: MeshState) => void): () => void
-  readonly trust: Pick<ChainTrust, 'checkpoint' | 'confidence'>
+  readonly trust: Pick<ChainTrust, 'checkpoint' | 'confidence' | 'isUnconfirmed'>
   readonly recovery: Pick<RecoveryOperations, 'status' | 'recover' | 'cancel' | 'follow' | 'rewind'>
   /** Whatever waits for an epoch must ask for it here, because a quiet chain makes few by itself. */
   readonly pace: Pick<ChainPace, 'wake' | 'wakeWhile' | 'connect' | 'isNews' | 'receive'>

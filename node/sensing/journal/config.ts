@@ -22,13 +22,7 @@ const witness = z.strictObject(
 
 export const section = z
   .strictObject({
-    keep_s: z
-      .number()
-      .min(0)
-      .default(0)
-      .describe(
-        'How long entries are kept; 0 sets no limit on their age.',
-      ),
+    keep_s: z.number().min(0).default(0).describe('How long entries are kept; 0 sets no limit on their age.'),
     max_bytes: z
       .int()
       .min(0)

@@ -35,6 +35,10 @@ export class ChainTrust {
     return this.#isOld(state.time, state)
   }
 
+  get isUnconfirmed(): boolean {
+    return this.#init.record.chain.isUnconfirmed
+  }
+
   /** @returns `HEIGHT:CID` of a recent epoch, if possible of one that peers keep as a landmark */
   async checkpoint(): Promise<string | undefined> {
     const { chain, state } = this.#init.record

@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { cidText } from '../../../../consensus/light/text.ts'
 import { encodeSet } from '../../../../consensus/light/wire.ts'
-import { messageOf } from '../../../../protocols/shared/errors.ts'
+import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { writeFileDurable } from '../../../base/storage/files.ts'
 import { nodeTrust, type NodeTrust } from './routes.ts'
@@ -14,8 +14,15 @@ const STALE_SHARE = 1 / 10
 
 export const base64Of = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64')
 
-/** @param asked - the CID that this node has at the height in question */
-export function trustOfNode({ mesh: { state }, membership }: NodeContext, asked?: Uint8Array): NodeTrust {
+/**
+ * @param asked - the CID that this node has at the height in question
+ * @throws {CodedError} E_LIGHT_TRUST_EXPIRED while the node's epochs rest on the word of another cell
+ */
+export function trustOfNode({ mesh: { state, trust }, membership }: NodeContext, asked?: Uint8Array): NodeTrust {
+  if (trust.isUnconfirmed)
+    throw new CodedError('E_LIGHT_TRUST_EXPIRED', 'nobody has confirmed the epochs of this node since its absence', {
+      hint: 'run `kairos chain follow HEIGHT:CID` with a checkpoint from a node that you trust',
+    })
   return {
     node: membership.self.name,
     mesh: cidText(state.mesh),
@@ -51,6 +58,7 @@ export function keepTrust(node: NodeContext): () => Promise<void> {
       operators.map(({ members }) => members.length),
     ].join()
     isBehind = true
+    if (node.mesh.trust.isUnconfirmed) return
     if (facts === written && Math.abs(time - writtenAt) < policy.trustingMs * STALE_SHARE) return
     written = facts
     writtenAt = time
