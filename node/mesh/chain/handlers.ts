@@ -33,8 +33,8 @@ export function create(node: NodeContext): RunningFeature {
       ),
       serve(route.showTrust, async ({ params: { height } }) => {
         // The node's cell may be able to confirm its epochs by now.
-        await mesh.trust.confidence()
-        return trustOfNode(node, height === undefined ? undefined : await mesh.cidAt(height))
+        await node.mesh.trust.confidence()
+        return trustOfNode(node, height === undefined ? undefined : await node.mesh.cidAt(height))
       }),
       serve(route.showValidators, () => mesh.validators()),
       serve(route.removeSignalSite, ({ params }) => removeSite(node, params.peer)),
