@@ -102,7 +102,8 @@ export class Stage {
 
   /** Runs a node in a process of its own, and waits until it says that it is ready. */
   async runApart(node: string, args: string[] = [], options: RunOptions & { keepStdin?: true } = {}) {
-    const child = startKairos(['--path', this.path(node), 'run', ...args], { bin: this.#bin, ...options })
+    const { bin = this.#bin } = options
+    const child = startKairos(['--path', this.path(node), 'run', ...args], { ...options, bin })
     const process = this.watch(child, node)
     if (options.keepStdin !== true) child.stdin.end(options.input)
     const isReady = new Promise<'ready'>((resolve) => {

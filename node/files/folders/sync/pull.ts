@@ -92,13 +92,15 @@ export class Pull {
     const neededBytes = batch.reduce((sum, step) => sum + (this.#moves.has(step) ? 0 : bytesOf(step)), 0)
     // A trash that cannot be trimmed must not stop the sync. A download that finds no room reports that itself.
     await folder.trash.trim(signal, neededBytes).catch(() => signal.throwIfAborted())
-    await folder.index.save({ incoming: batch.flatMap((step) => entriesOf(step, outcomeOf(step))) })
+    await folder.index.save({
+      incoming: batch.flatMap((step) => (this.#keepsBase(step) ? [] : entriesOf(step, outcomeOf(step)))),
+    })
     const entries: Entries = []
     const run = async (step: LocalStep): Promise<void> => {
       await this.#transfer.attempt(step, async () => {
         for (const [path, entry] of entriesOf(step, await this.#write(step))) {
           folder.local.set(path, entry ?? undefined)
-          entries.push([path, entry])
+          if (!this.#keepsBase(step)) entries.push([path, entry])
         }
       })
     }
@@ -137,6 +139,11 @@ export class Pull {
         return
       }
     }
+  }
+
+  /** A file that is set aside may have replaced a directory, whose base shows the deletions that are still to be sent. */
+  #keepsBase(step: LocalStep): boolean {
+    return step.do === 'set aside' && this.#transfer.parts.folder.index.base.get(step.path)?.kind === 'directory'
   }
 
   /** If the index got ahead of the disk, a power cut would look like a deletion. */

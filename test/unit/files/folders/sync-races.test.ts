@@ -63,6 +63,20 @@ describe('a person who changes files in the middle of a sync', () => {
     await editWithoutConflict()
   })
 
+  it('keeps the deletions of a directory that became a conflicting file, although a commit fails', async () => {
+    a.write({ 'd/gone': 'gone', 'd/kept': 'kept' })
+    for (const device of [a, b]) await device.sync()
+    a.write({ 'd/kept': 'edited' })
+    await a.sync()
+    b.remove('d')
+    b.write({ d: 'a file' })
+    b.disk.before = (call) => assert.notEqual(call, 'commit')
+    await assert.rejects(b.sync())
+    b.disk.before = () => {}
+    await b.sync()
+    assert.deepEqual(Object.values(versions.contents()).sort(), ['/', 'a file', 'edited', 'new one', 'new two'])
+  })
+
   it('commits no half of a move when a file moves during each of two scans', async () => {
     for (const name of ['one', 'two']) {
       a.merger!.scanner.hint()
