@@ -32,7 +32,7 @@ export function trashVerbs(folder: Command, io: Io): void {
     examples: ['kairos folder trash restore photos 2025/beach.jpg', 'kairos folder trash restore photos'],
     text: ({ restored, skipped }) =>
       [...restored.map((path) => printable(`restored ${path}`)), ...skippedLines(skipped)].join('\n') ||
-      'Nothing was restored, because the trash holds no only copy. Name a file, a directory, or "." for everything.',
+      'Nothing was restored, because every file in the trash is also in a stored version. Name a file, a directory, or "." for everything.',
     exitCode: ({ skipped }) => (skipped.length > 0 ? EXIT.error : EXIT.ok),
   })
   routeVerb(trash, io, routes.emptyFolderTrash, {
