@@ -4,12 +4,10 @@ import type { CellState } from '../../mesh/cell/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Caller } from '../../base/http/caller.ts'
 import { removeName, setName, showNameHistory, unfollowName } from '../../files/names/index.ts'
-import { claimsOn, follows } from '../../files/pins/index.ts'
+import { claimsOn, follows, KEPT_FOR } from '../../files/pins/index.ts'
 
 /** The caller's right to the model has been checked, and covers the name and the pins that make it up. */
 const REGISTRY: Caller = { name: 'models', right: 'admin' }
-/** The key in a pin's metadata that names the model for whose rollback the version is kept. */
-const KEPT_FOR = 'kept-for'
 
 export interface Version {
   cid: string

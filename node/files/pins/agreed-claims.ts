@@ -13,7 +13,7 @@ import {
   withoutExpired,
   type PinRequest,
 } from './claims.ts'
-import { isEpochPin } from './marks.ts'
+import { isEpochPin, KEPT_FOR, withoutKey } from './marks.ts'
 import { guardPublicClaims } from './public-claims.ts'
 import type { PinRemoval, PinUpdate } from './schemas.ts'
 
@@ -28,6 +28,10 @@ export async function addClaim(proposer: Proposer, cid: string, request: PinRequ
   const known = () => new ClaimEdit(cell.tree).get(cid)
   // A request that can shorten a pin must not be planned on a state that lacks somebody's claim.
   if (typeof request.expires === 'number' || request.mode === 'direct' || known() !== undefined) await cell.read()
+  // A person who pins an earlier version of a model takes the pin over from the registry.
+  const { metadata = {} } = known() ?? {}
+  if (request.metadata === undefined && KEPT_FOR in metadata)
+    request = { ...request, metadata: withoutKey(metadata, KEPT_FOR) }
   const wanted = withClaim(known(), by, request)
   if (isPlain(cell.tree, cid) && isImplied(cid, wanted)) {
     // A person who pins the node's epochs takes the pin over, and the metadata must say so.

@@ -24,6 +24,7 @@ export {
 } from './mark-commands.ts'
 export { markRights, marksAskedBy } from './mark-rights.ts'
 export { markedPin, markedStatus } from './marked-documents.ts'
+export { KEPT_FOR } from './marks.ts'
 export { contentMeant } from './meant.ts'
 export {
   changesMarks,

@@ -1,4 +1,4 @@
-// Two facts about claims are kept in a pin's metadata, because the commands of every release can store that.
+// Some facts about claims are kept in a pin's metadata, because the commands of every release can store that.
 
 type Metadata = Readonly<Record<string, string>>
 
@@ -32,6 +32,9 @@ export function withoutEpochMark(pin: { name: string; metadata: Metadata }): Met
   return isEpochPin(pin) ? withoutKey(pin.metadata, EPOCH_MARK.key) : pin.metadata
 }
 
-function withoutKey(metadata: Metadata, key: string): Metadata {
+/** Names the model for whose rollback a version is pinned. The registry ends only pins that have this key. */
+export const KEPT_FOR = 'kept-for'
+
+export function withoutKey(metadata: Metadata, key: string): Metadata {
   return Object.fromEntries(Object.entries(metadata).filter(([other]) => other !== key))
 }

@@ -377,3 +377,12 @@ it('an import reads times as other programs print them, and guesses no zone', ()
     expect(new Date(usualTime(text)).toISOString(), text).to.equal('2030-01-31T12:00:00.000Z')
   expect(usualTime('2030-01-31 12:00:00')).to.equal('2030-01-31 12:00:00')
 })
+
+describe('a version that the registry of models keeps', () => {
+  it('loses the mark by which it would be pruned when a person pins it', async () => {
+    const cell = new Cell()
+    await cell.pins.add(V1, { metadata: { type: 'model', 'kept-for': 'chat' } }, NEVER)
+    await cell.pins.add(V1, {}, NEVER)
+    expect(pinOf(cell.tree, V1).metadata).to.deep.equal({ type: 'model' })
+  })
+})
