@@ -73,7 +73,13 @@ describe('the commands of docs/recovery.md', () => {
   after(() => mesh.close())
 
   it('work on a healthy cell', async () => {
-    for (const title of ['Before the accident', 'The store is full', 'A file is damaged', 'The clock has jumped'])
+    for (const title of [
+      'Before the accident',
+      'The store is full',
+      'The disk is full',
+      'A file is damaged',
+      'The clock has jumped',
+    ])
       await follow(title)
     await works('one')
   })
