@@ -83,6 +83,7 @@ async function featuresOf(
       summary: () => CHAIN,
       async *epochs() {},
       observe: {},
+      trust: { confidence: async () => 'confirmed' },
       recovery: RECOVERY,
       onFinal: () => () => undefined,
       pace: { wakeWhile: () => () => undefined },

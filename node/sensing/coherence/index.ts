@@ -20,7 +20,6 @@ export {
   type IngestEvent,
   type SignalConfig,
 } from './ingest/index.ts'
-export { Zone } from '../../base/host/time-zone.ts'
 export { boxcarZero, leak, LEAKY_ZERO, slide } from './integrator.ts'
 export { keyedReference } from './keyed.ts'
 export { latch, latchParams } from './latch.ts'

@@ -1,6 +1,6 @@
 import type { IClientOptions, MqttClient } from 'mqtt'
 import { messageOf } from '../../../protocols/shared/errors.ts'
-import { Zone } from '../coherence/index.ts'
+import { Zone } from '../../base/host/time-zone.ts'
 import type { NamedSignal } from './own-signal.ts'
 import { MAX_MESSAGE_BYTES, receive } from './payload.ts'
 import { brokerOf } from './settings.ts'

@@ -1,4 +1,4 @@
-import type { Zone } from '../coherence/index.ts'
+import type { Zone } from '../../base/host/time-zone.ts'
 import { quoted } from './line-protocol.ts'
 import type { Batch, NamedSignal } from './own-signal.ts'
 import { MAX_READING, type SignalSettings } from './routes.ts'

@@ -1,6 +1,6 @@
 import { unescaped } from '../../../protocols/shared/content-path.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import { Zone } from '../coherence/index.ts'
+import { Zone } from '../../base/host/time-zone.ts'
 import type { SignalSettings } from './routes.ts'
 import type { Shape } from './types.ts'
 

@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import { Zone } from '../../../../node/sensing/coherence/index.ts'
+import { Zone } from '../../../../node/base/host/time-zone.ts'
 import { parseLines } from '../../../../node/sensing/signals/line-protocol.ts'
 import { parsePayload } from '../../../../node/sensing/signals/payload.ts'
 import { brokerOf, checkSettings } from '../../../../node/sensing/signals/settings.ts'
