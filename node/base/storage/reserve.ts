@@ -7,7 +7,7 @@ import { marginOf, setAside, spaceAt, type DiskSpace } from './disk-room.ts'
 const RESERVE_FILE = 'reserve'
 const MAX_BYTES = 67_108_864
 /** LevelDB may rewrite the whole of a small database at once, so a small disk with the cell's state needs a large share. */
-const SHARES = { state: 1 / 3, other: 1 / 16 }
+const SHARES = { state: 1 / 2, other: 1 / 16 }
 /** A disk with more free space gets no reserve, so most nodes never write one. */
 const PLENTY_BYTES = 4_294_967_296
 const CHUNK_BYTES = 1_048_576
