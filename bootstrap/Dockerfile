@@ -27,7 +27,7 @@ COPY package.json package-lock.json ./
 COPY bootstrap/empty bootstrap/empty
 RUN npm ci --ignore-scripts --no-audit --no-fund --no-update-notifier
 COPY . .
-RUN node bootstrap/page.js && node -e "import('./bootstrap/bundle.js').then(({ bundle }) => bundle())"
+RUN node bootstrap/build/page.js && node -e "import('./bootstrap/build/bundle.js').then(({ bundle }) => bundle())"
 
 FROM $BASE
 ARG VERSION=0.5.0
@@ -48,7 +48,7 @@ WORKDIR /data
 # The user `node` of the official images; as a number, so that Kubernetes sees that it is not root.
 USER 1000:1000
 # Compiles the sources for all later starts: the root file system may be read-only then.
-RUN node /kairos/bootstrap/first-start.js
+RUN node /kairos/bootstrap/build/first-start.js
 VOLUME /data
 EXPOSE 18789
 STOPSIGNAL SIGTERM

@@ -1,4 +1,4 @@
-// The program in a few large files, as `bootstrap/bundle.js` makes it of the sources of a checkout.
+// The program in a few large files, as `bootstrap/build/bundle.js` makes it of the sources of a checkout.
 import { createRequire } from 'node:module'
 import { dirname, join } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'

@@ -12,11 +12,11 @@
  * @packageDocumentation
  */
 export { startNode, type NodeInit, type RunningNode } from './node.ts'
-export type * from './operations.ts'
+export type * from './app/start/operations.ts'
 export { ROLES, type RoleServices, type WitnessLayer } from './base/host/roles.ts'
 export { version } from './base/host/version.ts'
 export { checkConfig } from './sensing/coherence/check-config.ts'
-export { loadConfig } from './configuration.ts'
+export { loadConfig } from './app/start/configuration.ts'
 export type { LoadedConfig, LoadOptions, Source } from './base/config/load.ts'
 export { resolvePaths, type Paths } from './base/config/paths.ts'
 export type { Config, ConfigInput } from './base/config/schema.ts'

@@ -1,6 +1,6 @@
 import { CodedError } from '../protocols/shared/errors.ts'
 import { EXIT } from './base/host/error-kinds.ts'
-import { runProgram } from './run-command.ts'
+import { runProgram } from './app/start/command-line.ts'
 import { ownProcess } from './base/host/own-process.ts'
 
 ownProcess()

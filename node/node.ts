@@ -1,7 +1,7 @@
 import { checkConfig } from './sensing/coherence/check-config.ts'
 import { applyConfiguredPaths } from './base/config/paths.ts'
 import type { NodeContext } from './base/host/node-context.ts'
-import { createOperations, type Operations } from './operations.ts'
+import { createOperations, type Operations } from './app/start/operations.ts'
 import { Api } from './app/start/api.ts'
 import { startCell, startChain } from './app/start/consensus.ts'
 import { startContent, startPins } from './app/start/content.ts'

@@ -13,7 +13,7 @@ const CHECKSUM_BYTES = 4
 /** Each place that Kairos was installed in has a cache, of 6 MB. */
 const MAX_CACHES = 8
 
-/** @param url - of what `bootstrap/bundle-script.js` has made */
+/** @param url - of what `bootstrap/build/bundle-script.js` has made */
 export async function runScript(url) {
   const { script, cache } = compile(url)
   const saveCode = script.cachedDataRejected === false ? undefined : () => cache?.write(script)

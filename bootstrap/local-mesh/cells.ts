@@ -1,4 +1,4 @@
-import type { CellSummary } from '../../node/operations.ts'
+import type { CellSummary } from '../../node/app/start/operations.ts'
 import type { NodeView } from './client.ts'
 import { NODES, type PlannedNode } from './plan.ts'
 

@@ -1,4 +1,4 @@
-import type { ChainSummary } from '../../node/operations.ts'
+import type { ChainSummary } from '../../node/app/start/operations.ts'
 import type { NodeView } from './client.ts'
 import { NODES, type PlannedNode } from './plan.ts'
 

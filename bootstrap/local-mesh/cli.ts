@@ -1,7 +1,7 @@
 import { spawn, type ChildProcess } from 'node:child_process'
 import { Readable, Writable } from 'node:stream'
 import { fileURLToPath } from 'node:url'
-import { runCommand } from '../../node/run-command.ts'
+import { runCommand } from '../../node/app/start/command-line.ts'
 import { EXIT } from '../../node/base/host/error-kinds.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
 

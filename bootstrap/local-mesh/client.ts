@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { CoherenceDocument, StatusDocument } from '../../node/operations.ts'
+import type { CoherenceDocument, StatusDocument } from '../../node/app/start/operations.ts'
 import { ask } from './ask.ts'
 
 /** What one node of the mesh says of itself over HTTP; undefined while it cannot be asked. */

@@ -1,7 +1,7 @@
 import { constants, existsSync } from 'node:fs'
 import { access, mkdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { readConfigFile } from '../../node/configuration.ts'
+import { readConfigFile } from '../../node/app/start/configuration.ts'
 import { resolvePaths } from '../../node/base/config/paths.ts'
 import { lockHolder } from '../../node/base/storage/lock.ts'
 import { storageError } from '../../node/base/storage/storage-error.ts'

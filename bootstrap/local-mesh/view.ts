@@ -1,4 +1,4 @@
-import type { GlobalCoherence } from '../../node/operations.ts'
+import type { GlobalCoherence } from '../../node/app/start/operations.ts'
 import { cellsLine, cellsOf } from './cells.ts'
 import { chainLine, furthestOf } from './chain.ts'
 import { endOf, type LocalMesh, type RunningNode } from './mesh.ts'

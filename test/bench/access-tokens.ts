@@ -13,7 +13,7 @@ import { parseRights } from '../../node/base/http/right-list.ts'
 import { keyHash, recordName } from '../../node/state/tokens/standing.ts'
 import { mintToken } from '../../node/state/tokens/token.ts'
 import { Verifier } from '../../node/state/tokens/verifier.ts'
-import { RealCell } from '../helpers/cell.ts'
+import { RealCell } from '../helpers/cell/cell.ts'
 import { quantile, type Figure } from './figure.ts'
 
 const CHECKS = 20_000

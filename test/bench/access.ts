@@ -4,7 +4,7 @@ import { connect } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
 import { WebSocket } from 'ws'
 import { eventually, Stage } from '../helpers/processes.ts'
-import { codeIn, openRpc } from '../helpers/rpc.ts'
+import { codeIn, openRpc } from '../helpers/api/rpc.ts'
 import { benchTokens } from './access-tokens.ts'
 import { quantile, type Figure, type Report } from './figure.ts'
 

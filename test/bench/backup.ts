@@ -1,10 +1,10 @@
 import { randomBytes } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { stat } from 'node:fs/promises'
-import { RealCell } from '../helpers/cell.ts'
+import { RealCell } from '../helpers/cell/cell.ts'
 import { BIN } from '../helpers/kairos.ts'
 import type { Figure, Report } from './figure.ts'
-import { plantPins } from './pins-planted.ts'
+import { plantPins } from './content/pins-planted.ts'
 
 const PINS = 100_000
 const FILES = 16

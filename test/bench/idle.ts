@@ -2,10 +2,10 @@ import { spawn } from 'node:child_process'
 import { readFile } from 'node:fs/promises'
 import { basename, dirname } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { canCutPower } from '../helpers/cell-power.ts'
+import { canCutPower } from '../helpers/cell/cell-power.ts'
 import { BIN, cleanEnv } from '../helpers/kairos.ts'
 import { LONGEST_START_MS, pidOf, Stage } from '../helpers/processes.ts'
-import { settledMeshFigures } from './epochs.ts'
+import { settledMeshFigures } from './chain/epochs.ts'
 import type { Figure, Report } from './figure.ts'
 
 const DAY_MS = 86_400_000

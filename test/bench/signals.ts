@@ -1,9 +1,9 @@
 import mqtt from 'mqtt'
 import type { SignalComparison } from '../../node/sensing/signals/routes.ts'
-import { MOSQUITTO, startMosquitto } from '../helpers/mosquitto.ts'
+import { MOSQUITTO, startMosquitto } from '../helpers/servers/mosquitto.ts'
 import { freePort } from '../helpers/ports.ts'
 import { document, eventually, Stage } from '../helpers/processes.ts'
-import { compared, mains, virtualSite } from '../helpers/signal-sites.ts'
+import { compared, mains, virtualSite } from '../helpers/sensing/signal-sites.ts'
 import type { Figure, Report } from './figure.ts'
 
 const SAMPLES = 2_000_000

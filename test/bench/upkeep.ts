@@ -2,7 +2,7 @@ import { subscribe } from 'node:diagnostics_channel'
 import { readdir, readFile, readlink } from 'node:fs/promises'
 import type { Socket } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
-import { RealCell } from '../helpers/cell.ts'
+import { RealCell } from '../helpers/cell/cell.ts'
 import type { Figure, Report } from './figure.ts'
 
 /** A node's first half minute is spent on compiling and on meeting its peers. */

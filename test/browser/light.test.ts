@@ -5,7 +5,7 @@ import { decodeExport, encodeExport } from '../../consensus/light/file.ts'
 import type * as Light from '../../consensus/light/index.ts'
 import { encodeCertificate } from '../../consensus/light/wire.ts'
 import fixture from '../fixtures/ed25519-strict.json' with { type: 'json' }
-import { certify, CREATED, LightChain } from '../helpers/light-chain.ts'
+import { certify, CREATED, LightChain } from '../helpers/chain/light-chain.ts'
 import { findChromium, startChromium } from './chromium.ts'
 import { serveBuild, type Served } from './server.ts'
 

@@ -4,7 +4,7 @@ import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { stripTypeScriptTypes } from 'node:module'
 import { extname } from 'node:path'
-import { bundleLight } from '../helpers/light-bundle.ts'
+import { bundleLight } from '../helpers/chain/light-bundle.ts'
 
 const TYPES: Record<string, string> = {
   '.html': 'text/html; charset=utf-8',

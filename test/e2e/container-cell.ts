@@ -3,9 +3,9 @@ import { randomBytes } from 'node:crypto'
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { GenericContainer, getContainerRuntimeClient, Wait, type StartedTestContainer } from 'testcontainers'
-import { CellApi, type Access } from '../helpers/cell-api.ts'
+import { CellApi, type Access } from '../helpers/cell/cell-api.ts'
 import { ROOT } from '../helpers/kairos.ts'
-import type { Fault } from '../helpers/wire.ts'
+import type { Fault } from '../helpers/network/wire.ts'
 import { createNetwork, createVolume, LABELS, TODAY } from './engine.ts'
 
 /** Only says that something hangs: a busy machine takes minutes for what takes seconds by itself. */

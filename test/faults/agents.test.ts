@@ -1,11 +1,11 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { expect } from 'chai'
-import { scriptOf } from '../helpers/agent-scripts.ts'
-import { RealCell } from '../helpers/cell.ts'
+import { scriptOf } from '../helpers/compute/agent-scripts.ts'
+import { RealCell } from '../helpers/cell/cell.ts'
 import { freePort } from '../helpers/ports.ts'
 import { eventually } from '../helpers/processes.ts'
 import { rounds } from '../helpers/seeds.ts'
-import { disturb, Wire } from '../helpers/wire.ts'
+import { disturb, Wire } from '../helpers/network/wire.ts'
 
 const NAMES = ['a', 'b', 'c']
 /** One in `test:full`, and ten in `test:long`, where the killed nodes also return. */

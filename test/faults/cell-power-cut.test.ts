@@ -1,7 +1,7 @@
 import { expect } from 'chai'
-import { canCutPower, cutPower } from '../helpers/cell-power.ts'
-import { CellWriters } from '../helpers/cell-writers.ts'
-import { RealCell } from '../helpers/cell.ts'
+import { canCutPower, cutPower } from '../helpers/cell/cell-power.ts'
+import { CellWriters } from '../helpers/cell/cell-writers.ts'
+import { RealCell } from '../helpers/cell/cell.ts'
 
 /** All three of a cell, 20 times, in `test:long`. */
 describe('a power cut that takes the one real node of a cell', () => {

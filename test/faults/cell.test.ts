@@ -1,11 +1,11 @@
 import { expect } from 'chai'
 import { existsSync } from 'node:fs'
-import { CellClients } from '../helpers/cell-clients.ts'
-import { clockOff, pause } from '../helpers/cell-faults.ts'
-import { RealCell } from '../helpers/cell.ts'
+import { CellClients } from '../helpers/cell/cell-clients.ts'
+import { clockOff, pause } from '../helpers/cell/cell-faults.ts'
+import { RealCell } from '../helpers/cell/cell.ts'
 import { freePort } from '../helpers/ports.ts'
 import { eventually } from '../helpers/processes.ts'
-import { disturb, Wire, type Fault } from '../helpers/wire.ts'
+import { disturb, Wire, type Fault } from '../helpers/network/wire.ts'
 
 /** Longer than an election takes: somebody else leads when it is over. */
 const FAULT_MS = 3_000

@@ -1,9 +1,9 @@
 import { expect } from 'chai'
 import { readFile } from 'node:fs/promises'
 import { parseCheckpoint, parseCid, verifyExport } from '../../node/app/library/verify.ts'
-import { Operators } from '../helpers/operators.ts'
+import { Operators } from '../helpers/chain/operators.ts'
 import { eventually } from '../helpers/processes.ts'
-import { untilAttested, untilRecovered } from '../helpers/recovered-mesh.ts'
+import { untilAttested, untilRecovered } from '../helpers/chain/recovered-mesh.ts'
 
 describe('the chain of one operator', () => {
   let mesh: Operators

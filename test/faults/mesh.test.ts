@@ -1,8 +1,8 @@
 import { expect } from 'chai'
 import { existsSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
-import type { EpochDocument, EpochRow, MotionDocument, PeerRow } from '../../node/operations.ts'
-import { Operators } from '../helpers/operators.ts'
+import type { EpochDocument, EpochRow, MotionDocument, PeerRow } from '../../node/app/start/operations.ts'
+import { Operators } from '../helpers/chain/operators.ts'
 import { eventually } from '../helpers/processes.ts'
 
 const FOUR = ['alpha', 'beta', 'gamma', 'delta']

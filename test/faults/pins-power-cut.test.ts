@@ -1,6 +1,6 @@
 import { expect } from 'chai'
-import { canCutPower } from '../helpers/cell-power.ts'
-import { PinNodeKills } from '../helpers/pin-node-kills.ts'
+import { canCutPower } from '../helpers/cell/cell-power.ts'
+import { PinNodeKills } from '../helpers/content/pin-node-kills.ts'
 
 /** Many, and kills that leave what was not synced, in `test:long`. */
 describe('a real node whose power is cut while it adds, pins, unpins and sweeps', () => {

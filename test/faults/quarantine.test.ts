@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import { RealCell } from '../helpers/cell.ts'
+import { RealCell } from '../helpers/cell/cell.ts'
 import { eventually, LONGEST_START_MS } from '../helpers/processes.ts'
 
 describe('a member that keeps losing contact', function () {

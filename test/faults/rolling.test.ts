@@ -1,6 +1,6 @@
 import { expect } from 'chai'
-import { CellClients } from '../helpers/cell-clients.ts'
-import { RealCell, type CellOptions } from '../helpers/cell.ts'
+import { CellClients } from '../helpers/cell/cell-clients.ts'
+import { RealCell, type CellOptions } from '../helpers/cell/cell.ts'
 import { Checkout } from '../helpers/checkout.ts'
 import { eventually, LONGEST_START_MS } from '../helpers/processes.ts'
 import { isSince, RELEASES } from '../helpers/releases.ts'

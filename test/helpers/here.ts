@@ -1,7 +1,7 @@
 import { PassThrough, Writable } from 'node:stream'
 import { report } from '../../node/base/cli/failure.ts'
 import { createIo, type Streams } from '../../node/base/cli/io.ts'
-import { loadConfig } from '../../node/configuration.ts'
+import { loadConfig } from '../../node/app/start/configuration.ts'
 import { resolvePaths } from '../../node/base/config/paths.ts'
 import { freshBundle } from '../../node/fresh-bundle.js'
 import { startNode, type RunningNode } from '../../node/node.ts'
@@ -12,8 +12,10 @@ const NEVER = new AbortController().signal
 
 /** From the bundle, as users get it. Like the program itself, this falls back to the sources when they are newer. */
 const { runCommand } = await import(
-  new URL(freshBundle() === undefined ? '../../node/run-command.ts' : 'commands.js', freshBundle() ?? import.meta.url)
-    .href
+  new URL(
+    freshBundle() === undefined ? '../../node/app/start/command-line.ts' : 'commands.js',
+    freshBundle() ?? import.meta.url,
+  ).href
 )
 
 type Told = Pick<RunOptions, 'env' | 'input'>

@@ -1,9 +1,9 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { Operations } from '../../node/operations.ts'
-import { fakeOperations } from './fake-operations.ts'
-import { startApi, TOKEN } from './start-api.ts'
+import type { Operations } from '../../node/app/start/operations.ts'
+import { fakeOperations } from './api/fake-operations.ts'
+import { startApi, TOKEN } from './api/start-api.ts'
 
 export async function temporaryDirectory(): Promise<{ path: string; remove(): Promise<void> }> {
   const path = await mkdtemp(join(tmpdir(), 'kairos-test-'))

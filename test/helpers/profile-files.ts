@@ -1,8 +1,8 @@
 import { createCipheriv, createHash } from 'node:crypto'
 import type { CID } from 'multiformats/cid'
 import { addEntries } from '../../node/files/content/add.ts'
-import type { AddEntry } from '../../node/operations.ts'
-import { collectAll, stream } from './content-node.ts'
+import type { AddEntry } from '../../node/app/start/operations.ts'
+import { collectAll, stream } from './content/content-node.ts'
 
 const MIB = 2 ** 20
 const { signal } = new AbortController()

@@ -1,8 +1,8 @@
 import { PassThrough, Writable } from 'node:stream'
 import { createIo, type GlobalFlags } from '../../node/base/cli/io.ts'
 import { createProgram } from '../../node/base/cli/program.ts'
-import { loaderOf } from '../../node/verbs.ts'
-import { TOKEN } from './start-api.ts'
+import { loaderOf } from '../../node/app/start/verb-table.ts'
+import { TOKEN } from './api/start-api.ts'
 
 export interface VerbRun {
   stdout: string

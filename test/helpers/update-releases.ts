@@ -1,7 +1,7 @@
 import { mkdir, mkdtemp, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { bundleVariant } from '../../bootstrap/bundle.js'
+import { bundleVariant } from '../../bootstrap/build/bundle.js'
 import { packProgram } from '../../bootstrap/release/program.ts'
 import { makeRoot, openKeys, signRelease, type Signers } from '../../bootstrap/release/sign.ts'
 import { PROGRAM_TARGET } from '../../node/ops/update/stage.ts'

@@ -1,8 +1,8 @@
 import type { Api } from '../../node/base/http/server.ts'
-import type { Operations } from '../../node/operations.ts'
-import { fakeOperations } from './fake-operations.ts'
+import type { Operations } from '../../node/app/start/operations.ts'
+import { fakeOperations } from './api/fake-operations.ts'
 import { runVerb, type VerbOptions } from './run-verb.ts'
-import { startApi } from './start-api.ts'
+import { startApi } from './api/start-api.ts'
 
 /** @returns what starts the API of a node that says what a test wants; it stops after that test */
 export function verbStarter() {

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { expect } from 'chai'
 import { eventually } from '../helpers/processes.ts'
-import { certify, rootsOf } from '../helpers/swtpm.ts'
+import { certify, rootsOf } from '../helpers/servers/swtpm.ts'
 import { LONGEST_BOOT_MS, Machine } from './machine.ts'
 
 /** These are the colours `--ground`, `--surface` and `--good` of the page. Only a page that has signed in shows the last. */

@@ -6,7 +6,7 @@ import { delimiter, join } from 'node:path'
 import { expect } from 'chai'
 import { freePort } from '../helpers/ports.ts'
 import { eventually, Stage } from '../helpers/processes.ts'
-import { Receiver } from '../helpers/receiver.ts'
+import { Receiver } from '../helpers/servers/receiver.ts'
 
 const PROGRAM = (process.env['PATH'] ?? '')
   .split(delimiter)

@@ -1,6 +1,6 @@
 import { expect } from 'chai'
-import { clockOff } from '../helpers/cell-faults.ts'
-import { chronyOffsetMs } from '../helpers/chrony.ts'
+import { clockOff } from '../helpers/cell/cell-faults.ts'
+import { chronyOffsetMs } from '../helpers/servers/chrony.ts'
 import { freePort } from '../helpers/ports.ts'
 import { Stage } from '../helpers/processes.ts'
 

@@ -1,7 +1,7 @@
 import { inspect } from 'node:util'
 import { expect } from 'chai'
-import { EtcdClient } from '../helpers/etcd-client.ts'
-import { startEtcd } from '../helpers/etcd-server.ts'
+import { EtcdClient } from '../helpers/keys/etcd-client.ts'
+import { startEtcd } from '../helpers/keys/etcd-server.ts'
 import { eventually, Stage } from '../helpers/processes.ts'
 import { Operations } from './etcd-operations.ts'
 

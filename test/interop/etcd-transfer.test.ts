@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { expect } from 'chai'
-import { requireEtcdProgram, startEtcd } from '../helpers/etcd-server.ts'
+import { requireEtcdProgram, startEtcd } from '../helpers/keys/etcd-server.ts'
 import { Stage } from '../helpers/processes.ts'
 
 describe('moving keys from etcd and back', () => {

@@ -1,8 +1,8 @@
 import { symlink, writeFile } from 'node:fs/promises'
 import { resolve } from 'node:path'
 import { expect } from 'chai'
-import { APPS, REQUESTS, seenOf } from '../helpers/function-apps.ts'
-import { startGateway } from '../helpers/gateway.ts'
+import { APPS, REQUESTS, seenOf } from '../helpers/compute/function-apps.ts'
+import { startGateway } from '../helpers/content/gateway.ts'
 import { Stage } from '../helpers/processes.ts'
 import { startWorkerd } from './workerd.ts'
 

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { expect } from 'chai'
-import { startGateway, writeTree } from '../helpers/gateway.ts'
+import { startGateway, writeTree } from '../helpers/content/gateway.ts'
 import { Stage } from '../helpers/processes.ts'
 import { installPackages } from './npm.ts'
 

@@ -1,8 +1,8 @@
 import { execFileSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { expect } from 'chai'
-import { ask, cidsInCar, startGateway, writeTree } from '../helpers/gateway.ts'
-import { startKubo } from '../helpers/kubo-daemon.ts'
+import { ask, cidsInCar, startGateway, writeTree } from '../helpers/content/gateway.ts'
+import { startKubo } from '../helpers/content/kubo-daemon.ts'
 import { Stage } from '../helpers/processes.ts'
 
 const FILES = {

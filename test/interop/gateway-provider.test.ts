@@ -7,7 +7,7 @@ import { getCACertificates, setDefaultCACertificates } from 'node:tls'
 import { expect } from 'chai'
 import { DagFetch } from '../../node/files/external-ipfs/dag-fetch.ts'
 import { Sources } from '../../node/files/external-ipfs/sources.ts'
-import { block, carOf, directory, startSource } from '../helpers/gateway.ts'
+import { block, carOf, directory, startSource } from '../helpers/content/gateway.ts'
 import { Stage } from '../helpers/processes.ts'
 
 /** The dialler is a mock that leads to loopback, so this address is never contacted. */

@@ -3,9 +3,9 @@ import { randomBytes } from 'node:crypto'
 import { mkdir, readFile, symlink, writeFile } from 'node:fs/promises'
 import { promisify } from 'node:util'
 import { expect } from 'chai'
-import { writeTree } from '../helpers/gateway.ts'
-import { ALL_RIGHTS, startForClients } from '../helpers/ipfs-clients.ts'
-import { startKubo } from '../helpers/kubo-daemon.ts'
+import { writeTree } from '../helpers/content/gateway.ts'
+import { ALL_RIGHTS, startForClients } from '../helpers/content/ipfs-clients.ts'
+import { startKubo } from '../helpers/content/kubo-daemon.ts'
 import { Stage } from '../helpers/processes.ts'
 
 /** With names of 222 bytes, 1024 entries are exactly the largest directory that Kubo leaves unsharded. */

@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { readFile, writeFile } from 'node:fs/promises'
 import { expect } from 'chai'
 import { kairos, startKairos } from '../helpers/kairos.ts'
-import { startNginx } from '../helpers/nginx.ts'
+import { startNginx } from '../helpers/servers/nginx.ts'
 import { eventually, Stage } from '../helpers/processes.ts'
 
 describe('the API behind nginx with its default settings, under a path prefix', function () {

@@ -6,10 +6,10 @@ import { expect } from 'chai'
 import { formatVerifierKey, parseCheckpoint, parseVerifierKey, wordOf } from '../../consensus/tlog/index.ts'
 import type { JournalHead } from '../../node/sensing/journal/schemas.ts'
 import type { LogRow } from '../../node/sensing/witness/schemas.ts'
-import { Operators } from '../helpers/operators.ts'
+import { Operators } from '../helpers/chain/operators.ts'
 import { freePort } from '../helpers/ports.ts'
 import { eventually } from '../helpers/processes.ts'
-import { Signer } from '../helpers/signed-log.ts'
+import { Signer } from '../helpers/sensing/signed-log.ts'
 import { install } from './go.ts'
 
 const run = promisify(execFile)

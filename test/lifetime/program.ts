@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { bundleVariant } from '../../bootstrap/bundle.js'
+import { bundleVariant } from '../../bootstrap/build/bundle.js'
 import { ROOT } from '../helpers/kairos.ts'
 
 type Edit = readonly [file: string, from: RegExp, to: string]
@@ -22,7 +22,7 @@ const SCALED: Edit[] = [
   limit('consensus/raft/ports.ts', 'keepEntries', 8),
   limit('node/files/names/commands.ts', 'MAX_VERSIONS', 3),
   limit('node/mesh/chain/chain.ts', 'STATE_EVERY', 16),
-  limit('node/mesh/chain/landmarks.ts', 'MAX_LANDMARKS', 16),
+  limit('node/mesh/chain/epochs/landmarks.ts', 'MAX_LANDMARKS', 16),
   limit('node/mesh/clock/doubts.ts', 'MAX_DOUBTS', 2),
   limit('node/state/registers/limits.ts', 'MAX_KEYS', 8),
   limit('node/state/registers/limits.ts', 'MAX_SPACES_FROM_CELL', 3),
@@ -37,7 +37,7 @@ export const FAULTS = {
   ],
   'checkpoints in doubt': [['node/files/folders/home/upkeep.ts', / \|\| isInDoubt/, '']],
   'an unguarded old date': [['node/mesh/clock/guarded-clock.ts', /aheadMs < -TOLERATED_AHEAD_MS/, 'false']],
-  'no catching up': [['node/mesh/chain/sync.ts', /choose: navigator.*/, '']],
+  'no catching up': [['node/mesh/chain/sync/sync.ts', /choose: navigator.*/, '']],
 } satisfies Record<string, Edit[]>
 export type Fault = keyof typeof FAULTS
 

@@ -1,6 +1,6 @@
-import { Calendar } from '../helpers/calendar.ts'
+import { Calendar } from '../helpers/time/calendar.ts'
 import { BIN } from '../helpers/kairos.ts'
-import { Operators } from '../helpers/operators.ts'
+import { Operators } from '../helpers/chain/operators.ts'
 import { document, eventually, type Stage } from '../helpers/processes.ts'
 import { scaledProgram, type Fault } from './program.ts'
 

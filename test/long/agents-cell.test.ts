@@ -3,8 +3,8 @@ import { createServer } from 'node:http'
 import { once } from 'node:events'
 import { text } from 'node:stream/consumers'
 import { expect } from 'chai'
-import { COUNTER, scriptOf } from '../helpers/agent-scripts.ts'
-import { RealCell } from '../helpers/cell.ts'
+import { COUNTER, scriptOf } from '../helpers/compute/agent-scripts.ts'
+import { RealCell } from '../helpers/cell/cell.ts'
 import { eventually } from '../helpers/processes.ts'
 
 describe('the triggers, failures and collectives of agents', () => {

@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises'
 import { expect } from 'chai'
-import { scriptOf } from '../helpers/agent-scripts.ts'
-import { RealCell } from '../helpers/cell.ts'
+import { scriptOf } from '../helpers/compute/agent-scripts.ts'
+import { RealCell } from '../helpers/cell/cell.ts'
 import { eventually } from '../helpers/processes.ts'
 
 const ALLOW = ['agent.write', 'kv.read:own/']

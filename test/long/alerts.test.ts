@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import { eventually, LONGEST_START_MS, Stage } from '../helpers/processes.ts'
-import { Receiver } from '../helpers/receiver.ts'
+import { Receiver } from '../helpers/servers/receiver.ts'
 
 const NAMES = ['one', 'two', 'three']
 

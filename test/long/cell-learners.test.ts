@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import { RealCell } from '../helpers/cell.ts'
+import { RealCell } from '../helpers/cell/cell.ts'
 import { Checkout } from '../helpers/checkout.ts'
 import { eventually } from '../helpers/processes.ts'
 

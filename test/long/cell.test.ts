@@ -1,8 +1,8 @@
 import { expect } from 'chai'
-import { killCycle, timesText } from '../helpers/cell-kills.ts'
-import { canCutPower, cutPower } from '../helpers/cell-power.ts'
-import { CellWriters } from '../helpers/cell-writers.ts'
-import { RealCell } from '../helpers/cell.ts'
+import { killCycle, timesText } from '../helpers/cell/cell-kills.ts'
+import { canCutPower, cutPower } from '../helpers/cell/cell-power.ts'
+import { CellWriters } from '../helpers/cell/cell-writers.ts'
+import { RealCell } from '../helpers/cell/cell.ts'
 
 const CYCLES = 100
 const ELECTIONS = 50

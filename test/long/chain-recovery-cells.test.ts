@@ -1,8 +1,8 @@
 import { expect } from 'chai'
 import { Checkout } from '../helpers/checkout.ts'
-import { Operators } from '../helpers/operators.ts'
+import { Operators } from '../helpers/chain/operators.ts'
 import { eventually } from '../helpers/processes.ts'
-import { recoveryOf, untilAttested, untilRecovered, untilState } from '../helpers/recovered-mesh.ts'
+import { recoveryOf, untilAttested, untilRecovered, untilState } from '../helpers/chain/recovered-mesh.ts'
 
 describe('two operators, one of which loses the majority of its cell', function () {
   this.timeout(600_000)

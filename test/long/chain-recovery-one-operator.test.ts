@@ -1,7 +1,7 @@
 import { expect } from 'chai'
 import { rm } from 'node:fs/promises'
-import { Operators } from '../helpers/operators.ts'
-import { untilAttested, untilRecovered, untilState } from '../helpers/recovered-mesh.ts'
+import { Operators } from '../helpers/chain/operators.ts'
+import { untilAttested, untilRecovered, untilState } from '../helpers/chain/recovered-mesh.ts'
 
 describe('the chain of one operator, through three accidents in a row', function () {
   this.timeout(600_000)

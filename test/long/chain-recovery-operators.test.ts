@@ -1,7 +1,7 @@
 import { expect } from 'chai'
-import { Operators } from '../helpers/operators.ts'
+import { Operators } from '../helpers/chain/operators.ts'
 import { eventually } from '../helpers/processes.ts'
-import { recoveryOf, untilRecovered, untilState } from '../helpers/recovered-mesh.ts'
+import { recoveryOf, untilRecovered, untilState } from '../helpers/chain/recovered-mesh.ts'
 
 const CID = 'bafkreihdwdcefgh4dqkjv67uzcmw7ojee6xedzdetojuzjevtenxquvyku'
 

@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import { PinKills } from '../helpers/pin-kills.ts'
+import { PinKills } from '../helpers/content/pin-kills.ts'
 
 const KILLS = 200
 

@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import { DamagedCell, DATABASES, HARMS, KINDS, type Harm } from '../helpers/damage-table.ts'
+import { DamagedCell, DATABASES, HARMS, KINDS, type Harm } from '../helpers/storage/damage-table.ts'
 
 const THREE = ['one', 'two', 'three']
 const CELLS: [title: string, names: string[], victim: string, kinds: string[]][] = [

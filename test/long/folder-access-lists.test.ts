@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { RealCell } from '../helpers/cell.ts'
+import { RealCell } from '../helpers/cell/cell.ts'
 import { Checkout } from '../helpers/checkout.ts'
-import { joinFolder } from '../helpers/folder-cell.ts'
+import { joinFolder } from '../helpers/content/folder-cell.ts'
 
 const LOST = '12D3KooWGY9AZNG7NvzhyXexk6x1LuLhcqVZZns8yPsTJUPKuEnY'
 

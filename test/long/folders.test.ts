@@ -3,12 +3,12 @@ import { execFileSync } from 'node:child_process'
 import * as fs from 'node:fs'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
-import { RealCell } from '../helpers/cell.ts'
-import { fingerprint, joinFolder } from '../helpers/folder-cell.ts'
+import { RealCell } from '../helpers/cell/cell.ts'
+import { fingerprint, joinFolder } from '../helpers/content/folder-cell.ts'
 import { ROOT } from '../helpers/kairos.ts'
 import { freePort } from '../helpers/ports.ts'
 import { eventually } from '../helpers/processes.ts'
-import { disturb, Wire } from '../helpers/wire.ts'
+import { disturb, Wire } from '../helpers/network/wire.ts'
 
 const NAMES = ['a', 'b', 'c']
 

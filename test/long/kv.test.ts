@@ -1,7 +1,7 @@
 import { expect } from 'chai'
-import { RealCell } from '../helpers/cell.ts'
+import { RealCell } from '../helpers/cell/cell.ts'
 import { Checkout } from '../helpers/checkout.ts'
-import { cutLeaderOff, itStaysLinearizable, killLeader } from '../helpers/kv-faults.ts'
+import { cutLeaderOff, itStaysLinearizable, killLeader } from '../helpers/keys/kv-faults.ts'
 import { eventually } from '../helpers/processes.ts'
 
 const ROUNDS = 3

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises'
 import { expect } from 'chai'
-import { CELLS, rowsOf } from '../helpers/learning.ts'
-import { learningMesh, SHAPES, SILENT } from '../helpers/learning-mesh.ts'
+import { CELLS, rowsOf } from '../helpers/compute/learning.ts'
+import { learningMesh, SHAPES, SILENT } from '../helpers/compute/learning-mesh.ts'
 import { eventually } from '../helpers/processes.ts'
 
 describe('learning and tallies through failures, with jobs and light nodes', () => {

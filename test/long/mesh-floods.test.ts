@@ -1,7 +1,7 @@
 import { expect } from 'chai'
-import { floodFrames, floodParts, refusals, residentMib } from '../helpers/mesh-garbage.ts'
-import type { MeshMember } from '../helpers/mesh-member.ts'
-import { Operators } from '../helpers/operators.ts'
+import { floodFrames, floodParts, refusals, residentMib } from '../helpers/chain/mesh-garbage.ts'
+import type { MeshMember } from '../helpers/chain/mesh-member.ts'
+import { Operators } from '../helpers/chain/operators.ts'
 import { eventually } from '../helpers/processes.ts'
 
 const HONEST = ['alpha', 'beta', 'gamma']

@@ -1,9 +1,9 @@
 import { expect } from 'chai'
-import type { ChainSummary } from '../../node/operations.ts'
-import { Forger } from '../helpers/mesh-forger.ts'
-import { refusals } from '../helpers/mesh-garbage.ts'
-import type { MeshMember } from '../helpers/mesh-member.ts'
-import { Operators } from '../helpers/operators.ts'
+import type { ChainSummary } from '../../node/app/start/operations.ts'
+import { Forger } from '../helpers/chain/mesh-forger.ts'
+import { refusals } from '../helpers/chain/mesh-garbage.ts'
+import type { MeshMember } from '../helpers/chain/mesh-member.ts'
+import { Operators } from '../helpers/chain/operators.ts'
 import { eventually } from '../helpers/processes.ts'
 
 /** `MESH_EPOCHS` gives more, or fewer. */

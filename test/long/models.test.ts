@@ -2,9 +2,9 @@ import { expect } from 'chai'
 import { existsSync } from 'node:fs'
 import { readdir, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { modelCell } from '../helpers/model-cell.ts'
-import { safetensors, tinyLlama } from '../helpers/model-files.ts'
-import { installFakeLlama } from '../helpers/model-servers.ts'
+import { modelCell } from '../helpers/compute/model-cell.ts'
+import { safetensors, tinyLlama } from '../helpers/compute/model-files.ts'
+import { installFakeLlama } from '../helpers/compute/model-servers.ts'
 import { eventually, isRunning } from '../helpers/processes.ts'
 
 describe('models through restarts, versions and failures', () => {

@@ -1,6 +1,6 @@
 import { expect } from 'chai'
-import { canCutPower } from '../helpers/cell-power.ts'
-import { PinNodeKills } from '../helpers/pin-node-kills.ts'
+import { canCutPower } from '../helpers/cell/cell-power.ts'
+import { PinNodeKills } from '../helpers/content/pin-node-kills.ts'
 
 const KILLS = 200
 const KILLS_OF_THREE = 30

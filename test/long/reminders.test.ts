@@ -1,7 +1,7 @@
 import { expect } from 'chai'
 import { readFile } from 'node:fs/promises'
 import { text } from 'node:stream/consumers'
-import { listen } from '../helpers/model-servers.ts'
+import { listen } from '../helpers/compute/model-servers.ts'
 import { LONG_WORK, Stage } from '../helpers/processes.ts'
 import { until } from '../helpers/until.ts'
 

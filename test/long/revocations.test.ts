@@ -2,7 +2,7 @@ import { expect } from 'chai'
 import { MAX_REVOKED } from '../../consensus/chain/limits.ts'
 import { membership } from '../../node/mesh/membership/feature.ts'
 import { create } from '../../node/mesh/membership/handlers.ts'
-import { Operators } from '../helpers/operators.ts'
+import { Operators } from '../helpers/chain/operators.ts'
 import { eventually } from '../helpers/processes.ts'
 import { identity } from '../unit/protocols/admission/fixtures.ts'
 

@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import { readLaunchState } from '../../node/ops/update/launch-state.ts'
-import { Operators } from '../helpers/operators.ts'
+import { Operators } from '../helpers/chain/operators.ts'
 import { eventually, LONGEST_START_MS } from '../helpers/processes.ts'
 import { makeRelease, makeSigners } from '../helpers/update-releases.ts'
 

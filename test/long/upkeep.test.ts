@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import { eventually, LONGEST_START_MS } from '../helpers/processes.ts'
-import { upkeepCell } from '../helpers/upkeep-cell.ts'
+import { upkeepCell } from '../helpers/cell/upkeep-cell.ts'
 
 describe('stops, faults and low power in a cell of three', function () {
   this.timeout(LONGEST_START_MS)

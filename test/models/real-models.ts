@@ -3,7 +3,7 @@ import { mkdir, readFile, rename, writeFile } from 'node:fs/promises'
 import { homedir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { findProgram } from '../../node/compute/models/engines/llama.ts'
-import { gguf, type Tensor } from '../helpers/model-files.ts'
+import { gguf, type Tensor } from '../helpers/compute/model-files.ts'
 import { eventually, LONG_WORK, type Stage } from '../helpers/processes.ts'
 import { installPackages } from '../interop/npm.ts'
 

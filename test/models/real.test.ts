@@ -1,7 +1,7 @@
 import { expect } from 'chai'
 import { mkdir, symlink, writeFile } from 'node:fs/promises'
-import { bundle } from '../../bootstrap/bundle.js'
-import { tinyLlama } from '../helpers/model-files.ts'
+import { bundle } from '../../bootstrap/build/bundle.js'
+import { tinyLlama } from '../helpers/compute/model-files.ts'
 import { eventually, isRunning, LONG_WORK, Stage } from '../helpers/processes.ts'
 import { installPackages } from '../interop/npm.ts'
 import {

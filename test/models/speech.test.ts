@@ -1,7 +1,7 @@
 import { expect } from 'chai'
 import { mkdir, readdir, readFile, symlink } from 'node:fs/promises'
 import { join } from 'node:path'
-import { bundle } from '../../bootstrap/bundle.js'
+import { bundle } from '../../bootstrap/build/bundle.js'
 import { resampled, soundIn } from '../../node/compute/models/audio.ts'
 import { PULL_VOICE } from '../../node/compute/models/schemas.ts'
 import { spokenText } from '../../node/sensing/glyphs/spoken.ts'

@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import { startGateway, writeTree } from '../helpers/gateway.ts'
+import { startGateway, writeTree } from '../helpers/content/gateway.ts'
 import { Stage } from '../helpers/processes.ts'
 import { Looking } from './browser.ts'
 

@@ -1,6 +1,6 @@
 import { writeFile } from 'node:fs/promises'
-import { CELLS, rowsOf } from '../helpers/learning.ts'
-import { Operators } from '../helpers/operators.ts'
+import { CELLS, rowsOf } from '../helpers/compute/learning.ts'
+import { Operators } from '../helpers/chain/operators.ts'
 import { Looking } from './browser.ts'
 
 describe('learning plans on the page', () => {

@@ -1,6 +1,6 @@
 import { writeFile } from 'node:fs/promises'
-import { tinyLlama } from '../helpers/model-files.ts'
-import { installFakeLlama } from '../helpers/model-servers.ts'
+import { tinyLlama } from '../helpers/compute/model-files.ts'
+import { installFakeLlama } from '../helpers/compute/model-servers.ts'
 import { Stage } from '../helpers/processes.ts'
 import { Looking } from './browser.ts'
 

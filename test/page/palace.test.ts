@@ -1,5 +1,5 @@
 import { assert } from 'chai'
-import { writeTree } from '../helpers/gateway.ts'
+import { writeTree } from '../helpers/content/gateway.ts'
 import { Stage } from '../helpers/processes.ts'
 import { Looking } from './browser.ts'
 

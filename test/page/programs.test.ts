@@ -1,6 +1,6 @@
 import { writeFile } from 'node:fs/promises'
 import { expect } from 'chai'
-import { ask } from '../helpers/gateway.ts'
+import { ask } from '../helpers/content/gateway.ts'
 import { Stage } from '../helpers/processes.ts'
 import { Looking } from './browser.ts'
 

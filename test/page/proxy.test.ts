@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises'
 import { expect } from 'chai'
-import { startNginx } from '../helpers/nginx.ts'
+import { startNginx } from '../helpers/servers/nginx.ts'
 import { Stage } from '../helpers/processes.ts'
 import { Looking } from './browser.ts'
 

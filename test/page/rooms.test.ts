@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises'
 import { assert } from 'chai'
 import { BYTES_TYPE } from '../../node/base/http/route.ts'
 import type { NodeHere } from '../helpers/here.ts'
-import { manyPeers, OVERVIEW, overviewAt } from '../helpers/many-peers.ts'
+import { manyPeers, OVERVIEW, overviewAt } from '../helpers/network/many-peers.ts'
 import { Stage } from '../helpers/processes.ts'
 import { Looking } from './browser.ts'
 

@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import { Operators } from '../helpers/operators.ts'
+import { Operators } from '../helpers/chain/operators.ts'
 import { Looking } from './browser.ts'
 
 describe('keys and registers on the page', () => {

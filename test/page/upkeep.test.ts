@@ -1,4 +1,4 @@
-import { writeTree } from '../helpers/gateway.ts'
+import { writeTree } from '../helpers/content/gateway.ts'
 import { Stage, type RunningProcess } from '../helpers/processes.ts'
 import { makeRelease, makeSigners } from '../helpers/update-releases.ts'
 import { Looking } from './browser.ts'

@@ -1,7 +1,7 @@
 import { assert } from 'chai'
 import { readFile, writeFile } from 'node:fs/promises'
 import { Stage } from '../helpers/processes.ts'
-import { installFakeEspeak, installFakeRuntime, writeFakeVoice } from '../helpers/voice.ts'
+import { installFakeEspeak, installFakeRuntime, writeFakeVoice } from '../helpers/sensing/voice.ts'
 import { Looking } from './browser.ts'
 
 /** Notes when sound begins at the output, and when the pacer shows another word. */

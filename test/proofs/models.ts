@@ -31,14 +31,14 @@ export const MODELS: Readonly<Record<string, Model>> = {
     ],
   },
   generations: {
-    file: 'node/mesh/cell/generations.pml',
+    file: 'node/mesh/cell/recovery/generations.pml',
     bounds: { NODES: 3, GENERATIONS: 3, ENTRIES: 1 },
     larger: { GENERATIONS: 4 },
     traced: { GENERATIONS: 60, ENTRIES: 60 },
     seeds: 15,
     mutants: [
-      { file: 'node/mesh/cell/succession.ts', from: 'Number(time) - ownTime', to: 'ownTime - Number(time)' },
-      { file: 'node/mesh/cell/directory-swap.ts', from: 'await move(readyOf(directory), directory)', to: '' },
+      { file: 'node/mesh/cell/members/succession.ts', from: 'Number(time) - ownTime', to: 'ownTime - Number(time)' },
+      { file: 'node/mesh/cell/recovery/directory-swap.ts', from: 'await move(readyOf(directory), directory)', to: '' },
     ],
   },
   restored: {

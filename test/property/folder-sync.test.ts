@@ -1,8 +1,8 @@
 import { expect } from 'chai'
 import { plan } from '../../node/files/folders/sync/plan.ts'
 import type { Step } from '../../node/files/folders/sync/plan.ts'
-import { Device, MemoryVersions } from '../helpers/folder-devices.ts'
-import { diskError } from '../helpers/memory-disk.ts'
+import { Device, MemoryVersions } from '../helpers/content/folder-devices.ts'
+import { diskError } from '../helpers/storage/memory-disk.ts'
 import { rounds, SEED } from '../helpers/seeds.ts'
 
 const NAMES = ['a', 'A', 'b', 'c.txt', '\u00E9', 'e\u0301']

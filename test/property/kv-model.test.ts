@@ -1,7 +1,7 @@
 import { expect } from 'chai'
 import * as fc from 'fast-check'
 import { blocks, entries, fromSorted, load, root, stateOf } from '../../consensus/cell-state/index.ts'
-import { KvCell } from '../helpers/kv-cell.ts'
+import { KvCell } from '../helpers/keys/kv-cell.ts'
 import { rounds, SEED } from '../helpers/seeds.ts'
 
 const hex = (bytes) => Buffer.from(bytes ?? []).toString('hex')

@@ -6,7 +6,7 @@ import { CodedError } from '../../protocols/shared/errors.ts'
 import { verifyBytes } from '../../protocols/shared/signature.ts'
 import { rounds, SEED } from '../helpers/seeds.ts'
 import { assertRefused } from '../helpers/refused.ts'
-import { CREATED, LightChain } from '../helpers/light-chain.ts'
+import { CREATED, LightChain } from '../helpers/chain/light-chain.ts'
 
 const MUTATIONS = rounds(1_000)
 const now = CREATED + 3_600_000

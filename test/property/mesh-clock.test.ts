@@ -1,8 +1,8 @@
 import { expect } from 'chai'
 import { ForwardTime } from '../../node/mesh/clock/mesh/forward-time.ts'
-import { MemorySublevel } from '../helpers/memory-sublevel.ts'
+import { MemorySublevel } from '../helpers/storage/memory-sublevel.ts'
 import { rounds, SEED } from '../helpers/seeds.ts'
-import { Machine, VirtualMesh } from '../helpers/virtual-clocks.ts'
+import { Machine, VirtualMesh } from '../helpers/time/virtual-clocks.ts'
 import { Dice } from '../simulation/dice.ts'
 
 const MINUTE = 60_000

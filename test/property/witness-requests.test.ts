@@ -2,7 +2,7 @@ import { expect } from 'chai'
 import * as fc from 'fast-check'
 import { formatAddCheckpoint, parseAddCheckpoint } from '../../consensus/tlog/index.ts'
 import { rounds, SEED } from '../helpers/seeds.ts'
-import { SignedLog } from '../helpers/signed-log.ts'
+import { SignedLog } from '../helpers/sensing/signed-log.ts'
 
 describe('requests to a witness, from whoever can reach it', () => {
   it('are read in their one spelling only', async () => {

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process'
 import { existsSync, globSync, statSync } from 'node:fs'
 import { createRequire } from 'node:module'
-import { bundle } from '../../bootstrap/bundle.js'
+import { bundle } from '../../bootstrap/build/bundle.js'
 
 /**
  * Tests the package that `npm run build:desktop` has made. The tests get their own mounts, network and processes, so

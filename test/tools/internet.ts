@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process'
 import { createRequire } from 'node:module'
-import { bundle } from '../../bootstrap/bundle.js'
+import { bundle } from '../../bootstrap/build/bundle.js'
 import { missingRequirements } from '../internet/harness/index.ts'
 
 /**

@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { bundle } from '../../bootstrap/bundle.js'
+import { bundle } from '../../bootstrap/build/bundle.js'
 import { filesOf } from './tiers.ts'
 
 /**

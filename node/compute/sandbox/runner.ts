@@ -31,7 +31,7 @@ export interface RunnerWorker {
 
 /**
  * Locates a module beside another one, which ends in `.ts` in a checkout and in `.js` in the installed package.
- * `bootstrap/bundle.js` replaces the calls of this function, so the name must be a literal.
+ * `bootstrap/build/bundle.js` replaces the calls of this function, so the name must be a literal.
  */
 export const beside = (moduleUrl: string, name: string): URL => new URL(`${name}${extname(moduleUrl)}`, moduleUrl)
 

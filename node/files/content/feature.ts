@@ -5,12 +5,12 @@ import { ERRORS } from './errors.ts'
 export const content = defineFeature({
   name: 'content',
   verbs: {
-    add: () => import('./cli-add.ts'),
-    cat: () => import('./cli-cat.ts'),
-    get: () => import('./cli-get.ts'),
-    ls: () => import('./cli-ls.ts'),
-    stat: () => import('./cli-stat.ts'),
-    repo: () => import('./cli-repo.ts'),
+    add: () => import('./cli/cli-add.ts'),
+    cat: () => import('./cli/cli-cat.ts'),
+    get: () => import('./cli/cli-get.ts'),
+    ls: () => import('./cli/cli-ls.ts'),
+    stat: () => import('./cli/cli-stat.ts'),
+    repo: () => import('./cli/cli-repo.ts'),
   },
   otherNames: {
     dag: 'stat CID',

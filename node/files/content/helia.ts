@@ -4,7 +4,7 @@ import type { ComponentLogger, Libp2p } from '@libp2p/interface'
 import type { Blockstore } from 'interface-blockstore'
 import type { Datastore } from 'interface-datastore'
 import type { CID } from 'multiformats/cid'
-import { libp2pForBitswap } from './bitswap-libp2p.ts'
+import { libp2pForBitswap } from './fetch/bitswap-libp2p.ts'
 import { MAX_MESSAGE_BYTES, MAX_WANTS_PER_PEER } from './constants.ts'
 
 type HeliaOnLibp2p = Parameters<typeof withBitswap>[0]

@@ -7,7 +7,7 @@ import {
   type Result,
 } from '../../../consensus/cell-state/index.ts'
 import { followedSchema, follows, followSchema, MAX_FOLLOWS, type Follow } from './follow-commands.ts'
-import { marksSweep, outsideReport, outsideSet, publicSet, publicTermsSet } from './mark-commands.ts'
+import { marksSweep, outsideReport, outsideSet, publicSet, publicTermsSet } from './marks/mark-commands.ts'
 
 /** `was` is what the proposer saw. Null means that the name is not followed. */
 const followChange = z.strictObject({ name: followedSchema, was: followSchema.nullable(), is: followSchema.nullable() })

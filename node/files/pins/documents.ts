@@ -1,8 +1,8 @@
 import type { CID } from 'multiformats/cid'
 import type { AgreedPin, Claim } from '../../../consensus/cell-state/index.ts'
 import { parseCid } from '../../../protocols/shared/content-path.ts'
-import { claimantOf, isImplied, OWNER, type PinRequest } from './claims.ts'
-import { givenMetadata } from './marks.ts'
+import { claimantOf, isImplied, OWNER, type PinRequest } from './claims/claims.ts'
+import { givenMetadata } from './marks/marks.ts'
 import type { PinClaim, PinDocument, PinExportRow, PinOptions } from './schemas.ts'
 
 /** Builds the document of a pin that users see. */

@@ -4,7 +4,7 @@ import { QUERIES } from './queries.ts'
 /** What a cell keeps: the agreed pinset, and the copies that are observed. */
 export const pins = defineFeature({
   name: 'pins',
-  verbs: { pin: () => import('./cli.ts'), state: () => import('./cli-state.ts') },
+  verbs: { pin: () => import('./cli/cli.ts'), state: () => import('./cli/cli-state.ts') },
   otherNames: {
     status: 'pin status CID',
     recover: 'pin recover',

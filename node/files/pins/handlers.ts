@@ -6,11 +6,11 @@ import { serve, type Call } from '../../base/http/serve.ts'
 import { copiesOf, hosting } from '../hosting/index.ts'
 import { answerPins } from './answers.ts'
 import { checkPins } from './checks.ts'
-import { marksAskedBy } from './mark-rights.ts'
-import { markedPin, markedStatus } from './marked-documents.ts'
+import { marksAskedBy } from './marks/mark-rights.ts'
+import { markedPin, markedStatus } from './marks/marked-documents.ts'
 import { observePins } from './metrics.ts'
 import * as route from './routes.ts'
-import { readPinLines } from './import-lines.ts'
+import { readPinLines } from './import/import-lines.ts'
 import type { PinDocument, PinImportRow } from './schemas.ts'
 import { readsOf, type PinOperations, type PinReads } from './types.ts'
 import { pinsOf } from './unavailable.ts'
@@ -69,7 +69,10 @@ async function add(node: NodeContext, call: AddCall) {
   const pin = (await addHere(node, { caller, signal, params: unwaited })) as PinDocument
   await (await node.load(hosting)).place(pin.cid, { add: hosts, end: without }, signal)
   if (wait === undefined) return pin
-  const [{ waitForMarked }, { untilHosted }] = [await import('./add-marked.ts'), await import('./add-hosted.ts')]
+  const [{ waitForMarked }, { untilHosted }] = [
+    await import('./add/add-marked.ts'),
+    await import('./add/add-hosted.ts'),
+  ]
   const look = async () => markedStatus(node, await pinsOf(node).status(pin.cid, { local: false }, signal))
   return untilHosted(waitForMarked(node, pin.cid, wait, signal), { hosts, look }, wait, signal)
 }
@@ -104,7 +107,7 @@ async function addHere(node: NodeContext, { params, caller, signal }: Pick<AddCa
     return wait === undefined
       ? markedPin(node, await pins.add(path, options, signal))
       : pins.addAndWait(path, options, wait, signal)
-  const { addMarked, waitForMarked } = await import('./add-marked.ts')
+  const { addMarked, waitForMarked } = await import('./add/add-marked.ts')
   const pin = await addMarked(node, path, { options, marks }, signal)
   return wait === undefined ? pin : waitForMarked(node, pin.cid, wait, signal)
 }

@@ -1,16 +1,16 @@
 // What other features may import from this one.
-export { addPublic } from './add-public.ts'
-export { addContent } from './add-route.ts'
+export { addPublic } from './add/add-public.ts'
+export { addContent } from './add/add-route.ts'
 export { expectationOf, randomBlocks, readerOf } from './audit/sample.ts'
-export { ClaimEdit, claimsOn } from './claim-edit.ts'
-export { editClaims, pinChangesOf } from './claim-writer.ts'
-export { claimOf, described, withAtLeast, withClaim, without } from './claims.ts'
-export { expiryFlag, replicationFlags, waitFlags, type WaitFlags } from './cli-flags.ts'
-export { showWaiting } from './cli-waiting.ts'
+export { ClaimEdit, claimsOn } from './claims/claim-edit.ts'
+export { editClaims, pinChangesOf } from './claims/claim-writer.ts'
+export { claimOf, described, withAtLeast, withClaim, without } from './claims/claims.ts'
+export { expiryFlag, replicationFlags, waitFlags, type WaitFlags } from './cli/cli-flags.ts'
+export { showWaiting } from './cli/cli-waiting.ts'
 export { claimDocumentOf, namesOf, pinCidOf, pinCidOfText, timeOf } from './documents.ts'
 export { FOLLOW_COMMANDS, follows, type Follow } from './follow-commands.ts'
 export { cellName, type HostedCopy } from './hosted-copies.ts'
-export { utf8Of } from './import-lines.ts'
+export { utf8Of } from './import/import-lines.ts'
 export {
   current,
   marksSweep,
@@ -21,10 +21,10 @@ export {
   publicSet,
   type OutsideMark,
   type OutsideReport,
-} from './mark-commands.ts'
-export { markRights, marksAskedBy } from './mark-rights.ts'
-export { markedPin, markedStatus } from './marked-documents.ts'
-export { KEPT_FOR } from './marks.ts'
+} from './marks/mark-commands.ts'
+export { markRights, marksAskedBy } from './marks/mark-rights.ts'
+export { markedPin, markedStatus } from './marks/marked-documents.ts'
+export { KEPT_FOR } from './marks/marks.ts'
 export { contentMeant } from './meant.ts'
 export {
   changesMarks,
@@ -41,7 +41,7 @@ export {
   setMarks,
   unclaimedMarks,
   type PublicRoot,
-} from './public-marks.ts'
+} from './marks/public-marks.ts'
 export {
   addPin,
   getPin,
@@ -68,6 +68,6 @@ export {
   type PinStatusDocument,
 } from './schemas.ts'
 export { pinSummaryText } from './text.ts'
-export { beginPeriod, claimUntil } from './timed-claims.ts'
+export { beginPeriod, claimUntil } from './claims/timed-claims.ts'
 export { readsOf, type PinningAddOptions, type PinOperations } from './types.ts'
 export { NO_REPO } from './unavailable.ts'

@@ -4,7 +4,7 @@ import { defineCodec } from '../../../protocols/shared/codec.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { PinDocument, PinExportRow, PinOptions } from './schemas.ts'
 import type { PinFilter } from './routes.ts'
-import { impliedClaim, isImplied, type ClaimedPin } from './claims.ts'
+import { impliedClaim, isImplied, type ClaimedPin } from './claims/claims.ts'
 import { exportedClaims, shownClaims, timeOf } from './documents.ts'
 
 export const ownPinCodec = defineCodec(

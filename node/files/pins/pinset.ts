@@ -3,9 +3,9 @@ import { CodedError } from '../../../protocols/shared/errors.ts'
 import { steadyClock, type WallClock } from '../../base/host/wall-clock.ts'
 import { callerOf } from '../../base/http/call-signals.ts'
 import { ALL_RESOURCES, mayAccess } from '../../base/http/rights.ts'
-import { addClaim, endClaims, moveClaim, notPinned } from './agreed-claims.ts'
-import { importIntoCell } from './agreed-import.ts'
-import { claimsOn } from './claim-edit.ts'
+import { addClaim, endClaims, moveClaim, notPinned } from './claims/agreed-claims.ts'
+import { importIntoCell } from './import/agreed-import.ts'
+import { claimsOn } from './claims/claim-edit.ts'
 import type {
   PinDocument,
   PinExportRow,
@@ -22,7 +22,7 @@ import type { PinImportLine } from './types.ts'
 import type { PinsetIndex, Index } from './pinset-index.ts'
 import { claimDocumentOf, documentOf, exportRowOf, pinRequestOf, pinCidOf } from './documents.ts'
 import type { PinCell, PinContent, PinMesh } from './ports.ts'
-import { beginPeriod } from './timed-claims.ts'
+import { beginPeriod } from './claims/timed-claims.ts'
 
 /** Pins that are looked at for one page: a filter that matches nothing must not go through a million at once. */
 const MAX_LOOKED_AT = 20_000

@@ -3,7 +3,7 @@ import { ALL_RESOURCES } from '../../base/http/rights.ts'
 import { defineRoute, NDJSON_TYPE } from '../../base/http/route.ts'
 import { cidPath as path, peer, stale } from '../../base/http/shapes.ts'
 import { verifyRow } from '../content/index.ts'
-import { markRights } from './mark-rights.ts'
+import { markRights } from './marks/mark-rights.ts'
 import {
   hostOptions,
   markOptions,
@@ -26,7 +26,7 @@ import {
 } from './schemas.ts'
 
 // It has a file of its own so that `kairos add` does not build the other routes.
-export { addContent } from './add-route.ts'
+export { addContent } from './add/add-route.ts'
 
 const local = z.boolean().default(false).describe('Only on this node')
 

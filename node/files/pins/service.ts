@@ -28,7 +28,7 @@ import type {
 } from './schemas.ts'
 import type { Service } from '../../base/host/service.ts'
 import type { Log } from '../../base/telemetry/log.ts'
-import { expireClaims } from './agreed-claims.ts'
+import { expireClaims } from './claims/agreed-claims.ts'
 import { AgreedPins } from './pinset.ts'
 import type { PinsetIndex } from './pinset-index.ts'
 import { namesOf } from './documents.ts'
@@ -42,7 +42,7 @@ import { Repairer, type RepairPolicy } from './repairer.ts'
 import { Tracker, type Tracked } from './tracker/index.ts'
 import { untilPinned } from './wait.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
-import { restartClaims } from './timed-claims.ts'
+import { restartClaims } from './claims/timed-claims.ts'
 
 const SPACE_MS = 30_000
 const EXPIRY_MS = 5_000

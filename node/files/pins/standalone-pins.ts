@@ -24,9 +24,16 @@ import type { Service } from '../../base/host/service.ts'
 import type { Sublevel } from '../../base/storage/sublevel.ts'
 import type { Log } from '../../base/telemetry/log.ts'
 import { KeyedLock } from '../../../protocols/shared/keyed-lock.ts'
-import { claimantFor, withClaim, withMovedClaim, withoutClaims, withoutExpired, type ClaimedPin } from './claims.ts'
+import {
+  claimantFor,
+  withClaim,
+  withMovedClaim,
+  withoutClaims,
+  withoutExpired,
+  type ClaimedPin,
+} from './claims/claims.ts'
 import { claimDocumentOf, pinRequestOf, timeOf, pinCidOf } from './documents.ts'
-import { ImportTotals, refusedRow, withImportedLine, type ImportNote } from './imported-pin.ts'
+import { ImportTotals, refusedRow, withImportedLine, type ImportNote } from './import/imported-pin.ts'
 import { summaryOf, trackedHealth, type PinHealth } from './health.ts'
 import {
   claimedOf,
@@ -42,7 +49,7 @@ import type { PinContent, PinMesh } from './ports.ts'
 import { Tracker, type Tracked } from './tracker/index.ts'
 import { untilPinned } from './wait.ts'
 import type { PinEvent } from './service.ts'
-import { beginPeriod, CLAIM_DEADLINES, withMovedExpiry } from './timed-claims.ts'
+import { beginPeriod, CLAIM_DEADLINES, withMovedExpiry } from './claims/timed-claims.ts'
 
 const EXPIRY_MS = 5_000
 /** Local pins that are compared in one step. */

@@ -21,14 +21,14 @@ import { clock } from '../../base/host/monotonic-clock.ts'
 import type { Commands } from './commands.ts'
 import { memberRows } from './documents.ts'
 import type { CellServiceInit } from './init.ts'
-import type { CellMachine } from './machine.ts'
-import { isOutdated } from './outdated.ts'
+import type { CellMachine } from './state/machine.ts'
+import { isOutdated } from './members/outdated.ts'
 import type { CellStores } from './open.ts'
-import { certifiedName, certifiedRights, hasVote, standing } from './membership-queries.ts'
+import { certifiedName, certifiedRights, hasVote, standing } from './members/membership-queries.ts'
 import type { CellMemberRow, CellStatusDocument } from './schemas.ts'
 import type { CellService } from './types.ts'
 import type { Addressee } from './transport.ts'
-import { isPermanentLearner } from './voter-limit.ts'
+import { isPermanentLearner } from './members/voter-limit.ts'
 
 export const READ_TIMEOUT_MS = 5_000
 

@@ -13,7 +13,7 @@ import {
   type Tree,
 } from '../../../consensus/cell-state/index.ts'
 import { BOX_BYTES } from './secret-box.ts'
-import { voterLimitSet } from './voter-limit.ts'
+import { voterLimitSet } from './members/voter-limit.ts'
 
 export const boxSchema = z
   .instanceof(Uint8Array)

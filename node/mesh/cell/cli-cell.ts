@@ -4,7 +4,7 @@ import { examples, listArgument, type Register } from '../../base/cli/program.ts
 import { routeVerb } from '../../base/cli/route-verb.ts'
 import { printable } from '../../base/cli/text.ts'
 import { EXIT } from '../../base/host/error-kinds.ts'
-import type { RecoverFlags } from './recover.ts'
+import type { RecoverFlags } from './recovery/recover.ts'
 import { limitVoters, showCell, takeSnapshot, transferLeadership } from './routes.ts'
 import { cellText } from './text.ts'
 
@@ -51,7 +51,7 @@ function registerRecovery(cell: Command, io: Io): void {
     .option('-y, --yes', 'do not ask')
     .option('--dry-run', 'show what would be kept and what may be lost, and change nothing')
     .option('--rm <peers>', 'also revoke these lost or stolen nodes (comma-separated peer ids or names)', listArgument)
-    .action(async (flags: RecoverFlags) => (await import('./recover.ts')).recoverCell(io, flags))
+    .action(async (flags: RecoverFlags) => (await import('./recovery/recover.ts')).recoverCell(io, flags))
   examples(recover, 'kairos cell recover --dry-run', 'kairos cell recover --yes --rm alpha-2,alpha-3')
   const rejoin = cell
     .command('rejoin')
@@ -59,6 +59,6 @@ function registerRecovery(cell: Command, io: Io): void {
       'set the cell’s state on this stopped node aside, so that the node joins its cell again when it starts',
     )
     .option('-y, --yes', 'do not ask')
-    .action(async (flags: { yes?: true }) => (await import('./recover.ts')).rejoinCell(io, flags))
+    .action(async (flags: { yes?: true }) => (await import('./recovery/recover.ts')).rejoinCell(io, flags))
   examples(rejoin, 'kairos cell rejoin --yes')
 }

@@ -2,7 +2,7 @@ import type { CommandTable, Tree } from '../../../consensus/cell-state/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { writableVersion } from '../../base/host/trial.ts'
 import type { Sublevel } from '../../base/storage/sublevel.ts'
-import { certifiedName, standing } from './membership-queries.ts'
+import { certifiedName, standing } from './members/membership-queries.ts'
 
 /** The keys under which the versions appear in the `heads` of a node's status. */
 const HEAD = 'commands'

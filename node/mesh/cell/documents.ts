@@ -10,9 +10,9 @@ import {
 } from '../../../consensus/cell-state/index.ts'
 import type { Member } from '../../../protocols/admission/index.ts'
 import type { CodedError } from '../../../protocols/shared/errors.ts'
-import { standing } from './membership-queries.ts'
+import { standing } from './members/membership-queries.ts'
 import type { CellMemberRow, CellStatusDocument } from './schemas.ts'
-import { isPermanentLearner } from './voter-limit.ts'
+import { isPermanentLearner } from './members/voter-limit.ts'
 
 export interface CellView {
   cell: Cell | undefined

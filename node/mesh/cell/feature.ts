@@ -5,9 +5,9 @@ import { ERRORS } from './errors.ts'
 export const cell = defineFeature({
   name: 'cell',
   verbs: {
-    member: () => import('./cli-members.ts'),
+    member: () => import('./members/cli-members.ts'),
     cell: () => import('./cli-cell.ts'),
-    leave: () => import('./cli-leave.ts'),
+    leave: () => import('./members/cli-leave.ts'),
   },
   otherNames: {
     'member list': 'members',

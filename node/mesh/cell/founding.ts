@@ -3,7 +3,7 @@ import { FOUNDER_RAFT_ID } from '../../../consensus/cell-state/index.ts'
 import type { CellServiceInit } from './init.ts'
 import { isUsed } from '../chain/index.ts'
 import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
-import type { DurableLog } from './log.ts'
+import type { DurableLog } from './log/log.ts'
 
 const FOUNDED = 'founded'
 

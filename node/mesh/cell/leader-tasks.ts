@@ -4,9 +4,9 @@ import { messageOf } from '../../../protocols/shared/errors.ts'
 import { repeatShared } from '../../base/host/ticker.ts'
 import type { Log } from '../../base/telemetry/log.ts'
 import type { Commands, Request } from './commands.ts'
-import type { CellMachine } from './machine.ts'
-import { standing } from './membership-queries.ts'
-import { voterLimitOf, voterLimitSet } from './voter-limit.ts'
+import type { CellMachine } from './state/machine.ts'
+import { standing } from './members/membership-queries.ts'
+import { voterLimitOf, voterLimitSet } from './members/voter-limit.ts'
 
 /** The leader retries its uncommitted commands at this interval. */
 const RETRY_MS = 5_000

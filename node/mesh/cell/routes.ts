@@ -13,7 +13,7 @@ import {
   removalDocument,
   snapshotDocument,
 } from './schemas.ts'
-import { voterCount } from './voter-limit.ts'
+import { voterCount } from './members/voter-limit.ts'
 
 const removal = z.strictObject({
   peer,

@@ -13,7 +13,7 @@ import {
   secrets,
   secretShare,
 } from './agreed.ts'
-import { standing } from './membership-queries.ts'
+import { standing } from './members/membership-queries.ts'
 import { openWithAny, seal, sealFor, SECRET_BYTES, unseal, unsealFor } from './secret-box.ts'
 import type { CellState } from './types.ts'
 

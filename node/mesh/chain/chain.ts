@@ -5,8 +5,8 @@ import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Batches } from '../../base/storage/deferred.ts'
 import type { Sublevel, Write } from '../../base/storage/sublevel.ts'
 import { Gaps } from './gaps.ts'
-import { Landmarks } from './landmarks.ts'
-import { asDamage, heightKey, heightOfKey, StoreHead, type StoreOwner } from './store-head.ts'
+import { Landmarks } from './epochs/landmarks.ts'
+import { asDamage, heightKey, heightOfKey, StoreHead, type StoreOwner } from './epochs/store-head.ts'
 
 const count = z.int().min(0)
 const headSchema = z.strictObject({

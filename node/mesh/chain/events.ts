@@ -2,7 +2,7 @@ import { CID } from 'multiformats/cid'
 import { isPending } from '../../../consensus/chain/governance.ts'
 import type { FinalEpoch, MeshState, Motion } from '../../../consensus/chain/types.ts'
 import type { EventLog } from '../../base/host/events.ts'
-import { reportCount } from './summary-rows.ts'
+import { reportCount } from './reports/summary-rows.ts'
 import type { MeshService } from './types.ts'
 
 /** 2³⁰: T of an epoch is in Q1.30. */

@@ -7,7 +7,7 @@ import { QUERIES } from './queries.ts'
 export const chain = defineFeature({
   name: 'chain',
   verbs: {
-    epoch: () => import('./cli-epoch.ts'),
+    epoch: () => import('./epochs/cli-epoch.ts'),
     validator: () => import('./cli-validators.ts'),
     chain: () => import('./recovery/cli.ts'),
   },

@@ -18,7 +18,7 @@ import type { Change } from '../../../consensus/chain/types.ts'
 import type { MotionOptions } from './routes.ts'
 import type { MotionRow } from './types.ts'
 import { motionRow, type Naming } from './documents.ts'
-import type { EpochRecord } from './epoch-record.ts'
+import type { EpochRecord } from './epochs/epoch-record.ts'
 
 /** The default number of epochs in which a motion can pass. */
 const DEFAULT_EXPIRY = 100_000

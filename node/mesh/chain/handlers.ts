@@ -9,7 +9,7 @@ import { keyOfMember } from './operations.ts'
 import { keepTrust, trustOfNode } from './proofs/node-trust.ts'
 import { checkRecovery } from './recovery/checks.ts'
 import * as route from './routes.ts'
-import { checkSites, registerSite, removeSite } from './sites.ts'
+import { checkSites, registerSite, removeSite } from './reports/sites.ts'
 
 /** Serves the chain's routes, metrics, events and checks. The chain itself is started by `node.ts`. */
 export function create(node: NodeContext): RunningFeature {

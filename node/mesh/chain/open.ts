@@ -3,7 +3,7 @@ import { CodedError } from '../../../protocols/shared/errors.ts'
 import { openDatabase, type Database } from '../../base/storage/database.ts'
 import { DeferredWrites } from '../../base/storage/deferred.ts'
 import { ChainStore, damagedChain, type ChainInit } from './chain.ts'
-import type { StoreOwner } from './store-head.ts'
+import type { StoreOwner } from './epochs/store-head.ts'
 import { damagedWal, MeshWal } from './wal.ts'
 
 /** Blocks are read once and passed on, so a large cache would only waste memory. */

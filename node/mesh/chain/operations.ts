@@ -5,7 +5,7 @@ import { CodedError } from '../../../protocols/shared/errors.ts'
 import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
 import type { ChangeDocument, MeshService, MotionDocument, MotionRow, RecordOperations } from './types.ts'
 import type { Change } from '../../../consensus/chain/types.ts'
-import { withReport } from './exported-reports.ts'
+import { withReport } from './reports/exported-reports.ts'
 import type { Parts } from '../../base/host/node-context.ts'
 import { peerIdNamed } from '../membership/index.ts'
 

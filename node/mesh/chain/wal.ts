@@ -6,7 +6,7 @@ import { CodedError } from '../../../protocols/shared/errors.ts'
 import { sha256 } from '../../../protocols/shared/sha256.ts'
 import type { Database } from '../../base/storage/database.ts'
 import type { Sublevel, Write } from '../../base/storage/sublevel.ts'
-import { asDamage, heightKey, heightOfKey, StoreHead, type StoreOwner } from './store-head.ts'
+import { asDamage, heightKey, heightOfKey, StoreHead, type StoreOwner } from './epochs/store-head.ts'
 
 const KEY_BYTES = 12
 const DIGEST_BYTES = 32

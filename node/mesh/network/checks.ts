@@ -1,7 +1,7 @@
 import { someOf } from '../../base/cli/text.ts'
 import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
 import type { Parts } from '../../base/host/node-context.ts'
-import { connectionLimit, MOST_CONNECTIONS } from './capacity.ts'
+import { connectionLimit, MOST_CONNECTIONS } from './connections/capacity.ts'
 import type { ReachSummary } from './schemas.ts'
 import { linksText, reachText } from './text.ts'
 import type { PortMappingState } from './types.ts'

@@ -7,7 +7,7 @@ import { routeFlags, routeVerb } from '../../base/cli/route-verb.ts'
 import { narrowTable } from '../../base/cli/narrow.ts'
 import { humanDuration, printable } from '../../base/cli/text.ts'
 import { EXIT } from '../../base/host/error-kinds.ts'
-import { MAX_LISTED_PEERS, peerSumsText } from './peer-pages.ts'
+import { MAX_LISTED_PEERS, peerSumsText } from './peers/peer-pages.ts'
 import { connectPeer, listPeers, pingPeer } from './routes.ts'
 import type { PeerRow, PingRow } from './schemas.ts'
 

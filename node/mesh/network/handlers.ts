@@ -1,10 +1,10 @@
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { serve } from '../../base/http/serve.ts'
-import { agreedMembers } from './agreed-members.ts'
+import { agreedMembers } from './peers/agreed-members.ts'
 import { checkNetwork } from './checks.ts'
 import { observeReach } from './metrics.ts'
-import { overviewOfPeers, pageOfPeers, requireKnownCell } from './peer-pages.ts'
+import { overviewOfPeers, pageOfPeers, requireKnownCell } from './peers/peer-pages.ts'
 import * as route from './routes.ts'
 
 export function create(node: NodeContext): RunningFeature {

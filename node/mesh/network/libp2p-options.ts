@@ -2,13 +2,13 @@ import { identify, identifyPush } from '@libp2p/identify'
 import type { ConnectionEncrypter, ConnectionGater } from '@libp2p/interface'
 import { ping } from '@libp2p/ping'
 import type { Libp2pOptions } from 'libp2p'
-import type { AddressRanges } from './address-range.ts'
-import { connectionLimit } from './capacity.ts'
+import type { AddressRanges } from './addresses/address-range.ts'
+import { connectionLimit } from './connections/capacity.ts'
 import * as limits from './limits.ts'
-import { nodeMuxer } from './muxer.ts'
-import { coalescingTcp, type SocketHooks } from './tcp.ts'
+import { nodeMuxer } from './transport/muxer.ts'
+import { coalescingTcp, type SocketHooks } from './transport/tcp.ts'
 import type { NetworkConfig } from './types.ts'
-import { boundedWebSockets } from './web-sockets.ts'
+import { boundedWebSockets } from './transport/web-sockets.ts'
 
 type EncrypterFactory = NonNullable<Libp2pOptions['connectionEncrypters']>[number]
 

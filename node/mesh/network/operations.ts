@@ -3,7 +3,7 @@ import type { PeerId } from '@libp2p/interface'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { errorDocument } from '../../base/host/errors.ts'
 import type { Parts } from '../../base/host/node-context.ts'
-import { readAddress } from './read-address.ts'
+import { readAddress } from './addresses/read-address.ts'
 import type { PeerRow, PingRow } from './schemas.ts'
 import type { Network } from './types.ts'
 

@@ -1,4 +1,4 @@
-import { bootstrapAddresses } from './bootstrap-addresses.ts'
+import { bootstrapAddresses } from './addresses/bootstrap-addresses.ts'
 import type { Config } from '../../base/config/schema.ts'
 import type { NetworkConfig } from './types.ts'
 

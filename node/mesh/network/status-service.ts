@@ -16,7 +16,7 @@ import { repeatShared } from '../../base/host/ticker.ts'
 import type { Service } from '../../base/host/service.ts'
 import { machineTime } from '../../base/host/wall-clock.ts'
 import type { Membership } from '../membership/index.ts'
-import { TwinWatch } from './twins.ts'
+import { TwinWatch } from './peers/twins.ts'
 
 const SWEEP_MS = 5_000
 /** The peer passed admission, so it was a member, and its certificate has expired since. */

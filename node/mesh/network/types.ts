@@ -11,7 +11,7 @@ import type { linkKind, PeerRow, PingRow, reachability, ReachSummary } from './s
 import type { Service } from '../../base/host/service.ts'
 import type { Sublevel } from '../../base/storage/sublevel.ts'
 import type { DhtNamespace, GossipMessage, TopicSpec } from '../../base/host/network-hooks.ts'
-import type { ValueRecords } from './value-records.ts'
+import type { ValueRecords } from './dht/value-records.ts'
 
 export type { GossipMessage, TopicSpec }
 

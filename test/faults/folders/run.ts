@@ -4,7 +4,7 @@
  */
 import { writeFileSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
-import { Operators } from '../../helpers/operators.ts'
+import { Operators } from '../../helpers/chain/operators.ts'
 import { Dice } from '../../simulation/dice.ts'
 import { DISTURBING, EXCLUSIVE, HARMLESS } from './actions.ts'
 import { checkHost, checkRound } from './checks.ts'

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { KeyedLock } from '../../../protocols/shared/keyed-lock.ts'
-import type { Operators } from '../../helpers/operators.ts'
+import type { Operators } from '../../helpers/chain/operators.ts'
 import { eventually } from '../../helpers/processes.ts'
 import type { Dice } from '../../simulation/dice.ts'
 import { Oracle } from './oracle.ts'

@@ -8,7 +8,7 @@ import type { NodeHere } from '../../helpers/here.ts'
 import { ROOT } from '../../helpers/kairos.ts'
 import { freePort } from '../../helpers/ports.ts'
 import { LONGEST_START_MS, Stage } from '../../helpers/processes.ts'
-import { until } from '../../helpers/libp2p-pair.ts'
+import { until } from '../../helpers/network/libp2p-pair.ts'
 
 /** The files of the example: each block of code begins with its path. */
 async function exampleFiles(): Promise<[path: string, text: string][]> {

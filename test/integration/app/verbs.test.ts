@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import { expect } from 'chai'
-import { bundle } from '../../../bootstrap/bundle.js'
+import { bundle } from '../../../bootstrap/build/bundle.js'
 import { freshBundle } from '../../../node/fresh-bundle.js'
 import { BIN, startKairos } from '../../helpers/kairos.ts'
 import { Stage } from '../../helpers/processes.ts'

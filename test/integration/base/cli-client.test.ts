@@ -4,11 +4,11 @@ import { once } from 'node:events'
 import { createServer, type IncomingHttpHeaders } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
-import { fakeOperations } from '../../helpers/fake-operations.ts'
+import { fakeOperations } from '../../helpers/api/fake-operations.ts'
 import { kairosHere } from '../../helpers/here.ts'
 import { ROOT, type Ended } from '../../helpers/kairos.ts'
 import { fakeNode, temporaryDirectory, writeApi } from '../../helpers/node-directory.ts'
-import { startApi, TOKEN } from '../../helpers/start-api.ts'
+import { startApi, TOKEN } from '../../helpers/api/start-api.ts'
 
 const codeOf = ({ code, stderr }: Ended) => [code, (JSON.parse(stderr) as { error: { code: string } }).error.code]
 

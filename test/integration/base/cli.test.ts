@@ -5,7 +5,7 @@ import { chmod, mkdir, readdir, readFile, symlink, writeFile } from 'node:fs/pro
 import { join } from 'node:path'
 import { privateKeyFromProtobuf } from '@libp2p/crypto/keys'
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import { FAKE_CID, FAKE_TEXT } from '../../helpers/fake-operations.ts'
+import { FAKE_CID, FAKE_TEXT } from '../../helpers/api/fake-operations.ts'
 import { kairosHere } from '../../helpers/here.ts'
 import { ended, kairos, startKairos, type Ended } from '../../helpers/kairos.ts'
 import { fakeNode, temporaryDirectory, writeApi } from '../../helpers/node-directory.ts'
@@ -74,7 +74,7 @@ describe('command line', () => {
     })
 
     it('5: unhealthy', async () => {
-      const status = await (await import('../../helpers/fake-operations.ts')).fakeOperations().status()
+      const status = await (await import('../../helpers/api/fake-operations.ts')).fakeOperations().status()
       const { path } = await node({ status: async () => ({ ...status, ready: false, reasons: ['no peer'] }) })
       const result = await kairos(['status', '--path', path])
       expect(result.code).to.equal(5)
@@ -187,7 +187,7 @@ describe('command line', () => {
     })
 
     it('leaves nothing behind when a tree does not come whole', async () => {
-      const { fakeOperations } = await import('../../helpers/fake-operations.ts')
+      const { fakeOperations } = await import('../../helpers/api/fake-operations.ts')
       const { path } = await node({
         content: {
           ...fakeOperations().content,
@@ -204,7 +204,7 @@ describe('command line', () => {
   })
 
   it('makes text of peers harmless for a terminal', async () => {
-    const { fakeOperations } = await import('../../helpers/fake-operations.ts')
+    const { fakeOperations } = await import('../../helpers/api/fake-operations.ts')
     const [peer] = await fakeOperations().peers()
     const { path } = await node({ peers: async () => [{ ...peer!, name: '\u001b]0;owned\u0007evil\nline' }] })
     const { stdout } = await kairosHere(['peers', '--path', path])

@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import { DamagedCell, type Harm } from '../../helpers/damage-table.ts'
+import { DamagedCell, type Harm } from '../../helpers/storage/damage-table.ts'
 
 type Case = [kind: string, harm: Harm, refusals: string[]]
 

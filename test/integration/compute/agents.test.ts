@@ -1,7 +1,7 @@
 import { readFile, writeFile } from 'node:fs/promises'
 import { expect } from 'chai'
-import { COUNTER, scriptOf } from '../../helpers/agent-scripts.ts'
-import { RealCell } from '../../helpers/cell.ts'
+import { COUNTER, scriptOf } from '../../helpers/compute/agent-scripts.ts'
+import { RealCell } from '../../helpers/cell/cell.ts'
 import { eventually } from '../../helpers/processes.ts'
 
 // test/long/agents-cell.test.ts has triggers, hostile scripts, collectives and the examples.

@@ -9,7 +9,7 @@ import { promisify } from 'node:util'
 import { expect } from 'chai'
 import { BIN, cleanEnv, ROOT } from '../../helpers/kairos.ts'
 import { eventually, Stage } from '../../helpers/processes.ts'
-import { Receiver } from '../../helpers/receiver.ts'
+import { Receiver } from '../../helpers/servers/receiver.ts'
 
 const PERSON = '15551234567'
 const MESSAGES = '/v23.0/106540352242922/messages'

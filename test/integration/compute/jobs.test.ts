@@ -1,6 +1,6 @@
 import { mkdir, writeFile } from 'node:fs/promises'
 import { expect } from 'chai'
-import { RealCell } from '../../helpers/cell.ts'
+import { RealCell } from '../../helpers/cell/cell.ts'
 
 // test/long/jobs.test.ts has the queue, idle jobs, lost nodes and checked results.
 describe('jobs in a cell', () => {

@@ -1,7 +1,7 @@
 import { expect } from 'chai'
-import { predictCaptured, rowsIn } from '../../helpers/encrypted-predictions.ts'
-import { CELLS, rowsOf } from '../../helpers/learning.ts'
-import { learningMesh, SHAPES } from '../../helpers/learning-mesh.ts'
+import { predictCaptured, rowsIn } from '../../helpers/compute/encrypted-predictions.ts'
+import { CELLS, rowsOf } from '../../helpers/compute/learning.ts'
+import { learningMesh, SHAPES } from '../../helpers/compute/learning-mesh.ts'
 import { eventually } from '../../helpers/processes.ts'
 
 describe('learning and tallies between three operators', () => {

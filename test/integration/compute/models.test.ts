@@ -1,9 +1,9 @@
 import { expect } from 'chai'
 import { readFile, symlink } from 'node:fs/promises'
 import { join } from 'node:path'
-import { modelCell } from '../../helpers/model-cell.ts'
-import { safetensors, tinyLlama } from '../../helpers/model-files.ts'
-import { COMMIT, installFakeLlama } from '../../helpers/model-servers.ts'
+import { modelCell } from '../../helpers/compute/model-cell.ts'
+import { safetensors, tinyLlama } from '../../helpers/compute/model-files.ts'
+import { COMMIT, installFakeLlama } from '../../helpers/compute/model-servers.ts'
 import { connect } from '../../../node/app/library/client-node.ts'
 
 describe('models in a cell', () => {

@@ -2,7 +2,7 @@ import { mkdir, readFile, symlink, writeFile } from 'node:fs/promises'
 import { expect } from 'chai'
 import { encodeScript, Sandbox } from '../../../node/compute/sandbox/index.ts'
 import { Stage } from '../../helpers/processes.ts'
-import { assemble, command } from '../../helpers/wasm-text.ts'
+import { assemble, command } from '../../helpers/compute/wasm-text.ts'
 
 const script = (text: string) => encodeScript({ main: 'a.js', files: { 'a.js': text } })
 

@@ -3,9 +3,9 @@ import { mkdir, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { json } from 'node:stream/consumers'
 import { expect } from 'chai'
-import { RealCell } from '../../helpers/cell.ts'
+import { RealCell } from '../../helpers/cell/cell.ts'
 import { ROOT } from '../../helpers/kairos.ts'
-import { listen } from '../../helpers/model-servers.ts'
+import { listen } from '../../helpers/compute/model-servers.ts'
 import { eventually } from '../../helpers/processes.ts'
 
 // test/unit/compute/search has the encodings, the ranking and the files of the index.

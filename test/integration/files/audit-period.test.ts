@@ -5,9 +5,9 @@ import { Findings } from '../../../node/files/pins/audit/findings.ts'
 import { OwnVerdicts } from '../../../node/files/pins/audit/own-verdicts.ts'
 import { Precomputed } from '../../../node/files/pins/audit/precomputed.ts'
 import { createLog } from '../../../node/base/telemetry/log.ts'
-import { AuditCell, guess, lie, pinned, type AuditNode } from '../../helpers/audit-cell.ts'
-import { MemorySublevel } from '../../helpers/memory-sublevel.ts'
-import { nameOf, NEVER, type Block } from '../../helpers/pin-fixtures.ts'
+import { AuditCell, guess, lie, pinned, type AuditNode } from '../../helpers/content/audit-cell.ts'
+import { MemorySublevel } from '../../helpers/storage/memory-sublevel.ts'
+import { nameOf, NEVER, type Block } from '../../helpers/content/pin-fixtures.ts'
 
 const PERIOD_MS = 43_200_000
 const PINS = 12

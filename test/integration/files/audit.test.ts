@@ -3,9 +3,9 @@ import { challenge } from '../../../protocols/audit/index.ts'
 import { proofOf, ProofHash } from '../../../protocols/audit/proof-hash.ts'
 import type { AuditAnswer, Challenge } from '../../../protocols/audit/codec.ts'
 import { PRECOMPUTED } from '../../../node/files/pins/audit/constants.ts'
-import { AuditCell, guess, hashed, lie, pinned, type AuditNode } from '../../helpers/audit-cell.ts'
-import { until } from '../../helpers/libp2p-pair.ts'
-import { nameOf, NEVER, type Block } from '../../helpers/pin-fixtures.ts'
+import { AuditCell, guess, hashed, lie, pinned, type AuditNode } from '../../helpers/content/audit-cell.ts'
+import { until } from '../../helpers/network/libp2p-pair.ts'
+import { nameOf, NEVER, type Block } from '../../helpers/content/pin-fixtures.ts'
 import { cidOf } from '../../unit/consensus/cell-state/pins.ts'
 
 const PERIOD_MS = 1_500

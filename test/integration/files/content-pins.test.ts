@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import { PinKills } from '../../helpers/pin-kills.ts'
+import { PinKills } from '../../helpers/content/pin-kills.ts'
 
 /** Every second time all that no pin holds is swept. More in `test:long`. */
 const KILLS = 2

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
-import { Operators } from '../../helpers/operators.ts'
+import { Operators } from '../../helpers/chain/operators.ts'
 import { eventually } from '../../helpers/processes.ts'
 
 describe('a folder that is shared beyond its owner', function () {

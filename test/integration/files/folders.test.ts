@@ -4,7 +4,7 @@ import { hash, randomBytes } from 'node:crypto'
 import { mkdir, open, readdir, readFile, rm, stat, symlink, writeFile } from 'node:fs/promises'
 import { dirname, join, relative } from 'node:path'
 import { BIN, ROOT } from '../../helpers/kairos.ts'
-import { Operators } from '../../helpers/operators.ts'
+import { Operators } from '../../helpers/chain/operators.ts'
 import { eventually } from '../../helpers/processes.ts'
 import { runAsTyped } from '../../helpers/shell-pages.ts'
 

@@ -7,7 +7,16 @@ import { base36 } from 'multiformats/bases/base36'
 import { base58btc } from 'multiformats/bases/base58'
 import { CID } from 'multiformats/cid'
 import { identity } from 'multiformats/hashes/identity'
-import { ask, block, carOf, cidsInCar, directory, startGateway, startSource, writeTree } from '../../helpers/gateway.ts'
+import {
+  ask,
+  block,
+  carOf,
+  cidsInCar,
+  directory,
+  startGateway,
+  startSource,
+  writeTree,
+} from '../../helpers/content/gateway.ts'
 import { freePort } from '../../helpers/ports.ts'
 import { eventually, Stage } from '../../helpers/processes.ts'
 

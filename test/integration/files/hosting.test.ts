@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import type { FolderStatus } from '../../../node/files/folders/device/routes.ts'
 import type { HostingDocument } from '../../../node/files/hosting/schemas.ts'
 import type { PinStatusDocument } from '../../../node/files/pins/schemas.ts'
-import { Operators } from '../../helpers/operators.ts'
+import { Operators } from '../../helpers/chain/operators.ts'
 import { eventually } from '../../helpers/processes.ts'
 
 const MIB = 1_048_576

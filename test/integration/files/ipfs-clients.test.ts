@@ -1,8 +1,8 @@
 import { readFile } from 'node:fs/promises'
 import { expect } from 'chai'
-import { RealCell } from '../../helpers/cell.ts'
-import { block, startSource, writeTree } from '../../helpers/gateway.ts'
-import { ALL_RIGHTS, startForClients } from '../../helpers/ipfs-clients.ts'
+import { RealCell } from '../../helpers/cell/cell.ts'
+import { block, startSource, writeTree } from '../../helpers/content/gateway.ts'
+import { ALL_RIGHTS, startForClients } from '../../helpers/content/ipfs-clients.ts'
 import { eventually, Stage } from '../../helpers/processes.ts'
 
 /** What Kubo makes of "hello world\n", of an empty file and of an empty directory. */

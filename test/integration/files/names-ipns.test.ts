@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import { readFile, stat, writeFile } from 'node:fs/promises'
-import { Operators } from '../../helpers/operators.ts'
+import { Operators } from '../../helpers/chain/operators.ts'
 import { eventually } from '../../helpers/processes.ts'
 
 const SILENT = { KAIROS_SIGNAL_SOURCE: 'none' }

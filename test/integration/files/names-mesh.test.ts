@@ -1,8 +1,8 @@
 import { expect } from 'chai'
 import { readFile, writeFile } from 'node:fs/promises'
 import { parseCid, verifyName } from '../../../node/app/library/verify.ts'
-import type { NodeDocument } from '../../../node/operations.ts'
-import { Operators } from '../../helpers/operators.ts'
+import type { NodeDocument } from '../../../node/app/start/operations.ts'
+import { Operators } from '../../helpers/chain/operators.ts'
 import { eventually } from '../../helpers/processes.ts'
 
 /** Nothing but a name is to be attested. */

@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import { writeFile } from 'node:fs/promises'
-import { RealCell } from '../../helpers/cell.ts'
+import { RealCell } from '../../helpers/cell/cell.ts'
 import { eventually } from '../../helpers/processes.ts'
 
 describe('names of a cell of two', () => {

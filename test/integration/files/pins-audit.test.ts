@@ -1,9 +1,9 @@
 import { expect } from 'chai'
 import { randomBytes } from 'node:crypto'
 import { rm } from 'node:fs/promises'
-import { blockFiles } from '../../helpers/blocks.ts'
-import { RealCell } from '../../helpers/cell.ts'
-import { PinNodes } from '../../helpers/pin-nodes.ts'
+import { blockFiles } from '../../helpers/content/blocks.ts'
+import { RealCell } from '../../helpers/cell/cell.ts'
+import { PinNodes } from '../../helpers/content/pin-nodes.ts'
 import { eventually } from '../../helpers/processes.ts'
 
 const PERIOD_S = 3

@@ -1,6 +1,6 @@
 import { expect } from 'chai'
-import type { Finding, PinStatusDocument, StatusDocument } from '../../../node/operations.ts'
-import { RealCell } from '../../helpers/cell.ts'
+import type { Finding, PinStatusDocument, StatusDocument } from '../../../node/app/start/operations.ts'
+import { RealCell } from '../../helpers/cell/cell.ts'
 import { startKairos } from '../../helpers/kairos.ts'
 import { eventually } from '../../helpers/processes.ts'
 

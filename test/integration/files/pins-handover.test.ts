@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
-import { RealCell } from '../../helpers/cell.ts'
-import { PinNodes } from '../../helpers/pin-nodes.ts'
+import { RealCell } from '../../helpers/cell/cell.ts'
+import { PinNodes } from '../../helpers/content/pin-nodes.ts'
 import { eventually } from '../../helpers/processes.ts'
 
 describe('content that is pinned on a member that is away', function () {

@@ -1,9 +1,9 @@
 import { expect } from 'chai'
 import { randomBytes } from 'node:crypto'
 import { writeFile } from 'node:fs/promises'
-import type { PinDocument, PinStatusDocument } from '../../../node/operations.ts'
+import type { PinDocument, PinStatusDocument } from '../../../node/app/start/operations.ts'
 import type { NodeHere } from '../../helpers/here.ts'
-import { PinNodes } from '../../helpers/pin-nodes.ts'
+import { PinNodes } from '../../helpers/content/pin-nodes.ts'
 import { freePort } from '../../helpers/ports.ts'
 import { document, eventually, Stage } from '../../helpers/processes.ts'
 

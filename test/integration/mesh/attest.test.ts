@@ -8,7 +8,7 @@ import { checkQuote, digestOf } from '../../../node/mesh/attest/verifier.ts'
 import { redeemTicket } from '../../../node/mesh/membership/join.ts'
 import { makeSnp, MEASUREMENT } from '../../helpers/confidential.ts'
 import { eventually, Stage } from '../../helpers/processes.ts'
-import { rootsOf, SoftwareTpm } from '../../helpers/swtpm.ts'
+import { rootsOf, SoftwareTpm } from '../../helpers/servers/swtpm.ts'
 
 describe('attestation', () => {
   const { signal } = new AbortController()

@@ -1,8 +1,8 @@
 import { expect } from 'chai'
 import { readFile } from 'node:fs/promises'
 import { peerIdOfKey } from '../../../node/base/sealing/node-key.ts'
-import type { EpochDocument } from '../../../node/operations.ts'
-import { Operators } from '../../helpers/operators.ts'
+import type { EpochDocument } from '../../../node/app/start/operations.ts'
+import { Operators } from '../../helpers/chain/operators.ts'
 import { eventually } from '../../helpers/processes.ts'
 
 const KEEP = 8

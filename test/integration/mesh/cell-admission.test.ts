@@ -3,10 +3,10 @@ import { readMembership } from '../../../node/mesh/membership/files.ts'
 import { ADMISSION_VERSION, issueCertificate, meshIdOf, type Certificate } from '../../../protocols/admission/index.ts'
 import { resolvePaths } from '../../../node/base/config/paths.ts'
 import { loadNodeKey } from '../../../node/base/storage/key-file.ts'
-import { Guest } from '../../helpers/cell-guest.ts'
-import { RealCell } from '../../helpers/cell.ts'
+import { Guest } from '../../helpers/cell/cell-guest.ts'
+import { RealCell } from '../../helpers/cell/cell.ts'
 import { eventually } from '../../helpers/processes.ts'
-import type { PeerRow, StatusDocument } from '../../../node/operations.ts'
+import type { PeerRow, StatusDocument } from '../../../node/app/start/operations.ts'
 
 const DAY_MS = 86_400_000
 

@@ -1,8 +1,8 @@
 import { rm } from 'node:fs/promises'
 import { expect } from 'chai'
-import type { CellDocument, ValidatorsDocument } from '../../../node/operations.ts'
-import { RealCell } from '../../helpers/cell.ts'
-import { Operators } from '../../helpers/operators.ts'
+import type { CellDocument, ValidatorsDocument } from '../../../node/app/start/operations.ts'
+import { RealCell } from '../../helpers/cell/cell.ts'
+import { Operators } from '../../helpers/chain/operators.ts'
 import { document, eventually } from '../../helpers/processes.ts'
 
 describe('a cell whose founder is lost', () => {

@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import type { CellDocument, CellMemberRow, Finding, StatusDocument } from '../../../node/operations.ts'
+import type { CellDocument, CellMemberRow, Finding, StatusDocument } from '../../../node/app/start/operations.ts'
 import type { NodeHere } from '../../helpers/here.ts'
 import { document, eventually, Stage } from '../../helpers/processes.ts'
 

@@ -1,6 +1,6 @@
 import { expect } from 'chai'
-import { RealCell } from '../../helpers/cell.ts'
-import { CellClients } from '../../helpers/cell-clients.ts'
+import { RealCell } from '../../helpers/cell/cell.ts'
+import { CellClients } from '../../helpers/cell/cell-clients.ts'
 import { eventually } from '../../helpers/processes.ts'
 
 describe('the members of a cell of real nodes', () => {

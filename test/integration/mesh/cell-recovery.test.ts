@@ -1,7 +1,7 @@
 import { rm } from 'node:fs/promises'
 import { expect } from 'chai'
-import type { RecoveryPlan } from '../../../node/mesh/cell/recovery-plan.ts'
-import { RealCell } from '../../helpers/cell.ts'
+import type { RecoveryPlan } from '../../../node/mesh/cell/recovery/recovery-plan.ts'
+import { RealCell } from '../../helpers/cell/cell.ts'
 import { eventually } from '../../helpers/processes.ts'
 
 describe('a cell that has lost its majority', () => {

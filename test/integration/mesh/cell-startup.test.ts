@@ -2,9 +2,9 @@ import { expect } from 'chai'
 import { ClassicLevel } from 'classic-level'
 import { cp, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { CellMemberRow } from '../../../node/operations.ts'
+import type { CellMemberRow } from '../../../node/app/start/operations.ts'
 import { seal } from '../../../node/base/storage/checksum.ts'
-import { RealCell } from '../../helpers/cell.ts'
+import { RealCell } from '../../helpers/cell/cell.ts'
 import { eventually } from '../../helpers/processes.ts'
 
 const EXITS: Readonly<Record<string, number>> = { E_DATA_VERSION: 4, E_STATE_DIVERGED: 1 }

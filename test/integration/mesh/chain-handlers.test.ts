@@ -1,7 +1,13 @@
 import { expect } from 'chai'
 import { readFile, writeFile } from 'node:fs/promises'
-import type { EpochDocument, EpochRow, Finding, MotionDocument, ValidatorsDocument } from '../../../node/operations.ts'
-import type { ChainSummary, QueryRow, StatusDocument } from '../../../node/operations.ts'
+import type {
+  EpochDocument,
+  EpochRow,
+  Finding,
+  MotionDocument,
+  ValidatorsDocument,
+} from '../../../node/app/start/operations.ts'
+import type { ChainSummary, QueryRow, StatusDocument } from '../../../node/app/start/operations.ts'
 import type { NodeHere } from '../../helpers/here.ts'
 import { document, eventually, Stage } from '../../helpers/processes.ts'
 

@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { readFile } from 'node:fs/promises'
 import { connect } from 'node:tls'
 import { decodeStamp } from '../../../node/mesh/clock/stamp.ts'
-import { Calendar, DAY_MS } from '../../helpers/calendar.ts'
+import { Calendar, DAY_MS } from '../../helpers/time/calendar.ts'
 import { eventually, Stage, type RunningProcess } from '../../helpers/processes.ts'
 
 describe('a lone node whose time is in doubt', () => {

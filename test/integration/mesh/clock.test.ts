@@ -1,8 +1,8 @@
 import { expect } from 'chai'
-import { clockOff } from '../../helpers/cell-faults.ts'
-import { Operators } from '../../helpers/operators.ts'
+import { clockOff } from '../../helpers/cell/cell-faults.ts'
+import { Operators } from '../../helpers/chain/operators.ts'
 import { eventually, Stage } from '../../helpers/processes.ts'
-import { untilRecovered } from '../../helpers/recovered-mesh.ts'
+import { untilRecovered } from '../../helpers/chain/recovered-mesh.ts'
 
 const PROFILE = ['--profile', 'test', '-q']
 const DAY_MINUTES = 1440

@@ -1,9 +1,9 @@
 import { expect } from 'chai'
 import { readFile, writeFile } from 'node:fs/promises'
-import type { EpochRow } from '../../../node/operations.ts'
-import type { VerifiedEpoch } from '../../../node/mesh/chain/epoch-file.ts'
+import type { EpochRow } from '../../../node/app/start/operations.ts'
+import type { VerifiedEpoch } from '../../../node/mesh/chain/epochs/epoch-file.ts'
 import { kairosHere } from '../../helpers/here.ts'
-import { Operators } from '../../helpers/operators.ts'
+import { Operators } from '../../helpers/chain/operators.ts'
 
 const HEIGHT = 5
 

@@ -3,7 +3,7 @@ import { tcp } from '@libp2p/tcp'
 import { multiaddr } from '@multiformats/multiaddr'
 import { expect } from 'chai'
 import { createLibp2p } from 'libp2p'
-import { meshNoise } from '../../../node/mesh/network/noise.ts'
+import { meshNoise } from '../../../node/mesh/network/transport/noise.ts'
 import { loadNodeKey } from '../../../node/base/storage/key-file.ts'
 import { messageCodec, ticketCodec } from '../../../protocols/admission/codec.ts'
 import {

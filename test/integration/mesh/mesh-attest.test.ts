@@ -1,6 +1,6 @@
 import { expect } from 'chai'
-import type { PeerRow, StatusDocument, ValidatorsDocument } from '../../../node/operations.ts'
-import { Operators } from '../../helpers/operators.ts'
+import type { PeerRow, StatusDocument, ValidatorsDocument } from '../../../node/app/start/operations.ts'
+import { Operators } from '../../helpers/chain/operators.ts'
 import { document, eventually } from '../../helpers/processes.ts'
 
 const EPOCH_MS = 500

@@ -1,8 +1,8 @@
 import { readFile, writeFile } from 'node:fs/promises'
 import { expect } from 'chai'
 import { decodeStamp, stampFile } from '../../../node/mesh/clock/stamp.ts'
-import { clockOff } from '../../helpers/cell-faults.ts'
-import { Operators } from '../../helpers/operators.ts'
+import { clockOff } from '../../helpers/cell/cell-faults.ts'
+import { Operators } from '../../helpers/chain/operators.ts'
 import { document, eventually } from '../../helpers/processes.ts'
 
 const AHEAD_MS = 500

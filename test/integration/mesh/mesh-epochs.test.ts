@@ -1,7 +1,7 @@
 import { expect } from 'chai'
-import type { EpochDocument } from '../../../node/operations.ts'
+import type { EpochDocument } from '../../../node/app/start/operations.ts'
 import { eventually } from '../../helpers/processes.ts'
-import { Operators } from '../../helpers/operators.ts'
+import { Operators } from '../../helpers/chain/operators.ts'
 
 /** Checkpoints are of one of these. */
 const STATES_KEPT = 256

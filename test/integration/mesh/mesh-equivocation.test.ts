@@ -1,7 +1,7 @@
 import { expect } from 'chai'
-import { Equivocator, toHalves } from '../../helpers/mesh-equivocator.ts'
-import type { MeshMember } from '../../helpers/mesh-member.ts'
-import { Operators } from '../../helpers/operators.ts'
+import { Equivocator, toHalves } from '../../helpers/chain/mesh-equivocator.ts'
+import type { MeshMember } from '../../helpers/chain/mesh-member.ts'
+import { Operators } from '../../helpers/chain/operators.ts'
 import { eventually } from '../../helpers/processes.ts'
 
 const FOUR = ['alpha', 'beta', 'gamma', 'delta']

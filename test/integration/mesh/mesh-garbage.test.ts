@@ -4,9 +4,9 @@ import { SYNC_PROTOCOL } from '../../../protocols/sync/index.ts'
 import { requestCodec } from '../../../protocols/sync/codec.ts'
 import { writeFrame } from '../../../protocols/shared/frames.ts'
 import { encodeMessage } from '../../../wasm/bft/messages.ts'
-import { garbage, isRefused, partOf, proposeWrongly, refusals } from '../../helpers/mesh-garbage.ts'
-import type { MeshMember } from '../../helpers/mesh-member.ts'
-import { Operators } from '../../helpers/operators.ts'
+import { garbage, isRefused, partOf, proposeWrongly, refusals } from '../../helpers/chain/mesh-garbage.ts'
+import type { MeshMember } from '../../helpers/chain/mesh-member.ts'
+import { Operators } from '../../helpers/chain/operators.ts'
 import { eventually } from '../../helpers/processes.ts'
 
 const FOUR = ['alpha', 'beta', 'gamma', 'delta']

@@ -1,7 +1,7 @@
 import { expect } from 'chai'
 import { writeFile } from 'node:fs/promises'
-import type { MotionDocument } from '../../../node/operations.ts'
-import { Operators } from '../../helpers/operators.ts'
+import type { MotionDocument } from '../../../node/app/start/operations.ts'
+import { Operators } from '../../helpers/chain/operators.ts'
 import { eventually } from '../../helpers/processes.ts'
 
 const FOUR = ['alpha', 'beta', 'gamma', 'delta']

@@ -1,8 +1,8 @@
 import { expect } from 'chai'
-import type { EpochDocument } from '../../../node/operations.ts'
-import { extremes, honestIn, medianBound, spanOf, type Point } from '../../helpers/mesh-bounds.ts'
-import type { MeshMember } from '../../helpers/mesh-member.ts'
-import { Operators } from '../../helpers/operators.ts'
+import type { EpochDocument } from '../../../node/app/start/operations.ts'
+import { extremes, honestIn, medianBound, spanOf, type Point } from '../../helpers/chain/mesh-bounds.ts'
+import type { MeshMember } from '../../helpers/chain/mesh-member.ts'
+import { Operators } from '../../helpers/chain/operators.ts'
 import { eventually } from '../../helpers/processes.ts'
 
 const FOUR = ['alpha', 'beta', 'gamma', 'delta']

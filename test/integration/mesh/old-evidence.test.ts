@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import { Operators } from '../../helpers/operators.ts'
+import { Operators } from '../../helpers/chain/operators.ts'
 import { eventually, LONGEST_START_MS } from '../../helpers/processes.ts'
 
 const TONE = { KAIROS_MASTER_TAU_MAX: '2' }

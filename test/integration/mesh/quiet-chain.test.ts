@@ -1,6 +1,6 @@
 import { expect } from 'chai'
-import type { EpochDocument } from '../../../node/operations.ts'
-import { Operators } from '../../helpers/operators.ts'
+import type { EpochDocument } from '../../../node/app/start/operations.ts'
+import { Operators } from '../../helpers/chain/operators.ts'
 import { eventually, LONGEST_START_MS } from '../../helpers/processes.ts'
 
 const FOUNDERS = ['alpha', 'beta']

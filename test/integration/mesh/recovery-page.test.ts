@@ -5,7 +5,7 @@ import { cp } from 'node:fs/promises'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { ROOT } from '../../helpers/kairos.ts'
-import { Operators } from '../../helpers/operators.ts'
+import { Operators } from '../../helpers/chain/operators.ts'
 import { document, eventually } from '../../helpers/processes.ts'
 
 const PAGE = readFileSync(join(ROOT, 'docs/recovery.md'), 'utf8')

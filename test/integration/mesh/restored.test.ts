@@ -1,7 +1,7 @@
 import { expect } from 'chai'
 import { cp, rm } from 'node:fs/promises'
-import { RealCell } from '../../helpers/cell.ts'
-import { Operators } from '../../helpers/operators.ts'
+import { RealCell } from '../../helpers/cell/cell.ts'
+import { Operators } from '../../helpers/chain/operators.ts'
 import { eventually, type Stage } from '../../helpers/processes.ts'
 
 /** Takes the directory of a node back to what it was when `copy` was made. */

@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import { RealCell } from '../../helpers/cell.ts'
+import { RealCell } from '../../helpers/cell/cell.ts'
 
 describe('revoking a node that has been away since the last restart', () => {
   let cell: RealCell

@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import { clockOff } from '../../helpers/cell-faults.ts'
+import { clockOff } from '../../helpers/cell/cell-faults.ts'
 import { document, eventually, Stage } from '../../helpers/processes.ts'
 
 const PROFILE = ['--profile', 'test', '-q']

@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import { eventually, LONGEST_START_MS, Stage } from '../../helpers/processes.ts'
-import { Receiver } from '../../helpers/receiver.ts'
+import { Receiver } from '../../helpers/servers/receiver.ts'
 
 // test/long/alerts.test.ts follows a cell of three through the loss of its leader and of its majority.
 describe('alerts of one node', function () {

@@ -13,9 +13,9 @@ import {
   type QueryHandlerInit,
 } from '../../../protocols/query/index.ts'
 import { requestCodec } from '../../../protocols/query/codec.ts'
-import { codeThrown, collectAll } from '../../helpers/content-node.ts'
-import { fakeOperations } from '../../helpers/fake-operations.ts'
-import { connect, startLibp2p, until, type TestLibp2p } from '../../helpers/libp2p-pair.ts'
+import { codeThrown, collectAll } from '../../helpers/content/content-node.ts'
+import { fakeOperations } from '../../helpers/api/fake-operations.ts'
+import { connect, startLibp2p, until, type TestLibp2p } from '../../helpers/network/libp2p-pair.ts'
 
 type Serve = QueryHandlerInit['serve']
 const STATUS = { what: 'status', params: {} }

@@ -10,7 +10,7 @@ import { openDatabase } from '../../../node/base/storage/database.ts'
 import { surroundingsOf } from '../../../node/ops/update/method.ts'
 import type { Ended } from '../../helpers/kairos.ts'
 import { eventually, Stage } from '../../helpers/processes.ts'
-import { SoftwareTpm } from '../../helpers/swtpm.ts'
+import { SoftwareTpm } from '../../helpers/servers/swtpm.ts'
 
 describe('a sealed node key', () => {
   let stage: Stage

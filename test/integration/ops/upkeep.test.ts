@@ -2,7 +2,7 @@ import { readFile, writeFile } from 'node:fs/promises'
 import { expect } from 'chai'
 import { proofFile } from '../../../node/ops/maintenance/statement.ts'
 import { LONGEST_START_MS } from '../../helpers/processes.ts'
-import { upkeepCell } from '../../helpers/upkeep-cell.ts'
+import { upkeepCell } from '../../helpers/cell/upkeep-cell.ts'
 
 describe('the upkeep of a cell of three', function () {
   this.timeout(LONGEST_START_MS)

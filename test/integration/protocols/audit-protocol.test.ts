@@ -14,8 +14,8 @@ import { answerCodec, requestCodec } from '../../../protocols/audit/codec.ts'
 import { MAX_ANSWERS_PER_PEER, READ_BYTES_PER_MINUTE_PER_PEER } from '../../../protocols/audit/constants.ts'
 import { openStream } from '../../../protocols/shared/open-stream.ts'
 import { readFrames, writeFrame } from '../../../protocols/shared/frames.ts'
-import { collectAll, codeThrown } from '../../helpers/content-node.ts'
-import { connect, startLibp2p, until, type TestLibp2p } from '../../helpers/libp2p-pair.ts'
+import { collectAll, codeThrown } from '../../helpers/content/content-node.ts'
+import { connect, startLibp2p, until, type TestLibp2p } from '../../helpers/network/libp2p-pair.ts'
 
 const bytes = (value: number, length = 34) => new Uint8Array(length).fill(value)
 const ASKED = { pin: 'bafy', salt: bytes(1, 32), blocks: [bytes(2), bytes(3)] }

@@ -5,9 +5,9 @@ import { MAX_BFT_STREAMS, MAX_BLOCK_BYTES, MAX_FRAME_BYTES, PART_BYTES } from '.
 import { blockParts } from '../../../protocols/bft/envelopes.ts'
 import { BFT_PROTOCOL } from '../../../protocols/bft/index.ts'
 import { ignore } from '../../../protocols/shared/verdict.ts'
-import { BftPeers, blockOf, message, sendRaw, type BftNode } from '../../helpers/bft-peers.ts'
-import { heldBytes } from '../../helpers/held-bytes.ts'
-import { until } from '../../helpers/libp2p-pair.ts'
+import { BftPeers, blockOf, message, sendRaw, type BftNode } from '../../helpers/chain/bft-peers.ts'
+import { heldBytes } from '../../helpers/content/held-bytes.ts'
+import { until } from '../../helpers/network/libp2p-pair.ts'
 
 /** The first of three is the attacker, the second attacked, the third honest. */
 describe('/kairos/bft/1.0.0: validators that do not keep to it', () => {

@@ -12,9 +12,9 @@ import {
 import { blockParts } from '../../../protocols/bft/envelopes.ts'
 import { BFT_PROTOCOL } from '../../../protocols/bft/index.ts'
 import { readFrames } from '../../../protocols/shared/frames.ts'
-import { BftPeers, blockOf, message, sendRaw, type BftNode } from '../../helpers/bft-peers.ts'
-import { heldBytes } from '../../helpers/held-bytes.ts'
-import { connect, startLibp2p, until } from '../../helpers/libp2p-pair.ts'
+import { BftPeers, blockOf, message, sendRaw, type BftNode } from '../../helpers/chain/bft-peers.ts'
+import { heldBytes } from '../../helpers/content/held-bytes.ts'
+import { connect, startLibp2p, until } from '../../helpers/network/libp2p-pair.ts'
 
 const partsOf = (block: ReturnType<typeof blockOf>, height = 5): BftFrame[] =>
   blockParts(height, 0, block).map(({ frame }) => frame)

@@ -5,8 +5,8 @@ import { MAX_BLOCK_BYTES } from '../../../protocols/bft/constants.ts'
 import { BFT_PROTOCOL } from '../../../protocols/bft/index.ts'
 import { writeFrame } from '../../../protocols/shared/frames.ts'
 import { ignore, reject } from '../../../protocols/shared/verdict.ts'
-import { BftPeers, blockOf, message, sendRaw, type BftNode } from '../../helpers/bft-peers.ts'
-import { connect, until } from '../../helpers/libp2p-pair.ts'
+import { BftPeers, blockOf, message, sendRaw, type BftNode } from '../../helpers/chain/bft-peers.ts'
+import { connect, until } from '../../helpers/network/libp2p-pair.ts'
 
 describe('/kairos/bft/1.0.0', () => {
   let mesh: BftPeers

@@ -3,8 +3,8 @@ import type { Stream } from '@libp2p/interface'
 import { askPins, createPinsHandler, PINS_PROTOCOL, type PinsHandler } from '../../../protocols/pins/index.ts'
 import { pinsRequestCodec } from '../../../protocols/pins/codec.ts'
 import { writeFrame } from '../../../protocols/shared/frames.ts'
-import { codeThrown } from '../../helpers/content-node.ts'
-import { connect, startLibp2p, until, type TestLibp2p } from '../../helpers/libp2p-pair.ts'
+import { codeThrown } from '../../helpers/content/content-node.ts'
+import { connect, startLibp2p, until, type TestLibp2p } from '../../helpers/network/libp2p-pair.ts'
 
 const { signal } = new AbortController()
 const LIST = { op: 'list' as const, args: [] }

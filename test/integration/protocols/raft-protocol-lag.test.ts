@@ -1,7 +1,7 @@
 import { expect } from 'chai'
 import { isUrgent } from '../../../wasm/raft/messages.ts'
-import { until } from '../../helpers/libp2p-pair.ts'
-import { RaftMembers } from '../../helpers/raft-members.ts'
+import { until } from '../../helpers/network/libp2p-pair.ts'
+import { RaftMembers } from '../../helpers/cell/raft-members.ts'
 import { Members } from '../../unit/consensus/raft/members.ts'
 
 const COMMANDS = 160

@@ -14,8 +14,8 @@ import {
 } from '../../../protocols/raft/index.ts'
 import { readFrames, writeFrame } from '../../../protocols/shared/frames.ts'
 import { openStream } from '../../../protocols/shared/open-stream.ts'
-import { codeThrown } from '../../helpers/content-node.ts'
-import { connect, startLibp2p, until, type TestLibp2p } from '../../helpers/libp2p-pair.ts'
+import { codeThrown } from '../../helpers/content/content-node.ts'
+import { connect, startLibp2p, until, type TestLibp2p } from '../../helpers/network/libp2p-pair.ts'
 
 async function blockOf(value: unknown): Promise<Block> {
   const bytes = dagCbor.encode(value)

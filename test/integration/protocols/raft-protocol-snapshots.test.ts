@@ -1,7 +1,7 @@
 import { expect } from 'chai'
 import { createRaftTransport } from '../../../protocols/raft/index.ts'
-import { until } from '../../helpers/libp2p-pair.ts'
-import { numbered, numberOf, RaftMembers, type RaftMember } from '../../helpers/raft-members.ts'
+import { until } from '../../helpers/network/libp2p-pair.ts'
+import { numbered, numberOf, RaftMembers, type RaftMember } from '../../helpers/cell/raft-members.ts'
 
 describe('/kairos/raft/1.0.0: messages', () => {
   let members: RaftMembers

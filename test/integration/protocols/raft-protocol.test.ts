@@ -4,8 +4,8 @@ import { answerCodec, messageCodec, openingCodec, type RaftFrame } from '../../.
 import { BULK_QUEUE, MAX_BATCH_BYTES, MAX_MESSAGE_BYTES } from '../../../protocols/raft/constants.ts'
 import { RAFT_PROTOCOL } from '../../../protocols/raft/index.ts'
 import { readFrames, writeFrame } from '../../../protocols/shared/frames.ts'
-import { connect, startLibp2p, until, type TestLibp2p } from '../../helpers/libp2p-pair.ts'
-import { numbered, numberOf, RaftMembers, URGENT, type RaftMember } from '../../helpers/raft-members.ts'
+import { connect, startLibp2p, until, type TestLibp2p } from '../../helpers/network/libp2p-pair.ts'
+import { numbered, numberOf, RaftMembers, URGENT, type RaftMember } from '../../helpers/cell/raft-members.ts'
 
 /** The queue, a batch, libp2p's window and read buffer; a message that the reader collects, and one in hand. */
 const MAX_KEPT_BYTES = BULK_QUEUE.bytes + MAX_BATCH_BYTES + 1_048_576 + 2_097_152 + 2 * MAX_MESSAGE_BYTES

@@ -2,7 +2,7 @@ import { expect } from 'chai'
 import { RECOVERY_PROTOCOL } from '../../../protocols/recovery/constants.ts'
 import { RecoveryWire } from '../../../protocols/recovery/wire.ts'
 import { writeFrame } from '../../../protocols/shared/frames.ts'
-import { connect, startLibp2p, type TestLibp2p } from '../../helpers/libp2p-pair.ts'
+import { connect, startLibp2p, type TestLibp2p } from '../../helpers/network/libp2p-pair.ts'
 import { until } from '../../helpers/until.ts'
 
 describe(RECOVERY_PROTOCOL, () => {

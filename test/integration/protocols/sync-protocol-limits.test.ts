@@ -5,12 +5,12 @@ import { writeFrame } from '../../../protocols/shared/frames.ts'
 import { answerCodec, requestCodec, type SyncAnswer } from '../../../protocols/sync/codec.ts'
 import * as limits from '../../../protocols/sync/constants.ts'
 import { collect } from '../../helpers/collect.ts'
-import { codeThrown } from '../../helpers/content-node.ts'
-import { FakeChain } from '../../helpers/fake-chain.ts'
-import { heldBytes } from '../../helpers/held-bytes.ts'
-import { settled, until } from '../../helpers/libp2p-pair.ts'
-import { epochAt } from '../../helpers/scripted-peers.ts'
-import { SyncPeers } from '../../helpers/sync-peers.ts'
+import { codeThrown } from '../../helpers/content/content-node.ts'
+import { FakeChain } from '../../helpers/chain/fake-chain.ts'
+import { heldBytes } from '../../helpers/content/held-bytes.ts'
+import { settled, until } from '../../helpers/network/libp2p-pair.ts'
+import { epochAt } from '../../helpers/network/scripted-peers.ts'
+import { SyncPeers } from '../../helpers/chain/sync-peers.ts'
 
 describe('/kairos/sync/1.0.0: limits', () => {
   let peers: SyncPeers

@@ -2,11 +2,11 @@ import { expect } from 'chai'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import * as limits from '../../../protocols/sync/constants.ts'
 import { askProof } from '../../../protocols/sync/index.ts'
-import { codeThrown } from '../../helpers/content-node.ts'
-import { FakeChain } from '../../helpers/fake-chain.ts'
-import { until } from '../../helpers/libp2p-pair.ts'
-import { epochAt, ScriptedNode } from '../../helpers/scripted-peers.ts'
-import { SyncPeers } from '../../helpers/sync-peers.ts'
+import { codeThrown } from '../../helpers/content/content-node.ts'
+import { FakeChain } from '../../helpers/chain/fake-chain.ts'
+import { until } from '../../helpers/network/libp2p-pair.ts'
+import { epochAt, ScriptedNode } from '../../helpers/network/scripted-peers.ts'
+import { SyncPeers } from '../../helpers/chain/sync-peers.ts'
 
 describe('/kairos/sync/1.0.0', () => {
   let peers: SyncPeers

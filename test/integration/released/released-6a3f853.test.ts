@@ -1,7 +1,7 @@
 import { expect } from 'chai'
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
-import type { EpochRow, PinListDocument, StatusDocument } from '../../../node/operations.ts'
+import type { EpochRow, PinListDocument, StatusDocument } from '../../../node/app/start/operations.ts'
 import { eventually, Stage } from '../../helpers/processes.ts'
 import { readSurface, storeOf } from '../../helpers/releases.ts'
 

@@ -1,7 +1,7 @@
 import { expect } from 'chai'
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
-import { ask } from '../../helpers/gateway.ts'
+import { ask } from '../../helpers/content/gateway.ts'
 import { freePort } from '../../helpers/ports.ts'
 import { eventually, Stage } from '../../helpers/processes.ts'
 import { readSurface, storeOf } from '../../helpers/releases.ts'

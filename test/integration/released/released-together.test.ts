@@ -1,6 +1,12 @@
 import { writeFile } from 'node:fs/promises'
 import { expect } from 'chai'
-import type { CellDocument, EpochRow, PinListDocument, QueryRow, ValidatorsDocument } from '../../../node/operations.ts'
+import type {
+  CellDocument,
+  EpochRow,
+  PinListDocument,
+  QueryRow,
+  ValidatorsDocument,
+} from '../../../node/app/start/operations.ts'
 import { Checkout } from '../../helpers/checkout.ts'
 import { document, eventually, LONGEST_START_MS, Stage, type RunningProcess } from '../../helpers/processes.ts'
 import { isSince, RELEASES } from '../../helpers/releases.ts'

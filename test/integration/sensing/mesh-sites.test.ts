@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises'
 import { expect } from 'chai'
-import type { EpochDocument } from '../../../node/operations.ts'
-import { Operators } from '../../helpers/operators.ts'
+import type { EpochDocument } from '../../../node/app/start/operations.ts'
+import { Operators } from '../../helpers/chain/operators.ts'
 import { eventually, LONGEST_START_MS } from '../../helpers/processes.ts'
 
 const SITES = ['one', 'two', 'three']

@@ -1,8 +1,8 @@
 import { readFile, rm, writeFile } from 'node:fs/promises'
 import { expect } from 'chai'
 import { decodeExport, encodeExport } from '../../../consensus/light/file.ts'
-import type { CoherenceDocument, EpochDocument } from '../../../node/operations.ts'
-import { Operators } from '../../helpers/operators.ts'
+import type { CoherenceDocument, EpochDocument } from '../../../node/app/start/operations.ts'
+import { Operators } from '../../helpers/chain/operators.ts'
 import { eventually, LONGEST_START_MS } from '../../helpers/processes.ts'
 
 /** By default, a site that a busy machine holds up for a moment would count as silent. */

@@ -4,7 +4,7 @@ import { createServer } from 'node:net'
 import { gzipSync } from 'node:zlib'
 import { expect } from 'chai'
 import mqtt from 'mqtt'
-import { MOSQUITTO, startMosquitto } from '../../helpers/mosquitto.ts'
+import { MOSQUITTO, startMosquitto } from '../../helpers/servers/mosquitto.ts'
 import { freePort } from '../../helpers/ports.ts'
 import { eventually, LONGEST_START_MS, Stage } from '../../helpers/processes.ts'
 

@@ -2,10 +2,10 @@ import { expect } from 'chai'
 import { readFile } from 'node:fs/promises'
 import type { Route } from '../../../node/base/http/route.ts'
 import { narrowToken } from '../../../node/state/tokens/token.ts'
-import { nameOf, PUBLIC_ROUTES, sampleOf } from '../../helpers/access-samples.ts'
-import { TRANSPORTS, type Place } from '../../helpers/access-table.ts'
-import { RealCell } from '../../helpers/cell.ts'
-import { ROUTES } from '../../helpers/routes.ts'
+import { nameOf, PUBLIC_ROUTES, sampleOf } from '../../helpers/api/access-samples.ts'
+import { TRANSPORTS, type Place } from '../../helpers/api/access-table.ts'
+import { RealCell } from '../../helpers/cell/cell.ts'
+import { ROUTES } from '../../helpers/api/routes.ts'
 
 const GUARDED = ROUTES.filter(({ policy }) => policy !== 'none')
 const ACTIONS = [...new Set(GUARDED.flatMap(({ action }) => action ?? []))]
@@ -78,9 +78,9 @@ describe('every route, over every transport, with every kind of token', () => {
 
   it('has a row for every route', () => {
     const unsampled = GUARDED.filter((route) => sampleOf(route) === undefined)
-    expect(unsampled.map(nameOf), 'add these to SAMPLES in test/helpers/access-samples.ts').to.deep.equal([])
+    expect(unsampled.map(nameOf), 'add these to SAMPLES in test/helpers/api/access-samples.ts').to.deep.equal([])
     const unlisted = ROUTES.filter(({ policy, path }) => policy === 'none' && PUBLIC_ROUTES[path] === undefined)
-    expect(unlisted.map(nameOf), 'add these to PUBLIC_ROUTES in test/helpers/access-samples.ts').to.deep.equal([])
+    expect(unlisted.map(nameOf), 'add these to PUBLIC_ROUTES in test/helpers/api/access-samples.ts').to.deep.equal([])
   })
 
   for (const [name, open] of Object.entries(TRANSPORTS))

@@ -3,8 +3,15 @@ import { readdir, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect } from 'chai'
 import { certifyClient, createAuthority } from '../../../node/state/tokens/x509.ts'
-import { startEtcdCell } from '../../helpers/etcd-cell.ts'
-import { certificateIn, endpointOf, EtcdClient, linesOf, openRequest, requestJson } from '../../helpers/etcd-client.ts'
+import { startEtcdCell } from '../../helpers/keys/etcd-cell.ts'
+import {
+  certificateIn,
+  endpointOf,
+  EtcdClient,
+  linesOf,
+  openRequest,
+  requestJson,
+} from '../../helpers/keys/etcd-client.ts'
 import { freePort } from '../../helpers/ports.ts'
 import { eventually } from '../../helpers/processes.ts'
 

@@ -1,8 +1,8 @@
 import { connect } from 'node:net'
 import { expect } from 'chai'
 import { METHODS } from '../../../node/state/etcd-api/messages.ts'
-import { endpointOf, EtcdClient, linesOf, openRequest, requestJson } from '../../helpers/etcd-client.ts'
-import { Operators } from '../../helpers/operators.ts'
+import { endpointOf, EtcdClient, linesOf, openRequest, requestJson } from '../../helpers/keys/etcd-client.ts'
+import { Operators } from '../../helpers/chain/operators.ts'
 import { eventually } from '../../helpers/processes.ts'
 
 const b = (text) => Buffer.from(text)

@@ -4,7 +4,7 @@ import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { expect } from 'chai'
 import { directorySize } from '../../../node/base/storage/directory-size.ts'
 import { linesOf } from '../../../node/state/kv/transfer/file.ts'
-import { endpointOf, EtcdClient, requestJson } from '../../helpers/etcd-client.ts'
+import { endpointOf, EtcdClient, requestJson } from '../../helpers/keys/etcd-client.ts'
 import { eventually, Stage } from '../../helpers/processes.ts'
 
 const OLD = { key: Buffer.from('old/'), rangeEnd: Buffer.from('old0') }

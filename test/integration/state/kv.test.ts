@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs'
 import { readFile, writeFile } from 'node:fs/promises'
 import { expect } from 'chai'
 import { startKairos } from '../../helpers/kairos.ts'
-import { Operators } from '../../helpers/operators.ts'
+import { Operators } from '../../helpers/chain/operators.ts'
 import { eventually, isRunning } from '../../helpers/processes.ts'
 
 const SILENT = { KAIROS_SIGNAL_SOURCE: 'none' }

@@ -1,9 +1,9 @@
 import { cp, readFile, rm, writeFile } from 'node:fs/promises'
 import { expect } from 'chai'
 import { CID } from 'multiformats/cid'
-import { collectRows } from '../../helpers/api-rows.ts'
-import { carOf, directory, startSource } from '../../helpers/gateway.ts'
-import { Operators } from '../../helpers/operators.ts'
+import { collectRows } from '../../helpers/api/api-rows.ts'
+import { carOf, directory, startSource } from '../../helpers/content/gateway.ts'
+import { Operators } from '../../helpers/chain/operators.ts'
 import { eventually } from '../../helpers/processes.ts'
 
 const SILENT = { KAIROS_SIGNAL_SOURCE: 'none' }

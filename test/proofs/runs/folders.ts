@@ -7,7 +7,7 @@ import { COMMANDS, folders } from '../../../node/files/folders/home/commands.ts'
 import { HomeServer } from '../../../node/files/folders/home/server.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
-import { NEVER } from '../../helpers/pin-fixtures.ts'
+import { NEVER } from '../../helpers/content/pin-fixtures.ts'
 
 const KEYS = await Promise.all([1, 2, 3].map((seed) => generateKeyPairFromSeed('Ed25519', Buffer.alloc(32, seed))))
 const PEERS = KEYS.map((key) => peerIdOf(key.publicKey.raw))

@@ -12,10 +12,10 @@ import {
   nextGeneration,
   withWholeLog,
 } from '../../../consensus/cell-state/index.ts'
-import { commitSwap, draftOf, finishSwap } from '../../../node/mesh/cell/directory-swap.ts'
-import { addressees } from '../../../node/mesh/cell/membership-queries.ts'
-import { generationHeads, successorOf } from '../../../node/mesh/cell/succession.ts'
-import { noteSuperseded, readSuperseded } from '../../../node/mesh/cell/superseded.ts'
+import { commitSwap, draftOf, finishSwap } from '../../../node/mesh/cell/recovery/directory-swap.ts'
+import { addressees } from '../../../node/mesh/cell/members/membership-queries.ts'
+import { generationHeads, successorOf } from '../../../node/mesh/cell/members/succession.ts'
+import { noteSuperseded, readSuperseded } from '../../../node/mesh/cell/recovery/superseded.ts'
 import { bytes, commandOf, peer, Replica } from '../../unit/consensus/cell-state/cell.ts'
 
 const PEERS = ['A', 'B', 'C'].map(peer)

@@ -5,7 +5,7 @@ import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { pinOf, planRepair } from '../../../consensus/cell-state/index.ts'
 import { Reconciler } from '../../../node/files/pins/reconciler.ts'
 import { Observer } from '../../../node/files/pins/status.ts'
-import { NEVER, rawBlock } from '../../helpers/pin-fixtures.ts'
+import { NEVER, rawBlock } from '../../helpers/content/pin-fixtures.ts'
 import { bytes, Replica } from '../../unit/consensus/cell-state/cell.ts'
 
 const keys = await Promise.all([1, 2, 3].map((seed) => generateKeyPairFromSeed('Ed25519', bytes(seed, 32))))

@@ -1,7 +1,7 @@
 // The real `Validating` and `LostEntries`. The engines behind them are replaced by their rules for a vote.
 import { LostEntries } from '../../../consensus/raft/lost-entries.ts'
 import { MESSAGE } from '../../../wasm/raft/messages.ts'
-import { validatorOn } from '../../helpers/restored-validator.ts'
+import { validatorOn } from '../../helpers/chain/restored-validator.ts'
 
 /** The fields type, term, index and commit of a Raft message. */
 const messageOf = (type, index, commit) => ({

@@ -3,7 +3,7 @@ import { DOMAIN, EpochApplication, extensionCodec, hex } from '../../../consensu
 import { rosterOf } from '../../../consensus/chain/site-reports.ts'
 import { Summariser } from '../../../consensus/chain/summariser.ts'
 import { compareSiteReports, summariesIn, summarise, summaryCodec } from '../../../consensus/chain/summary.ts'
-import { siteReport } from '../../../node/mesh/chain/epoch-ports.ts'
+import { siteReport } from '../../../node/mesh/chain/epochs/epoch-ports.ts'
 import { reportIn } from '../../../protocols/phase/index.ts'
 import { sha256 } from '../../../protocols/shared/sha256.ts'
 import { CREATED, keysOf, TestMesh, TestNode } from '../../unit/consensus/chain/mesh.ts'

@@ -2,7 +2,7 @@ import { expect } from 'chai'
 import * as fc from 'fast-check'
 import { reportersAfter, type MeshState } from '../../../consensus/chain/index.ts'
 import { recompute } from '../../../consensus/chain/reports.ts'
-import { agree } from '../../../node/mesh/chain/epoch-ports.ts'
+import { agree } from '../../../node/mesh/chain/epochs/epoch-ports.ts'
 import { keysOf, TestMesh } from '../../unit/consensus/chain/mesh.ts'
 
 const SEED = 39

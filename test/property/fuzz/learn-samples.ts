@@ -1,5 +1,5 @@
 import { learnCodecs } from '../../../protocols/learn/index.ts'
-import { planOf } from '../../helpers/learning.ts'
+import { planOf } from '../../helpers/compute/learning.ts'
 
 const { plan, id } = planOf()
 const key = new Uint8Array(32).fill(7)

@@ -4,7 +4,7 @@ import { GraphQLError } from 'graphql'
 import { parseWithinLimits } from '../../../node/app/rpc/graphql/documents.ts'
 import { LineReader } from '../../../node/app/rpc/line-reader.ts'
 import { errorText, parseMessage } from '../../../node/app/rpc/rpc-messages.ts'
-import { openRpc } from '../../helpers/rpc.ts'
+import { openRpc } from '../../helpers/api/rpc.ts'
 import { startScene, TOKEN } from '../../unit/app/rpc/scene.ts'
 
 const RUNS = { seed: 40, numRuns: 1000 }

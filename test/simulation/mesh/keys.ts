@@ -18,7 +18,7 @@ import {
 } from '../../../consensus/chain/index.ts'
 import { proposalBody } from '../../../consensus/chain/signed-bytes.ts'
 import { concatBytes, equalBytes } from '../../../consensus/light/bytes.ts'
-import { agree, countedReport, createEpochPorts } from '../../../node/mesh/chain/epoch-ports.ts'
+import { agree, countedReport, createEpochPorts } from '../../../node/mesh/chain/epochs/epoch-ports.ts'
 import { decodeReport, encodeReport, envelopeCodec } from '../../../protocols/phase/codec.ts'
 import { loadBft, type Bft } from '../../../wasm/bft/load.ts'
 import { encodeMessage } from '../../../wasm/bft/messages.ts'

@@ -5,7 +5,7 @@ import type { Life } from './life.ts'
 import type { MeshNode } from './node.ts'
 import type { World } from './world.ts'
 
-/** One that was asked has answered within this, or the next is asked; as `node/mesh/chain/report-fetch.ts` has it. */
+/** One that was asked has answered within this, or the next is asked; as `node/mesh/chain/reports/report-fetch.ts` has it. */
 const PATIENCE_MS = 150
 /** A report is said when its epoch begins and again after these, ms. */
 const AGAIN_MS = [250, 700]

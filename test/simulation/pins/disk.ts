@@ -1,7 +1,7 @@
 import type { CID } from 'multiformats/cid'
 import type { LocalPin, LocalPins, PinWalkOptions } from '../../../node/files/content/pins/index.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
-import type { Rows } from '../../helpers/memory-sublevel.ts'
+import type { Rows } from '../../helpers/storage/memory-sublevel.ts'
 import type { Contents } from './contents.ts'
 
 /** What of a member outlives its process. */

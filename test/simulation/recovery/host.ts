@@ -13,7 +13,7 @@ import {
 } from '../../../consensus/cell-state/index.ts'
 import { Cell, type CreateEngine, type SnapshotMeta, type StateMachine } from '../../../consensus/raft/index.ts'
 import type { Log, LogStart, LogWrite } from '../../../consensus/raft/ports.ts'
-import { addressees, desiredMembers, leastId } from '../../../node/mesh/cell/membership-queries.ts'
+import { addressees, desiredMembers, leastId } from '../../../node/mesh/cell/members/membership-queries.ts'
 import type { Dice } from '../dice.ts'
 import type { Network } from '../network.ts'
 import type { VirtualTime } from '../time.ts'

@@ -9,8 +9,8 @@ import {
   type State,
 } from '../../../consensus/cell-state/index.ts'
 import type { CreateEngine } from '../../../consensus/raft/index.ts'
-import { standing } from '../../../node/mesh/cell/membership-queries.ts'
-import { generationHeads, successorOf } from '../../../node/mesh/cell/succession.ts'
+import { standing } from '../../../node/mesh/cell/members/membership-queries.ts'
+import { generationHeads, successorOf } from '../../../node/mesh/cell/members/succession.ts'
 import { loadRaft } from '../../../wasm/raft/load.ts'
 import { Dice } from '../dice.ts'
 import { Network } from '../network.ts'

@@ -1,7 +1,7 @@
 import { expect } from 'chai'
 import { checkCell } from '../../../node/mesh/cell/checks.ts'
 import type { CellMemberRow, CellStatusDocument } from '../../../node/mesh/cell/schemas.ts'
-import { ALPHA_1, ALPHA_2, ALPHA_3, fakeCell, fakeParts, memberRow, WELL } from '../../helpers/fake-cell.ts'
+import { ALPHA_1, ALPHA_2, ALPHA_3, fakeCell, fakeParts, memberRow, WELL } from '../../helpers/cell/fake-cell.ts'
 
 const ago = (seconds: number) => new Date(Date.now() - seconds * 1000).toISOString()
 

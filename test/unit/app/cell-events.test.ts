@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import { publishCellEvents } from '../../../node/mesh/cell/events.ts'
-import { ALPHA_1, ALPHA_2, ALPHA_3, fakeCell, fakeParts, WELL } from '../../helpers/fake-cell.ts'
+import { ALPHA_1, ALPHA_2, ALPHA_3, fakeCell, fakeParts, WELL } from '../../helpers/cell/fake-cell.ts'
 
 describe('events of the cell', () => {
   it('tell each change once: leader, who joins, gets its vote and goes, what breaks and recovers', () => {

@@ -3,7 +3,7 @@ import { cellReasons, cellSummaries, createCellOperations } from '../../../node/
 import type { CellService } from '../../../node/mesh/cell/types.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { collect } from '../../helpers/collect.ts'
-import { ALPHA_1, ALPHA_2, ALPHA_3, fakeCell, fakeParts, memberRow, WELL } from '../../helpers/fake-cell.ts'
+import { ALPHA_1, ALPHA_2, ALPHA_3, fakeCell, fakeParts, memberRow, WELL } from '../../helpers/cell/fake-cell.ts'
 
 const refusal = (promise: Promise<unknown>) =>
   promise.then(

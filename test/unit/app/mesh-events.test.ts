@@ -1,8 +1,8 @@
 import { expect } from 'chai'
 import { CID } from 'multiformats/cid'
 import { publishMeshEvents } from '../../../node/mesh/chain/events.ts'
-import { cidBytes, fakeMesh, MESH_STATE, motionOf } from '../../helpers/fake-mesh.ts'
-import { EPOCH } from '../../helpers/fake-record.ts'
+import { cidBytes, fakeMesh, MESH_STATE, motionOf } from '../../helpers/chain/fake-mesh.ts'
+import { EPOCH } from '../../helpers/chain/fake-record.ts'
 
 const idOf = (fill: number) => Buffer.alloc(32, fill).toString('hex')
 

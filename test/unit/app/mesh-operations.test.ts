@@ -2,9 +2,9 @@ import { expect } from 'chai'
 import { createMeshOperations, recordReasons } from '../../../node/mesh/chain/operations.ts'
 import type { Parts } from '../../../node/base/host/node-context.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import { ALPHA_2, fakeParts } from '../../helpers/fake-cell.ts'
-import { fakeMesh, KEY_1, KEY_2, MOTION_ROW, peerIdOf, type FakeMesh } from '../../helpers/fake-mesh.ts'
-import { CHAIN, MOTION } from '../../helpers/fake-record.ts'
+import { ALPHA_2, fakeParts } from '../../helpers/cell/fake-cell.ts'
+import { fakeMesh, KEY_1, KEY_2, MOTION_ROW, peerIdOf, type FakeMesh } from '../../helpers/chain/fake-mesh.ts'
+import { CHAIN, MOTION } from '../../helpers/chain/fake-record.ts'
 
 const refusal = (promise: Promise<unknown>) =>
   promise.then(

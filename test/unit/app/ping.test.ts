@@ -1,9 +1,9 @@
 import { expect } from 'chai'
 import type { Multiaddr } from '@multiformats/multiaddr'
-import { createOperations } from '../../../node/operations.ts'
+import { createOperations } from '../../../node/app/start/operations.ts'
 import type { Parts } from '../../../node/base/host/node-context.ts'
 import { collect } from '../../helpers/collect.ts'
-import { FAKE_PEER } from '../../helpers/fake-operations.ts'
+import { FAKE_PEER } from '../../helpers/api/fake-operations.ts'
 
 describe('ping', () => {
   const pinged: string[] = []

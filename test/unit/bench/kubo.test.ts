@@ -1,7 +1,7 @@
 import { expect } from 'chai'
-import { clusterEnv, heldIn, versionIn } from '../../bench/kubo-cluster.ts'
-import { measureInside } from '../../bench/kubo-peers.ts'
-import { urlOf } from '../../bench/kubo.ts'
+import { clusterEnv, heldIn, versionIn } from '../../bench/content/kubo-cluster.ts'
+import { measureInside } from '../../bench/content/kubo-peers.ts'
+import { urlOf } from '../../bench/content/kubo.ts'
 import { isLoopbackOnly } from '../../bench/loopback-only.ts'
 
 const place = { path: '/somewhere', secret: '00'.repeat(32), kubo: '/ip4/127.0.0.1/tcp/5001' }

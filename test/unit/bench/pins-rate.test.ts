@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import { byClients, pinRates } from '../../bench/pins-rate.ts'
+import { byClients, pinRates } from '../../bench/content/pins-rate.ts'
 
 describe('pins a second', () => {
   it('gives each item once, to so many clients at a time', async () => {

@@ -4,7 +4,7 @@ import { copyFile, mkdir, mkdtemp, readFile, rm, stat, writeFile } from 'node:fs
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { bundle } from '../../../bootstrap/bundle.js'
+import { bundle } from '../../../bootstrap/build/bundle.js'
 
 const BIN = join(import.meta.dirname, '../../../node/bin.js')
 const FRESH_BUNDLE = join(import.meta.dirname, '../../../node/fresh-bundle.js')

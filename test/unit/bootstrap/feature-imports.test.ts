@@ -1,7 +1,7 @@
 import { existsSync, globSync, readFileSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
 import { expect } from 'chai'
-import { withDirectImports } from '../../../bootstrap/direct-imports.js'
+import { withDirectImports } from '../../../bootstrap/build/direct-imports.js'
 import { root } from '../../../node/fresh-bundle.js'
 
 const STATIC_IMPORT = /(?:^|; )(?:import|export) (?!type )(?:\{[^}]*\}|\*(?: as \w+)?|\w+) from '([^']+)'/gm

@@ -1,7 +1,7 @@
 import { expect } from 'chai'
 import { pinGlyphs } from '../../../bootstrap/local-mesh/glyphs.ts'
 import type { PlacedNode } from '../../../bootstrap/local-mesh/prepare.ts'
-import { fakeOperations } from '../../helpers/fake-operations.ts'
+import { fakeOperations } from '../../helpers/api/fake-operations.ts'
 import { fakeNode } from '../../helpers/node-directory.ts'
 
 describe('glyphs of the local mesh', () => {

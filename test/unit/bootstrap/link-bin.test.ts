@@ -4,20 +4,21 @@ import { copyFile, lstat, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:f
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 
-const LINK_BIN = join(import.meta.dirname, '../../../bootstrap/link-bin.js')
+const LINK_BIN = join(import.meta.dirname, '../../../bootstrap/build/link-bin.js')
 
 describe('the command of a checkout', () => {
   let root: string
   beforeEach(async () => {
     root = await mkdtemp(join(tmpdir(), 'kairos-bin-'))
-    for (const folder of ['bootstrap', 'node', 'node_modules']) await mkdir(join(root, folder))
-    await copyFile(LINK_BIN, join(root, 'bootstrap', 'link-bin.mjs'))
+    for (const folder of ['bootstrap/build', 'node', 'node_modules'])
+      await mkdir(join(root, folder), { recursive: true })
+    await copyFile(LINK_BIN, join(root, 'bootstrap/build', 'link-bin.mjs'))
     await writeFile(join(root, 'node', 'bin.js'), 'console.log(process.argv[2])')
   })
   afterEach(() => rm(root, { recursive: true }))
 
   const prepare = (platform: string) => {
-    const script = `Object.defineProperty(process, 'platform', { value: '${platform}' }); import('./bootstrap/link-bin.mjs')`
+    const script = `Object.defineProperty(process, 'platform', { value: '${platform}' }); import('./bootstrap/build/link-bin.mjs')`
     execFileSync(process.execPath, ['-e', script], { cwd: root })
     return join(root, 'node_modules', '.bin', 'kairos')
   }

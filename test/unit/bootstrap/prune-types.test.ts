@@ -2,7 +2,7 @@ import { expect } from 'chai'
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { pruneTypes } from '../../../bootstrap/prune-types.js'
+import { pruneTypes } from '../../../bootstrap/build/prune-types.js'
 
 describe('the type declarations of the package', () => {
   let root

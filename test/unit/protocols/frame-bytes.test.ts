@@ -2,8 +2,8 @@ import { expect } from 'chai'
 import { Uint8ArrayList } from 'uint8arraylist'
 import * as varint from 'uint8-varint'
 import { FrameBytes } from '../../../protocols/shared/frame-bytes.ts'
-import { heldBytes } from '../../helpers/held-bytes.ts'
-import { codeThrown } from '../../helpers/content-node.ts'
+import { heldBytes } from '../../helpers/content/held-bytes.ts'
+import { codeThrown } from '../../helpers/content/content-node.ts'
 
 const MAX = 2_097_152
 

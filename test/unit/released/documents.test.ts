@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import { z } from 'zod'
-import { ROUTES } from '../../helpers/routes.ts'
+import { ROUTES } from '../../helpers/api/routes.ts'
 import { readDocuments, RELEASES, type Shape } from '../../helpers/releases.ts'
 
 /** The part of JSON Schema that our answers use. */

@@ -1,12 +1,12 @@
 import { expect } from 'chai'
 import { Command } from 'commander'
-import { ROUTES } from '../../helpers/routes.ts'
+import { ROUTES } from '../../helpers/api/routes.ts'
 import { createProgram } from '../../../node/base/cli/program.ts'
 import { ERRORS } from '../../../node/features.ts'
-import { KEYS } from '../../../node/configuration.ts'
-import { ENTRY_POINTS, pathsOf } from '../../helpers/export-shapes.ts'
+import { KEYS } from '../../../node/app/start/configuration.ts'
+import { ENTRY_POINTS, pathsOf } from '../../helpers/api/export-shapes.ts'
 import { RELEASES, readExports, readSurface } from '../../helpers/releases.ts'
-import { VERBS } from '../../../node/verbs.ts'
+import { VERBS } from '../../../node/app/start/verb-table.ts'
 
 /** What a program that was written against a release relies on: it may grow, and nothing of it may go. */
 for (const release of RELEASES) {

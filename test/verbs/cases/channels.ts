@@ -1,4 +1,4 @@
-import { Receiver } from '../../helpers/receiver.ts'
+import { Receiver } from '../../helpers/servers/receiver.ts'
 import type { Cases, Scene } from '../scene.ts'
 
 let receiver: Promise<Receiver> | undefined

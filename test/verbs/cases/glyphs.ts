@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { ROOT } from '../../helpers/kairos.ts'
 import { eventually } from '../../helpers/processes.ts'
-import { installFakeEspeak, installFakeRuntime, writeFakeVoice } from '../../helpers/voice.ts'
+import { installFakeEspeak, installFakeRuntime, writeFakeVoice } from '../../helpers/sensing/voice.ts'
 import type { Cases } from '../scene.ts'
 
 const file = (name) => join(ROOT, 'bootstrap/glyphs', `${name}.md`)

@@ -1,7 +1,7 @@
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { tinyLlama } from '../../helpers/model-files.ts'
-import { installFakeLlama } from '../../helpers/model-servers.ts'
+import { tinyLlama } from '../../helpers/compute/model-files.ts'
+import { installFakeLlama } from '../../helpers/compute/model-servers.ts'
 import { eventually } from '../../helpers/processes.ts'
 import type { Cases, Scene } from '../scene.ts'
 

@@ -3,7 +3,7 @@ import { CID } from 'multiformats/cid'
 import { pinOf } from '../../../../consensus/cell-state/index.ts'
 import type { CellState } from '../../../mesh/cell/index.ts'
 import type { Content } from '../../content/index.ts'
-import { EPOCH_MARK, EPOCH_PIN_NAME } from '../marks.ts'
+import { EPOCH_MARK, EPOCH_PIN_NAME } from '../marks/marks.ts'
 import type { PinsetIndex } from '../pinset-index.ts'
 import type { PinOperations } from '../types.ts'
 

@@ -17,7 +17,7 @@ import { verifyStrict } from '../../../../consensus/light/strict.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { MAX_RANGE } from '../../../../protocols/sync/index.ts'
 import type { Asking, Beginning } from '../checkpoint.ts'
-import type { Source } from '../sync-peers.ts'
+import type { Source } from '../sync/sync-peers.ts'
 
 /** A peer's newest epoch and a path to it. Its parts fit together, but nothing shows yet that they are genuine. */
 export interface Offer {

@@ -5,7 +5,7 @@ import { cidText, type Checkpoint } from '../../../../consensus/light/text.ts'
 import { openBlock } from '../../../../consensus/chain/block.ts'
 import { readHeader } from '../../../../consensus/light/wire.ts'
 import type { SyncClient } from '../../../../protocols/sync/index.ts'
-import type { EpochRecord } from '../epoch-record.ts'
+import type { EpochRecord } from '../epochs/epoch-record.ts'
 
 const ASK_MS = 3_000
 

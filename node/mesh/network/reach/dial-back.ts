@@ -9,8 +9,8 @@ import {
 } from '../../../../protocols/reach/index.ts'
 import type { Service } from '../../../base/host/service.ts'
 import { machineTime } from '../../../base/host/wall-clock.ts'
-import { hostOf, ownerOf } from '../address-range.ts'
-import { scopeOfHost, tcpPortOf } from '../address-scope.ts'
+import { hostOf, ownerOf } from '../addresses/address-range.ts'
+import { scopeOfHost, tcpPortOf } from '../addresses/address-scope.ts'
 import { MAX_TRACKED_ADDRESSES } from '../limits.ts'
 import { TokenBuckets } from '../../../../protocols/shared/token-bucket.ts'
 

@@ -1,8 +1,8 @@
 import { TimeoutError, type Connection, type Libp2p, type PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { LinkedAbort } from '../../../../protocols/shared/linked-abort.ts'
-import { isRelayed } from '../address-range.ts'
-import { relayIdOf, scopeOf, withoutPeer } from '../address-scope.ts'
+import { isRelayed } from '../addresses/address-range.ts'
+import { relayIdOf, scopeOf, withoutPeer } from '../addresses/address-scope.ts'
 import { MAX_ADDRESSES_PER_PEER } from '../limits.ts'
 import { componentsOf, type DialJob, type DialQueue } from './internals.ts'
 

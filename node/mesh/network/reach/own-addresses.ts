@@ -1,7 +1,7 @@
 import type { Libp2p } from '@libp2p/interface'
 import { multiaddr, type Multiaddr } from '@multiformats/multiaddr'
-import { isRelayed } from '../address-range.ts'
-import { scopeOf, withoutPeer } from '../address-scope.ts'
+import { isRelayed } from '../addresses/address-range.ts'
+import { scopeOf, withoutPeer } from '../addresses/address-scope.ts'
 import { MAX_ADDRESSES_PER_PEER } from '../limits.ts'
 import { componentsOf } from './internals.ts'
 

@@ -11,8 +11,8 @@ import {
   readDialBackLine,
 } from '../../../../protocols/reach/index.ts'
 import { rest } from '../../../../protocols/shared/pause.ts'
-import { AddressRanges, hostOf } from '../address-range.ts'
-import { scopeOf, scopeOfHost, tcpAddress, tcpPortOf } from '../address-scope.ts'
+import { AddressRanges, hostOf } from '../addresses/address-range.ts'
+import { scopeOf, scopeOfHost, tcpAddress, tcpPortOf } from '../addresses/address-scope.ts'
 import { dialBackHostOf, isDialBackPort } from './dial-back.ts'
 import type { OwnAddresses } from './own-addresses.ts'
 import type { Evidence } from './verdict.ts'

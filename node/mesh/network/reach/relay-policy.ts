@@ -1,6 +1,6 @@
 import type { Member } from '../../../../protocols/admission/index.ts'
 import { ROLES } from '../../../base/host/roles.ts'
-import { reservationLimit } from '../capacity.ts'
+import { reservationLimit } from '../connections/capacity.ts'
 import type { NetworkInit } from '../types.ts'
 
 /** Reservations that a full node gives to the full nodes of one other cell. */

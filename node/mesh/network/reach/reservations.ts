@@ -1,9 +1,9 @@
 import type { Connection, Libp2p, PeerId } from '@libp2p/interface'
 import { multiaddr, type Multiaddr } from '@multiformats/multiaddr'
 import { messageOf } from '../../../../protocols/shared/errors.ts'
-import { isDiallable, isRelayed } from '../address-range.ts'
-import { scopeOf, tcpPortOf, withoutPeer } from '../address-scope.ts'
-import { redialMs } from '../backoff.ts'
+import { isDiallable, isRelayed } from '../addresses/address-range.ts'
+import { scopeOf, tcpPortOf, withoutPeer } from '../addresses/address-scope.ts'
+import { redialMs } from '../connections/backoff.ts'
 import { MAX_ADDRESS_BYTES } from '../limits.ts'
 import { componentsOf } from './internals.ts'
 

@@ -3,7 +3,7 @@ import { isIPv4 } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { readUpTo, sendRequest } from '../../../base/http/outgoing.ts'
-import { scopeOfHost } from '../address-scope.ts'
+import { scopeOfHost } from '../addresses/address-scope.ts'
 
 const SSDP_GROUP = '239.255.255.250'
 const SSDP_PORT = 1900

@@ -1,4 +1,4 @@
-import type { Scope } from '../address-scope.ts'
+import type { Scope } from '../addresses/address-scope.ts'
 import type { Reachability } from '../types.ts'
 
 /** What came of asking one member to dial back. */

@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect } from 'chai'
 import { collect, type BlockStore } from '../../../../node/files/content/blocks/index.ts'
-import { keepSynced, losses, writeUntilKilled, type Acknowledged } from '../../../helpers/block-kills.ts'
-import { blockFiles, LARGE, openBlockStore, randomBlocks, SMALL, type Block } from '../../../helpers/blocks.ts'
-import { canCutPower } from '../../../helpers/cell-power.ts'
+import { keepSynced, losses, writeUntilKilled, type Acknowledged } from '../../../helpers/content/block-kills.ts'
+import { blockFiles, LARGE, openBlockStore, randomBlocks, SMALL, type Block } from '../../../helpers/content/blocks.ts'
+import { canCutPower } from '../../../helpers/cell/cell-power.ts'
 
 const KILLS = Number(process.env['BLOCK_KILLS'] ?? 1)
 const POWER_CUTS = Number(process.env['BLOCK_POWER_CUTS'] ?? 1)

@@ -6,8 +6,8 @@ import { cidOf, partsCodec } from '../../../../consensus/chain/index.ts'
 import { Gaps } from '../../../../node/mesh/chain/gaps.ts'
 import { EpochContent } from '../../../../node/files/pins/epochs/epoch-content.ts'
 import { codeOf } from '../../../../protocols/shared/errors.ts'
-import { addFiles, startContentNode } from '../../../helpers/content-node.ts'
-import { NEVER } from '../../../helpers/pin-fixtures.ts'
+import { addFiles, startContentNode } from '../../../helpers/content/content-node.ts'
+import { NEVER } from '../../../helpers/content/pin-fixtures.ts'
 import { eventually } from '../../../helpers/processes.ts'
 
 const QUOTA = 1_000_000

@@ -4,9 +4,20 @@ import { expect } from 'chai'
 import { CID } from 'multiformats/cid'
 import type { FetchOptions, FetchProblem, MemberPorts } from '../../../../node/files/content/index.ts'
 import { BLOCKS_PROTOCOL } from '../../../../protocols/blocks/index.ts'
-import { randomBlocks, startBlockServer, type BlockServer, type TestBlock } from '../../../helpers/block-peers.ts'
-import { addFiles, bytesOf, codeThrown, startContentNode, type ContentNode } from '../../../helpers/content-node.ts'
-import { connect, startLibp2p, until } from '../../../helpers/libp2p-pair.ts'
+import {
+  randomBlocks,
+  startBlockServer,
+  type BlockServer,
+  type TestBlock,
+} from '../../../helpers/content/block-peers.ts'
+import {
+  addFiles,
+  bytesOf,
+  codeThrown,
+  startContentNode,
+  type ContentNode,
+} from '../../../helpers/content/content-node.ts'
+import { connect, startLibp2p, until } from '../../../helpers/network/libp2p-pair.ts'
 
 const MIB = 2 ** 20
 const { signal } = new AbortController()

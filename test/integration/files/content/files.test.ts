@@ -6,7 +6,7 @@ import { CID } from 'multiformats/cid'
 import { sha256 } from 'multiformats/hashes/sha2'
 import { execFileSync } from 'node:child_process'
 import { chmod, lstat, mkdir, readdir, readFile, readlink, symlink, writeFile } from 'node:fs/promises'
-import { RealCell } from '../../../helpers/cell.ts'
+import { RealCell } from '../../../helpers/cell/cell.ts'
 import { ended, startKairos } from '../../../helpers/kairos.ts'
 import { eventually } from '../../../helpers/processes.ts'
 

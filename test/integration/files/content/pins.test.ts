@@ -2,9 +2,9 @@ import { randomBytes } from 'node:crypto'
 import { writeFile } from 'node:fs/promises'
 import { expect } from 'chai'
 import { CID } from 'multiformats/cid'
-import { blockFiles } from '../../../helpers/blocks.ts'
-import { addFiles, startContentNode, type ContentNode } from '../../../helpers/content-node.ts'
-import { connect, until } from '../../../helpers/libp2p-pair.ts'
+import { blockFiles } from '../../../helpers/content/blocks.ts'
+import { addFiles, startContentNode, type ContentNode } from '../../../helpers/content/content-node.ts'
+import { connect, until } from '../../../helpers/network/libp2p-pair.ts'
 
 const MIB = 2 ** 20
 const { signal } = new AbortController()

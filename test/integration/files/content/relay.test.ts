@@ -1,6 +1,6 @@
 import { expect } from 'chai'
-import { addFiles, bytesOf, startContentNode } from '../../../helpers/content-node.ts'
-import { startLibp2p, until } from '../../../helpers/libp2p-pair.ts'
+import { addFiles, bytesOf, startContentNode } from '../../../helpers/content/content-node.ts'
+import { startLibp2p, until } from '../../../helpers/network/libp2p-pair.ts'
 
 describe('content over a relayed connection', () => {
   it('comes from a holder that nobody can dial', async () => {

@@ -8,7 +8,7 @@ import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import { sha256 } from 'multiformats/hashes/sha2'
 import { MAX_BLOCK_BYTES } from '../../../../node/files/content/index.ts'
-import { openBlockStore } from '../../../helpers/blocks.ts'
+import { openBlockStore } from '../../../helpers/content/blocks.ts'
 import {
   addFiles,
   bytesOf,
@@ -17,8 +17,8 @@ import {
   startContentNode,
   stream,
   type ContentNode,
-} from '../../../helpers/content-node.ts'
-import { connect, until } from '../../../helpers/libp2p-pair.ts'
+} from '../../../helpers/content/content-node.ts'
+import { connect, until } from '../../../helpers/network/libp2p-pair.ts'
 
 const MIB = 2 ** 20
 const { signal } = new AbortController()

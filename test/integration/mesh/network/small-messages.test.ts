@@ -5,9 +5,9 @@ import type { Libp2p, Stream } from '@libp2p/interface'
 import { multiaddr } from '@multiformats/multiaddr'
 import { expect } from 'chai'
 import { createLibp2p } from 'libp2p'
-import { coalescingTcp } from '../../../../node/mesh/network/tcp.ts'
-import { patchedYamux } from '../../../../node/mesh/network/yamux.ts'
-import { until } from '../../../helpers/libp2p-pair.ts'
+import { coalescingTcp } from '../../../../node/mesh/network/transport/tcp.ts'
+import { patchedYamux } from '../../../../node/mesh/network/patches/yamux.ts'
+import { until } from '../../../helpers/network/libp2p-pair.ts'
 
 const PROTOCOL = '/test/small/1.0.0'
 const WINDOW = 262_144

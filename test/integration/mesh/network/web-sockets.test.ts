@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { expect } from 'chai'
-import type { PeerRow } from '../../../../node/operations.ts'
+import type { PeerRow } from '../../../../node/app/start/operations.ts'
 import { TRUSTED_PENDING } from '../../../../node/mesh/network/limits.ts'
 import { freePort } from '../../../helpers/ports.ts'
 import { eventually, Stage } from '../../../helpers/processes.ts'

@@ -10,8 +10,8 @@ import {
   type MeshState,
 } from '../../../../consensus/chain/index.ts'
 import { isQuorum, totalPower } from '../../../../consensus/chain/validators.ts'
-import { agree } from '../../../../node/mesh/chain/epoch-ports.ts'
-import { thinEpoch } from '../../../../node/mesh/chain/thin-epochs.ts'
+import { agree } from '../../../../node/mesh/chain/epochs/epoch-ports.ts'
+import { thinEpoch } from '../../../../node/mesh/chain/epochs/thin-epochs.ts'
 import { CREATED, noCounts, token, verifierOf, type CrowdWorld, type Peer } from './world.ts'
 
 /** Checking a block gives the same result everywhere, so only this many validators do it. */

@@ -3,7 +3,7 @@ import { cidOf, genesisState, hex, type ComplexQ30, type MeshState } from '../..
 import type { Verify } from '../../../../consensus/chain/signed-bytes.ts'
 import { asReport, openSummary, type SiteReport } from '../../../../consensus/chain/summary.ts'
 import { compareBytes } from '../../../../consensus/light/bytes.ts'
-import { siteReport } from '../../../../node/mesh/chain/epoch-ports.ts'
+import { siteReport } from '../../../../node/mesh/chain/epochs/epoch-ports.ts'
 import { decodeReport, encodeReport, envelopeCodec } from '../../../../protocols/phase/codec.ts'
 import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
 import { reportBy, withT } from '../../../unit/protocols/phase/reports.ts'

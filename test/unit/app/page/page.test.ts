@@ -2,13 +2,13 @@ import { expect } from 'chai'
 import { once } from 'node:events'
 import { request } from 'node:http'
 import { text } from 'node:stream/consumers'
-import { buildPage } from '../../../../bootstrap/page.js'
-import { CORE_ROUTES } from '../../../helpers/routes.ts'
+import { buildPage } from '../../../../bootstrap/build/page.js'
+import { CORE_ROUTES } from '../../../helpers/api/routes.ts'
 import { previewContent } from '../../../../node/app/page/service.ts'
 import { rangeOf, typeOf } from '../../../../node/base/http/preview.ts'
 import type { Api } from '../../../../node/base/http/server.ts'
-import { fakeOperations } from '../../../helpers/fake-operations.ts'
-import { ask, startApi, type Answer } from '../../../helpers/start-api.ts'
+import { fakeOperations } from '../../../helpers/api/fake-operations.ts'
+import { ask, startApi, type Answer } from '../../../helpers/api/start-api.ts'
 
 const JSON_BODY = { 'content-type': 'application/json' }
 const NO_TOKEN = { authorization: undefined }

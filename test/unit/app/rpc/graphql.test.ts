@@ -6,7 +6,7 @@ import { Documents } from '../../../../node/app/rpc/graphql/documents.ts'
 import { createSchema, fieldNameOf } from '../../../../node/app/rpc/graphql/schema.ts'
 import { methodsOf } from '../../../../node/base/http/methods.ts'
 import { eventually } from '../../../helpers/processes.ts'
-import { ROUTES } from '../../../helpers/routes.ts'
+import { ROUTES } from '../../../helpers/api/routes.ts'
 import { startScene, TOKEN } from './scene.ts'
 
 describe('the methods of the route table', () => {

@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { expect } from 'chai'
 import { eventually } from '../../../helpers/processes.ts'
-import { codeIn, openRpc } from '../../../helpers/rpc.ts'
+import { codeIn, openRpc } from '../../../helpers/api/rpc.ts'
 import { startScene, TOKEN } from './scene.ts'
 
 for (const transport of ['socket', 'url'])

@@ -1,7 +1,7 @@
 import { EventEmitter, once } from 'node:events'
 import { join } from 'node:path'
 import { z } from 'zod'
-import { configSchema } from '../../../../node/configuration.ts'
+import { configSchema } from '../../../../node/app/start/configuration.ts'
 import { EventLog } from '../../../../node/base/host/events.ts'
 import { noteChange } from '../../../../node/base/http/call-changes.ts'
 import { bearerOf } from '../../../../node/base/http/caller.ts'

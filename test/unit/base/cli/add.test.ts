@@ -8,9 +8,9 @@ import { localEntries, type FilesOptions } from '../../../../node/files/content/
 import type { Api } from '../../../../node/base/http/server.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { collect } from '../../../helpers/collect.ts'
-import { FAKE_CID, FAKE_TEXT, fakeOperations } from '../../../helpers/fake-operations.ts'
+import { FAKE_CID, FAKE_TEXT, fakeOperations } from '../../../helpers/api/fake-operations.ts'
 import { runVerb } from '../../../helpers/run-verb.ts'
-import { startApi } from '../../../helpers/start-api.ts'
+import { startApi } from '../../../helpers/api/start-api.ts'
 
 describe('kairos add', () => {
   it('tells why the node refused a file that is still being sent', async () => {

@@ -3,8 +3,8 @@ import { PassThrough } from 'node:stream'
 import { cellText, drainText, membersText, removalText, summaryText } from '../../../../node/mesh/cell/text.ts'
 import { confirm } from '../../../../node/base/cli/confirm.ts'
 import type { Io } from '../../../../node/base/cli/io.ts'
-import type { CellDocument, CellSummary } from '../../../../node/operations.ts'
-import { ALPHA_1, ALPHA_2, memberRow, WELL } from '../../../helpers/fake-cell.ts'
+import type { CellDocument, CellSummary } from '../../../../node/app/start/operations.ts'
+import { ALPHA_1, ALPHA_2, memberRow, WELL } from '../../../helpers/cell/fake-cell.ts'
 import { memoryIo } from '../../../helpers/memory-io.ts'
 
 const document: CellDocument = { ...WELL, voters: [ALPHA_1, ALPHA_2], names: { [ALPHA_1]: 'alpha-1' } }

@@ -2,7 +2,7 @@ import { expect } from 'chai'
 import { tooFewSigned } from '../../../../node/mesh/clock/collect-stamp.ts'
 import { Router } from '../../../../node/compute/models/router.ts'
 import { psText } from '../../../../node/compute/models/text.ts'
-import { answeredWith } from '../../../helpers/canned-api.ts'
+import { answeredWith } from '../../../helpers/api/canned-api.ts'
 import { bytes, peer, Replica } from '../../consensus/cell-state/cell.ts'
 
 const NO_ROUTE = { code: 'E_NO_ROUTE', message: 'nothing is here', hint: '/api/v1/openapi.json lists all routes' }

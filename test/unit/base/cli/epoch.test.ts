@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { chainText, epochsText, epochText, point } from '../../../../node/mesh/chain/text.ts'
 import { queryHeader, queryLine } from '../../../../node/ops/query/rows.ts'
-import { fakeOperations } from '../../../helpers/fake-operations.ts'
-import { CHAIN, EPOCH, EPOCH_ROW } from '../../../helpers/fake-record.ts'
+import { fakeOperations } from '../../../helpers/api/fake-operations.ts'
+import { CHAIN, EPOCH, EPOCH_ROW } from '../../../helpers/chain/fake-record.ts'
 import { documents, verbStarter } from '../../../helpers/verb-starter.ts'
 
 describe('the record in text', () => {

@@ -1,7 +1,7 @@
 import { expect } from 'chai'
 import { useOverview } from '../../../../node/base/cli/help.ts'
 import { createProgram } from '../../../../node/base/cli/program.ts'
-import { VERBS } from '../../../../node/verbs.ts'
+import { VERBS } from '../../../../node/app/start/verb-table.ts'
 import { kairosHere } from '../../../helpers/here.ts'
 
 describe('kairos help', () => {

@@ -2,7 +2,7 @@ import { expect } from 'chai'
 import { narrowTable } from '../../../../node/base/cli/narrow.ts'
 import { list, table } from '../../../../node/base/cli/text.ts'
 import { queryHeader, queryLine } from '../../../../node/ops/query/rows.ts'
-import { FAKE_CID, FAKE_PEER } from '../../../helpers/fake-operations.ts'
+import { FAKE_CID, FAKE_PEER } from '../../../helpers/api/fake-operations.ts'
 import { verbStarter } from '../../../helpers/verb-starter.ts'
 
 const OTHER = `${FAKE_PEER.slice(0, 16)}x${FAKE_PEER.slice(17)}`

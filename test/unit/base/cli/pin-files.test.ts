@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { exitCodeOf } from '../../../../node/base/host/errors.ts'
-import { FAKE_CID, fakeOperations } from '../../../helpers/fake-operations.ts'
-import { PINNED, statusDocument } from '../../../helpers/fake-pins.ts'
+import { FAKE_CID, fakeOperations } from '../../../helpers/api/fake-operations.ts'
+import { PINNED, statusDocument } from '../../../helpers/content/fake-pins.ts'
 import { documents, verbStarter } from '../../../helpers/verb-starter.ts'
 
 const json = { flags: { json: true as const } }

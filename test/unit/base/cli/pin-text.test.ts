@@ -2,9 +2,9 @@ import { expect } from 'chai'
 import { pinsText, pinText, planText, statusText, waitingText } from '../../../../node/files/pins/text.ts'
 import { createStatusLine, percent } from '../../../../node/base/cli/progress.ts'
 import { queryHeader, queryLine } from '../../../../node/ops/query/rows.ts'
-import type { PinReason } from '../../../../node/operations.ts'
-import { FAKE_CID, FAKE_PEER } from '../../../helpers/fake-operations.ts'
-import { pinDocument, PINNED, statusDocument, STUCK } from '../../../helpers/fake-pins.ts'
+import type { PinReason } from '../../../../node/app/start/operations.ts'
+import { FAKE_CID, FAKE_PEER } from '../../../helpers/api/fake-operations.ts'
+import { pinDocument, PINNED, statusDocument, STUCK } from '../../../helpers/content/fake-pins.ts'
 import { memoryIo } from '../../../helpers/memory-io.ts'
 
 const NOW = Date.parse('2026-01-01T02:00:00.000Z')

@@ -1,8 +1,8 @@
 import { expect } from 'chai'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { exitCodeOf } from '../../../../node/base/host/errors.ts'
-import { FAKE_CID, fakeOperations } from '../../../helpers/fake-operations.ts'
-import { pinDocument, statusDocument } from '../../../helpers/fake-pins.ts'
+import { FAKE_CID, fakeOperations } from '../../../helpers/api/fake-operations.ts'
+import { pinDocument, statusDocument } from '../../../helpers/content/fake-pins.ts'
 import { documents, verbStarter } from '../../../helpers/verb-starter.ts'
 
 const json = { flags: { json: true as const } }

@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import { answeredWith } from '../../../helpers/canned-api.ts'
+import { answeredWith } from '../../../helpers/api/canned-api.ts'
 
 const CASES = [
   ['signal add heat --push --level', { name: 'heat', slotS: 1, token: 'ksig_x' }, 'ksig_x\n'],

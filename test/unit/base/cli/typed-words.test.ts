@@ -1,8 +1,8 @@
 import { expect } from 'chai'
 import { createProgram } from '../../../../node/base/cli/program.ts'
 import { kairosHere } from '../../../helpers/here.ts'
-import { FAKE_CID as CID, fakeOperations } from '../../../helpers/fake-operations.ts'
-import { startApi, TOKEN } from '../../../helpers/start-api.ts'
+import { FAKE_CID as CID, fakeOperations } from '../../../helpers/api/fake-operations.ts'
+import { startApi, TOKEN } from '../../../helpers/api/start-api.ts'
 
 describe('what a person typed', () => {
   it('is what a refusal names: the flag and the verb, not the parameter of the API', async () => {

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { checkConfig } from '../../../../node/sensing/coherence/check-config.ts'
 import { createEngine } from '../../../../node/sensing/coherence/engine.ts'
 import { engineInit } from '../../../../node/sensing/coherence/settings.ts'
-import { configSchema, readConfigFile } from '../../../../node/configuration.ts'
+import { configSchema, readConfigFile } from '../../../../node/app/start/configuration.ts'
 import type { ConfigInput } from '../../../../node/base/config/schema.ts'
 import { caught } from './caught.ts'
 

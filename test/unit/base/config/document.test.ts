@@ -2,8 +2,8 @@ import { expect } from 'chai'
 import { mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { bootstrapAddresses } from '../../../../node/mesh/network/bootstrap-addresses.ts'
-import { parseConfigFile, readConfigFile } from '../../../../node/configuration.ts'
+import { bootstrapAddresses } from '../../../../node/mesh/network/addresses/bootstrap-addresses.ts'
+import { parseConfigFile, readConfigFile } from '../../../../node/app/start/configuration.ts'
 import { caught } from './caught.ts'
 
 const appendixD = join(import.meta.dirname, '../../../fixtures/config/becomingone.yaml')

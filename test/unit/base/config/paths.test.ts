@@ -1,7 +1,7 @@
 import { expect } from 'chai'
 import { isAbsolute, join, resolve } from 'node:path'
 import { applyConfiguredPaths, resolvePaths } from '../../../../node/base/config/paths.ts'
-import { configSchema } from '../../../../node/configuration.ts'
+import { configSchema } from '../../../../node/app/start/configuration.ts'
 
 describe('paths', () => {
   it('puts everything under --path, which goes before KAIROS_PATH', () => {

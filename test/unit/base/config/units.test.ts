@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import { parseDuration, parseRate, parseSize, unitOf } from '../../../../node/base/config/units.ts'
-import { KEYS, loadConfig, parseConfigFile } from '../../../../node/configuration.ts'
+import { KEYS, loadConfig, parseConfigFile } from '../../../../node/app/start/configuration.ts'
 
 describe('units', () => {
   it('are times, in seconds, and a number alone is none', () => {

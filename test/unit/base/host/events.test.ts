@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import { EventLog, firstCursor } from '../../../../node/base/host/events.ts'
-import type { NodeEvent } from '../../../../node/operations.ts'
+import type { NodeEvent } from '../../../../node/app/start/operations.ts'
 
 describe('event log', () => {
   let log: EventLog

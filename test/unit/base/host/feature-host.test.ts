@@ -4,7 +4,7 @@ import { FeatureHost } from '../../../../node/base/host/feature-host.ts'
 import { Lifecycle } from '../../../../node/base/host/lifecycle.ts'
 import { Scheduler } from '../../../../node/base/host/scheduler.ts'
 import { ACCEPT } from '../../../../protocols/shared/verdict.ts'
-import { until } from '../../../helpers/libp2p-pair.ts'
+import { until } from '../../../helpers/network/libp2p-pair.ts'
 
 describe('the host of features', () => {
   const scheduler = new Scheduler({ debug: () => undefined })

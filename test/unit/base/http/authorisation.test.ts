@@ -1,11 +1,11 @@
 import { hash } from 'node:crypto'
 import { expect } from 'chai'
-import { buildPage } from '../../../../bootstrap/page.js'
+import { buildPage } from '../../../../bootstrap/build/page.js'
 import { BYTES_TYPE, JSON_TYPE, type Route } from '../../../../node/base/http/route.ts'
-import { CORE_ROUTES as ROUTES } from '../../../helpers/routes.ts'
+import { CORE_ROUTES as ROUTES } from '../../../helpers/api/routes.ts'
 import type { Api } from '../../../../node/base/http/server.ts'
-import { FAKE_CID, FAKE_PEER, fakeOperations } from '../../../helpers/fake-operations.ts'
-import { ask, LOG, startApi, TOKEN, type Asked } from '../../../helpers/start-api.ts'
+import { FAKE_CID, FAKE_PEER, fakeOperations } from '../../../helpers/api/fake-operations.ts'
+import { ask, LOG, startApi, TOKEN, type Asked } from '../../../helpers/api/start-api.ts'
 
 const TOKENS = [
   ['no token', undefined],

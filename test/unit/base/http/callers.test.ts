@@ -5,7 +5,7 @@ import { serve } from '../../../../node/base/http/serve.ts'
 import { callEntry } from '../../../../node/sensing/journal/call-entry.ts'
 import { entryCodec, readEntry } from '../../../../node/sensing/journal/entries.ts'
 import { rowOf } from '../../../../node/sensing/journal/entry-row.ts'
-import { ask, TOKEN } from '../../../helpers/start-api.ts'
+import { ask, TOKEN } from '../../../helpers/api/start-api.ts'
 import { createHost, routes, startToolkit } from './toolkit.ts'
 
 const codeOf = (promise) => promise.then(() => 'ok').catch(({ code }) => code)

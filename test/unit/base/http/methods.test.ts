@@ -5,7 +5,7 @@ import { createProgram } from '../../../../node/base/cli/program.ts'
 import { routeVerb } from '../../../../node/base/cli/route-verb.ts'
 import { describeApi } from '../../../../node/base/http/openapi.ts'
 import { Router } from '../../../../node/base/http/router.ts'
-import { ask, TOKEN } from '../../../helpers/start-api.ts'
+import { ask, TOKEN } from '../../../helpers/api/start-api.ts'
 import { routes, startToolkit } from './toolkit.ts'
 
 const JSON_BODY = { 'content-type': 'application/json' }

@@ -1,11 +1,11 @@
 import { expect } from 'chai'
 import type { Api } from '../../../../node/base/http/server.ts'
-import type { Operations, PinExportRow } from '../../../../node/operations.ts'
+import type { Operations, PinExportRow } from '../../../../node/app/start/operations.ts'
 import { NO_PINS, NO_REPO } from '../../../../node/files/pins/unavailable.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
-import { FAKE_CID, fakeOperations } from '../../../helpers/fake-operations.ts'
-import { statusDocument } from '../../../helpers/fake-pins.ts'
-import { ask, startApi, type Answer } from '../../../helpers/start-api.ts'
+import { FAKE_CID, fakeOperations } from '../../../helpers/api/fake-operations.ts'
+import { statusDocument } from '../../../helpers/content/fake-pins.ts'
+import { ask, startApi, type Answer } from '../../../helpers/api/start-api.ts'
 
 const rows = ({ body }: Answer) =>
   body

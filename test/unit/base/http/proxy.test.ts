@@ -6,11 +6,11 @@ import { join } from 'node:path'
 import { expect } from 'chai'
 import { dataHead, endFrame, FrameReader } from '../../../../node/base/http/frames.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
-import { FAKE_CID, FAKE_TEXT, fakeOperations } from '../../../helpers/fake-operations.ts'
+import { FAKE_CID, FAKE_TEXT, fakeOperations } from '../../../helpers/api/fake-operations.ts'
 import { kairos, ROOT } from '../../../helpers/kairos.ts'
-import { startOldProxy } from '../../../helpers/old-proxy.ts'
+import { startOldProxy } from '../../../helpers/servers/old-proxy.ts'
 import { runVerb } from '../../../helpers/run-verb.ts'
-import { ask, startApi, TOKEN } from '../../../helpers/start-api.ts'
+import { ask, startApi, TOKEN } from '../../../helpers/api/start-api.ts'
 
 describe('the API behind a proxy', () => {
   const started = []

@@ -1,8 +1,8 @@
 import { expect } from 'chai'
 import type { Api } from '../../../../node/base/http/server.ts'
-import { fakeOperations } from '../../../helpers/fake-operations.ts'
-import { MOTION } from '../../../helpers/fake-record.ts'
-import { ask, startApi, type Answer } from '../../../helpers/start-api.ts'
+import { fakeOperations } from '../../../helpers/api/fake-operations.ts'
+import { MOTION } from '../../../helpers/chain/fake-record.ts'
+import { ask, startApi, type Answer } from '../../../helpers/api/start-api.ts'
 
 const PEER = '12D3KooWMTXVjEgmuQ5RFg3QYFYSWuSk5k7fttSa4RjbAeXhEqd9'
 const heights = ({ body }: Answer) =>

@@ -2,8 +2,8 @@ import { expect } from 'chai'
 import { once } from 'node:events'
 import { request, type IncomingMessage } from 'node:http'
 import type { Api } from '../../../../node/base/http/server.ts'
-import { FAKE_CID, fakeOperations } from '../../../helpers/fake-operations.ts'
-import { ask, startApi, TOKEN } from '../../../helpers/start-api.ts'
+import { FAKE_CID, fakeOperations } from '../../../helpers/api/fake-operations.ts'
+import { ask, startApi, TOKEN } from '../../../helpers/api/start-api.ts'
 
 const MIB = new Uint8Array(1_048_576)
 const FILE_MIB = 1024

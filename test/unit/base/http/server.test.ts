@@ -4,10 +4,10 @@ import { request } from 'node:http'
 import { connect } from 'node:net'
 import { MAX_TICKET_SECONDS, MAX_TICKET_USES } from '../../../../protocols/admission/index.ts'
 import { describeApi } from '../../../../node/base/http/openapi.ts'
-import { ROUTES } from '../../../helpers/routes.ts'
+import { ROUTES } from '../../../helpers/api/routes.ts'
 import { collect } from '../../../helpers/collect.ts'
-import { fakeOperations } from '../../../helpers/fake-operations.ts'
-import { ask, startApi, TOKEN } from '../../../helpers/start-api.ts'
+import { fakeOperations } from '../../../helpers/api/fake-operations.ts'
+import { ask, startApi, TOKEN } from '../../../helpers/api/start-api.ts'
 
 const refusal = (promise: Promise<unknown>) =>
   promise.then(

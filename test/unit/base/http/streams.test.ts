@@ -6,12 +6,12 @@ import { BYTES_TYPE, TAR_TYPE } from '../../../../node/base/http/route.ts'
 import type { Api } from '../../../../node/base/http/server.ts'
 import { readTar } from '../../../../node/files/content/tar/read.ts'
 import { writeTar } from '../../../../node/files/content/tar/write.ts'
-import type { NodeEvent, Operations } from '../../../../node/operations.ts'
+import type { NodeEvent, Operations } from '../../../../node/app/start/operations.ts'
 import { createLog } from '../../../../node/base/telemetry/log.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { collect } from '../../../helpers/collect.ts'
-import { FAKE_CID, FAKE_TEXT, fakeOperations } from '../../../helpers/fake-operations.ts'
-import { ask, startApi, TOKEN } from '../../../helpers/start-api.ts'
+import { FAKE_CID, FAKE_TEXT, fakeOperations } from '../../../helpers/api/fake-operations.ts'
+import { ask, startApi, TOKEN } from '../../../helpers/api/start-api.ts'
 
 const rows = (body: string) =>
   body

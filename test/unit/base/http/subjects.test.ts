@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import { subjectOf, subjectParameters } from '../../../../node/base/http/subject.ts'
-import { ROUTES } from '../../../helpers/routes.ts'
+import { ROUTES } from '../../../helpers/api/routes.ts'
 
 /** Calls whose parameters name no single thing. */
 const UNNAMED = {

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { configSchema } from '../../../../node/configuration.ts'
+import { configSchema } from '../../../../node/app/start/configuration.ts'
 import { json, ndjson } from '../../../../node/base/http/answer.ts'
 import { bearerOf } from '../../../../node/base/http/caller.ts'
 import { BYTES_TYPE, defineRoute } from '../../../../node/base/http/route.ts'
@@ -8,7 +8,7 @@ import { ApiHost } from '../../../../node/base/http/server.ts'
 import { createLog } from '../../../../node/base/telemetry/log.ts'
 import { createMetrics } from '../../../../node/base/telemetry/metrics.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
-import { TOKEN } from '../../../helpers/start-api.ts'
+import { TOKEN } from '../../../helpers/api/start-api.ts'
 
 const any = z.looseObject({})
 const key = z.string().max(16)

@@ -2,7 +2,7 @@ import { expect } from 'chai'
 import { once } from 'node:events'
 import { request } from 'node:http'
 import { text } from 'node:stream/consumers'
-import { ask, TOKEN } from '../../../helpers/start-api.ts'
+import { ask, TOKEN } from '../../../helpers/api/start-api.ts'
 import { echo, startToolkit } from './toolkit.ts'
 
 const UPGRADE = { connection: 'Upgrade', upgrade: 'echo' }

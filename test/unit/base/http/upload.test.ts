@@ -5,8 +5,8 @@ import { Readable } from 'node:stream'
 import { setImmediate } from 'node:timers/promises'
 import { readUpload } from '../../../../node/base/http/request.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
-import { FAKE_CID, fakeOperations } from '../../../helpers/fake-operations.ts'
-import { startApi, TOKEN } from '../../../helpers/start-api.ts'
+import { FAKE_CID, fakeOperations } from '../../../helpers/api/fake-operations.ts'
+import { startApi, TOKEN } from '../../../helpers/api/start-api.ts'
 
 describe('an upload that is refused in the middle', () => {
   it('gets its answer, and is cut off when it goes on and on', async () => {

@@ -2,10 +2,10 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Datastore } from 'interface-datastore'
-import { DhtDatastore } from '../../../../node/mesh/network/dht-datastore.ts'
+import { DhtDatastore } from '../../../../node/mesh/network/dht/dht-datastore.ts'
 import { openDatabase, type Database } from '../../../../node/base/storage/database.ts'
 import { LevelDatastore } from '../../../../node/base/storage/datastore.ts'
-import { datastoreSuite } from '../../../helpers/storage-suites.ts'
+import { datastoreSuite } from '../../../helpers/storage/storage-suites.ts'
 
 const wrappers: [name: string, wrap: (database: Database) => Datastore][] = [
   ['LevelDatastore', (database) => new LevelDatastore(database.sublevel('suite'))],

@@ -1,7 +1,7 @@
 import { expect } from 'chai'
 import { observeCell } from '../../../../node/mesh/cell/metrics.ts'
 import { createMetrics } from '../../../../node/base/telemetry/metrics.ts'
-import { fakeCell, WELL } from '../../../helpers/fake-cell.ts'
+import { fakeCell, WELL } from '../../../helpers/cell/fake-cell.ts'
 
 describe('metrics of the cell', () => {
   async function scraped(metrics: ReturnType<typeof createMetrics>): Promise<Record<string, number>> {

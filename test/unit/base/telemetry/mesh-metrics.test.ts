@@ -1,8 +1,8 @@
 import { expect } from 'chai'
 import { observeMesh } from '../../../../node/mesh/chain/metrics.ts'
 import { createMetrics } from '../../../../node/base/telemetry/metrics.ts'
-import { fakeMesh, MESH_STATE } from '../../../helpers/fake-mesh.ts'
-import { CHAIN } from '../../../helpers/fake-record.ts'
+import { fakeMesh, MESH_STATE } from '../../../helpers/chain/fake-mesh.ts'
+import { CHAIN } from '../../../helpers/chain/fake-record.ts'
 
 describe('metrics of the chain', () => {
   async function scraped(metrics: ReturnType<typeof createMetrics>): Promise<Record<string, number>> {

@@ -9,7 +9,7 @@ import { tokenIssue, tokenRenew, tokenStolen } from '../../../../node/state/toke
 import { keyHash, withdrawalOf } from '../../../../node/state/tokens/standing.ts'
 import { mintToken } from '../../../../node/state/tokens/token.ts'
 import { Verifier } from '../../../../node/state/tokens/verifier.ts'
-import { ALPHA_1 as HONEST, ALPHA_2 as STOLEN } from '../../../helpers/fake-cell.ts'
+import { ALPHA_1 as HONEST, ALPHA_2 as STOLEN } from '../../../helpers/cell/fake-cell.ts'
 
 const ID = '0123456789abcdef'
 const NAME = `deploy/${ID}`

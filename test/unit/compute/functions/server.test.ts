@@ -9,7 +9,7 @@ import { Fetcher } from '../../../../node/compute/agents/index.ts'
 import { programOf } from '../../../../node/compute/functions/messages.ts'
 import { FunctionServer } from '../../../../node/compute/functions/server.ts'
 import { packScript } from '../../../../node/compute/sandbox/index.ts'
-import { APPS, REQUESTS, seenOf } from '../../../helpers/function-apps.ts'
+import { APPS, REQUESTS, seenOf } from '../../../helpers/compute/function-apps.ts'
 import { until } from '../../../helpers/until.ts'
 
 const OWN = `let timers = 0

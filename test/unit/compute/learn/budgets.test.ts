@@ -2,7 +2,7 @@ import * as dagCbor from '@ipld/dag-cbor'
 import { expect } from 'chai'
 import { EMPTY } from '../../../../consensus/cell-state/tree.ts'
 import { costOf, DataSets } from '../../../../node/compute/learn/data-sets.ts'
-import { MemorySublevel } from '../../../helpers/memory-sublevel.ts'
+import { MemorySublevel } from '../../../helpers/storage/memory-sublevel.ts'
 
 describe('the budget of a data set', () => {
   it('stays frozen on a node that remembers charges which its cell has forgotten', async () => {

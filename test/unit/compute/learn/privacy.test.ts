@@ -4,7 +4,7 @@ import { addInto, conceal, isUsableKey, publicKeyOf, sigmaOf, UNIT } from '../..
 import { Noise } from '../../../../node/compute/learn/noise.ts'
 import { Slices } from '../../../../node/compute/learn/slices.ts'
 import { gradientOf } from '../../../../node/compute/learn/softmax.ts'
-import { planOf } from '../../../helpers/learning.ts'
+import { planOf } from '../../../helpers/compute/learning.ts'
 
 const secrets = [8, 16, 24].map((n) => new Uint8Array(32).fill(n))
 const keys = secrets.map(publicKeyOf)

@@ -4,8 +4,8 @@ import { readPost, writePost } from '../../../../node/compute/learn/posts.ts'
 import { Run } from '../../../../node/compute/learn/run.ts'
 import { documentOf } from '../../../../node/compute/learn/terms.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
-import { CELLS, keyOf, planOf } from '../../../helpers/learning.ts'
-import { Fuse, MemorySublevel } from '../../../helpers/memory-sublevel.ts'
+import { CELLS, keyOf, planOf } from '../../../helpers/compute/learning.ts'
+import { Fuse, MemorySublevel } from '../../../helpers/storage/memory-sublevel.ts'
 import { eventually } from '../../../helpers/processes.ts'
 
 const { plan, id } = planOf()

@@ -6,8 +6,8 @@ import { idOf, signAs } from '../../../../node/compute/tally/signatures.ts'
 import { Tallies } from '../../../../node/compute/tally/tallies.ts'
 import { digestOf, Trustee } from '../../../../node/compute/tally/trustee.ts'
 import { decryptionCodec, shareCodec } from '../../../../protocols/learn/index.ts'
-import { CELLS, keyOf } from '../../../helpers/learning.ts'
-import { MemorySublevel } from '../../../helpers/memory-sublevel.ts'
+import { CELLS, keyOf } from '../../../helpers/compute/learning.ts'
+import { MemorySublevel } from '../../../helpers/storage/memory-sublevel.ts'
 import { steadyClock } from '../../../../node/base/host/wall-clock.ts'
 
 const slices = new Slices()

@@ -6,9 +6,9 @@ import { join } from 'node:path'
 import { json } from 'node:stream/consumers'
 import { expect } from 'chai'
 import { Servers } from '../../../../node/compute/models/engines/servers.ts'
-import { installFakeLlama, listen } from '../../../helpers/model-servers.ts'
+import { installFakeLlama, listen } from '../../../helpers/compute/model-servers.ts'
 import { eventually } from '../../../helpers/processes.ts'
-import { tinyLlama } from '../../../helpers/model-files.ts'
+import { tinyLlama } from '../../../helpers/compute/model-files.ts'
 
 describe('an MLX server', () => {
   it('gets no field and no part of a message that could name a file', async () => {

@@ -4,7 +4,7 @@ import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { checkPath } from '../../../../node/compute/models/formats/paths.ts'
 import { chooseVariant } from '../../../../node/compute/models/formats/variant.ts'
 import { Importer } from '../../../../node/compute/models/importer.ts'
-import { gguf, safetensors, safetensorsHeader, tinyLlama } from '../../../helpers/model-files.ts'
+import { gguf, safetensors, safetensorsHeader, tinyLlama } from '../../../helpers/compute/model-files.ts'
 
 /** @returns the file, and the size of each block by its CID */
 async function store(path: string, bytes: Buffer, chunkBytes = 65_536) {

@@ -1,7 +1,7 @@
 import { buffer } from 'node:stream/consumers'
 import { expect } from 'chai'
 import { Hub } from '../../../../node/compute/models/hub.ts'
-import { COMMIT, listen } from '../../../helpers/model-servers.ts'
+import { COMMIT, listen } from '../../../helpers/compute/model-servers.ts'
 
 /** Downloads a file from a hub that first gives these answers. */
 async function download(refusals) {

@@ -11,7 +11,7 @@ import { startPiper } from '../../../../node/compute/models/engines/piper.ts'
 import { readVoice } from '../../../../node/compute/models/engines/voice.ts'
 import { localModel } from '../../../../node/compute/models/folder.ts'
 import { sentencesOf, spokenText } from '../../../../node/sensing/glyphs/spoken.ts'
-import { FAKE_STEP, installFakeEspeak, installFakeRuntime, writeFakeVoice } from '../../../helpers/voice.ts'
+import { FAKE_STEP, installFakeEspeak, installFakeRuntime, writeFakeVoice } from '../../../helpers/sensing/voice.ts'
 
 const signal = new AbortController().signal
 const failure = (work: Promise<unknown>) =>

@@ -3,7 +3,7 @@ import { createServer } from 'node:http'
 import { expect } from 'chai'
 import { Hub } from '../../../../node/compute/models/hub.ts'
 import { readCall } from '../../../../node/compute/models/peers.ts'
-import { COMMIT } from '../../../helpers/model-servers.ts'
+import { COMMIT } from '../../../helpers/compute/model-servers.ts'
 
 describe('a call for a model', () => {
   it('names a CID only if it comes from a full node', () => {

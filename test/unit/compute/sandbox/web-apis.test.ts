@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path'
 import { expect } from 'chai'
 import { Engine } from '../../../../node/compute/agents/engine.ts'
 import { encodeScript, packScript, Sandbox } from '../../../../node/compute/sandbox/index.ts'
-import { writeTree } from '../../../helpers/gateway.ts'
+import { writeTree } from '../../../helpers/content/gateway.ts'
 
 const LIKE_NODE = {
   headers: `const h = new Headers([['B', '1'], ['a', ' 2 '], ['b', '3'], ['set-cookie', 'x'], ['set-cookie', 'y']])

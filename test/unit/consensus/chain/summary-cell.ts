@@ -4,7 +4,7 @@ import { Summariser } from '../../../../consensus/chain/summariser.ts'
 import { cellMessageCodec, type CellMessage } from '../../../../consensus/chain/summary-messages.ts'
 import { isCertified, openSummary, type SignedSummary } from '../../../../consensus/chain/summary.ts'
 import { reportersAfter } from '../../../../consensus/chain/reports.ts'
-import { siteReport } from '../../../../node/mesh/chain/epoch-ports.ts'
+import { siteReport } from '../../../../node/mesh/chain/epochs/epoch-ports.ts'
 import { isReport, readReport } from '../../../../protocols/phase/index.ts'
 import { CREATED, keysOf, TestMesh, TestNode } from './mesh.ts'
 

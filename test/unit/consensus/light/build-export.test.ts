@@ -4,7 +4,7 @@ import { decodeExport } from '../../../../consensus/light/file.ts'
 import { verifyExport } from '../../../../consensus/light/verify-export.ts'
 import { codeOf } from '../../../../protocols/shared/errors.ts'
 import { verifyBytes } from '../../../../protocols/shared/signature.ts'
-import { CREATED, LightChain } from '../../../helpers/light-chain.ts'
+import { CREATED, LightChain } from '../../../helpers/chain/light-chain.ts'
 
 const now = CREATED + 3_600_000
 

@@ -7,7 +7,7 @@ import { cidOf } from '../../../../consensus/chain/cid.ts'
 import { verify, verifyBytes } from '../../../../protocols/shared/signature.ts'
 import type { CommitCertificate } from '../../../../wasm/bft/types.ts'
 import { assertRefused } from '../../../helpers/refused.ts'
-import { certify, setOf, testKey } from '../../../helpers/light-chain.ts'
+import { certify, setOf, testKey } from '../../../helpers/chain/light-chain.ts'
 
 const mesh = cidOf(Uint8Array.of(1))
 const value = cidOf(Uint8Array.of(2))

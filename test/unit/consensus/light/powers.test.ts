@@ -6,7 +6,7 @@ import { readGenesis } from '../../../../consensus/light/genesis.ts'
 import { foundingSet, powersOf } from '../../../../consensus/light/powers.ts'
 import { genesisCodec } from '../../../../protocols/admission/codec.ts'
 import { createGenesis } from '../../../../protocols/admission/genesis.ts'
-import { peerIdOf, testKey } from '../../../helpers/light-chain.ts'
+import { peerIdOf, testKey } from '../../../helpers/chain/light-chain.ts'
 
 /** Up to 64 operators of up to 9 founders, some of them not full; weights such that none has a third. */
 const genesis = fc

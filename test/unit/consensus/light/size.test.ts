@@ -1,5 +1,5 @@
 import { assert } from 'chai'
-import { bundleLight, type Bundle } from '../../../helpers/light-bundle.ts'
+import { bundleLight, type Bundle } from '../../../helpers/chain/light-bundle.ts'
 
 describe('the light verifier as a page loads it', () => {
   let bundle: Bundle

@@ -1,7 +1,7 @@
 import { assert } from 'chai'
 import { genesisState } from '../../../../consensus/chain/genesis-state.ts'
 import { STATE_EVERY, type StoredEpoch } from '../../../../node/mesh/chain/chain.ts'
-import { stateBefore } from '../../../../node/mesh/chain/epoch-reader.ts'
+import { stateBefore } from '../../../../node/mesh/chain/epochs/epoch-reader.ts'
 import { genesisOf, TestRecord } from './record.ts'
 
 describe('the state before an exported epoch', () => {

@@ -8,7 +8,7 @@ import { verifyExport, type ExportTrust } from '../../../../consensus/light/veri
 import { DEFAULT_TRUSTING_MS, MAX_CLOCK_AHEAD_MS } from '../../../../consensus/light/skip.ts'
 import { encodeCertificate } from '../../../../consensus/light/wire.ts'
 import { verifyBytes } from '../../../../protocols/shared/signature.ts'
-import { CREATED, EPOCH_MS, LightChain, certify, lightGenesis, setOf } from '../../../helpers/light-chain.ts'
+import { CREATED, EPOCH_MS, LightChain, certify, lightGenesis, setOf } from '../../../helpers/chain/light-chain.ts'
 import { assertRefused } from '../../../helpers/refused.ts'
 
 const FOUNDERS = [0, 1, 2, 3]

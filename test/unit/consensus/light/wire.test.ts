@@ -13,7 +13,7 @@ import { encodeCertificate, encodeSet, readCertificate, readHeader, readSet } fr
 import { genesisCodec } from '../../../../protocols/admission/codec.ts'
 import { meshIdOf, strictKeyFrom } from '../../../../protocols/admission/index.ts'
 import { assertRefused } from '../../../helpers/refused.ts'
-import { CREATED, LightChain, lightGenesis, setOf, testKey } from '../../../helpers/light-chain.ts'
+import { CREATED, LightChain, lightGenesis, setOf, testKey } from '../../../helpers/chain/light-chain.ts'
 
 describe('what the light verifier reads is what the record writes', () => {
   const chain = new LightChain(() => [0, 1, 2, 3], 2)

@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import type { Cell } from '../../../../consensus/raft/index.ts'
-import { until } from '../../../helpers/libp2p-pair.ts'
+import { until } from '../../../helpers/network/libp2p-pair.ts'
 import { MemoryLog, Members } from './members.ts'
 
 /** A log whose disk hangs when it is told to. */

@@ -3,7 +3,7 @@ import { emptyHash, isConsistent, isIncluded, leafHash, TreeTail } from '../../.
 import { foldHashes } from '../../../../consensus/tlog/hashes.ts'
 import { mulberry32 } from '../../../../node/sensing/coherence/ingest/random.ts'
 import { SEED } from '../../../helpers/seeds.ts'
-import { hexOf, MemoryLog } from '../../../helpers/memory-log.ts'
+import { hexOf, MemoryLog } from '../../../helpers/cell/memory-log.ts'
 
 /** The leaves and roots that implementations of Certificate Transparency share. */
 const LEAVES = ['', '00', '10', '2021', '3031', '40414243', '5051525354555657', '606162636465666768696a6b6c6d6e6f']

@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import { CID } from 'multiformats/cid'
-import { cancelMessage } from '../../../../node/files/content/cancels.ts'
+import { cancelMessage } from '../../../../node/files/content/fetch/cancels.ts'
 
 describe('cancelMessage', () => {
   it('is a bitswap 1.2.0 wantlist of cancels, written out here by hand', () => {

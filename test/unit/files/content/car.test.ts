@@ -13,7 +13,7 @@ import {
   startContentNode,
   stream,
   type ContentNode,
-} from '../../../helpers/content-node.ts'
+} from '../../../helpers/content/content-node.ts'
 
 const { signal } = new AbortController()
 

@@ -2,7 +2,7 @@ import { expect } from 'chai'
 import { randomBytes } from 'node:crypto'
 import { Chunker } from '../../../../node/files/content/chunker.ts'
 import { USUAL_LAYOUT } from '../../../../node/files/content/layout.ts'
-import { collectAll, startContentNode } from '../../../helpers/content-node.ts'
+import { collectAll, startContentNode } from '../../../helpers/content/content-node.ts'
 
 async function* inPieces(bytes: Uint8Array, size: number): AsyncGenerator<Uint8Array> {
   for (let at = 0; at < bytes.byteLength; at += size) yield bytes.subarray(at, at + size)

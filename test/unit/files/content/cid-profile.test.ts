@@ -2,8 +2,8 @@ import * as dagPb from '@ipld/dag-pb'
 import { expect } from 'chai'
 import { CID } from 'multiformats/cid'
 import { addEntries } from '../../../../node/files/content/add.ts'
-import type { AddEntry } from '../../../../node/operations.ts'
-import { collectAll, stream } from '../../../helpers/content-node.ts'
+import type { AddEntry } from '../../../../node/app/start/operations.ts'
+import { collectAll, stream } from '../../../helpers/content/content-node.ts'
 import { chacha20, fileOf, rootOf, store } from '../../../helpers/profile-files.ts'
 
 const MIB = 2 ** 20

@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
-import { SharedTasks } from '../../../../node/files/content/shared-tasks.ts'
+import { SharedTasks } from '../../../../node/files/content/fetch/shared-tasks.ts'
 import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
 
 const { signal } = new AbortController()

@@ -7,7 +7,7 @@ import {
   MIN_READ_AHEAD_BLOCKS,
 } from '../../../../node/files/content/constants.ts'
 import { traverse, type Visitor } from '../../../../node/files/content/dag.ts'
-import { collectAll } from '../../../helpers/content-node.ts'
+import { collectAll } from '../../../helpers/content/content-node.ts'
 
 const { signal } = new AbortController()
 

@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { expect } from 'chai'
-import { Fetcher } from '../../../../node/files/content/fetcher.ts'
-import { block } from '../../../helpers/gateway.ts'
+import { Fetcher } from '../../../../node/files/content/fetch/fetcher.ts'
+import { block } from '../../../helpers/content/gateway.ts'
 
 describe('a search for a block', () => {
   it('ends when the node stores the block by itself', async () => {

@@ -1,6 +1,6 @@
 import type { PeerId } from '@libp2p/interface'
 import { expect } from 'chai'
-import { Holders, type Holder } from '../../../../node/files/content/holders.ts'
+import { Holders, type Holder } from '../../../../node/files/content/fetch/holders.ts'
 
 /** @returns the order in which one block is asked of holders, each given as its round trip and its unanswered wants */
 function order(peers: Record<string, [roundTripMs: number, pending: number]>): string[] {

@@ -1,7 +1,7 @@
 import { expect } from 'chai'
 import { CID } from 'multiformats/cid'
-import { InFlight } from '../../../../node/files/content/in-flight.ts'
-import { collectAll } from '../../../helpers/content-node.ts'
+import { InFlight } from '../../../../node/files/content/fetch/in-flight.ts'
+import { collectAll } from '../../../helpers/content/content-node.ts'
 
 const cid = CID.parse('bafkreifzjut3te7nhyekklss27nh3k72ysco7y32koao5eei66wof36n5e')
 const MIB = 2 ** 20

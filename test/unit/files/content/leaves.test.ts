@@ -5,7 +5,7 @@ import * as raw from 'multiformats/codecs/raw'
 import { sha256 } from 'multiformats/hashes/sha2'
 import { USUAL_LAYOUT } from '../../../../node/files/content/layout.ts'
 import { importLeaves } from '../../../../node/files/content/leaves.ts'
-import { collectAll } from '../../../helpers/content-node.ts'
+import { collectAll } from '../../../helpers/content/content-node.ts'
 
 async function* slowly(blocks: Uint8Array[], end?: Promise<void>): AsyncGenerator<Uint8Array> {
   yield* blocks

@@ -5,7 +5,7 @@ import { UnixFS } from 'ipfs-unixfs'
 import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import { decodeNode } from '../../../../node/files/content/unixfs-node.ts'
-import { codeThrown } from '../../../helpers/content-node.ts'
+import { codeThrown } from '../../../helpers/content/content-node.ts'
 
 const LEAF = CID.parse('bafkreifzjut3te2nhyekklss27nh3k72ysco7y32koao5eei66wof36n5e')
 const NODE = CID.createV1(dagPb.code, LEAF.multihash)

@@ -8,7 +8,7 @@ import { readTar } from '../../../../node/files/content/tar/read.ts'
 import { listFiles, sendFiles, settle } from '../../../../node/files/folders/device/browse.ts'
 import { startSync } from '../../../../node/files/folders/sync/loop.ts'
 import { markFolder } from '../../../../node/files/folders/sync/marker.ts'
-import { MemoryVersions } from '../../../helpers/folder-devices.ts'
+import { MemoryVersions } from '../../../helpers/content/folder-devices.ts'
 
 const COPY = 'a/note.conflict-laptop-1a2b3c4d.txt'
 

@@ -21,7 +21,7 @@ import { SharedBlocks } from '../../../../node/files/folders/home/shared-blocks.
 import { Upkeep } from '../../../../node/files/folders/home/upkeep.ts'
 import { serveGuest } from '../../../../node/files/pins/serve-guests.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
-import { NEVER } from '../../../helpers/pin-fixtures.ts'
+import { NEVER } from '../../../helpers/content/pin-fixtures.ts'
 import { steadyClock } from '../../../../node/base/host/wall-clock.ts'
 
 const TABLE = createCommandTable<any>([...CORE_COMMANDS, ...COMMANDS])

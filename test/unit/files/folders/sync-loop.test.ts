@@ -7,7 +7,7 @@ import { extract } from '../../../../node/files/folders/sync/extract.ts'
 import { startSync } from '../../../../node/files/folders/sync/loop.ts'
 import { markFolder } from '../../../../node/files/folders/sync/marker.ts'
 import { StaleContent, type FolderSync } from '../../../../node/files/folders/sync/ports.ts'
-import { MemoryVersions } from '../../../helpers/folder-devices.ts'
+import { MemoryVersions } from '../../../helpers/content/folder-devices.ts'
 import { until } from '../../../helpers/until.ts'
 
 describe('the sync loop on a real disk', function () {

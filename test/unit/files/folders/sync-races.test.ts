@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { Device, MemoryVersions } from '../../../helpers/folder-devices.ts'
+import { Device, MemoryVersions } from '../../../helpers/content/folder-devices.ts'
 import { until } from '../../../helpers/until.ts'
 
 describe('a person who changes files in the middle of a sync', () => {

@@ -1,8 +1,8 @@
 import { expect } from 'chai'
 import { parseIgnores } from '../../../../node/files/folders/sync/ignore.ts'
 import { conflictPath } from '../../../../node/files/folders/sync/names.ts'
-import { Device, MemoryVersions } from '../../../helpers/folder-devices.ts'
-import { diskError } from '../../../helpers/memory-disk.ts'
+import { Device, MemoryVersions } from '../../../helpers/content/folder-devices.ts'
+import { diskError } from '../../../helpers/storage/memory-disk.ts'
 
 const many = (count: number, text: string, directory = 'd') =>
   Object.fromEntries(Array.from({ length: count }, (_, at) => [`${directory}/${at}`, `${text} ${at}`]))

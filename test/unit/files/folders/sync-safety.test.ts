@@ -1,8 +1,8 @@
 import { expect } from 'chai'
 import { plan } from '../../../../node/files/folders/sync/plan.ts'
 import { Rereader } from '../../../../node/files/folders/sync/rereader.ts'
-import { Device, MemoryVersions } from '../../../helpers/folder-devices.ts'
-import { diskError } from '../../../helpers/memory-disk.ts'
+import { Device, MemoryVersions } from '../../../helpers/content/folder-devices.ts'
+import { diskError } from '../../../helpers/storage/memory-disk.ts'
 
 const DAY_MS = 86_400_000
 const { signal } = new AbortController()

@@ -2,7 +2,7 @@ import { PassThrough } from 'node:stream'
 import { expect } from 'chai'
 import { DagFetch } from '../../../../node/files/external-ipfs/dag-fetch.ts'
 import { Sources } from '../../../../node/files/external-ipfs/sources.ts'
-import { block, carOf, directory, startSource } from '../../../helpers/gateway.ts'
+import { block, carOf, directory, startSource } from '../../../helpers/content/gateway.ts'
 
 describe('a fetch from outside', () => {
   let source, root, one, two, stored

@@ -14,7 +14,7 @@ import { PublicIndex } from '../../../../node/files/gateway/public-index.ts'
 import { matchRedirect, parseRedirects } from '../../../../node/files/gateway/redirects.ts'
 import { RecentNodes } from '../../../../node/files/gateway/recent-nodes.ts'
 import { GatewayServer } from '../../../../node/files/gateway/server.ts'
-import { ask, block, directory } from '../../../helpers/gateway.ts'
+import { ask, block, directory } from '../../../helpers/content/gateway.ts'
 import { freePort } from '../../../helpers/ports.ts'
 import { eventually } from '../../../helpers/processes.ts'
 

@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import { MAX_BYTES, MAX_VERSIONS, agreedNames, type Version } from '../../../../node/files/names/commands.ts'
-import { NameState } from '../../../helpers/fake-names.ts'
+import { NameState } from '../../../helpers/content/fake-names.ts'
 import { peer } from '../../consensus/cell-state/cell.ts'
 
 const [ONE, TWO] = [peer('one'), peer('two')]

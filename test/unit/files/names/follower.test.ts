@@ -6,8 +6,8 @@ import { Follower } from '../../../../node/files/names/follower.ts'
 import type { PinStatusDocument } from '../../../../node/files/pins/schemas.ts'
 import type { Log } from '../../../../node/base/telemetry/log.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
-import { NameState } from '../../../helpers/fake-names.ts'
-import { NEVER, rawBlock } from '../../../helpers/pin-fixtures.ts'
+import { NameState } from '../../../helpers/content/fake-names.ts'
+import { NEVER, rawBlock } from '../../../helpers/content/pin-fixtures.ts'
 import { peer } from '../../consensus/cell-state/cell.ts'
 
 const ONE = peer('one')

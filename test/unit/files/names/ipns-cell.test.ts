@@ -16,8 +16,8 @@ import { agreedNames } from '../../../../node/files/names/commands.ts'
 import { parsePath } from '../../../../protocols/shared/content-path.ts'
 import type { Log } from '../../../../node/base/telemetry/log.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
-import { NameState } from '../../../helpers/fake-names.ts'
-import { NEVER, rawBlock } from '../../../helpers/pin-fixtures.ts'
+import { NameState } from '../../../helpers/content/fake-names.ts'
+import { NEVER, rawBlock } from '../../../helpers/content/pin-fixtures.ts'
 import { secrets } from '../../../../node/mesh/cell/agreed.ts'
 
 const [V1, V2] = ['1', '2'].map((text) => rawBlock(text).cid.toString()) as [string, string]

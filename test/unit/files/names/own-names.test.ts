@@ -1,8 +1,8 @@
 import { expect } from 'chai'
 import type { CellState } from '../../../../node/mesh/cell/types.ts'
 import { OwnNames } from '../../../../node/files/names/own-names.ts'
-import { NameState } from '../../../helpers/fake-names.ts'
-import { rawBlock } from '../../../helpers/pin-fixtures.ts'
+import { NameState } from '../../../helpers/content/fake-names.ts'
+import { rawBlock } from '../../../helpers/content/pin-fixtures.ts'
 import { peer } from '../../consensus/cell-state/cell.ts'
 
 describe('names of a cell', () => {

@@ -6,7 +6,7 @@ import { partsCodec } from '../../../../consensus/chain/index.ts'
 import { EpochContent, type EpochContentInit } from '../../../../node/files/pins/epochs/epoch-content.ts'
 import { blocksOf, rootOf, segmentOf } from '../../../../node/files/pins/epochs/epoch-segments.ts'
 import { Gaps } from '../../../../node/mesh/chain/gaps.ts'
-import { until } from '../../../helpers/libp2p-pair.ts'
+import { until } from '../../../helpers/network/libp2p-pair.ts'
 import { bytes, valueOf } from '../../mesh/chain/mesh-directory.ts'
 
 const part = (text: string) => bytes(text)

@@ -1,12 +1,12 @@
 import { expect } from 'chai'
 import { MAX_REQUEST_BYTES } from '../../../../protocols/query/constants.ts'
 import { frameCodec, requestCodec } from '../../../../protocols/query/codec.ts'
-import type { PinningAddOptions } from '../../../../node/operations.ts'
-import { pinningContent } from '../../../../node/files/pins/add-pinned.ts'
+import type { PinningAddOptions } from '../../../../node/app/start/operations.ts'
+import { pinningContent } from '../../../../node/files/pins/add/add-pinned.ts'
 import { answerPins } from '../../../../node/files/pins/answers.ts'
 import { collect } from '../../../helpers/collect.ts'
-import { FAKE_CID, fakeOperations } from '../../../helpers/fake-operations.ts'
-import { fakePins, statusDocument } from '../../../helpers/fake-pins.ts'
+import { FAKE_CID, fakeOperations } from '../../../helpers/api/fake-operations.ts'
+import { fakePins, statusDocument } from '../../../helpers/content/fake-pins.ts'
 
 const { signal } = new AbortController()
 const codeOf = (work: Promise<unknown>) =>

@@ -1,8 +1,8 @@
 import { expect } from 'chai'
-import { readPinLines } from '../../../../node/files/pins/import-lines.ts'
+import { readPinLines } from '../../../../node/files/pins/import/import-lines.ts'
 import type { PinImportLine } from '../../../../node/files/pins/types.ts'
-import { FAKE_CID as CID } from '../../../helpers/fake-operations.ts'
-import { pinDocument } from '../../../helpers/fake-pins.ts'
+import { FAKE_CID as CID } from '../../../helpers/api/fake-operations.ts'
+import { pinDocument } from '../../../helpers/content/fake-pins.ts'
 
 async function read(text: string | Uint8Array, chunkBytes = 7) {
   const bytes = Buffer.from(text as string)

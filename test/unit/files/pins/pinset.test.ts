@@ -1,7 +1,7 @@
 import { expect } from 'chai'
 import type { PinCell } from '../../../../node/files/pins/ports.ts'
 import { AgreedPins } from '../../../../node/files/pins/pinset.ts'
-import type { PinImportLine } from '../../../../node/operations.ts'
+import type { PinImportLine } from '../../../../node/app/start/operations.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { collect } from '../../../helpers/collect.ts'
 import { unhandledIn } from '../../../helpers/unhandled.ts'

@@ -1,9 +1,9 @@
 import { expect } from 'chai'
 import { GuestPins } from '../../../../node/files/pins/remote-pins.ts'
 import { serveGuest } from '../../../../node/files/pins/serve-guests.ts'
-import { codeThrown } from '../../../helpers/content-node.ts'
-import { FAKE_CID } from '../../../helpers/fake-operations.ts'
-import { fakePins } from '../../../helpers/fake-pins.ts'
+import { codeThrown } from '../../../helpers/content/content-node.ts'
+import { FAKE_CID } from '../../../helpers/api/fake-operations.ts'
+import { fakePins } from '../../../helpers/content/fake-pins.ts'
 
 const { signal } = new AbortController()
 const page = { limit: 10 }

@@ -3,7 +3,7 @@ import { pinCount, type AgreedPin } from '../../../../consensus/cell-state/index
 import type { Observer } from '../../../../node/files/pins/status.ts'
 import { PinsetIndex } from '../../../../node/files/pins/pinset-index.ts'
 import { Repairer } from '../../../../node/files/pins/repairer.ts'
-import { MemorySublevel } from '../../../helpers/memory-sublevel.ts'
+import { MemorySublevel } from '../../../helpers/storage/memory-sublevel.ts'
 import { peer, type Body } from '../../consensus/cell-state/cell.ts'
 import { cellOf, cidOf, holders, pin } from '../../consensus/cell-state/pins.ts'
 

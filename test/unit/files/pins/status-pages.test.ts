@@ -1,7 +1,7 @@
 import { expect } from 'chai'
 import { pinOf, type AgreedPin } from '../../../../consensus/cell-state/index.ts'
 import { StatusPages } from '../../../../node/files/pins/status.ts'
-import type { PinFilter, PinPage, PinStatus } from '../../../../node/operations.ts'
+import type { PinFilter, PinPage, PinStatus } from '../../../../node/app/start/operations.ts'
 import { peer } from '../../consensus/cell-state/cell.ts'
 import { cellOf, cidOf, pin } from '../../consensus/cell-state/pins.ts'
 

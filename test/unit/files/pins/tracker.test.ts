@@ -1,7 +1,7 @@
 import { expect } from 'chai'
 import { CID } from 'multiformats/cid'
 import { sha256 } from 'multiformats/hashes/sha2'
-import { FetchError, type FetchProblem } from '../../../../node/files/content/fetch-problem.ts'
+import { FetchError, type FetchProblem } from '../../../../node/files/content/fetch/fetch-problem.ts'
 import type { LocalPin, PinWalkOptions } from '../../../../node/files/content/pins/index.ts'
 import { Tracker, type Wanted } from '../../../../node/files/pins/tracker/index.ts'
 import type { TrackerLimits } from '../../../../node/files/pins/tracker/types.ts'

@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import { untilPinned } from '../../../../node/files/pins/wait.ts'
-import type { PinCopy, PinStatusDocument, PinWait } from '../../../../node/operations.ts'
+import type { PinCopy, PinStatusDocument, PinWait } from '../../../../node/app/start/operations.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { collect } from '../../../helpers/collect.ts'
 

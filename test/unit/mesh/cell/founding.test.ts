@@ -4,10 +4,10 @@ import { initialState, type Tree } from '../../../../consensus/cell-state/index.
 import type { Request } from '../../../../node/mesh/cell/commands.ts'
 import { LeaderTasks } from '../../../../node/mesh/cell/leader-tasks.ts'
 import { isFirstOfGenesis, isFirstOfRecord, isFounder } from '../../../../node/mesh/cell/founding.ts'
-import { desiredMembers, leastId, rosterOf } from '../../../../node/mesh/cell/membership-queries.ts'
-import { RaftIdentity } from '../../../../node/mesh/cell/raft-id.ts'
-import { StateView } from '../../../../node/mesh/cell/state-view.ts'
-import { KEY_1, KEY_2, peerIdOf } from '../../../helpers/fake-mesh.ts'
+import { desiredMembers, leastId, rosterOf } from '../../../../node/mesh/cell/members/membership-queries.ts'
+import { RaftIdentity } from '../../../../node/mesh/cell/members/raft-id.ts'
+import { StateView } from '../../../../node/mesh/cell/state/state-view.ts'
+import { KEY_1, KEY_2, peerIdOf } from '../../../helpers/chain/fake-mesh.ts'
 import { bytes, peer, Replica } from '../../consensus/cell-state/cell.ts'
 
 type Place = Parameters<typeof isFirstOfGenesis>[0]

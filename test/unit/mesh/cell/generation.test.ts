@@ -13,12 +13,12 @@ import {
   revocationOf,
   withWholeLog,
 } from '../../../../consensus/cell-state/index.ts'
-import { finishSwap } from '../../../../node/mesh/cell/directory-swap.ts'
-import { standing } from '../../../../node/mesh/cell/membership-queries.ts'
-import { startGeneration } from '../../../../node/mesh/cell/start-generation.ts'
-import { openSurvived, type StoppedCell } from '../../../../node/mesh/cell/stopped-cell.ts'
-import { generationHeads, successorOf } from '../../../../node/mesh/cell/succession.ts'
-import { noteSuperseded } from '../../../../node/mesh/cell/superseded.ts'
+import { finishSwap } from '../../../../node/mesh/cell/recovery/directory-swap.ts'
+import { standing } from '../../../../node/mesh/cell/members/membership-queries.ts'
+import { startGeneration } from '../../../../node/mesh/cell/recovery/start-generation.ts'
+import { openSurvived, type StoppedCell } from '../../../../node/mesh/cell/recovery/stopped-cell.ts'
+import { generationHeads, successorOf } from '../../../../node/mesh/cell/members/succession.ts'
+import { noteSuperseded } from '../../../../node/mesh/cell/recovery/superseded.ts'
 import { bytes, commandOf, peer, type Body } from '../../consensus/cell-state/cell.ts'
 
 const [A, B, C] = [peer('A'), peer('B'), peer('C')]

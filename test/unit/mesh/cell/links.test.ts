@@ -5,8 +5,8 @@ import { betterLeader, faultTolerance } from '../../../../node/mesh/cell/links/l
 import { LinkSurvey } from '../../../../node/mesh/cell/links/survey.ts'
 import { askLinks, serveLinks } from '../../../../protocols/links/index.ts'
 import { createQueryHandler } from '../../../../protocols/query/index.ts'
-import { memberRow } from '../../../helpers/fake-cell.ts'
-import { connect, startLibp2p, type TestLibp2p } from '../../../helpers/libp2p-pair.ts'
+import { memberRow } from '../../../helpers/cell/fake-cell.ts'
+import { connect, startLibp2p, type TestLibp2p } from '../../../helpers/network/libp2p-pair.ts'
 
 /** Members are letters. `ab` is a link, and `abc` one between a and b that c relays. Only the `asked` ones report. */
 function mapOf(asked: string, links: string, mayBeStale = false) {

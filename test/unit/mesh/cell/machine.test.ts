@@ -17,10 +17,10 @@ import {
   type Command,
 } from '../../../../consensus/cell-state/index.ts'
 import { openDatabase } from '../../../../node/base/storage/database.ts'
-import { noteDivergence } from '../../../../node/mesh/cell/divergence.ts'
-import { CellMachine } from '../../../../node/mesh/cell/machine.ts'
+import { noteDivergence } from '../../../../node/mesh/cell/state/divergence.ts'
+import { CellMachine } from '../../../../node/mesh/cell/state/machine.ts'
 import { openCellStores, type CellStores } from '../../../../node/mesh/cell/open.ts'
-import { rootOf } from '../../../../node/mesh/cell/membership-queries.ts'
+import { rootOf } from '../../../../node/mesh/cell/members/membership-queries.ts'
 import type { CodedError } from '../../../../protocols/shared/errors.ts'
 
 const PEER = '12D3KooWCfN1S8qqD4Mt99xvAGRRAsriBmGP8wBpRG5fiZWgSfTR'

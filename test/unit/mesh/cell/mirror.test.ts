@@ -2,7 +2,7 @@ import { mock } from 'node:test'
 import { setImmediate as turn, setTimeout as delay } from 'node:timers/promises'
 import { expect } from 'chai'
 import { fromSorted, initialState, type Tree } from '../../../../consensus/cell-state/index.ts'
-import { WriteBehind } from '../../../../node/mesh/cell/write-behind.ts'
+import { WriteBehind } from '../../../../node/mesh/cell/log/write-behind.ts'
 
 const stateAt = (index: number) => ({ ...initialState(), applied: { index, term: 1, time: 0 } })
 

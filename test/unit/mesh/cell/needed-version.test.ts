@@ -4,7 +4,7 @@ import { limitRaise, neededVersion, type Tree } from '../../../../consensus/cell
 import { writeBox } from '../../../../node/compute/agents/parts.ts'
 import { data } from '../../../../node/compute/agents/records.ts'
 import { CellAdmin } from '../../../../node/mesh/cell/admin.ts'
-import { KvCell } from '../../../helpers/kv-cell.ts'
+import { KvCell } from '../../../helpers/keys/kv-cell.ts'
 import { Replica } from '../../consensus/cell-state/cell.ts'
 
 const FOUNDER = '12D3KooWCfN1S8qqD4Mt99xvAGRRAsriBmGP8wBpRG5fiZWgSfTR'

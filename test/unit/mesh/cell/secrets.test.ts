@@ -11,7 +11,7 @@ import type { CellState } from '../../../../node/mesh/cell/types.ts'
 import { restoredState } from '../../../../node/ops/backup/state.ts'
 import { Certificates } from '../../../../node/state/tokens/certificates.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
-import { NameState } from '../../../helpers/fake-names.ts'
+import { NameState } from '../../../helpers/content/fake-names.ts'
 
 const PASSWORD = Buffer.from('correct horse')
 

@@ -20,7 +20,7 @@ import { encodeNode } from '../../../../consensus/cell-state/tree-block.ts'
 import { cidOf } from '../../../../consensus/cell-state/tree-node.ts'
 import { withoutAnnex } from '../../../../consensus/cell-state/tree.ts'
 import { openDatabase } from '../../../../node/base/storage/database.ts'
-import type { StateStore } from '../../../../node/mesh/cell/state-store.ts'
+import type { StateStore } from '../../../../node/mesh/cell/state/state-store.ts'
 import { refused } from '../../base/storage/refused.ts'
 import { CellDirectory, snapshotAt, transfer } from './cell-stores.ts'
 

@@ -1,9 +1,9 @@
 import { expect } from 'chai'
 import { requestOf } from '../../../../consensus/cell-state/index.ts'
 import { nextChanges } from '../../../../consensus/raft/reconcile.ts'
-import { COMMANDS } from '../../../../node/commands.ts'
+import { COMMANDS } from '../../../../node/app/start/agreed-commands.ts'
 import { Commands } from '../../../../node/mesh/cell/commands.ts'
-import { voterLimitOf, voterLimitSet } from '../../../../node/mesh/cell/voter-limit.ts'
+import { voterLimitOf, voterLimitSet } from '../../../../node/mesh/cell/members/voter-limit.ts'
 import { cellOf } from '../../consensus/cell-state/pins.ts'
 
 function changes(voters: number[], learners: number[], { removed = [], behind = [] }: Record<string, number[]> = {}) {

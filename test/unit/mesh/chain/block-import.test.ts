@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import { certificateCodec, isWhole, plain, type MeshState } from '../../../../consensus/chain/index.ts'
-import { EpochIntake, type IntakeInit } from '../../../../node/mesh/chain/block-import.ts'
+import { EpochIntake, type IntakeInit } from '../../../../node/mesh/chain/epochs/block-import.ts'
 import { verifyAside } from '../../../../protocols/shared/signature.ts'
 import type { SyncEpoch } from '../../../../protocols/sync/index.ts'
 import { TestRecord } from '../../consensus/light/record.ts'

@@ -2,7 +2,7 @@ import { expect } from 'chai'
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import { decide } from '../../../../node/sensing/coherence/global/decision.ts'
 import { weightedSum } from '../../../../node/sensing/coherence/global/weighted-sum.ts'
-import { agree, countedReport, createEpochPorts } from '../../../../node/mesh/chain/epoch-ports.ts'
+import { agree, countedReport, createEpochPorts } from '../../../../node/mesh/chain/epochs/epoch-ports.ts'
 import { isReport, readReport, signReport, type PhaseReport } from '../../../../protocols/phase/index.ts'
 import { MESH, reportBy } from '../../protocols/phase/reports.ts'
 

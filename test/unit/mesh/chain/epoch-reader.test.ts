@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import { EpochReader, type EpochReaderInit } from '../../../../node/mesh/chain/epoch-reader.ts'
+import { EpochReader, type EpochReaderInit } from '../../../../node/mesh/chain/epochs/epoch-reader.ts'
 import { verifyExport } from '../../../../consensus/light/index.ts'
 import { verifyBytes } from '../../../../protocols/shared/signature.ts'
 import { genesisOf, TestRecord } from '../../consensus/light/record.ts'

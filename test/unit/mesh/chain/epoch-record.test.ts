@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect } from 'chai'
 import { cidText } from '../../../../consensus/light/text.ts'
-import { EpochRecord } from '../../../../node/mesh/chain/epoch-record.ts'
+import { EpochRecord } from '../../../../node/mesh/chain/epochs/epoch-record.ts'
 import { createLog } from '../../../../node/base/telemetry/log.ts'
 import { TestMesh } from '../../consensus/chain/mesh.ts'
 

@@ -1,7 +1,7 @@
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import { expect } from 'chai'
 import { Motions, type MotionsInit } from '../../../../node/mesh/chain/governance.ts'
-import { MESH_STATE, motionOf, peerIdOf } from '../../../helpers/fake-mesh.ts'
+import { MESH_STATE, motionOf, peerIdOf } from '../../../helpers/chain/fake-mesh.ts'
 
 describe('motions', () => {
   const listed = (height: number) => {

@@ -1,6 +1,6 @@
 import { expect } from 'chai'
-import { hearOthers, patienceOf } from '../../../../node/mesh/chain/hear-others.ts'
-import type { FollowProgress } from '../../../../node/mesh/chain/sync-peers.ts'
+import { hearOthers, patienceOf } from '../../../../node/mesh/chain/reports/hear-others.ts'
+import type { FollowProgress } from '../../../../node/mesh/chain/sync/sync-peers.ts'
 
 const MINUTE = 60_000
 const alone = { height: 5, validators: 1, knowsPeers: false, genesisAgeMs: 60 * MINUTE }

@@ -13,7 +13,7 @@ import { isRemembered, remember } from '../../../../node/mesh/chain/proofs/made-
 import { withPeriod } from '../../../../node/mesh/chain/proofs/period.ts'
 import { codeOf } from '../../../../protocols/shared/errors.ts'
 import { verifyBytes as verify } from '../../../../protocols/shared/signature.ts'
-import { CREATED, LightChain } from '../../../helpers/light-chain.ts'
+import { CREATED, LightChain } from '../../../helpers/chain/light-chain.ts'
 
 const DAY_MS = 86_400_000
 const day = (days: number): number => CREATED + days * DAY_MS

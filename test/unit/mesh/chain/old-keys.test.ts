@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import { certificateCodec, type MeshState } from '../../../../consensus/chain/index.ts'
-import { EpochIntake } from '../../../../node/mesh/chain/block-import.ts'
+import { EpochIntake } from '../../../../node/mesh/chain/epochs/block-import.ts'
 import { verifyAside } from '../../../../protocols/shared/signature.ts'
 import type { SyncEpoch } from '../../../../protocols/sync/index.ts'
 import { keysOf, TestMesh, type TestNode } from '../../consensus/chain/mesh.ts'

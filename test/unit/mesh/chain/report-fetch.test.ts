@@ -3,8 +3,8 @@ import { generateKeyPair } from '@libp2p/crypto/keys'
 import type { PeerId } from '@libp2p/interface'
 import type { Named } from '../../../../consensus/chain/reports.ts'
 import { peerOf } from '../../../../protocols/shared/peer-of-key.ts'
-import { ReportFetch } from '../../../../node/mesh/chain/report-fetch.ts'
-import { until } from '../../../helpers/libp2p-pair.ts'
+import { ReportFetch } from '../../../../node/mesh/chain/reports/report-fetch.ts'
+import { until } from '../../../helpers/network/libp2p-pair.ts'
 import { bytes } from './mesh-directory.ts'
 
 describe('reports that a block must carry', () => {

@@ -1,11 +1,11 @@
 import { expect } from 'chai'
 import { summaryWith } from '../../../../consensus/chain/inclusion.ts'
 import { compareSiteReports, summariesIn } from '../../../../consensus/chain/summary.ts'
-import { siteReport } from '../../../../node/mesh/chain/epoch-ports.ts'
-import { ReportProofs } from '../../../../node/mesh/chain/report-proofs.ts'
+import { siteReport } from '../../../../node/mesh/chain/epochs/epoch-ports.ts'
+import { ReportProofs } from '../../../../node/mesh/chain/reports/report-proofs.ts'
 import { reportIn } from '../../../../protocols/phase/index.ts'
-import { connect, startLibp2p } from '../../../helpers/libp2p-pair.ts'
-import { MemorySublevel } from '../../../helpers/memory-sublevel.ts'
+import { connect, startLibp2p } from '../../../helpers/network/libp2p-pair.ts'
+import { MemorySublevel } from '../../../helpers/storage/memory-sublevel.ts'
 import { TestMesh, TestNode } from '../../consensus/chain/mesh.ts'
 
 describe('the reports that a cell of forty sites keeps', () => {

@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import { validatorOn } from '../../../helpers/restored-validator.ts'
+import { validatorOn } from '../../../helpers/chain/restored-validator.ts'
 
 describe('a validator that was restored from an older copy', () => {
   for (const signed of [[true], [true, true], [true, true, true], [true, false], [true, false, false, false]])

@@ -1,9 +1,9 @@
 import { expect } from 'chai'
 import { defaultLogger } from '@libp2p/logger'
-import { FollowPeers, FOLLOW_OPTIONS, HEADS_AT_ONCE } from '../../../../node/mesh/chain/sync-peers.ts'
+import { FollowPeers, FOLLOW_OPTIONS, HEADS_AT_ONCE } from '../../../../node/mesh/chain/sync/sync-peers.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { Verdict } from '../../../../protocols/shared/verdict.ts'
-import { ScriptedPeers, type ScriptedPeer } from '../../../helpers/scripted-peers.ts'
+import { ScriptedPeers, type ScriptedPeer } from '../../../helpers/network/scripted-peers.ts'
 
 const { signal } = new AbortController()
 

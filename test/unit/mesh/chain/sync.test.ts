@@ -1,8 +1,8 @@
 import { expect } from 'chai'
 import type { PeerId } from '@libp2p/interface'
-import { MAX_WAITING_BYTES } from '../../../../node/mesh/chain/range-sync.ts'
-import { until } from '../../../helpers/libp2p-pair.ts'
-import { ScriptedNode, ScriptedPeers, type ScriptedPeer } from '../../../helpers/scripted-peers.ts'
+import { MAX_WAITING_BYTES } from '../../../../node/mesh/chain/sync/range-sync.ts'
+import { until } from '../../../helpers/network/libp2p-pair.ts'
+import { ScriptedNode, ScriptedPeers, type ScriptedPeer } from '../../../helpers/network/scripted-peers.ts'
 
 describe('a node that follows the record', () => {
   let peers: ScriptedPeers

@@ -1,7 +1,7 @@
 import { expect } from 'chai'
 import { certificateCodec, checkFinal, partsCodec } from '../../../../consensus/chain/index.ts'
 import { LIST } from '../../../../consensus/chain/block-codec.ts'
-import { thinEpoch, WholeEpochs } from '../../../../node/mesh/chain/thin-epochs.ts'
+import { thinEpoch, WholeEpochs } from '../../../../node/mesh/chain/epochs/thin-epochs.ts'
 import { TestMesh, TestNode } from '../../consensus/chain/mesh.ts'
 
 describe('a thin epoch', () => {

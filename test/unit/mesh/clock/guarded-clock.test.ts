@@ -2,7 +2,7 @@ import { expect } from 'chai'
 import { Confirmations } from '../../../../node/mesh/clock/confirmations.ts'
 import { GuardedClock } from '../../../../node/mesh/clock/guarded-clock.ts'
 import { sequenceOf } from '../../../../node/mesh/clock/sequence.ts'
-import { ReplayWindow } from '../../../../node/mesh/network/replay-window.ts'
+import { ReplayWindow } from '../../../../node/mesh/network/gossip/replay-window.ts'
 
 const DAY = 86_400_000
 const START = Date.UTC(2027, 0, 1)

@@ -6,13 +6,13 @@ import { yamux } from '@libp2p/yamux'
 import { expect } from 'chai'
 import { createLibp2p } from 'libp2p'
 import { CONNECTION_WINDOW_BUDGET_BYTES, MAX_STREAM_WINDOW_BYTES } from '../../../../node/mesh/network/limits.ts'
-import { nodeMuxer } from '../../../../node/mesh/network/muxer.ts'
-import { MIN_SEND_WINDOW_BYTES } from '../../../../node/mesh/network/send-window.ts'
-import { Pacer, type PacerInit } from '../../../../node/mesh/network/yamux-pacer.ts'
-import { wantedWindow, WindowBudget } from '../../../../node/mesh/network/yamux-window.ts'
+import { nodeMuxer } from '../../../../node/mesh/network/transport/muxer.ts'
+import { MIN_SEND_WINDOW_BYTES } from '../../../../node/mesh/network/transport/send-window.ts'
+import { Pacer, type PacerInit } from '../../../../node/mesh/network/patches/yamux-pacer.ts'
+import { wantedWindow, WindowBudget } from '../../../../node/mesh/network/patches/yamux-window.ts'
 import { BLOCKS_PROTOCOL } from '../../../../protocols/blocks/index.ts'
 import { readFrames, writeFrame } from '../../../../protocols/shared/frames.ts'
-import { until } from '../../../helpers/libp2p-pair.ts'
+import { until } from '../../../helpers/network/libp2p-pair.ts'
 
 const MIB = 1_048_576
 

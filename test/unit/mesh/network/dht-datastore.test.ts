@@ -4,7 +4,7 @@ import { MemoryDatastore } from 'datastore-core'
 import { Key } from 'interface-datastore'
 import { fromString } from 'uint8arrays/from-string'
 import { toString } from 'uint8arrays/to-string'
-import { DhtDatastore, sender, type DhtNamespace } from '../../../../node/mesh/network/dht-datastore.ts'
+import { DhtDatastore, sender, type DhtNamespace } from '../../../../node/mesh/network/dht/dht-datastore.ts'
 import {
   MAX_PROVIDER_RECORDS,
   MAX_PROVIDER_RECORDS_PER_PEER,

@@ -1,8 +1,13 @@
 import type { GossipSubComponents } from '@libp2p/gossipsub'
 import { expect } from 'chai'
-import { AddressRanges } from '../../../../node/mesh/network/address-range.ts'
-import { FewPeers, offerToSites, preferredBy, type FewPeersInit } from '../../../../node/mesh/network/few-peers.ts'
-import { gossipService } from '../../../../node/mesh/network/gossip.ts'
+import { AddressRanges } from '../../../../node/mesh/network/addresses/address-range.ts'
+import {
+  FewPeers,
+  offerToSites,
+  preferredBy,
+  type FewPeersInit,
+} from '../../../../node/mesh/network/peers/few-peers.ts'
+import { gossipService } from '../../../../node/mesh/network/gossip/gossip.ts'
 
 const CELL = { members: ['m1', 'm2', 'm3', 'm4', 'm5'], validators: ['m1', 'm2', 'm3', 'm4', 'm5'] }
 const [FIRST, SECOND, THIRD] = preferredBy('site', CELL) as [string, string, string]

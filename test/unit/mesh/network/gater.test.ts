@@ -3,9 +3,9 @@ import { generateKeyPair } from '@libp2p/crypto/keys'
 import type { Connection, ConnectionGater, MultiaddrConnection, PeerId } from '@libp2p/interface'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { multiaddr } from '@multiformats/multiaddr'
-import { AddressRanges } from '../../../../node/mesh/network/address-range.ts'
-import { createGater, type GaterInit } from '../../../../node/mesh/network/gater.ts'
-import { PeerScores } from '../../../../node/mesh/network/peer-score.ts'
+import { AddressRanges } from '../../../../node/mesh/network/addresses/address-range.ts'
+import { createGater, type GaterInit } from '../../../../node/mesh/network/connections/gater.ts'
+import { PeerScores } from '../../../../node/mesh/network/peers/peer-score.ts'
 import * as limits from '../../../../node/mesh/network/limits.ts'
 
 /** A socket that has just arrived: enough of one for the gater. */

@@ -1,7 +1,7 @@
 import { expect } from 'chai'
 import * as fc from 'fast-check'
-import { AuthorBudget } from '../../../../node/mesh/network/author-budget.ts'
-import { ReplayWindow } from '../../../../node/mesh/network/replay-window.ts'
+import { AuthorBudget } from '../../../../node/mesh/network/gossip/author-budget.ts'
+import { ReplayWindow } from '../../../../node/mesh/network/gossip/replay-window.ts'
 
 describe('author budget', () => {
   const budgetOf = () => new AuthorBudget({ ratePerSecond: 1, burst: 4 })

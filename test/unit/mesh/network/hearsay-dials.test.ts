@@ -5,7 +5,7 @@ import type { Libp2p, PeerId } from '@libp2p/interface'
 import { defaultLogger } from '@libp2p/logger'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { expect } from 'chai'
-import { Reconnect } from '../../../../node/mesh/network/reconnect.ts'
+import { Reconnect } from '../../../../node/mesh/network/connections/reconnect.ts'
 
 const newPeers = (length: number): Promise<PeerId[]> =>
   Promise.all(Array.from({ length }, async () => peerIdFromPrivateKey(await generateKeyPair('Ed25519'))))

@@ -1,12 +1,12 @@
 import { peerIdFromString } from '@libp2p/peer-id'
 import { multiaddr } from '@multiformats/multiaddr'
 import { expect } from 'chai'
-import { isDiallable } from '../../../../node/mesh/network/address-range.ts'
+import { isDiallable } from '../../../../node/mesh/network/addresses/address-range.ts'
 import { HolePunch, punchTargets } from '../../../../node/mesh/network/reach/hole-punch.ts'
 import { Upgrades } from '../../../../node/mesh/network/reach/upgrades.ts'
-import { Reconnect } from '../../../../node/mesh/network/reconnect.ts'
-import { FAKE_PEER } from '../../../helpers/fake-operations.ts'
-import { until } from '../../../helpers/libp2p-pair.ts'
+import { Reconnect } from '../../../../node/mesh/network/connections/reconnect.ts'
+import { FAKE_PEER } from '../../../helpers/api/fake-operations.ts'
+import { until } from '../../../helpers/network/libp2p-pair.ts'
 
 const [DNS4, IP6ZONE, P2P] = [[54], [42], [0xa5, 3]]
 

@@ -1,7 +1,7 @@
 import { generateKeyPair, publicKeyFromRaw } from '@libp2p/crypto/keys'
 import { expect } from 'chai'
 import { Uint8ArrayList } from 'uint8arraylist'
-import { cacheKeys, cachePublicKeys } from '../../../../node/mesh/network/key-cache.ts'
+import { cacheKeys, cachePublicKeys } from '../../../../node/mesh/network/patches/key-cache.ts'
 
 describe('keys that are imported once', () => {
   it('sign as libp2p does, and verify that signature alone', async () => {

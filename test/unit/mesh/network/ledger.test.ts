@@ -1,6 +1,6 @@
 import { expect } from 'chai'
-import { loadBans, saveBans } from '../../../../node/mesh/network/ban-store.ts'
-import { PeerScores } from '../../../../node/mesh/network/peer-score.ts'
+import { loadBans, saveBans } from '../../../../node/mesh/network/peers/ban-store.ts'
+import { PeerScores } from '../../../../node/mesh/network/peers/peer-score.ts'
 import { BAN_MS, MAX_BAN_MS, MAX_LEDGER_ENTRIES, SCORE_HALF_LIFE_MS } from '../../../../node/mesh/network/limits.ts'
 import { MemoryStore } from '../../../integration/mesh/network/mesh.ts'
 

@@ -8,8 +8,8 @@ import {
   isDiallable,
   LOOPBACK_RANGES,
   ownerOf,
-} from '../../../../node/mesh/network/address-range.ts'
-import { redialMs } from '../../../../node/mesh/network/backoff.ts'
+} from '../../../../node/mesh/network/addresses/address-range.ts'
+import { redialMs } from '../../../../node/mesh/network/connections/backoff.ts'
 import { TokenBuckets } from '../../../../protocols/shared/token-bucket.ts'
 
 describe('token buckets', () => {

@@ -3,10 +3,10 @@ import { once } from 'node:events'
 import type { Connection } from '@libp2p/interface'
 import { defaultLogger } from '@libp2p/logger'
 import { expect } from 'chai'
-import { HostChanges } from '../../../../node/mesh/network/host-changes.ts'
-import { isOutlived, judgeLink, type LinkHealth } from '../../../../node/mesh/network/link-health.ts'
-import { isAnswering, Liveness } from '../../../../node/mesh/network/liveness.ts'
-import { connect, startLibp2p, until, type TestLibp2p } from '../../../helpers/libp2p-pair.ts'
+import { HostChanges } from '../../../../node/mesh/network/connections/host-changes.ts'
+import { isOutlived, judgeLink, type LinkHealth } from '../../../../node/mesh/network/connections/link-health.ts'
+import { isAnswering, Liveness } from '../../../../node/mesh/network/connections/liveness.ts'
+import { connect, startLibp2p, until, type TestLibp2p } from '../../../helpers/network/libp2p-pair.ts'
 
 const socketOf = (connection: Connection) => (connection as unknown as { maConn: { socket: Socket } }).maConn.socket
 

@@ -2,7 +2,7 @@ import { defaultLogger } from '@libp2p/logger'
 import { expect } from 'chai'
 import { EventEmitter } from 'node:events'
 import { mock } from 'node:test'
-import { DhtDiscovery } from '../../../../node/mesh/network/dht-discovery.ts'
+import { DhtDiscovery } from '../../../../node/mesh/network/dht/dht-discovery.ts'
 
 const PAUSE_MS = 500
 const MINUTE_MS = 60_000

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { defaultCrypto } from '@chainsafe/libp2p-noise/crypto'
 import { expect } from 'chai'
-import { noiseCrypto } from '../../../../node/mesh/network/noise-crypto.ts'
+import { noiseCrypto } from '../../../../node/mesh/network/transport/noise-crypto.ts'
 
 const SIZES = [0, 1, 799, 800, 1200, 65_519]
 

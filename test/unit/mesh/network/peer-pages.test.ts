@@ -4,7 +4,7 @@ import {
   pageOfPeers,
   peerSumsText,
   requireKnownCell,
-} from '../../../../node/mesh/network/peer-pages.ts'
+} from '../../../../node/mesh/network/peers/peer-pages.ts'
 
 const crowd = (): any[] =>
   Array.from({ length: 10_000 }, (_, at) => ({

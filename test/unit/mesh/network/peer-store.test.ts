@@ -3,7 +3,7 @@ import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { multiaddr } from '@multiformats/multiaddr'
 import { expect } from 'chai'
 import { createLibp2p } from 'libp2p'
-import { AddressRanges } from '../../../../node/mesh/network/address-range.ts'
+import { AddressRanges } from '../../../../node/mesh/network/addresses/address-range.ts'
 import { libp2pOptions } from '../../../../node/mesh/network/libp2p-options.ts'
 
 const DAY_MS = 86_400_000

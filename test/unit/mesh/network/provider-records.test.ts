@@ -7,8 +7,8 @@ import * as raw from 'multiformats/codecs/raw'
 import { sha512 } from 'multiformats/hashes/sha2'
 import { cidOf } from '../../../../consensus/chain/cid.ts'
 import { MAX_PROVIDER_RECORDS_PER_PEER as KEPT } from '../../../../node/mesh/network/limits.ts'
-import { ProviderRecords, type ProviderRecordsInit } from '../../../../node/mesh/network/provider-records.ts'
-import { TOLD_MS, ToldRoots } from '../../../../node/mesh/network/told-roots.ts'
+import { ProviderRecords, type ProviderRecordsInit } from '../../../../node/mesh/network/dht/provider-records.ts'
+import { TOLD_MS, ToldRoots } from '../../../../node/mesh/network/dht/told-roots.ts'
 import { FrameBytes } from '../../../../protocols/shared/frame-bytes.ts'
 
 const REST_MS = 250

@@ -1,7 +1,7 @@
 import { expect } from 'chai'
 import { createLibp2p } from 'libp2p'
 import { mock } from 'node:test'
-import { dhtService, withFewerPings } from '../../../../node/mesh/network/dht.ts'
+import { dhtService, withFewerPings } from '../../../../node/mesh/network/dht/dht.ts'
 import { baseServices } from '../../../../node/mesh/network/libp2p-options.ts'
 
 describe('a node that starts', () => {

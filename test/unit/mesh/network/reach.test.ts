@@ -1,13 +1,13 @@
 import { multiaddr } from '@multiformats/multiaddr'
 import { expect } from 'chai'
-import { scopeOf } from '../../../../node/mesh/network/address-scope.ts'
+import { scopeOf } from '../../../../node/mesh/network/addresses/address-scope.ts'
 import { DialBack } from '../../../../node/mesh/network/reach/dial-back.ts'
 import { OwnAddresses } from '../../../../node/mesh/network/reach/own-addresses.ts'
 import { hasPlaceFor, MAX_RESERVATIONS_PER_GUEST_CELL } from '../../../../node/mesh/network/reach/relay-policy.ts'
 import { serviceIn, urlOnHost } from '../../../../node/mesh/network/reach/upnp.ts'
 import { reachabilityOf } from '../../../../node/mesh/network/reach/verdict.ts'
 import { dialBackLine, readDialBackLine } from '../../../../protocols/reach/index.ts'
-import { FAKE_PEER } from '../../../helpers/fake-operations.ts'
+import { FAKE_PEER } from '../../../helpers/api/fake-operations.ts'
 
 const CIRCUIT = `/ip4/192.0.2.9/tcp/18789/p2p/${FAKE_PEER}/p2p-circuit`
 

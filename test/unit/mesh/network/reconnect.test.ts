@@ -3,7 +3,7 @@ import type { Connection, Libp2p, PeerId } from '@libp2p/interface'
 import { defaultLogger } from '@libp2p/logger'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { expect } from 'chai'
-import { Reconnect } from '../../../../node/mesh/network/reconnect.ts'
+import { Reconnect } from '../../../../node/mesh/network/connections/reconnect.ts'
 import { eventually } from '../../../helpers/processes.ts'
 
 const somebody = async (): Promise<PeerId> => peerIdFromPrivateKey(await generateKeyPair('Ed25519'))

@@ -2,7 +2,7 @@ import { setImmediate } from 'node:timers/promises'
 import { expect } from 'chai'
 import { multiaddr } from '@multiformats/multiaddr'
 import { freePort, holdPort } from '../../../helpers/ports.ts'
-import { startLibp2p } from '../../../helpers/libp2p-pair.ts'
+import { startLibp2p } from '../../../helpers/network/libp2p-pair.ts'
 
 describe('TCP listeners', () => {
   it('give their port back when they are closed while they begin to listen', async () => {

@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import { TwinWatch } from '../../../../node/mesh/network/twins.ts'
+import { TwinWatch } from '../../../../node/mesh/network/peers/twins.ts'
 
 describe('a key that two machines use', () => {
   it('is told once, when the first of them speaks after the second', () => {

@@ -2,8 +2,8 @@ import { mock } from 'node:test'
 import type { Libp2p } from '@libp2p/interface'
 import { expect } from 'chai'
 import { MemoryDatastore } from 'datastore-core'
-import { DhtDatastore } from '../../../../node/mesh/network/dht-datastore.ts'
-import { ValueRecords } from '../../../../node/mesh/network/value-records.ts'
+import { DhtDatastore } from '../../../../node/mesh/network/dht/dht-datastore.ts'
+import { ValueRecords } from '../../../../node/mesh/network/dht/value-records.ts'
 
 describe('values in the DHT', () => {
   afterEach(() => mock.restoreAll())

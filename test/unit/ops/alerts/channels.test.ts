@@ -4,9 +4,9 @@ import { initialState } from '../../../../consensus/cell-state/index.ts'
 import { Directory } from '../../../../node/ops/channels/directory.ts'
 import { Queue } from '../../../../node/ops/channels/queue.ts'
 import { send } from '../../../../node/ops/channels/send.ts'
-import { MemorySublevel } from '../../../helpers/memory-sublevel.ts'
+import { MemorySublevel } from '../../../helpers/storage/memory-sublevel.ts'
 import { eventually } from '../../../helpers/processes.ts'
-import { Receiver } from '../../../helpers/receiver.ts'
+import { Receiver } from '../../../helpers/servers/receiver.ts'
 
 const TEXT = '<!channel> & @room "quoted"\n\x1b[31m*bold*'
 const SAFE = TEXT.replace('\x1b', '�')

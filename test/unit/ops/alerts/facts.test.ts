@@ -3,7 +3,7 @@ import { Book } from '../../../../node/ops/alerts/book.ts'
 import { findingFacts } from '../../../../node/ops/alerts/node-facts.ts'
 import { mulberry32 } from '../../../../node/sensing/coherence/index.ts'
 import { asRisk, bad, good, warning } from '../../../../node/base/host/findings.ts'
-import { virtualSites } from '../../../helpers/virtual-alerts.ts'
+import { virtualSites } from '../../../helpers/time/virtual-alerts.ts'
 
 const NAMES = ['east', 'north', 'south']
 const together = () => [0, 0.1, 0.2]

@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import { createWatch, observe } from '../../../../node/ops/alerts/surprises.ts'
-import { alertsOnNoise, STEP_MS, virtualSeries } from '../../../helpers/watched-noise.ts'
+import { alertsOnNoise, STEP_MS, virtualSeries } from '../../../helpers/network/watched-noise.ts'
 
 const wave = (at) => 20 + 5 * Math.sin((2 * Math.PI * at) / 48)
 const rules = { stepMs: STEP_MS, budget: 1 }

@@ -5,7 +5,7 @@ import { initialState, root, takeOver, takeOverPins } from '../../../../consensu
 import { pinRecord } from '../../../../consensus/cell-state/pin-records.ts'
 import { counterRecord, KEY, memberRecord } from '../../../../consensus/cell-state/records.ts'
 import { ScratchTree } from '../../../../node/mesh/cell/index.ts'
-import { pins as pinEntries } from '../../../bench/state-entries.ts'
+import { pins as pinEntries } from '../../../bench/cell/state-entries.ts'
 import { CellDirectory } from '../../mesh/cell/cell-stores.ts'
 
 const NODE = '12D3KooWD3eckifWpRn9wQpMG9R9hX3sD158z7EqHWmweQAJU5SA'

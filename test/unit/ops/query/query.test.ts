@@ -1,11 +1,11 @@
 import { expect } from 'chai'
-import { createOperations, type QueryTarget } from '../../../../node/operations.ts'
+import { createOperations, type QueryTarget } from '../../../../node/app/start/operations.ts'
 import { answerEpochs } from '../../../../node/mesh/chain/answers.ts'
 import { create } from '../../../../node/sensing/coherence/handlers.ts'
 import type { Parts } from '../../../../node/base/host/node-context.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { collect } from '../../../helpers/collect.ts'
-import { FAKE_PEER, fakeOperations } from '../../../helpers/fake-operations.ts'
+import { FAKE_PEER, fakeOperations } from '../../../helpers/api/fake-operations.ts'
 
 describe('a query that this node cannot answer itself', () => {
   const fail = () => {

@@ -5,9 +5,9 @@ import { PRECOMPUTED, PRECOMPUTED_BLOCKS } from '../../../../node/files/pins/aud
 import { Precomputed } from '../../../../node/files/pins/audit/precomputed.ts'
 import { expectationOf, randomBlocks, readerOf } from '../../../../node/files/pins/audit/sample.ts'
 import { MAX_CHALLENGE_BYTES } from '../../../../protocols/audit/index.ts'
-import { codeThrown } from '../../../helpers/content-node.ts'
-import { MemorySublevel, type Rows } from '../../../helpers/memory-sublevel.ts'
-import { block, MemoryBlocks, nameOf, NEVER, node, openIndex, rawBlock } from '../../../helpers/pin-fixtures.ts'
+import { codeThrown } from '../../../helpers/content/content-node.ts'
+import { MemorySublevel, type Rows } from '../../../helpers/storage/memory-sublevel.ts'
+import { block, MemoryBlocks, nameOf, NEVER, node, openIndex, rawBlock } from '../../../helpers/content/pin-fixtures.ts'
 
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex')
 

@@ -4,7 +4,7 @@ import * as limits from '../../../../protocols/audit/constants.ts'
 import { deadlineMs, proofOf, ProofHash } from '../../../../protocols/audit/index.ts'
 import { prove, type AuditSource } from '../../../../protocols/audit/prove.ts'
 import { ReadBudget } from '../../../../protocols/audit/read-budget.ts'
-import { codeThrown } from '../../../helpers/content-node.ts'
+import { codeThrown } from '../../../helpers/content/content-node.ts'
 
 const bytes = (value: number, length = 32) => new Uint8Array(length).fill(value)
 const challenge = { type: 'challenge' as const, pin: 'bafy', salt: bytes(1), blocks: [bytes(2, 34), bytes(3, 34)] }

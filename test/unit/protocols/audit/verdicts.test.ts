@@ -7,7 +7,7 @@ import { challengedBy } from '../../../../node/files/pins/audit/ring.ts'
 import { Retries } from '../../../../node/files/pins/audit/retries.ts'
 import { pinOf } from '../../../../consensus/cell-state/index.ts'
 import { MAX_ROWS } from '../../../../protocols/audit/index.ts'
-import { MemorySublevel, type Rows } from '../../../helpers/memory-sublevel.ts'
+import { MemorySublevel, type Rows } from '../../../helpers/storage/memory-sublevel.ts'
 import { peer } from '../../consensus/cell-state/cell.ts'
 import { cellOf, cidOf, pin } from '../../consensus/cell-state/pins.ts'
 

@@ -6,8 +6,8 @@ import { costOf } from '../../../../protocols/blocks/cost.ts'
 import { Leases } from '../../../../protocols/blocks/leases.ts'
 import { servePush } from '../../../../protocols/blocks/serve-push.ts'
 import { createPace } from '../../../../protocols/shared/token-bucket.ts'
-import { randomBlocks } from '../../../helpers/block-peers.ts'
-import { codeThrown } from '../../../helpers/content-node.ts'
+import { randomBlocks } from '../../../helpers/content/block-peers.ts'
+import { codeThrown } from '../../../helpers/content/content-node.ts'
 
 const { signal } = new AbortController()
 

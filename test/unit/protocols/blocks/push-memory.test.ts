@@ -2,8 +2,8 @@ import type { Stream } from '@libp2p/interface'
 import { expect } from 'chai'
 import type { Request } from '../../../../protocols/blocks/codec.ts'
 import { servePush } from '../../../../protocols/blocks/serve-push.ts'
-import { randomBlocks } from '../../../helpers/block-peers.ts'
-import { Watched } from '../../../helpers/held-bytes.ts'
+import { randomBlocks } from '../../../helpers/content/block-peers.ts'
+import { Watched } from '../../../helpers/content/held-bytes.ts'
 
 const PUSHED = 2000
 

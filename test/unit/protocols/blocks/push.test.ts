@@ -10,9 +10,9 @@ import {
   type BlockReader,
   type BlockServer,
   type TestBlock,
-} from '../../../helpers/block-peers.ts'
-import { codeThrown } from '../../../helpers/content-node.ts'
-import { until } from '../../../helpers/libp2p-pair.ts'
+} from '../../../helpers/content/block-peers.ts'
+import { codeThrown } from '../../../helpers/content/content-node.ts'
+import { until } from '../../../helpers/network/libp2p-pair.ts'
 import type { BlocksHandlerInit } from '../../../../protocols/blocks/index.ts'
 
 const MIB = 2 ** 20

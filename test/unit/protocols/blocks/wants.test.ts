@@ -20,9 +20,9 @@ import {
   type BlockReader,
   type BlockServer,
   type TestBlock,
-} from '../../../helpers/block-peers.ts'
-import { codeThrown } from '../../../helpers/content-node.ts'
-import { settled, startLibp2p, until } from '../../../helpers/libp2p-pair.ts'
+} from '../../../helpers/content/block-peers.ts'
+import { codeThrown } from '../../../helpers/content/content-node.ts'
+import { settled, startLibp2p, until } from '../../../helpers/network/libp2p-pair.ts'
 
 const MIB = 2 ** 20
 const { signal } = new AbortController()

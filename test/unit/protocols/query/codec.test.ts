@@ -2,7 +2,7 @@ import { expect } from 'chai'
 import * as fc from 'fast-check'
 import { queryCodecs } from '../../../../protocols/query/index.ts'
 import { frameCodec, requestCodec } from '../../../../protocols/query/codec.ts'
-import { codeThrown } from '../../../helpers/content-node.ts'
+import { codeThrown } from '../../../helpers/content/content-node.ts'
 
 const decodeCode = (codec: { decode(bytes: Uint8Array): unknown }, bytes: Uint8Array): Promise<string> =>
   codeThrown(async () => codec.decode(bytes))

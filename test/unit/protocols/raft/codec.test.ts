@@ -1,7 +1,7 @@
 import { expect } from 'chai'
 import { answerCodec, messageCodec, openingCodec } from '../../../../protocols/raft/codec.ts'
 import { MAX_BLOCK_BYTES, MAX_CIDS, MAX_MEMBERS, MAX_MESSAGE_BYTES } from '../../../../protocols/raft/constants.ts'
-import { codeThrown } from '../../../helpers/content-node.ts'
+import { codeThrown } from '../../../helpers/content/content-node.ts'
 
 const ids = (count: number): number[] => Array.from({ length: count }, (_, i) => i + 1)
 const message = (bytes: number, members = 3) => ({

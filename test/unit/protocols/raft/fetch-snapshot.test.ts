@@ -6,7 +6,7 @@ import { create as createDigest } from 'multiformats/hashes/digest'
 import { sha256 } from 'multiformats/hashes/sha2'
 import { FETCH_CONCURRENCY, MAX_CIDS, MAX_PENDING_BLOCKS } from '../../../../protocols/raft/constants.ts'
 import { fetchSnapshot } from '../../../../protocols/raft/index.ts'
-import { codeThrown } from '../../../helpers/content-node.ts'
+import { codeThrown } from '../../../helpers/content/content-node.ts'
 
 const peer = peerIdFromString('12D3KooWGC6TvWhfapngX6wvJHMYvKpDMXPb3ZnCZ6dMoaMtimQ5')
 

@@ -5,7 +5,7 @@ import { expect } from 'chai'
 import { BULK_QUEUE, MAX_MESSAGE_BYTES } from '../../../../protocols/raft/constants.ts'
 import { Lane } from '../../../../protocols/raft/lane.ts'
 import { MemberLinks } from '../../../../protocols/raft/member-links.ts'
-import { connect, startLibp2p, until, type TestLibp2p } from '../../../helpers/libp2p-pair.ts'
+import { connect, startLibp2p, until, type TestLibp2p } from '../../../helpers/network/libp2p-pair.ts'
 
 const one = peerIdFromString('12D3KooWGC6TvWhfapngX6wvJHMYvKpDMXPb3ZnCZ6dMoaMtimQ5')
 const other = peerIdFromString('12D3KooWQYV9dGMFoRzNStwpXztXaBUjtPqi6aU76ZgUriHhKust')

@@ -1,7 +1,7 @@
 import { peerIdFromString } from '@libp2p/peer-id'
 import { expect } from 'chai'
 import { SnapshotGate, type Offer } from '../../../../protocols/raft/snapshot-gate.ts'
-import { until } from '../../../helpers/libp2p-pair.ts'
+import { until } from '../../../helpers/network/libp2p-pair.ts'
 
 const from = peerIdFromString('12D3KooWGC6TvWhfapngX6wvJHMYvKpDMXPb3ZnCZ6dMoaMtimQ5')
 const configuration = { voters: [1], learners: [], votersOutgoing: [], learnersNext: [] }

@@ -1,9 +1,9 @@
 import { expect } from 'chai'
 import { createHistory, type HistoryInit } from '../../../../node/sensing/coherence/history.ts'
-import { configSchema } from '../../../../node/configuration.ts'
+import { configSchema } from '../../../../node/app/start/configuration.ts'
 import { EventLog } from '../../../../node/base/host/events.ts'
 import { Scheduler, type ScheduledTasks } from '../../../../node/base/host/scheduler.ts'
-import { until } from '../../../helpers/libp2p-pair.ts'
+import { until } from '../../../helpers/network/libp2p-pair.ts'
 
 describe('coherence history', () => {
   const global = { t: [0, 0], magnitudeSquared: 0, collapsed: false }

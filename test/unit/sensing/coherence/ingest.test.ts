@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { expect } from 'chai'
 import type { SignalConfig } from '../../../../node/sensing/coherence/index.ts'
 import { createIngest, createTransducer, mulberry32, signalStep } from '../../../../node/sensing/coherence/index.ts'
-import { heldBytes } from '../../../helpers/held-bytes.ts'
+import { heldBytes } from '../../../helpers/content/held-bytes.ts'
 import { bytesOf, collect, failure, sleepingClock } from './feeds.ts'
 import { power, run } from './signals.ts'
 

@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import { DirectSummaries } from '../../../../node/mesh/chain/direct-summaries.ts'
+import { DirectSummaries } from '../../../../node/mesh/chain/reports/direct-summaries.ts'
 import { SummarySender } from '../../../../node/sensing/coherence/summaries/sender.ts'
 import { TestMesh } from '../../consensus/chain/mesh.ts'
 

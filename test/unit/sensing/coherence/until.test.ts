@@ -1,7 +1,7 @@
 import { expect } from 'chai'
 import { until } from '../../../../node/sensing/coherence/ingest/transforms.ts'
 import { untilAborted } from '../../../../protocols/shared/until-aborted.ts'
-import { Watched } from '../../../helpers/held-bytes.ts'
+import { Watched } from '../../../helpers/content/held-bytes.ts'
 
 interface Batch {
   values: number

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { formatGlyph, NO_CID, parseGlyph } from '../../../../node/sensing/glyphs/front-matter.ts'
 import { textOf } from '../../../../node/base/storage/text-file.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
-import { signedGlyph } from '../../../helpers/glyphs.ts'
+import { signedGlyph } from '../../../helpers/sensing/glyphs.ts'
 import { ROOT } from '../../../helpers/kairos.ts'
 
 const GUIDANCE = 'Atme ein — vier Sekunden.\n\n---\n\nUnd aus:  \nacht.'

@@ -13,8 +13,8 @@ import { openDatabase, type Database } from '../../../../node/base/storage/datab
 import { createLog } from '../../../../node/base/telemetry/log.ts'
 import type { JournalRequest } from '../../../../protocols/journal/index.ts'
 import type { Verdict } from '../../../../protocols/shared/verdict.ts'
-import { journalOf, MESH, showJournal } from '../../../helpers/journal-host.ts'
-import { connect, startLibp2p, until, type TestLibp2p } from '../../../helpers/libp2p-pair.ts'
+import { journalOf, MESH, showJournal } from '../../../helpers/sensing/journal-host.ts'
+import { connect, startLibp2p, until, type TestLibp2p } from '../../../helpers/network/libp2p-pair.ts'
 import { entriesFrom } from './entries.ts'
 
 const HONEST = entriesFrom(7, 400)

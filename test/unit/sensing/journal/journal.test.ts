@@ -3,7 +3,7 @@ import { generateKeyPair } from '@libp2p/crypto/keys'
 import { expect } from 'chai'
 import { Journal } from '../../../../node/sensing/journal/journal.ts'
 import { JournalStore } from '../../../../node/sensing/journal/store.ts'
-import { MemorySublevel } from '../../../helpers/memory-sublevel.ts'
+import { MemorySublevel } from '../../../helpers/storage/memory-sublevel.ts'
 
 describe('a journal whose disk is full', () => {
   it('fails once, though its node then says that it stops', async () => {

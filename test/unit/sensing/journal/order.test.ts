@@ -10,7 +10,7 @@ import { originOf } from '../../../../node/sensing/journal/origin.ts'
 import { JournalStore } from '../../../../node/sensing/journal/store.ts'
 import type { Source } from '../../../../node/sensing/journal/tiles.ts'
 import { codeOf } from '../../../../protocols/shared/errors.ts'
-import { MemorySublevel } from '../../../helpers/memory-sublevel.ts'
+import { MemorySublevel } from '../../../helpers/storage/memory-sublevel.ts'
 import { SEED } from '../../../helpers/seeds.ts'
 import { entriesFrom } from './entries.ts'
 

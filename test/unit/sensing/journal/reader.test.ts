@@ -4,7 +4,7 @@ import { mulberry32 } from '../../../../node/sensing/coherence/ingest/random.ts'
 import { listEntries } from '../../../../node/sensing/journal/reader.ts'
 import { JournalStore, ready, readyAsIs } from '../../../../node/sensing/journal/store.ts'
 import { tailEntries } from '../../../../node/sensing/journal/tail.ts'
-import { MemorySublevel } from '../../../helpers/memory-sublevel.ts'
+import { MemorySublevel } from '../../../helpers/storage/memory-sublevel.ts'
 import { SEED } from '../../../helpers/seeds.ts'
 import { entriesFrom } from './entries.ts'
 

@@ -5,7 +5,7 @@ import { RemoteJournal } from '../../../../node/sensing/journal/remote.ts'
 import { JournalStore, readOrHashes, ready } from '../../../../node/sensing/journal/store.ts'
 import { codeOf } from '../../../../protocols/shared/errors.ts'
 import { collect } from '../../../helpers/collect.ts'
-import { MemorySublevel } from '../../../helpers/memory-sublevel.ts'
+import { MemorySublevel } from '../../../helpers/storage/memory-sublevel.ts'
 import { SEED } from '../../../helpers/seeds.ts'
 import { entriesFrom } from './entries.ts'
 

@@ -2,7 +2,7 @@ import { expect } from 'chai'
 import { trimJournals } from '../../../../node/sensing/journal/size-limit.ts'
 import { JournalStore, readOrHashes, ready } from '../../../../node/sensing/journal/store.ts'
 import { codeOf } from '../../../../protocols/shared/errors.ts'
-import { MemorySublevel } from '../../../helpers/memory-sublevel.ts'
+import { MemorySublevel } from '../../../helpers/storage/memory-sublevel.ts'
 import { SEED } from '../../../helpers/seeds.ts'
 import { entriesFrom } from './entries.ts'
 

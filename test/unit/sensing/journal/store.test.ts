@@ -5,7 +5,7 @@ import { JournalStore, ready } from '../../../../node/sensing/journal/store.ts'
 import { joined, summaryOf } from '../../../../node/sensing/journal/summary.ts'
 import { mulberry32 } from '../../../../node/sensing/coherence/ingest/random.ts'
 import { codeOf } from '../../../../protocols/shared/errors.ts'
-import { Crashed, Fuse, MemorySublevel, type Rows } from '../../../helpers/memory-sublevel.ts'
+import { Crashed, Fuse, MemorySublevel, type Rows } from '../../../helpers/storage/memory-sublevel.ts'
 import { SEED } from '../../../helpers/seeds.ts'
 import { entriesFrom } from './entries.ts'
 

@@ -12,7 +12,7 @@ import { JournalStore, ready } from '../../../../node/sensing/journal/store.ts'
 import { readResource } from '../../../../node/sensing/journal/tiles.ts'
 import { verifyLog } from '../../../../node/sensing/journal/verify-log.ts'
 import { messageOf } from '../../../../protocols/shared/errors.ts'
-import { MemorySublevel } from '../../../helpers/memory-sublevel.ts'
+import { MemorySublevel } from '../../../helpers/storage/memory-sublevel.ts'
 import { entriesFrom } from './entries.ts'
 
 const MESH = 'bafyreibenogkf6sxavvyw4eeoiwrj5tvgkzkfepgv2wtvphlhozlqbvz7e'

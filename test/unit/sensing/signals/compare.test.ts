@@ -3,7 +3,7 @@ import { mulberry32 } from '../../../../node/sensing/coherence/index.ts'
 import { PeerSites } from '../../../../node/sensing/signals/sites.ts'
 import { lagText } from '../../../../node/sensing/signals/text.ts'
 import { signalsCodec, slotsToBytes } from '../../../../protocols/signals/index.ts'
-import { compared, mains, START_S, virtualSite } from '../../../helpers/signal-sites.ts'
+import { compared, mains, START_S, virtualSite } from '../../../helpers/sensing/signal-sites.ts'
 
 const MAINS = { rhythmHz: 50 }
 const tone = (hertz) => (time) => Math.cos(2 * Math.PI * hertz * time)

@@ -8,9 +8,9 @@ import {
   wordOf,
 } from '../../../../consensus/tlog/index.ts'
 import type { Api } from '../../../../node/base/http/server.ts'
-import { fakeOperations } from '../../../helpers/fake-operations.ts'
-import { SignedLog } from '../../../helpers/signed-log.ts'
-import { ask, LOG, startApi, type Answer } from '../../../helpers/start-api.ts'
+import { fakeOperations } from '../../../helpers/api/fake-operations.ts'
+import { SignedLog } from '../../../helpers/sensing/signed-log.ts'
+import { ask, LOG, startApi, type Answer } from '../../../helpers/api/start-api.ts'
 
 /** The statuses of C2SP tlog-witness. The log's server sends no token, and no content type. */
 describe('POST /witness/add-checkpoint', () => {

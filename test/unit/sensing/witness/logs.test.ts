@@ -5,8 +5,8 @@ import { formatNote, parseNote, parseSignatures, wordOf } from '../../../../cons
 import { keyIdOf } from '../../../../consensus/tlog/note.ts'
 import { WitnessedLogs } from '../../../../node/sensing/witness/logs.ts'
 import { codeOf } from '../../../../protocols/shared/errors.ts'
-import { MemorySublevel, type Rows } from '../../../helpers/memory-sublevel.ts'
-import { SignedLog, Signer } from '../../../helpers/signed-log.ts'
+import { MemorySublevel, type Rows } from '../../../helpers/storage/memory-sublevel.ts'
+import { SignedLog, Signer } from '../../../helpers/sensing/signed-log.ts'
 
 const NOW = 1_700_000_000_500
 const ORIGIN = 'example.com/log'

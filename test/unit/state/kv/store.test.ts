@@ -11,7 +11,7 @@ import { checkRoom } from '../../../../node/state/kv/room.ts'
 import { prove, verify } from '../../../../node/state/kv/shared-keys.ts'
 import { KEY } from '../../../../consensus/cell-state/records.ts'
 import { encode } from '../../../../protocols/shared/dag-cbor.ts'
-import { KvCell } from '../../../helpers/kv-cell.ts'
+import { KvCell } from '../../../helpers/keys/kv-cell.ts'
 
 setFlagsFromString('--expose-gc')
 const gc = runInNewContext('gc') as () => void

@@ -2,7 +2,7 @@ import { expect } from 'chai'
 import * as kv from '../../../../consensus/kv/index.ts'
 import { pagedRange } from '../../../../node/state/kv/listing.ts'
 import { codeOf } from '../../../../protocols/shared/errors.ts'
-import { KvCell } from '../../../helpers/kv-cell.ts'
+import { KvCell } from '../../../helpers/keys/kv-cell.ts'
 
 const ALL = kv.prefixRange(Buffer.alloc(0))
 const { signal } = new AbortController()

@@ -12,7 +12,7 @@ import { candidatesOf } from '../../../../node/state/registers/rules.ts'
 import { Spaces } from '../../../../node/state/registers/spaces.ts'
 import { Writer } from '../../../../node/state/registers/writer.ts'
 import { bodyCodec, entryCodec } from '../../../../protocols/registers/index.ts'
-import { Crashed, Fuse, MemorySublevel } from '../../../helpers/memory-sublevel.ts'
+import { Crashed, Fuse, MemorySublevel } from '../../../helpers/storage/memory-sublevel.ts'
 import { newSeeds, rounds } from '../../../helpers/seeds.ts'
 import { Dice } from '../../../simulation/dice.ts'
 

@@ -6,7 +6,7 @@ import { Intake } from '../../../../node/state/registers/intake.ts'
 import { bodyFor } from '../../../../node/state/registers/plans.ts'
 import { OWN_LIMITS } from '../../../../node/state/registers/limits.ts'
 import { Spaces } from '../../../../node/state/registers/spaces.ts'
-import { MemorySublevel } from '../../../helpers/memory-sublevel.ts'
+import { MemorySublevel } from '../../../helpers/storage/memory-sublevel.ts'
 
 const [writer, reader, stranger] = await Promise.all([0, 1, 2].map(() => generateKeyPair('Ed25519')))
 const idOf = (key) => peerIdFromPrivateKey(key).toString()

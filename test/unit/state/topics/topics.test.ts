@@ -1,6 +1,6 @@
 import { expect } from 'chai'
-import { separateWindow } from '../../../../node/mesh/network/dormant-topics.ts'
-import { ReplayWindow } from '../../../../node/mesh/network/replay-window.ts'
+import { separateWindow } from '../../../../node/mesh/network/gossip/dormant-topics.ts'
+import { ReplayWindow } from '../../../../node/mesh/network/gossip/replay-window.ts'
 import { shardTopics } from '../../../../node/state/topics/feature.ts'
 import { publishLines } from '../../../../node/state/topics/lines.ts'
 import { TopicMesh } from '../../../../node/state/topics/mesh.ts'

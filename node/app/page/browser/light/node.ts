@@ -14,7 +14,7 @@ import { ReportPublisher } from '../../../../sensing/coherence/report-publisher.
 import { ReportPool } from '../../../../sensing/coherence/reports.ts'
 import { createMembership, type Membership } from '../../../../mesh/membership/membership.ts'
 import { MeshRevocations } from '../../../../mesh/membership/revocations.ts'
-import { createAuthorLookup } from '../../../../mesh/network/author-lookup.ts'
+import { createAuthorLookup } from '../../../../mesh/network/gossip/author-lookup.ts'
 import { createNetwork } from '../../../../mesh/network/network.ts'
 import type { Network, NetworkConfig } from '../../../../mesh/network/types.ts'
 import { AGAIN, Epochs, EVERY_MS } from './epochs.ts'

@@ -4,7 +4,7 @@ import { generateKeyPair } from '@libp2p/crypto/keys'
 import { DEFAULT_TRUSTING_MS } from '../../../../../consensus/light/index.ts'
 import { codeOf, CodedError, messageOf } from '../../../../../protocols/shared/errors.ts'
 import { redeemTicket } from '../../../../mesh/membership/join.ts'
-import { readPeerAddress } from '../../../../mesh/network/read-address.ts'
+import { readPeerAddress } from '../../../../mesh/network/addresses/read-address.ts'
 import {
   CHANNEL,
   tell,

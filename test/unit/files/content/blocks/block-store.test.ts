@@ -17,8 +17,8 @@ import {
   randomBlocks,
   SMALL,
   type Block,
-} from '../../../../helpers/blocks.ts'
-import { collectAll, codeThrown } from '../../../../helpers/content-node.ts'
+} from '../../../../helpers/content/blocks.ts'
+import { collectAll, codeThrown } from '../../../../helpers/content/content-node.ts'
 
 const DAG_PB = 0x70
 

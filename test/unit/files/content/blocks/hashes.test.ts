@@ -7,7 +7,7 @@ import { expect } from 'chai'
 import { CID } from 'multiformats/cid'
 import * as Digest from 'multiformats/hashes/digest'
 import { isIdentity, matches, requireCheckable } from '../../../../../node/files/content/blocks/hashes.ts'
-import { codeThrown } from '../../../../helpers/content-node.ts'
+import { codeThrown } from '../../../../helpers/content/content-node.ts'
 
 /** As the table of multicodec has them; the digests by another library where ours come from OpenSSL. */
 const HASHES: [name: string, code: number, hash: (bytes: Uint8Array) => Uint8Array][] = [

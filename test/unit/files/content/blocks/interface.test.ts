@@ -2,7 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { BlockStore } from '../../../../../node/files/content/blocks/index.ts'
-import { blockstoreSuite } from '../../../../helpers/storage-suites.ts'
+import { blockstoreSuite } from '../../../../helpers/storage/storage-suites.ts'
 
 describe('BlockStore as interface-blockstore has it', () => {
   const paths = new Map<unknown, string>()

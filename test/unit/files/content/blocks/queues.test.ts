@@ -3,7 +3,7 @@ import { DirectorySyncs } from '../../../../../node/files/content/blocks/directo
 import { pipelined } from '../../../../../node/files/content/blocks/pipelined.ts'
 import { KeyedLock } from '../../../../../protocols/shared/keyed-lock.ts'
 import { Semaphore } from '../../../../../protocols/shared/semaphore.ts'
-import { codeThrown, collectAll } from '../../../../helpers/content-node.ts'
+import { codeThrown, collectAll } from '../../../../helpers/content/content-node.ts'
 
 const tick = (): Promise<void> => new Promise((resolve) => setImmediate(resolve))
 

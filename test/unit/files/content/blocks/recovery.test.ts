@@ -7,8 +7,15 @@ import { expect } from 'chai'
 import { CID } from 'multiformats/cid'
 import { sha512 } from 'multiformats/hashes/sha2'
 import { collect, type BlockStore } from '../../../../../node/files/content/blocks/index.ts'
-import { blockFiles, LARGE, openBlockStore, randomBlocks, SMALL, type Block } from '../../../../helpers/blocks.ts'
-import { codeThrown } from '../../../../helpers/content-node.ts'
+import {
+  blockFiles,
+  LARGE,
+  openBlockStore,
+  randomBlocks,
+  SMALL,
+  type Block,
+} from '../../../../helpers/content/blocks.ts'
+import { codeThrown } from '../../../../helpers/content/content-node.ts'
 
 async function putAll(store: BlockStore, blocks: Block[]): Promise<void> {
   await Promise.all(blocks.map(({ cid, bytes }) => store.put(cid, bytes)))

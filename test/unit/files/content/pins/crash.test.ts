@@ -4,7 +4,7 @@ import { CID } from 'multiformats/cid'
 import type { LocalPins } from '../../../../../node/files/content/pins/index.ts'
 import { codeOf } from '../../../../../protocols/shared/errors.ts'
 import { collect } from '../../../../helpers/collect.ts'
-import { Crashed, Fuse, MemorySublevel, type Rows } from '../../../../helpers/memory-sublevel.ts'
+import { Crashed, Fuse, MemorySublevel, type Rows } from '../../../../helpers/storage/memory-sublevel.ts'
 import {
   Mesh,
   MemoryBlocks,
@@ -14,8 +14,8 @@ import {
   openIndex,
   rawBlock,
   type Block,
-} from '../../../../helpers/pin-fixtures.ts'
-import { checkHeld, checkSwept } from '../../../../helpers/pin-invariants.ts'
+} from '../../../../helpers/content/pin-fixtures.ts'
+import { checkHeld, checkSwept } from '../../../../helpers/content/pin-invariants.ts'
 import { rounds } from '../../../../helpers/seeds.ts'
 
 type Mode = 'recursive' | 'direct'

@@ -1,7 +1,7 @@
 import { expect } from 'chai'
 import { ExpectedRoots, Sparing } from '../../../../../node/files/content/pins/gc-roots.ts'
 import { Leases } from '../../../../../node/files/content/pins/leases.ts'
-import { MemoryBlocks, NEVER, node, rawBlock } from '../../../../helpers/pin-fixtures.ts'
+import { MemoryBlocks, NEVER, node, rawBlock } from '../../../../helpers/content/pin-fixtures.ts'
 
 /** A chain: each block links to the next. */
 const chain = [rawBlock('end')]

@@ -15,8 +15,8 @@ import {
   openIndex,
   rawBlock,
   type Block,
-} from '../../../../helpers/pin-fixtures.ts'
-import { checkHeld, checkSwept } from '../../../../helpers/pin-invariants.ts'
+} from '../../../../helpers/content/pin-fixtures.ts'
+import { checkHeld, checkSwept } from '../../../../helpers/content/pin-invariants.ts'
 
 const [a, b, c] = [rawBlock('a'), rawBlock('b'), rawBlock('c')]
 const root = node('root', [a, b])

@@ -6,7 +6,7 @@ import * as raw from 'multiformats/codecs/raw'
 import * as Digest from 'multiformats/hashes/digest'
 import { linksOf, statedBytes } from '../../../../../node/files/content/pins/links.ts'
 import { codeOf } from '../../../../../protocols/shared/errors.ts'
-import { block, rawBlock } from '../../../../helpers/pin-fixtures.ts'
+import { block, rawBlock } from '../../../../helpers/content/pin-fixtures.ts'
 
 const [a, b] = [rawBlock('a').cid, rawBlock('b').cid]
 const texts = (cids: CID[]) => cids.map(String)

@@ -2,8 +2,8 @@ import { expect } from 'chai'
 import { CID } from 'multiformats/cid'
 import type { LocalPins } from '../../../../../node/files/content/pins/index.ts'
 import { collect } from '../../../../helpers/collect.ts'
-import { Mesh, nameOf, NEVER, node, openIndex, rawBlock, type Block } from '../../../../helpers/pin-fixtures.ts'
-import { checkHeld } from '../../../../helpers/pin-invariants.ts'
+import { Mesh, nameOf, NEVER, node, openIndex, rawBlock, type Block } from '../../../../helpers/content/pin-fixtures.ts'
+import { checkHeld } from '../../../../helpers/content/pin-invariants.ts'
 
 const [a, b, c] = [rawBlock('a'), rawBlock('b'), rawBlock('c')]
 const shared = node('shared', [a, b])

@@ -7,8 +7,17 @@ import type { GetBlock } from '../../../../../node/files/content/dag.ts'
 import { BACKGROUND_PIN_REST_MS } from '../../../../../node/files/content/pins/constants.ts'
 import { createLocalPins, type PinWalkProgress } from '../../../../../node/files/content/pins/index.ts'
 import { CodedError, codeOf } from '../../../../../protocols/shared/errors.ts'
-import { block, Mesh, nameOf, namesOf, NEVER, node, openIndex, rawBlock } from '../../../../helpers/pin-fixtures.ts'
-import { checkHeld, checkSwept } from '../../../../helpers/pin-invariants.ts'
+import {
+  block,
+  Mesh,
+  nameOf,
+  namesOf,
+  NEVER,
+  node,
+  openIndex,
+  rawBlock,
+} from '../../../../helpers/content/pin-fixtures.ts'
+import { checkHeld, checkSwept } from '../../../../helpers/content/pin-invariants.ts'
 import { unhandledIn } from '../../../../helpers/unhandled.ts'
 
 const [a, b, c] = [rawBlock('a'), rawBlock('b'), rawBlock('c')]

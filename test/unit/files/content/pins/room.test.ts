@@ -3,7 +3,7 @@ import type { CID } from 'multiformats/cid'
 import { MAX_BLOCK_BYTES } from '../../../../../node/files/content/constants.ts'
 import { PIN_ROOM_BYTES } from '../../../../../node/files/content/pins/constants.ts'
 import { MemoryBudget } from '../../../../../node/files/content/pins/memory-budget.ts'
-import { Mesh, NEVER, node, openIndex, rawBlock, type Block } from '../../../../helpers/pin-fixtures.ts'
+import { Mesh, NEVER, node, openIndex, rawBlock, type Block } from '../../../../helpers/content/pin-fixtures.ts'
 
 const MIB = 1_048_576
 const turns = async (count = 50) => {

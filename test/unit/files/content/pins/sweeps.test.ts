@@ -2,7 +2,15 @@ import { expect } from 'chai'
 import type { CID } from 'multiformats/cid'
 import { withRoom } from '../../../../../node/files/content/blocks/with-room.ts'
 import { CodedError, codeOf } from '../../../../../protocols/shared/errors.ts'
-import { Mesh, MemoryBlocks, namesOf, NEVER, node, openIndex, rawBlock } from '../../../../helpers/pin-fixtures.ts'
+import {
+  Mesh,
+  MemoryBlocks,
+  namesOf,
+  NEVER,
+  node,
+  openIndex,
+  rawBlock,
+} from '../../../../helpers/content/pin-fixtures.ts'
 
 /** Has room for so many bytes. */
 class SmallStore extends MemoryBlocks {

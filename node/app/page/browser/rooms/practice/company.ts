@@ -1,5 +1,5 @@
 import { html, LitElement, nothing, type TemplateResult } from 'lit'
-import type { hidePractice, Person, showPractice } from '../../../../../sensing/practice/routes.ts'
+import type { hidePractice, Person, showPractice } from '../../../../../ops/practice/company/routes.ts'
 import type { queryMesh } from '../../../../../ops/query/routes.ts'
 import type { QueryRow } from '../../../../../ops/query/routes.ts'
 import { post, queryOf, send } from '../../api.ts'

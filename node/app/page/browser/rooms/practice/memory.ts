@@ -1,4 +1,4 @@
-import type { addContent } from '../../../../../files/pins/add-route.ts'
+import type { addContent } from '../../../../../files/pins/add/add-route.ts'
 import type { addPin, listPins, removePin } from '../../../../../files/pins/routes.ts'
 import type { readContent } from '../../../../../files/content/routes.ts'
 import type { PinDocument } from '../../../../../files/pins/schemas.ts'

@@ -6,7 +6,7 @@ import type {
   GlyphRow,
   listGlyphs,
 } from '../../../../../sensing/glyphs/routes.ts'
-import type { suggestGlyphs } from '../../../../../compute/suggestions/routes.ts'
+import type { suggestGlyphs } from '../../../../../ops/practice/suggestions/routes.ts'
 import { get, list, post } from '../../api.ts'
 import { Action, Live } from '../../live.ts'
 import { missing, problem, Room } from '../../room.ts'

@@ -1,0 +1,114 @@
+// The light node that runs in a browser (node/app/page/browser/light): the code of a node, but for what it takes of Node itself.
+import { mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { join, relative } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { gzipSync } from 'node:zlib'
+import { isFresh, root } from '../../node/fresh-bundle.js'
+import { withDirectImports } from './direct-imports.js'
+
+const LIGHT = join(root, 'node/app/page/browser/light')
+/** They change with whatever npm installs, and with how this is built. */
+const TOOLS = [
+  'node_modules/.package-lock.json',
+  'package.json',
+  'bootstrap/build/direct-imports.js',
+  relative(root, fileURLToPath(import.meta.url)),
+]
+/** In `platform/`. */
+const IN_PLACE_OF = {
+  'node:async_hooks': 'async-hooks.ts',
+  'node:crypto': 'crypto.ts',
+  'node:events': 'events.ts',
+  'node:net': 'net.ts',
+  'node:os': 'os.ts',
+  'node:timers/promises': 'timers.ts',
+  '@libp2p/tcp': 'tcp.ts',
+}
+/** What a browser never does: it is loaded and not called. */
+const LEFT_OUT = [
+  '@libp2p/(mdns|tls)',
+  // Noise brings its own for browsers.
+  './noise-crypto.ts',
+  // Messages of zod in forty languages, and its JSON schemas.
+  '../locales/index.js',
+  '../core/json-schema-processors.js',
+  '../core/to-json-schema.js',
+  // To ask the router for a port.
+  './port-mapping.ts',
+  // To be a relay.
+  './server/index.js',
+  // Keys that no member of a mesh has.
+  '@noble/curves/secp256k1.js',
+  // To write files.
+  './commands/(add|chmod|cp|mkdir|rm|touch).js',
+  // Imaginary peers, by whose places the DHT looks for others: one is enough to find all of a mesh.
+  './generated-prefix-list.js',
+].map((name) => name.replaceAll('.', '\\.'))
+
+/** Takes a second or two of the processor, so it is done only when something has changed. */
+export async function buildLight(build, folder) {
+  const madeOf = join(folder, 'light.json')
+  if (isFresh(madeOf)) return
+  mkdirSync(folder, { recursive: true })
+  try {
+    const { contents, times } = await bundled(build, folder)
+    writeFileSync(join(folder, 'light.js'), contents)
+    writeFileSync(join(folder, 'light.js.gz'), gzipSync(contents, { level: 9 }))
+    writeFileSync(madeOf, JSON.stringify(times))
+  } catch {
+    // esbuild has said what is wrong, and a test fails; the page does all else without it.
+    for (const name of ['light.js', 'light.js.gz', 'light.json']) rmSync(join(folder, name), { force: true })
+  }
+}
+
+async function bundled(build, folder) {
+  const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
+  const { outputFiles, metafile } = await build({
+    absWorkingDir: root,
+    entryPoints: [{ in: join(LIGHT, 'worker.ts'), out: 'light' }],
+    outdir: folder,
+    bundle: true,
+    minify: true,
+    format: 'esm',
+    platform: 'browser',
+    target: 'es2022',
+    legalComments: 'none',
+    write: false,
+    metafile: true,
+    plugins: [inBrowser],
+    // Noise would bring a second copy, of which it uses only the encodings of text.
+    alias: { multiformats: 'multiformats' },
+    inject: [join(LIGHT, 'platform/buffer.ts')],
+    define: { VERSION: JSON.stringify(version) },
+  })
+  const sources = Object.keys(metafile.inputs).filter((file) => /^(node|protocols|consensus|wasm)\//.test(file))
+  const times = [...TOOLS, ...sources].map((file) => [file, statSync(join(root, file)).mtimeMs])
+  return { contents: outputFiles[0].contents, times: Object.fromEntries(times) }
+}
+
+const inBrowser = {
+  name: 'in a browser',
+  setup(build) {
+    build.onResolve({ filter: /^(node:|@libp2p\/tcp$)/ }, ({ path }) => ({
+      path: join(LIGHT, 'platform', IN_PLACE_OF[path] ?? path),
+    }))
+    build.onResolve({ filter: /\/schema-parser\.ts$/ }, () => ({ path: join(LIGHT, 'platform/schema-parser.ts') }))
+    build.onResolve({ filter: /\/helia-class\.ts$/ }, () => ({
+      path: join(root, 'node_modules/helia/dist/src/helia.js'),
+    }))
+    build.onResolve({ filter: new RegExp(`^(${LEFT_OUT.join('|')})$`) }, ({ path }) => ({
+      path,
+      namespace: 'left-out',
+    }))
+    // As CommonJS, of which esbuild does not ask that it has each name.
+    build.onLoad({ filter: /./, namespace: 'left-out' }, () => ({ contents: 'module.exports = {}' }))
+    // Of a module that is imported as a whole, only what is used is kept.
+    build.onLoad({ filter: /\.ts$/ }, ({ path }) => ({
+      loader: 'ts',
+      contents: withDirectImports(readFileSync(path, 'utf8'), path).replace(
+        `import { z } from 'zod'`,
+        `import * as z from 'zod'`,
+      ),
+    }))
+  },
+}

@@ -1,0 +1,103 @@
+// The page that a node serves at `/`: from node/app/page/browser into dist/page, each file also packed. `npm install`,
+// `npm start` and `npm run build` do it; it takes a fifth of a second.
+import { createHash } from 'node:crypto'
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { basename, join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { gzipSync } from 'node:zlib'
+import { withDirectImports } from './direct-imports.js'
+import { buildLight } from './light.js'
+
+const SOURCE = fileURLToPath(new URL('../../node/app/page/browser/', import.meta.url))
+const BUILT = fileURLToPath(new URL('../../dist/page/', import.meta.url))
+const LIT = fileURLToPath(new URL('../../node_modules/lit/', import.meta.url))
+/** What a person sees first. */
+const FIRST = 'rooms/mesh/room.ts'
+/** The palace's picture contains `three`, so the service worker does not fetch it in advance. */
+const ON_DEMAND = /^scene-/
+const AS_THEY_ARE = ['icon.svg', 'icon.png', 'manifest.webmanifest']
+
+/** An install without development dependencies has nothing to build with: its nodes say so where the page is asked for. */
+export async function buildPage() {
+  const { build, stop } = await import('esbuild').catch(() => ({}))
+  if (build === undefined || !existsSync(LIT)) return
+  const { outputFiles, metafile } = await build({
+    entryPoints: ['main.ts', 'page.css'].map((name) => ({ in: join(SOURCE, name), out: 'page' })),
+    outdir: BUILT,
+    chunkNames: '[name]-[hash]',
+    bundle: true,
+    splitting: true,
+    minify: true,
+    format: 'esm',
+    platform: 'browser',
+    target: 'es2022',
+    legalComments: 'none',
+    write: false,
+    metafile: true,
+    plugins: [withoutNode, directImports],
+  })
+  await buildLight(build, BUILT)
+  const made = [
+    ...AS_THEY_ARE.map((name) => [name, readFileSync(join(SOURCE, name))]),
+    ...outputFiles.map(({ path, contents }) => [basename(path), contents]),
+  ]
+  const index = withPreloads(readFileSync(join(SOURCE, 'index.html'), 'utf8'), metafile.outputs)
+  const hash = createHash('sha256').update(index)
+  for (const [name, bytes] of made) hash.update(name).update(bytes)
+  const id = hash.digest('hex').slice(0, 16)
+  const worker = await build({
+    entryPoints: [join(SOURCE, 'service-worker.ts')],
+    define: {
+      FILES: JSON.stringify(['', ...made.flatMap(([name]) => (ON_DEMAND.test(name) ? [] : `page/${name}`))]),
+      BUILD: JSON.stringify(id),
+    },
+    bundle: true,
+    minify: true,
+    target: 'es2022',
+    write: false,
+  })
+  // Its process would stay for as long as this one, with the memory that the largest bundle took.
+  await stop()
+  const plain = [
+    ...made,
+    ['index.html', index.replace('</head>', `<meta name="build" content="${id}" /></head>`)],
+    ['service-worker.js', worker.outputFiles[0].contents],
+  ]
+  const packed = plain.map(([name, bytes]) => [`${name}.gz`, gzipSync(bytes, { level: 9 })])
+  const files = new Map([...plain, ...packed])
+  mkdirSync(BUILT, { recursive: true })
+  for (const [name, bytes] of files) writeFileSync(join(BUILT, name), bytes)
+  // Of an earlier build; a page that is open may still ask for what has just been replaced, and is told to load again.
+  for (const name of readdirSync(BUILT)) if (!files.has(name) && !name.startsWith('light.')) rmSync(join(BUILT, name))
+}
+
+/** What a page checks by itself is the code of a node, but for its cryptography. */
+const withoutNode = {
+  name: 'without Node',
+  setup: (build) =>
+    build.onResolve({ filter: /^node:crypto$|\/shared\/signature\.ts$/ }, () => ({ path: join(SOURCE, 'crypto.ts') })),
+}
+
+const directImports = {
+  name: 'direct imports',
+  setup: (build) =>
+    build.onLoad({ filter: /\.ts$/ }, ({ path }) => ({
+      loader: 'ts',
+      contents: withDirectImports(readFileSync(path, 'utf8'), path),
+    })),
+}
+
+/** A browser else learns of each module only when it has read the one that imports it. */
+function withPreloads(html, outputs) {
+  const isFirst = ([file, { entryPoint = '' }]) => file.endsWith('/page.js') || entryPoint.endsWith(FIRST)
+  const needed = Object.entries(outputs)
+    .filter(isFirst)
+    .flatMap(([file, { imports }]) => [
+      file,
+      ...imports.flatMap(({ path, kind }) => (kind === 'import-statement' ? path : [])),
+    ])
+  const links = [...new Set(needed)].map((file) => `<link rel="modulepreload" href="page/${basename(file)}" />`)
+  return html.replace('</head>', `${links.join('')}</head>`)
+}
+
+if (import.meta.main) void buildPage()

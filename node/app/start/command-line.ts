@@ -1,0 +1,108 @@
+import { CommanderError, type Command } from 'commander'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import { setLongTimeout } from '../../../protocols/shared/pause.ts'
+import { loaderOf, VERBS } from './verb-table.ts'
+import { EXIT } from '../../base/host/error-kinds.ts'
+import { usageError, report } from '../../base/cli/failure.ts'
+import { useOverview } from '../../base/cli/help.ts'
+import { createIo, type Io, type Streams } from '../../base/cli/io.ts'
+import { createProgram, globalFlags } from '../../base/cli/program.ts'
+import { inTypedWords, isCalled, verbIn } from '../../base/cli/typed-words.ts'
+import { declaredTable } from '../../base/host/catalog.ts'
+import { withUpdates } from '../../ops/update/entry.ts'
+
+/** Runs the command line of this process, with a later release if the node has installed one. @returns the exit code */
+export async function runProgram(interrupt: AbortSignal): Promise<number> {
+  const args = process.argv.slice(2)
+  const program = createProgram()
+  const runHere = (): Promise<number> => runCommand(args, process, interrupt)
+  let verb: string | undefined
+  try {
+    verb = program.parseOptions(args.filter((arg) => arg !== '--version')).operands[0]
+  } catch {
+    return runHere()
+  }
+  const isRun = verb === 'run' && !args.some((arg) => /^(-h|--help|--version)$/.test(arg))
+  return withUpdates({ path: globalFlags(program).path, isRun }, runHere).catch((error: unknown) =>
+    report(
+      createIo(process, () => globalFlags(program), interrupt),
+      error,
+    ),
+  )
+}
+
+/**
+ * Runs one command line.
+ *
+ * @param args - without the program's own name
+ * @param interrupt - ends it early; its reason is the error to end with
+ * @returns the exit code
+ */
+export async function runCommand(args: string[], streams: Streams, interrupt: AbortSignal): Promise<number> {
+  const program = createProgram(streams.stdout)
+  const timeout = new AbortController()
+  const signal = AbortSignal.any([interrupt, timeout.signal])
+  const io = createIo(streams, () => globalFlags(program), signal)
+  let words: string[] = []
+  try {
+    words = createProgram(streams.stdout).parseOptions(args).operands
+    const isHelp = words[0] === 'help'
+    if (isHelp) words.shift()
+    if (!args.includes('--all')) useOverview(program)
+    await registerVerbs(program, io, words[0])
+    program.hook('preAction', () => limitTime(io, timeout))
+    await program.parseAsync(isHelp ? helpOf(program, words) : args, { from: 'user' })
+    return io.exitCode
+  } catch (error) {
+    if (error instanceof CommanderError && error.exitCode === 0) return EXIT.ok
+    const verb = verbIn(program, words)
+    if (!(error instanceof CommanderError)) return report(io, inTypedWords(failureOf(error, signal), verb))
+    // A flag that cannot be read may stand before --json.
+    if (args.includes('--json')) program.setOptionValue('json', true)
+    return report(io, calledElsewhere(words, error) ?? usageError(error, verb))
+  }
+}
+
+/** Loads the verb that was called. Help, completion and an unknown verb load all of them. */
+async function registerVerbs(program: Command, io: Io, verb = ''): Promise<void> {
+  const alone = verb === 'completion' ? undefined : loaderOf(verb)
+  const load = alone === undefined ? Object.values(VERBS) : [alone]
+  const modules = await Promise.all(load.map((verb) => verb()))
+  for (const { register } of modules) await register(program, io)
+}
+
+/** `help pin add` is `pin add --help`; commander itself would explain `pin`. */
+function helpOf(program: Command, words: string[]): string[] {
+  const isVerb = words.length === 0 || isCalled(verbIn(program, words), words.at(-1))
+  return isVerb ? [...words, '--help'] : words
+}
+
+/** A verb of Kubo, IPFS Cluster or etcdctl that has another name here, with or without its arguments. */
+function calledElsewhere(words: readonly string[], { code }: CommanderError): CodedError | undefined {
+  if (loaderOf(words[0] ?? '') !== undefined && code === 'commander.unknownOption') return undefined
+  const otherNames = declaredTable('otherNames')
+  for (let count = words.length; count > 0; count--) {
+    const name = words.slice(0, count).join(' ')
+    const ours = Object.hasOwn(otherNames, name) ? otherNames[name] : undefined
+    if (ours !== undefined)
+      return new CodedError('E_USAGE', `'${name}' has another name here`, { hint: `Run \`kairos ${ours}\`.` })
+  }
+  return undefined
+}
+
+function limitTime(io: Io, controller: AbortController): void {
+  const { timeout } = io.flags
+  if (timeout === undefined) return
+  const expire = () => controller.abort(tooLate(timeout))
+  setLongTimeout(expire, timeout * 1000, { ref: false })
+}
+
+function tooLate(seconds: number): CodedError {
+  const hint = 'allow more time with --timeout; `kairos status` shows whether the node is healthy'
+  return new CodedError('E_TIMEOUT', `not done within ${seconds} s`, { hint })
+}
+
+/** An abort causes different errors depending on where it hits, so its reason is shown instead. */
+function failureOf(error: unknown, signal: AbortSignal): unknown {
+  return signal.aborted ? signal.reason : error
+}

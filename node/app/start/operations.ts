@@ -1,0 +1,153 @@
+import { timeOf } from '../../../consensus/cell-state/index.ts'
+import { createCellOperations } from '../../mesh/cell/operations.ts'
+import { createMeshOperations } from '../../mesh/chain/operations.ts'
+import { requireTrustedTime } from '../../mesh/clock/verdicts.ts'
+import type { RunningFeature } from '../../base/host/feature.ts'
+import type { Operations, Parts } from '../../base/host/node-context.ts'
+import { version } from '../../base/host/version.ts'
+import { peerIdNamed } from '../../mesh/membership/named-peer.ts'
+import { invite } from '../../mesh/membership/invite.ts'
+import { connectTo, peersOf, ping } from '../../mesh/network/operations.ts'
+import { pinningContent } from '../../files/pins/add/add-pinned.ts'
+import { NO_PINS } from '../../files/pins/unavailable.ts'
+import { askMesh } from '../../ops/query/ask.ts'
+import { identityOf, readinessOf, statusOf } from '../../ops/status/status.ts'
+
+export type { LogOperations, Operations } from '../../base/host/node-context.ts'
+export type { Change, Policy } from '../../../consensus/chain/types.ts'
+export type {
+  CellDocument,
+  CellMemberRow,
+  CellStatusDocument,
+  CellSummary,
+  DrainDocument,
+  LabelDocument,
+  LeaderDocument,
+  LeaveOptions,
+  LeaveRow,
+  RemovalDocument,
+} from '../../mesh/cell/schemas.ts'
+export type { CellOperations } from '../../mesh/cell/types.ts'
+export type { MotionOptions } from '../../mesh/chain/routes.ts'
+export type {
+  ChainSummary,
+  EpochDocument,
+  EpochRow,
+  MeshCounters,
+  ValidatorsDocument,
+} from '../../mesh/chain/schemas.ts'
+export type {
+  ChangeDocument,
+  MeshOperations,
+  MotionDocument,
+  MotionRow,
+  RecordOperations,
+} from '../../mesh/chain/types.ts'
+export type {
+  CoherenceDocument,
+  CoherencePoint,
+  CoherenceValue,
+  GlobalCoherence,
+  ReportRow,
+  SignalDocument,
+} from '../../sensing/coherence/schemas.ts'
+export type { AddRow, GcRow, LsRow, RepoStatDocument, StatDocument, VerifyRow } from '../../files/content/schemas.ts'
+export type { AddEntry, AddOptions, ContentOperations, RepoOperations, WalkEntry } from '../../files/content/types.ts'
+export type { ErrorDocument } from '../../base/host/errors.ts'
+export type { NodeEvent } from '../../base/host/events.ts'
+export type { Finding } from '../../base/host/findings.ts'
+export type { InviteDocument, InviteRequest } from '../../mesh/membership/routes.ts'
+export type { PeerRow, PingRow } from '../../mesh/network/schemas.ts'
+export type { PinFilter, PinPage } from '../../files/pins/routes.ts'
+export type {
+  AddPinRow,
+  PinCopy,
+  PinDocument,
+  PinExportRow,
+  PinImportRow,
+  PinListDocument,
+  PinMode,
+  PinOptions,
+  PinProgress,
+  PinReason,
+  PinRefusedRow,
+  PinRewrite,
+  PinStatus,
+  PinStatusDocument,
+  PinStatusListDocument,
+  PinSummary,
+  PinWait,
+  RepairMove,
+  RepairPlanDocument,
+} from '../../files/pins/schemas.ts'
+export type {
+  Named,
+  PinImportLine,
+  PinningAddOptions,
+  PinningContentOperations,
+  PinOperations,
+} from '../../files/pins/types.ts'
+export type { QueryParams, QueryRow, QueryTarget, QueryTopic } from '../../ops/query/routes.ts'
+export type { NodeDocument, ReadinessDocument, StatusDocument, VersionDocument } from '../../ops/status/schemas.ts'
+
+/**
+ * Assembles every answer from the services, and decides nothing itself.
+ *
+ * @param features - the running features, including those that start later; `doctor` asks each of them
+ * @param wakeForQuery - starts the feature of a query's topic if it is loaded on demand
+ */
+export function createOperations(
+  parts: Parts,
+  features: readonly RunningFeature<unknown>[],
+  wakeForQuery?: (topic: string) => Promise<void>,
+): Operations {
+  const { membership, network, coherence, pool, history, content, pins, events, log } = parts
+  const started = performance.now()
+  /** Converts a name to its peer id. Other text, such as an address, is left unchanged. */
+  const meant = (text: string): string => peerIdNamed(membership.members(), text) ?? text
+  const operations: Operations = {
+    id: () => identityOf(parts),
+    version,
+    status: () => statusOf(parts, features, (performance.now() - started) / 1000),
+    readiness: () => readinessOf(parts, features),
+    doctor: async () => (await Promise.all(features.map(({ checks }) => checks?.() ?? []))).flat(),
+    peers: () => peersOf(parts),
+    ping: (peer, count, signal) => ping(network, meant(peer), { count, signal }),
+    connect: (address, signal) => connectTo(parts, meant(address), signal),
+    query(what, given, signal, params = {}) {
+      const peer = 'peer' in given ? meant(given.peer) : undefined
+      const target = peer === undefined ? given : peer === membership.self.peerId ? { local: true as const } : { peer }
+      return askMesh(operations, parts, { what, target, signal, params })
+    },
+    async *answersOf(topic, params = {}, asker = { signal: new AbortController().signal }) {
+      await wakeForQuery?.(topic)
+      for (const { answers } of features) yield* answers?.[topic]?.(params, asker) ?? []
+    },
+    coherence: () => ({
+      time: parts.clock.now(),
+      signal: coherence.signal,
+      ...coherence.document(),
+      global: pool.global(),
+      reports: pool.rows(),
+      ...(pool.isSummarised && { cells: pool.summaries.cells() }),
+    }),
+    coherenceHistory: (options) => history.points(options),
+    async invite(request) {
+      requireTrustedTime(parts.clock, parts.cellState === undefined ? 0 : timeOf(parts.cellState.tree))
+      return invite(parts, request)
+    },
+    cell: createCellOperations(parts),
+    mesh: createMeshOperations(parts),
+    content: pinningContent(parts),
+    pins: pins?.operations ?? NO_PINS,
+    repo: pins === undefined ? content.repo : { ...content.repo, gc: (signal) => pins.gc(signal) },
+    log: {
+      level: (level, component) => ({ levels: log.setLevel(level, component) }),
+      recent: () => log.recent(),
+      tail: (signal) => log.tail(signal),
+    },
+    stop: parts.stop,
+    events: (cursor, signal) => events.watch(cursor, signal),
+  }
+  return operations
+}

@@ -1,0 +1,285 @@
+import { stat } from 'node:fs/promises'
+import { basename, resolve } from 'node:path'
+import { Option } from 'commander'
+import {
+  addContent,
+  type AddPinRow,
+  type PinDocument,
+  type PinStatusDocument,
+  expiryFlag,
+  replicationFlags,
+  waitFlags,
+  type WaitFlags,
+  showWaiting,
+} from '../../pins/index.ts'
+import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
+import { writeTar } from '../tar/write.ts'
+import type { AddRow } from '../schemas.ts'
+import { createClient, onSocket } from '../../../base/cli/client.ts'
+import { readInput, readStdin } from '../../../base/cli/input.ts'
+import type { Io } from '../../../base/cli/io.ts'
+import { BYTES_TYPE, CAR_TYPE, PATH_TYPE, TAR_TYPE } from '../../../base/http/route.ts'
+import type { HandedFile } from '../by-path.ts'
+import { notUtf8 } from '../file-names.ts'
+import { kuboLayout } from '../layout.ts'
+import { localEntries, type FilesOptions } from '../local-files.ts'
+import type { AddEntry } from '../types.ts'
+import { examples, type Register } from '../../../base/cli/program.ts'
+import { createProgress, createStatusLine, type Progress } from '../../../base/cli/progress.ts'
+import { humanSize, printable } from '../../../base/cli/text.ts'
+import { spelled } from '../../../base/cli/typed-words.ts'
+
+/** A smaller file gains nothing from being handed over by its path. */
+const BY_PATH_FROM_BYTES = 4 * 1_048_576
+/** After these refusals nothing has been added, and the file can still be streamed. */
+const STREAM_INSTEAD = new Set([
+  'E_USAGE',
+  'E_CONTENT_TYPE',
+  'E_BY_PATH_DENIED',
+  'E_BY_PATH_UNSEEN',
+  'E_BY_PATH_CHANGED',
+  'E_NODE_UNREACHABLE',
+])
+
+interface Flags extends WaitFlags {
+  recursive?: true
+  wrapWithDirectory?: true
+  quieter?: true
+  hidden?: true
+  dereference?: true
+  onlyHash?: true
+  car?: true
+  byPath?: true
+  cidVersion?: '0' | '1'
+  rawLeaves?: boolean
+  chunker?: string
+  name?: string
+  pin?: true
+  public?: true
+  rmin?: number
+  rmax?: number
+  expireIn?: number | 'never'
+}
+
+export const register: Register = (program, io) => {
+  const command = spelled(program.command('add <path...>'), { pinName: '--name', name: '--name' })
+    .description('add files and directories; - reads stdin')
+    .option('-r, --recursive', 'add directories recursively')
+    .option('-w, --wrap-with-directory', 'wrap the added files in a directory')
+    .option('-Q, --quieter', 'print only the last CID')
+    .option('-H, --hidden', 'include names that begin with a dot')
+    .option('--dereference', 'follow symbolic links instead of adding the links')
+    .option('-n, --only-hash', 'print the CIDs without storing anything; no node is needed')
+    .option('--car', 'import the blocks of a CAR archive')
+    .option('--by-path', 'let the node read the file itself, and fail if it cannot')
+    .addOption(
+      new Option('--cid-version <n>', 'make the CIDs that `ipfs add` makes; its default is 0').choices(['0', '1']),
+    )
+    .option('--raw-leaves', 'as in `ipfs add`: store the data of files in raw blocks')
+    .option('--no-raw-leaves', 'as in `ipfs add --raw-leaves=false`')
+    .option('--chunker <size-bytes>', 'as in `ipfs add`: the size of the chunks, such as size-262144')
+    .option('--name <name>', 'the name of a single file or of stdin; with --pin, also the name of the pin')
+    .option('--pin', 'pin the content as it is added; permanently, unless --for is given')
+    .option('--public', 'with --pin, let anybody read the content from a gateway of the cell')
+  waitFlags(expiryFlag(replicationFlags(command))).action((paths: string[], flags: Flags) => add(io, paths, flags))
+  examples(
+    command,
+    'kairos add hello.txt',
+    'kairos add -r -w photos',
+    'echo hello | kairos add -Q - --name hello.txt',
+    'kairos add hello.txt --pin --rmin 2 --wait',
+    'kairos add -r site --pin --public',
+    'kairos add -r photos --cid-version 0',
+    'kairos add --car photos.car --pin',
+  )
+}
+
+async function add(io: Io, paths: string[], flags: Flags): Promise<void> {
+  checkFlags(paths, flags)
+  const progress = createProgress(io, flags.onlyHash === undefined ? 'sent' : 'read')
+  const rows = flags.onlyHash === undefined ? sent(io, paths, flags, progress) : hashed(io, paths, flags)
+  await showWaiting(io, showRows(io, rows, { progress, quieter: flags.quieter }), {
+    asRow: (status) => ({ status }),
+    isSilent: flags.quieter !== undefined,
+  })
+  progress.clear()
+  // In Kubo `add` pins.
+  const isSilent = flags.pin ?? flags.onlyHash ?? flags.quieter
+  if (isSilent === undefined && io.stderr.isTTY === true)
+    io.note('nothing was pinned: without --pin, garbage collection may remove the content')
+}
+
+interface Shown {
+  progress: Progress
+  quieter: true | undefined
+}
+
+/** Prints every row except the progress of a wait, which the caller shows. */
+async function* showRows(
+  io: Io,
+  rows: AsyncIterable<AddRow | AddPinRow>,
+  { progress, quieter }: Shown,
+): AsyncGenerator<PinStatusDocument> {
+  let last: AddRow | undefined
+  const showLast = async () => {
+    if (last !== undefined && quieter !== undefined) await io.row(last, () => last?.cid ?? '')
+    last = undefined
+  }
+  for await (const row of rows) {
+    progress.clear()
+    if ('cid' in row) last = row
+    else await showLast()
+    if ('status' in row) yield row.status
+    else if (quieter === undefined) await io.row(row, () => describe(row, io))
+  }
+  progress.clear()
+  await showLast()
+}
+
+function checkFlags(paths: string[], flags: Flags): void {
+  const { name, pin, car, onlyHash, wrapWithDirectory } = flags
+  const refuse = (message: string): never => {
+    throw new CodedError('E_USAGE', message)
+  }
+  if (name?.includes('\uFFFD') === true) throw notUtf8('the value of --name')
+  if (paths.length > 1 && (name !== undefined || car !== undefined || paths.includes('-')))
+    refuse('stdin, --name and --car go with one path only')
+  if (pin === undefined && [flags.rmin, flags.rmax, flags.expireIn, flags.wait].some((flag) => flag !== undefined))
+    refuse('--rmin, --rmax, --for and --wait go with --pin')
+  if (flags.byPath !== undefined && (paths.length > 1 || paths[0] === '-' || (car ?? onlyHash) !== undefined))
+    refuse('--by-path goes with one file, and not with stdin, --car or --only-hash')
+  if (pin === undefined && flags.public !== undefined) refuse('--public goes with --pin')
+  if (onlyHash !== undefined && (pin ?? car) !== undefined)
+    refuse('--only-hash stores nothing, so nothing can be pinned')
+  if (car !== undefined && wrapWithDirectory !== undefined)
+    refuse('--car stores blocks as they are, without a directory')
+  if (kuboLayout(layoutOptions(flags)) !== undefined && car !== undefined)
+    refuse('--car stores blocks as they are, so --cid-version, --raw-leaves and --chunker do not apply')
+}
+
+function layoutOptions({ cidVersion, rawLeaves, chunker }: Flags) {
+  return { cidVersion: cidVersion === undefined ? undefined : Number(cidVersion), rawLeaves, chunker }
+}
+
+async function* sent(io: Io, paths: string[], flags: Flags, progress: Progress): AsyncIterable<AddRow | AddPinRow> {
+  let hasRows = false
+  try {
+    for await (const row of handedOver(io, paths, flags)) {
+      hasRows = true
+      yield row
+    }
+  } catch (error) {
+    if (hasRows || flags.byPath !== undefined || !STREAM_INSTEAD.has(codeOf(error))) throw error
+  }
+  if (hasRows) return
+  const { type, query, chunks } = await bodyOf(io, paths, flags)
+  yield* createClient(io).upload(addContent, { ...query, ...paramsOf(flags) }, { type, chunks: progress.count(chunks) })
+}
+
+/** Lets the node read a single large file itself. Yields nothing for any other input. */
+async function* handedOver(io: Io, [given = '', ...others]: string[], flags: Flags): AsyncIterable<AddRow | AddPinRow> {
+  const isAsked = flags.byPath !== undefined
+  if (given === '-' || others.length > 0 || flags.car !== undefined || given.includes('\uFFFD')) return
+  const found = await stat(given, { bigint: true }).catch((error: unknown) => {
+    if (isAsked) throw error
+  })
+  if (found === undefined) return
+  if (!isAsked && !(found.isFile() && found.size >= BY_PATH_FROM_BYTES && flags.name?.includes('/') !== true)) return
+  const path = resolve(given)
+  const file: HandedFile = { path, device: String(found.dev), inode: String(found.ino) }
+  const params = { name: flags.name ?? basename(path), ...paramsOf(flags) }
+  const body = { type: PATH_TYPE, chunks: [Buffer.from(JSON.stringify(file))] }
+  const line = createStatusLine(io)
+  line.show(() => `the node reads ${humanSize(Number(found.size))}`)
+  try {
+    for await (const row of onSocket(io, (client) => client.upload(addContent, params, body))) {
+      line.clear()
+      yield row
+    }
+  } finally {
+    line.clear()
+  }
+}
+
+function paramsOf(flags: Flags) {
+  return { ...layoutOptions(flags), wrap: flags.wrapWithDirectory, public: flags.public, ...pinParams(flags) }
+}
+
+/** Computes the CIDs that the node would give, without a node and without storing anything. */
+async function* hashed(io: Io, paths: string[], flags: Flags): AsyncGenerator<AddRow> {
+  const { addEntries } = await import('../add.ts')
+  const layout = kuboLayout(layoutOptions(flags))
+  const options = { wrapWithDirectory: flags.wrapWithDirectory === true, ...(layout && { layout }) }
+  const store = { put: async <Cid>(cid: Cid) => cid }
+  const stream = await streamOf(io, paths, flags)
+  const entries = stream === undefined ? filesOf(io, paths, flags) : [stream]
+  for await (const { root: _root, ...row } of addEntries(entries as AsyncIterable<AddEntry>, options, {
+    store,
+    signal: io.signal,
+  }))
+    yield row
+}
+
+function pinParams({ pin, name, rmin, rmax, expireIn, wait, waitLimit, waitTimeout }: Flags) {
+  if (pin === undefined) return {}
+  const waitTimeoutMs = waitTimeout === undefined ? undefined : Math.ceil(waitTimeout * 1000)
+  return {
+    pin,
+    pinName: name,
+    replicationMin: rmin,
+    replicationMax: rmax,
+    expiresInSeconds: expireIn,
+    wait,
+    waitCopies: waitLimit,
+    waitTimeoutMs,
+  }
+}
+
+interface Body {
+  type: string
+  query: { name?: string }
+  chunks: AsyncIterable<Uint8Array>
+}
+
+async function bodyOf(io: Io, paths: string[], flags: Flags): Promise<Body> {
+  const stream = await streamOf(io, paths, flags)
+  if (flags.car !== undefined)
+    return { type: CAR_TYPE, query: {}, chunks: stream?.content ?? readInput(paths[0]!, io.signal) }
+  if (stream !== undefined) return { type: BYTES_TYPE, query: { name: stream.path }, chunks: stream.content }
+  return { type: TAR_TYPE, query: {}, chunks: writeTar(filesOf(io, paths, flags)) }
+}
+
+/** Returns the only input if its size is not known before it is read: stdin, a pipe, or a file such as those in /proc. */
+async function streamOf(io: Io, [path = '', ...others]: string[], { name }: Flags) {
+  if (path === '-') return { path: name ?? 'stdin', content: readStdin(io) }
+  const found = others.length === 0 ? await stat(path).catch(() => undefined) : undefined
+  if (found === undefined || !(found.isFIFO() || (found.isFile() && found.size === 0))) return undefined
+  return { path: name ?? basename(path), content: readInput(path, io.signal) }
+}
+
+function filesOf(io: Io, paths: string[], { name, recursive, hidden, dereference, wrapWithDirectory }: Flags) {
+  const options: FilesOptions = {
+    recursive: recursive === true,
+    hidden: hidden === true,
+    dereference: dereference === true,
+    wrap: wrapWithDirectory === true,
+    note: io.note,
+    signal: io.signal,
+  }
+  const entries = localEntries(paths, options)
+  return name === undefined ? entries : renamed(entries, name)
+}
+
+async function* renamed<T extends { path: string }>(entries: AsyncIterable<T>, name: string): AsyncIterable<T> {
+  let root: string | undefined
+  for await (const entry of entries) {
+    root ??= entry.path
+    yield { ...entry, path: `${name}${entry.path.slice(root.length)}` }
+  }
+}
+
+function describe(row: AddRow | { pin: PinDocument }, { flags }: Io): string {
+  if ('pin' in row) return flags.quiet === undefined ? `pinned ${row.pin.cid} ${printable(row.pin.name)}`.trimEnd() : ''
+  const { cid, path } = row
+  return flags.quiet === undefined ? `added ${cid} ${printable(path) || cid}` : cid
+}

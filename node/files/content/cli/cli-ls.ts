@@ -1,0 +1,33 @@
+import { contentMeant } from '../../pins/index.ts'
+import { createClient } from '../../../base/cli/client.ts'
+import { widthOf } from '../../../base/cli/io.ts'
+import { examples, longFlag, type Register } from '../../../base/cli/program.ts'
+import { humanSize, printable } from '../../../base/cli/text.ts'
+import { listDirectory } from '../routes.ts'
+import type { LsRow } from '../schemas.ts'
+
+const SIZE_WIDTH = 9
+/** A terminal needs this many columns to show both a CID and a name. */
+const LEAST_WITH_CIDS = 100
+
+export const register: Register = (program, io) => {
+  const command = longFlag(program.command('ls <cid>'), io)
+    .description('list a directory (CID or CID/path)')
+    .action(async (text: string) => {
+      const client = createClient(io)
+      const hasCids = (widthOf(io) ?? Infinity) >= LEAST_WITH_CIDS
+      for await (const row of client.rows(listDirectory, { path: await contentMeant(client, text) }))
+        await io.row(row, () => `${hasCids ? `${row.cid}  ` : ''}${describe(row)}`)
+      if (!hasCids && io.flags.json === undefined) io.note('(-l shows the CIDs)')
+    })
+  examples(
+    command,
+    'kairos ls bafkreifzjut3te7nhyekklss27nh3k72ysco7y32koao5eei66wof36n5e',
+    'kairos ls -l bafkreifzjut3te7nhyekklss27nh3k72ysco7y32koao5eei66wof36n5e',
+  )
+}
+
+function describe({ type, size, name }: LsRow): string {
+  const shown = type === 'directory' ? '-' : humanSize(size)
+  return `${shown.padStart(SIZE_WIDTH)}  ${printable(name)}${type === 'directory' ? '/' : ''}`
+}

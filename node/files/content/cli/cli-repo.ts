@@ -1,0 +1,68 @@
+import type { Command } from 'commander'
+import { collectGarbage, showRepo, verifyRepo } from '../routes.ts'
+import type { RepoStatDocument } from '../schemas.ts'
+import { createClient } from '../../../base/cli/client.ts'
+import type { Io } from '../../../base/cli/io.ts'
+import { examples, type Register } from '../../../base/cli/program.ts'
+import { routeVerb } from '../../../base/cli/route-verb.ts'
+import { percent } from '../../../base/cli/progress.ts'
+import { showGc, showVerify } from '../repo-rows.ts'
+import { humanSize, list } from '../../../base/cli/text.ts'
+
+export const register: Register = (program, io) => {
+  const repo = program.command('repo').description('manage the block store of this node')
+  examples(repo, 'kairos repo stat')
+  routeVerb(repo, io, showRepo, {
+    name: 'stat',
+    description: 'show the usage and quota of the block store',
+    examples: ['kairos repo stat', 'kairos repo stat --json'],
+    text: statText,
+  })
+  registerGc(repo, io)
+  registerVerify(repo, io)
+}
+
+function registerGc(repo: Command, io: Io): void {
+  const command = repo
+    .command('gc')
+    .description('remove unpinned blocks; reads and writes continue meanwhile')
+    .action(() => showGc(io, createClient(io).rows(collectGarbage)))
+  examples(command, 'kairos repo gc')
+}
+
+function registerVerify(repo: Command, io: Io): void {
+  const command = repo
+    .command('verify')
+    .description('check every block against its hash; exit code 5 if one is damaged')
+    .option('--repair', 'fetch damaged blocks from other nodes')
+    .action(({ repair }: { repair?: true }) => showVerify(io, createClient(io).rows(verifyRepo, { repair })))
+  examples(command, 'kairos repo verify --repair')
+}
+
+function statText({ blocks, usedBytes, quotaBytes, freeBytes, pins, path, uses, beside }: RepoStatDocument): string {
+  return list([
+    ['blocks', String(blocks)],
+    ['used', [`${humanSize(usedBytes)} of ${humanSize(quotaBytes)}`, percent(usedBytes, quotaBytes)].join(', ')],
+    ...usesRows(uses),
+    ['free for pins', `${humanSize(freeBytes)}, with what gc would free`],
+    ['pins', `${pins.pinned} pinned, ${pins.pinning} on the way, ${pins.failed} failed`],
+    ['path', path],
+    ...besideRows(beside),
+  ])
+}
+
+function usesRows(uses: RepoStatDocument['uses']): [string, string][] {
+  if (uses === undefined) return []
+  const budget = uses.epochBudgetBytes === null ? '' : `, of a budget of ${humanSize(uses.epochBudgetBytes)}`
+  return [
+    ['  by pins', humanSize(uses.pinBytes)],
+    ['  by epochs', `${humanSize(uses.epochBytes)}${budget}`],
+    ['  not pinned', humanSize(uses.unpinnedBytes)],
+  ]
+}
+
+function besideRows(beside: RepoStatDocument['beside']): [string, string][] {
+  if (beside === undefined) return []
+  const sizes = Object.entries(beside).map(([name, bytes]) => `${name.replace('Bytes', '')} ${humanSize(bytes)}`)
+  return [['outside the quota', sizes.join(', ')]]
+}

@@ -1,0 +1,221 @@
+import { EventEmitter } from 'node:events'
+import type { Helia } from 'helia'
+import type { ComponentLogger, Libp2p, PeerId } from '@libp2p/interface'
+import type { CID } from 'multiformats/cid'
+import type { BlocksClient } from '../../../../protocols/blocks/index.ts'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { keyOf } from '../../../../protocols/shared/key-of.ts'
+import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
+import { BlockFetch } from './block-fetch.ts'
+import { collect, type BlockStore } from '../blocks/index.ts'
+import { Cancels } from './cancels.ts'
+import { BLOCK_TIMEOUT_MS, MAX_BROADCASTS, REASK_MS } from '../constants.ts'
+import type { GetBlock } from '../dag.ts'
+import { FetchError, type FetchProblem } from './fetch-problem.ts'
+import { Holders, type HolderFacts } from './holders.ts'
+import { searchBlock } from './search.ts'
+import { SharedTasks } from './shared-tasks.ts'
+
+/** Smaller blocks are left to the collector, and so are those that may lie in Node's pool. */
+const RELEASED_FROM_BYTES = 131_072
+
+export interface FetcherInit {
+  helia: Helia
+  store: BlockStore
+  libp2p: Libp2p
+  client: BlocksClient
+  log: ComponentLogger
+  blockTimeoutMs?: number
+  /** A block of so many bytes has come from another node, and is stored; for counting. */
+  onFetched?: (bytes: number) => void
+}
+
+export interface FetchOptions {
+  /** Peers that should have the blocks; they are asked before anybody else. */
+  holders?: Iterable<PeerId>
+  /** Whether the store is left out: for blocks that are damaged there. */
+  isRemote?: boolean
+  /** Called when something holds up a block, and again whenever the cause changes. */
+  onProblem?: (problem: FetchProblem) => void
+}
+
+/**
+ * Gets blocks: from the store, else from the mesh.
+ *
+ * Bitswap itself asks everybody for everything, and gets a block from each holder. It is therefore used only for blocks
+ * that no known holder has, such as a root; the peer that answers is then asked alone for the rest of that operation,
+ * over our own protocol. Every request ends: by the caller's signal, by the silence of the peer, or by the block's
+ * timeout, since bitswap itself never gives up a want (docs/dependencies.md, "Bitswap").
+ */
+export class Fetcher {
+  readonly #init: FetcherInit
+  readonly #timeoutMs: number
+  readonly #cancels: Cancels
+  readonly #broadcasts = new Semaphore(MAX_BROADCASTS)
+  readonly #fetches = new SharedTasks<Uint8Array>()
+  /** Large blocks that were read from a file or came over our protocol, each in a buffer of its own, and that only one caller has. */
+  readonly #unshared = new WeakSet<Uint8Array>()
+  /** Emits the multihash of each block that this node has stored by itself. */
+  readonly #stored = new EventEmitter().setMaxListeners(0)
+  readonly #facts: HolderFacts = {
+    pending: (peer) => this.#init.client.pending(peer),
+    roundTripMs: (peer) => Math.min(...this.#init.libp2p.getConnections(peer).map(({ rtt }) => rtt ?? Infinity)),
+  }
+
+  constructor(init: FetcherInit) {
+    this.#init = init
+    this.#timeoutMs = init.blockTimeoutMs ?? BLOCK_TIMEOUT_MS
+    this.#cancels = new Cancels(init.libp2p, init.log.forComponent('kairos:content'))
+  }
+
+  stop(): void {
+    this.#fetches.end(new CodedError('E_STOPPING', 'the node is stopping'))
+  }
+
+  /** Ends the search for a block that has come in another way. Bitswap would notice it only seconds later. */
+  stored(cid: CID): void {
+    this.#stored.emit(keyOf(cid.multihash.bytes))
+  }
+
+  /** Returns a block getter for one operation. It remembers who holds the blocks, and stores what it fetches. */
+  operation(options: FetchOptions = {}): GetBlock {
+    const operation = new Operation(this.#facts, options)
+    const get: GetBlock = async (cid, signal) => {
+      signal.throwIfAborted()
+      const local = options.isRemote === true ? undefined : await this.#local(cid)
+      if (local !== undefined) return local
+      let isJoining = true
+      const bytes = await this.#fetches.run(keyOf(cid.bytes), signal, (shared) => {
+        isJoining = false
+        return this.#remote(cid, operation, shared)
+      })
+      if (isJoining) this.#unshared.delete(bytes)
+      return bytes
+    }
+    get.release = this.#release
+    return get
+  }
+
+  /** Frees the memory now. Left to V8, every 32 MiB of blocks would cost a full garbage collection. */
+  readonly #release = (bytes: Uint8Array): void => {
+    // Wait one turn, so that all callers that shared this fetch have received the block.
+    if (this.#unshared.has(bytes))
+      setImmediate(() => this.#unshared.delete(bytes) && (bytes.buffer as ArrayBuffer).transfer(0))
+  }
+
+  #markUnshared(bytes: Uint8Array): void {
+    if (hasOwnBuffer(bytes)) this.#unshared.add(bytes)
+  }
+
+  async #local(cid: CID): Promise<Uint8Array | undefined> {
+    if (cid.multihash.code === 0) return cid.multihash.digest
+    // One index lookup detects a missing block. `get` checks again during the block's turn.
+    if ((await this.#init.store.sizeOf(cid)) === undefined) return undefined
+    try {
+      const bytes = await collect(this.#init.store.get(cid))
+      this.#markUnshared(bytes)
+      return bytes
+    } catch (error) {
+      if (error instanceof Error && error.name === 'NotFoundError') return undefined
+      throw error
+    }
+  }
+
+  async #remote(cid: CID, operation: Operation, signal: AbortSignal): Promise<Uint8Array> {
+    const { client, store } = this.#init
+    const fetch = new BlockFetch({
+      cid,
+      client,
+      signal,
+      holders: operation.holders,
+      put: async (bytes) => {
+        await store.put(cid, bytes)
+        this.#markUnshared(bytes)
+      },
+      search: (either) => this.#search(cid, operation, either),
+      onProblem: (code, message) => operation.problem(cid, code, message),
+    })
+    const bytes = await fetch.run()
+    operation.fetched()
+    this.#init.onFetched?.(bytes.byteLength)
+    return bytes
+  }
+
+  async #search(cid: CID, operation: Operation, signal: AbortSignal): Promise<Uint8Array> {
+    const timeout = AbortSignal.timeout(this.#timeoutMs)
+    const arrived = new AbortController()
+    const onStored = (): void => arrived.abort()
+    const key = keyOf(cid.multihash.bytes)
+    this.#stored.on(key, onStored)
+    const either = AbortSignal.any([signal, timeout, arrived.signal])
+    const { helia } = this.#init
+    const slow = setTimeout(() => operation.problem(cid, 'no_providers', `${this.#asked()} for ${cid}`), REASK_MS)
+    try {
+      const { bytes, sender } = await this.#broadcasts.run(
+        () => searchBlock(cid, { helia, cancels: this.#cancels, signal: either }),
+        either,
+      )
+      if (sender !== undefined) operation.holders.add(sender)
+      return bytes
+    } catch (error) {
+      signal.throwIfAborted()
+      const local = arrived.signal.aborted ? await this.#local(cid) : undefined
+      if (local !== undefined) return local
+      throw either.aborted ? this.#notFound(cid, operation) : error
+    } finally {
+      this.#stored.off(key, onStored)
+      clearTimeout(slow)
+    }
+  }
+
+  #notFound(cid: CID, operation: Operation): FetchError {
+    const message = `nobody sent ${cid} within ${this.#timeoutMs / 1000} s`
+    const problem = operation.problemOf(cid) ?? operation.problem(cid, 'no_providers', message)
+    const hint = `${this.#asked()}; check the CID, or connect a holder with \`kairos peer connect\``
+    return new FetchError(message, problem, hint)
+  }
+
+  #asked(): string {
+    const peers = this.#init.libp2p.getPeers().map((peer) => peer.toString())
+    return peers.length === 0 ? 'no peer is connected' : `asked ${peers.length}: ${peers.slice(0, 8).join(', ')}`
+  }
+}
+
+/** What one operation knows: who holds its blocks, how far it is, what holds it up. */
+class Operation {
+  readonly holders: Holders
+  readonly #options: FetchOptions
+  #problem: FetchProblem | undefined
+  #lastBlockMs: number | undefined
+
+  constructor(facts: HolderFacts, options: FetchOptions) {
+    this.#options = options
+    this.holders = new Holders(facts, options.holders)
+  }
+
+  fetched(): void {
+    this.#lastBlockMs = performance.now()
+  }
+
+  problem(cid: CID, code: FetchProblem['code'], message: string): FetchProblem {
+    this.#problem = {
+      code,
+      message,
+      missing: cid.toString(),
+      ...(this.#lastBlockMs === undefined
+        ? {}
+        : { lastBlockSecondsAgo: Math.round((performance.now() - this.#lastBlockMs) / 1000) }),
+    }
+    this.#options.onProblem?.(this.#problem)
+    return this.#problem
+  }
+
+  problemOf(cid: CID): FetchProblem | undefined {
+    return this.#problem?.missing === cid.toString() ? this.#problem : undefined
+  }
+}
+
+/** Whether a block that was just read or received is large enough to be freed early. A smaller one may lie in Node's pool. */
+export function hasOwnBuffer(bytes: Uint8Array): boolean {
+  return bytes.byteLength >= Math.max(RELEASED_FROM_BYTES, Buffer.poolSize)
+}

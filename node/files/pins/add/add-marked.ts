@@ -1,0 +1,118 @@
+import { pinOf } from '../../../../consensus/cell-state/index.ts'
+import { isNamed } from '../../../../protocols/shared/content-path.ts'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { sleep } from '../../../../protocols/shared/pause.ts'
+import type { NodeContext } from '../../../base/host/node-context.ts'
+import { ipfs, doubtAbout, requirePublishable } from '../../external-ipfs/index.ts'
+import { names } from '../../names/index.ts'
+import { pinCidOf } from '../documents.ts'
+import { markedPin, markedStatus } from '../marks/marked-documents.ts'
+import {
+  cellForMarks,
+  isPublicPin,
+  isWhollyPublic,
+  outsideMarkOf,
+  publishWhole,
+  setMarks,
+} from '../marks/public-marks.ts'
+import type { MarkOptions, PinDocument, PinOptions, PinStatusDocument, PinWait } from '../schemas.ts'
+import { untilPinned } from '../wait.ts'
+import { pinsOf } from '../unavailable.ts'
+
+const LOOK_MS = 20
+
+/** Agrees on a pin that is public, or that is fetched from outside. */
+export async function addMarked(
+  node: NodeContext,
+  path: string,
+  { options, marks }: { options: PinOptions; marks: MarkOptions },
+  signal: AbortSignal,
+): Promise<PinDocument> {
+  const pins = pinsOf(node)
+  const proposer = { cell: await cellForMarks(node.cellState), self: node.membership.self.peerId }
+  const { cell, self } = proposer
+  if (marks.outside !== true && marks.public === true) return addPublished(node, path, { options, marks }, signal)
+  const cid =
+    marks.outside === true
+      ? await resolveOutside(node, path, signal)
+      : pinCidOf(await node.content.resolve(path, signal))
+  // The mark goes first, because the claim may become wider.
+  if (marks.public === false) await setMarks(proposer, cid, { public: false })
+  if (marks.outside !== true) {
+    const pin = await pins.add(cid, options, signal)
+    if (!isPublicPin(cell.tree, cid)) return pin
+    throw new CodedError('E_INVALID_INPUT', `${cid} stays public, because a public pin follows a name for it`, {
+      hint: 'run `kairos pin add @NAME --follow --no-public`; `kairos name followed` lists the names',
+    })
+  }
+  await cell.read()
+  // The node that fetches should hold a copy, since it has the blocks anyway.
+  const isNew = pinOf(cell.tree, cid) === undefined
+  // A fetch of the root alone has published nothing below it, and the next fetch limits what a wider claim publishes.
+  const marksPublic = marks.public === true
+  const publishes = marksPublic && outsideMarkOf(cell.tree, cid) !== undefined
+  const pin = await pins.add(cid, { ...(isNew && { allocations: [self] }), ...options, publishes, marksPublic }, signal)
+  const isOwn = isWhollyPublic(cell.tree, cid) && (await pins.status(cid, { local: false }, signal)).pinned > 0
+  await setMarks(proposer, cid, { ...marks, outside: !isOwn })
+  return markedPin(node, pin)
+}
+
+async function addPublished(
+  node: NodeContext,
+  given: string,
+  { options, marks }: { options: PinOptions; marks: MarkOptions },
+  signal: AbortSignal,
+): Promise<PinDocument> {
+  const cell = node.cellState!
+  const proposer = { cell, self: node.membership.self.peerId }
+  const isConfirmed = marks.confirmPublic === true
+  await cell.read()
+  const path = isNamed(given) ? await resolveName(node, given, isConfirmed, signal) : given
+  const cid = pinCidOf(await node.content.resolve(path, signal))
+  // The mark of an outside pin limits what it publishes, so such a pin is not refused.
+  const isOutside = outsideMarkOf(cell.tree, cid) !== undefined
+  const isLimited = isOutside && !isConfirmed && (await doubtAbout(node, path, signal)) !== undefined
+  if (!isOutside && !isConfirmed && !isWhollyPublic(cell.tree, cid)) await requirePublishable(node, path, signal)
+  const pin = await pinsOf(node).add(cid, { ...options, publishes: true, marksPublic: true }, signal)
+  await (isLimited ? setMarks(proposer, cid, { public: true }) : publishWhole(proposer, cid))
+  return markedPin(node, pin)
+}
+
+/** The owner of a foreign name could make it point to private content. */
+async function resolveName(node: NodeContext, path: string, isConfirmed: boolean, signal: AbortSignal) {
+  const { isForeign, resolvePath } = node.use(names)
+  const resolved = await resolvePath(path, signal)
+  if (isConfirmed || !isForeign(path)) return resolved
+  throw new CodedError('E_INVALID_INPUT', `${path} is somebody else's name, and may point to private content`, {
+    hint: `add --outside, so that only blocks from outside become public; or check ${resolved}, and pin that`,
+  })
+}
+
+async function resolveOutside(node: NodeContext, path: string, signal: AbortSignal): Promise<string> {
+  const outside = await node.load(ipfs)
+  outside.requireSources()
+  if (!isNamed(path)) return pinCidOf(await outside.resolve(path, signal))
+  const { ipns, resolvePath } = node.use(names)
+  await ipns.fetchOutside(path, signal)
+  return pinCidOf(await outside.resolve(await resolvePath(path, signal), signal))
+}
+
+/** Waits for the copies, and then for the report of the fetch: a public pin is not served before that report. */
+export async function* waitForMarked(
+  node: NodeContext,
+  cid: string,
+  wait: PinWait,
+  signal: AbortSignal,
+): AsyncGenerator<PinStatusDocument> {
+  const look = async (): Promise<PinStatusDocument> =>
+    markedStatus(node, await pinsOf(node).status(cid, { local: false }, signal))
+  const deadline = performance.now() + (wait.timeoutMs ?? Infinity)
+  let last: PinStatusDocument | undefined
+  for await (last of untilPinned(look, wait, signal, node.pins?.doneSignal?.(cid))) yield last
+  while (last?.outside?.state === 'fetching' && performance.now() < deadline) {
+    await sleep(LOOK_MS, signal)
+    const { outside: _before, ...rest } = last
+    last = markedStatus(node, rest)
+    if (last.outside?.state !== 'fetching') yield last
+  }
+}

@@ -1,0 +1,42 @@
+import { z } from 'zod'
+import { addRow } from '../../content/index.ts'
+import { ALL_RESOURCES } from '../../../base/http/rights.ts'
+import { BYTES_TYPE, CAR_TYPE, defineRoute, MULTIPART_TYPE, PATH_TYPE, TAR_TYPE } from '../../../base/http/route.ts'
+import { markRights } from '../marks/mark-rights.ts'
+import { addPinParams, addPinRow, replicationOrder } from '../schemas.ts'
+
+/** If `pin` is set, the rows of the added files are followed by the outcome of each root's pin. */
+export const addContent = defineRoute({
+  method: 'POST',
+  path: '/api/v1/add',
+  policy: 'admin',
+  action: 'content.add',
+  takesNoPrefix: true,
+  resources: (params) => [
+    ALL_RESOURCES,
+    ...(params.pin ? [{ action: 'pin.write', resource: ALL_RESOURCES }] : []),
+    ...markRights(params),
+  ],
+  summary:
+    'Adds one file (its bytes as application/octet-stream), a tree (application/x-tar, or Kubo’s parts as ' +
+    'multipart/mixed), or the blocks of a CAR archive (application/vnd.ipld.car), and pins it where `pin` is set. ' +
+    'On the Unix socket, the owner can name a file instead of sending it (application/vnd.kairos.path+json).',
+  params: z
+    .strictObject({
+      name: z.string().min(1).max(255).default('file').describe('Name of the one file'),
+      wrap: z.boolean().default(false).describe('Wrap in a directory'),
+      cidVersion: z
+        .number()
+        .int()
+        .min(0)
+        .max(1)
+        .exactOptional()
+        .describe('With this or the next two, CIDs are those of `ipfs add`'),
+      rawLeaves: z.boolean().exactOptional(),
+      chunker: z.string().max(64).exactOptional().describe('size-BYTES'),
+      ...addPinParams,
+    })
+    .refine(...replicationOrder),
+  accepts: [BYTES_TYPE, TAR_TYPE, CAR_TYPE, MULTIPART_TYPE, PATH_TYPE],
+  answers: { rows: z.union([addRow, addPinRow]) },
+})

@@ -1,0 +1,174 @@
+import {
+  pinOf,
+  storedClaims,
+  strongestTerms,
+  type AgreedPin,
+  type Claim,
+  type Tree,
+} from '../../../../consensus/cell-state/index.ts'
+import { follows, type Follow } from '../follow-commands.ts'
+import {
+  byName,
+  claimantOf,
+  claimOf,
+  described,
+  impliedClaim,
+  inherited,
+  OWNER,
+  termsOf,
+  withAtLeast,
+  without,
+  type ClaimedPin,
+} from './claims.ts'
+import { isSameFollow, type FollowChange } from '../commands.ts'
+import { givenMetadata, hasOwnerMark } from '../marks/marks.ts'
+
+type Followers = ReadonlyMap<string, readonly (readonly [name: string, follow: Follow])[]>
+const followersByTree = new WeakMap<Tree, Followers>()
+
+/** Returns the followed names that hold this CID or are moving to it. */
+export function followersOf(tree: Tree, cid: string): readonly (readonly [name: string, follow: Follow])[] {
+  if (follows.use(tree).keys === 0) return []
+  if (!followersByTree.has(tree)) {
+    const byCid = new Map<string, (readonly [string, Follow])[]>()
+    for (const entry of follows.entries(tree))
+      for (const one of new Set([entry[1].held, entry[1].next ?? entry[1].held]))
+        byCid.set(one, [...(byCid.get(one) ?? []), entry])
+    followersByTree.set(tree, byCid)
+  }
+  return followersByTree.get(tree)!.get(cid) ?? []
+}
+
+/** Returns the claims on a pin. If none are stored, they are read from the pin and the names as earlier releases meant them. */
+export function claimsOn(tree: Tree, pin: AgreedPin): Claim[] {
+  const stored = storedClaims(tree, pin)
+  if (stored.length > 0) return stored
+  const terms = termsOf({ mode: pin.mode, ...pin.asked, expires: pin.expires })
+  const followers = followersOf(tree, pin.cid)
+  const names = followers.map(([name]) => ({ ...terms, by: byName(name) }))
+  const isForNames = followers.some(([, { isOurs, next }]) => isOurs || next === pin.cid)
+  if (isForNames) return names
+  const implied = impliedClaim(pin.cid, pin.metadata, terms)
+  return [...names, implied, ...(implied.by !== OWNER && hasOwnerMark(pin) ? [{ ...terms, by: OWNER }] : [])]
+}
+
+/** Returns the names among the claimants of a pin. */
+function namesClaiming(pin: ClaimedPin | undefined): string[] {
+  return (pin?.claims ?? []).map(({ by }) => claimantOf(by)).flatMap(({ kind, id }) => (kind === 'name' ? [id!] : []))
+}
+
+function isOnlyForNames(pin: ClaimedPin | undefined): boolean {
+  return namesClaiming(pin).length === (pin?.claims.length ?? 0)
+}
+
+/**
+ * Changes to the pins of a cell, planned on one state and not yet proposed. It keeps the records of followed names in step
+ * with the claims: a name is followed for as long as it claims the version that it holds.
+ */
+export class ClaimEdit {
+  readonly tree: Tree
+  /** The pins that change. Undefined unpins. */
+  readonly pins = new Map<string, ClaimedPin | undefined>()
+  readonly #follows = new Map<string, Follow | null>()
+
+  constructor(tree: Tree) {
+    this.tree = tree
+  }
+
+  /** Returns a pin as it is without this edit. */
+  before(cid: string): ClaimedPin | undefined {
+    const pin = pinOf(this.tree, cid)
+    if (pin === undefined) return undefined
+    const { name, origins, priority, created } = pin
+    return { name, metadata: givenMetadata(pin), origins, priority, created, claims: claimsOn(this.tree, pin) }
+  }
+
+  get(cid: string): ClaimedPin | undefined {
+    return this.pins.has(cid) ? this.pins.get(cid) : this.before(cid)
+  }
+
+  /** Returns a pin as the source of a new one, which its holders should get first: they have most of the blocks. */
+  source(cid: string): ClaimedPin | undefined {
+    const pin = this.get(cid)
+    return pin && { ...pin, allocations: pinOf(this.tree, cid)?.allocations ?? [] }
+  }
+
+  put(cid: string, pin: ClaimedPin | undefined): void {
+    const ended = namesClaiming(this.get(cid)).filter((name) => claimOf(pin, byName(name)) === undefined)
+    this.pins.set(cid, pin)
+    for (const name of ended) {
+      const follow = this.follow(name)
+      if (follow?.next === cid) this.keepForOwner(name, follow.held)
+      if (follow?.held === cid || follow?.next === cid) this.unfollow(name)
+    }
+  }
+
+  follow(name: string): Follow | undefined {
+    return this.#follows.has(name) ? (this.#follows.get(name) ?? undefined) : follows.get(this.tree, name)
+  }
+
+  /** Starts to follow a name at a version. The caller gives that version the name's claim. */
+  startFollowing(name: string, held: string): void {
+    this.#setFollow(name, { held, isOurs: false, next: null })
+  }
+
+  /** Has a followed name claim a version beside the one that it holds, and give up a version that it was moving to. */
+  aimAt(name: string, cid: string): void {
+    const follow = this.follow(name)!
+    const source = this.source(follow.held)
+    if (source === undefined) return this.unfollow(name)
+    const by = byName(name)
+    if (cid !== follow.held && claimOf(this.get(cid), by) === undefined) {
+      const known = this.get(cid)
+      const target = described(known, known === undefined ? inherited(source) : {}, by)
+      this.pins.set(cid, withAtLeast(target, by, termsOf(claimOf(source, by) ?? strongestTerms(source.claims))))
+    }
+    this.#setFollow(name, { ...follow, next: cid === follow.held ? null : cid })
+  }
+
+  /** Has a followed name hold another version, and give up the one before. */
+  moveTo(name: string, cid: string): void {
+    this.aimAt(name, cid)
+    if (this.follow(name) !== undefined) this.startFollowing(name, cid)
+  }
+
+  unfollow(name: string): void {
+    this.#setFollow(name, null)
+  }
+
+  /**
+   * Returns the records of names that change. `isOurs` tells earlier releases whether the pin goes with the name.
+   *
+   * @param options.isReleased - for the released commands, to which `next` means that nobody else claims that version
+   */
+  followChanges({ isReleased = false } = {}): FollowChange[] {
+    const touched = [...this.pins.keys()].flatMap((cid) => followersOf(this.tree, cid).map(([name]) => name))
+    return [...new Set([...this.#follows.keys(), ...touched])].flatMap((name) => {
+      const [was, follow] = [follows.get(this.tree, name) ?? null, this.follow(name)]
+      const is = follow === undefined ? null : { ...follow, isOurs: isOnlyForNames(this.get(follow.held)) }
+      if (isReleased && typeof is?.next === 'string' && !isOnlyForNames(this.get(is.next))) is.next = null
+      return isSameFollow(was, is) ? [] : [{ name, was, is }]
+    })
+  }
+
+  /** Gives the owner the same claim as a name has on a version, so that the version stays when the name leaves it. */
+  keepForOwner(name: string, cid: string): void {
+    const pin = this.get(cid)
+    const claim = claimOf(pin, byName(name))
+    if (claim !== undefined) this.pins.set(cid, withAtLeast(pin!, OWNER, termsOf(claim)))
+  }
+
+  #setFollow(name: string, follow: Follow | null): void {
+    const before = this.follow(name)
+    this.#follows.set(name, follow)
+    for (const cid of [before?.held, before?.next]) {
+      if (typeof cid !== 'string' || cid === follow?.held || cid === follow?.next) continue
+      const pin = this.get(cid)
+      if (pin !== undefined)
+        this.pins.set(
+          cid,
+          without(pin, ({ by }) => by === byName(name)),
+        )
+    }
+  }
+}

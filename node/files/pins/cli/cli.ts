@@ -1,0 +1,411 @@
+import { Option, type Command } from 'commander'
+import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
+import {
+  examples,
+  listArgument,
+  countArgument,
+  longFlag,
+  sizeArgument,
+  type Register,
+} from '../../../base/cli/program.ts'
+import {
+  addPin,
+  removePin,
+  updatePin,
+  getPin,
+  listPins,
+  listPinStatuses,
+  showPinStatus,
+  planRepairs,
+  recoverPins,
+  verifyPin,
+  type PinPage,
+} from '../routes.ts'
+import type {
+  MarkOptions,
+  PinDocument,
+  PinOptions,
+  PinMode,
+  PinListDocument,
+  PinStatusDocument,
+  PinStatusListDocument,
+  PinStatus,
+} from '../schemas.ts'
+import { createClient, type Client } from '../../../base/cli/client.ts'
+import { advise, widthOf, type Io } from '../../../base/cli/io.ts'
+import { pinText, pinsText, remainingText, statusText, planText } from '../text.ts'
+import { optionsOf, pinFlags, waitFlags, waitOf, metadataOption, type PinFlags, type WaitFlags } from './cli-flags.ts'
+import { showWaiting } from './cli-waiting.ts'
+import { isNamed } from '../../../../protocols/shared/content-path.ts'
+import { followName, unfollowName } from '../../names/index.ts'
+import { contentMeant } from '../meant.ts'
+import type { GivenParams } from '../../../base/http/route.ts'
+import { staleFlag } from '../../../base/cli/stale.ts'
+import { printable } from '../../../base/cli/text.ts'
+import { spelled } from '../../../base/cli/typed-words.ts'
+import { showVerify } from '../../content/index.ts'
+
+export const register: Register = (program, io) => {
+  const pin = program.command('pin').description('manage pins, the content that the cell keeps')
+  examples(pin, 'kairos pin ls', 'kairos pin status --filter pin_error')
+  for (const registerOne of [
+    registerAdd,
+    registerRm,
+    registerUpdate,
+    registerLs,
+    registerStatus,
+    registerRecover,
+    registerVerify,
+    registerPlan,
+  ])
+    registerOne(pin, io)
+}
+
+const CID = 'bafkreifzjut3te7nhyekklss27nh3k72ysco7y32koao5eei66wof36n5e'
+const OTHER = 'bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy'
+
+interface AddFlags extends PinFlags, WaitFlags {
+  name?: string
+  mode?: PinMode
+  origins?: string[]
+  local?: true
+  follow?: true
+  public?: boolean
+  confirmPublic?: true
+  outside?: true
+  maxSize?: number
+  with?: string[]
+  without?: string[]
+}
+
+function registerAdd(pin: Command, io: Io): void {
+  const command = pin
+    .command('add <cid...>')
+    .description('pin content (CID or CID/path), or change an existing pin')
+    .option('--name <name>', 'a label for the pin; need not be unique')
+    .addOption(
+      new Option('--mode <mode>', 'pin the whole DAG, or only its root block').choices(['recursive', 'direct']),
+    )
+    .option('--origins <addresses>', 'comma-separated multiaddrs of peers that have the content', listArgument)
+    .option('--local', 'on a light node, pin on this node only instead of in its cell')
+    .option('--follow', 'for a @NAME, also pin each new version; the previous one stays until the new one is pinned')
+    .option('--with <cells>', 'have these other operators keep a copy; see `kairos host`', listArgument)
+    .option('--without <cells>', 'have these operators release their copy', listArgument)
+    .option('--public', 'let anybody read the content from a gateway of the cell')
+    .option('--no-public', 'make a public pin private again')
+    .option('--confirm-public', 'publish content that no member has built, with everything that it links to')
+    .option('--outside', 'fetch what the mesh lacks from the sources in ipfs.gateways and ipfs.routers')
+    .option('--max-size <size>', 'with --outside, fetch at most this much; 1GiB by default', sizeArgument)
+  spelled(command, { maxBytes: '--max-size' })
+  waitFlags(pinFlags(command)).action((paths: string[], flags: AddFlags) =>
+    each(io, paths, (path, show) => add(io, path, flags, show)),
+  )
+  examples(
+    command,
+    `kairos pin add ${CID} --name hello --replication 1`,
+    `kairos pin add ${CID} --rmin 2 --rmax 3 --for 30d --metadata team=sky --wait --wait-timeout 5m`,
+    `kairos pin add ${CID} --with beta --wait`,
+    'kairos pin add @site --follow',
+    `kairos pin add ipfs://${CID} --outside --public --wait`,
+  )
+}
+
+async function add(io: Io, text: string, flags: AddFlags, show: Show): Promise<void> {
+  const { name, mode, origins, local } = flags
+  const wait = waitOf(flags)
+  const marks = {
+    public: flags.public,
+    confirmPublic: flags.confirmPublic,
+    outside: flags.outside,
+    maxBytes: flags.maxSize,
+  }
+  if (marks.maxBytes !== undefined && !marks.outside) throw new CodedError('E_USAGE', '--max-size goes with --outside')
+  const client = createClient(io)
+  const meant = await contentMeant(client, text)
+  const options = { name, mode, origins, ...optionsOf(flags) }
+  if (flags.follow !== undefined) {
+    if (local !== undefined) throw new CodedError('E_USAGE', 'only a cell can follow a name: leave out --local')
+    if (flags.with ?? flags.without) throw new CodedError('E_USAGE', 'a host keeps one version: leave out --follow')
+    const pin = await followed(client, meant, options as PinOptions, marks)
+    if (marks.public === true && !marks.outside && /\//.test(meant))
+      io.note('a pin that follows a foreign name publishes only blocks that came from outside; see --outside')
+    if (wait === undefined) return told(io, pin, show)
+    // Waiting through `addPin` would add a claim of the owner, and this version would stay for good.
+    const { untilPinned } = await import('../wait.ts')
+    return showWaiting(
+      io,
+      untilPinned(() => client.ask(showPinStatus, { path: pin.cid }), wait, io.signal),
+    )
+  }
+  const request = { path: meant, local, ...options, ...marks, with: flags.with, without: flags.without }
+  if (wait === undefined) return told(io, await client.ask(addPin, request), show)
+  return showWaiting(io, client.rows(addPin, { ...request, wait }))
+}
+
+async function followed(client: Client, path: string, pin: PinOptions, marks: MarkOptions): Promise<PinDocument> {
+  if (!isNamed(path))
+    throw new CodedError('E_USAGE', `${path} is no name to follow`, { hint: 'give @NAME or @CELL/NAME' })
+  return client.ask(followName, { name: path, pin, ...marks })
+}
+
+function registerRm(pin: Command, io: Io): void {
+  const command = pin
+    .command('rm <cid...>')
+    .description('remove your claim on a pin (CID or name); the next `repo gc` deletes content that has no other claim')
+    .option('--all-claims', 'also remove the claims of followed names, glyphs and tokens')
+    .action((texts: string[], { allClaims }: { allClaims?: true }) =>
+      each(io, texts, (text, show) => remove(io, text, allClaims, show)),
+    )
+  examples(command, `kairos pin rm ${CID}`, 'kairos pin rm photos')
+}
+
+async function remove(io: Io, text: string, allClaims: true | undefined, show: Show): Promise<void> {
+  const client = createClient(io)
+  const path = await contentMeant(client, text)
+  const follow = isNamed(path) ? await unfollowed(client, path) : undefined
+  const isDone = follow !== undefined && !(follow.isPinned && allClaims)
+  const document = isDone ? follow : await client.ask(removePin, { path: follow?.held ?? path, allClaims })
+  const cid = 'cid' in document ? document.cid : document.held
+  const stays = 'isPinned' in document && document.isPinned
+  const said = isDone && stays ? `${follow.name} is followed no more; ` : ''
+  const { remaining = [] } = document
+  await show(document, () => {
+    if (io.flags.quiet !== undefined) return cid
+    return stays || remaining.length > 0 ? `${said}${remainingText(cid, remaining)}` : `unpinned ${cid}`
+  })
+  if (remaining.length > 0 && io.flags.json === undefined)
+    advise(io, `\`kairos pin rm ${cid} --all-claims\` ends these claims, too`)
+}
+
+/** @returns undefined where no pin follows the name: then the content that it stands for is meant */
+async function unfollowed(client: Client, name: string) {
+  try {
+    return await client.ask(unfollowName, { name })
+  } catch (error) {
+    if (/^E_(NAME_NOT_FOLLOWED|NOT_IN_ROLE)$/.test(codeOf(error))) return undefined
+    throw error
+  }
+}
+
+function registerUpdate(pin: Command, io: Io): void {
+  const command = pin
+    .command('update <from> <to>')
+    .description('pin a new CID with the options of an existing pin, and unpin the old CID atomically')
+    .option('--keep', 'keep the old CID pinned')
+    .action(async (before: string, after: string, { keep }: { keep?: true }) => {
+      const client = createClient(io)
+      const [from, to] = [await contentMeant(client, before), await contentMeant(client, after)]
+      const pin = await client.ask(updatePin, { from, to, keep })
+      await told(io, pin, io.document)
+      if (keep !== undefined || io.flags.json !== undefined || io.flags.quiet !== undefined) return
+      const left = await client.ask(getPin, { path: from }).catch(() => undefined)
+      if (left?.claims !== undefined && left.cid !== pin.cid) io.note(remainingText(left.cid, left.claims))
+    })
+  examples(command, `kairos pin update ${CID} ${OTHER}`, `kairos pin update ${CID} ${OTHER} --keep`)
+}
+
+/** Prints a single result as a document, and one of several results as a row. */
+type Show = Io['document']
+
+/** Continues after a failure, and names the pin that failed. */
+async function each(io: Io, texts: string[], act: (text: string, show: Show) => Promise<void>): Promise<void> {
+  if (texts.length === 1) return act(texts[0]!, io.document)
+  const failed: unknown[] = []
+  for (const text of texts) {
+    try {
+      await act(text, io.row)
+    } catch (error) {
+      if (io.signal.aborted || codeOf(error) === 'E_PARAMETER') throw error
+      failed.push(error)
+      if (!io.flags.json) io.stderr.write(`${printable(`${text}: ${messageOf(error)}`)}\n`)
+    }
+  }
+  if (failed.length === 0) return
+  const [first] = failed
+  const message = `${failed.length} of ${texts.length} failed, the others are done; the first: ${messageOf(first)}`
+  throw new CodedError(codeOf(first), message, { hint: first instanceof CodedError ? first.hint : undefined })
+}
+
+async function told(io: Io, pin: PinDocument, show: Show): Promise<void> {
+  if (io.flags.quiet === undefined && io.flags.json === undefined)
+    advise(io, 'agreed; `kairos pin status` tells when it is held')
+  await show(pin, (width) => (io.flags.quiet === undefined ? pinText(pin, width) : pin.cid))
+}
+
+const LARGEST_PAGE = 1000
+
+interface LookFlags {
+  name?: string
+  metadata?: Record<string, string>
+  mode?: PinMode
+  type?: PinMode | 'all'
+  allocatedTo?: string
+  order?: PinPage['order']
+  limit?: number
+  after?: string
+  all?: true
+  filter?: PinStatus[]
+  local?: true
+}
+
+function lookFlags(command: Command, io: Io): Command {
+  return staleFlag(longFlag(command, io), io)
+    .option('--name <start>', 'only pins whose name has this prefix')
+    .addOption(metadataOption('only pins with this metadata; repeatable'))
+    .addOption(new Option('--mode <mode>', 'only pins of this mode').choices(['recursive', 'direct']))
+    .addOption(new Option('--type <mode>', 'same as --mode, as in Kubo').choices(['recursive', 'direct', 'all']))
+    .option('--allocated-to <peer>', 'only pins allocated to this node (peer id or name)')
+    .addOption(new Option('--order <order>', 'by this').choices(['cid', 'name', 'created']))
+    .option('--limit <n>', 'how many to list, up to 1000; 100 by default', countArgument(1))
+    .option('--after <cursor>', 'continue from the cursor that the previous page printed')
+    .option('--all', 'list all pages')
+}
+
+function registerLs(pin: Command, io: Io): void {
+  const command = pin
+    .command('ls [cid]')
+    .description('list the agreed pins, or show one')
+    .option('--local', 'list what this node stores itself')
+  lookFlags(command, io).action(async (text: string | undefined, flags: LookFlags) => {
+    const client = createClient(io)
+    if (text !== undefined) {
+      const document = await client.ask(getPin, { path: await contentMeant(client, text) })
+      return io.document(document, (width) => textOf(io, [document], () => pinText(document, width)))
+    }
+    return pages(io, flags, {
+      load: (page) => client.ask(listPins, page),
+      rowsOf: ({ pins }: PinListDocument) => pins,
+      text: (pins, isFirst) => textOf(io, pins, () => pinsText(pins, isFirst, widthOf(io))),
+    })
+  })
+  examples(
+    command,
+    'kairos pin ls',
+    'kairos pin ls --name hello --metadata team=sky --order created',
+    'kairos pin ls --local',
+    'kairos pin ls --all --json',
+  )
+}
+
+/** IPFS Cluster's names for groups of states. */
+const GROUPS: Readonly<Record<string, PinStatus[]>> = {
+  error: ['pin_error', 'unpin_error', 'cluster_error'],
+  queued: ['pin_queued', 'unpin_queued'],
+}
+
+function statusesArgument(text: string, before?: string[]): string[] {
+  return listArgument(text, before).flatMap((word) => GROUPS[word] ?? [word])
+}
+
+function registerStatus(pin: Command, io: Io): void {
+  const command = pin
+    .command('status [cid]')
+    .description('show the status of each copy of one or all pins, with its error and its last audit')
+    .option('--local', 'only on this node')
+    .option(
+      '--filter <statuses>',
+      'only pins with a copy in one of these states, such as pinning,pin_error',
+      statusesArgument,
+    )
+  spelled(lookFlags(command, io), { statuses: '--filter' }).action(
+    async (text: string | undefined, flags: LookFlags) => {
+      const client = createClient(io)
+      const show = (rows: PinStatusDocument[]) =>
+        textOf(io, rows, () => rows.map((row) => statusText(row, Date.now(), widthOf(io))).join('\n'))
+      if (text !== undefined) {
+        const path = await contentMeant(client, text)
+        const document = await client.ask(showPinStatus, { path, local: flags.local })
+        return io.document(document, () => show([document]))
+      }
+      return pages(io, flags, {
+        load: (page) => client.ask(listPinStatuses, page),
+        rowsOf: ({ statuses }: PinStatusListDocument) => statuses,
+        text: (rows, isFirst) => `${isFirst || rows.length === 0 || io.flags.quiet ? '' : '\n'}${show(rows)}`,
+      })
+    },
+  )
+  examples(
+    command,
+    `kairos pin status ${CID}`,
+    'kairos pin status --filter pinning,pin_error',
+    'kairos pin status --local --all --json',
+  )
+}
+
+/** With `-q`, only the CIDs are printed. */
+function textOf({ flags }: Io, rows: { cid: string }[], text: () => string): string {
+  return flags.quiet === undefined ? text() : rows.map(({ cid }) => `${cid}\n`).join('')
+}
+
+interface Pages<D extends { next: string | null }, R> {
+  load(page: GivenParams<typeof listPinStatuses>): Promise<D>
+  rowsOf(document: D): R[]
+  text(rows: R[], isFirst: boolean): string
+}
+
+/** Prints one page, or streams all pages. */
+async function pages<D extends { next: string | null }, R>(
+  io: Io,
+  flags: LookFlags,
+  { load, rowsOf, text }: Pages<D, R>,
+): Promise<void> {
+  const query = queryOf(flags)
+  if (flags.all === undefined) {
+    const document = await load(query)
+    await io.document(document, () => text(rowsOf(document), true))
+    if (document.next !== null && !io.flags.json)
+      io.note(`there are more: --after ${printable(document.next)}, or --all`)
+    return
+  }
+  let after = flags.after
+  for (let isFirst = true; isFirst || after !== undefined; isFirst = false) {
+    const document = await load({ ...query, limit: flags.limit ?? LARGEST_PAGE, after })
+    const rows = rowsOf(document)
+    if (io.flags.json) for (const row of rows) await io.row(row, () => '')
+    else await io.write(text(rows, isFirst))
+    after = document.next ?? undefined
+  }
+}
+
+function queryOf({ filter, type, all: _all, ...given }: LookFlags): GivenParams<typeof listPinStatuses> {
+  const { long: _long, ...flags } = given as typeof given & { long?: true }
+  const mode = flags.mode ?? (type === 'all' ? undefined : type)
+  return { ...flags, mode, statuses: filter }
+}
+
+function registerRecover(pin: Command, io: Io): void {
+  const command = pin
+    .command('recover [cid]')
+    .description('retry one failed pin, or all of them, immediately')
+    .option('--local', 'only on this node')
+    .action(async (text: string | undefined, { local }: { local?: true }) => {
+      const client = createClient(io)
+      const path = text === undefined ? undefined : await contentMeant(client, text)
+      const document = await client.ask(recoverPins, { path, local })
+      const { recovered } = document
+      await io.document(document, () => `${recovered} ${recovered === 1 ? 'is' : 'are'} tried again`)
+    })
+  examples(command, 'kairos pin recover', `kairos pin recover ${CID} --local`)
+}
+
+function registerVerify(pin: Command, io: Io): void {
+  const command = pin
+    .command('verify <cid>')
+    .description('check the hash of every local block of a pin; exit code 5 if one is damaged or missing')
+    .option('--repair', 'fetch damaged or missing blocks from other nodes')
+    .action(async (text: string, { repair }: { repair?: true }) => {
+      const client = createClient(io)
+      await showVerify(io, client.rows(verifyPin, { path: await contentMeant(client, text), repair }))
+    })
+  examples(command, `kairos pin verify ${CID} --repair`)
+}
+
+function registerPlan(pin: Command, io: Io): void {
+  const command = staleFlag(longFlag(pin.command('plan'), io), io)
+    .description('show which copies repair and rebalancing would move, and why; nothing is changed')
+    .action(async () => {
+      const document = await createClient(io).ask(planRepairs)
+      await io.document(document, (width) => planText(document, width))
+    })
+  examples(command, 'kairos pin plan', 'kairos pin plan --json')
+}

@@ -1,0 +1,24 @@
+import { CodedError } from '../../../../protocols/shared/errors.ts'
+import type { Caller } from '../../../base/http/caller.ts'
+import { ALL_RESOURCES, type OtherNeed } from '../../../base/http/rights.ts'
+import type { MarkOptions } from '../schemas.ts'
+
+/** Makes `confirmPublic` imply `public`. @throws {CodedError} E_FORBIDDEN, E_PARAMETER */
+export function marksAskedBy(caller: Caller, marks: MarkOptions): MarkOptions {
+  if (marks.confirmPublic !== true) return marks
+  if (caller.may !== undefined)
+    throw new CodedError('E_FORBIDDEN', 'only the owner of the node may confirm a publication', {
+      hint: 'run the command without --token and KAIROS_TOKEN',
+    })
+  if (marks.public === false || marks.outside === true)
+    throw new CodedError('E_PARAMETER', '--confirm-public goes with neither --no-public nor --outside', {
+      hint: 'fetch the content with --outside first, check it, and then confirm it',
+    })
+  return { ...marks, public: true }
+}
+
+/** The rights that a call needs to make content public or private, or to ask outside sources. */
+export function markRights(options: MarkOptions): OtherNeed[] {
+  const actions = [options.public !== undefined && 'pin.public', options.outside === true && 'pin.outside']
+  return actions.filter((action) => action !== false).map((action) => ({ action, resource: ALL_RESOURCES }))
+}

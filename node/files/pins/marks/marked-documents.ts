@@ -1,0 +1,34 @@
+import type { NodeContext } from '../../../base/host/node-context.ts'
+import type { OutsideReport } from './mark-commands.ts'
+import { isPublicPin, outsideMarkOf } from './public-marks.ts'
+import type { PinCopy, PinDocument, PinStatusDocument } from '../schemas.ts'
+
+type Node = Pick<NodeContext, 'cellState' | 'membership'>
+
+export function markedPin<D extends PinDocument | PinStatusDocument>({ cellState }: Node, pin: D): D {
+  return cellState !== undefined && isPublicPin(cellState.tree, pin.cid) ? { ...pin, public: true } : pin
+}
+
+/** Adds what the fetching node has reported about its sources. A failure there is why the copies are missing. */
+export function markedStatus(node: Node, status: PinStatusDocument): PinStatusDocument {
+  const mark = node.cellState && outsideMarkOf(node.cellState.tree, status.cid)
+  if (mark === undefined) return markedPin(node, status)
+  const { state = 'fetching', sources = [], withheld = null } = mark.report ?? {}
+  const by = node.membership.member(mark.by)?.name ?? mark.by
+  const failure = mark.report && failureOf(mark.report)
+  const copies = status.copies.map((copy) =>
+    failure && /^pin(ning|_queued|_error)$/.test(copy.status) ? { ...copy, ...failure } : copy,
+  )
+  return { ...markedPin(node, status), copies, outside: { state, by, sources, withheld } }
+}
+
+function failureOf({ state, error, sources }: OutsideReport): Partial<PinCopy> | undefined {
+  if (state === 'failed' && error !== null) {
+    const code = error.code.endsWith('_TOO_LARGE') ? 'too_large' : 'invalid'
+    return { status: 'pin_error', reason: { code, message: error.message } }
+  }
+  const failures = sources.flatMap((one) => (one.error === null ? [] : [`${one.source}: ${one.error}`]))
+  const message = error?.message ?? failures.join('; ')
+  if (state !== 'retrying' || message === '') return undefined
+  return { reason: { code: error?.code === 'E_QUOTA' ? 'quota' : 'no_providers', message } }
+}

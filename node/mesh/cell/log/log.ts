@@ -1,0 +1,290 @@
+import { randomBytes } from 'node:crypto'
+import type { Entry, SnapshotMeta } from '../../../../consensus/raft/index.ts'
+import type { Log, LogStart, LogWrite } from '../../../../consensus/raft/ports.ts'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
+import type { Database } from '../../../base/storage/database.ts'
+import type { Sublevel, Write } from '../../../base/storage/sublevel.ts'
+import { findViolation, HEAD_KEYS, IDENTITY_KEY, readEntries, readState, SNAPSHOT_KEY } from './log-read.ts'
+import type { LogState } from './log-read.ts'
+import {
+  entryFormat,
+  entryKey,
+  headFormat,
+  identityFormat,
+  indexOfKey,
+  LOG_VERSION,
+  snapshotFormat,
+} from './log-records.ts'
+import type { Head, LogIdentity } from './log-records.ts'
+
+/** Compacted entries are deleted a few at a time, because deleting 100 000 in one batch takes a second. */
+const DELETED_PER_BATCH = 1000
+
+export interface LogOwner {
+  meshId: string
+  peerId: string
+  cell: string
+}
+
+/** One synced batch. */
+export interface LogFlush {
+  entries: number
+  /** The size of the keys and values. */
+  bytes: number
+  /** The time from the call until the batch was durable. */
+  durationMs: number
+}
+
+export interface LogInit extends LogOwner {
+  database: Database
+  onFlush?: (flush: LogFlush) => void
+}
+
+/**
+ * The durable Raft log (adr/0001-what-is-torn-and-what-is-lost.md). Entries are stored under their big-endian index.
+ * Every batch also rewrites both copies of the head, which records what the log must contain.
+ */
+export class DurableLog implements Log {
+  readonly #init: LogInit
+  readonly #meta: Sublevel
+  readonly #entries: Sublevel
+  readonly #identity: LogIdentity
+  #head: Head
+  #snapshot: SnapshotMeta
+  /** The terms of the entries after the snapshot. */
+  #terms: number[] = []
+  /** The range of stored entries that a snapshot covers. The next batches delete them. */
+  #covered = { from: 1, to: 0 }
+
+  private constructor(init: LogInit, stores: { meta: Sublevel; entries: Sublevel }, state: LogState) {
+    this.#init = init
+    this.#meta = stores.meta
+    this.#entries = stores.entries
+    this.#identity = state.identity
+    this.#head = state.head
+    this.#snapshot = state.snapshot
+  }
+
+  /**
+   * Opens the log, or creates it with a new incarnation.
+   *
+   * @throws {CodedError} E_CELL_LOG_CORRUPT, E_CELL_LOG_FOREIGN, E_DATA_VERSION
+   */
+  static async open(init: LogInit): Promise<DurableLog> {
+    const stores = { meta: init.database.sublevel('cell-log'), entries: init.database.sublevel('cell-entries') }
+    const found = await readState(stores.meta, stores.entries)
+    if (found !== undefined) checkOwner(found.identity, init)
+    const state = found ?? emptyState(init)
+    const log = new DurableLog(init, stores, state)
+    if (found === undefined) await log.#create(state)
+    else await log.#resume()
+    return log
+  }
+
+  /** A random value that is stored when the log is created. The cell assigns each incarnation one permanent Raft id. */
+  get incarnation(): Uint8Array {
+    return this.#identity.incarnation
+  }
+
+  /** The id is 0 until the cell has assigned one. */
+  get raftId(): number {
+    return this.#head.raftId
+  }
+
+  /** The latest snapshot. Its index is 0 if there is none. */
+  get snapshot(): SnapshotMeta {
+    return this.#snapshot
+  }
+
+  get lastIndex(): number {
+    return this.#head.last
+  }
+
+  async read(): Promise<LogStart> {
+    const { term, vote, commit } = this.#head
+    const entries = await readEntries(this.#entries, this.#head)
+    return { hardState: { term, vote, commit }, snapshot: this.#snapshot, entries }
+  }
+
+  /** Durable when it resolves. @throws {CodedError} E_CELL_LOG_ORDER for a second id */
+  async setRaftId(raftId: number): Promise<void> {
+    if (raftId === this.#head.raftId) return
+    if (this.#head.raftId !== 0 || !Number.isSafeInteger(raftId) || raftId < 1) {
+      throw outOfOrder(`raft id ${raftId} for a log of id ${this.#head.raftId}`)
+    }
+    await this.#flush({ ...this.#head, raftId }, [], [])
+  }
+
+  /** @throws {CodedError} E_CELL_LOG_ORDER (nothing was written), or a database error, after which all writes fail */
+  async append(write: LogWrite): Promise<void> {
+    const next = new LogChange(this.#head, this.#terms)
+    if (write.snapshot !== undefined) next.install(write.snapshot)
+    if (write.entries.length > 0) next.append(write.entries)
+    if (write.hardState !== undefined) Object.assign(next.head, write.hardState)
+    // The engine's commit index may reach the log later than a snapshot that already includes it.
+    next.head.commit = Math.max(next.head.commit, next.head.snapshotIndex)
+    const violation = next.head.term < this.#head.term ? 'its term goes back' : findViolation(next.head)
+    if (violation !== undefined) throw outOfOrder(violation)
+    this.#terms = next.terms()
+    if (write.snapshot !== undefined) this.#cover(write.snapshot.index)
+    if (write.snapshot !== undefined) this.#snapshot = write.snapshot
+    const meta: Write[] = write.snapshot === undefined ? [] : [snapshotWrite(write.snapshot)]
+    await this.#flush(next.head, meta, next.writes, write.entries.length)
+  }
+
+  /** Writes the head once more at shutdown, so that damage to the last real write is not mistaken for a torn write. */
+  async finish(): Promise<void> {
+    await this.#flush(this.#head, [], [])
+  }
+
+  /** Deletes all entries that the snapshot covers, and returns their space to the file system. */
+  async defragment(): Promise<void> {
+    while (this.#covered.from <= this.#covered.to) await this.#flush(this.#head, [], [])
+    await this.#init.database.compactAll()
+  }
+
+  async #create({ identity, snapshot, head }: LogState): Promise<void> {
+    const value = identityFormat.encode(IDENTITY_KEY, identity)
+    await this.#flush(head, [{ type: 'put', key: IDENTITY_KEY, value }, snapshotWrite(snapshot)], [])
+  }
+
+  async #resume(): Promise<void> {
+    this.#terms = (await readEntries(this.#entries, this.#head)).map(({ term }) => term)
+    const { snapshotIndex } = this.#head
+    for await (const key of this.#entries.keys({ limit: 1 })) {
+      this.#covered = { from: Math.min(indexOfKey(key), snapshotIndex + 1), to: snapshotIndex }
+    }
+  }
+
+  #cover(index: number): void {
+    const { snapshotIndex, last } = this.#head
+    const { from, to } = this.#covered
+    this.#covered = { from: from <= to ? from : snapshotIndex + 1, to: Math.min(index, last) }
+  }
+
+  #forget(): Write[] {
+    const { from, to } = this.#covered
+    const end = Math.min(to, from + DELETED_PER_BATCH - 1)
+    this.#covered = { from: end + 1, to }
+    return removals(from, end)
+  }
+
+  /** Updates the head in memory first, so that the next call builds on it while this write is in flight. */
+  async #flush(head: Head, meta: Write[], entries: Write[], count = 0): Promise<void> {
+    this.#head = { ...head, sequence: head.sequence + 1 }
+    const heads = HEAD_KEYS.map((key): Write => ({ type: 'put', key, value: headFormat.encode(key, this.#head) }))
+    const parts = [
+      { sublevel: this.#entries, writes: [...this.#forget(), ...entries] },
+      { sublevel: this.#meta, writes: [...meta, ...heads] },
+    ]
+    const started = performance.now()
+    await this.#init.database.batch(parts)
+    const bytes = parts.flatMap(({ writes }) => writes).reduce((sum, write) => sum + sizeOf(write), 0)
+    this.#init.onFlush?.({ entries: count, bytes, durationMs: performance.now() - started })
+  }
+}
+
+/** A head and the writes that lead to it. */
+class LogChange {
+  readonly head: Head
+  readonly writes: Write[] = []
+  #terms: number[]
+  #kept: number | undefined
+  readonly #added: number[] = []
+
+  constructor(head: Head, terms: number[]) {
+    this.head = { ...head }
+    this.#terms = terms
+  }
+
+  install({ index, term }: SnapshotMeta): void {
+    const { head } = this
+    if (index < head.snapshotIndex) throw outOfOrder(`a snapshot at ${index} after one at ${head.snapshotIndex}`)
+    const follows = index <= head.last && this.#termAt(index) === term
+    if (!follows && index <= head.commit) throw outOfOrder(`a snapshot at ${index} contradicts a committed entry`)
+    if (!follows) this.writes.push(...removals(index + 1, head.last))
+    this.#terms = follows ? this.#terms.slice(index - head.snapshotIndex) : []
+    Object.assign(head, { snapshotIndex: index, snapshotTerm: term })
+    if (!follows) Object.assign(head, { last: index, lastTerm: term })
+  }
+
+  append(entries: readonly Entry[]): void {
+    const { head } = this
+    const start = entries[0]!.index
+    if (start > head.last + 1) throw outOfOrder(`entry ${start} after ${head.last}`)
+    if (start <= head.commit || start <= head.snapshotIndex) throw outOfOrder(`entry ${start} is committed already`)
+    let previousTerm = this.#termAt(start - 1)
+    this.writes.push(...removals(start + entries.length, head.last))
+    this.#kept = start - head.snapshotIndex - 1
+    for (const [at, { index, term, kind, data }] of entries.entries()) {
+      if (index !== start + at || term < previousTerm) throw outOfOrder(`entry ${index} of term ${term}`)
+      const key = entryKey(index)
+      this.writes.push({ type: 'put', key, value: entryFormat.encode(key, { index, term, previousTerm, kind, data }) })
+      this.#added.push((previousTerm = term))
+    }
+    Object.assign(head, { last: start + entries.length - 1, lastTerm: previousTerm })
+  }
+
+  /** Modifies the log's array of terms in place. Call it only after the change has passed every check. */
+  terms(): number[] {
+    this.#terms.length = this.#kept ?? this.#terms.length
+    for (const term of this.#added) this.#terms.push(term)
+    return this.#terms
+  }
+
+  #termAt(index: number): number {
+    const { snapshotIndex, snapshotTerm } = this.head
+    return index === snapshotIndex ? snapshotTerm : this.#terms[index - snapshotIndex - 1]!
+  }
+}
+
+function removals(from: number, to: number): Write[] {
+  return Array.from({ length: Math.max(0, to - from + 1) }, (_, at) => ({ type: 'del', key: entryKey(from + at) }))
+}
+
+function snapshotWrite(snapshot: SnapshotMeta): Write {
+  return { type: 'put', key: SNAPSHOT_KEY, value: snapshotFormat.encode(SNAPSHOT_KEY, snapshot) }
+}
+
+function sizeOf(write: Write): number {
+  return write.key.length + (write.type === 'put' ? write.value.byteLength : 0)
+}
+
+function emptyState({ meshId, peerId, cell }: LogOwner): LogState {
+  const none = { voters: [], learners: [], votersOutgoing: [], learnersNext: [] }
+  return {
+    identity: { version: LOG_VERSION, meshId, peerId, cell, incarnation: Uint8Array.from(randomBytes(16)) },
+    snapshot: { index: 0, term: 0, configuration: none, root: new Uint8Array() },
+    head: EMPTY_HEAD,
+  }
+}
+
+const EMPTY_HEAD: Head = {
+  sequence: 0,
+  raftId: 0,
+  term: 0,
+  vote: 0,
+  commit: 0,
+  last: 0,
+  lastTerm: 0,
+  snapshotIndex: 0,
+  snapshotTerm: 0,
+}
+
+function checkOwner(found: LogIdentity, owner: LogOwner): void {
+  for (const what of ['meshId', 'peerId', 'cell'] as const) {
+    if (found[what] === owner[what]) continue
+    const name = { meshId: 'mesh', peerId: 'node', cell: 'cell' }[what]
+    throw new CodedError(
+      'E_CELL_LOG_FOREIGN',
+      `the Raft log is that of another ${name} (${found[what]}, this is ${owner[what]})`,
+      { hint: 'nothing was changed; give this node its own directory, or move the directory cell in it away' },
+    )
+  }
+}
+
+function outOfOrder(what: string): CodedError {
+  return new CodedError('E_CELL_LOG_ORDER', `the Raft log was handed what does not follow on it: ${what}`, {
+    hint: 'this is a bug in kairos; nothing was written',
+  })
+}

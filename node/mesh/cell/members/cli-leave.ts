@@ -1,0 +1,55 @@
+import { leaveCell } from '../routes.ts'
+import { awaitStop } from '../../../base/cli/await-stop.ts'
+import { createClient } from '../../../base/cli/client.ts'
+import { confirm } from '../../../base/cli/confirm.ts'
+import type { Io } from '../../../base/cli/io.ts'
+import { examples, limitArgument, type Register } from '../../../base/cli/program.ts'
+import { createStatusLine } from '../../../base/cli/progress.ts'
+import { spelled } from '../../../base/cli/typed-words.ts'
+import { printable } from '../../../base/cli/text.ts'
+
+interface Flags {
+  yes?: true
+  drain: boolean
+  drainTimeout?: number
+}
+
+export const register: Register = (program, io) => {
+  const command = spelled(program.command('leave'), { drainTimeoutMs: '--drain-timeout' })
+    .description('leave the cell: move this node’s pins to other members, give up its vote, and stop it')
+    .option('-y, --yes', 'do not ask')
+    .option('--no-drain', 'leave immediately; copies on this node are replaced only if other nodes have the content')
+    .option('--drain-timeout <duration>', 'give up if no copy has moved for this long (10m)', limitArgument)
+    .action((flags: Flags) => leave(io, flags))
+  examples(command, 'kairos leave --yes', 'kairos leave --yes --no-drain')
+}
+
+async function leave(io: Io, { yes, drain, drainTimeout }: Flags): Promise<void> {
+  if (yes === undefined) await confirm(io, 'This node gives up its vote in the cell and stops.')
+  const client = createClient(io)
+  const drainTimeoutMs = drainTimeout === undefined ? undefined : Math.ceil(drainTimeout * 1000)
+  const line = createStatusLine(io)
+  let document: { left: string } | undefined
+  let isTold = false
+  try {
+    for await (const row of client.rows(leaveCell, { drain, drainTimeoutMs })) {
+      if ('left' in row) document = row
+      else if (isTold) line.show(() => `${copies(row.copiesLeft)} left`)
+      else {
+        if (!io.flags.json)
+          io.note(
+            `moving ${copies(row.copiesLeft)} to other members first; Ctrl-C cancels, and the node stays a member`,
+          )
+        isTold = true
+      }
+    }
+  } finally {
+    line.clear()
+  }
+  await awaitStop(io, client)
+  await io.document(document, () => printable(`left cell ${document?.left}, stopped`))
+}
+
+function copies(count: number): string {
+  return count === 1 ? '1 copy' : `${count} copies`
+}

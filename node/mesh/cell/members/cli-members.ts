@@ -1,0 +1,73 @@
+import { InvalidArgumentError, type Command } from 'commander'
+import { createClient } from '../../../base/cli/client.ts'
+import type { Io } from '../../../base/cli/io.ts'
+import { examples, type Register } from '../../../base/cli/program.ts'
+import { routeVerb } from '../../../base/cli/route-verb.ts'
+import { printable } from '../../../base/cli/text.ts'
+import { spelled } from '../../../base/cli/typed-words.ts'
+import { drainMember, grantRight, labelMember, listMembers, removeMember, undrainMember } from '../routes.ts'
+import { drainText, grantText, membersText, removalText } from '../text.ts'
+
+const PEER = '12D3KooWBmAwcd4PJNJvfV89HwE48nwkRmAgo8Vy3uQEyNNHBox2'
+
+export const register: Register = (program, io) => {
+  const members = program
+    .command('member')
+    .alias('members')
+    .description('list and manage the members of this node’s cell')
+  examples(members, 'kairos members', 'kairos member ls --stale --json')
+  routeVerb(members, io, listMembers, {
+    name: 'ls',
+    isDefault: true,
+    description: 'list the members; exit code 5 if there is no quorum',
+    examples: ['kairos member ls', 'kairos member ls --stale'],
+    isTable: true,
+    text: ({ members }, width) => membersText(members, width),
+  })
+  routeVerb(members, io, removeMember, {
+    name: 'rm',
+    arguments: ['peer'],
+    description: 'remove a member (peer id or name) and permanently revoke its certificate',
+    examples: [`kairos member rm ${PEER}`, 'kairos member rm alpha-2 --stolen --reason "disk stolen"'],
+    text: removalText,
+  })
+  routeVerb(members, io, grantRight, {
+    name: 'grant',
+    arguments: ['peer', 'right'],
+    description: 'let a member invite other nodes into the cell; a majority of the cell must be running',
+    examples: ['kairos member grant alpha-2 issue'],
+    text: grantText,
+  })
+  registerLabel(members, io)
+  routeVerb(members, io, drainMember, {
+    name: 'drain',
+    arguments: ['peer'],
+    description: 'move all copies off a member (peer id or name) and allocate no new ones to it',
+    examples: ['kairos member drain alpha-2'],
+    text: drainText,
+  })
+  routeVerb(members, io, undrainMember, {
+    name: 'undrain',
+    arguments: ['peer'],
+    description: 'stop draining a member (peer id or name)',
+    examples: ['kairos member undrain alpha-2'],
+    text: drainText,
+  })
+}
+
+function registerLabel(members: Command, io: Io): void {
+  const command = spelled(members.command('label <peer> <label>'), { key: '<label>', value: '<label>' })
+    .description('set (KEY=VALUE) or remove (KEY=) a label of a member (peer id or name)')
+    .action(async (peer: string, label: string) => {
+      const document = await createClient(io).ask(labelMember, { peer, ...labelOf(label) })
+      const { key, value, name } = document
+      await io.document(document, () => printable(`${name}: ${value === null ? `${key} dropped` : `${key}=${value}`}`))
+    })
+  examples(command, 'kairos member label alpha-2 rack=r12', 'kairos member label alpha-2 rack=')
+}
+
+function labelOf(text: string): { key: string; value: string | null } {
+  const at = text.indexOf('=')
+  if (at < 1) throw new InvalidArgumentError('Give KEY=VALUE, or KEY= to drop it.')
+  return { key: text.slice(0, at), value: text.slice(at + 1) || null }
+}

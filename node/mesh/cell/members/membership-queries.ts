@@ -1,0 +1,200 @@
+import { CID } from 'multiformats/cid'
+import type { Configuration, DesiredMember } from '../../../../consensus/raft/index.ts'
+import {
+  certificateOf,
+  generationOf,
+  isGranted,
+  isQuarantined,
+  labelsOf,
+  grantRequest,
+  memberOf,
+  members,
+  revocationOf,
+  root,
+  timeResetOf,
+  type CellMember,
+  type Tree,
+} from '../../../../consensus/cell-state/index.ts'
+import {
+  certificateCodec,
+  founderOf,
+  refuse,
+  type Certificate,
+  type Genesis,
+  type Right,
+  type Ticket,
+} from '../../../../protocols/admission/index.ts'
+import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
+import type { CellRecord } from '../../membership/index.ts'
+import type { Commands } from '../commands.ts'
+import type { CellState } from '../types.ts'
+import { isPermanentLearner } from './voter-limit.ts'
+
+/** This must be shorter than the handshake's timeout of 10 s. */
+const REDEEM_TIMEOUT_MS = 6_000
+/** The nonce of a ticket ends with this many bytes of the id of its series. */
+const TICKET_MARK_BYTES = 6
+/** Releases with this version of the cell's commands know limited members. */
+const LIMITS_SINCE = 6
+/** Refusals of the state machine that admission knows. */
+const TICKET_CODES = new Set([
+  'E_TICKET_USED',
+  'E_TICKET_EXPIRED',
+  'E_TICKET_RIGHTS',
+  'E_NAME_TAKEN',
+  'E_CERT_REVOKED',
+] as const)
+
+/** A new generation and a reset of the cell's time each begin a series of tickets. Only the latest series is valid. */
+function ticketSeries(tree: Tree): Uint8Array | undefined {
+  const [generation, reset] = [generationOf(tree), timeResetOf(tree)]
+  return reset !== undefined && reset.index > (generation?.index ?? 0) ? reset.series : generation?.id
+}
+
+/** Gives admission its view of the cell's agreed state. */
+export function cellRecord(
+  state: Pick<CellState, 'tree' | 'applied' | 'read'>,
+  commands: Commands,
+  issuer: string,
+  membersBelow: (version: number) => Promise<string[]>,
+): CellRecord {
+  const tree = (): Tree => state.tree
+  const markOfTickets = (): Uint8Array => ticketSeries(tree())?.slice(-TICKET_MARK_BYTES) ?? new Uint8Array()
+  const committedFor = (peerId: string): Uint8Array | undefined => certificateOf(tree(), peerId)?.certificate
+  return {
+    isRevoked: (peerId) => revocationOf(tree(), peerId) !== undefined,
+    certificateOf(peerId) {
+      const committed = committedFor(peerId)
+      return committed && certificateCodec.decode(committed)
+    },
+    isCommitted(certificate) {
+      const committed = committedFor(certificate.subject)
+      return committed !== undefined && Buffer.from(certificateCodec.encode(certificate)).equals(committed)
+    },
+    isGranted: (peerId) => isGranted(tree(), peerId),
+    grantSelf: async () => void (await commands.submit(grantRequest(tree(), issuer, issuer))),
+    async requireLimits() {
+      const names = (await membersBelow(LIMITS_SINCE)).join(', ')
+      if (names === '') return
+      throw new CodedError(
+        'E_MEMBER_OUTDATED',
+        `${names} may run a release that cannot enforce the limits of a member`,
+        {
+          hint: `start ${names} with this release and try again; \`kairos member rm NAME\` removes a member that is gone for good`,
+        },
+      )
+    },
+    async ticketMark() {
+      // A member that has just joined does not know its generation before the first snapshot.
+      if (state.applied === 0) await state.read().catch(() => undefined)
+      return markOfTickets()
+    },
+    async issue(ticket, certificate, name) {
+      if (state.applied === 0) await state.read().catch(() => Promise.reject(refuse('E_ADMISSION_UNAVAILABLE')))
+      const mark = markOfTickets()
+      if (Buffer.compare(ticket.nonce.subarray(ticket.nonce.length - mark.length), mark) !== 0)
+        throw refuse('E_TICKET_VOID')
+      try {
+        return await commit(commands, { ticket, certificate, issuer, name })
+      } catch (error) {
+        const code = codeOf(error)
+        throw refuse(isTicketCode(code) ? code : 'E_ADMISSION_UNAVAILABLE')
+      }
+    },
+  }
+}
+
+async function commit(
+  commands: Commands,
+  { ticket, certificate, issuer, name }: { ticket: Ticket; certificate: Certificate; issuer: string; name: string },
+): Promise<Certificate> {
+  const { certificate: committed } = await commands.submit(
+    {
+      type: 'certificate-issue',
+      ticket: { issuer: ticket.issuer, nonce: ticket.nonce, uses: ticket.uses, expires: ticket.expires },
+      subject: certificate.subject,
+      issuer,
+      certificate: certificateCodec.encode(certificate),
+      name,
+    },
+    REDEEM_TIMEOUT_MS,
+  )
+  return committed === undefined ? certificate : certificateCodec.decode(committed)
+}
+
+type TicketCode = typeof TICKET_CODES extends Set<infer Code> ? Code : never
+
+function isTicketCode(code: string): code is TicketCode {
+  return TICKET_CODES.has(code as TicketCode)
+}
+
+/** Returns the voters and the joining members, but not the removed ones. */
+export function standing(tree: Tree): (CellMember & { status: 'joining' | 'voter' })[] {
+  return [...members(tree)].filter(
+    (member): member is CellMember & { status: 'joining' | 'voter' } => member.status !== 'removed',
+  )
+}
+
+/** Lists the members on which work may be placed, with what the cell has agreed about each. */
+export function rosterOf(tree: Tree) {
+  return standing(tree).map((member) => ({
+    ...member,
+    status: isPermanentLearner(tree, member) ? ('learner' as const) : member.status,
+    labels: new Map(labelsOf(tree, member.peerId).map(({ key, value }) => [key, value])),
+    isQuarantined: isQuarantined(tree, member.peerId),
+  }))
+}
+
+/** Orders candidates by their ranks, lowest first. A later rank breaks the ties of an earlier one. */
+export function byRanks<T>(ranksOf: (one: T) => number[]): (a: T, b: T) => number {
+  return (a, b) => ranksOf(b).reduce((order, rank, at) => order || ranksOf(a)[at]! - rank, 0)
+}
+
+/** Returns the recipients of Raft messages. A removed member is included until it leaves the configuration. */
+export function addressees(tree: Tree, configuration: Configuration): CellMember[] {
+  return [...members(tree)].filter(({ id, status }) => status !== 'removed' || counts(configuration, id))
+}
+
+/**
+ * Returns the lowest Raft id that a peer may use. A removed id is refused once it has left the configuration. A new
+ * incarnation of the peer always gets a higher id.
+ */
+export function leastId(tree: Tree, configuration: Configuration, peerId: string): number {
+  const member = memberOf(tree, peerId)
+  if (member === undefined) return 0
+  return member.status === 'removed' && !counts(configuration, member.id) ? member.id + 1 : member.id
+}
+
+function counts({ voters, learners, votersOutgoing, learnersNext }: Configuration, id: number): boolean {
+  return [voters, learners, votersOutgoing, learnersNext].some((ids) => ids.includes(id))
+}
+
+export function hasVote({ voters, votersOutgoing }: Configuration, id: number): boolean {
+  return voters.includes(id) || votersOutgoing.includes(id)
+}
+
+/** Returns the name in a peer's committed certificate, or an empty string if it has none. */
+export function certifiedName(tree: Tree, peerId: string): string {
+  const committed = certificateOf(tree, peerId)?.certificate
+  return committed === undefined ? '' : certificateCodec.decode(committed).name
+}
+
+/** The rights that the genesis or its committed certificate gives a node, without any grant. */
+export function certifiedRights(genesis: Genesis, tree: Tree, peerId: string): readonly Right[] {
+  const committed = certificateOf(tree, peerId)?.certificate
+  return (founderOf(genesis, peerId) ?? (committed && certificateCodec.decode(committed)))?.rights ?? []
+}
+
+/** Returns the members that belong in the configuration, and marks all other ids in it as removed. */
+export function desiredMembers(tree: Tree, configuration: Configuration | undefined): DesiredMember[] {
+  const held = standing(tree)
+  // Until the founder has joined, the state has no members, but the founder must keep its vote.
+  if (held.length === 0) return []
+  const { voters = [], learners = [] } = configuration ?? {}
+  const gone = [...voters, ...learners].filter((id) => !held.some((member) => member.id === id))
+  return [...held.map(({ id }) => ({ id, isRemoved: false })), ...gone.map((id) => ({ id, isRemoved: true }))]
+}
+
+export function rootOf(tree: Tree): string {
+  return CID.asCID(root(tree))!.toString()
+}

@@ -1,0 +1,85 @@
+import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { confirm } from '../../../base/cli/confirm.ts'
+import { advise, type Io } from '../../../base/cli/io.ts'
+import { printable } from '../../../base/cli/text.ts'
+import { setAside } from './directory-swap.ts'
+import { standing } from '../members/membership-queries.ts'
+import { planRecovery } from './recovery-plan.ts'
+import { nextStepsText, planText } from './recovery-text.ts'
+import { startGeneration } from './start-generation.ts'
+import { openSurvived, withStoppedCell, type StoppedCell, type Survived } from './stopped-cell.ts'
+import { readSuperseded } from './superseded.ts'
+
+export interface RecoverFlags {
+  yes?: true
+  dryRun?: true
+  rm?: string[]
+}
+
+/** `kairos cell recover` */
+export function recoverCell(io: Io, flags: RecoverFlags): Promise<void> {
+  return withStoppedCell(io, async (stopped) => {
+    const survived = await openSurvived(stopped)
+    if (survived === undefined)
+      throw new CodedError(
+        'E_CELL_NO_STATE',
+        'this node has no copy of its cell’s state, so it cannot recover the cell',
+        {
+          hint: 'run the command on a node that was a member, or restore a backup',
+        },
+      )
+    await recoverFrom(io, stopped, survived, flags).finally(survived.close)
+  })
+}
+
+async function recoverFrom(io: Io, stopped: StoppedCell, survived: Survived, flags: RecoverFlags): Promise<void> {
+  const { yes, dryRun, rm = [] } = flags
+  const plan = await planRecovery(stopped, survived, rm)
+  if (dryRun === true) return io.document(plan, () => planText(plan))
+  // The question must not be asked without the plan, even under --quiet.
+  if (io.flags.json === undefined && (yes === undefined || io.flags.quiet === undefined))
+    io.stderr.write(`${planText(plan)}\n`)
+  if (yes === undefined) await confirm(io, 'The other members lose their votes.')
+  io.signal.throwIfAborted()
+  const revoke = plan.revoked.map(({ peerId }) => peerId)
+  const source = { tree: survived.state.tree, beforeSwap: survived.close }
+  const { number, kept } = await startGeneration({ ...stopped, ...source, cause: 'recover', revoke })
+  const document = { ...plan, generation: number, kept, warnings: planText(plan) }
+  await io.document(document, () => printable(`cell ${plan.cell} is at generation ${number}; ${keptText(kept)}`))
+  if (io.flags.json === undefined) advise(io, nextStepsText(plan, stopped.self.peerId))
+}
+
+/** `kairos cell rejoin` */
+export function rejoinCell(io: Io, { yes }: { yes?: true }): Promise<void> {
+  return withStoppedCell(io, async (stopped) => {
+    if (await isOnlyMember(stopped))
+      throw new CodedError('E_MEMBER_LAST', 'this node is the only member of its cell, so there is no cell to rejoin', {
+        hint: 'if the cell was recovered on another node, start both nodes first, so that this one learns of it',
+      })
+    if (yes === undefined)
+      await confirm(io, 'This node gives up its copy of the cell’s state, and changes that only it has are lost.')
+    const kept = await setAside(stopped.directory)
+    const { cell } = stopped.self
+    await io.document({ cell, kept: kept ?? null }, () =>
+      printable(`this node joins cell ${cell} again at its next start; ${keptText(kept)}`),
+    )
+  })
+}
+
+async function isOnlyMember(stopped: StoppedCell): Promise<boolean> {
+  if ((await readSuperseded(stopped.directory)) !== undefined) return false
+  // Stores that cannot be read are a good reason to rejoin.
+  const survived = await openSurvived(stopped).catch(() => undefined)
+  try {
+    const members = survived === undefined ? [] : standing(survived.state.tree)
+    return members.length === 1 && members[0]?.peerId === stopped.self.peerId
+  } catch {
+    return false
+  } finally {
+    await survived?.close()
+  }
+}
+
+function keptText(kept: string | undefined): string {
+  return kept === undefined ? 'it had no stores to keep' : `the previous stores are kept in ${kept}`
+}

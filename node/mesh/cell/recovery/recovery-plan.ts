@@ -1,0 +1,111 @@
+import { existsSync } from 'node:fs'
+import {
+  certificateOf,
+  generationOf,
+  memberOf,
+  members,
+  pinCount,
+  pinsHeldBy,
+  revocationOf,
+  revocations,
+  type Tree,
+} from '../../../../consensus/cell-state/index.ts'
+import { founderOf, type Genesis } from '../../../../protocols/admission/index.ts'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { peerIdNamed } from '../../membership/index.ts'
+import { openDatabase } from '../../../base/storage/database.ts'
+import { CommandVersions } from '../command-versions.ts'
+import { certifiedName, standing } from '../members/membership-queries.ts'
+import { GENERATIONS_SINCE } from '../members/outdated.ts'
+import type { StoppedCell, Survived } from './stopped-cell.ts'
+import { readSuperseded } from './superseded.ts'
+
+export interface NamedNode {
+  peerId: string
+  name: string
+}
+
+/** What `cell recover` will keep and what may be lost. */
+export interface RecoveryPlan {
+  cell: string
+  /** The number of the new generation. */
+  generation: number
+  /** The end of this node's log. Of several survivors, the one with the highest term and then index has the most. */
+  lastEntry: { term: number; index: number; time: string }
+  /** Entries that are kept although this node did not know them to be committed. */
+  unconfirmedEntries: number
+  /** Whether the Raft log is damaged, so that the recovery starts from the stored state alone. */
+  isLogDamaged: boolean
+  pins: number
+  /** Pins of which no copy is allocated to this node. */
+  pinsHeldElsewhere: number
+  revocations: number
+  leftBehind: NamedNode[]
+  /** Those of `leftBehind` that last ran an earlier release, or whose release this node never heard. */
+  needUpgrade: NamedNode[]
+  /** Nodes whose certificates are revoked with the recovery. */
+  revoked: NamedNode[]
+}
+
+/**
+ * @param remove - peer ids or names of nodes to revoke
+ * @throws {CodedError} E_MEMBER_UNKNOWN, E_INVALID_INPUT
+ */
+export async function planRecovery(
+  stopped: StoppedCell,
+  { state: { tree, applied }, unconfirmed, isLogDamaged }: Survived,
+  remove: readonly string[],
+): Promise<RecoveryPlan> {
+  const { self, genesis, directory } = stopped
+  const leftBehind = standing(tree)
+    .filter(({ peerId }) => peerId !== self.peerId)
+    .map(({ peerId }) => named(genesis, tree, peerId))
+  const known = Math.max(generationOf(tree)?.number ?? 0, (await readSuperseded(directory))?.number ?? 0)
+  return {
+    cell: self.cell,
+    generation: known + 1,
+    lastEntry: { term: applied.term, index: applied.index, time: new Date(applied.time).toISOString() },
+    unconfirmedEntries: unconfirmed,
+    isLogDamaged: isLogDamaged === true,
+    pins: pinCount(tree),
+    pinsHeldElsewhere: pinCount(tree) - pinsHeldBy(tree, self.peerId),
+    revocations: [...revocations(tree)].length,
+    leftBehind,
+    needUpgrade: await outdatedAmong(stopped, tree, leftBehind),
+    revoked: [...new Set(remove.map((text) => memberMeant(stopped, tree, text)))].map((id) => named(genesis, tree, id)),
+  }
+}
+
+function named(genesis: Genesis, tree: Tree, peerId: string): NamedNode {
+  return { peerId, name: founderOf(genesis, peerId)?.name ?? (certifiedName(tree, peerId) || peerId) }
+}
+
+function memberMeant({ genesis, self }: StoppedCell, tree: Tree, text: string): string {
+  const known = [...members(tree)]
+    .filter(({ peerId }) => revocationOf(tree, peerId) === undefined)
+    .map(({ peerId }) => named(genesis, tree, peerId))
+  const isPeerId = /^\w+$/.test(text) && (memberOf(tree, text) ?? certificateOf(tree, text)) !== undefined
+  const peerId = isPeerId ? text : peerIdNamed(known, text)
+  if (peerId === undefined)
+    throw new CodedError('E_MEMBER_UNKNOWN', `the cell has no member ${text}`, {
+      hint: `its members are ${known.map(({ name }) => name).join(', ')}`,
+    })
+  if (peerId === self.peerId)
+    throw new CodedError('E_INVALID_INPUT', `${text} is this node, which cannot remove itself`, {
+      hint: 'name only the nodes that are lost or stolen',
+    })
+  return peerId
+}
+
+async function outdatedAmong({ data, self }: StoppedCell, tree: Tree, nodes: NamedNode[]): Promise<NamedNode[]> {
+  if (nodes.length === 0 || !existsSync(data)) return nodes
+  const database = await openDatabase(data, { onFatal: () => undefined, configKey: 'storage.path' })
+  try {
+    const store = database.sublevel('cell')
+    const versions = new CommandVersions({ store, headsOf: () => undefined, tree: () => tree, self: self.peerId })
+    const known = await Promise.all(nodes.map(({ peerId }) => versions.of(peerId)))
+    return nodes.filter((_, at) => (known[at] ?? 0) < GENERATIONS_SINCE)
+  } finally {
+    await database.close()
+  }
+}

@@ -1,0 +1,44 @@
+import { counted, printable } from '../../../base/cli/text.ts'
+import type { NamedNode, RecoveryPlan } from './recovery-plan.ts'
+
+/** What a person reads before agreeing to a recovery. */
+export function planText(plan: RecoveryPlan): string {
+  const { cell, generation, lastEntry, unconfirmedEntries, pinsHeldElsewhere, leftBehind, needUpgrade, revoked } = plan
+  const lines = [
+    `This starts generation ${generation} of cell ${cell}, with this node as its only voter.`,
+    'Kept:',
+    `  All that this node has, up to entry ${lastEntry.index} of term ${lastEntry.term} (last change at ${lastEntry.time}):`,
+    `  ${counted(plan.pins, 'pin')}, ${counted(plan.revocations, 'revocation')}, and all names and keys.`,
+    unconfirmedEntries > 0 && `  No quorum had confirmed the last ${unconfirmedEntries} of these entries to this node.`,
+    'May be lost:',
+    '  Every change that the cell made without this node after that entry, including revocations.',
+    plan.isLogDamaged &&
+      '  Changes that only the damaged Raft log had: none after a clean stop, and the last ones after a crash.',
+    pinsHeldElsewhere > 0 && `  The content of ${counted(pinsHeldElsewhere, 'pin')} that only other members hold.`,
+    '  Open tickets, which become void.',
+    leftBehind.length > 0 &&
+      `Left behind: ${namesIn(leftBehind)}. Old members stop once they learn of the new generation.\n` +
+        '  Until then they could form a second cell, so keep them switched off.',
+    needUpgrade.length > 0 &&
+      `Need an upgrade: ${namesIn(needUpgrade)}. An earlier release cannot follow a recovery and does not stop by itself.`,
+    revoked.length > 0 && `Revoked for good: ${namesIn(revoked)}.`,
+  ]
+  return lines.filter((line) => line !== false).join('\n')
+}
+
+/** The next steps after a recovery. */
+export function nextStepsText({ cell, generation, leftBehind, revoked }: RecoveryPlan, self: string): string {
+  const open = leftBehind.filter(({ peerId }) => !revoked.some((node) => node.peerId === peerId))
+  const lines = [
+    'Start this node with `kairos run`, and add members with `kairos invite`.',
+    open.length > 0 && 'Revoke each old member that is lost for good with `kairos member rm NAME`.',
+    open.length > 0 && 'To bring an old member back, run `cell rejoin` there before you start it.',
+    'If the mesh has other operators, they must accept the new generation by a motion:',
+    `  validator move generation ${cell} ${generation} --member ${self}`,
+  ]
+  return lines.filter((line) => line !== false).join('\n')
+}
+
+function namesIn(nodes: readonly NamedNode[]): string {
+  return printable(nodes.map(({ name }) => name).join(', '))
+}

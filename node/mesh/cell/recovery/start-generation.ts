@@ -1,0 +1,72 @@
+import { randomBytes } from 'node:crypto'
+import { rm } from 'node:fs/promises'
+import {
+  entries,
+  generationOf,
+  nextGeneration,
+  stateOf,
+  type Generation,
+  type State,
+  type Tree,
+} from '../../../../consensus/cell-state/index.ts'
+import { commitSwap, draftOf, finishSwap } from './directory-swap.ts'
+import type { LogOwner } from '../log/log.ts'
+import { CellMachine } from '../state/machine.ts'
+import { openCellStores, type CellStores } from '../open.ts'
+import { readSuperseded } from './superseded.ts'
+
+export interface GenerationInit {
+  /** `<store>/cell`. It need not exist; if it does, it is kept under another name. */
+  directory: string
+  owner: LogOwner
+  /** The agreed state to continue from. */
+  tree: Tree
+  /** Must close the stores in `directory`, if `tree` is read from them. */
+  beforeSwap?: () => Promise<void>
+  cause: Generation['cause']
+  /** The highest generation that is known from elsewhere, such as the chain. */
+  above?: number
+  /** Peer ids of nodes whose certificates are revoked with it. */
+  revoke?: readonly string[]
+}
+
+/**
+ * Starts a new generation of the cell in the directory of a stopped node, whose lock the caller holds. The node is the
+ * only voter, open tickets are void and revocations are kept. After a crash the directory holds either generation, whole.
+ *
+ * @returns the generation, and where the previous stores are kept if there were any
+ * @throws {CodedError} E_CERT_REVOKED when the state has revoked this node; E_STATE_FORMAT; errors of the disk
+ */
+export async function startGeneration(init: GenerationInit): Promise<Generation & { kept: string | undefined }> {
+  const { directory, owner, tree, cause, revoke } = init
+  await finishSwap(directory)
+  const above = Math.max(init.above ?? 0, (await readSuperseded(directory))?.number ?? 0)
+  const draft = draftOf(directory)
+  await rm(draft, { recursive: true, force: true })
+  // A failed write is thrown as well, so nobody needs to be told.
+  const stores = await openCellStores({ ...owner, directory: draft, onFatal: () => undefined })
+  let generation: Generation
+  try {
+    const start = { by: owner.peerId, cause, above, revoke, time: Date.now(), id: randomBytes(16) }
+    const state = nextGeneration(stateOf(tree), { ...start, incarnation: stores.log.incarnation })
+    generation = generationOf(state.tree)!
+    await writeFirstState(stores, state)
+    await stores.close()
+  } catch (error) {
+    await stores.close()
+    await rm(draft, { recursive: true, force: true })
+    throw error
+  }
+  await init.beforeSwap?.()
+  return { ...generation, kept: await commitSwap(directory) }
+}
+
+async function writeFirstState(stores: CellStores, { tree, applied: { index, term } }: State): Promise<void> {
+  await stores.state.replaceAll(index, entries(tree))
+  const machine = await CellMachine.open({ ...stores, onChanges: () => undefined, onReplaced: () => undefined })
+  const { configuration } = machine
+  const { root } = await machine.snapshot()
+  await stores.log.setRaftId(configuration.voters[0]!)
+  const snapshot = { index, term, configuration, root }
+  await stores.log.append({ entries: [], hardState: { term, vote: 0, commit: index }, snapshot })
+}

@@ -1,0 +1,79 @@
+import type { FeatureRequest, Mark, Tree } from '../../../../consensus/cell-state/index.ts'
+import type { Cell } from '../../../../consensus/raft/index.ts'
+import type { Commands, Request } from '../commands.ts'
+import type { CellMachine } from './machine.ts'
+import type { CellState } from '../types.ts'
+import { READ_TIMEOUT_MS } from '../admin.ts'
+
+export interface StateViewInit {
+  machine: () => CellMachine
+  /** Undefined while this node has no raft id. */
+  cell: () => Cell | undefined
+  /** @throws {CodedError} if this node is not taking part in its cell */
+  running: () => { cell: Cell; commands: Commands }
+  founding: () => Promise<void> | undefined
+}
+
+/** The agreed state as other services of the node see it. */
+export class StateView implements CellState {
+  readonly #init: StateViewInit
+  readonly #listeners = new Set<Listener>()
+
+  constructor(init: StateViewInit) {
+    this.#init = init
+  }
+
+  get tree(): Tree {
+    return this.#init.machine().tree
+  }
+
+  get applied(): number {
+    return this.#init.machine().applied
+  }
+
+  get isLeader(): boolean {
+    return this.#init.cell()?.status.role === 'leader'
+  }
+
+  get leadership(): { term: number; leader: number } {
+    return this.#init.cell()?.status ?? { term: 0, leader: 0 }
+  }
+
+  /** The state that the cell's last attestation refers to, if it was applied on this node. */
+  get attested(): Mark | undefined {
+    return this.#init.machine().attested
+  }
+
+  async read(): Promise<void> {
+    await this.#init.running().cell.read(READ_TIMEOUT_MS)
+    // A new cell answers reads before its founder is a member, and callers would find nobody to place work on.
+    await this.#init.founding()
+  }
+
+  async submit(request: Request | FeatureRequest): Promise<unknown> {
+    return this.#init.running().commands.submit(request)
+  }
+
+  async requireKnown(type: string): Promise<void> {
+    await this.#init.running().commands.requireKnown(type)
+  }
+
+  subscribe(onChanged: Listener['onChanged'], onReplaced: () => void): () => void {
+    const listener = { onChanged, onReplaced }
+    this.#listeners.add(listener)
+    return () => this.#listeners.delete(listener)
+  }
+
+  tell(keys: readonly string[]): void {
+    for (const { onChanged } of this.#listeners) onChanged(keys)
+  }
+
+  tellReplaced(): void {
+    for (const { onReplaced } of this.#listeners) onReplaced()
+  }
+}
+
+interface Listener {
+  onChanged: (keys: readonly string[]) => void
+  onReplaced: () => void
+}

@@ -1,0 +1,127 @@
+import type { GossipSub } from '@libp2p/gossipsub'
+import type { Service } from '../../../base/host/service.ts'
+import { Ticker } from '../../../base/host/ticker.ts'
+import { GRAYLIST_THRESHOLD, INVALID_MESSAGE_WEIGHT } from '../gossip/gossip.ts'
+import type { PeerScores } from '../peers/peer-score.ts'
+import { LOW_POWER_SLOWDOWN, WATCHDOG_INTERVAL_MS } from '../limits.ts'
+
+/** gossipsub's class has these beyond its interface. */
+export interface ScoredGossip {
+  getScore(peerId: string): number
+  dumpPeerScoreStats(): Record<string, { topics: Record<string, { invalidMessageDeliveries: number }> }>
+}
+
+/**
+ * Tracks the ledger's share of gossipsub's scores. gossipsub caches a score for a second, so the score contains the
+ * ledger's value at the time it was computed, not the current value.
+ */
+export class LedgerShare {
+  readonly #ledger: PeerScores
+  readonly #told = new Map<string, number>()
+
+  constructor(ledger: PeerScores) {
+    this.#ledger = ledger
+  }
+
+  /** gossipsub calls this whenever it computes a score. */
+  tell(peerId: string): number {
+    const points = this.#ledger.score(peerId)
+    this.#told.set(peerId, points)
+    return points
+  }
+
+  /** What gossipsub was told last. */
+  told(peerId: string): number {
+    return this.#told.get(peerId) ?? 0
+  }
+
+  /** Forgets the peers that gossipsub has forgotten. */
+  keepOnly(isScored: (peerId: string) => boolean): void {
+    for (const peerId of this.#told.keys()) if (!isScored(peerId)) this.#told.delete(peerId)
+  }
+}
+
+export interface WatchdogInit {
+  isLowPower?: boolean | undefined
+  pubsub: GossipSub
+  share: LedgerShare
+  ledger: PeerScores
+  connected(): Iterable<string>
+  ban(peerId: string, score: number): void
+}
+
+/**
+ * gossipsub only ignores a peer below its graylist threshold, and still decodes all it sends; this
+ * hangs up and bans. Runs every 200 ms, so a flooder at line rate is gone within a second.
+ */
+export class Watchdog implements Service {
+  readonly name = 'watchdog'
+  readonly #init: WatchdogInit
+  /** The scores that were negative at the last check. */
+  readonly #last = new Map<string, number>()
+  readonly #ticker: Ticker
+
+  constructor(init: WatchdogInit) {
+    this.#init = init
+    const everyMs = WATCHDOG_INTERVAL_MS * (init.isLowPower ? LOW_POWER_SLOWDOWN : 1)
+    this.#ticker = new Ticker(
+      everyMs,
+      () => this.#look(),
+      () => [...init.connected()].length > 0,
+    )
+  }
+
+  async start(): Promise<void> {
+    this.#ticker.start()
+  }
+
+  async stop(): Promise<void> {
+    this.#ticker.stop()
+  }
+
+  /** @returns a lookup of current scores, including the ledger, that uses one snapshot for all peers */
+  scores(): (peerId: string) => number {
+    const gossip = this.#gossipScores()
+    return (peerId) => gossip.of(peerId) + this.#init.ledger.score(peerId)
+  }
+
+  /** To be called when a peer connects, because the watchdog rests while there is none. */
+  joined(): void {
+    this.#ticker.wake()
+  }
+
+  /** To be called when a peer leaves: gossipsub forgets its score when it comes back, the ledger does not. */
+  left(peerId: string): void {
+    const score = Math.min(this.#gossipScores().of(peerId), this.#last.get(peerId) ?? 0)
+    this.#last.delete(peerId)
+    if (score < 0) this.#init.ledger.penalise(peerId, -score)
+  }
+
+  #look(): void {
+    const scores = this.#gossipScores()
+    for (const peerId of this.#init.connected()) {
+      const gossip = scores.of(peerId)
+      if (gossip < 0) this.#last.set(peerId, gossip)
+      else this.#last.delete(peerId)
+      const score = gossip + this.#init.ledger.score(peerId)
+      if (score < GRAYLIST_THRESHOLD) this.#init.ban(peerId, score)
+    }
+  }
+
+  /** Returns gossipsub's own scores without the ledger's share, with the current counts of invalid messages. */
+  #gossipScores(): { of(peerId: string): number } {
+    const { share } = this.#init
+    const pubsub = this.#init.pubsub as GossipSub & ScoredGossip
+    const stats = pubsub.dumpPeerScoreStats()
+    share.keepOnly((peerId) => stats[peerId] !== undefined)
+    return {
+      of: (peerId) => {
+        const known = stats[peerId]
+        if (known === undefined) return 0
+        const invalid = Object.values(known.topics).reduce((sum, topic) => sum + topic.invalidMessageDeliveries ** 2, 0)
+        const cached = pubsub.getScore(peerId) - share.told(peerId)
+        return invalid === 0 ? cached : Math.min(cached, INVALID_MESSAGE_WEIGHT * invalid)
+      },
+    }
+  }
+}

@@ -1,0 +1,146 @@
+import type { MessageStream, Stream, StreamMuxer, StreamMuxerFactory } from '@libp2p/interface'
+import { yamux, type YamuxMuxerInit } from '@libp2p/yamux'
+import type { Uint8ArrayList } from 'uint8arraylist'
+import { machineTime } from '../../../base/host/wall-clock.ts'
+import { YamuxDecoder, type FrameHeader } from './yamux-decoder.ts'
+import { Pacer } from './yamux-pacer.ts'
+import { wantedWindow, WindowBudget } from './yamux-window.ts'
+
+/** The default of @libp2p/yamux. */
+const DEFAULT_MAX_WINDOW_BYTES = 16_777_216
+/** The queueing delay that blocks may add on a connection with an urgent stream, and on any other. */
+const URGENT_SLACK_MS = 20
+const SLACK_MS = 200
+const WINDOW_UPDATE = 1
+const PAUSED = 5
+
+/** How streams of blocks are treated. */
+export interface BulkOptions {
+  /** Their streams are paced, and their windows grow to fill a long link. */
+  protocols: readonly string[]
+  /** Their messages must not wait behind blocks. */
+  urgentProtocols: readonly string[]
+  /** What windows may have beyond the ordinary maximum: those of one connection, and those of the node together. */
+  connectionBudgetBytes: number
+  nodeBudgetBytes: number
+}
+
+/** The internals of a muxer of @libp2p/yamux, which its types do not expose. */
+interface YamuxMuxer extends StreamMuxer {
+  decoder: YamuxDecoder
+  _newStream(...args: unknown[]): YamuxStream
+  sendPing(id: number): void
+  handlePingResponse(id: number): void
+}
+
+/** The flow control internals of a yamux stream. */
+interface YamuxStream extends Stream {
+  state: number
+  streamId: number
+  recvWindow: number
+  recvWindowCapacity: number
+  maxStreamWindowSize: number
+  epochStart: number
+  getRTT(): number
+  getSendFlags(): number
+  sendFrame(header: FrameHeader): unknown
+  sendWindowUpdate(): void
+  sendData(data: Uint8ArrayList): { sentBytes: number; canSendMore: boolean }
+  onMuxerDrain(): void
+}
+
+/**
+ * Yamux with our own flow control. The wire format is unchanged.
+ *
+ * Window is given back when half of it is used, as in Go's yamux. @libp2p/yamux 8 answers every frame with a window update,
+ * so each small message costs another packet in the other direction. With `bulk`, streams of blocks get large windows
+ * (yamux-window.ts) and are paced (yamux-pacer.ts).
+ */
+export function patchedYamux(init: YamuxMuxerInit, bulk?: BulkOptions): () => StreamMuxerFactory {
+  const create = yamux(init)
+  const ordinaryBytes = init.streamOptions?.maxStreamWindowSize ?? DEFAULT_MAX_WINDOW_BYTES
+  const { protocols = [], urgentProtocols = [], connectionBudgetBytes = 0, nodeBudgetBytes = 0 } = bulk ?? {}
+  const nodeBudget = new WindowBudget(nodeBudgetBytes)
+
+  function patch(muxer: YamuxMuxer): StreamMuxer {
+    muxer.decoder = new YamuxDecoder(ordinaryBytes + connectionBudgetBytes)
+    const budget = new WindowBudget(connectionBudgetBytes, nodeBudget)
+    const pacer = pacerOf(muxer, urgentProtocols)
+    const newStream = muxer._newStream.bind(muxer)
+    muxer._newStream = (...args) => {
+      const stream = newStream(...args)
+      // A stream learns its protocol only after it is made.
+      const isBulk = (): boolean => protocols.includes(stream.protocol)
+      controlWindow(stream, isBulk, budget)
+      pace(stream, isBulk, pacer)
+      return stream
+    }
+    return muxer
+  }
+
+  return () => {
+    const factory = create()
+    const createStreamMuxer = factory.createStreamMuxer.bind(factory)
+    return Object.assign(factory, {
+      createStreamMuxer: (connection: MessageStream) => patch(createStreamMuxer(connection) as unknown as YamuxMuxer),
+    })
+  }
+}
+
+function pacerOf(muxer: YamuxMuxer, urgentProtocols: readonly string[]): Pacer {
+  const isUrgent = ({ protocol }: Stream): boolean => urgentProtocols.includes(protocol)
+  const pacer = new Pacer({
+    ping: (id) => muxer.sendPing(id),
+    slackMs: () => (muxer.streams.some(isUrgent) ? URGENT_SLACK_MS : SLACK_MS),
+  })
+  const handlePingResponse = muxer.handlePingResponse.bind(muxer)
+  muxer.handlePingResponse = (id) => void (pacer.answered(id) || handlePingResponse(id))
+  return pacer
+}
+
+function pace(stream: YamuxStream, isBulk: () => boolean, pacer: Pacer): void {
+  const sendData = stream.sendData.bind(stream)
+  const wake = (): void => stream.onMuxerDrain()
+  stream.addEventListener('close', () => pacer.forget(wake))
+  stream.sendData = (data) => {
+    if (!isBulk()) return sendData(data)
+    const room = pacer.room(wake)
+    if (room === 0) return { sentBytes: 0, canSendMore: false }
+    // The stream offers what is left again, for as long as it can send more.
+    const result = sendData(data.sublist(0, Math.min(room, data.byteLength)))
+    pacer.sent(result.sentBytes, wake)
+    return result
+  }
+}
+
+function controlWindow(stream: YamuxStream, isBulk: () => boolean, budget: WindowBudget): void {
+  const ordinaryBytes = stream.maxStreamWindowSize
+  let extraBytes = 0
+  stream.addEventListener('close', () => (extraBytes += budget.take(-extraBytes)))
+
+  function resize(elapsedMs: number): void {
+    const use = { windowBytes: stream.recvWindow, elapsedMs, roundTripMs: stream.getRTT() }
+    const wanted = wantedWindow(use, ordinaryBytes)
+    if (isBulk() && stream.status === 'open') {
+      const change = budget.take(Math.max(0, wanted - ordinaryBytes) - extraBytes)
+      extraBytes += change
+      // A paused stream is reset when it holds more than its read buffer allows.
+      stream.maxReadBufferLength += change
+    }
+    stream.recvWindow = Math.min(wanted, ordinaryBytes + extraBytes)
+  }
+
+  stream.sendWindowUpdate = () => {
+    const now = machineTime()
+    if (stream.state === PAUSED) return void (stream.epochStart = now)
+    // The flags answer the opening of a stream and are given only once.
+    const flag = stream.getSendFlags()
+    if (flag === 0 && stream.recvWindowCapacity > stream.recvWindow / 2) return
+    if (flag === 0) resize(now - stream.epochStart)
+    // Window that was granted cannot be taken back.
+    const length = Math.max(0, stream.recvWindow - stream.recvWindowCapacity)
+    stream.recvWindowCapacity += length
+    stream.epochStart = now
+    stream.sendFrame({ type: WINDOW_UPDATE, flag, streamID: stream.streamId, length })
+  }
+}

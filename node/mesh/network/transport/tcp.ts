@@ -1,0 +1,94 @@
+import type { Socket } from 'node:net'
+import type { Connection as PeerConnection, MultiaddrConnection, Transport, Upgrader } from '@libp2p/interface'
+import { tcp, type TCPComponents, type TCPOptions } from '@libp2p/tcp'
+import type { Multiaddr } from '@multiformats/multiaddr'
+import type { Uint8ArrayList } from 'uint8arraylist'
+import { closable } from '../patches/listeners.ts'
+
+type Upgraders = { upgrader: Upgrader }
+
+/** What dial-backs and hole punching need of the sockets. */
+export interface SocketHooks {
+  /** @returns the local port from which to dial; undefined leaves it to the system */
+  localPort(target: Multiaddr): number | undefined
+  /** Another program listens on that port. */
+  portTaken(): void
+  /** @returns true when an inbound socket has served its purpose with its first bytes, and is to be closed */
+  takesSocket(firstBytes: Uint8Array): boolean
+}
+
+/**
+ * TCP whose connections write once in a turn of the event loop.
+ *
+ * libp2p 3 writes each piece by itself: a Noise frame is two packets (its length, then the rest), and a message that
+ * needs an answer of the muxer twice that. On a link of small messages, as a cell's, that was most of the time.
+ */
+export function coalescingTcp(options: TCPOptions, hooks?: SocketHooks): (components: TCPComponents) => Transport {
+  const create = tcp(options)
+  return (components) => {
+    const transport = create(components)
+    const dial = transport.dial.bind(transport)
+    const createListener = transport.createListener.bind(transport)
+    transport.dial = (address, dialOptions) => {
+      const from = (port: object): Promise<PeerConnection> =>
+        dial(address, upgradingCoalesced({ ...dialOptions, ...port }))
+      // A punch names its port, and is pointless from any other.
+      const localPort = 'localPort' in dialOptions ? undefined : hooks?.localPort(address)
+      if (localPort === undefined) return from({})
+      return from({ localPort }).catch((error: NodeJS.ErrnoException) => {
+        if (error.syscall === 'bind') hooks?.portTaken()
+        // The same pair of ports is in use, or was a moment ago.
+        else if (error.code?.startsWith('EADDR') !== true) throw error
+        return from({})
+      })
+    }
+    transport.createListener = (listenOptions) => createListener(upgradingCoalesced(listenOptions, hooks))
+    return closable(transport)
+  }
+}
+
+function upgradingCoalesced<Options extends Upgraders>(options: Options, hooks?: SocketHooks): Options {
+  const { upgrader } = options
+  const upgradeInbound: Upgrader['upgradeInbound'] = (connection, more) => {
+    const { socket } = connection as SocketConnection
+    socket?.once('data', (bytes: Uint8Array) => hooks?.takesSocket(bytes) === true && socket.destroy())
+    return upgrader.upgradeInbound(coalesced(connection), more)
+  }
+  const upgradeOutbound: Upgrader['upgradeOutbound'] = (connection, more) => {
+    // Both ends of a punched socket have dialled. yamux takes its side from the direction, and they must differ.
+    if (more.initiator === false) connection.direction = 'inbound'
+    return upgrader.upgradeOutbound(coalesced(connection), more)
+  }
+  const wrapped = Object.assign(Object.create(upgrader), { upgradeInbound, upgradeOutbound }) as Upgrader
+  return { ...options, upgrader: wrapped }
+}
+
+/** The internals of libp2p's socket connection, which its types do not expose. */
+interface SocketConnection {
+  socket?: Socket
+  sendData?: (data: Uint8ArrayList) => { sentBytes: number; canSendMore: boolean }
+}
+
+/** Holds what is written until this turn and its microtasks are over. */
+export function coalesced<Connection extends MultiaddrConnection>(connection: Connection): Connection {
+  const inner = connection as SocketConnection
+  const { socket, sendData } = inner
+  if (socket === undefined || sendData === undefined) return connection
+  let isHeld = false
+  const release = (): void => {
+    isHeld = false
+    socket.uncork()
+  }
+  inner.sendData = (data) => {
+    if (!isHeld) {
+      isHeld = true
+      socket.cork()
+      process.nextTick(release)
+    }
+    // Write all the data. libp2p would stop after 64 KiB, buffer the rest, and make one system call after another.
+    let canSendMore = true
+    for (const piece of data) canSendMore = socket.write(piece)
+    return { sentBytes: data.byteLength, canSendMore }
+  }
+  return connection
+}

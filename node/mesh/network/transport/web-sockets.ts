@@ -1,0 +1,78 @@
+import type { EventEmitter } from 'node:events'
+import type { IncomingMessage } from 'node:http'
+import type { Server, Socket } from 'node:net'
+import type { Listener, Transport } from '@libp2p/interface'
+import { webSockets, type WebSocketsComponents } from '@libp2p/websockets'
+import { ownerOf, type AddressRanges } from '../addresses/address-range.ts'
+import * as limits from '../limits.ts'
+import { closable } from '../patches/listeners.ts'
+import { PendingHandshakes } from './pending-handshakes.ts'
+
+/** A message is one encrypted frame, 64 KiB at most. */
+const MAX_MESSAGE_BYTES = 1_048_576
+
+export interface WebSocketOptions {
+  maxConnections: number
+  trusted: AddressRanges
+}
+
+/**
+ * WebSockets with the limits that TCP has. libp2p asks the gater only when a socket has become a WebSocket: until then it
+ * would wait for any number of sockets, for ever.
+ */
+export function boundedWebSockets(options: WebSocketOptions): (components: WebSocketsComponents) => Transport {
+  const create = webSockets({ maxBufferedAmount: 4_194_304 })
+  return (components) => {
+    const transport = create(components)
+    const createListener = transport.createListener.bind(transport)
+    transport.createListener = (listenOptions) => bounded(createListener(listenOptions), options)
+    return closable(transport)
+  }
+}
+
+type Upgraded = (webSocket: EventEmitter, request: IncomingMessage) => void
+
+/** The internals of libp2p's listener, which its types do not expose. */
+interface Inner {
+  server: Server
+  /** The server of the `ws` package. */
+  wsServer: {
+    options: { maxPayload: number }
+    on(event: 'headers', listener: (headers: string[], request: IncomingMessage) => void): void
+    handleUpgrade(request: IncomingMessage, socket: Socket, head: Buffer, done: Upgraded): void
+  }
+}
+
+function bounded(listener: Listener, { maxConnections, trusted }: WebSocketOptions): Listener {
+  const { server, wsServer } = listener as unknown as Inner
+  const pending = new PendingHandshakes()
+  const settle = new WeakMap<Socket, () => void>()
+  server.maxConnections = maxConnections
+  wsServer.options.maxPayload = MAX_MESSAGE_BYTES
+  server.on('connection', (socket: Socket) => {
+    const knock = {
+      abort: () => void socket.destroy(),
+      addEventListener: (_: 'close', listener: () => void) => void socket.once('close', listener),
+    }
+    const host = socket.remoteAddress ?? ''
+    pending.add(ownerOf(host), knock, trusted.has(host) ? limits.TRUSTED_PENDING : limits.STRANGER_PENDING)
+    const late = setTimeout(knock.abort, limits.UPGRADE_TIMEOUT_MS)
+    socket.once('close', () => clearTimeout(late))
+    settle.set(socket, () => {
+      clearTimeout(late)
+      pending.remove(knock)
+    })
+  })
+  // The headers are written when a request is accepted as a WebSocket.
+  wsServer.on('headers', (_, { socket }) => settle.get(socket)?.())
+  // `ws` closes a socket that breaks the protocol and also emits an error, which ends the process if nobody listens.
+  const handleUpgrade = wsServer.handleUpgrade.bind(wsServer)
+  wsServer.handleUpgrade = (request, socket, head, done) =>
+    handleUpgrade(request, socket, head, (webSocket) =>
+      done(
+        webSocket.on('error', () => undefined),
+        request,
+      ),
+    )
+  return listener
+}

@@ -1,0 +1,13 @@
+import type { QueryDeclaration } from '../../../base/host/query-topic.ts'
+
+export const QUERIES: Record<string, QueryDeclaration> = {
+  practice: {
+    inLargeMesh: 'connected',
+    columns: [
+      ['PERSON', 20, (person) => person.at('name').text()],
+      ['GLYPH', 20, (person) => person.at('glyph').text()],
+      ['BREATHS', 8, (person) => person.at('breaths').text()],
+      ['|T|²', 0, (person) => person.at('coherence').number(2)],
+    ],
+  },
+}

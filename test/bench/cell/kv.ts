@@ -1,0 +1,70 @@
+import { EtcdClient } from '../../helpers/keys/etcd-client.ts'
+import { ThreeEtcds } from './cell-etcd.ts'
+import { load, VALUE } from './cell-load.ts'
+import { ThreeNodes } from './cell-nodes.ts'
+import { heldAgainst, inTurns, median, quantile, type Figure, type Peer, type Report } from '../figure.ts'
+
+const CLIENTS = 64
+const ROUNDS = 3
+const ROUND_MS = 1500
+const WATCHED_PUTS = 100
+const value = Buffer.from(VALUE)
+
+type Round = Record<'puts' | 'reads' | 'watch', number>
+
+export async function benchKv(peers: ReadonlySet<Peer>): Promise<Report> {
+  const version = peers.has('etcd') ? ThreeEtcds.version() : undefined
+  const figures = await besideEtcd(version !== undefined)
+  const remarks = [
+    `Three members run on loopback. The same gRPC client calls the leader on one connection, with values of 256 bytes. Each figure is the median of ${ROUNDS} rounds.`,
+    'The delay of a watch event runs from sending a put to receiving its event.',
+  ]
+  if (peers.has('etcd'))
+    remarks.push(version === undefined ? 'etcd is not on the PATH.' : `etcd has version ${version}.`)
+  return { figures, remarks }
+}
+
+async function besideEtcd(hasEtcd: boolean): Promise<Figure[]> {
+  const nodes = await ThreeNodes.start()
+  const clients: Record<string, EtcdClient> = {}
+  let etcds: ThreeEtcds | undefined
+  try {
+    clients['ours'] = await EtcdClient.of(nodes.path(await nodes.leader()))
+    etcds = hasEtcd ? await ThreeEtcds.start() : undefined
+    if (etcds !== undefined) clients['etcd'] = new EtcdClient(await etcds.leaderUrl())
+    const sides = Object.fromEntries(Object.entries(clients).map(([name, client]) => [name, () => round(client)]))
+    // The first round warms the compilers up.
+    await inTurns(1, sides)
+    const { ours, etcd } = await inTurns(ROUNDS, sides)
+    const rows = [
+      ['puts', `puts, ${CLIENTS} clients`, '/s', '≥', 0.6],
+      ['reads', `linearizable reads, ${CLIENTS} clients`, '/s', '≥', 0.8],
+      ['watch', 'delay of a watch event', 'ms', '≤', 2],
+    ] as const
+    return rows.flatMap(([field, name, unit, bound, times]) => {
+      const theirs = etcd && { name: `etcd: ${name}`, unit, value: median(etcd, (one) => one[field]) }
+      const figure = heldAgainst({ name, unit, value: median(ours!, (one) => one[field]) }, theirs, bound, times)
+      return theirs === undefined ? [figure] : [figure, theirs]
+    })
+  } finally {
+    for (const client of Object.values(clients)) client.close()
+    await Promise.all([nodes.close(), etcds?.close()])
+  }
+}
+
+async function round(client: EtcdClient): Promise<Round> {
+  const puts = await load((key) => client.call('Put', { key: Buffer.from(key), value }), CLIENTS, ROUND_MS)
+  const reads = await load((key) => client.call('Range', { key: Buffer.from(key) }), CLIENTS, ROUND_MS)
+  const key = Buffer.from('watched')
+  const stream = client.stream('Watch')
+  stream.send({ create: { key } })
+  await stream.next()
+  const delays: number[] = []
+  for (let n = 0; n < WATCHED_PUTS; n++) {
+    const began = performance.now()
+    const event = stream.next().then(() => delays.push(performance.now() - began))
+    await Promise.all([event, client.call('Put', { key, value })])
+  }
+  stream.http.close()
+  return { puts: puts.perSecond, reads: reads.perSecond, watch: quantile(delays, 0.5) }
+}

@@ -1,0 +1,50 @@
+import { fileURLToPath } from 'node:url'
+import { heldAgainst, type Bench, type Figure } from '../figure.ts'
+import { onLoopbackOnly, refusal } from '../loopback-only.ts'
+import { syncthingVersion } from './syncthing.ts'
+
+const INSIDE = fileURLToPath(new URL('./folders-inside.ts', import.meta.url))
+const MANY = Number(process.env['BENCH_FILES'] ?? 100_000)
+const FEW = MANY / 10
+const LARGE_MIB = Number(process.env['BENCH_MIB'] ?? 1024)
+const SMALL_BYTES = 4096
+const LONGEST_MS = 3_000_000
+
+type Found = Record<'seconds' | 'editSeconds' | 'editKib' | 'idleMb' | 'idlePercent', number>
+
+const measure = (...args: Array<string | number>) => onLoopbackOnly<Found>(INSIDE, args.map(String), LONGEST_MS)
+
+async function firstSyncs(who: string): Promise<[Figure, Figure]> {
+  const small = await measure(who, FEW, SMALL_BYTES)
+  const large = await measure(who, 1, LARGE_MIB * 2 ** 20)
+  return [
+    { name: `${who}: first sync of ${FEW} files of 4 KiB`, value: small.seconds, unit: 's' },
+    { name: `${who}: first sync of ${LARGE_MIB} MiB`, value: LARGE_MIB / large.seconds, unit: 'MiB/s' },
+  ]
+}
+
+export const benchFolders: Bench = async (peers) => {
+  const refused = refusal()
+  if (refused !== undefined) return { figures: [], remarks: [`A network with only loopback is refused: ${refused}.`] }
+  const version = peers.has('syncthing') ? syncthingVersion() : undefined
+  const [small, large] = await firstSyncs('Kairos')
+  const theirs = version === undefined ? [] : await firstSyncs('Syncthing')
+  const many = await measure('Kairos', MANY, SMALL_BYTES, 'more')
+  const figures: Figure[] = [
+    { name: `a small edit among ${MANY} files arrives`, value: many.editSeconds, unit: 's', target: '≤ 3' },
+    { name: 'traffic of that edit', value: many.editKib, unit: 'KiB', target: '≤ 1024' },
+    heldAgainst(small, theirs[0], '≤'),
+    heldAgainst(large, theirs[1], '≥', 0.4),
+    ...theirs,
+    { name: `idle with ${MANY} files: more memory`, value: many.idleMb, unit: 'MB', target: '≤ 150' },
+    { name: `idle with ${MANY} files: more CPU`, value: many.idlePercent, unit: '%', target: '≤ 1' },
+    { name: 'time for ten times as many files', value: many.seconds / small.value, unit: '×', target: '≤ 12' },
+  ]
+  const remarks = [
+    'Two full nodes of one cell sync a folder. A first sync lasts until the second device has every file.',
+  ]
+  if (version !== undefined)
+    remarks.push(`Syncthing ${version} is told to scan at once, so the delay of its watcher does not count.`)
+  else if (peers.has('syncthing')) remarks.push('Syncthing was asked for, but is not on the PATH.')
+  return { figures, remarks }
+}

@@ -1,0 +1,89 @@
+import type { Ed25519PublicKey } from '@libp2p/interface'
+import { fromSorted, pathTo, root, type Tree } from '../../../consensus/cell-state/index.ts'
+import { versionsIn } from '../../../consensus/light/name-proof.ts'
+import * as dagCbor from '@ipld/dag-cbor'
+import type { CellState } from '../../../node/mesh/cell/types.ts'
+import { agreedNames } from '../../../node/files/names/commands.ts'
+import type { NodeContext } from '../../../node/base/host/node-context.ts'
+import { AttestedStates } from '../../../node/files/names/attested-states.ts'
+import { OwnNames } from '../../../node/files/names/own-names.ts'
+import { NameProofs, partsOf, rootIn } from '../../../node/files/names/proofs.ts'
+import { createLog } from '../../../node/base/telemetry/log.ts'
+import { createQueryHandler } from '../../../protocols/query/index.ts'
+import { connect, startLibp2p } from '../../helpers/network/libp2p-pair.ts'
+import { quantile, type Figure, type Report } from '../figure.ts'
+
+const COUNT = 100_000
+const CID = 'bafkreifzjut3te7nhyekklss27nh3k72ysco7y32koao5eei66wof36n5e'
+const BY = '12D3KooWBmAwcd4PJNJvfV89HwE48nwkRmAgo8Vy3uQEyNNHBox2'
+/** Two of them have no common order, so that no cache helps. */
+const STRIDE = 7919
+
+/** A cell with a hundred thousand names: how long one question takes. */
+export async function benchNames(): Promise<Report> {
+  const all = Array.from({ length: COUNT }, (_, at) => `name-${String(at).padStart(6, '0')}`)
+  const value = dagCbor.encode([[CID, BY, 1_700_000_000_000]])
+  const tree = fromSorted(all.map((name) => [agreedNames.keyOf(name), value] as const))
+  const state = root(tree).bytes
+  const own = new OwnNames(
+    { tree, read: async () => undefined } as CellState,
+    BY,
+    (peerId) => peerId,
+    () => false,
+  )
+  const nameAt = (turn: number): string => all[(turn * STRIDE) % COUNT]!
+  const prove = (turn: number) => versionsIn(state, nameAt(turn), pathTo(tree, agreedNames.keyOf(nameAt(turn))))
+  const mistype = (turn: number): void => {
+    try {
+      own.refuse(nameAt(turn).replace('-', ''))
+    } catch {
+      // It is refused: how long the search for the nearest takes is the question.
+    }
+  }
+  const elsewhere = await cellElsewhere(tree)
+  return {
+    figures: [
+      await timed('first page of `name ls`', '≤ 50', 100, () => own.page({ limit: 100 })),
+      await timed('resolving a name', '≤ 1', 10_000, (turn) => own.get(nameAt(turn))),
+      await timed('resolving a name of another cell', '≤ 50', 1_000, (turn) => elsewhere.find(nameAt(turn))),
+      await timed('of that, proving the name and checking the proof', undefined, 1_000, prove),
+      await timed('refusing a name that there is not, with the nearest', undefined, 100, mistype),
+    ],
+    remarks: [`A cell with ${COUNT.toLocaleString('en')} names; 95 of 100 questions take no longer.`],
+  }
+}
+
+/** A node that asks a member of another cell, over a connection of its own. */
+async function cellElsewhere(tree: Tree) {
+  const [asked, asking] = [await startLibp2p(), await startLibp2p()]
+  const log = createLog({ level: 'silent', format: 'structured' }).forComponent('bench')
+  const states = new AttestedStates({ attested: { tree, index: 1 }, subscribe: () => () => undefined } as never)
+  states.start()
+  const serve = async function* (_what: string, { name, root }: Record<string, unknown>) {
+    yield* partsOf(states.prove(String(name), rootIn(root)))
+  }
+  await createQueryHandler({ libp2p: asked, topics: ['names'], serve, log }).start()
+  await connect(asking, asked)
+  const member = asked.peerId.publicKey as Ed25519PublicKey
+  const operator = { cell: 'there', members: [member.raw], attested: { root: root(tree).bytes } }
+  const self = { peerId: asking.peerId.toString() }
+  const node = { mesh: { state: { operators: [operator] } }, network: { libp2p: asking }, membership: { self } }
+  const proofs = new NameProofs(node as unknown as NodeContext, undefined)
+  const { signal } = new AbortController()
+  return { find: (name: string) => proofs.find('there', name, signal) }
+}
+
+async function timed(
+  name: string,
+  target: string | undefined,
+  turns: number,
+  ask: (turn: number) => unknown,
+): Promise<Figure> {
+  const times: number[] = []
+  for (let turn = 0; turn < turns; turn++) {
+    const started = performance.now()
+    await ask(turn)
+    times.push(performance.now() - started)
+  }
+  return { name, value: quantile(times, 0.95), unit: 'ms', ...(target !== undefined && { target }) }
+}

@@ -1,0 +1,46 @@
+import type { Ed25519PrivateKey } from '@libp2p/interface'
+import type { Entry } from '../../../node/sensing/journal/entries.ts'
+import { headAnswer } from '../../../node/sensing/journal/head-answer.ts'
+import { Journal } from '../../../node/sensing/journal/journal.ts'
+import { originOf } from '../../../node/sensing/journal/origin.ts'
+import { JournalStore, readOrHashes, ready } from '../../../node/sensing/journal/store.ts'
+import { createJournalHandler, type JournalRequest } from '../../../protocols/journal/index.ts'
+import type { TestLibp2p } from '../network/libp2p-pair.ts'
+import { MemorySublevel } from '../storage/memory-sublevel.ts'
+
+/** Of the mesh that these journals say they belong to. */
+export const MESH = 'bafyreibenogkf6sxavvyw4eeoiwrj5tvgkzkfepgv2wtvphlhozlqbvz7e'
+
+export async function journalOf(
+  peerId: string,
+  privateKey: Ed25519PrivateKey,
+  entries: readonly Entry[],
+): Promise<Journal> {
+  const store = await JournalStore.open(new MemorySublevel())
+  if (entries.length > 0) await store.append(entries.map(ready))
+  const onFatal = (error: unknown): never => {
+    throw error
+  }
+  return new Journal({ store, privateKey, origin: originOf(MESH, peerId), now: Date.now, keptFrom: () => 0, onFatal })
+}
+
+/** Shows a journal to whoever asks over libp2p. @param told - gets what witnesses say of it */
+export async function showJournal(
+  libp2p: TestLibp2p,
+  journal: () => Journal,
+  told: (request: JournalRequest) => void,
+): Promise<void> {
+  const handler = createJournalHandler({
+    libp2p,
+    async answer(request) {
+      if (request.type === 'head') return headAnswer(journal(), request.size, request.from)
+      if (request.type === 'entries')
+        return { type: 'entries', ...(await readOrHashes(journal().store, request.from, request.count)) }
+      told(request)
+      return { type: 'taken' }
+    },
+    judge: () => undefined,
+    log: libp2p.logger.forComponent('journal'),
+  })
+  await handler.start()
+}
