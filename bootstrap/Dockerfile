@@ -8,10 +8,9 @@ ARG BASE=node:24-trixie-slim
 FROM $BASE AS packages
 WORKDIR /kairos
 COPY package.json package-lock.json ./
-COPY bootstrap/empty bootstrap/empty
 # No install script has to run: the base has its own Node, and classic-level comes with its binary. What only a compiler
 # or an editor reads is half of the packages.
-RUN npm ci --omit=dev --ignore-scripts --no-audit --no-fund --no-update-notifier \
+RUN npm ci --omit=dev --omit=optional --ignore-scripts --no-audit --no-fund --no-update-notifier \
   && find node_modules -type f \( -name '*.map' -o -name '*.d.ts' -o -name '*.d.cts' -o -name '*.d.mts' \
     -o -iname 'readme*' -o -iname 'changelog*' -o -name '*.min.js' \) -delete \
   && find node_modules/classic-level/prebuilds -mindepth 1 -maxdepth 1 ! -name 'linux*' -exec rm -rf {} +
@@ -24,7 +23,6 @@ RUN chmod -R a+rX /kairos && chmod a+x /kairos/node/bin.js
 FROM $BASE AS built
 WORKDIR /kairos
 COPY package.json package-lock.json ./
-COPY bootstrap/empty bootstrap/empty
 RUN npm ci --ignore-scripts --no-audit --no-fund --no-update-notifier
 COPY . .
 RUN node bootstrap/build/page.js && node -e "import('./bootstrap/build/bundle.js').then(({ bundle }) => bundle())"

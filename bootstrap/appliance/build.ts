@@ -114,10 +114,13 @@ function layProgram(layer: string, version: string): void {
 function libraries(cache: string): string {
   const lock = createHash('sha256').update(readFileSync(join(ROOT, 'package-lock.json')))
   return cached(cache, 'libraries', lock.digest('hex'), (folder) => {
-    mkdirSync(join(folder, 'bootstrap'), { recursive: true })
+    mkdirSync(folder, { recursive: true })
     for (const name of ['package.json', 'package-lock.json']) copyFileSync(join(ROOT, name), join(folder, name))
-    run('cp', ['-r', join(ROOT, 'bootstrap/empty'), join(folder, 'bootstrap')])
-    run('npm', ['ci', '--omit=dev', '--ignore-scripts', '--prefer-offline', '--no-audit', '--no-fund'], folder)
+    run(
+      'npm',
+      ['ci', '--omit=dev', '--omit=optional', '--ignore-scripts', '--prefer-offline', '--no-audit', '--no-fund'],
+      folder,
+    )
     const modules = join(folder, 'node_modules')
     for (const name of globSync(UNUSED_FILES, { cwd: modules }))
       rmSync(join(modules, name), { recursive: true, force: true })

@@ -42,13 +42,15 @@ export async function stageResources(): Promise<void> {
   await build({ entryPoints, outfile: join(RESOURCES, 'controller.js'), bundle: true, platform: 'node', format: 'esm' })
 }
 
-/** @returns the directories of the installed packages that the lock file does not mark as for development */
+/** @returns the directories of the installed packages that the lock file marks neither as optional nor as for development */
 function libraries(): string[] {
   const lock = JSON.parse(readFileSync(join(ROOT, 'package-lock.json'), 'utf8'))
-  return Object.entries<{ dev?: true; devOptional?: true }>(lock.packages)
-    .filter(([path, { dev, devOptional }]) => path.startsWith('node_modules/') && !dev && !devOptional)
+  return Object.entries<{ dev?: true; devOptional?: true; optional?: true }>(lock.packages)
+    .filter(
+      ([path, { dev, devOptional, optional }]) => path.startsWith('node_modules/') && !dev && !devOptional && !optional,
+    )
     .map(([path]) => path)
-    .filter((path) => !/^node_modules\/node(\/|$)/.test(path) && existsSync(join(ROOT, path)))
+    .filter((path) => existsSync(join(ROOT, path)))
 }
 
 /** @param path - within a package. The packages inside it have their own entries in the lock file. */

@@ -9,18 +9,23 @@ import { CodedError } from '../../protocols/shared/errors.ts'
 
 const CHECKOUT = join(import.meta.dirname, '../..')
 /** No node reads these. A release runs with the Node that started the installed program. */
-const UNUSED = ['node_modules/{node,.bin}', 'node_modules/**/*.{map,d.ts,d.cts,d.mts}', 'package-lock.json']
+const UNUSED = [
+  'node_modules/.bin',
+  'dist/page/light.json',
+  'node_modules/**/*.{map,d.ts,d.cts,d.mts}',
+  'package-lock.json',
+]
 
 /** Builds this checkout as `npm pack` does, and adds the libraries of its lock file. @returns the program's directory */
 export async function buildProgram(scratch: string, version: string): Promise<string> {
   const program = join(scratch, 'program')
   npm(CHECKOUT, 'run', 'build')
-  const listed = npm(CHECKOUT, 'pack', '--dry-run', '--ignore-scripts', '--json')
-  const [{ files }] = JSON.parse(listed.slice(listed.search(/^\[/m))) as [{ files: { path: string }[] }]
-  for (const name of [...files.map(({ path }) => path), 'package-lock.json', 'bootstrap/empty'])
+  const { files } = JSON.parse(await readFile(join(CHECKOUT, 'package.json'), 'utf8')) as { files: string[] }
+  const packed = files.filter((pattern) => !pattern.startsWith('!'))
+  for (const name of globSync([...packed, 'package{,-lock}.json', 'README.md'], { cwd: CHECKOUT }))
     await cp(join(CHECKOUT, name), join(program, name), { recursive: true })
   // No install script has to run, because classic-level comes with its binaries for all systems.
-  npm(program, 'ci', '--omit=dev', '--ignore-scripts', '--prefer-offline', '--no-audit', '--no-fund')
+  npm(program, 'ci', '--omit=dev', '--omit=optional', '--ignore-scripts', '--prefer-offline', '--no-audit', '--no-fund')
   for (const name of globSync(UNUSED, { cwd: program })) await rm(join(program, name), { recursive: true, force: true })
   const manifest = join(program, 'package.json')
   await writeFile(manifest, JSON.stringify({ ...JSON.parse(await readFile(manifest, 'utf8')), version }, null, 2))
@@ -51,7 +56,7 @@ export async function packProgram(directory: string, archive: string): Promise<v
   await pipeline(writeTar(entries()), createGzip(), createWriteStream(archive))
 }
 
-function npm(cwd: string, ...args: string[]): string {
+function npm(cwd: string, ...args: string[]): void {
   // An outer `npm run` names its own project in these variables.
   const env = Object.fromEntries(
     Object.entries(process.env).filter(([name]) => !/^npm_(package_|config_local_prefix)/.test(name)),
@@ -64,7 +69,7 @@ function npm(cwd: string, ...args: string[]): string {
     stdio: ['ignore', 'pipe', 2],
     shell: process.platform === 'win32',
   })
-  if (status === 0) return stdout
+  if (status === 0) return
   process.stderr.write(stdout ?? '')
   throw new CodedError('E_IO', `npm ${args.join(' ')} has failed in ${cwd}`, { hint: 'its messages above say why' })
 }

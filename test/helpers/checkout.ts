@@ -1,12 +1,18 @@
-import { spawnSync } from 'node:child_process'
+import { execFileSync, spawnSync } from 'node:child_process'
 import { cp, mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { ROOT } from './kairos.ts'
+import { installOnce } from './npm-cache.ts'
 
 const SOURCES = ['node', 'protocols', 'consensus', 'wasm', 'package.json']
 
-/** Sources beside those of today, with the same packages, to run nodes from: `{ bin }` of `RunOptions`. */
+function unpack(commit: string, names: string[], folder: string): void {
+  const input = execFileSync('git', ['archive', commit, ...names], { cwd: ROOT, maxBuffer: 2 ** 28 })
+  execFileSync('tar', ['-x', '-C', folder], { input })
+}
+
+/** Sources beside those of today, to run nodes from: `{ bin }` of `RunOptions`. */
 export class Checkout {
   readonly #folder: string
 
@@ -24,28 +30,35 @@ export class Checkout {
 
   /** A copy of today's, to be changed. */
   static async ofToday(): Promise<Checkout> {
-    const checkout = await Checkout.#empty()
+    const checkout = await Checkout.#empty(join(ROOT, 'node_modules'))
     const filter = (path: string): boolean => !path.endsWith(join('wasm', 'target'))
     for (const name of SOURCES) await cp(join(ROOT, name), join(checkout.#folder, name), { recursive: true, filter })
     return checkout
   }
 
-  /** @returns undefined where the history does not reach back to the commit */
+  /**
+   * The sources of a commit, with the libraries of its own lock file.
+   *
+   * @returns undefined where the history does not reach back to the commit
+   */
   static async of(commit: string): Promise<Checkout | undefined> {
-    const { status, stdout } = spawnSync('git', ['archive', commit, ...SOURCES], { cwd: ROOT, maxBuffer: 2 ** 28 })
-    if (status !== 0) return undefined
-    const checkout = await Checkout.#empty()
-    const unpacked = spawnSync('tar', ['-x', '-C', checkout.#folder], { input: stdout })
-    if (unpacked.status !== 0) throw new Error(`tar: ${unpacked.stderr.toString()}`)
+    if (spawnSync('git', ['cat-file', '-e', commit], { cwd: ROOT }).status !== 0) return undefined
+    // The lock files of these commits link to a package in `bootstrap`.
+    const installed = await installOnce(`release-${commit}`, ['ci', '--omit=dev'], (folder) =>
+      unpack(commit, ['package.json', 'package-lock.json', 'bootstrap'], folder),
+    )
+    const libraries = join(installed, 'node_modules')
+    const checkout = await Checkout.#empty(libraries)
+    unpack(commit, SOURCES, checkout.#folder)
     // The runner of scripts may read the libraries and these folders, but not the link beside them.
     for (const name of ['node', 'protocols', 'consensus'])
-      await symlink(join(ROOT, 'node_modules'), checkout.path(join(name, 'node_modules')))
+      await symlink(libraries, checkout.path(join(name, 'node_modules')))
     return checkout
   }
 
-  static async #empty(): Promise<Checkout> {
+  static async #empty(libraries: string): Promise<Checkout> {
     const folder = await mkdtemp(join(tmpdir(), 'kairos-checkout-'))
-    await symlink(join(ROOT, 'node_modules'), join(folder, 'node_modules'))
+    await symlink(libraries, join(folder, 'node_modules'))
     return new Checkout(folder)
   }
 

@@ -1,28 +1,19 @@
-import { execFile } from 'node:child_process'
 import { hash } from 'node:crypto'
-import { existsSync } from 'node:fs'
-import { mkdir, writeFile } from 'node:fs/promises'
-import { homedir } from 'node:os'
+import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { promisify } from 'node:util'
+import { installOnce } from '../helpers/npm-cache.ts'
 
 /**
- * Installs other people's clients outside the checkout, so that `npm install` stays small. They are kept for later runs.
+ * Installs other people's clients outside the checkout.
  *
  * @param packages - names with exact versions, such as `etcd3@1.1.2`
  * @returns the folder, and a function that imports a module from it
  */
 export async function installPackages(...packages: string[]) {
-  const caches = process.env['XDG_CACHE_HOME'] ?? join(homedir(), '.cache')
-  const folder = join(caches, 'kairos', 'interop', hash('sha256', packages.join()).slice(0, 16))
-  const loader = join(folder, 'load.mjs')
-  if (!existsSync(loader)) {
-    await mkdir(folder, { recursive: true })
-    const options = ['--prefix', folder, '--no-audit', '--no-fund', '--ignore-scripts']
-    await promisify(execFile)('npm', ['install', ...options, ...packages], { cwd: folder })
-    await writeFile(loader, 'export const load = (name) => import(name)\n')
-  }
-  const { load } = await import(pathToFileURL(loader).href)
+  const folder = await installOnce(hash('sha256', packages.join()).slice(0, 16), ['install', ...packages], (work) =>
+    writeFile(join(work, 'load.mjs'), 'export const load = (name) => import(name)\n'),
+  )
+  const { load } = await import(pathToFileURL(join(folder, 'load.mjs')).href)
   return { folder, load }
 }

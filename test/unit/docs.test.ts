@@ -56,10 +56,10 @@ describe('documents', () => {
   })
 
   it('give a reason for each dependency, and for no other (docs/dependencies.md, "Libraries")', () => {
-    const { dependencies, peerDependencies } = JSON.parse(read('package.json'))
+    const { dependencies, optionalDependencies, peerDependencies } = JSON.parse(read('package.json'))
     const [, table = ''] = /^## Libraries$(.*?)^## /ms.exec(read('docs/dependencies.md')) ?? []
     const names = [...table.matchAll(/^\| (`.*?) \|/gm)].flatMap(([, cell]) => cell!.replaceAll('`', '').split(', '))
-    const packages = Object.keys({ ...dependencies, ...peerDependencies })
+    const packages = Object.keys({ ...dependencies, ...optionalDependencies, ...peerDependencies })
     expect(packages.filter((name) => !names.includes(name)).join(), 'without a reason').to.equal('')
     expect(names.filter((name) => !packages.includes(name)).join(), 'no dependencies').to.equal('')
   })

@@ -2,11 +2,10 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, wri
 import { basename, join } from 'node:path'
 import { fail, must, npm, ROOT, say } from './tools.ts'
 
-// Newer versions of what libp2p depends on come and go, so there is room above what it is today.
 const MAX_PACKAGES = 480
 const MAX_MEGABYTES = 300
 const MAY_RUN_SCRIPTS = ['classic-level', 'node']
-/** Helia brings these into an installed package, whereas a checkout replaces them (docs/dependencies.md, "Install"). */
+/** Helia names these, and Kairos must work without them (docs/dependencies.md, "Install"). */
 const NEVER_LOADED = ['acme-client', 'node-datachannel', 'react-native-webrtc']
 /** In the names of modules that stand in for the real ones in simulations. */
 const ONLY_SIMULATED = '.tokens.'
@@ -30,25 +29,45 @@ export function installFromGit(folder: string, repository: string): string {
 export function checkInstall(app: string): void {
   const modules = join(app, 'node_modules')
   const packages = packagesIn(modules)
-  const megabytes = Math.round((sizeOf(modules) - sizeOf(join(modules, 'node'))) / 1e6)
+  const megabytes = Math.round(
+    (sizeOf(modules) -
+      sizeOf(packages.find((directory) => basename(directory) === 'node' && !directory.includes('@types'))!)) /
+      1e6,
+  )
   say(`${packages.length} packages (at most ${MAX_PACKAGES}), ${megabytes} MB besides Node (at most ${MAX_MEGABYTES})`)
   if (packages.length > MAX_PACKAGES) fail('too many packages')
   if (megabytes > MAX_MEGABYTES) fail('too large')
+  checkVersions(packages)
   const native = packages.filter((directory) =>
     /[\\/](@react-native|metro)[\\/]?/.test(directory.slice(modules.length)),
   )
   if (native.length > 0) fail(`React Native is there: ${native.join(', ')}`)
-  const scripted = packages.filter(hasInstallScript).map((directory) => directory.slice(modules.length + 1))
+  const scripted = packages.filter(hasInstallScript).map((directory) => basename(directory))
   const unexpected = scripted.filter((name) => !MAY_RUN_SCRIPTS.includes(name))
   if (unexpected.length > 0) fail(`install scripts in ${unexpected.join(', ')}`)
 }
 
-/** Removes the packages that only an installed package has, so that the later checks fail if anything loads one. */
+/** Every installed library has a version that the lock file names, and so one that the tests have run. */
+function checkVersions(packages: string[]): void {
+  const read = (file: string) => JSON.parse(readFileSync(file, 'utf8'))
+  const locked = Object.entries<{ name?: string; version: string }>(read(join(ROOT, 'package-lock.json')).packages)
+  const tested = new Set(
+    locked.map(([path, { name, version }]) => `${name ?? path.split('node_modules/').at(-1)}@${version}`),
+  )
+  const installed = packages.map((directory) => read(join(directory, 'package.json')))
+  const others = installed
+    .map(({ name, version }) => `${name}@${version}`)
+    .filter((id) => !tested.has(id) && !id.startsWith('kairos-mesh@'))
+  if (others.length > 0) fail(`these versions are not in package-lock.json: ${others.join(', ')}`)
+  say('every library has the version of package-lock.json')
+}
+
+/** Removes the packages that Kairos does not use, so that the later checks fail if anything loads one. */
 export function removeNeverLoaded(app: string): void {
   const packages = packagesIn(join(app, 'node_modules'))
   for (const name of NEVER_LOADED) {
     const copies = packages.filter((directory) => basename(directory) === name)
-    if (copies.length === 0) fail(`${name} is no longer installed: remove it from overrides and docs/dependencies.md`)
+    if (copies.length === 0) fail(`${name} is no longer installed: remove it from docs/dependencies.md`)
     for (const directory of copies) rmSync(directory, { recursive: true })
   }
   say(`the following checks run without ${NEVER_LOADED.join(', ')}`)

@@ -20,8 +20,7 @@ export function commitCheckout(folder: string): string {
 export function checkLock(folder: string): void {
   const copy = join(folder, 'lock')
   mkdirSync(copy)
-  for (const name of ['package.json', 'package-lock.json', 'bootstrap/empty'])
-    cpSync(join(ROOT, name), join(copy, name), { recursive: true })
+  for (const name of ['package.json', 'package-lock.json']) cpSync(join(ROOT, name), join(copy, name))
   must(npm(copy, ['ci', '--dry-run', '--ignore-scripts', '--no-audit', '--no-fund']))
   must(npm(copy, ['install', '--package-lock-only', '--ignore-scripts', '--no-audit', '--no-fund']))
   const [before, after] = [ROOT, copy].map((place) => readFileSync(join(place, 'package-lock.json'), 'utf8'))

@@ -1,0 +1,16 @@
+// Builds `dist`, from which an installed package runs: the compiled sources, the engines, the page and the bundled program.
+import { spawnSync } from 'node:child_process'
+import { cpSync, globSync, rmSync } from 'node:fs'
+
+/** Each step has its own process, because a later step imports what an earlier one has written. */
+function run(...args) {
+  const { status } = spawnSync(process.execPath, args, { stdio: 'inherit' })
+  if (status !== 0) process.exit(status ?? 1)
+}
+
+rmSync('dist', { recursive: true, force: true })
+run('node_modules/typescript-native/bin/tsc', '-p', 'test/tools/tsconfig.build.json')
+// The modules with `.tokens.` in their names check no signatures, and serve only simulations.
+for (const file of globSync('wasm/modules/*.{wasm,js,d.ts}'))
+  if (!file.includes('.tokens.')) cpSync(file, `dist/${file}`)
+for (const step of ['client-types', 'prune-types', 'page', 'bundle']) run(`bootstrap/build/${step}.js`)
