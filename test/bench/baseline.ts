@@ -1,23 +1,18 @@
-import { execFileSync } from 'node:child_process'
-import { mkdir, readdir, symlink } from 'node:fs/promises'
-import { join } from 'node:path'
+import { execFileSync, spawnSync } from 'node:child_process'
+import { mkdir } from 'node:fs/promises'
 import { ROOT } from '../helpers/kairos.ts'
 
 /**
- * Unpacks an earlier commit, which then uses the libraries of this checkout.
+ * Unpacks an earlier commit, and installs the libraries of its lock file.
  *
  * @returns the folder, or undefined if the history does not reach back to the commit
  */
 export async function baselineIn(sources: string, commit: string): Promise<string | undefined> {
-  await mkdir(join(sources, 'node_modules'), { recursive: true })
-  try {
-    const input = execFileSync('git', ['archive', commit], { cwd: ROOT, maxBuffer: 2 ** 29, stdio: 'pipe' })
-    execFileSync('tar', ['-x', '-C', sources], { input })
-  } catch {
-    return undefined
-  }
-  // The cache holds the bundle, so each commit needs its own.
-  for (const name of await readdir(join(ROOT, 'node_modules')))
-    if (name !== '.cache') await symlink(join(ROOT, 'node_modules', name), join(sources, 'node_modules', name))
+  const { status, stdout } = spawnSync('git', ['archive', commit], { cwd: ROOT, maxBuffer: 2 ** 29 })
+  if (status !== 0) return undefined
+  await mkdir(sources, { recursive: true })
+  execFileSync('tar', ['-x', '-C', sources], { input: stdout })
+  const flags = ['--ignore-scripts', '--prefer-offline', '--no-audit', '--no-fund']
+  execFileSync('npm', ['ci', '--prefix', sources, ...flags], { cwd: sources, stdio: 'pipe' })
   return sources
 }

@@ -121,7 +121,7 @@ describe('etcd’s clients', () => {
     })
   }
 
-  it('etcd3 reads, writes, watches, locks, elects and runs software transactions', async () => {
+  it('etcd3 reads, writes, watches, locks, elects and runs software transactions (short)', async () => {
     const { Etcd3 } = await (await installPackages('etcd3@1.1.2')).load('etcd3')
     const client = new Etcd3({ hosts: url, auth: { username: 'app', password: token } })
     try {

@@ -4,7 +4,7 @@ import { startGateway, writeTree } from '../helpers/content/gateway.ts'
 import { Stage } from '../helpers/processes.ts'
 import { installPackages } from './npm.ts'
 
-describe('the gateway and @helia/verified-fetch', () => {
+describe('the gateway and @helia/verified-fetch (short)', () => {
   let stage, helia
   after(async () => {
     await helia?.stop()

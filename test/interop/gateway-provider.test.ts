@@ -13,7 +13,7 @@ import { Stage } from '../helpers/processes.ts'
 /** The dialler is a mock that leads to loopback, so this address is never contacted. */
 const PUBLIC = '100.128.0.1'
 
-describe('a provider that a router names (needs openssl)', () => {
+describe('a provider that a router names (short)', () => {
   const trusted = getCACertificates()
   let stage, router, provider, root, file
 

@@ -27,7 +27,7 @@ registerHooks({ load(url, context, next) {
   return { ...loaded, source: source.replace('interval: 1000', 'interval: 10') }
 } })`
 
-describe('libraries for IPFS', () => {
+describe('libraries for IPFS (short)', () => {
   let stage, node, token, load
 
   before(async () => {

@@ -3,7 +3,7 @@ import { BIN } from '../helpers/kairos.ts'
 import { eventually, Stage } from '../helpers/processes.ts'
 import { installPackages } from './npm.ts'
 
-describe('`kairos mcp` with the client of the MCP SDK', () => {
+describe('`kairos mcp` with the client of the MCP SDK (short)', () => {
   let stage, client
   before(async () => {
     const { load } = await installPackages('@modelcontextprotocol/sdk@1.32.0')

@@ -6,7 +6,7 @@ import { kairos, startKairos } from '../helpers/kairos.ts'
 import { startNginx } from '../helpers/servers/nginx.ts'
 import { eventually, Stage } from '../helpers/processes.ts'
 
-describe('the API behind nginx with its default settings, under a path prefix', function () {
+describe('the API behind nginx with its default settings, under a path prefix (short)', function () {
   this.bail(true)
   let stage, node, nginx, token
   const flags = () => ['--api', nginx.url, '--token', token]

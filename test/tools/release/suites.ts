@@ -1,0 +1,77 @@
+export interface Suite {
+  name: string
+  /** A line for the shell. A test that skips itself must make it fail. */
+  command: string
+  /** The folders of `test/` whose tests it runs. */
+  folders?: string[]
+  needsRoot?: true
+  /** Debian's packages. */
+  debian?: string
+  /** Programs that Debian lacks or has in too old a version, each with its package in conda-forge. */
+  conda?: Record<string, string>
+}
+
+const mocha = (script: string): string => `npm run ${script} -- --forbid-pending`
+const RUST = 'npm run build:wasm -- --install'
+const FAULTS = 'curl strace mosquitto age swtpm swtpm-tools tpm2-tools openssl'
+const PROVERS = 'spin z3 gcc libc6-dev'
+
+/** Everything that must pass on a release. The quick suites come first. */
+export const SUITES: Suite[] = [
+  { name: 'code', command: 'npm run check:code' },
+  { name: 'quick', command: 'npm test', folders: ['unit', 'property'], debian: FAULTS },
+  { name: 'package', command: 'npm run check:package' },
+  { name: 'docs', command: 'npm run docs' },
+  { name: 'wasm', command: `${RUST} && npm run build:wasm -- --check && npm run check:wasm` },
+  { name: 'proofs', command: 'npm run prove', debian: PROVERS },
+  { name: 'browser', command: mocha('test:browser'), folders: ['browser'], debian: 'chromium' },
+  {
+    name: 'full',
+    command: 'npm run test:full',
+    folders: ['integration', 'faults', 'alone'],
+    needsRoot: true,
+    debian: FAULTS,
+  },
+  { name: 'page', command: mocha('test:page'), folders: ['page'], debian: 'chromium nginx-light' },
+  {
+    name: 'interop',
+    command: `${RUST} && ${mocha('test:interop')}`,
+    folders: ['interop'],
+    debian:
+      'nginx-light prometheus-alertmanager chrony patroni postgresql openssl openssh-client qemu-user qemu-system-arm libstdc++6-arm64-cross',
+    conda: { go: 'go', etcd: 'etcd', ipfs: 'kubo', 'kube-apiserver': 'kubernetes-server' },
+  },
+  { name: 'models', command: mocha('test:models'), folders: ['models'], conda: { 'llama-server': 'llama.cpp' } },
+  {
+    name: 'internet',
+    command: mocha('test:internet'),
+    folders: ['internet'],
+    needsRoot: true,
+    debian: 'iproute2 nftables conntrack vde-switch vde-wirefilter curl miniupnpd-nftables',
+  },
+  {
+    name: 'containers',
+    command: `test/tools/with-docker ${mocha('test:e2e')}`,
+    folders: ['e2e'],
+    needsRoot: true,
+    debian: 'iptables',
+    conda: { 'docker-compose': 'docker-compose' },
+  },
+  {
+    name: 'desktop',
+    command: `npm run build:desktop && ${mocha('test:desktop')}`,
+    folders: ['desktop'],
+    needsRoot: true,
+    debian:
+      'build-essential pkg-config libwebkit2gtk-4.1-dev libayatana-appindicator3-dev at-spi2-core dbus dunst imagemagick iproute2 python3-dbus python3-gi trayer xdotool xdg-utils desktop-file-utils xvfb',
+  },
+  {
+    name: 'appliance',
+    command: mocha('test:image'),
+    folders: ['image'],
+    needsRoot: true,
+    debian:
+      'mmdebstrap debian-archive-keyring qemu-system-x86 ovmf swtpm swtpm-tools socat mtools openssh-client iproute2 faketime',
+  },
+  { name: 'long', command: mocha('test:long'), folders: ['long'], needsRoot: true, debian: `${FAULTS} ${PROVERS}` },
+]

@@ -1,0 +1,44 @@
+import { expect } from 'chai'
+import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join, sep } from 'node:path'
+import { ROOT } from '../helpers/kairos.ts'
+import { runSuites } from '../tools/release/run.ts'
+import { SUITES } from '../tools/release/suites.ts'
+
+describe('the check of a release', () => {
+  let folder: string
+  beforeEach(() => void (folder = mkdtempSync(join(tmpdir(), 'kairos-suites-'))))
+  afterEach(() => rmSync(folder, { recursive: true }))
+  const suite = (name: string, more = 'true') => ({ name, command: `printf ${name} >> '${folder}/ran'; ${more}` })
+  const ran = () => readFileSync(join(folder, 'ran'), 'utf8')
+
+  it('runs the tests of every folder, and every script that tests', () => {
+    const folders = globSync('**/*.test.ts', { cwd: join(ROOT, 'test') }).map((file) => file.split(sep)[0])
+    expect(SUITES.flatMap((one) => one.folders ?? [])).to.have.members([...new Set(folders)])
+    const { scripts } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
+    const named = SUITES.flatMap(({ command }) => [...command.matchAll(/npm run (\S+)/g)].map(([, name]) => name))
+    const partsOfTiers = ['test:unit', 'test:property', 'test:faults', 'test:integration']
+    const testing = Object.keys(scripts).filter((name) => /^(test|check):/.test(name))
+    expect([...named, ...partsOfTiers, 'check:release']).to.include.members(testing)
+  })
+
+  it('resumes with the suites that have not passed, and starts over on another commit', () => {
+    const suites = [suite('a'), suite('b', `test -e '${folder}/mended'`), suite('c')]
+    const first = runSuites(suites, { folder, commit: 'one', only: [] })
+    expect([first.isGreen, ran()]).to.deep.equal([false, 'abc'])
+    expect(first.table).to.match(/^b +FAILED +one .*b\.log$/m)
+    writeFileSync(join(folder, 'mended'), '')
+    expect([runSuites(suites, { folder, commit: 'one', only: [] }).isGreen, ran()]).to.deep.equal([true, 'abcb'])
+    expect(runSuites(suites, { folder, commit: 'two', only: ['c'] }).table).to.match(/^a +NOT RUN .*on one$/m)
+    const accepted = runSuites(suites, { folder, commit: 'two', only: [], acceptEarlier: true })
+    expect([accepted.isGreen, ran()]).to.deep.equal([true, 'abcbc'])
+  })
+
+  it('fails for a suite that lacks a program, and names the program', () => {
+    const lacking = { ...suite('b'), conda: { 'no-such-program': 'its-package' } }
+    const { isGreen, table } = runSuites([suite('a'), lacking], { folder, commit: 'one', only: [] })
+    expect([isGreen, ran()]).to.deep.equal([false, 'a'])
+    expect(table).to.match(/^b +NOT RUN .*no-such-program \(its-package/m)
+  })
+})
