@@ -19,6 +19,8 @@ describe('nodes that come to a chain whose old epochs are pruned', () => {
     await mesh.setPolicy(['one'], { epochMs: 100, idleEpochMs: 200 })
     await prune()
   })
+  // A failed test must not leave a node running that the next one starts.
+  afterEach(() => mesh.stage.stopAllBut(['one']))
   after(() => mesh.close())
 
   const height = async (): Promise<number> => (await mesh.chain('one'))!.height
@@ -46,12 +48,18 @@ describe('nodes that come to a chain whose old epochs are pruned', () => {
     expect(await mesh.logOf('sensor')).to.contain('"trust":"checkpoint"')
   })
 
-  it('counts the site again when it returns', async () => {
+  it('counts the site again when it returns, and accepts a checkpoint that it has skipped', async () => {
+    await prune()
+    const checkpointOfOne = async () =>
+      (await mesh.stage.json<{ checkpoint: string }>('one', ['chain', 'status'])).checkpoint
+    const skipped = await checkpointOfOne()
     await prune()
     await mesh.run('sensor')
     await counts('sensor')
-    const { checkpoint } = await mesh.stage.json<{ checkpoint: string }>('one', ['chain', 'status'])
-    await mesh.stage.did('sensor', ['chain', 'follow', checkpoint])
+    await mesh.stage.did('sensor', ['chain', 'follow', skipped])
+    await mesh.stage.did('sensor', ['chain', 'follow', await checkpointOfOne()])
+    const forged = await mesh.stage.kairos('sensor', ['chain', 'follow', `${parseInt(skipped)}:${WRONG_CID}`])
+    expect(forged.code, forged.stderr).to.equal(4)
     const refused = await mesh.stage.kairos('sensor', ['chain', 'follow', `${await height()}:${WRONG_CID}`])
     expect(refused.code, refused.stderr).to.equal(4)
     expect(await mesh.logOf('sensor')).to.contain('"trust":"signatures"')
@@ -63,7 +71,7 @@ describe('nodes that come to a chain whose old epochs are pruned', () => {
     await eventually('doctor names two', async () => /have\s+not\s+caught\s+up/.test((await doctor()).stdout))
     await counts('one')
     expect(await members()).to.deep.equal(['one'])
-    expect((await mesh.chain('two'))!.problem).to.include({ code: 'E_MESH_CHECKPOINT' })
+    await eventually('two says why', async () => (await mesh.chain('two'))?.problem?.code === 'E_MESH_CHECKPOINT')
     await mesh.end('two')
     await mesh.run('two')
     await eventually('two is attested', async () => (await members()).includes('two'))
@@ -71,13 +79,14 @@ describe('nodes that come to a chain whose old epochs are pruned', () => {
   })
 
   it('fails doctor and raises an alert while a needed member is stuck, and heals when it is removed', async () => {
-    await mesh.end('two')
     await prune()
     await mesh.run('two', { ...NO_SIGNAL, KAIROS_MESH_CHECKPOINT: `1000000:${WRONG_CID}` })
-    const { code, stdout } = await doctor()
-    expect(code).to.equal(5)
-    expect(stdout).to.match(/counted\s+none\s+of\s+them/)
-    expect((await mesh.stage.kairos('one', ['alerts', '--json'])).stdout).to.contain('cell-reports')
+    await eventually('doctor fails', async () => {
+      const { code, stdout } = await doctor()
+      return code === 5 && /counted\s+none\s+of\s+them/.test(stdout)
+    })
+    const alerts = async () => (await mesh.stage.kairos('one', ['alerts', '--json'])).stdout
+    await eventually('the alert is raised', async () => (await alerts()).includes('cell-reports'))
     await eventually('the cell has a quorum', async () => (await mesh.stage.kairos('one', ['members'])).code === 0)
     await mesh.stage.did('one', ['member', 'rm', 'two'])
     await eventually('two is off the chain', async () => (await members()).length === 1)
@@ -91,7 +100,6 @@ describe('nodes that come to a chain whose old epochs are pruned', () => {
     await mesh.run('relay', NO_SIGNAL)
     await counts('sensor')
     await mesh.reach(await height(), ['relay'])
-    for (const name of ['sensor', 'relay']) await mesh.end(name)
   })
 
   it('lets a new operator catch up from its ticket, and vote in the epoch that waits for it', async () => {

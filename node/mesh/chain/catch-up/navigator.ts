@@ -106,9 +106,14 @@ export class Navigator {
     if (this.#needsVoucher && !this.#isReplayVouched) await this.#init.record.chain.setUnconfirmed(true)
   }
 
-  /** @throws {CodedError} unless the peer proves its newest epoch from this checkpoint */
-  async check(source: Source, checkpoint: Checkpoint, signal: AbortSignal): Promise<void> {
-    verifyOffer(await this.#offer(source, checkpoint.height, signal), this.#state, this.#init.now(), checkpoint)
+  /**
+   * @returns the peer's newest epoch
+   * @throws {CodedError} unless the peer proves that epoch from this checkpoint
+   */
+  async check(source: Source, checkpoint: Checkpoint, signal: AbortSignal): Promise<Checkpoint> {
+    const offer = await this.#offer(source, checkpoint.height, signal)
+    verifyOffer(offer, this.#state, this.#init.now(), checkpoint)
+    return { height: offer.target.header.height, cid: offer.target.cid }
   }
 
   get #state(): MeshState {

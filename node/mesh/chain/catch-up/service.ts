@@ -83,24 +83,38 @@ export class CatchUp {
    */
   async follow(checkpoint: Checkpoint): Promise<string | undefined> {
     const { record } = this.#init
-    const isAhead = checkpoint.height > record.state.height
-    const failure = isAhead ? await this.#reach(checkpoint) : undefined
-    if (failure !== undefined) return failure
-    const matches = await this.trust.compare(checkpoint)
-    if (matches === false) return `this node has another epoch ${checkpoint.height}, and never replaces a final epoch`
-    if (matches === undefined && !isAhead) return `this node no longer keeps epoch ${checkpoint.height}`
+    let [known, matches] = [checkpoint, await this.trust.compare(checkpoint)]
+    if (matches === undefined) {
+      const isAhead = checkpoint.height > record.state.height
+      const newest = await this.#proveFrom(checkpoint)
+      if (typeof newest === 'string') return newest
+      // This node has skipped or pruned the checkpoint's epoch, so a later one that follows from it takes its place.
+      if (!isAhead) known = newest
+      await this.#reach(known)
+      matches = await this.trust.compare(known)
+    }
+    if (matches === false) return `this node has another epoch ${known.height}, and never replaces a final epoch`
     return record.chain.isUnconfirmed ? 'its epoch is beyond the trusting period' : undefined
   }
 
-  async #reach(checkpoint: Checkpoint): Promise<string | undefined> {
-    const { record, libp2p, signal, onBehind } = this.#init
-    const check = async (peer: PeerId): Promise<void> =>
-      this.navigator.check({ peer, ...(await syncClient(libp2p).head(peer, signal)) }, checkpoint, signal)
+  /** @returns a peer's newest epoch, which follows from the checkpoint; or why no peer has proved one */
+  async #proveFrom(checkpoint: Checkpoint): Promise<Checkpoint | string> {
+    const { record, libp2p, signal } = this.#init
+    const prove = async (peer: PeerId): Promise<Checkpoint> => {
+      const source = { peer, ...(await syncClient(libp2p).head(peer, signal)) }
+      const newest = await this.navigator.check(source, checkpoint, signal)
+      if (newest.height >= record.chain.head.oldest) return newest
+      throw new Error(`this node no longer keeps epoch ${checkpoint.height}, and the peer has no later one to compare`)
+    }
     try {
-      await Promise.any(keepers(this.#init).slice(0, HEADS_AT_ONCE).map(check))
+      return await Promise.any(keepers(this.#init).slice(0, HEADS_AT_ONCE).map(prove))
     } catch (error) {
       return messageOf((error as AggregateError).errors[0] ?? 'no full node or witness is connected')
     }
+  }
+
+  async #reach(checkpoint: Checkpoint): Promise<void> {
+    const { record, signal, onBehind } = this.#init
     this.navigator.given = checkpoint
     onBehind(checkpoint.height + 1)
     const deadline = performance.now() + PATIENCE_MS
@@ -111,7 +125,6 @@ export class CatchUp {
         })
       await rest(POLL_MS, signal)
     }
-    return undefined
   }
 
   async #compare(): Promise<void> {
