@@ -136,6 +136,10 @@ export class MemoryDisk implements Disk {
     yield this.#need(path, 'file').data
   }
 
+  async slice(path: string, offset: number, length: number) {
+    return this.#need(path, 'file').data.subarray(offset, offset + length)
+  }
+
   async create(path: string, content: Content, options: { mode: number; mtimeMs?: number }) {
     this.before('create', path)
     const inode = this.add(path, 'file', options.mode)

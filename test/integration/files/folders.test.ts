@@ -11,7 +11,7 @@ import { runAsTyped } from '../../helpers/shell-pages.ts'
 const PLANTED = 'zebra-quartz'
 const FILES = {
   [`2025/${PLANTED}.txt`]: `${PLANTED} content`,
-  'large.bin': randomBytes(1_200_000),
+  'large.bin': randomBytes(4_500_000),
   ' odd \\n name\n': '',
   ...Object.fromEntries(Array.from({ length: 257 }, (_, index) => [`wide/${index}`, `file ${index}`])),
 }

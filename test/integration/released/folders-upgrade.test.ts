@@ -70,6 +70,14 @@ describe('a folder with a device and a host of release 1d45bbe', function () {
     assert.equal((await folder('old', 'restore', 'photos', 'later', '--to', stage.path('read'))).files, 1)
   })
 
+  it('has pieces cut by content, which the old node reads', async () => {
+    const film = randomBytes(6_000_000)
+    writeFileSync(stage.path('photos', 'long'), film)
+    await status('new')
+    await folder('old', 'restore', 'photos', 'long', '--to', stage.path('read'))
+    assert.ok(readFileSync(stage.path('read', 'long')).equals(film))
+  })
+
   it('names the old device and the reason, also while it is away, until it is upgraded', async () => {
     await old.stop()
     assert.match(await stage.did('new', ['folder', 'status', 'photos']), /upgrade old: .*can delete files/)

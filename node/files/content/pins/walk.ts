@@ -18,7 +18,7 @@ import { Frontier, type Wanted } from './frontier.ts'
 import type { Leases } from './leases.ts'
 import type { Ledger, Transaction } from './ledger.ts'
 import { checkWalkable, isLeaf, linksOf, statedBytes } from './links.ts'
-import { asV1, decodeVarints, memberKey, wantedKey, type PinRecord } from './records.ts'
+import { asV1, countKey, decodeCount, decodeVarints, memberKey, wantedKey, type PinRecord } from './records.ts'
 import type { Place, MemoryBudget } from './memory-budget.ts'
 import { hold, holdReads } from './index-transactions.ts'
 import type { PinStore } from './types.ts'
@@ -51,6 +51,8 @@ const wide = new Semaphore(1)
 
 /** Holds one block, for mode direct, and for each block of a walk. */
 export async function holdBlock(root: CID, wanted: Wanted, init: WalkInit, isDirect = false): Promise<HeldLinks> {
+  const counted = isLeaf(wanted.cid) && wanted.depth > 0 ? await holdCountedLeaf(root, wanted, init) : undefined
+  if (counted !== undefined) return counted
   const place = await init.room.take(init.blockBytes?.() ?? MAX_BLOCK_BYTES, init.signal)
   const lease = init.leases.hold()
   try {
@@ -65,6 +67,21 @@ export async function holdBlock(root: CID, wanted: Wanted, init: WalkInit, isDir
   } finally {
     lease.release()
     place.release()
+  }
+}
+
+/** A leaf that another pin counts is durable and has no links, so it is not read again. Audits find damage to it. */
+async function holdCountedLeaf(root: CID, { cid, depth }: Wanted, init: WalkInit): Promise<HeldLinks | undefined> {
+  const lease = init.leases.hold()
+  try {
+    await lease.add(cid)
+    const count = await init.sublevel.get(countKey(cid.multihash.bytes))
+    if (count === undefined || !(await init.store.has(cid))) return undefined
+    const block = { cid, bytes: decodeCount(count).bytes, links: { cids: [], depth: depth + 1 } }
+    const step = (tx: Transaction): Promise<PinRecord> => hold(tx, root.bytes, block, init.limits.links)
+    return { record: await init.ledger.run(step, holdReads(root.bytes, cid)), cids: [], bytes: block.bytes }
+  } finally {
+    lease.release()
   }
 }
 

@@ -15,12 +15,13 @@ export const putUnder =
   (cid, bytes) =>
     content.put(cid, bytes, lease)
 
-export const refOf = (pieces: readonly Piece[]): string => pieces.map(({ cid, hash }) => `${cid}:${hash}`).join(' ')
+export const refOf = (pieces: readonly Piece[]): string =>
+  pieces.map(({ cid, hash, size }) => (size === undefined ? `${cid}:${hash}` : `${cid}:${hash}:${size}`)).join(' ')
 
 export function piecesOf({ ref }: StoredFile): Piece[] {
   return ref.split(' ').map((piece) => {
-    const [cid = '', hash = ''] = piece.split(':')
-    return { cid, hash }
+    const [cid = '', hash = '', size] = piece.split(':')
+    return { cid, hash, ...(size !== undefined && { size: Number(size) }) }
   })
 }
 
@@ -45,6 +46,6 @@ export function readerOf(
           : { kind: 'directory', ref: entry.cid, ...(entry.isPrivate && { isPrivate: true }) },
       ])
     },
-    read: (file, signal) => readPieces(getting(signal), keyring(), piecesOf(file)),
+    read: (file, signal, similar) => readPieces(getting(signal), keyring(), piecesOf(file), similar),
   }
 }

@@ -148,7 +148,7 @@ export class Vault implements VersionStore {
     return (await readVersion(this.get(signal), id, this.address.id)).tree
   }
 
-  async write(content: AsyncIterable<Uint8Array>, previous: StoredFile | undefined): Promise<string> {
+  async write(content: AsyncIterable<Uint8Array>, size: number, previous: StoredFile | undefined): Promise<string> {
     const { node } = this.#device
     const { keyring } = this.opened!
     // A file that fails must free its own blocks at once, and must not expose those of other files to gc.
@@ -159,7 +159,7 @@ export class Vault implements VersionStore {
       return putUnder(node, own)(cid, bytes)
     }
     try {
-      const pieces = await writePieces(put, keyring, content, previous && piecesOf(previous))
+      const pieces = await writePieces(put, keyring, content, previous && piecesOf(previous), size)
       const written = (this.#written ??= { lease: node.content.local.hold(), identities: Infinity })
       // A slow file may have been encrypted under an older key than those that ended before it.
       written.identities = Math.min(written.identities, keyring.identities.length)

@@ -4,10 +4,14 @@
  */
 import { invalid } from './unixfs.ts'
 
+export const MAX_PIECE_BYTES = 16_777_216
+
 export interface Piece {
   cid: string
   /** The SHA-256 of the piece's plaintext, in base64url. */
   hash: string
+  /** The plaintext's length. It is absent from a file's last piece, and from a piece of 16 MiB. */
+  size?: number
 }
 
 export interface FileEntry {
@@ -44,6 +48,8 @@ const PART = /^part\/(\w+)\/([0-9a-f])\/(\d{1,9})\/(\d{1,9})$/
 /** Release 1d45bbe reads past both marks of a private entry: a suffix of a file's last hash, and a 0 before a count. */
 const PRIVATE_FILE = /(?<=[\w-]{43})-private$/
 const PRIVATE_DIRECTORY = /^0\d/
+/** It also reads past the length that follows a piece's hash. */
+const SIZED_PIECE = /^([\w-]{43})_([1-9]\d{0,7})$/
 
 export const isName = (name: string): boolean =>
   !['', '.', '..'].includes(name) && !name.includes('/') && !name.includes('\0') && name.isWellFormed()
@@ -55,7 +61,10 @@ function lineOf(name: string, entry: Entry): string {
   if (entry.kind === 'directory')
     return `directory/${entry.cid}/${escaped(name)}/${entry.isPrivate ? '0' : ''}${entry.files}\n`
   const { pieces, size, mtimeMs, executable, hash } = entry
-  const [cids, hashes] = [pieces.map(({ cid }) => cid).join(' '), pieces.map((piece) => piece.hash).join(' ')]
+  const cids = pieces.map(({ cid }) => cid).join(' ')
+  const hashes = pieces
+    .map((piece) => (piece.size === undefined ? piece.hash : `${piece.hash}_${piece.size}`))
+    .join(' ')
   const mark = entry.isPrivate ? '-private' : ''
   return `file/${cids}/${escaped(name)}/${size}/${Math.round(mtimeMs)}/${executable ? 'x' : '-'}/${hash}/${hashes}${mark}\n`
 }
@@ -63,6 +72,11 @@ function lineOf(name: string, entry: Entry): string {
 export function encodeListing({ entries, parts }: Listing): Buffer {
   const partLines = Array.from(parts, ([digit, part]) => `part/${part.cid}/${digit}/${part.files}/${part.entries}\n`)
   return Buffer.from([...Array.from(entries, ([name, entry]) => lineOf(name, entry)), ...partLines].join(''))
+}
+
+function pieceOf(cid: string, field = ''): Piece {
+  const [, hash, size] = SIZED_PIECE.exec(field) ?? []
+  return hash === undefined || Number(size) > MAX_PIECE_BYTES ? { cid, hash: field } : { cid, hash, size: Number(size) }
 }
 
 function entryOf(line: string): [name: string, entry: Entry] {
@@ -75,7 +89,7 @@ function entryOf(line: string): [name: string, entry: Entry] {
   const [, cids, name, size, mtimeMs, mode, hash, pieceHashes] = FILE.exec(line) ?? []
   if (cids === undefined) throw invalid('a listing has a malformed line')
   const hashes = pieceHashes!.replace(PRIVATE_FILE, '').split(' ')
-  const pieces = cids.split(' ').map((cid, index) => ({ cid, hash: hashes[index] ?? '' }))
+  const pieces = cids.split(' ').map((cid, index) => pieceOf(cid, hashes[index]))
   const facts = { size: Number(size), mtimeMs: Number(mtimeMs), executable: mode === 'x', hash: hash! }
   return [
     unescaped(name!),

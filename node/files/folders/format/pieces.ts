@@ -1,58 +1,92 @@
 /** A file is cut into pieces, and each piece is an age file. */
-import { hash } from 'node:crypto'
-import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { Keyring } from './access.ts'
 import { decrypt, encrypt } from './age.ts'
-import type { Piece } from './listing.ts'
+import { cut, hashOfPiece } from './cuts.ts'
+import { MAX_PIECE_BYTES, type Piece } from './listing.ts'
 import { getFile, putFile, type Get, type Put } from './unixfs.ts'
 
-const PIECE_BYTES = 16_777_216
-/** The links to a file's pieces must fit in one block. */
-const MAX_PIECES = 16_384
+/** The pieces that are being stored or fetched beside the current one have about this many bytes. */
+const AHEAD_BYTES = 8 * 1_048_576
+const MAX_AHEAD_PIECES = 8
 
-async function* cut(content: AsyncIterable<Uint8Array>): AsyncGenerator<Buffer> {
-  let parts: Uint8Array[] = []
-  let room = PIECE_BYTES
-  for await (let chunk of content) {
-    while (chunk.length > room) {
-      yield Buffer.concat([...parts, chunk.subarray(0, room)])
-      chunk = chunk.subarray(room)
-      parts = []
-      room = PIECE_BYTES
-    }
-    parts.push(Buffer.from(chunk))
-    room -= chunk.length
-  }
-  yield Buffer.concat(parts)
+/** A file on this device that probably has some of the pieces that are to be read. */
+export interface SimilarFile {
+  size: number
+  content(): AsyncIterable<Uint8Array>
+  slice(offset: number, length: number): Promise<Uint8Array>
 }
+
+/** The oldest identity outlasts every change of access, so the cuts do too. */
+const secretOf = ({ identities }: Keyring): Uint8Array => identities.at(-1)!.secret
 
 /** A piece that equals one of `previous` keeps its CID, so it is not sent again. */
 export async function writePieces(
   put: Put,
-  { identities }: Keyring,
+  keyring: Keyring,
   content: AsyncIterable<Uint8Array>,
   previous: readonly Piece[] = [],
+  size = 0,
 ): Promise<Piece[]> {
-  const known = new Map(previous.map((piece) => [piece.hash, piece.cid]))
-  const pieces: Piece[] = []
-  for await (const plain of cut(content)) {
-    if (pieces.length === MAX_PIECES) throw new CodedError('E_FOLDER_LIMIT', 'a file can have at most 256 GiB')
-    const digest = hash('sha256', plain, 'base64url')
-    const cid = known.get(digest) ?? (await putFile(put, encrypt(plain, [identities[0]!.recipient])))
-    pieces.push({ cid, hash: digest })
+  const known = new Map(previous.map(({ hash, cid }) => [hash, Promise.resolve(cid)]))
+  const pieces: { stored: Promise<string>; hash: string; size: number }[] = []
+  let [awaited, aheadBytes] = [0, 0]
+  try {
+    for await (const { bytes, hash } of cut(content, { secret: secretOf(keyring), size, like: previous })) {
+      const stored = known.get(hash) ?? putFile(put, encrypt(bytes, [keyring.identities[0]!.recipient]))
+      // A failure is thrown when its piece is awaited.
+      stored.catch(() => undefined)
+      known.set(hash, stored)
+      pieces.push({ stored, hash, size: bytes.length })
+      for (aheadBytes += bytes.length; aheadBytes > AHEAD_BYTES; aheadBytes -= pieces[awaited++]!.size)
+        await pieces[awaited]!.stored
+    }
+  } finally {
+    await Promise.allSettled(pieces.slice(awaited).map(({ stored }) => stored))
   }
-  return pieces
+  return Promise.all(
+    pieces.map(async ({ stored, hash, size }, index) => ({
+      cid: await stored,
+      hash,
+      ...(index < pieces.length - 1 && size < MAX_PIECE_BYTES && { size }),
+    })),
+  )
 }
 
-/** Fetches the next piece while the caller takes the current one. */
-export async function* readPieces(get: Get, { identities }: Keyring, pieces: readonly Piece[]): AsyncGenerator<Buffer> {
-  let ahead: Promise<Uint8Array> | undefined
-  for (const [index, { cid }] of pieces.entries()) {
-    const current = ahead ?? getFile(get, cid)
-    const next = pieces[index + 1]
-    ahead = next && getFile(get, next.cid)
-    // A failure is thrown when its piece is due, and not at all if the caller stops earlier.
-    ahead?.catch(() => undefined)
-    yield decrypt(await current, identities)
+/** Maps the hash of each piece of a similar file to its place. A file that cannot be read only saves no transfer. */
+async function placesIn(similar: SimilarFile, keyring: Keyring, like: readonly Piece[]) {
+  const places = new Map<string, [offset: number, length: number]>()
+  const cuts = cut(similar.content(), { secret: secretOf(keyring), size: similar.size, like })
+  try {
+    for await (const { hash, offset, bytes } of cuts) places.set(hash, [offset, bytes.length])
+  } catch {
+    // The pieces that were found are still checked when they are read.
+  }
+  return places
+}
+
+/** Fetches the next pieces while the caller takes the current one. Those that the similar file has are not fetched. */
+export async function* readPieces(
+  get: Get,
+  keyring: Keyring,
+  pieces: readonly Piece[],
+  similar?: SimilarFile,
+): AsyncGenerator<Uint8Array> {
+  const places = similar !== undefined && pieces.length > 1 ? await placesIn(similar, keyring, pieces) : undefined
+  const read = async ({ cid, hash }: Piece): Promise<Uint8Array> => {
+    const place = places?.get(hash)
+    const own = place && (await similar!.slice(...place).catch(() => undefined))
+    return own !== undefined && hashOfPiece(own) === hash ? own : decrypt(await getFile(get, cid), keyring.identities)
+  }
+  const ahead: Promise<Uint8Array>[] = []
+  for (let [index, aheadBytes] = [0, 0]; index < pieces.length; index++) {
+    for (let next = index + ahead.length; next < pieces.length; next++) {
+      if (ahead.length > 1 && (aheadBytes > AHEAD_BYTES || ahead.length === MAX_AHEAD_PIECES)) break
+      ahead.push(read(pieces[next]!))
+      // A failure is thrown when its piece is due, and not at all if the caller stops earlier.
+      ahead.at(-1)!.catch(() => undefined)
+      aheadBytes += pieces[next]!.size ?? MAX_PIECE_BYTES
+    }
+    aheadBytes -= pieces[index]!.size ?? MAX_PIECE_BYTES
+    yield await ahead.shift()!
   }
 }

@@ -110,19 +110,20 @@ async function commit(
       holds(node.membership.limitOf(peerId), ['content.read']) ||
       (await isShared(peerId, cid)) ||
       node.content.isHeldBy(peerId, cid, signal)
-    const get: Get = async (cid) => {
+    const admit = async (cid: CID): Promise<void> => {
       await lease.add(cid)
       if (!(await mayLink(cid)))
         throw new CodedError('E_FOLDER_INVALID', `the device did not send the block ${cid} of its version`)
-      return fetch(cid)
     }
+    const get: Get = (cid) => admit(cid).then(() => fetch(cid))
+    const keep = (cid: CID) => admit(cid).then(async () => (await node.content.local.isStored(cid)) || fetch(cid))
     const next = await readVersion(get, version, id)
     if (next.writer !== peerId)
       throw new CodedError('E_FOLDER_INVALID', `version ${version} is signed by ${next.writer}, which did not send it`)
     const previous = base === null ? undefined : await readVersion(get, base, id)
     if (previous !== undefined) checkSuccessor(previous, next)
     const isSharing = previous?.tree === next.tree && previous.access.hashes.length < next.access.hashes.length
-    const blocks = await fetchNewBlocks(CID.parse(version), base === null ? undefined : CID.parse(base), get)
+    const blocks = await fetchNewBlocks(CID.parse(version), base === null ? undefined : CID.parse(base), get, keep)
     const tip = await swapHead(node, request, { roles: rolesOf(next), blocks, lease, isSharing })
     return tip !== undefined || head() === version
   } catch (error) {

@@ -11,7 +11,7 @@ import { rootsOfHead, tipsOf, type NumberedRoot } from './records.ts'
 const MAX_DELTA_BLOCKS = 10_000
 const MAX_COMMIT_BLOCKS = 1_000_000
 const CHAIN_BLOCKS = 1000
-/** The pin of a delta reads and records its whole chain, so chains are short while a folder has few roots. */
+/** The pin of a delta records its whole chain, so chains are short while a folder has few roots. */
 const SHORT_CHAINS = { tips: 128, tipsOfHead: 32, blocks: 100 }
 /** A pin follows at most 1024 links from its root, and one commit adds at most 100 deltas. */
 const MAX_CHAIN_DELTAS = 900
@@ -19,6 +19,8 @@ const MAX_LEVELS = 512
 const FETCHES_AT_ONCE = 32
 
 export type Get = (cid: CID) => Promise<Uint8Array>
+/** Makes sure that this node has a block, which it need not read for that. */
+type Keep = (cid: CID) => Promise<unknown>
 
 interface Delta {
   /** Null in the deltas that stage a large commit. */
@@ -28,15 +30,15 @@ interface Delta {
   blocks: CID[]
 }
 
-/** Reads these blocks, a few at a time, and returns their distinct links. */
-export async function linksBelow(cids: readonly CID[], get: Get): Promise<Map<string, CID>> {
+/** Reads these blocks, a few at a time, and returns their distinct links. Leaves go to `keep`. */
+export async function linksBelow(cids: readonly CID[], get: Get, keep: Keep = get): Promise<Map<string, CID>> {
   const links = new Map<string, CID>()
   let next = 0
   async function work(): Promise<void> {
     for (let cid = cids[next++]; cid !== undefined; cid = cids[next++]) {
       checkWalkable(cid)
-      const bytes = await get(cid)
-      if (!isLeaf(cid)) for (const link of linksOf(cid, bytes)) if (!isInline(link)) links.set(keyOf(link.bytes), link)
+      if (isLeaf(cid)) await keep(cid)
+      else for (const link of linksOf(cid, await get(cid))) if (!isInline(link)) links.set(keyOf(link.bytes), link)
       if (links.size > 2 * MAX_COMMIT_BLOCKS) throw tooLarge()
     }
   }
@@ -48,14 +50,14 @@ export async function linksBelow(cids: readonly CID[], get: Get): Promise<Map<st
  * Fetches and returns the blocks of a version that its base lacks. The two are compared level by level, so the work
  * depends only on the size of the change. A subtree that has moved to another level counts as new.
  */
-export async function fetchNewBlocks(version: CID, base: CID | undefined, get: Get): Promise<CID[]> {
+export async function fetchNewBlocks(version: CID, base: CID | undefined, get: Get, keep: Keep): Promise<CID[]> {
   const found: CID[] = []
   const known = new Set([keyOf(version.bytes)])
   let [added, dropped] = [[version], base === undefined ? [] : [base]]
   for (let level = 0; added.length > 0; level++) {
     for (const cid of added) found.push(cid)
     if (found.length > MAX_COMMIT_BLOCKS || level > MAX_LEVELS) throw tooLarge()
-    const now = await linksBelow(added, get)
+    const now = await linksBelow(added, get, keep)
     const inner = now.size === 0 ? [] : dropped.filter((cid) => !isLeaf(cid))
     const before = await linksBelow(inner, get)
     dropped = [...before].flatMap(([key, cid]) => (now.has(key) ? [] : [cid]))

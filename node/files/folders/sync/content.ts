@@ -5,7 +5,7 @@ import type { Disk, Facts } from './disk.ts'
 /** The coarsest file times in use, those of FAT, count in steps of two seconds. */
 const RACY_MS = 2000
 const PARALLEL = 64
-/** The store holds a file in memory in pieces of 16 MiB, and two such pieces may be under way. */
+/** The store holds a file in memory in pieces. Two files may each have 16 MiB of them under way. */
 const PIECE_BYTES = 16 * 1024 * 1024
 
 /** The disk no longer has what the scan saw. The path is scanned and planned again. */

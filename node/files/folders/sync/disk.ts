@@ -46,6 +46,8 @@ export interface Disk {
   list(path: string): Promise<Map<string, boolean>>
   /** Follows no link. `size` is the expected size, which only chooses the size of the buffer. */
   read(path: string, size?: number): AsyncIterable<Uint8Array>
+  /** Follows no link. It returns fewer bytes if the file ends before. */
+  slice(path: string, offset: number, length: number): Promise<Uint8Array>
   /** Creates a new file and flushes it. */
   create(path: string, content: Content, options: Permissions & { mtimeMs?: number }): Promise<void>
   append(path: string, text: string): Promise<void>
@@ -63,6 +65,8 @@ export interface Disk {
 }
 
 const CHUNK_BYTES = 1024 * 1024
+/** Without O_NONBLOCK, a pipe that has just taken the file's place would hold a thread for ever. */
+const READING = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK
 
 export const codeOf = (error: unknown): string => String((error as { code?: unknown } | undefined)?.code)
 export const isAbsence = (error: unknown): boolean => ['ENOENT', 'ENOTDIR'].includes(codeOf(error))
@@ -132,8 +136,7 @@ export const realDisk: Disk = {
     return names
   },
   async *read(path, size = CHUNK_BYTES) {
-    // Without O_NONBLOCK, a pipe that has just taken the file's place would hold a thread for ever.
-    const handle = await open(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK)
+    const handle = await open(path, READING)
     try {
       for (let left = size; ;) {
         const buffer = Buffer.allocUnsafe(left < 0 ? CHUNK_BYTES : Math.min(left + 1, CHUNK_BYTES))
@@ -145,6 +148,13 @@ export const realDisk: Disk = {
     } finally {
       await handle.close()
     }
+  },
+  async slice(path, offset, length) {
+    const handle = await open(path, READING)
+    const { buffer, bytesRead } = await handle
+      .read(Buffer.allocUnsafe(length), 0, length, offset)
+      .finally(() => handle.close())
+    return buffer.subarray(0, bytesRead)
   },
   async create(path, content, { mtimeMs, ...permissions }) {
     const handle = await open(path, 'wx', permissions.mode)

@@ -39,6 +39,7 @@ export class Merger {
   readonly #mirror: Mirror
   readonly #massChange = new MassChange()
   readonly #uploaded = new Map<string, StoredFile>()
+  readonly #memory = { isStoreDamaged: false }
   readonly #plan: typeof plan
   #waiting: ReadonlySet<string> = new Set()
   #accepted: ReadonlySet<string> = new Set()
@@ -136,7 +137,13 @@ export class Merger {
     head: Version,
     signal: AbortSignal,
   ): Promise<{ hasMore: boolean; failures: Map<string, string> }> {
-    const parts = { folder: this.folder, scanner: this.scanner, writer: this.#writer, uploaded: this.#uploaded }
+    const parts = {
+      folder: this.folder,
+      scanner: this.scanner,
+      writer: this.#writer,
+      uploaded: this.#uploaded,
+      memory: this.#memory,
+    }
     const pulls = steps.filter(isLocal)
     const pushes = steps.filter(isRemote)
     // New rules come first, so that a device that joins does not send what they exclude.

@@ -4,11 +4,15 @@ import type { StoredFile } from './ports.ts'
 import { batches } from './transfer.ts'
 import { parentOf, upFrom } from './tree.ts'
 
+const MAX_CANDIDATES = 64
+
 /** Finds the content that a plan takes from one stored path and gives to another, and orders the commits around it. */
 export class Moves {
   readonly #steps: RemoteStep[]
   readonly #remote: Trees['remote']
   readonly #sources = new Map<string, { path: string; file: StoredFile }>()
+  /** The largest stored files that leave without arriving anywhere. */
+  readonly #leaving: StoredFile[] = []
 
   constructor(steps: RemoteStep[], remote: Trees['remote']) {
     this.#steps = steps
@@ -17,12 +21,20 @@ export class Moves {
     for (const step of steps) {
       const file = this.#displacedBy(step)
       if (file !== undefined && arriving.has(file.hash)) this.#sources.set(file.hash, { path: step.path, file })
+      else if (file !== undefined && step.do === 'erase') this.#leaving.push(file)
     }
+    this.#leaving.sort((a, b) => b.size - a.size).splice(MAX_CANDIDATES)
   }
 
   /** Returns where the content of an upload is stored now, if the upload is the second half of a move. */
   sourceOf(step: RemoteStep): { path: string; file: StoredFile } | undefined {
     return step.do === 'upload' ? this.#sources.get(step.file.hash) : undefined
+  }
+
+  /** Guesses by its size which stored file a new one was before it was moved and edited. */
+  ancestorOf({ size }: { size: number }): StoredFile | undefined {
+    const distance = (file: StoredFile): number => Math.abs(file.size - size)
+    return this.#leaving.filter((file) => distance(file) < size / 2).sort((a, b) => distance(a) - distance(b))[0]
   }
 
   /** Tells whether the step is the first half of a move. */

@@ -1,6 +1,7 @@
 /** The interfaces between the sync loop and stored versions. A path is relative to the folder, with `/` between names. */
 
 import type { WallClock } from '../../../base/host/wall-clock.ts'
+import type { SimilarFile } from '../format/index.ts'
 import type { LocalDirectory, LocalEntry, Privacy, Tree } from './tree.ts'
 
 export interface StoredFile extends Privacy {
@@ -42,8 +43,8 @@ export interface Change {
 export interface VersionReader {
   /** Lists a directory. An error blocks that subtree for this round, and deletes nothing. */
   list(ref: string, signal: AbortSignal): Promise<Array<[name: string, entry: StoredEntry]>>
-  /** Yields the plaintext. The caller checks its size and hash. */
-  read(file: StoredFile, signal: AbortSignal): AsyncIterable<Uint8Array>
+  /** Yields the plaintext. The caller checks its size and hash. What `similar` has need not be fetched. */
+  read(file: StoredFile, signal: AbortSignal, similar?: SimilarFile): AsyncIterable<Uint8Array>
 }
 
 export interface VersionStore extends VersionReader {
@@ -55,9 +56,9 @@ export interface VersionStore extends VersionReader {
   rootOf(id: string, signal: AbortSignal): Promise<string | undefined>
   /**
    * Encrypts and stores content, and returns its reference. Several calls run at once. A file that changes while it is
-   * read makes `content` throw. `previous` is the stored file at that path, whose unchanged pieces can be kept.
+   * read makes `content` throw. `previous` is a stored file whose unchanged pieces can be kept.
    */
-  write(content: AsyncIterable<Uint8Array>, previous: StoredFile | undefined, signal: AbortSignal): Promise<string>
+  write(content: AsyncIterable<Uint8Array>, size: number, previous: StoredFile | undefined): Promise<string>
   /**
    * Commits the changes on top of `parent`, and awaits `beforeSend` with the id of the new version. It returns undefined
    * if the head has moved on. After that or after an error, only the history shows whether the commit has landed.

@@ -4,6 +4,7 @@ import { unlessAbsent } from './disk.ts'
 import { isPrivate } from './permissions.ts'
 import type { LocalStep } from './plan.ts'
 import { renamesIn } from './renames.ts'
+import { twinsIn } from './reuse.ts'
 import type { Entries } from './sync-index.ts'
 import { batches, bytesOf, type Transfer } from './transfer.ts'
 import { directoryOf, parentOf, same, upFrom, type BaseEntry, type LocalFile } from './tree.ts'
@@ -26,6 +27,7 @@ export class Pull {
   readonly #transfer: Transfer
   /** The downloads that a rename on this disk takes care of, each with the removal that it replaces. */
   readonly #moves = new Map<LocalStep, { path: string; file: LocalFile }>()
+  #twins = new Map<string, { path: string }>()
 
   constructor(transfer: Transfer) {
     this.#transfer = transfer
@@ -37,6 +39,8 @@ export class Pull {
     const renames = renamesIn(steps, folder)
     const early = this.#findMoves(steps, renames)
     await this.#noteOrigins(steps, renames)
+    const fetched = steps.flatMap((step) => (step.do === 'download' && !this.#moves.has(step) ? step.file : []))
+    this.#twins = twinsIn(folder.local, fetched)
     const done = new Set<object>([...early, ...this.#moves.values()])
     for (const batch of [...batches(early), ...batches(steps.filter((step) => !done.has(step)))])
       await this.#carryOut(batch)
@@ -166,7 +170,10 @@ export class Pull {
       })
     if (step.do === 'download') {
       const old = folder.local.get(path)
-      return writer.download(path, step.file, old?.kind === 'file' ? old : undefined, signal)
+      const model = this.#twins.get(step.file.hash)?.path ?? path
+      const written = await writer.download(path, step.file, old?.kind === 'file' ? old : undefined, signal, model)
+      this.#twins.set(written.hash, { path })
+      return written
     }
     // The scan puts a watch on the new directory.
     if (step.do === 'make directory') return writer.makeDirectory(path).then((entry) => (scanner.hint(path), entry))

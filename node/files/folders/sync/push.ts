@@ -1,9 +1,11 @@
 import { Changed, inParallel, readUnchanged, verified } from './content.ts'
+import { codeOf } from './disk.ts'
 import { Moves } from './moves.ts'
 import { conflictPath } from './names.ts'
 import { privacyToStore } from './permissions.ts'
 import type { RemoteStep } from './plan.ts'
 import type { Change, StoredFile, Version } from './ports.ts'
+import { twinsIn } from './reuse.ts'
 import type { Entries } from './sync-index.ts'
 import type { Parts, Transfer } from './transfer.ts'
 import { directoryOf, nameOf, parentOf, same, type BaseEntry } from './tree.ts'
@@ -32,6 +34,8 @@ export class Push {
   readonly #signal: AbortSignal
   readonly #steps: RemoteStep[]
   readonly #moves: Moves
+  /** The references of the stored files that have the content of an upload, by its hash. */
+  readonly #twins: Map<string, string>
 
   constructor(transfer: Transfer, steps: RemoteStep[]) {
     this.#transfer = transfer
@@ -39,6 +43,9 @@ export class Push {
     this.#signal = transfer.signal
     this.#steps = steps
     this.#moves = new Moves(steps, transfer.parts.folder.remote)
+    const wanted = steps.flatMap((step) => (step.do === 'upload' && !this.#moves.sourceOf(step) ? step.file : []))
+    const twins = twinsIn(transfer.parts.folder.remote, transfer.parts.memory.isStoreDamaged ? [] : wanted)
+    this.#twins = new Map(Array.from(twins, ([hash, { file }]) => [hash, file.ref]))
   }
 
   /** Commits in batches, and stops if another device commits first. @returns whether it sent any commit */
@@ -68,7 +75,7 @@ export class Push {
   }
 
   async #commit(parent: Version, steps: RemoteStep[], changes: Change[]): Promise<Version | undefined> {
-    const { folder, uploaded } = this.#parts
+    const { folder, uploaded, memory } = this.#parts
     await folder.check()
     const entries: Entries = steps
       .filter((step) => step.do !== 'copy aside')
@@ -78,10 +85,13 @@ export class Push {
       folder.index.save({ offers: [...earlier, { id, parent: parent.id, entries }] })
     const version = await folder.options.store.commit(parent, changes, note, this.#signal).catch((error: unknown) => {
       uploaded.clear()
+      memory.isStoreDamaged ||= codeOf(error) === 'E_CONTENT_NOT_FOUND'
       throw error
     })
     if (version === undefined) return undefined
     uploaded.clear()
+    memory.isStoreDamaged = false
+    for (const { entry } of changes) if (entry?.kind === 'file') this.#twins.set(entry.hash, entry.ref)
     await folder.index.save({ entries, counters: version.counters, version: version.id, offers: [] })
     return version
   }
@@ -181,7 +191,10 @@ export class Push {
     const before = source?.path ?? path
     const privacy = privacyToStore(file, folder.index.base.get(before), folder.remote.get(before))
     const known = [previous, source?.file, uploaded.get(path)].find((stored) => stored?.hash === hash)
-    const ref = known?.ref ?? (await folder.options.store.write(content, previous, this.#signal))
+    const ref =
+      known?.ref ??
+      this.#twins.get(hash) ??
+      (await folder.options.store.write(content, size, previous ?? this.#moves.ancestorOf(file)))
     const stored: StoredFile = {
       kind: 'file',
       ref,

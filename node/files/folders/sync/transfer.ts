@@ -38,6 +38,8 @@ export interface Parts {
   writer: Writer
   /** Content that was stored for a commit which lost its race, by path. */
   uploaded: Map<string, StoredFile>
+  /** A commit has failed for a lost block, so copies are sent anew until one succeeds. */
+  memory: { isStoreDamaged: boolean }
 }
 
 /** Keeps account of the steps of one plan. A step that fails is reported, and holds back those at and below its path. */

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { Changed, hashOf, readUnchanged, stampOf, trustedStamp, verified } from './content.ts'
-import { codeOf, ensureDirectory, isAbsence, moveUnlessTaken } from './disk.ts'
-import type { Facts } from './disk.ts'
+import { codeOf, ensureDirectory, isAbsence, moveUnlessTaken, unlessAbsent } from './disk.ts'
+import type { Facts, Permissions } from './disk.ts'
 import type { Folder } from './folder.ts'
 import { conflictPath, TRASH_DIRECTORY } from './names.ts'
 import { isPrivate, permissionsFor, privacy } from './permissions.ts'
@@ -47,14 +47,20 @@ export class Writer {
     this.needsRecovery = false
   }
 
-  async download(path: string, file: StoredFile, old: LocalFile | undefined, signal: AbortSignal): Promise<LocalFile> {
+  /** @param model - the path of a file on this disk that probably has all or much of the content */
+  async download(
+    path: string,
+    file: StoredFile,
+    old: LocalFile | undefined,
+    signal: AbortSignal,
+    model?: string,
+  ): Promise<LocalFile> {
     const { disk, options } = this.#folder
     const temporary = this.#folder.own(NEW + keyOf(path))
     const before = old === undefined ? await this.#checkFree(path) : await this.#checkUnchanged(path, old)
     const permissions = permissionsFor(file, before ?? this.origins.get(path))
     try {
-      const content = verified(options.store.read(file, signal), file)
-      await disk.create(temporary, content, { ...permissions, mtimeMs: file.mtimeMs })
+      await this.#fill(file, model, { temporary, permissions }, signal)
       const written = await disk.stat(temporary)
       const place = async (): Promise<void> => {
         if (!(await moveUnlessTaken(disk, temporary, this.#folder.at(path)))) throw new Changed()
@@ -130,6 +136,33 @@ export class Writer {
       const isNews = codeOf(error) === 'ENOTEMPTY' && this.#folder.local.children(path).size === 0
       throw isNews ? new Changed() : error
     })
+  }
+
+  /** Writes the content to a new file. The model may have changed since the scan, so only the hash vouches for the result. */
+  async #fill(
+    file: StoredFile,
+    model: string | undefined,
+    { temporary, permissions }: { temporary: string; permissions: Permissions },
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { disk, local, options } = this.#folder
+    const create = (content: AsyncIterable<Uint8Array>): Promise<void> =>
+      disk.create(temporary, verified(content, file), { ...permissions, mtimeMs: file.mtimeMs })
+    const own = model === undefined ? undefined : local.get(model)
+    if (own?.kind !== 'file') return create(options.store.read(file, signal))
+    const place = this.#folder.at(model!)
+    async function* content(): AsyncGenerator<Uint8Array> {
+      for await (const chunk of disk.read(place, file.size)) yield (signal.throwIfAborted(), chunk)
+    }
+    if (own.hash === file.hash)
+      try {
+        return await create(content())
+      } catch {
+        signal.throwIfAborted()
+        await disk.unlink(temporary).catch(unlessAbsent)
+      }
+    const slice = (offset: number, length: number): Promise<Uint8Array> => disk.slice(place, offset, length)
+    return create(options.store.read(file, signal, { size: own.size, content, slice }))
   }
 
   /** Tells whether a move had already linked this very file to its new name. */

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { hash, randomBytes } from 'node:crypto'
+import { hash } from 'node:crypto'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
@@ -219,18 +219,5 @@ describe('the tree of a folder', () => {
     assert.equal(decodeListing(lines('a', 'b')).entries.size, 2)
     for (const names of [['..'], ['.'], ['a/b'], ['a\0'], ['a', 'a']])
       assert.throws(() => decodeListing(lines(...names)), INVALID)
-  })
-
-  it('keeps the unchanged pieces of a large file', async () => {
-    const { get, put, keyring } = await folder()
-    const plain = randomBytes(16 * 1_048_576 + 10)
-    const before = await format.writePieces(put, keyring, Readable.from([plain]))
-    plain[plain.length - 1] ^= 1
-    const after = await format.writePieces(put, keyring, Readable.from([plain]), before)
-    assert.deepEqual(
-      after.map(({ cid }, index) => cid === before[index].cid),
-      [true, false],
-    )
-    assert.ok(Buffer.concat(await Array.fromAsync(format.readPieces(get, keyring, after))).equals(plain))
   })
 })

@@ -61,7 +61,10 @@ class Home {
       put: this.put,
       fetch: () => async (cid) => this.blocks.get(nameOf(cid)) ?? expect.fail(`${cid} is lost`),
       isHeldBy: async (_peer, cid) => !this.unsent.has(String(cid)),
-      local: { hold: () => ({ add: async () => undefined, release: () => undefined }) },
+      local: {
+        isStored: async (cid) => this.blocks.has(nameOf(cid)),
+        hold: () => ({ add: async () => undefined, release: () => undefined }),
+      },
     },
     operations: {
       pins: {

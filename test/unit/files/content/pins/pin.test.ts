@@ -29,6 +29,16 @@ const mesh = () => new Mesh().add(a, b, c, shared, root, other)
 const refusal = (promise: Promise<unknown>) => promise.then(() => 'none', codeOf)
 
 describe('a local pin', () => {
+  it('does not read the leaves that another pin counts, unless they are gone', async () => {
+    const { pins, store } = await openIndex()
+    const [net, read] = [mesh(), [] as string[]]
+    const get: GetBlock = (cid, signal) => (read.push(nameOf(cid)), net.over(store)(cid, signal))
+    await pins.pin(other.cid, { mode: 'recursive', get: net.over(store), signal: NEVER })
+    await store.delete(b.cid)
+    expect(await pins.pin(root.cid, { mode: 'recursive', get, signal: NEVER })).to.include({ blocks: 5 })
+    expect(read).to.have.members(namesOf([root, shared, b, c]))
+  })
+
   it('holds every block of its DAG, each once, and is pinned then', async () => {
     const { pins, store, sublevel } = await openIndex()
     const twice = node('twice', [shared, other, c])
