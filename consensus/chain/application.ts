@@ -8,6 +8,7 @@ import { extensionFor, medianTime, witnessesOf } from './certificate.ts'
 import { certificateCodec, extensionCodec } from './certificate-codec.ts'
 import { checkBlock, type EpochPorts } from './check-block.ts'
 import { plain } from './final.ts'
+import { SLOW_DECISION_MS } from './freshness.ts'
 import { PendingPool } from './pending-pool.ts'
 import type { Recovery } from './recovery/statement.ts'
 import { ReportPool } from './report-pool.ts'
@@ -22,6 +23,8 @@ export interface EpochStore {
   persist(value: Uint8Array, block: Uint8Array): Promise<void>
   /** a block that was persisted */
   proposal(value: Uint8Array): Promise<Uint8Array | undefined>
+  /** When this node first persisted the block, in Unix milliseconds. It survives a restart. */
+  seenAt?(value: Uint8Array): number | undefined
   /** Commits consecutive epochs atomically. */
   commit(epochs: readonly NewEpoch[]): Promise<void>
 }
@@ -167,10 +170,15 @@ export class EpochApplication implements Application {
     }
   }
 
-  extension(): Uint8Array {
+  extension(_round?: number, value?: Uint8Array): Uint8Array {
     const now = this.#init.now()
     this.#votedAt.set(this.height + 1, now)
-    return this.reports.extension(now, this.#decidedAt())
+    const seenAt = (value && this.#init.store.seenAt?.(value)) ?? now
+    if (now - seenAt <= SLOW_DECISION_MS) return this.reports.extension(now, this.#decidedAt())
+    // Others may have precommitted before the halt, and the reports that they named must keep their date (adr/0005).
+    // The second epoch after this one is then the first to have the present time.
+    this.awaited = Math.max(this.awaited, this.height + 3)
+    return extensionCodec.encode({ time: Math.floor(seenAt), reports: [] })
   }
 
   /** When the last epoch was decided. This validator's own vote comes first, because the other clocks may differ. */

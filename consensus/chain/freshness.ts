@@ -8,6 +8,8 @@ import type { Policy } from './types.ts'
 export const STALE_PERIODS = 3
 /** A minute for the difference between two clocks, and a minute for a slow decision. */
 const ALLOWANCE_MS = 120_000
+/** A validator that has known a block for longer than this when it precommits has been through a halt. */
+export const SLOW_DECISION_MS = 60_000
 /** The time that a repetition may spend in gossip and in a busy validator. */
 const DELIVERY_MS = 5000
 /** The time that the validators get to decide an epoch that a site has asked for. */

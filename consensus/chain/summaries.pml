@@ -3,7 +3,8 @@
  * Two of the three members are honest. The third proposes and signs anything. Summary n holds the sites 0 to n.
  * A tick is longer than a validator waits for a repetition, and a report may be one tick old.
  *
- * Assumption: the votes that name a summary also date the block. Defect 6 shows the failure without it.
+ * The votes that name a summary also date the block, because a vote after a halt keeps the old date (application.ts).
+ * Defect 6 shows the failure without that rule.
  */
 #define NEEDS_NO_MAJORITY (defect == 1)
 #define SIGNS_OLD_REPORTS (defect == 2)

@@ -172,6 +172,6 @@ async function hopAt(chain: ExportChain, height: number): Promise<Hop | undefine
 
 function notKept(what: string): CodedError {
   return new CodedError('E_LIGHT_NOT_KEPT', what, {
-    hint: 'ask a witness, which keeps all epochs, or export from a later one: --from HEIGHT',
+    hint: 'ask a witness, which keeps more epochs, or export from a later one: --from HEIGHT',
   })
 }

@@ -121,7 +121,16 @@ export const mesh = z
       .max(Number.MAX_SAFE_INTEGER)
       .exactOptional()
       .describe(
-        'Number of recent epochs to keep, or 0 for all. The default is 100000, or 64 on a light node. A witness keeps all.',
+        'Number of recent epochs to keep, or 0 for all. The default is 100000, or 64 on a light node. A witness uses mesh.witness_epochs.',
+      ),
+    witness_epochs: z
+      .number()
+      .int()
+      .min(0)
+      .max(Number.MAX_SAFE_INTEGER)
+      .exactOptional()
+      .describe(
+        'Number of recent epochs that a witness keeps, or 0 for all. The default is 5000000, or all if an earlier release set the witness up.',
       ),
     checkpoint: z
       .string()

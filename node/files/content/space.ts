@@ -44,7 +44,12 @@ export async function checkGrowth(parts: Pick<Parts, 'paths' | 'config' | 'conte
   const keepsAll = config.node.role === 'witness' || config.mesh.keep_epochs === 0
   const epochs = config.node.role === 'full' && keepsAll ? (await content.repo.stat()).uses?.epochBytes : undefined
   const findings = [
-    keepsAll && (await archive('epoch archive', chainDirectory(paths), 'limit mesh.keep_epochs on a full node')),
+    keepsAll &&
+      (await archive(
+        'epoch archive',
+        chainDirectory(paths),
+        'limit mesh.keep_epochs (mesh.witness_epochs on a witness)',
+      )),
     await archive('journal size', paths.memory, 'limit journal.keep_s or journal.max_bytes'),
     epochs !== undefined && pinnedEpochs(epochs, config.content),
   ]

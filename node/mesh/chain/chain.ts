@@ -6,6 +6,7 @@ import type { Batches } from '../../base/storage/deferred.ts'
 import type { Sublevel, Write } from '../../base/storage/sublevel.ts'
 import { Gaps } from './gaps.ts'
 import { Landmarks } from './epochs/landmarks.ts'
+import { RecentEpochs } from './epochs/recent-epochs.ts'
 import { asDamage, heightKey, heightOfKey, StoreHead, type StoreOwner } from './epochs/store-head.ts'
 
 const count = z.int().min(0)
@@ -52,10 +53,9 @@ const PRUNED_PER_BATCH = 64
 /** At startup, this many heights before the head are checked for missing rows. */
 const CHECKED_AT_START = 4096
 const UNCONFIRMED = 'unconfirmed'
+/** Marks a store to which `keepIfNew` applies. */
+const BOUNDED = 'bounded'
 const HEIGHT_BYTES = 8
-/** The limits of the in-memory cache of recent epochs. */
-const MAX_RECENT_EPOCHS = 64
-const MAX_RECENT_BYTES = 8_388_608
 
 /** An epoch that becomes final here. */
 export interface FinalRow extends StoredEpoch {
@@ -81,6 +81,8 @@ export interface ChainInit extends StoreOwner {
   trim: (certificate: Uint8Array) => Uint8Array
   /** The number of newest epochs to keep; 0 keeps all. An epoch is never pruned by the batch that writes it. */
   keep: number
+  /** Replaces `keep` in a store that was created with it, so that a new default deletes no existing history. */
+  keepIfNew?: number | undefined
 }
 
 /**
@@ -109,11 +111,14 @@ export class ChainStore {
   #isUnconfirmed = false
   /** The height of the oldest stored epoch. It is below `head.oldest` while epochs from before a skip are left. */
   #first = 1
+  /** The number of those epochs, once it has been counted. */
+  #earlier: number | undefined
+  #keep: number
   /** Maps CIDs to the proposed blocks of the height that is being decided. */
   readonly #proposals: Sublevel
   /** The keys of `#proposals`. Listing them in LevelDB would scan the tombstones of all earlier epochs. */
   readonly #proposed: Uint8Array[] = []
-  readonly #recent = new RecentEpochs()
+  readonly #recent = new RecentEpochs<StoredEpoch>()
   #head: ChainHead = EMPTY_CHAIN
   /** Settles when the latest commit is durable. */
   #writing: Promise<void> = Promise.resolve()
@@ -121,6 +126,7 @@ export class ChainStore {
   private constructor(init: ChainInit) {
     const { database, meshId, peerId } = init
     this.#init = init
+    this.#keep = init.keep
     this.#store = new StoreHead({
       meta: database.sublevel('mesh-chain'),
       owner: { meshId, peerId },
@@ -149,6 +155,11 @@ export class ChainStore {
 
   get head(): ChainHead {
     return this.#head
+  }
+
+  /** The number of newest epochs that are kept; 0 keeps all. */
+  get keep(): number {
+    return this.#keep
   }
 
   get gaps(): Gaps {
@@ -248,10 +259,10 @@ export class ChainStore {
       if (recovery !== undefined) gaps = gaps.with({ after: last, height })
       last = height
     }
-    const { keep } = this.#init
     const { height, value } = epochs.at(-1)!
-    const end = keep === 0 ? 0 : Math.min(gaps.back(height, keep - 1), this.#head.height + 1)
-    const gone = await this.#deletions(end)
+    const gone = await this.#deletions(
+      this.#keep === 0 ? undefined : await this.#surplus(gaps.back(height, this.#keep - 1)),
+    )
     if (height > this.#head.height + 1) gone.states.push(...this.#oldStateAt(this.#head.height))
     this.#first = gaps.atOrAfter(this.#first)
     const oldest = Math.max(this.#head.oldest, this.#first)
@@ -272,9 +283,10 @@ export class ChainStore {
   ): Promise<void> {
     const { height, value } = epoch
     if (height <= this.#head.height) throw outOfOrder(`a checkpoint at ${height} after ${this.#head.height}`)
-    const gone = await this.#deletions(0)
+    const gone = await this.#deletions()
     if (before !== undefined) gone.states.push(byHeight(height - 1, before))
     this.#recent.clear()
+    this.#earlier = undefined
     await this.#write({ ...this.#head, height, value, oldest: height, trust }, [epoch], sets, gone, this.#gaps)
   }
 
@@ -337,14 +349,27 @@ export class ChainStore {
     return epoch === undefined ? [] : [{ ...epoch, height, certificate: this.#init.trim(epoch.certificate) }]
   }
 
-  /** Returns the deletions for the epochs before `end`, and for the proposals of the height that was just decided. */
-  async #deletions(end: number): Promise<Deletions> {
+  /**
+   * Finds the epochs beyond the limit. Those before a skip are counted, because heights do not tell how many are stored.
+   *
+   * @param from - the first height to keep if nothing was skipped
+   */
+  async #surplus(from: number): Promise<{ end: number; most: number }> {
+    const { oldest, height } = this.#head
+    if (from >= oldest || this.#first >= oldest) return { end: Math.min(from, height + 1), most: PRUNED_PER_BATCH }
+    if (this.#earlier === undefined) {
+      this.#earlier = 0
+      for await (const _ of this.#values.keys({ gte: heightKey(this.#first), lt: heightKey(oldest) })) this.#earlier++
+    }
+    const most = Math.max(0, Math.min(PRUNED_PER_BATCH, this.#earlier - (oldest - from)))
+    this.#earlier -= most
+    return { end: oldest, most }
+  }
+
+  /** Returns the deletions for at most so many epochs before `end`, and for the proposals of the height that was just decided. */
+  async #deletions({ end, most } = { end: 0, most: 0 }): Promise<Deletions> {
     const gone: Deletions = { rows: [], heights: [], states: [], proposals: [], landmarks: [] }
-    for (
-      ;
-      this.#first < end && gone.rows.length < PRUNED_PER_BATCH;
-      this.#first = await this.firstFrom(this.#first + 1)
-    ) {
+    for (; this.#first < end && gone.rows.length < most; this.#first = await this.firstFrom(this.#first + 1)) {
       const height = this.#first
       const block = await this.#blocks.get(heightKey(height))
       const certificateOf = () => this.#certificates.get(heightKey(height))
@@ -365,6 +390,9 @@ export class ChainStore {
 
   async #open(): Promise<void> {
     const found = await this.#store.read()
+    const { keepIfNew } = this.#init
+    if (keepIfNew !== undefined && found === undefined) await this.#trust.put(BOUNDED, Uint8Array.of(1))
+    if (keepIfNew !== undefined && (await this.#trust.get(BOUNDED)) !== undefined) this.#keep = keepIfNew
     if (found !== undefined) {
       this.#head = found
       this.#first = await this.firstFrom(1)
@@ -436,31 +464,5 @@ async function proveChain(kept: ChainStore, values: Sublevel): Promise<void> {
 async function proveEmpty(values: Sublevel): Promise<void> {
   for await (const key of values.keys({ limit: 1 })) {
     throw damagedChain(`there is an epoch ${heightOfKey(key)} after its end at 0`)
-  }
-}
-
-/** Caches the newest epochs, because every peer that follows this node asks for them. */
-class RecentEpochs {
-  readonly #epochs = new Map<number, StoredEpoch>()
-  /** The total size of the cached blocks. */
-  #bytes = 0
-
-  get(height: number): StoredEpoch | undefined {
-    return this.#epochs.get(height)
-  }
-
-  put(height: number, epoch: StoredEpoch): void {
-    this.#bytes += epoch.block.byteLength - (this.#epochs.get(height)?.block.byteLength ?? 0)
-    this.#epochs.set(height, epoch)
-    for (const [oldest, { block }] of this.#epochs) {
-      if (this.#epochs.size <= MAX_RECENT_EPOCHS && this.#bytes <= MAX_RECENT_BYTES) break
-      this.#epochs.delete(oldest)
-      this.#bytes -= block.byteLength
-    }
-  }
-
-  clear(): void {
-    this.#epochs.clear()
-    this.#bytes = 0
   }
 }

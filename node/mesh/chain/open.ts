@@ -15,6 +15,7 @@ export interface MeshStoresInit extends StoreOwner {
   /** The directory `mesh`. It holds two databases, so that damage to one does not affect the other. */
   directory: string
   keep: ChainInit['keep']
+  keepIfNew?: ChainInit['keepIfNew']
   trim: ChainInit['trim']
   isFollower?: ChainInit['isFollower']
   /** Whether this node may ever vote, and therefore needs a write-ahead log. */
@@ -37,7 +38,7 @@ export interface MeshStores {
  *   E_DISK_FULL, E_STORAGE_UNWRITABLE, E_STORAGE_IO
  */
 export async function openMeshStores(init: MeshStoresInit): Promise<MeshStores> {
-  const { directory, meshId, peerId, keep, trim, isFollower } = init
+  const { directory, meshId, peerId, keep, keepIfNew, trim, isFollower } = init
   const opened: Database[] = []
   // While the stores are being opened, failures are thrown instead of being reported through `onFatal`.
   let isListening = false
@@ -58,7 +59,7 @@ export async function openMeshStores(init: MeshStoresInit): Promise<MeshStores> 
     const owner = { meshId, peerId }
     const chain = await open('chain', damagedChain, (direct) => {
       const database = isFollower ? new DeferredWrites(direct, DEFERRED) : direct
-      return ChainStore.open({ ...owner, database, keep, trim, isFollower })
+      return ChainStore.open({ ...owner, database, keep, keepIfNew, trim, isFollower })
     })
     const firstVote = () => init.firstVote(chain)
     const wal = init.isValidator

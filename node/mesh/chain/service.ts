@@ -35,8 +35,8 @@ import { ChainCounters } from './counters.ts'
 import { Validating } from './validating.ts'
 import { aheadOfEpochs } from './wal.ts'
 
-/** The default number of epochs that each role keeps. 0 keeps all, as a witness does. */
-const KEPT = { validator: 100_000, certificates: 64, evidence: 0 } as const
+/** The default number of epochs that each role keeps. A witness that an earlier release set up keeps all. */
+const KEPT = { validator: 100_000, certificates: 64, evidence: 5_000_000 } as const
 /** A node that keeps up may still be this many epochs behind, because they are in flight. */
 const UNDER_WAY = 2
 
@@ -111,7 +111,7 @@ export class NodeMesh implements MeshService {
       meshId,
       mesh: this.#mesh,
       peerId: libp2p.peerId.toString(),
-      keep: this.keep,
+      ...retentionOf(this.#init),
       now: this.#init.now,
       isValidator: role === 'validator',
       isFollower: role === 'certificates',
@@ -160,7 +160,8 @@ export class NodeMesh implements MeshService {
     const shared = { ...this.#init, recovery, record, signal }
     this.#catchUp = new CatchUp({
       ...shared,
-      keep: this.keep,
+      // A witness fetches every epoch that it can get, even if it will prune it.
+      keep: this.#init.role === 'evidence' ? 0 : this.keep,
       verify: this.#ports.verify,
       validating: () => this.#validating,
       onBehind: (height) => this.#follow?.behind(height),
@@ -266,8 +267,7 @@ export class NodeMesh implements MeshService {
 
   /** The number of newest epochs that are kept; 0 keeps all. */
   get keep(): number {
-    const { role, config } = this.#init
-    return role === 'evidence' ? 0 : (config.keep_epochs ?? KEPT[role])
+    return (this.#record as EpochRecord | undefined)?.chain.keep ?? retentionOf(this.#init).keep
   }
 
   get trust(): MeshService['trust'] {
@@ -443,6 +443,12 @@ export class NodeMesh implements MeshService {
     if (this.#isValidator) return missingQuorum(this.state, this.#naming) ?? this.recovery.silence
     return (this.#follow && followProblem(this.#follow.progress)) ?? this.recovery.silence
   }
+}
+
+/** Witnesses of earlier releases ignore `mesh.keep_epochs`, so obeying it would delete their archives at the upgrade. */
+function retentionOf({ role, config }: MeshServiceInit): { keep: number; keepIfNew?: number } {
+  if (role !== 'evidence') return { keep: config.keep_epochs ?? KEPT[role] }
+  return config.witness_epochs === undefined ? { keep: 0, keepIfNew: KEPT[role] } : { keep: config.witness_epochs }
 }
 
 function twin(): CodedError {

@@ -1,4 +1,5 @@
 import type { z } from 'zod'
+import type { Gaps } from './gaps.ts'
 import type { Ed25519PrivateKey, Libp2p, PeerId } from '@libp2p/interface'
 import type { SignedSummary } from '../../../consensus/chain/summary.ts'
 import type { Change, FinalEpoch, MeshState } from '../../../consensus/chain/types.ts'
@@ -40,6 +41,7 @@ export interface MeshService extends Service, MeshOperations {
   wholeEpoch(height: number): Promise<FinalEpoch>
   /** Returns the CID of a final epoch; undefined if it is not kept. */
   cidAt(height: number): Promise<Uint8Array | undefined>
+  readonly gaps: Gaps
   /** The number of newest epochs that are kept; 0 keeps all. */
   readonly keep: number
   /** The state after the last final epoch, or the genesis state before the first. */

@@ -6,12 +6,14 @@ import { CodedError } from '../../../protocols/shared/errors.ts'
 import { sha256 } from '../../../protocols/shared/sha256.ts'
 import type { Database } from '../../base/storage/database.ts'
 import type { Sublevel, Write } from '../../base/storage/sublevel.ts'
+import { SeenBlocks } from './epochs/seen-blocks.ts'
 import { asDamage, heightKey, heightOfKey, StoreHead, type StoreOwner } from './epochs/store-head.ts'
 
 const KEY_BYTES = 12
 const DIGEST_BYTES = 32
 const VALUE_BYTES = 36
 const BLOCK_KEY = Uint8Array.of(0)
+const SEEN_KEY = Uint8Array.of(1)
 const count = z.int().min(0)
 
 const headSchema = z.strictObject({
@@ -50,8 +52,9 @@ export class MeshWal implements Wal {
   readonly #reports: Sublevel
   readonly #blocks: Sublevel
   #block: CarriedBlock | undefined
-  /** The write of that block, until a batch takes it. */
+  /** The writes of that block and of the times of arrival, until a batch takes them. */
   #unwritten: Write[] = []
+  #seen = new SeenBlocks()
   readonly #store: StoreHead<Head>
   #head: Head = EMPTY
   readonly #firstVote: WalInit['firstVote']
@@ -121,8 +124,21 @@ export class MeshWal implements Wal {
   carry(parent: Uint8Array, { value, bytes }: ProposedBlock): boolean {
     if (this.blockAfter(parent) !== undefined) return false
     this.#block = { parent, value, bytes }
-    this.#unwritten = [{ type: 'put', key: BLOCK_KEY, value: Buffer.concat([parent, value, bytes]) }]
+    this.#writeSoon(BLOCK_KEY, Buffer.concat([parent, value, bytes]))
     return true
+  }
+
+  /** Takes the time at which a valid block of this height first arrived into the next batch. */
+  noteSeen(height: number, value: Uint8Array, time: number): void {
+    if (this.#seen.add(height, value, time)) this.#writeSoon(SEEN_KEY, this.#seen.encode())
+  }
+
+  seenAt(value: Uint8Array): number | undefined {
+    return this.#seen.timeOf(value)
+  }
+
+  #writeSoon(key: Uint8Array, value: Uint8Array): void {
+    this.#unwritten = [...this.#unwritten.filter((write) => write.key !== key), { type: 'put', key, value }]
   }
 
   /** A stored block is not checked again, so it is returned only for the epoch on which it was valid. */
@@ -150,6 +166,7 @@ export class MeshWal implements Wal {
       for await (const key of this.#reports.keys()) this.#note(heightOfKey(key), key)
       const row = await this.#blocks.get(BLOCK_KEY)
       this.#block = row && carriedIn(row)
+      this.#seen = new SeenBlocks(await this.#blocks.get(SEEN_KEY))
       return
     }
     for await (const _ of this.#records.keys({ limit: 1 })) throw damagedWal('it has records and no head')

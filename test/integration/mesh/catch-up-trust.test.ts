@@ -100,8 +100,8 @@ describe('whom a node believes when it catches up', () => {
   }
 
   /** Lets a node of this height meet one peer. The outcome is the basis of its skip, `replays` or `waits`. */
-  async function meet(height: number, { peerId: peer }: Libp2p, given: Partial<NavigatorInit> = {}) {
-    const [record, client] = [await recordOf(mesh, height, 64), syncClient(self)]
+  async function meet(height: number, { peerId: peer }: Libp2p, given: Partial<NavigatorInit> = {}, of = mesh) {
+    const [record, client] = [await recordOf(of, height, 64), syncClient(self)]
     const { now = () => SOON } = given
     const signal = AbortSignal.timeout(30_000)
     let skipped: Skip | undefined
@@ -189,9 +189,35 @@ describe('whom a node believes when it catches up', () => {
     expect(skipped!.signed).to.equal(HEAD)
   })
 
-  it('marks what a lone node replays late as unconfirmed, until a checkpoint or its cell confirms it', async () => {
-    const alone = { ...late, self: { key: new TestNode('beta', 'beta').key, cell: 'beta' } }
-    const { navigator, record } = await meet(28, peers.whole, alone)
+  const alone = { ...late, self: { key: new TestNode('beta', 'beta').key, cell: 'beta' } }
+
+  it('makes a lone node wait for a checkpoint beyond the trusting period, however long that takes', async () => {
+    let ms = 0
+    for (const keep of [64, 0])
+      expect(await outcome(28, peers.whole, { ...alone, keep, elapsed: () => (ms += 10_000) })).to.equal('waits')
+    expect(await outcome(28, peers.whole, { ...alone, configured: at(HEAD) })).to.equal('checkpoint')
+  })
+
+  it('lets a lone validator take the one epoch that it missed when the whole mesh stopped, and no more', async () => {
+    const four = new TestMesh({ alpha: 1, beta: 1, gamma: 1, delta: 1 })
+    four.advanceTo(HEAD)
+    const peer = await serve(four, 0)
+    const validator = { ...late, self: { key: four.cell('beta')[0]!.key, cell: 'beta' } }
+    expect(await outcome(HEAD - 1, peer, validator, four)).to.equal('replays')
+    expect(await outcome(HEAD - 2, peer, validator, four)).to.equal('waits')
+  })
+
+  it('goes on replaying from its inviter until it has first caught up', async () => {
+    const { peerId: peer } = peers.whole
+    const { navigator, record } = await meet(0, peers.whole, { ...alone, inviter: peer.toString() })
+    const { bytes, block, certificate } = mesh.finals[0]!
+    await record.application.commit({ value: block.value, bytes }, certificate)
+    const signal = AbortSignal.timeout(30_000)
+    expect(await navigator.choose([{ peer, ...(await syncClient(self).head(peer, signal)) }], signal)).to.have.length(1)
+  })
+
+  it('marks what a witness replays late as unconfirmed, until a checkpoint or its cell confirms it', async () => {
+    const { navigator, record } = await meet(28, peers.whole, { ...alone, keep: 0, configured: at(HEAD) })
     const trust = (now: number, ...fellows: Libp2p[]) =>
       new ChainTrust({
         record,

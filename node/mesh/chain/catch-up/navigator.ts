@@ -65,9 +65,11 @@ export class Navigator {
   #waitingSince: number | undefined
   #failure: string | undefined
   #isReplayVouched = false
+  #isFirstCatchUp: boolean
 
   constructor(init: NavigatorInit) {
     this.#init = init
+    this.#isFirstCatchUp = this.#state.height === 0
   }
 
   /** Whether the node has no epoch yet, and must begin at `mesh.checkpoint`. */
@@ -85,6 +87,7 @@ export class Navigator {
    */
   async choose(sources: readonly Source[], signal: AbortSignal): Promise<readonly Source[] | undefined> {
     const { height } = this.#state
+    this.#isFirstCatchUp &&= height === 0 || this.#init.trust.isExpired
     const ahead = sources.filter((source) => source.height > height)
     const allowed = this.#replayable(sources)
     const isBlocked = ahead.length > 0 ? !allowed.some((source) => ahead.includes(source)) : allowed.length === 0
@@ -141,10 +144,10 @@ export class Navigator {
     return checkpoint !== undefined && checkpoint.height > this.#state.height ? checkpoint : undefined
   }
 
-  /** Until a node has reached its ticket's checkpoint, the inviter may replace that with a newer one. */
+  /** The inviter vouches for a node that has not reached its ticket's checkpoint, or is still catching up for the first time. */
   get #isNew(): boolean {
     const { inviter, ticket } = this.#init
-    return inviter !== undefined && (this.#state.height === 0 || this.#ifAhead(ticket) !== undefined)
+    return inviter !== undefined && (this.#isFirstCatchUp || this.#ifAhead(ticket) !== undefined)
   }
 
   #voucher(peer: PeerId): Skip['basis'] | undefined {
@@ -153,20 +156,21 @@ export class Navigator {
   }
 
   #replayable(sources: readonly Source[]): readonly Source[] {
-    const { self, keep, ticket } = this.#init
+    const { self, keep } = this.#init
     const state = this.#state
     if (this.isBeginning) return []
     const able = sources.filter(({ peer, lowest }) => lowest <= state.height + 1 && !this.#init.isAcross(peer))
     if (!this.#needsVoucher) return able
     const vouched = able.filter(({ peer }) => this.#voucher(peer))
     if (vouched.some(({ height }) => height > state.height)) return vouched
+    // An archive needs the epochs that its cell has pruned. The cell or the checkpoint confirms them afterwards.
+    const isVouchedLater = sources.some(({ peer, height }) => height > state.height && this.#voucher(peer))
+    if (keep === 0 && (isVouchedLater || this.hasCheckpoint)) return able
+    if (powerOf(state.validators, self.key) === 0) return vouched
+    // The whole mesh may have been off, and be waiting for this validator. Consensus would bring it the next epoch too.
     const hasFellows = operatorOf(self.cell, state)?.members.some((key) => !equalBytes(key, self.key)) === true
-    if (!hasFellows && !this.#isNew) return able
-    // A node that keeps all epochs needs those that its cell has pruned. The cell confirms them afterwards.
-    if (keep === 0 && sources.some(({ peer, height }) => height > state.height && this.#voucher(peer))) return able
-    // Some node of a cell must be the first to return, and the chain may be waiting for a validator.
-    const canWait = powerOf(state.validators, self.key) === 0 && (hasFellows || this.#ifAhead(ticket) !== undefined)
-    return canWait || !this.#hasWaited ? vouched : able
+    const isNext = Math.max(...sources.map(({ height }) => height)) <= state.height + 1
+    return isNext && (!hasFellows || this.#hasWaited) ? able : vouched
   }
 
   #worthSkipping(ahead: readonly Source[], isBlocked: boolean): readonly Source[] {

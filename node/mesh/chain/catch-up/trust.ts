@@ -49,6 +49,13 @@ export class ChainTrust {
     return isRecent ? `${regular}:${cidText(epoch.value)}` : `${state.height}:${cidText(state.head)}`
   }
 
+  /** As `checkpoint`, for a person. The last epoch of a chain that has stood still for long is all that there is to name. */
+  async checkpointToShow(): Promise<string | undefined> {
+    const { chain, state } = this.#init.record
+    const last = state.height === 0 || chain.isUnconfirmed ? undefined : `${state.height}:${cidText(state.head)}`
+    return (await this.checkpoint()) ?? last
+  }
+
   /**
    * Compares a checkpoint with the stored epochs. A match within the trusting period confirms them.
    *

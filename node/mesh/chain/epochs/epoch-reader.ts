@@ -187,7 +187,7 @@ export class EpochReader {
       )
     const what = last === 0 ? 'no epoch is final yet' : `epochs ${oldest} to ${last} are kept here`
     throw new CodedError('E_EPOCH_UNKNOWN', `epoch ${wanted} is not here: ${what}`, {
-      hint: wanted > last ? 'wait until it is final' : 'ask a witness, which keeps all epochs',
+      hint: wanted > last ? 'wait until it is final' : 'ask a witness, which keeps more epochs',
     })
   }
 

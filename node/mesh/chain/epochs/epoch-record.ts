@@ -34,6 +34,7 @@ export interface EpochRecordInit {
   mesh: Uint8Array
   peerId: string
   keep: number
+  keepIfNew?: number | undefined
   now: () => number
   isValidator: boolean
   /** Whether this node neither votes on epochs nor serves them. */
@@ -158,11 +159,13 @@ export class EpochRecord {
     const { chain, wal } = this.#stores
     return {
       persist: async (value, bytes) => {
+        if (this.state.validators.length > 1) wal?.noteSeen(this.state.height + 1, value, this.#init.now())
         // Earlier releases look for an undecided block only among the epochs, and they can run a chain without summaries.
         const isCarried = hasSummaries(this.state.policy) && wal?.carry(this.state.head, { value, bytes }) === true
         if (!isCarried) await chain.persist(value, bytes)
       },
       proposal: (value) => this.proposal(value),
+      seenAt: (value) => wal?.seenAt(value),
       commit: async (epochs) => {
         const sets = new Set(epochs.flatMap((epoch) => epoch.sets))
         const unknown = [...sets].filter((set) => !this.#stored.some((cid) => equalBytes(cid, cidOfSet(set))))

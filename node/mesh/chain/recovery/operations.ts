@@ -76,7 +76,7 @@ export class RecoveryOperations {
     const hasNews = this.#state.recovery !== undefined || this.#state.operators.some((one) => 'generation' in one)
     const matters = hasNews || recoverer.without !== undefined || this.#generation !== null
     const outdated = matters ? await recovery.survey() : []
-    const checkpoint = await this.#init.catchUp.trust.checkpoint()
+    const checkpoint = await this.#init.catchUp.trust.checkpointToShow()
     const problem = this.#init.problem()
     const offered = new Map(recoverer.told.map((told) => [problems.checkpointText(told), told]))
     return {

@@ -73,9 +73,11 @@ export class ReportProofs {
   keep(epoch: number, reports: readonly Uint8Array[]): void {
     const value = reportsCodec.encode(reports)
     const kept = Math.min(this.#node.mesh.keep || Infinity, Math.floor(MAX_KEPT_BYTES / value.length))
+    // A recovery skips many heights, and none of them holds reports.
+    const end = this.#node.mesh.gaps.back(epoch, kept)
     const write = async (): Promise<void> => {
       const old: Uint8Array[] = []
-      const range = { gt: this.#pruned, lt: heightKey(Math.max(0, epoch - kept)), limit: PRUNED_PER_BATCH }
+      const range = { gt: this.#pruned, lt: heightKey(Math.max(0, end)), limit: PRUNED_PER_BATCH }
       if (heightOfKey(range.lt) > heightOfKey(range.gt)) for await (const key of this.#store.keys(range)) old.push(key)
       this.#pruned = old.at(-1) ?? this.#pruned
       const deletions = old.map((key) => ({ type: 'del', key }) as const)

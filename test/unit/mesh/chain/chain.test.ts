@@ -161,9 +161,30 @@ describe('store of epochs', () => {
       expect(chain.head).to.include({ height: 901, oldest: 900, trust: 'checkpoint' })
       expect([await chain.firstFrom(1), await chain.firstFrom(4)]).to.deep.equal([1, 900])
     })
-    await mesh.fill(902, 902, { keep: 10 })
+    // The skipped heights are no reason to prune: the store has six epochs, and then one more than it keeps.
+    await mesh.fill(902, 902, { keep: 6 })
+    await mesh.using(async ({ chain }) => expect(await chain.firstFrom(1)).to.equal(1))
+    await mesh.fill(903, 904, { keep: 6 })
+    await mesh.using(async ({ chain }) => expect(await chain.firstFrom(1)).to.equal(3))
+    await mesh.fill(905, 905, { keep: 6 })
     await mesh.using(async ({ chain }) => {
       expect([await chain.firstFrom(1), await chain.stateAt(3), chain.head.oldest]).to.deep.equal([900, undefined, 900])
+    })
+  })
+
+  it('applies a new default limit to a new store, also after a restart', async () => {
+    await mesh.fill(1, 2, { keepIfNew: 3 })
+    await mesh.fill(3, 9, { keepIfNew: 3 })
+    await mesh.using(async ({ chain }) => expect([chain.keep, chain.head.oldest]).to.deep.equal([3, 7]), {
+      keepIfNew: 3,
+    })
+  })
+
+  it('keeps all epochs of a store that is older than the default limit', async () => {
+    await mesh.fill(1, 2)
+    await mesh.fill(3, 9, { keepIfNew: 3 })
+    await mesh.using(async ({ chain }) => expect([chain.keep, chain.head.oldest]).to.deep.equal([0, 1]), {
+      keepIfNew: 3,
     })
   })
 

@@ -2,17 +2,18 @@ import { cp, mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect } from 'chai'
+import { extensionCodec } from '../../../../consensus/chain/index.ts'
 import { cidText } from '../../../../consensus/light/text.ts'
 import { EpochRecord } from '../../../../node/mesh/chain/epochs/epoch-record.ts'
 import { createLog } from '../../../../node/base/telemetry/log.ts'
-import { TestMesh } from '../../consensus/chain/mesh.ts'
+import { CREATED, TestMesh, type TestNode } from '../../consensus/chain/mesh.ts'
 
 describe('the record of a validator', () => {
   let directory: string
   beforeEach(async () => (directory = await mkdtemp(join(tmpdir(), 'kairos-record-'))))
   afterEach(() => rm(directory, { recursive: true }))
 
-  const open = (mesh: TestMesh, path = directory, isFollower = false) =>
+  const open = (mesh: TestMesh, path = directory, isFollower = false, now = CREATED) =>
     EpochRecord.open({
       directory: path,
       genesis: mesh.founding,
@@ -20,6 +21,7 @@ describe('the record of a validator', () => {
       mesh: mesh.mesh,
       peerId: mesh.validators[0]!.peerId,
       keep: 0,
+      now: () => now,
       isValidator: !isFollower,
       isFollower,
       ports: mesh.ports,
@@ -66,6 +68,30 @@ describe('the record of a validator', () => {
     const [stopped, copy] = [await open(mesh, running, true), await open(mesh, crashed, true)]
     await Promise.all([stopped.close(), copy.close()])
     expect([stopped.state.height, copy.state.height, copy.state.policy.maxValidators]).to.deep.equal([8, 2, 3])
+  })
+
+  it('keeps the date of reports that were named before a halt in the middle of a vote, also across a restart', async () => {
+    const mesh = new TestMesh({ a: 1, b: 1, c: 1, d: 1, e: 1, f: 1, g: 1 })
+    const [before, after] = [CREATED + 1000, CREATED + 30 * 86_400_000]
+    const { bytes, block } = mesh.build()
+    const halted = await open(mesh, directory, false, before)
+    await halted.application.persist({ value: block.value, bytes })
+    await halted.wal!.append(1, [Uint8Array.of(1)])
+    await halted.close()
+
+    const resumed = await open(mesh, directory, false, after)
+    await resumed.application.persist({ value: block.value, bytes })
+    const voteFor = (value: Uint8Array) => extensionCodec.decode(resumed.application.extension(0, value))
+    const [late, other] = [voteFor(block.value), voteFor(mesh.build({}, 1).block.value)]
+    await resumed.close()
+    expect(other.time).to.equal(after)
+
+    const early = mesh.validators.slice(0, 3)
+    const report = mesh.report(early[0]!, [2 ** 30, 0])
+    const extension = (node: TestNode, honest: typeof late) => (early.includes(node) ? honest : late)
+    mesh.advance({ holds: () => [report], clock: () => before, extension })
+    const next = mesh.advance()
+    expect([next.reports, next.header.time]).to.deep.equal([[report], before])
   })
 
   describe('with proposed blocks', () => {

@@ -2,6 +2,7 @@ import { expect } from 'chai'
 import { summaryWith } from '../../../../consensus/chain/inclusion.ts'
 import { compareSiteReports, summariesIn } from '../../../../consensus/chain/summary.ts'
 import { siteReport } from '../../../../node/mesh/chain/epochs/epoch-ports.ts'
+import { Gaps } from '../../../../node/mesh/chain/gaps.ts'
 import { ReportProofs } from '../../../../node/mesh/chain/reports/report-proofs.ts'
 import { reportIn } from '../../../../protocols/phase/index.ts'
 import { connect, startLibp2p } from '../../../helpers/network/libp2p-pair.ts'
@@ -11,6 +12,7 @@ import { TestMesh, TestNode } from '../../consensus/chain/mesh.ts'
 describe('the reports that a cell of forty sites keeps', () => {
   const mesh = new TestMesh({ a: 1 }, {}, 3)
   const sites = Array.from({ length: 40 }, (_, at) => new TestNode('a', `site-${at}`))
+  const gaps = new Gaps([{ after: 10, height: 1000 }])
   let proofs: ReportProofs
 
   /** Keeps an epoch in which all sites but the first have reported. */
@@ -28,7 +30,12 @@ describe('the reports that a cell of forty sites keeps', () => {
     const store = new MemorySublevel()
     const membership = { self: { cell: 'a' }, member: () => undefined }
     const network = { libp2p: { peerId: mesh.nodes[0]!.peerId } }
-    proofs = new ReportProofs({ store: () => store, membership, network, mesh: { keep: 2, state: mesh.state } } as any)
+    proofs = new ReportProofs({
+      store: () => store,
+      membership,
+      network,
+      mesh: { keep: 2, state: mesh.state, gaps },
+    } as any)
   })
 
   it('prove the report of a site that the summary does not name, and no report of a silent site', async () => {
@@ -43,7 +50,7 @@ describe('the reports that a cell of forty sites keeps', () => {
     const [member, site] = await Promise.all([startLibp2p(), startLibp2p()])
     const state = { ...mesh.state, operators: [{ cell: 'a', members: [member.peerId.publicKey!.raw] }] }
     const common = { store: () => new MemorySublevel(), membership: { self: { cell: 'a' }, member: () => ({}) } }
-    const on = (libp2p: unknown) => new ReportProofs({ ...common, network: { libp2p }, mesh: { state } } as any)
+    const on = (libp2p: unknown) => new ReportProofs({ ...common, network: { libp2p }, mesh: { state, gaps } } as any)
     try {
       proofs = on(member)
       await proofs.serve()
@@ -55,6 +62,11 @@ describe('the reports that a cell of forty sites keeps', () => {
     } finally {
       await Promise.all([member.stop(), site.stop()])
     }
+  })
+
+  it('outlast a recovery that skips many heights', async () => {
+    const [before] = [10, 1000].map(keep)
+    expect(await proofs.find(before!, sites[7]!.key)).to.have.property('cell', 'a')
   })
 
   it('are deleted after their epoch', async () => {

@@ -50,7 +50,7 @@ export const deMesh = {
   'out of phase': 'außer Phase',
   steady: 'stetig',
   'not steady': 'nicht stetig',
-  'keeps all epochs and checks all journals': 'behält alle Epochen und prüft alle Journale',
+  'archives the epochs and checks all journals': 'archiviert die Epochen und prüft alle Journale',
   'relays connections for nodes without a public address': 'trägt Verbindungen von Knoten ohne Adresse',
   'Valid for': 'Gilt für',
   'an hour': 'eine Stunde',

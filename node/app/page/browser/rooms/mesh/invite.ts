@@ -18,7 +18,7 @@ const MAX_QR_CHARS = 2953
 const ROLES = [
   ['light', t('A laptop or a desktop'), t('may be switched off at any time (a light node)')],
   ['full', t('A server'), t('must always be on, because it votes and holds pins (a full node)')],
-  ['witness', t('A witness'), t('keeps all epochs and checks all journals')],
+  ['witness', t('A witness'), t('archives the epochs and checks all journals')],
   ['relay', t('A relay'), t('relays connections for nodes without a public address')],
 ] as const
 
