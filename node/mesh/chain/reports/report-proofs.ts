@@ -13,12 +13,14 @@ import { peerIdOf, peerOf } from '../../../../protocols/shared/peer-of-key.ts'
 import { TokenBuckets } from '../../../../protocols/shared/token-bucket.ts'
 import { INCLUSION, type InclusionRequest } from '../../../../protocols/summary/index.ts'
 import type { EarlyContext } from '../../../base/host/node-context.ts'
-import type { Sublevel } from '../../../base/storage/sublevel.ts'
+import type { Sublevel, Write } from '../../../base/storage/sublevel.ts'
 import { heightKey, heightOfKey } from '../epochs/store-head.ts'
 
 /** A large cell keeps the reports of fewer epochs than the chain does, so that they take about this much. */
 const MAX_KEPT_BYTES = 536_870_912
 const PRUNED_PER_BATCH = 64
+/** Holds the size of all stored reports. It sorts after every height. */
+const TOTAL_KEY = Uint8Array.of(0xff)
 /** The number of members that are asked for a proof, and the time that each has. */
 const MAX_ASKED = 5
 const ANSWER_MS = 3000
@@ -45,9 +47,12 @@ export class ReportProofs {
   #pruned = heightKey(0)
   /** A journal finds a proof first and exports it next, which then cannot fail for a lost peer. */
   #last: Inclusion | undefined
+  readonly #maxBytes: number
+  #total: number | undefined
 
-  constructor(node: EarlyContext) {
+  constructor(node: EarlyContext, maxBytes = MAX_KEPT_BYTES) {
     this.#node = node
+    this.#maxBytes = maxBytes
     this.#store = node.store('summarised-reports')
   }
 
@@ -72,19 +77,39 @@ export class ReportProofs {
   /** The write is not synced, because the other signers have the same reports. */
   keep(epoch: number, reports: readonly Uint8Array[]): void {
     const value = reportsCodec.encode(reports)
-    const kept = Math.min(this.#node.mesh.keep || Infinity, Math.floor(MAX_KEPT_BYTES / value.length))
+    const { keep, gaps } = this.#node.mesh
     // A recovery skips many heights, and none of them holds reports.
-    const end = this.#node.mesh.gaps.back(epoch, kept)
-    const write = async (): Promise<void> => {
-      const old: Uint8Array[] = []
-      const range = { gt: this.#pruned, lt: heightKey(Math.max(0, end)), limit: PRUNED_PER_BATCH }
-      if (heightOfKey(range.lt) > heightOfKey(range.gt)) for await (const key of this.#store.keys(range)) old.push(key)
-      this.#pruned = old.at(-1) ?? this.#pruned
-      const deletions = old.map((key) => ({ type: 'del', key }) as const)
-      await this.#store.batch([...deletions, { type: 'put', key: heightKey(epoch), value }], { sync: false })
-    }
+    const end = keep ? gaps.back(epoch, keep) : 0
     // If the write fails, the database has already stopped the node.
-    this.#writing = this.#writing.then(write).catch(() => undefined)
+    this.#writing = this.#writing.then(() => this.#write(epoch, value, end)).catch(() => undefined)
+  }
+
+  /** Also deletes the epochs before `end`, and as many later ones as the limit of bytes demands. */
+  async #write(epoch: number, value: Uint8Array, end: number): Promise<void> {
+    const key = heightKey(epoch)
+    const replaced = (await this.#store.get(key))?.length ?? 0
+    let total = (this.#total ?? (await this.#storedTotal())) + value.length - replaced
+    const writes: Write[] = []
+    if (total > this.#maxBytes || end > heightOfKey(this.#pruned) + 1) {
+      const lt = total > this.#maxBytes ? key : heightKey(end)
+      for await (const [old, bytes] of this.#store.entries({ gt: this.#pruned, lt, limit: PRUNED_PER_BATCH })) {
+        if (total <= this.#maxBytes && heightOfKey(old) >= end) break
+        writes.push({ type: 'del', key: (this.#pruned = old) })
+        total = Math.max(0, total - bytes.length)
+      }
+    }
+    this.#total = total
+    writes.push({ type: 'put', key, value }, { type: 'put', key: TOTAL_KEY, value: Buffer.from(String(total)) })
+    await this.#store.batch(writes, { sync: false })
+  }
+
+  /** Earlier releases stored no total, so their reports are counted once. */
+  async #storedTotal(): Promise<number> {
+    const stored = await this.#store.get(TOTAL_KEY)
+    if (stored !== undefined) return Number(Buffer.from(stored).toString())
+    let total = 0
+    for await (const [, bytes] of this.#store.entries()) total += bytes.length
+    return total
   }
 
   /**

@@ -69,6 +69,21 @@ describe('the reports that a cell of forty sites keeps', () => {
     expect(await proofs.find(before!, sites[7]!.key)).to.have.property('cell', 'a')
   })
 
+  it('are deleted for their size only when the stored bytes exceed the limit, also after a restart', async () => {
+    const store = new MemorySublevel()
+    const network = { libp2p: { unhandle() {} } }
+    async function heightsAfter(...epochs: [number, number][]) {
+      const one = new ReportProofs({ store: () => store, network, mesh: { keep: 0, gaps } } as any, 1000)
+      for (const [epoch, count] of epochs) one.keep(epoch, Array.from({ length: count }, () => new Uint8Array(98)))
+      await one.stop()
+      return (await Array.fromAsync(store.keys())).filter((key) => key.length === 8).map((key) => key[7])
+    }
+    expect(await heightsAfter([1, 1], [2, 1], [3, 1], [4, 6], [4, 6])).to.deep.equal([1, 2, 3, 4])
+    expect(await heightsAfter([5, 2])).to.deep.equal([3, 4, 5])
+    await store.del(Uint8Array.of(0xff))
+    expect(await heightsAfter([6, 2])).to.deep.equal([5, 6])
+  })
+
   it('are deleted after their epoch', async () => {
     const [oldest, kept] = [1, 2, 3, 4].map(keep)
     expect(await proofs.find(kept!, sites[7]!.key)).to.have.property('cell', 'a')
