@@ -39,6 +39,7 @@ import { pins } from './files/pins/feature.ts'
 import { practice, reminders, suggestions } from './ops/practice/feature.ts'
 import { quarantine } from './ops/quarantine/feature.ts'
 import { query } from './ops/query/feature.ts'
+import { readings } from './sensing/readings/feature.ts'
 import { registers } from './state/registers/feature.ts'
 import { resolutions } from './ops/resolutions/feature.ts'
 import { risks } from './ops/status/risks/feature.ts'
@@ -102,6 +103,7 @@ export const FEATURES: readonly Feature[] = [
   chain,
   resolutions,
   coherence,
+  readings,
   signals,
   channels,
   alerts,

@@ -32,6 +32,8 @@ const ON_DEMAND = [
   'graphql',
   'graphql-http',
   'graphql-ws',
+  'hyparquet',
+  'hyparquet-writer',
   'mqtt',
   'quickjs-wasi',
   're2js',

@@ -1,0 +1,63 @@
+import type { Columns, Span } from './format/columns.ts'
+import type { Root, Terms } from './format/root.ts'
+import type { Entry } from './format/tree.ts'
+
+/** The readings that one site has handed in for one signal. Its root's signature has been checked. */
+export interface SiteRecord {
+  readonly cid: string
+  readonly root: Root
+}
+
+/** A record together with what the site has not handed in yet. */
+export interface SiteView extends SiteRecord {
+  /**
+   * The site's further readings in the span, ordered, and without those that the record has. It is undefined if the site
+   * did not answer, and readings may then be missing, above all those after `root.atMs`.
+   */
+  readonly open: Columns | undefined
+}
+
+export interface Found<Site> {
+  /** Ordered by signal and by the name of the site. */
+  readonly sites: Site[]
+  /** The cells that did not answer or have no quorum. Their sites are missing or may be out of date. */
+  readonly silentCells: string[]
+}
+
+/** Reads the records of all cells, on any member. The caller checks the rights of its own caller. */
+export interface ReadingsStore {
+  /** Returns the records of one signal or of all. It asks no site. */
+  records(name: string | undefined, signal: AbortSignal): Promise<Found<SiteRecord>>
+  /** Asks the sites and then the cells, so that no reading is missed while it is being handed in. */
+  view(name: string, span: Span, signal: AbortSignal, isWanted?: (root: Root) => boolean): Promise<Found<SiteView>>
+  /** Returns a root, a block of an index or a segment, checked against its CID. @throws if it is unavailable */
+  block(cell: string, cid: string, signal: AbortSignal): Promise<Uint8Array>
+  /** Like `block`, but decoded and cached. Use it with `entriesIn`. */
+  entries(cell: string, cid: string, signal: AbortSignal): Promise<readonly Entry[]>
+  segment(cell: string, cid: string, signal: AbortSignal): Promise<Columns>
+  /** Yields the readings of a span in order, each once. It skips expired segments, and throws if another is unavailable. */
+  read(site: SiteView, span: Span, signal: AbortSignal): AsyncGenerator<Columns>
+  /** Has a site hand in its readings. Resolves when its cell has agreed on the root. @throws if the site is away */
+  handIn(root: Pick<Root, 'signal' | 'site'>, signal: AbortSignal): Promise<void>
+  /**
+   * Adds earlier readings, in any order, to a signal that this node keeps. If `batches` throws, nothing is stored.
+   *
+   * @returns the number of readings, repeated ones included, once they are durable on this node
+   * @throws {CodedError} E_NOT_KEPT, E_READINGS_INVALID, E_READINGS_FULL, E_DISK_FULL
+   */
+  import(name: string, batches: AsyncIterable<Columns>): Promise<number>
+}
+
+/** Takes the readings of one signal of this node. */
+export interface Recorder {
+  add(timeUs: number, value: number): void
+  /** Resolves when all readings that were added are durable. @throws {CodedError} E_READINGS_FULL, E_DISK_FULL */
+  sync(): Promise<void>
+}
+
+/** What other features get from `await node.load(readings)`. */
+export interface Readings extends ReadingsStore {
+  keep(terms: Terms): Promise<Recorder>
+  /** Ends the recording. The readings that were recorded are still handed in. */
+  release(name: string): Promise<void>
+}
