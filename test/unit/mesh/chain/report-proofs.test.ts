@@ -74,7 +74,11 @@ describe('the reports that a cell of forty sites keeps', () => {
     const network = { libp2p: { unhandle() {} } }
     async function heightsAfter(...epochs: [number, number][]) {
       const one = new ReportProofs({ store: () => store, network, mesh: { keep: 0, gaps } } as any, 1000)
-      for (const [epoch, count] of epochs) one.keep(epoch, Array.from({ length: count }, () => new Uint8Array(98)))
+      for (const [epoch, count] of epochs)
+        one.keep(
+          epoch,
+          Array.from({ length: count }, () => new Uint8Array(98)),
+        )
       await one.stop()
       return (await Array.fromAsync(store.keys())).filter((key) => key.length === 8).map((key) => key[7])
     }
