@@ -44,6 +44,11 @@ export class Archive {
     return this.#keyCount === 0 ? undefined : this.#store.getSync(this.#entryKey(id))
   }
 
+  /** Unlike `Replica.hasKey`, this leaves the key on disk. */
+  hasKey(key: string): boolean {
+    return this.#keyCount > 0 && this.#store.getSync(this.#indexKey(key)) !== undefined
+  }
+
   /** Moves groups out of memory once they can be read from disk. A group that changes meanwhile stays in memory. */
   async take(replica: Replica, groups: readonly Group[]): Promise<void> {
     await this.#move(groups, 'in')

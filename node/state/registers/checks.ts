@@ -15,7 +15,7 @@ export function checksOf(held: Spaces, views: Views, replication: Replication): 
   const findings = spaces.flatMap((space) => problemsOf(space, views, replication.intake.refusalIn(space)))
   findings.push(...roomOf(spaces))
   const outdated = replication.outdated().join(', ')
-  if (outdated !== '' && !isOnTrial() && held.removals.replica.keyCount > 0)
+  if (outdated !== '' && !isOnTrial() && held.hasRemovals)
     findings.push(warning(CHECK, `the release of ${outdated} may still write to removed spaces`, `upgrade ${outdated}`))
   const { length } = replication.neighbours()
   const summary = `spaces on this node: ${spaces.length}; connected replicas: ${length}`

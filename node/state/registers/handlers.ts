@@ -8,7 +8,6 @@ import type { ParamsOf } from '../../base/http/route.ts'
 import { serve, type Call, type Handler } from '../../base/http/serve.ts'
 import { checkValues } from '../schemas/index.ts'
 import { peerOfWriter } from './entry.ts'
-import { HELD_LIMITS } from './limits.ts'
 import { groupOf, planObservation, planSeparation, planWrite, type Plan } from './plans.ts'
 import { mayRemove, signRemoval } from './removals.ts'
 import type { Replication } from './replication.ts'
@@ -116,11 +115,6 @@ async function removeSpace(parts: Parts, { params, caller }: CallOf<'removeSpace
       hint: `\`kairos reg ls ${label}\` lists them; add --force to delete them on every node`,
     })
   const removal = await signRemoval(node.privateKey, space, node.clock.now())
-  const limit = spaces.limitFor(spaces.removals, removal, HELD_LIMITS)
-  if (limit !== undefined)
-    throw new CodedError('E_SPACE_FULL', `the list of removed spaces has reached the limit of ${limit}`, {
-      hint: 'delete the registers with `kairos reg rm`, and use the space again',
-    })
   await spaces.merge(spaces.removals, [removal])
   replication.announce()
   return document

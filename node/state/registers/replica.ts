@@ -50,13 +50,18 @@ export class Replica {
   /** The deleted keys that `deletedGroups` has not looked at since their last change. */
   readonly #unexamined = new Set<string>()
   readonly #recall: (key: string) => Entry[]
+  readonly #hasOnlyDeletions: boolean
   /** The keys under which a writer has several entries in effect. */
   readonly #forkedKeys = new Set<string>()
   #bytes = 0
 
-  /** @param recall - returns the entries of the evicted group that has this key, if there is one */
-  constructor(recall: (key: string) => Entry[] = () => []) {
+  /**
+   * @param recall - returns the entries of the evicted group that has this key, if there is one
+   * @param hasOnlyDeletions - whether every write counts as a deletion, whatever its value
+   */
+  constructor(recall: (key: string) => Entry[] = () => [], hasOnlyDeletions = false) {
     this.#recall = recall
+    this.#hasOnlyDeletions = hasOnlyDeletions
   }
 
   /** This and the other counts leave out evicted entries. */
@@ -232,7 +237,7 @@ export class Replica {
 
   #noteDeletion(key: string): void {
     const slot = this.#slots.get(key)!
-    const deletes = (entry: Entry): boolean => writeOf(entry, key).isDeletion
+    const deletes = (entry: Entry): boolean => this.#hasOnlyDeletions || writeOf(entry, key).isDeletion
     const isDeleted =
       slot.some(deletes) && !slot.some((entry) => this.#waiting.has(entry)) && this.visible(key).every(deletes)
     for (const keys of [this.#deleted, this.#unexamined]) {

@@ -105,7 +105,7 @@ export class Replication {
       },
       { signal: this.#stopped.signal },
     )
-    if (this.#spaces.all().length + this.#spaces.removals.replica.keyCount > 0) network.pubsub.subscribe(this.#topic)
+    if (this.#spaces.all().length > 0 || this.#spaces.hasRemovals) network.pubsub.subscribe(this.#topic)
   }
 
   async stop(): Promise<void> {

@@ -15,6 +15,7 @@ import {
   limitFor,
   MAX_ARCHIVED_BYTES,
   MAX_SPACES_FROM_CELL,
+  storedBytes,
   type Limits,
 } from './limits.ts'
 import { REMOVALS_ID, spaceIdOf } from './removals.ts'
@@ -81,6 +82,7 @@ export class Spaces {
       const { archive, replica } = this.#register(origin)
       await archive.load(replica)
     }
+    await this.removals.archive.load(this.removals.replica)
     const dropped: Entry[] = []
     for await (const [, value] of this.#store.entries({ gt: 'entry/', lt: 'entry0' })) {
       const entry = decodeEntry(value)
@@ -100,11 +102,19 @@ export class Spaces {
     return id === REMOVALS_ID && !isOnTrial() ? this.removals : this.#byId.get(id)
   }
 
+  get hasRemovals(): boolean {
+    return this.removals.replica.tree.count('') > 0
+  }
+
+  #isRemoved(id: string): boolean {
+    return this.removals.archive.hasKey(id) || this.removals.replica.hasKey(id)
+  }
+
   /** Returns the first generation of a definition that is not known to be removed. */
   current(definition: SpaceDefinition): { id: string; generation: number } {
     for (let generation = 0; ; generation++) {
       const id = spaceIdOf(definition, generation)
-      if (!this.removals.replica.hasKey(id)) return { id, generation }
+      if (!this.#isRemoved(id)) return { id, generation }
     }
   }
 
@@ -130,6 +140,9 @@ export class Spaces {
         throw new CodedError('E_SPACE_FULL', `this node holds ${size} spaces and takes no more from the cell ${from}`, {
           hint: 'remove a space with `kairos space rm`, or use keys with a common prefix in an existing space',
         })
+      // The removal of a held space is never refused, so a peer that creates and removes spaces has to be stopped here.
+      if (expectedId !== undefined && storedBytes(this.removals) >= MAX_ARCHIVED_BYTES)
+        throw new CodedError('E_SPACE_FULL', 'the room for the records of removed spaces is used up')
       const value = spaceRecord.encode({
         definition: definitionCodec.encode(definition),
         from,
@@ -143,18 +156,21 @@ export class Spaces {
 
   /** @returns the limit that an entry would exceed, or undefined */
   limitFor(space: Space, entry: Entry, limits: Limits): string | undefined {
-    // A node whose spaces are full must still be able to remove one.
-    return limitFor(space, entry, limits, space === this.removals ? [] : this.all())
+    if (space !== this.removals) return limitFor(space, entry, limits, this.all())
+    // No limit may keep a node from dropping a space that it holds.
+    return entry.writes.every(({ key }) => this.#byId.has(key)) ? undefined : limitFor(space, entry, limits, [])
   }
 
-  /** Archives the deleted keys of each space that has at least so many, after which they no longer count. */
+  /** Archives the deleted keys of each space that has at least so many, and the removals. They then no longer count. */
   async archive(least = ARCHIVE_BATCH): Promise<void> {
     if (isOnTrial()) return
     await this.#lock.run(async () => {
-      for (const { replica, archive } of this.all()) {
+      for (const { id, replica, archive } of [...this.all(), this.removals]) {
+        // Removals have room of their own, because removing a space is what frees the room for deleted keys.
+        const usedBytes = (): number => archivedBytes(id === REMOVALS_ID ? [this.removals] : this.all())
         // Keys that are deleted meanwhile must not keep this loop going.
         let left = replica.unexaminedCount < least ? 0 : replica.unexaminedCount
-        while (left > 0 && replica.unexaminedCount > 0 && archivedBytes(this.all()) < MAX_ARCHIVED_BYTES) {
+        while (left > 0 && replica.unexaminedCount > 0 && usedBytes() < MAX_ARCHIVED_BYTES) {
           const groups = batchOf(replica.deletedGroups())
           left -= groups.length
           if (groups.length > 0) await archive.take(replica, groups)
@@ -187,7 +203,7 @@ export class Spaces {
     this.#onChange(space, [...changed])
     await this.#delete(dropped.filter(({ id }) => replica.entry(id) === undefined))
     if (space === this.removals) await this.#dropRemoved()
-    else if (replica.unexaminedCount >= ARCHIVE_BATCH) await this.archive()
+    if (replica.unexaminedCount >= ARCHIVE_BATCH) await this.archive()
     return kept
   }
 
@@ -200,7 +216,7 @@ export class Spaces {
   /** The record of a space is deleted last, so the next start finishes what a crash has interrupted. */
   #dropRemoved(): Promise<void> {
     return this.#lock.run(async () => {
-      for (const space of this.all().filter(({ id }) => this.removals.replica.hasKey(id))) {
+      for (const space of this.all().filter(({ id }) => this.#isRemoved(id))) {
         this.#byId.delete(space.id)
         const heir = this.all().find(({ name }) => name === space.name)
         if (heir !== undefined) heir.label = heir.name
@@ -224,7 +240,8 @@ export class Spaces {
     const { name } = origin
     const label = this.find(name) === undefined ? name : fullName({ name, id })
     const archive = new Archive(this.#store, id)
-    return { ...origin, id, label, archive, replica: new Replica(archive.recall), removed: new AbortController() }
+    const replica = new Replica(archive.recall, id === REMOVALS_ID)
+    return { ...origin, id, label, archive, replica, removed: new AbortController() }
   }
 }
 

@@ -4,7 +4,7 @@ import { beginTrial, endTrial } from '../../../../node/base/host/trial.ts'
 import { answersTo, missingEntries } from '../../../../node/state/registers/compare.ts'
 import { bodyOf, decodeEntry, signEntry } from '../../../../node/state/registers/entry.ts'
 import { Intake } from '../../../../node/state/registers/intake.ts'
-import { OWN_LIMITS } from '../../../../node/state/registers/limits.ts'
+import { HELD_LIMITS, OWN_LIMITS } from '../../../../node/state/registers/limits.ts'
 import { bodyFor } from '../../../../node/state/registers/plans.ts'
 import { signRemoval } from '../../../../node/state/registers/removals.ts'
 import { Replica } from '../../../../node/state/registers/replica.ts'
@@ -40,9 +40,10 @@ async function open(rows = new Map(), fuse = new Fuse()) {
 }
 
 describe('registers over the years', () => {
-  const limits = { ...OWN_LIMITS }
+  const [limits, heldLimits] = [{ ...OWN_LIMITS }, { ...HELD_LIMITS }]
   afterEach(() => {
     Object.assign(OWN_LIMITS, limits)
+    Object.assign(HELD_LIMITS, heldLimits)
     return endTrial()
   })
 
@@ -146,6 +147,28 @@ describe('registers over the years', () => {
       expect((await open(node.rows)).space.id).not.to.equal(space.id)
       expect([...node.rows.keys()]).to.have.members(['used', 'space/0000', `entry/${removal.id}`])
     }
+  })
+
+  it('stop counting removed spaces, and revive none when a node returns after all others were replaced', async () => {
+    HELD_LIMITS.keys = 2
+    const [first, sleeper, successor] = [await open(), await open(), await open()]
+    await sleeper.write(1, { a: 'old' })
+    const pullRemovals = async ({ spaces }, from) => {
+      const intake = new Intake(spaces, { member: () => undefined }, () => undefined)
+      for await (const entries of missingEntries(spaces.removals, (request) => answersTo(from.spaces, request)))
+        await intake.takeRemovals(entries, 'alpha', () => true)
+    }
+    for (let generation = 0; generation < 9; generation++) {
+      const removal = await signRemoval(privateKey, await first.spaces.define(CREW, 'alpha'), 1)
+      expect(first.spaces.limitFor(first.spaces.removals, removal, HELD_LIMITS)).to.equal(undefined)
+      await first.spaces.merge(first.spaces.removals, [removal])
+      await pullRemovals(successor, first)
+    }
+    await successor.spaces.archive(1)
+    const restarted = await open(successor.rows)
+    expect([restarted.space.generation, restarted.spaces.removals.replica.keyCount]).to.deep.equal([9, 0])
+    await pullRemovals(sleeper, restarted)
+    expect([sleeper.spaces.all(), sleeper.spaces.current(CREW).generation]).to.deep.equal([[], 9])
   })
 
   it('take no removal from a reader, and none that names another space', async () => {
