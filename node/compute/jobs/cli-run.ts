@@ -150,6 +150,7 @@ async function runInCell(io: Io, typed: JobRequest, flags: Flags): Promise<void>
   for (const [entry, first] of flags.detach ? [] : submitted) {
     const job = await ended(client, io, first)
     await print(client, io, job, entry)
+    if (job.state === 'done' && job.reason !== null) io.stderr.write(`warning: ${printable(job.reason)}\n`)
     if (job.state === 'done') continue
     if (entry === undefined) throw failureOf(job)
     failures++

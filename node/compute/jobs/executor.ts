@@ -130,8 +130,10 @@ export class Executor {
       isFirst = false
     ) {
       try {
-        const report = requestOf(jobReport, { job: id, turn, how, end })
-        await Promise.all([keep(this.#node, made, 'job result'), this.#node.cellState!.submit(report)])
+        // The pin comes first. After a crash between the two, the job runs again instead of being done without a result.
+        const refusal = await keep(this.#node, made, 'job result')
+        const note = refusal !== undefined && { message: shortened(`the result is not pinned: ${refusal}`) }
+        await this.#node.cellState!.submit(requestOf(jobReport, { job: id, turn, how, end: { ...note, ...end } }))
         return
       } catch (error) {
         this.#node.log

@@ -94,7 +94,8 @@ export function changeHandlers(parts: Parts): Handler[] {
       const used = new Set([parsed.program, parsed.stdin, ...Object.values(parsed.inputs)])
       const kept = params.keep.filter((cid) => used.has(cid) && mayAccess(caller, 'pin.write', cid))
       const isRemembered = await parts.submitters.submit({ job: id, spec, terms, rerun: params.rerun }, caller)
-      await keep(node, kept, 'job input')
+      // The job is agreed by now, and it fails with a cause if an input is gone.
+      await keep(node, kept, 'job input').catch(() => undefined)
       return { ...documentOf(parts, await untilEnded(parts, id, params.waitSeconds, signal)), isRemembered }
     }),
     serve(cancelJob, async ({ params }) => {

@@ -1,4 +1,4 @@
-import { messageOf } from '../../../protocols/shared/errors.ts'
+import { codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { addEntries, type AddEntry, type AddRow, type Content } from '../../files/content/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { beginPeriod, claimUntil } from '../../files/pins/index.ts'
@@ -6,6 +6,15 @@ import type { Outcome } from '../sandbox/index.ts'
 
 /** How long a cell remembers a job that has ended. Its content is pinned a little longer. */
 export const RETENTION_MS = 7 * 86_400_000
+
+const UNDECIDED = new Set([
+  'E_NO_QUORUM',
+  'E_OUTCOME_UNKNOWN',
+  'E_TIMEOUT',
+  'E_CELL_BUSY',
+  'E_CELL_NOT_LEADER',
+  'E_STOPPING',
+])
 
 /** The outcome of a program that has exited by itself. */
 export type Exited = Extract<Outcome, { exitCode: number }>
@@ -43,14 +52,24 @@ export function storeFile(content: Content, bytes: Uint8Array, signal: AbortSign
   return rootOf(content.add(entries(), { wrapWithDirectory: false }, signal))
 }
 
-/** Pins content for as long as its job is remembered. A job is still of use if that fails, so this never rejects. */
-export async function keep(node: NodeContext, cids: readonly string[], name: string): Promise<void> {
-  if (cids.length === 0) return
+/**
+ * Pins content for as long as its job is remembered.
+ *
+ * @returns why the cell has refused the pin. The job is still of use then.
+ * @throws {CodedError} if the cell has not decided, so that another try may succeed
+ */
+export async function keep(node: NodeContext, cids: readonly string[], name: string): Promise<string | undefined> {
+  if (cids.length === 0) return undefined
   const proposer = { cell: node.cellState!, self: node.membership.self.peerId }
   const period = beginPeriod(node.clock)
   // Whole hours, so that content that is used again and again is not claimed each time.
   const expires = (Math.ceil((period.start + RETENTION_MS) / 3_600_000) + 1) * 3_600_000
-  await claimUntil(proposer, cids, { by: 'job', name, expires, period }).catch((error: unknown) =>
-    node.log.forComponent('kairos:jobs').warn('the content of a job is not pinned', { reason: messageOf(error) }),
-  )
+  try {
+    await claimUntil(proposer, cids, { by: 'job', name, expires, period })
+    return undefined
+  } catch (error) {
+    if (UNDECIDED.has(codeOf(error))) throw error
+    node.log.forComponent('kairos:jobs').warn('the content of a job is not pinned', { reason: messageOf(error) })
+    return messageOf(error)
+  }
 }
