@@ -20,7 +20,8 @@ import { OwnPins } from './standalone-pins.ts'
 import { createAudit, type AuditResult } from './audit/index.ts'
 import { boundedAsk } from './bounded-ask.ts'
 import type { Drain } from './drain.ts'
-import { GuestPins, noHost } from './remote-pins.ts'
+import { Handovers } from './handovers.ts'
+import { GuestPins, noHost, type GuestInit } from './remote-pins.ts'
 import { claims } from './status.ts'
 import type { PinHealth } from './health.ts'
 import type { PinsetIndex } from './pinset-index.ts'
@@ -31,6 +32,7 @@ import { NodePins, type PinEvent } from './service.ts'
 import type { Tracked } from './tracker/index.ts'
 
 const recovered = z.object({ recovered: z.int().min(0) })
+const copies = z.object({ pinned: z.int().min(0) })
 
 export interface PinsInit {
   libp2p: Libp2p
@@ -174,10 +176,15 @@ function guestPins(init: PinsInit): PinService {
     if (found === undefined) throw noHost(membership.self.cell)
     return found
   }
-  const operations = new GuestPins({
-    own,
-    ask: async (op, args, signal) => askPins(libp2p, host(), { op, args: jsonOf(args) }, signal),
+  const ask: GuestInit['ask'] = async (op, args, signal) => askPins(libp2p, host(), { op, args: jsonOf(args) }, signal)
+  const { local } = init.content
+  const handovers = new Handovers({
+    local,
+    store: init.database.sublevel('pin-handovers'),
+    statusOf: async (cid, signal) => copies.parse(await ask('status', [cid], signal)),
   })
+  local.listExpected(() => handovers.awaited())
+  const operations = new GuestPins({ own, ask, onAsked: (cid) => handovers.note(cid) })
   const placement = ({ replicationMax = 3 }: PinOptions): string[] => {
     const full = libp2p.getPeers().filter((peer) => isOfCell(membership, peer, ['full']))
     return full.slice(0, replicationMax < 0 ? full.length : replicationMax).map(String)

@@ -24,6 +24,8 @@ export interface GuestInit {
   own: PinOperations
   /** Asks a full node of the cell. @throws {CodedError} E_PEER_UNREACHABLE when none is connected, or its refusal */
   ask: (op: PinOp, args: readonly unknown[], signal: AbortSignal) => Promise<unknown>
+  /** Is told of each pin that the cell has agreed to, and may not have the blocks of. */
+  onAsked?: (cid: string) => Promise<void>
 }
 
 /**
@@ -39,7 +41,7 @@ export class GuestPins implements PinOperations {
 
   async add(path: string, { local, ...options }: PinOptions, signal: AbortSignal): Promise<PinDocument> {
     if (local === true) return this.#init.own.add(path, options, signal)
-    const add = async (asked: PinOptions) => (await this.#init.ask('add', [path, asked], signal)) as PinDocument
+    const add = (asked: PinOptions) => this.#askFor('add', [path, asked], signal)
     const { expiresInSeconds, ...others } = options
     if (expiresInSeconds !== 'never') return add(options)
     try {
@@ -53,6 +55,12 @@ export class GuestPins implements PinOperations {
         hint: 'the full node that was asked is too old to lift an expiry: upgrade it, and try again',
       })
     }
+  }
+
+  async #askFor(op: 'add' | 'update', args: readonly unknown[], signal: AbortSignal): Promise<PinDocument> {
+    const pin = (await this.#init.ask(op, args, signal)) as PinDocument
+    await this.#init.onAsked?.(pin.cid)
+    return pin
   }
 
   async *addAndWait(path: string, options: PinOptions, wait: PinWait, signal: AbortSignal) {
@@ -78,8 +86,8 @@ export class GuestPins implements PinOperations {
   }
 
   async update(from: string, to: string, options: PinUpdate, signal: AbortSignal): Promise<PinDocument> {
-    const { own, ask } = this.#init
-    const asked = (): Promise<unknown> => ask('update', [from, to, options], signal)
+    const { own } = this.#init
+    const asked = (): Promise<unknown> => this.#askFor('update', [from, to, options], signal)
     return (await orElse(() => own.update(from, to, options, signal), asked)) as PinDocument
   }
 

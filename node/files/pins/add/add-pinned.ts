@@ -67,7 +67,7 @@ async function* addPinned(
     yield* pinAll(pins, roots, { pin: placed, wait }, signal)
   } finally {
     pushes.abort()
-    // From the commit on, a full node's gc spares the blocks until their holders have them.
+    // From the commit on, gc spares the blocks until their holders have them.
     lease.release()
   }
 }
