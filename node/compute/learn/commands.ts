@@ -7,7 +7,8 @@ const amount = z.int().min(0)
 /** ε in millionths and δ in units of 10⁻¹², so that sums are exact. Null is no limit, or no privacy claim. */
 const cost = z.strictObject({ epsilon: amount, delta: amount })
 export type Cost = z.output<typeof cost>
-const LIMITS = { maxKeys: 16_384, maxBytes: 8_388_608 }
+export const MAX_RECORDS = 16_384
+const LIMITS = { maxKeys: MAX_RECORDS, maxBytes: 8_388_608 }
 
 /** The budget of each data set. It is frozen while its generation is not that of the cell. */
 export const budgets = defineFeatureMap(
@@ -101,4 +102,29 @@ export const planRefund = defineCommand({
   },
 })
 
-export const COMMANDS = [budgetSet, budgetConfirm, planJoin, planRefund]
+/** The prefix of a consent that stands for all forgotten plans of a data set whose rows are exposed. */
+export const FORGOTTEN = 'forgotten/'
+export const MAX_FORGOTTEN_AT_ONCE = 128
+
+/** Drops the consents of plans that are over. Their charges stay, and can no longer be refunded. */
+export const planForget = defineCommand({
+  type: 'learn-forget',
+  since: 7,
+  schema: { plans: z.array(text).max(MAX_FORGOTTEN_AT_ONCE) },
+  grows: ({ plans }) => plans.length,
+  apply(draft, { plans }) {
+    for (const plan of plans) {
+      const consent = consents.get(draft.tree, plan)
+      if (consent === undefined || plan.startsWith(FORGOTTEN)) continue
+      const { data, key } = consent
+      const deleted = consents.delete(draft, plan)
+      // Without this mark, the refund of a later plan would declare the rows unexposed.
+      const needsMark = deleted.ok && key !== REFUNDED && budgets.get(draft.tree, data)!.isExposed
+      const result = needsMark ? consents.set(draft, FORGOTTEN + data, { data, key: 'none' }) : deleted
+      if (!result.ok) return result
+    }
+    return { ok: true }
+  },
+})
+
+export const COMMANDS = [budgetSet, budgetConfirm, planJoin, planRefund, planForget]

@@ -9,6 +9,7 @@ import type { CellState } from '../../mesh/cell/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { models } from '../models/index.ts'
 import { consents, generationIn, planJoin, planRefund, type Cost } from './commands.ts'
+import { makeRoomForConsent } from './consent-room.ts'
 import { DataSets, priceOf } from './data-sets.ts'
 import { publicKeyOf } from './masking.ts'
 import { Peers } from './peers.ts'
@@ -81,6 +82,7 @@ export class Participant {
 
   async join(joining: Joining, signal: AbortSignal): Promise<PlanDocument> {
     const { id, loaded, name, job } = await this.#check(joining, signal)
+    await makeRoomForConsent(this.#cell, (plan) => this.#isCurrent(plan))
     this.#requireOpen(id)
     const agreed = { data: joining.data, digest: loaded.digest, name, job, generation: generationIn(this.#cell.tree) }
     const progress = { isCharged: false, roster: null, round: 0, model: id, ending: null, result: null }
@@ -124,6 +126,13 @@ export class Participant {
     } finally {
       clearTimeout(timer)
     }
+  }
+
+  /** Whether a plan can still be joined, or this node still needs its consent. */
+  #isCurrent(id: string): boolean {
+    const record = this.runs.get(id)?.record
+    if (record?.ending === null || record?.refund?.state === 'due') return true
+    return (this.plans.all.get(id)?.expiresMs ?? 0) >= this.#node.clock.earliest()
   }
 
   #requireOpen(id: string): void {
