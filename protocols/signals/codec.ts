@@ -58,6 +58,13 @@ const news = z.object({
   slotUs: z.int().min(1_000_000),
   stalled: z.boolean(),
   slots: z.custom<Uint8Array>(areSlots, 'are not slots'),
+  chain: z
+    .object({
+      state: z.enum(['collapsed', 'warming', 'off-rhythm', 'unsteady']),
+      leftS: z.number().min(0).max(1e12).nullable(),
+      frequencyHz: z.number().nullable(),
+    })
+    .exactOptional(),
 })
 export type SignalNews = z.output<typeof news>
 

@@ -101,7 +101,7 @@ export function createOperations(
   features: readonly RunningFeature<unknown>[],
   wakeForQuery?: (topic: string) => Promise<void>,
 ): Operations {
-  const { membership, network, coherence, pool, history, content, pins, events, log } = parts
+  const { membership, network, history, content, pins, events, log } = parts
   const started = performance.now()
   /** Converts a name to its peer id. Other text, such as an address, is left unchanged. */
   const meant = (text: string): string => peerIdNamed(membership.members(), text) ?? text
@@ -123,14 +123,7 @@ export function createOperations(
       await wakeForQuery?.(topic)
       for (const { answers } of features) yield* answers?.[topic]?.(params, asker) ?? []
     },
-    coherence: () => ({
-      time: parts.clock.now(),
-      signal: coherence.signal,
-      ...coherence.document(),
-      global: pool.global(),
-      reports: pool.rows(),
-      ...(pool.isSummarised && { cells: pool.summaries.cells() }),
-    }),
+    coherence: parts.coherenceNow,
     coherenceHistory: (options) => history.points(options),
     async invite(request) {
       requireTrustedTime(parts.clock, parts.cellState === undefined ? 0 : timeOf(parts.cellState.tree))

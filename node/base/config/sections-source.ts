@@ -43,7 +43,10 @@ function transducer(tauMax: number, witnessInterval: number, description: string
         true,
         'Whether this transducer runs, if the role has it. A node counts in the mesh only if it runs both.',
       ),
-      tau_max: positive(tauMax, 'A perfectly coherent input collapses after this long; tau = tau_max / 3.676138347.'),
+      tau_max: positive(
+        tauMax,
+        'A perfectly coherent input collapses after this long; tau = tau_max / 3.676138347. A signal with --chain has its own windows.',
+      ),
       witness_interval: positive(
         witnessInterval,
         'Interval between this transducer’s values in the journal, which records values every 10 s.',

@@ -50,6 +50,8 @@ export interface Route<P extends z.ZodObject = z.ZodObject, A extends Answers = 
    * resource of this action, the action for any resource is enough, and the handler must filter with `mayAccess`.
    */
   resources?(params: z.output<P>): readonly (Resource | OtherNeed)[]
+  /** The actions of the other needs that `resources` returns, unless a route has them as its own. They take a prefix. */
+  otherActions?: readonly string[]
   /** The route has `resources`, but is no reason to grant its action with a prefix. */
   takesNoPrefix?: true
   /** The only prefix that makes sense for this route, because `resources` always returns it. */

@@ -4,8 +4,8 @@ import { sampleLagWhileScraped } from './loop-lag.ts'
 /** prom-client cannot be told not to sample the event loop's lag, so it samples this rarely. */
 const RARE_LAG_MS = 60_000
 
-/** What a number counts; the last word of a metric's name. */
-type Unit = 'bytes' | 'count' | 'entries' | 'ratio' | 'replicas' | 'seconds' | 'total'
+/** What a number counts; the last word of a metric's name. A `value` is in the unit of a user's sensor. */
+type Unit = 'bytes' | 'count' | 'entries' | 'ratio' | 'replicas' | 'seconds' | 'total' | 'value'
 export type MetricName = `kairos_${string}_${string}_${Unit}`
 
 /** The process's metrics. Labels come from declared sets only: a label that a peer can choose grows without bound. */

@@ -73,7 +73,7 @@ interface TopicRule {
   namesIn?(data: Uint8Array): string[]
 }
 
-/** The signal `default` is the one in the node's reports, so it needs no prefix. */
+/** The signal `default` comes from the configuration, so it needs no prefix. */
 function signalsIn(data: Uint8Array): string[] {
   return signalsCodec.decode(data).signals.flatMap(({ name }) => (name === 'default' ? [] : name))
 }

@@ -43,7 +43,7 @@ export function faultOf(node: NodeContext, kind: FaultKind, byMs: number | undef
         throw new CodedError('E_INVALID_INPUT', 'this node reads no signal, so there is nothing to mute', {
           hint: '`kairos chaos isolate` cuts the node off from its peers',
         })
-      return { text: 'the signal seems to have stalled', begin: switched((isOn) => coherence.mute(isOn)) }
+      return { text: 'the signal seems to have stalled', begin: switched((isOn) => (coherence.isMuted = isOn)) }
   }
 }
 

@@ -101,7 +101,7 @@ function signal({ coherence }: Parts): Finding {
   if (coherence.isStalled)
     return warning('signal', 'stalled: the source is open, but sends no samples', 'check the sensor and its connection')
   const texts = {
-    none: 'config.yaml names no signal source',
+    none: 'no signal feeds the chain',
     running: 'the signal runs',
     ended: 'the signal has ended',
     failed: error?.message ?? '',
@@ -115,7 +115,7 @@ function signal({ coherence }: Parts): Finding {
   )
 }
 
-/** Only the signal `default` makes a node report, so operators that do not have it are not missed. */
+/** Only a signal that feeds the chain makes a node report, so operators that do not have it are not missed. */
 export function reporting({ pool, membership, mesh, coherence, network }: Parts): Finding {
   const { operators, policy } = mesh.state
   const { weightReporting } = pool.global()
@@ -125,7 +125,7 @@ export function reporting({ pool, membership, mesh, coherence, network }: Parts)
   if (pool.isSummarised) for (const { cell } of pool.summaries.cells()) heard.add(cell)
   if (coherence.signal.state !== 'none' && membership.self.role === 'full') heard.add(membership.self.cell)
   const measuring = operators.filter(({ cell, sites = [] }) => sites.length > 0 || heard.has(cell))
-  if (measuring.length === 0) return good('reports', 'no operator has the signal default, so none reports')
+  if (measuring.length === 0) return good('reports', 'no operator feeds the chain with a signal, so none reports')
   const weightOf = (some: typeof operators): number => some.reduce((sum, { weight }) => sum + weight, 0)
   // If the chain names no sites, an operator that is away may have a signal. One that is connected would have reported.
   const members = [membership.self, ...network.libp2p.getPeers().map((peer) => membership.member(peer))]
@@ -133,7 +133,11 @@ export function reporting({ pool, membership, mesh, coherence, network }: Parts)
   const expected = operators.filter((one) => measuring.includes(one) || (!countsSites(policy) && isAway(one.cell)))
   if (3 * weightOf(expected) < 2 * weightOf(operators)) {
     const others = operators.filter((operator) => !measuring.includes(operator)).map(({ cell }) => cell)
-    return warning('reports', message, `a decision needs at least 67 %: set signal.source at ${someOf(others)}`)
+    return warning(
+      'reports',
+      message,
+      `a decision needs at least 67 %: run \`kairos signal add --chain\` or set signal.source at ${someOf(others)}`,
+    )
   }
   return bad(
     'reports',

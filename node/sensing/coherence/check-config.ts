@@ -1,7 +1,7 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { scopeOfHost } from '../../mesh/network/index.ts'
-import { checkSignal, signalStep, type SignalConfig } from './ingest/config.ts'
-import { engineInit, signalConfig } from './settings.ts'
+import { checkSignal, type SignalConfig } from './ingest/config.ts'
+import { engineInit, sampleShapeOf, signalConfig } from './settings.ts'
 import { transducerParams, type TransducerConfig } from './transducer-params.ts'
 import { ROLES } from '../../base/host/roles.ts'
 import { checkPower } from '../../base/config/power.ts'
@@ -22,7 +22,7 @@ export function checkConfig(config: Config): void {
   if (config.signal.source === 'none' || !ROLES[role].emissary) return
   checkReference(config.signal)
   const signal = signalConfig(config)
-  const { emissary, master } = engineInit(config, role, signalStep(signal))
+  const { emissary, master } = engineInit(config, role, sampleShapeOf(signal))
   for (const transducer of [emissary, master]) {
     if (transducer === undefined) continue
     checkWindow(signal, transducer)

@@ -3,7 +3,7 @@ import { showCoherence } from './routes.ts'
 import type { CellRow, CoherenceDocument, CoherenceValue, ReportRow } from './schemas.ts'
 import { codeOf } from '../../../protocols/shared/errors.ts'
 import { createClient, type Client } from '../../base/cli/client.ts'
-import { chance, coherenceText, globalText } from './text.ts'
+import { chance, coherenceText, globalText, outlookText, standingText } from './text.ts'
 import type { Io } from '../../base/cli/io.ts'
 import { defaultVerb, examples, limitArgument, longFlag, type Register } from '../../base/cli/program.ts'
 import { narrowTable } from '../../base/cli/narrow.ts'
@@ -32,7 +32,7 @@ function registerLive(coherence: Command, io: Io): void {
       const client = createClient(io)
       await watch(io, flags, async () => {
         const document = await client.ask(showCoherence)
-        const signal = document.reports.length === 0 ? undefined : await defaultSignal(client)
+        const signal = document.reports.length === 0 ? undefined : await comparisonOf(client, document.signalName)
         const together = signal?.together ?? null
         return { document: { ...document, together }, text: (width) => describe(document, signal, width) }
       })
@@ -41,15 +41,15 @@ function registerLive(coherence: Command, io: Io): void {
 }
 
 /** @returns undefined if no site sends slots, or the node or the token cannot show them */
-async function defaultSignal(client: Client): Promise<SignalComparison | undefined> {
-  return client.ask(showSignal, { name: 'default' }).catch((error: unknown) => {
+async function comparisonOf(client: Client, name = 'default'): Promise<SignalComparison | undefined> {
+  return client.ask(showSignal, { name }).catch((error: unknown) => {
     if (codeOf(error) === 'E_TIMEOUT' || codeOf(error) === 'E_INTERRUPTED') throw error
     return undefined
   })
 }
 
 function describe(document: CoherenceDocument, signal: SignalComparison | undefined, width?: number): string {
-  const { emissary, master, sync, global, reports, cells = [] } = document
+  const { emissary, master, sync, standing, global, outlook, reports, cells = [] } = document
   const own = (value: CoherenceValue | null) =>
     value === null ? 'none: no signal, or not in this role' : coherenceText(value)
   const facts = list(
@@ -57,7 +57,9 @@ function describe(document: CoherenceDocument, signal: SignalComparison | undefi
       ['emissary', own(emissary)],
       ['master', own(master)],
       ['sync', sync === null ? own(null) : `${coherenceText(sync)}, Δ|T| ${sync.deltaMagnitude.toFixed(3)}`],
+      ...(standing ? [['this node', standingText(standing)] as [string, string]] : []),
       ['mesh', globalText(global)],
+      ...(outlook && global.weightReporting > 0 ? [['sites', outlookText(outlook)] as [string, string]] : []),
       ['together', signal === undefined ? 'unknown (no site sends slots)' : togetherText(signal)],
     ],
     width,
@@ -82,6 +84,7 @@ function angleText({ t: [re, im], magnitudeSquared }: CellRow | ReportRow): stri
   return magnitudeSquared === 0 ? '-' : `${Math.round((Math.atan2(im, re) * 180) / Math.PI) || 0}°`
 }
 
+const STANDINGS: Partial<Record<string, string[]>> = { warming: ['warming up'], 'off-rhythm': ['off the rhythm'] }
 const REPORT_HEADER = ['NODE', 'ROLE', 'CELL', 'WEIGHT', '|T|²', 'ANGLE', '', 'AGE', 'STATE']
 
 function reportColumns(report: ReportRow): string[] {
@@ -94,6 +97,8 @@ function reportColumns(report: ReportRow): string[] {
     angleText(report),
     `${report.collapsed ? 'collapsed, ' : ''}${chance(report.falseAlarm)}`,
     humanDuration(report.ageSeconds),
-    report.dissents ? `${report.state}, dissents` : report.state,
+    [report.state, ...(report.dissents ? ['dissents'] : []), ...(STANDINGS[report.standing?.state ?? ''] ?? [])].join(
+      ', ',
+    ),
   ]
 }

@@ -1,7 +1,8 @@
-import type { CoherenceDocument, CoherenceValue } from './schemas.ts'
+import type { CoherenceDocument, CoherenceValue, Standing } from './schemas.ts'
 import { magnitudeSquared, ZERO, type Complex } from './complex.ts'
+import { StandingWatch } from './standing.ts'
 import { falseAlarm, syncFalseAlarm } from './statistics.ts'
-import { createSync, readSync, syncStep, type SyncState } from './sync-layer.ts'
+import { createSync, readSync, syncStep } from './sync-layer.ts'
 import { createTransducer, step, type Sample, type TransducerState } from './transducer.ts'
 import type { TransducerConfig } from './transducer-params.ts'
 
@@ -26,25 +27,46 @@ export interface Engine {
   /** T_P of this node: T_sync, or the T of the one transducer that runs. */
   readonly own: Own
   document(): Pick<CoherenceDocument, 'emissary' | 'master' | 'sync'>
+  standing(): Standing | null
+}
+
+/** One or two transducers. */
+interface Transducers extends Omit<Engine, 'standing'> {
+  /** The quickest comes first. */
+  readonly states: readonly TransducerState[]
 }
 
 /** @throws {CodedError} E_WINDOW_TOO_SHORT, E_TRANSDUCER_CONFIG */
 export function createEngine(init: EngineInit): Engine {
   const { emissary, master } = init
-  if (emissary !== undefined && master !== undefined) return fullEngine(init, master, emissary)
-  if (emissary !== undefined) return singleEngine('emissary', emissary)
-  return master === undefined ? SILENT : singleEngine('master', master)
+  const only = emissary ?? master
+  if (only === undefined) return SILENT
+  const inner =
+    emissary !== undefined && master !== undefined
+      ? both(init, master, emissary)
+      : single(emissary === undefined ? 'master' : 'emissary', only)
+  const watch = new StandingWatch()
+  return {
+    advance(batch) {
+      inner.advance(batch)
+      watch.note(batch, inner.states, inner.own.collapsed)
+    },
+    get own() {
+      return inner.own
+    },
+    document: inner.document,
+    standing: () => watch.standing(inner.states, inner.own.collapsed),
+  }
 }
 
-function fullEngine(init: EngineInit, master: TransducerConfig, emissary: TransducerConfig): Engine {
-  const { threshold, phaseThreshold } = init
-  let state: SyncState = createSync(createTransducer(master), createTransducer(emissary), {
-    threshold,
-    phaseThreshold,
-  })
+function both(init: EngineInit, master: TransducerConfig, emissary: TransducerConfig): Transducers {
+  let state = createSync(createTransducer(master), createTransducer(emissary), init)
   return {
     advance(batch) {
       for (const sample of batch) state = syncStep(state, sample)
+    },
+    get states() {
+      return [state.emissary, state.master]
     },
     get own() {
       return { t: state.t, nEff: Math.min(state.master.nEff, state.emissary.nEff), collapsed: state.collapsed }
@@ -65,11 +87,14 @@ function fullEngine(init: EngineInit, master: TransducerConfig, emissary: Transd
   }
 }
 
-function singleEngine(name: 'emissary' | 'master', config: TransducerConfig): Engine {
+function single(name: 'emissary' | 'master', config: TransducerConfig): Transducers {
   let state = createTransducer(config)
   return {
     advance(batch) {
       for (const sample of batch) state = step(state, sample)
+    },
+    get states() {
+      return [state]
     },
     get own() {
       return { t: state.t, nEff: state.nEff, collapsed: state.collapsed }
@@ -95,6 +120,7 @@ export function restarting(create: () => Engine, toleranceS: number): Engine {
       return engine.own
     },
     document: () => engine.document(),
+    standing: () => engine.standing(),
   }
 }
 
@@ -103,6 +129,7 @@ export const SILENT: Engine = {
   advance: () => undefined,
   own: { t: ZERO, nEff: 0, collapsed: false },
   document: () => ({ emissary: null, master: null, sync: null }),
+  standing: () => null,
 }
 
 function valueOf(state: TransducerState): CoherenceValue {

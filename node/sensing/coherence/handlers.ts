@@ -3,6 +3,7 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import { serve } from '../../base/http/serve.ts'
 import * as route from './routes.ts'
 import { checkCellReports, checkOwnReport } from './summaries/checks.ts'
+import { outlookText } from './text.ts'
 
 /** This many points of history keep a row far below its limit of 64 KiB. */
 const MAX_QUERIED_POINTS = 100
@@ -11,6 +12,11 @@ export function create(node: NodeContext): RunningFeature {
   const { operations } = node
   return {
     checks: async () => [...(await checkOwnReport(node)), ...checkCellReports(node)],
+    status() {
+      const { outlook, global } = operations.coherence()
+      const isTold = outlook !== undefined && global.weightReporting > 0 && !global.collapsed && !global.isUnknown
+      return isTold ? [{ label: 'signal sites', text: outlookText(outlook) }] : []
+    },
     answers: {
       async *coherence({ history }) {
         // The reports are left out: every node has the same ones, and a hundred of them would not fit into one row.

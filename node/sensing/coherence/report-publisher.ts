@@ -40,7 +40,7 @@ export interface ReportPublisherInit {
   meshId: string
   config: { phase: Pick<Config['phase'], 'rate_s'> }
   coherence: Pick<CoherenceService, 'engine' | 'isLive'>
-  /** False on a node without a source, which never reports. */
+  /** False on a node that starts without a signal. It reports once `resume` is called. */
   hasSignal?: boolean
   pool: ReportPool
   store: OwnReportsInit['store']
@@ -155,8 +155,12 @@ export class ReportPublisher implements Service {
 
   async start(): Promise<void> {
     await this.#own.open(this.#init.height() + 1)
-    if (this.#init.hasSignal === false) return
-    this.#timer = setInterval(() => this.#tick(), this.#rateMs)
+    if (this.#init.hasSignal !== false) this.resume()
+  }
+
+  resume(): void {
+    if (this.#isStopped) return
+    this.#timer ??= setInterval(() => this.#tick(), this.#rateMs)
     if (this.#isByEpoch) this.#speak(true)
   }
 

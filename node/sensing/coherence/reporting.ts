@@ -8,12 +8,12 @@ import { ReportProofs } from '../../mesh/chain/index.ts'
 import { createAuthorLookup, type AuthorLookup } from '../../mesh/network/index.ts'
 import type { Contact } from './cut-off.ts'
 import { createHistory, type History } from './history.ts'
-import { signalOmega } from './ingest/index.ts'
+import { outlookOf, type HeardSites } from './outlook.ts'
 import { ReportPublisher } from './report-publisher.ts'
 import { reportTime } from './report-time.ts'
 import { ReportPool } from './reports.ts'
-import { createCoherence, type CoherenceService } from './service.ts'
-import { signalConfig } from './settings.ts'
+import type { CoherenceDocument } from './schemas.ts'
+import { CoherenceService } from './service.ts'
 import { hearsSummaries, mayBeSite, SummaryExchange } from './summaries/exchange.ts'
 import { warningsOf } from './warnings.ts'
 
@@ -29,6 +29,9 @@ export interface Reporting {
   /** The latest report of each member. */
   pool: ReportPool
   history: History
+  coherenceNow(): CoherenceDocument
+  /** Lets `coherenceNow` say why other sites have not collapsed. */
+  hearSites(sites: HeardSites): void
   /** Proves that a report is in a cell's summary. */
   proofs: Pick<ReportProofs, 'find' | 'confirmed'>
   /** The epoch of the first report since this node started; undefined before it. */
@@ -51,29 +54,21 @@ export async function create(node: EarlyContext): Promise<RunningFeature<Reporti
     contact: () => contactOf(node, pool),
     now: () => performance.now(),
   })
-  const faults = node.metrics.counter('kairos_coherence_kernel_faults_total', 'Failures of the wasm kernels, by kind', [
-    'kind',
-  ])
-  const coherence = await createCoherence({
-    config,
-    role: membership.self.role,
-    peerId: membership.self.peerId,
-    meshTime: node.meshTime,
-    log: node.log.forComponent('kairos:coherence'),
-    onEvent: (event) => events.publish('signal', { ...event }),
-    onKernelFault: ({ kind }) => faults.inc({ kind }),
-  })
+  const coherence = createCoherence(node, () => publisher.resume())
   const heads: Head[] = []
   const authors = createAuthorLookup((peerId, signal) => node.network.connect(peerId, signal))
   const proofs = new ReportProofs(node)
   const summaries = new SummaryExchange({ node, pool, proofs, authors })
-  const publisher = createPublisher(node, { coherence, pool, heads, authors, summaries })
+  let sites: HeardSites | undefined
+  const publisher: ReportPublisher = createPublisher(node, { coherence, pool, heads, authors, summaries })
   const history = createHistory({ config, coherence, pool, events, now: node.clock.now })
   return {
     provides: {
       coherence,
       pool,
       history,
+      coherenceNow: () => documentOf(node, coherence, pool, sites),
+      hearSites: (heard) => void (sites = heard),
       proofs,
       firstReportedEpoch: () => summaries.firstReportedEpoch,
       uncountedEpochs: () => summaries.uncountedEpochs,
@@ -96,6 +91,49 @@ export async function create(node: EarlyContext): Promise<RunningFeature<Reporti
       await summaries.stop()
       await coherence.stop()
     },
+  }
+}
+
+function createCoherence(node: EarlyContext, onAttached: () => void): CoherenceService {
+  const { config, membership, events, metrics } = node
+  const faults = metrics.counter('kairos_coherence_kernel_faults_total', 'Failures of the wasm kernels, by kind', [
+    'kind',
+  ])
+  return new CoherenceService({
+    config,
+    role: membership.self.role,
+    peerId: membership.self.peerId,
+    meshTime: node.meshTime,
+    log: node.log.forComponent('kairos:coherence'),
+    onEvent: (event) => events.publish('signal', { ...event }),
+    onKernelFault: ({ kind }) => faults.inc({ kind }),
+    onAttached,
+  })
+}
+
+function documentOf(
+  { clock, membership }: EarlyContext,
+  coherence: CoherenceService,
+  pool: ReportPool,
+  sites: HeardSites | undefined,
+): CoherenceDocument {
+  const [global, own] = [pool.global(), coherence.standing()]
+  const reports = pool.rows().map((row) => {
+    const standing = row.peerId === membership.self.peerId ? own : sites?.standingOf(row.peerId)
+    return standing && row.state === 'fresh' ? { ...row, standing } : row
+  })
+  const threshold = membership.genesis.collapseThreshold
+  const signalName = coherence.feed?.name ?? sites?.signal()
+  return {
+    time: clock.now(),
+    signal: coherence.signal,
+    ...coherence.document(),
+    standing: own,
+    global,
+    outlook: outlookOf({ global, reports, threshold, together: () => sites?.together() ?? null }),
+    ...(signalName !== undefined && { signalName }),
+    reports,
+    ...(pool.isSummarised && { cells: pool.summaries.cells() }),
   }
 }
 
@@ -130,7 +168,6 @@ function createPublisher(
   },
 ): ReportPublisher {
   const { membership, network, mesh } = node
-  const omega = roundedOmega(signalOmega(signalConfig(node.config)))
   let finalAt = -Infinity
   mesh.onFinal(() => void (finalAt = performance.now()))
   return new ReportPublisher({
@@ -138,14 +175,14 @@ function createPublisher(
     meshId: membership.meshId,
     config: node.config,
     coherence: parts.coherence,
-    hasSignal: node.config.signal.source !== 'none',
+    hasSignal: parts.coherence.feed !== undefined,
     pool: parts.pool,
     store: node.store('phase'),
     now: () => reportTime(node),
     height: () => mesh.state.height,
     paceMs: () => mesh.state.policy.epochMs,
     policy: () => mesh.state.policy,
-    omega: () => (countsSites(mesh.state.policy) ? omega : undefined),
+    omega: () => (countsSites(mesh.state.policy) ? roundedOmega(parts.coherence.feed?.omega ?? 0) : undefined),
     acceptsOmega: () => knowsSites(mesh.state),
     byEpoch: ROLES[membership.self.role].meshConsensus === 'validator',
     heads: () => parts.heads.flatMap((head) => head() ?? []),

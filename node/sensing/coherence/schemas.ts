@@ -23,6 +23,34 @@ export const coherenceValue = z
 /** A T value as it is shown to users, always with its false-alarm rate. */
 export type CoherenceValue = z.output<typeof coherenceValue>
 
+const leftS = z.number().nullable().describe('While warming up: the least time until the collapse, in seconds')
+
+export const standing = z
+  .object({
+    state: z
+      .enum(['collapsed', 'warming', 'off-rhythm', 'unsteady'])
+      .describe('`off-rhythm`: the signal is regular, but not at the frequency of the oscillator'),
+    leftS,
+    frequencyHz: z.number().nullable().describe('The measured frequency'),
+  })
+  .meta({ id: 'Standing' })
+/** Whether a site's signal has collapsed, and if not, why. */
+export type Standing = z.output<typeof standing>
+
+const outlook = z
+  .object({
+    state: z
+      .enum(['collapsed', 'warming', 'off-rhythm', 'apart', 'too-few', 'unknown'])
+      .describe(
+        '`off-rhythm`: the sites are together at another frequency. `too-few`: under 2/3 of the weight reports',
+      ),
+    leftS,
+    frequencyHz: z.number().nullable().describe('Off the rhythm: the measured frequency'),
+  })
+  .meta({ id: 'Outlook' })
+/** Whether the mesh has collapsed, and if not, why. */
+export type Outlook = z.output<typeof outlook>
+
 export const globalCoherence = z
   .object({
     t: complex,
@@ -75,6 +103,7 @@ const reportRow = z
     state: z.enum(['fresh', 'stale']),
     dissents: z.boolean(),
     omega: z.number().exactOptional().describe('The ω of the report, in rad/s'),
+    standing: standing.exactOptional().describe('What the site says about its signal. It is not part of the report'),
   })
   .meta({ id: 'ReportRow' })
 export type ReportRow = z.output<typeof reportRow>
@@ -101,7 +130,10 @@ export const coherenceDocument = z
     sync: coherenceValue
       .extend({ deltaMagnitude: z.number(), deltaArgument: z.number(), realignments: count })
       .nullable(),
+    standing: standing.nullable().exactOptional().describe('That of this node’s signal'),
     global: globalCoherence,
+    outlook: outlook.exactOptional(),
+    signalName: z.string().exactOptional().describe('The signal that feeds the chain here, or else at most sites'),
     reports: z.array(reportRow),
     cells: z.array(cellRow).exactOptional().describe('The fresh summaries, in a mesh that has summaries'),
   })

@@ -4,16 +4,17 @@ import type { KernelFault } from '../../../wasm/index.ts'
 import type { Config } from '../../base/config/schema.ts'
 import { errorBody, type ErrorDocument } from '../../base/host/errors.ts'
 import type { MeshTime } from '../../base/host/mesh-time.ts'
-import type { SignalDocument } from './schemas.ts'
+import type { SignalDocument, Standing } from './schemas.ts'
 import type { Service } from '../../base/host/service.ts'
 import { machineTime } from '../../base/host/wall-clock.ts'
 import type { Log } from '../../base/telemetry/log.ts'
+import { DEFAULT_SIGNAL } from '../../../protocols/signals/names.ts'
 import { DroppedReadings } from './dropped-readings.ts'
 import { createEngine, restarting, SILENT, type Engine } from './engine.ts'
-import { createIngest, signalStep, type IngestDeps, type IngestEvent, type SignalConfig } from './ingest/index.ts'
+import { createIngest, type IngestDeps, type IngestEvent } from './ingest/index.ts'
 import { kernelSource } from './kernels.ts'
 import { keyedReference } from './keyed.ts'
-import { engineInit, signalConfig } from './settings.ts'
+import { engineInit, sampleShapeOf, signalConfig, type SampleShape } from './settings.ts'
 import type { Sample } from './transducer.ts'
 
 /** This many bad samples of a stream are reported individually. Later ones are only counted. */
@@ -22,21 +23,15 @@ const MAX_TOLD_BAD_SAMPLES = 10
 const MAX_TOLD_TEXTS = 10
 /** The monotonic clock stands still while a machine sleeps. A time of day that has gained this much shows the pause. */
 const SUSPENDED_MS = 60_000
+const NEVER = { at: -Infinity, time: -Infinity }
 
-export interface CoherenceService extends Service {
-  readonly engine: Engine
-  readonly signal: SignalDocument
-  /** Whether samples still arrive. Without them, T is neither reported nor shown. */
-  readonly isLive: boolean
-  /** The source is open, but its samples are overdue. */
-  readonly isStalled: boolean
-  readonly dropped: DroppedReadings
-  /** Makes the signal seem stalled, for `kairos chaos`. The transducers still get every sample. */
-  mute(isMuted: boolean): void
-  /** Calls `listener` with each batch of samples that the transducers get. */
-  onSamples(listener: (samples: readonly Sample[]) => void): void
-  /** The transducers' current values; null if the role runs no such transducer or the signal is silent. */
-  document(): ReturnType<Engine['document']>
+/** The one signal of a node that feeds its transducers, and through them the chain. */
+export interface Feed extends SampleShape {
+  readonly name: string
+  /** The longest usual pause between two batches of samples, in seconds of real time. */
+  readonly pauseS: number
+  /** Seconds of the signal's time in one second of real time; by default 1. */
+  readonly speed?: number
 }
 
 /** The events that this node publishes about its signal. */
@@ -53,78 +48,137 @@ export interface CoherenceInit {
   onEvent: (event: SignalEvent) => void
   /** Counts what went wrong below the batched kernels. */
   onKernelFault: (fault: KernelFault) => void
+  /** Called when a signal is attached to the running node. */
+  onAttached: () => void
   stdin?: AsyncIterable<Uint8Array>
   meshTime?: MeshTime
 }
 
 /**
- * Runs the ingest into the transducers. If the signal ends or fails, the node says so and stops reporting, but keeps
- * running.
- *
- * @throws {CodedError} E_WINDOW_TOO_SHORT, E_WINDOW_UNDER_CYCLE, E_SIGNAL_CONFIG for a configuration that cannot work
+ * Runs the transducers on the signal that is attached. The configuration's signal is read here and attached from the
+ * start. If it ends or fails, the node says so and stops reporting, but keeps running.
  */
-export function createCoherence(init: CoherenceInit): CoherenceService {
-  const { config, role, log } = init
-  const source = signalConfig(config)
-  const { emissary, master } = engineInit(config, role)
-  const listens = source.source !== 'none' && (emissary ?? master) !== undefined
-  const signal: SignalDocument = { state: 'none', samples: 0, badSamples: 0, passes: 0 }
-  const told = new Set<string>()
-  const abort = new AbortController()
-  const [patienceMs, startedAt] = [silenceAfterMs(config, source), performance.now()]
-  const engine = listens ? restarting(() => buildEngine(init, source), patienceMs / 1000) : SILENT
-  let [lastSample, isMuted] = [{ at: -Infinity, time: -Infinity }, false]
-  const listeners: ((samples: readonly Sample[]) => void)[] = []
-  let done: Promise<void> = Promise.resolve()
-  const dropped = new DroppedReadings()
+export class CoherenceService implements Service {
+  readonly name = 'coherence'
+  engine: Engine = SILENT
+  feed: Feed | undefined
+  readonly signal: SignalDocument = { state: 'none', samples: 0, badSamples: 0, passes: 0 }
+  readonly dropped = new DroppedReadings()
+  /** Makes the signal seem stalled, for `kairos chaos`. The transducers still get every sample. */
+  isMuted = false
+  readonly #init: CoherenceInit
+  readonly #abort = new AbortController()
+  readonly #listeners: ((samples: readonly Sample[]) => void)[] = []
+  #patienceMs = 0
+  #attachedAt = 0
+  #lastSample = NEVER
+  #done: Promise<void> = Promise.resolve()
 
-  function onEvent(event: IngestEvent): void {
-    if (event.type === 'bad-sample') return noteBadSample(init, signal, event)
-    if (event.type === 'dropped') dropped.note(event.text)
-    if ('text' in event) return noteText(log, told, event)
-    if (event.type === 'loop') signal.passes = event.pass
-    init.onEvent(event)
+  /** @throws {CodedError} E_WINDOW_TOO_SHORT, E_WINDOW_UNDER_CYCLE, E_SIGNAL_CONFIG for a configuration that cannot work */
+  constructor(init: CoherenceInit) {
+    this.#init = init
+    if (init.config.signal.source !== 'none' && this.hasTransducers) this.#connect(configuredFeed(init))
   }
 
-  async function run(): Promise<void> {
+  get hasTransducers(): boolean {
+    const { emissary, master } = engineInit(this.#init.config, this.#init.role, { omega: 0, step: undefined })
+    return (emissary ?? master) !== undefined
+  }
+
+  get threshold(): number {
+    return this.#init.config.kairos.coherence_threshold
+  }
+
+  /** A perfect signal collapses within this many seconds, if its feed has windows of its own. */
+  get warmUpS(): number | undefined {
+    if (this.feed === undefined) return undefined
+    return this.feed.windows?.[engineInit(this.#init.config, this.#init.role, this.feed).master ? 'master' : 'emissary']
+  }
+
+  /** Whether samples still arrive. Without them, T is neither reported nor shown. */
+  get isLive(): boolean {
+    return isWithin(this.#lastSample, this.#patienceMs)
+  }
+
+  /** The source is open, but its samples are overdue. */
+  get isStalled(): boolean {
+    return this.signal.state === 'running' && !this.isLive && performance.now() - this.#attachedAt > this.#patienceMs
+  }
+
+  /** The transducers start from T = 0. The caller makes sure that no other signal is attached. */
+  attach(feed: Feed): void {
+    this.#connect(feed)
+    Object.assign(this.signal, { state: 'running', samples: 0 })
+    this.#init.onAttached()
+  }
+
+  detach(): void {
+    this.feed = undefined
+    this.engine = SILENT
+    this.#lastSample = NEVER
+    this.signal.state = 'none'
+  }
+
+  advance(batch: readonly Sample[]): void {
+    this.engine.advance(batch)
+    if (this.isMuted) return
+    for (const listener of this.#listeners) listener(batch)
+    this.signal.samples += batch.length
+    this.#lastSample = { at: performance.now(), time: machineTime() }
+  }
+
+  /** Calls `listener` with each batch of samples that the transducers get. */
+  onSamples(listener: (samples: readonly Sample[]) => void): void {
+    this.#listeners.push(listener)
+  }
+
+  /** The transducers' current values; null if the role runs no such transducer or the signal is silent. */
+  document(): ReturnType<Engine['document']> {
+    return (this.isLive ? this.engine : SILENT).document()
+  }
+
+  /** @returns null if the signal is silent */
+  standing(): Standing | null {
+    const standing = this.isLive ? this.engine.standing() : null
+    return standing?.leftS ? { ...standing, leftS: standing.leftS / (this.feed?.speed ?? 1) } : standing
+  }
+
+  async start(): Promise<void> {
+    if (this.feed !== undefined) this.#done = this.#readConfigured()
+  }
+
+  async stop(): Promise<void> {
+    this.#abort.abort()
+    await this.#done
+  }
+
+  #connect(feed: Feed): void {
+    const { config, role } = this.#init
+    const patienceS = config.phase.stale_periods * Math.max(config.phase.rate_s, feed.pauseS)
+    this.engine = restarting(() => createEngine(engineInit(config, role, feed)), patienceS)
+    this.feed = feed
+    this.#patienceMs = 1000 * patienceS
+    this.#attachedAt = performance.now()
+  }
+
+  async #readConfigured(): Promise<void> {
+    const [init, { signal }] = [this.#init, this]
+    const told = new Set<string>()
+    const onEvent = (event: IngestEvent): void => {
+      if (event.type === 'bad-sample') return noteBadSample(init, signal, event)
+      if (event.type === 'dropped') this.dropped.note(event.text)
+      if ('text' in event) return noteText(init.log, told, event)
+      if (event.type === 'loop') signal.passes = event.pass
+      init.onEvent(event)
+    }
     signal.state = 'running'
     try {
-      for await (const batch of createIngest(source, { signal: abort.signal, onEvent, ...depsOf(init) })) {
-        engine.advance(batch)
-        if (isMuted) continue
-        for (const listener of listeners) listener(batch)
-        signal.samples += batch.length
-        lastSample = { at: performance.now(), time: machineTime() }
-      }
+      const deps = { signal: this.#abort.signal, onEvent, ...depsOf(init) }
+      for await (const batch of createIngest(signalConfig(init.config), deps)) this.advance(batch)
       signal.state = 'ended'
     } catch (error) {
       noteFailure(init, signal, error)
     }
-  }
-
-  const isLive = (): boolean => isWithin(lastSample, patienceMs)
-
-  return {
-    name: 'coherence',
-    engine,
-    signal,
-    get isLive() {
-      return isLive()
-    },
-    get isStalled() {
-      return signal.state === 'running' && !isLive() && performance.now() - startedAt > patienceMs
-    },
-    dropped,
-    mute: (isOn) => void (isMuted = isOn),
-    onSamples: (listener) => void listeners.push(listener),
-    document: () => (isLive() ? engine : SILENT).document(),
-    async start() {
-      if (listens) done = run()
-    },
-    async stop() {
-      abort.abort()
-      await done
-    },
   }
 }
 
@@ -169,17 +223,11 @@ function noteBadSample(init: CoherenceInit, signal: SignalDocument, bad: { line:
   init.onEvent({ type: 'bad-sample', line: bad.line, error })
 }
 
-function buildEngine({ config, role, peerId }: CoherenceInit, source: SignalConfig): Engine {
+function configuredFeed({ config, peerId }: CoherenceInit): Feed {
+  const source = signalConfig(config)
   const key = config.signal.reference === 'keyed' ? config.signal.key : undefined
   const reference = key === undefined ? undefined : keyedReference(Buffer.from(key, 'hex'), peerId)
-  return createEngine(engineInit(config, role, signalStep(source), reference))
-}
-
-/**
- * Returns the pause after which a signal counts as silent. It tolerates gaps in a slow signal and pauses in a fast one.
- */
-function silenceAfterMs({ phase }: Config, source: SignalConfig): number {
-  const speed = source.source === 'stdin' ? 1 : (source.speed ?? 1)
-  const stepMs = speed === 'max' ? 0 : ((signalStep(source) ?? 0) * 1000) / speed
-  return phase.stale_periods * Math.max(phase.rate_s * 1000, stepMs)
+  const speed = source.source === 'stdin' ? 1 : source.speed === 'max' ? Infinity : (source.speed ?? 1)
+  const shape = sampleShapeOf(source)
+  return { ...shape, name: DEFAULT_SIGNAL, reference, speed, pauseS: (shape.step ?? 0) / speed }
 }

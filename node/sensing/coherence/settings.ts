@@ -1,9 +1,11 @@
 import type { Role } from '../../../protocols/admission/index.ts'
 import type { Config } from '../../base/config/schema.ts'
 import { ROLES } from '../../base/host/roles.ts'
+import { MIN_EFFECTIVE_SAMPLES } from './constants.ts'
 import type { EngineInit } from './engine.ts'
-import { signalOmega, type SignalConfig } from './ingest/index.ts'
+import { signalOmega, signalStep, type SignalConfig } from './ingest/config.ts'
 import type { Reference } from './keyed.ts'
+import { collapseTaus, decayFor } from './statistics.ts'
 import type { TransducerConfig } from './transducer-params.ts'
 
 /** The configuration's `signal` section as the ingest takes it: ω from `period_s`, else from `kairos.omega`. */
@@ -13,21 +15,49 @@ export function signalConfig(config: Config): SignalConfig {
   return { ...signal, ...(own ? { omega: config.kairos.omega } : {}) }
 }
 
-/** Configures the transducers of a role. @param step - seconds between samples, undefined when irregular */
-export function engineInit(config: Config, role: Role, step?: number, reference?: Reference): EngineInit {
-  const omega = signalOmega(signalConfig(config))
-  const transducer = (name: 'master' | 'emissary'): TransducerConfig => ({
+/** The samples that the transducers get. */
+export interface SampleShape {
+  omega: number
+  /** Seconds between samples; undefined if they are irregular. */
+  step: number | undefined
+  /** The share of the samples that is independent; by default all. */
+  independent?: number
+  /** Each transducer's `tau_max` in seconds; by default that of the configuration. */
+  windows?: Windows
+  reference?: Reference | undefined
+}
+
+export type Windows = Readonly<Record<'master' | 'emissary', number>>
+
+/** The shortest `tau_max` that holds enough independent samples for a collapse (docs/coherence.md §6). */
+export function shortestWindow(step: number, independent: number, threshold: number): number {
+  return (1.001 * step * collapseTaus(threshold)) / -Math.log(decayFor(MIN_EFFECTIVE_SAMPLES, independent))
+}
+
+/** Configures the transducers of a role. */
+export function engineInit(
+  config: Config,
+  role: Role,
+  { omega, step, independent, windows, reference }: SampleShape,
+): EngineInit {
+  const threshold = config.kairos.coherence_threshold
+  const transducer = (name: keyof Windows): TransducerConfig => ({
     name,
     omega,
-    window: { tauMax: config[name].tau_max * config.kairos.tau_scale },
+    window: { tauMax: windows?.[name] ?? config[name].tau_max * config.kairos.tau_scale },
     step,
-    threshold: config.kairos.coherence_threshold,
-    ...(reference === undefined ? {} : { reference }),
+    threshold,
+    ...(independent !== undefined && { relativeBandwidth: independent }),
+    ...(reference !== undefined && { reference }),
   })
   return {
     emissary: ROLES[role].emissary && config.emissary.enabled ? transducer('emissary') : undefined,
     master: ROLES[role].master && config.master.enabled ? transducer('master') : undefined,
-    threshold: config.kairos.coherence_threshold,
+    threshold,
     phaseThreshold: config.sync.phase_threshold,
   }
+}
+
+export function sampleShapeOf(signal: SignalConfig): SampleShape {
+  return { omega: signalOmega(signal), step: signalStep(signal) }
 }

@@ -1,5 +1,5 @@
-import { someOf } from '../../base/cli/text.ts'
-import type { CoherenceValue, GlobalCoherence } from './schemas.ts'
+import { humanDuration, someOf } from '../../base/cli/text.ts'
+import type { CoherenceValue, GlobalCoherence, Outlook, Standing } from './schemas.ts'
 
 /** Formats a T value, always with its false-alarm rate. */
 export function coherenceText(value: CoherenceValue): string {
@@ -17,6 +17,34 @@ export function globalText(value: GlobalCoherence): string {
   const since = asOf === undefined ? '' : `, as of epoch ${asOf.epoch} at ${asOf.time.replace(/\.\d+Z$/, 'Z')}`
   const weights = `${percent(weightReporting)} of the weight reports, ${percent(weightAgreeing)} agrees`
   return `|T|² ${magnitudeSquared.toFixed(3)}${collapsed ? ', collapsed' : ''} (${weights}${dissent}${apart}; ${alarm})${since}`
+}
+
+export function standingText(standing: Standing): string {
+  if (standing.state === 'warming') return warmingText(standing)
+  if (standing.state === 'off-rhythm') return `steady, but off the nominal rhythm${measuredText(standing)}`
+  return standing.state === 'collapsed' ? 'collapsed' : 'not steady: the phase jitters, or the rhythm is missing'
+}
+
+export function outlookText(outlook: Outlook): string {
+  const texts = {
+    collapsed: 'in phase',
+    warming: warmingText(outlook),
+    'off-rhythm': `together, but off the nominal rhythm${measuredText(outlook)}`,
+    apart: 'out of step',
+    'too-few': 'less than two thirds of the weight reports',
+    unknown: 'not collapsed; this node does not hear enough of the sites to tell why',
+  }
+  return texts[outlook.state]
+}
+
+function warmingText({ leftS }: Standing | Outlook): string {
+  return `warming up, about ${humanDuration(Math.ceil(leftS ?? 0))} left`
+}
+
+function measuredText({ frequencyHz: hertz }: Standing | Outlook): string {
+  if (hertz === null) return ''
+  const isSlow = hertz > 0 && hertz < 0.01
+  return `: measured ${isSlow ? `a cycle of ${humanDuration(1 / hertz)}` : `${Number(hertz.toPrecision(6))} Hz`}`
 }
 
 /** Chance that noise alone looks like this. */

@@ -1,22 +1,20 @@
 import { countsSites } from '../../../consensus/chain/sites.ts'
 import { someOf } from '../../base/cli/text.ts'
 import type { EarlyContext } from '../../base/host/node-context.ts'
-import { signalOmega } from './ingest/index.ts'
 import type { ReportPool } from './reports.ts'
 import type { CoherenceService } from './service.ts'
-import { signalConfig } from './settings.ts'
 
 /** A relative tolerance, because a period in seconds does not determine the last bits of ω. */
 const OMEGA_TOLERANCE = 1e-9
 
 /** What `kairos status` says about a signal that is missing, damaged or not comparable. */
 export function warningsOf(
-  { config, membership, mesh }: EarlyContext,
+  { membership, mesh }: EarlyContext,
   coherence: CoherenceService,
   pool: ReportPool,
 ): string[] {
   const warnings: string[] = []
-  const own = signalOmega(signalConfig(config))
+  const own = coherence.feed?.omega ?? 0
   const shared = membership.genesis.omega
   const { state, error, badSamples } = coherence.signal
   if (countsSites(mesh.state.policy)) {

@@ -69,7 +69,7 @@ async function fixedAt(client: Client, index: number): Promise<{ size: number; h
   const { size, height } = await client.ask(fixedBy, { index })
   if (size !== null && height !== null) return { size, height }
   throw new CodedError('E_JOURNAL_UNFIXED', `no epoch has a report of this node that fixes entry ${index}`, {
-    hint: 'only a node with `signal.source` in its configuration sends reports; on such a node, try again in a few seconds, or ask `kairos doctor` whether its reports count',
+    hint: 'only a node with a signal that feeds the chain sends reports; on such a node, try again in a few seconds, or ask `kairos doctor` whether its reports count',
   })
 }
 

@@ -2,7 +2,11 @@ import { defineFeature } from '../../base/host/feature.ts'
 
 export interface SlotRollups {
   /** Adds a slot of one of this node's signals. */
-  take(signal: string, timeMs: number, slot: { re: number; im: number; value: number }): void
+  take(
+    signal: string,
+    timeMs: number,
+    slot: { re: number; im: number; value: number; least?: number; greatest?: number },
+  ): void
 }
 
 /** Summarises past coherence and signals by the minute and by the hour (docs/upkeep.md). */

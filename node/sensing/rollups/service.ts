@@ -12,13 +12,13 @@ const EVERY_MS = 300_000
 const IDLE_WITHIN_MS = 120_000
 const LATEST_TIME = 8.64e15
 
-export function create({ store, history, clock, config }: NodeContext): RunningFeature<SlotRollups> {
+export function create({ store, history, clock, config, coherence }: NodeContext): RunningFeature<SlotRollups> {
   const series = { node: new Rollups(store('rollups'), 'node'), mesh: new Rollups(store('rollups'), 'mesh') }
-  const isKept = config.signal.source !== 'none' && config.memory.coherence_history
   const signals = new SignalRollups(store('rollups'))
   const all = (): Rollups[] => [series.node, series.mesh, ...signals.all.values()]
   let since = 0
   async function addNew(slice: Slice): Promise<void> {
+    const isKept = coherence.feed !== undefined && config.memory.coherence_history
     const points = isKept ? history.points({ since: Math.min(since, clock.now()), limit: Infinity }) : []
     since = points.at(-1)?.time ?? since
     for (const { time, t, global } of points) {
@@ -34,8 +34,8 @@ export function create({ store, history, clock, config }: NodeContext): RunningF
   }
   return {
     provides: {
-      take(signal, time, { re, im, value }) {
-        if (Number.isFinite(value)) signals.of(signal).take({ time, t: [re, im], value })
+      take(signal, time, { re, im, value, least = value, greatest = value }) {
+        if (Number.isFinite(value)) signals.of(signal).take({ time, t: [re, im], value, range: [least, greatest] })
       },
     },
     start: () => signals.open(),

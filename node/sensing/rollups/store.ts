@@ -14,6 +14,8 @@ interface Reading {
   t: readonly [re: number, im: number]
   /** The default is |T|². */
   value?: number
+  /** The least and the greatest of the readings, if the value is their mean. */
+  range?: readonly [number, number]
 }
 
 /** `min`, `mean` and `max` are of the values, and `t` is the mean phasor. */
@@ -124,8 +126,8 @@ export class SignalRollups {
   }
 }
 
-function summaryOf({ t: [re, im], value = re ** 2 + im ** 2 }: Reading): Summary {
-  return { count: 1, min: value, mean: value, max: value, t: [re, im] }
+function summaryOf({ t: [re, im], value = re ** 2 + im ** 2, range: [min, max] = [value, value] }: Reading): Summary {
+  return { count: 1, min, mean: value, max, t: [re, im] }
 }
 
 function merged(a: Summary, b: Summary): Summary {

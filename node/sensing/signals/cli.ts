@@ -12,14 +12,15 @@ import {
   type Register,
 } from '../../base/cli/program.ts'
 import { routeVerb } from '../../base/cli/route-verb.ts'
-import { list, printable } from '../../base/cli/text.ts'
+import { humanDuration, list, printable, someOf } from '../../base/cli/text.ts'
 import { watch } from '../../base/cli/watch.ts'
 import { parseDuration, parseRate } from '../../base/config/units.ts'
+import { standingText } from '../coherence/index.ts'
 import { addSignal, listSignals, removeSignal, showSignal } from './routes.ts'
 import type { SignalComparison, SignalSettings, SignalSite } from './routes.ts'
-import { lagText, rhythmText, togetherText } from './text.ts'
+import { lagText, LATER_SUBCOMMANDS, rhythmText, showCommand, togetherText } from './text.ts'
 
-type AddFlags = Omit<SignalSettings, 'name'> & Partial<Record<'rhythm' | 'rate' | 'slot' | 'delay', number>>
+type AddFlags = Omit<SignalSettings, 'name'> & Partial<Record<'rhythm' | 'rate' | 'slot' | 'delay' | 'window', number>>
 
 export const register: Register = (program, io) => {
   const signal = program
@@ -27,7 +28,8 @@ export const register: Register = (program, io) => {
     .description('add sensors, and compare their signals between sites')
     .helpGroup('Coherence')
   examples(signal, 'kairos signal ls', 'kairos signal add heat --push --level', 'kairos signal heat')
-  registerShow(signal, io)
+  const displaced = yieldToSignalNames(program, signal)
+  registerShow(signal, io, displaced)
   registerAdd(signal, io)
   routeVerb(signal, io, listSignals, {
     name: 'ls',
@@ -44,7 +46,23 @@ export const register: Register = (program, io) => {
   })
 }
 
-function registerShow(signal: Command, io: Io): void {
+/**
+ * `kairos signal export` without a further argument shows a signal of that name, as it did before the subcommand existed.
+ *
+ * @returns a function that returns the subcommand that has given way
+ */
+function yieldToSignalNames(program: Command, signal: Command): () => Command | undefined {
+  let displaced: Command | undefined
+  program.hook('preSubcommand', ({ args: [, word = '', ...rest] }, verb) => {
+    const isOfShow = (arg: string, at: number): boolean =>
+      /^--(watch|long|every|reference)\b|^-l$/.test(arg) || /^--(every|reference)$/.test(rest[at - 1] ?? '')
+    if (verb !== signal || !LATER_SUBCOMMANDS.includes(word) || !rest.every(isOfShow)) return
+    displaced = signal.commands.find((one) => one.name() === word)?.name(`${word} `)
+  })
+  return () => displaced?.name(displaced.name().trim())
+}
+
+function registerShow(signal: Command, io: Io, displaced: () => Command | undefined): void {
   const command = longFlag(signal.command('show', { isDefault: true }), io)
     .description('show how far the sites of a signal are together, and who lags')
     .argument('[name]', 'the signal; without it, all signals are listed')
@@ -53,6 +71,10 @@ function registerShow(signal: Command, io: Io): void {
     .option('--every <duration>', 'the refresh interval for --watch', limitArgument, 1)
     .action(async (name: string | undefined, flags: { reference?: string; watch?: true; every: number }) => {
       const client = createClient(io)
+      const subcommand = displaced()
+      // Without such a signal, the subcommand says what it lacks.
+      if (subcommand !== undefined)
+        await client.ask(showSignal, { name: name! }).catch(() => subcommand.parseAsync([], { from: 'user' }))
       await watch(io, flags, async () => {
         if (name === undefined) {
           const document = await client.ask(listSignals)
@@ -76,6 +98,8 @@ function registerAdd(signal: Command, io: Io): void {
     .option('--push', 'accept InfluxDB line protocol; prints the URL and a token')
     .option('--rhythm <frequency>', 'the frequency or the period of the rhythm, such as 50Hz or 24h', rhythmArgument)
     .option('--level', 'compare the changes of a level, such as a temperature, instead of a rhythm')
+    .option('--chain', 'feed T_sync and the chain with this rhythm; a node has one such signal')
+    .option('--window <duration>', 'with --chain: how long the rhythm must be steady; by default 30s', durationArgument)
     .option('--phases', 'the readings are phases in rad instead of samples of a wave')
     .option('--rate <rate>', 'readings per second if they have no times, such as 1000 or 1/10s', rateArgument)
     .option(
@@ -90,7 +114,7 @@ function registerAdd(signal: Command, io: Io): void {
     .option('--zone <zone>', 'the time zone of times that name none, such as Europe/Berlin')
     .option('--measurement <name>', 'read only the lines of this measurement')
     .option('--tag <key=value>', 'read only the lines with this tag; repeatable', pairArgument)
-    .action(async (name: string, { rhythm, rate, slot, delay, ...flags }: AddFlags) => {
+    .action(async (name: string, { rhythm, rate, slot, delay, window, ...flags }: AddFlags) => {
       const client = createClient(io)
       const delayMs = delay === undefined ? undefined : 1000 * delay
       const added = await client.ask(addSignal, {
@@ -100,9 +124,10 @@ function registerAdd(signal: Command, io: Io): void {
         rateHz: rate,
         slotS: slot,
         delayMs,
+        windowS: window,
       })
       const url = added.token === null ? null : `${await client.url()}/api/v2/write?bucket=${name}`
-      const head = `added the signal ${name}, with slots of ${added.slotS} s\n`
+      const head = `added the signal ${name}, with slots of ${added.slotS} s\n${warmUpText(added.warmUpS)}`
       const access = (): string =>
         list([
           ['url', url!],
@@ -113,13 +138,18 @@ function registerAdd(signal: Command, io: Io): void {
         return url === null ? head : head + access()
       })
       if (url !== null) io.note('Send line protocol with "Authorization: Token TOKEN". The token is shown only once.')
-      else io.note(`\`kairos signal ${name}\` shows whether readings arrive.`)
+      else io.note(`\`${showCommand(name)}\` shows whether readings arrive.`)
     })
   examples(
     command,
-    'kairos signal add mains --mqtt mqtt://localhost/hall/volts --rhythm 50Hz --rate 1000',
+    'kairos signal add mains --mqtt mqtt://localhost/hall/volts --rhythm 50Hz --rate 1000 --chain',
     'kairos signal add heat --push --level',
   )
+}
+
+function warmUpText(seconds: number | undefined): string {
+  if (seconds === undefined) return ''
+  return `it feeds the chain, and a steady rhythm warms up within ${humanDuration(Math.ceil(seconds))}\n`
 }
 
 /** A bare number is refused, because it could be a frequency or a period. */
@@ -159,6 +189,19 @@ function stateText(site: SignalSite): string {
   return site.locked ? 'locked' : site.state
 }
 
+/** One line for each standing that the sites have in the chain. */
+function chainText(sites: readonly SignalSite[]): string {
+  const groups = Map.groupBy(
+    sites.filter(({ chain }) => chain !== undefined),
+    ({ chain }) => chain!.state,
+  )
+  const lines = [...groups.values()].map((group) => {
+    const slowest = group.reduce((a, b) => ((b.chain!.leftS ?? 0) > (a.chain!.leftS ?? 0) ? b : a))
+    return `chain: ${standingText(slowest.chain!)} (${printable(someOf(group.map(({ name }) => name)))})\n`
+  })
+  return lines.join('')
+}
+
 function comparisonText(signal: SignalComparison, width: number | undefined): string {
   const { kind, reference, sites, input } = signal
   const isRhythm = kind === 'rhythm'
@@ -172,7 +215,7 @@ function comparisonText(signal: SignalComparison, width: number | undefined): st
   const name = printable(reference)
   const middle = isRhythm ? [`BEHIND ${name}`, 'IN STEP', 'AMPLITUDE'] : [`IN STEP WITH ${name}`, 'MEAN']
   const table = narrowTable(['SITE', ...middle, 'STATE'], rows, width, { drop: ['AMPLITUDE'] })
-  const head = `together: ${togetherText(signal)}\n${table}`
+  const head = `together: ${togetherText(signal)}\n${table}${chainText(sites)}`
   if (input === null) return head
   const { source, times, readings, dropped, bad, skipped = 0, problem } = input
   const others = skipped === 0 ? '' : `; ${skipped} messages without the field`

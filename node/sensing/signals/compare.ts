@@ -1,7 +1,9 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { DEFAULT_SIGNAL } from '../../../protocols/signals/index.ts'
+import type { Standing } from '../coherence/index.ts'
 import { compareLevels, compareRhythms, frequencyOf, type Pair, type Series } from './pairs.ts'
 import type { SignalComparison, SignalSite } from './routes.ts'
-import { DEFAULT_SIGNAL } from './settings.ts'
+import { showCommand } from './text.ts'
 import type { Shape } from './types.ts'
 
 /** With more sites than this, each is compared only with the reference. */
@@ -16,6 +18,8 @@ export interface Site extends Shape, Series {
   readonly name: string
   readonly isOwn: boolean
   readonly isStalled: boolean
+  /** Undefined unless the signal feeds the chain at this site. */
+  readonly standing?: Standing | undefined
 }
 
 export function isSameShape(a: Shape, b: Shape): boolean {
@@ -65,7 +69,7 @@ function referenceOf(signal: string, sites: readonly Site[], wanted: string | un
     const named = sites.find(({ name, peerId }) => name === wanted || peerId === wanted)
     if (named !== undefined) return named
     throw new CodedError('E_INVALID_INPUT', `${wanted} is not a site of the signal ${signal}`, {
-      hint: `\`kairos signal ${signal}\` lists its sites`,
+      hint: `\`${showCommand(signal)}\` lists its sites`,
     })
   }
   const live = sites.filter(({ isStalled, newest }) => !isStalled && newest !== undefined)
@@ -104,5 +108,6 @@ function rowOf(site: Site, reference: Site, pair: Pair | undefined, frequencyHz:
         }
       : null,
     clocksTooCoarse,
+    ...(site.standing !== undefined && !site.isStalled && { chain: site.standing }),
   }
 }

@@ -2,13 +2,19 @@ import { codeOf } from '../../../protocols/shared/errors.ts'
 import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
 import { TokenBuckets } from '../../../protocols/shared/token-bucket.ts'
 import { ACCEPT, ignore, reject } from '../../../protocols/shared/verdict.ts'
-import { cellSignalsTopic, MAX_SLOTS, signalsCodec, slotsToBytes } from '../../../protocols/signals/index.ts'
+import {
+  DEFAULT_SIGNAL,
+  cellSignalsTopic,
+  MAX_SLOTS,
+  signalsCodec,
+  slotsToBytes,
+} from '../../../protocols/signals/index.ts'
 import type { SignalNews, SignalsMessage } from '../../../protocols/signals/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { AuthorLookup, TopicSpec } from '../../mesh/network/index.ts'
+import type { Standing } from '../coherence/index.ts'
 import { signalsTopic } from './feature.ts'
 import type { OwnSignal } from './own-signal.ts'
-import { DEFAULT_SIGNAL } from './settings.ts'
 import type { PeerSites } from './sites.ts'
 
 export const TICK_MS = 1000
@@ -90,15 +96,26 @@ export function sendSlots(node: NodeContext, own: ReadonlyMap<string, OwnSignal>
       ({ isLive, isStalled, series }) => isLive && !isStalled && series.slotUs < SLOW_MS * 1000,
     )
     sent = { at: now, periodMs: isQuick && !isLarge ? TICK_MS : SLOW_MS, states }
-    const message = { periodMs: sent.periodMs, signals: [...own].map(([name, signal]) => newsOf(name, signal)) }
+    const news = [...own].map(([name, signal]) => newsOf(name, signal, standingOf(node, name)))
+    const message = { periodMs: sent.periodMs, signals: news }
     const { meshId, self } = node.membership
     const topic = isLarge && self.role === 'light' ? cellSignalsTopic(meshId, self.cell) : signalsTopic(meshId)
     await node.network.publish(topic, signalsCodec.encode(message))
   }
 }
 
-function newsOf(name: string, { series: { omega, slotUs }, unsent, isStalled }: OwnSignal): SignalNews {
+/** @returns undefined unless this signal feeds the chain now */
+export function standingOf({ coherence }: NodeContext, name: string): Standing | undefined {
+  return (coherence.feed?.name === name && coherence.standing()) || undefined
+}
+
+function newsOf(name: string, signal: OwnSignal, chain: Standing | undefined): SignalNews {
+  const {
+    series: { omega, slotUs },
+    unsent,
+    isStalled,
+  } = signal
   // The newest slots matter most, so a backlog that does not fit loses its oldest ones.
   const slots = unsent.splice(0).slice(name === DEFAULT_SIGNAL ? -MAX_SLOTS : -NAMED_SLOTS)
-  return { name, omega, slotUs, stalled: isStalled, slots: slotsToBytes(slots) }
+  return { name, omega, slotUs, stalled: isStalled, slots: slotsToBytes(slots), ...(chain && { chain }) }
 }

@@ -1,7 +1,8 @@
+import { DEFAULT_SIGNAL } from '../../../protocols/signals/index.ts'
 import { good, warning, type Finding } from '../../base/host/findings.ts'
 import type { Metrics } from '../../base/telemetry/metrics.ts'
 import type { SignalComparison } from './routes.ts'
-import { DEFAULT_SIGNAL } from './settings.ts'
+import { showCommand } from './text.ts'
 
 /** Checks the signals that this node takes part in. */
 export function findingsOf(signals: readonly SignalComparison[], self: string): Finding[] {
@@ -11,7 +12,7 @@ export function findingsOf(signals: readonly SignalComparison[], self: string): 
     const own = sites.find(({ peerId }) => peerId === self)!
     const named = (state: string): string =>
       sites.flatMap((site) => (site !== own && site.state === state ? [site.name] : [])).join(', ')
-    const look = `run \`kairos signal ${name}\``
+    const look = `run \`${showCommand(name)}\``
     // The check `signal` already covers this node's own part of `default`.
     const isDefault = name === DEFAULT_SIGNAL
     if (!isDefault && own.state === 'stalled') {
@@ -36,14 +37,18 @@ export function registerMetrics(metrics: Metrics, all: () => SignalComparison[])
   ])
   const stalled = metrics.gauge('kairos_signal_stalled_ratio', '1 if a site has had no reading for three slots', bySite)
   const lag = metrics.gauge('kairos_signal_lag_seconds', 'How far a site is behind the reference site', bySite)
+  const level = metrics.gauge('kairos_signal_level_value', 'The mean of the last slot of a level', bySite)
+  const amplitude = metrics.gauge('kairos_signal_amplitude_value', 'The amplitude in the last slot of a rhythm', bySite)
   const readings = metrics.counter('kairos_signal_readings_total', 'Readings of this node', ['signal', 'outcome'])
   metrics.beforeScrape(() => {
-    for (const metric of [together, stalled, lag, readings]) metric.reset()
+    for (const metric of [together, stalled, lag, level, amplitude, readings]) metric.reset()
     for (const { name: signal, together: value, sites, input } of all()) {
       if (value !== null) together.set({ signal }, value)
       for (const site of sites) {
         stalled.set({ signal, site: site.name }, Number(site.state === 'stalled'))
         if (site.lag !== null) lag.set({ signal, site: site.name }, site.lag.ms / 1000)
+        const gauge = site.rhythmHz === null ? level : amplitude
+        if (site.value !== null && site.state !== 'stalled') gauge.set({ signal, site: site.name }, site.value)
       }
       if (input === null) continue
       readings.inc({ signal, outcome: 'accepted' }, input.readings)

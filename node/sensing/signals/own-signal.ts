@@ -17,6 +17,7 @@ const MAX_EARLY_S = 0.25
 const OFF_RATE_S = 5
 /** A bad reading is shown as the signal's problem for this long. */
 const PROBLEM_MS = 60_000
+const DISPLACED = 'it does not feed the chain, because the configuration sets signal.source or disables the transducers'
 
 /** A signal that this node measures. */
 export interface OwnSignal {
@@ -43,6 +44,14 @@ export interface Batch {
   times: number[]
 }
 
+/** Takes the timed readings of each batch, beside the slots. Times are mesh time in seconds. */
+export interface Consumer {
+  /** @param latest - no reading can have a later time */
+  begin(latest: number): void
+  add(time: number, value: number): void
+  end(): void
+}
+
 export interface NamedSignalInit {
   meshTime: MeshTime
   /** Monotonic milliseconds. */
@@ -60,6 +69,8 @@ export class NamedSignal implements OwnSignal {
   readonly isLive = true
   /** Why the broker or the serial port cannot be reached. */
   connectionProblem: string | undefined
+  /** The transducers, if this signal feeds the chain. */
+  chain: Consumer | undefined
   readonly #init: NamedSignalInit
   readonly #maker: SlotMaker
   readonly #counted = new CountedTimes()
@@ -106,11 +117,12 @@ export class NamedSignal implements OwnSignal {
     const missed = isMissed
       ? `messages arrive, but have no field "${this.settings.field ?? 'value'}"; see --field`
       : null
+    const isDisplaced = this.settings.chain === true && this.chain === undefined
     return {
       source: broker === undefined ? (this.settings.serial ?? 'push') : `${broker.url}/${broker.topic}`,
       times: this.#times,
       ...this.#counts,
-      problem: this.connectionProblem ?? recent ?? missed,
+      problem: this.connectionProblem ?? recent ?? missed ?? (isDisplaced ? DISPLACED : null),
     }
   }
 
@@ -126,7 +138,7 @@ export class NamedSignal implements OwnSignal {
 
   noteBad(problem: string, count = 1): void {
     this.#counts.bad += count
-    this.#note(problem)
+    this.note(problem)
   }
 
   /**
@@ -138,9 +150,12 @@ export class NamedSignal implements OwnSignal {
     const { rateHz, times: mode } = this.settings
     const isCounted = rateHz !== undefined && (mode === 'count' || times.every(Number.isNaN))
     const present = values.reduce((sum, value) => sum + (Number.isNaN(value) ? 0 : 1), 0)
-    this.#maker.startOverIfAfter(this.#init.meshTime.now() / 1000 + MAX_AHEAD_S)
+    const latest = this.#init.meshTime.now() / 1000 + MAX_AHEAD_S
+    this.#maker.startOverIfAfter(latest)
+    this.chain?.begin(latest)
     if (values.length > 0) this.#times = isCounted ? 'count' : (mode ?? 'host')
     const dropped = values.length === 0 ? 0 : isCounted ? this.#count(values, rateHz) : this.#stamp(values, times)
+    this.chain?.end()
     this.#counts.readings += present - dropped
     this.#counts.dropped += dropped
     if (present > dropped) this.#heardAt = this.#init.now()
@@ -161,12 +176,12 @@ export class NamedSignal implements OwnSignal {
     const isOnTime = Math.abs(newest + (this.#counted.offsetAt(newest) ?? NaN) - monotonic) <= MAX_EARLY_S
     if (isOnTime || this.#onTimeAt === undefined) this.#onTimeAt = monotonic
     if (monotonic - this.#onTimeAt > OFF_RATE_S)
-      this.#note(`the readings do not arrive at the rate of ${rateHz} a second`)
+      this.note(`the readings do not arrive at the rate of ${rateHz} a second`)
     for (const [k, value] of values.entries()) {
       const time = (first + k) / rateHz
       const placed = time + (this.#counted.offsetAt(time) ?? NaN)
       // Readings have no time until the stream has settled, and none that is plausible while it runs ahead.
-      if (placed <= monotonic + MAX_EARLY_S && !Number.isNaN(value)) this.#maker.add(placed + toMesh, value)
+      if (placed <= monotonic + MAX_EARLY_S && !Number.isNaN(value)) this.#add(placed + toMesh, value)
     }
     return 0
   }
@@ -182,17 +197,25 @@ export class NamedSignal implements OwnSignal {
     for (const [k, value] of values.entries()) {
       const stamp = times[k] ?? NaN
       if (Number.isNaN(value)) continue
-      if (Number.isNaN(stamp)) behind += this.#maker.add(now - delay, value) ? 0 : 1
+      if (Number.isNaN(stamp)) behind += this.#add(now - delay, value) ? 0 : 1
       else if (stamp + offset > now + MAX_AHEAD_S) ahead += 1
-      else if (stamp > this.#lastStamp && this.#maker.add(stamp + offset - delay, value)) this.#lastStamp = stamp
+      else if (stamp > this.#lastStamp && this.#add(stamp + offset - delay, value)) this.#lastStamp = stamp
       else behind += 1
     }
-    if (ahead > 0) this.#note('readings with times in the future were dropped')
-    else if (behind > 0) this.#note('readings with repeated or backward times were dropped')
+    if (ahead > 0) this.note('readings with times in the future were dropped')
+    else if (behind > 0) this.note('readings with repeated or backward times were dropped')
     return ahead + behind
   }
 
-  #note(text: string): void {
+  /** @returns false if the reading's slot is already complete */
+  #add(time: number, value: number): boolean {
+    const isInTime = this.#maker.add(time, value)
+    if (isInTime) this.chain?.add(time, value)
+    return isInTime
+  }
+
+  /** Shows a text as the signal's problem for a while. */
+  note(text: string): void {
     this.#problem = { text, at: this.#init.now() }
   }
 }

@@ -4,7 +4,7 @@ import { falseAlarm, inner, latch, latchParams } from '../coherence/index.ts'
 /** The time constant of the leaky mean, in slots. */
 const TAU_SLOTS = 20
 /** The windows of neighbouring phasors overlap, so at worst only this share of them is independent. */
-const INDEPENDENT = 2 / 3
+export const INDEPENDENT = 2 / 3
 /** Slots that are older than this have lost all but a six-hundredth of their weight. */
 export const WINDOW_SLOTS = 128
 /** A single slot is always in step with another one, so fewer than this many say nothing. */

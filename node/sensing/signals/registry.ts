@@ -1,14 +1,15 @@
 import { hash, randomBytes } from 'node:crypto'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../protocols/shared/semaphore.ts'
-import { MAX_SIGNALS, type Slot } from '../../../protocols/signals/index.ts'
+import { DEFAULT_SIGNAL, MAX_SIGNALS, type Slot } from '../../../protocols/signals/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Sublevel } from '../../base/storage/sublevel.ts'
+import { feedChain, requireFreeChain } from './chain.ts'
 import { defaultSignal } from './default-signal.ts'
 import { subscribe } from './mqtt.ts'
 import { NamedSignal, type OwnSignal } from './own-signal.ts'
 import type { SignalSettings } from './routes.ts'
-import { checkSettings, DEFAULT_SIGNAL } from './settings.ts'
+import { checkSettings } from './settings.ts'
 import type { SlotEvent } from './types.ts'
 
 /** Lets people, and programs that look for leaked secrets, tell a signal's secret from a token. */
@@ -65,6 +66,7 @@ export class Registry {
           hint: 'remove one with `kairos signal rm`, or add this one to another node',
         })
       this.#requireFreePort(settings)
+      if (settings.chain === true) requireFreeChain(this.#node.coherence)
       const secret = settings.push === true ? `${SECRET_PREFIX}${randomBytes(24).toString('base64url')}` : null
       const stored: Stored = { settings, ...(secret !== null && { secretHash: hash('sha256', secret) }) }
       await this.#store.put(name, Buffer.from(JSON.stringify(stored)))
@@ -82,9 +84,15 @@ export class Registry {
       if (!this.#inputs.has(name)) throw noSignal(`this node has no signal ${name}`)
       await this.#store.del(name)
       this.#inputs.get(name)?.disconnect?.()
+      if (this.#node.coherence.feed?.name === name) this.#node.coherence.detach()
       this.#inputs.delete(name)
       this.own.delete(name)
     })
+  }
+
+  settingsOf(name: string): SignalSettings | undefined {
+    const signal = this.own.get(name)
+    return signal instanceof NamedSignal ? signal.settings : undefined
   }
 
   /** @throws {CodedError} E_NO_SIGNAL */
@@ -103,7 +111,7 @@ export class Registry {
   /** Two readers of one port would each get some of its bytes. */
   #requireFreePort({ serial }: SignalSettings): void {
     if (serial === undefined) return
-    const [reader] = [...this.own].find(([, one]) => one instanceof NamedSignal && one.settings.serial === serial) ?? []
+    const reader = [...this.own.keys()].find((name) => this.settingsOf(name)?.serial === serial)
     if (reader !== undefined)
       throw new CodedError('E_SIGNAL_EXISTS', `the signal ${reader} already reads ${serial}`, {
         hint: `a port feeds one signal; to change it, first run \`kairos signal rm ${reader}\``,
@@ -118,6 +126,10 @@ export class Registry {
       isNew,
       onSlot: (slot) => this.#announce(name, slot),
     })
+    const { coherence } = this.#node
+    // The configuration may have changed since the signal was added, and it takes precedence.
+    if (settings.chain === true && coherence.feed === undefined && coherence.hasTransducers)
+      signal.chain = feedChain(coherence, signal)
     const disconnect = await connect(signal)
     this.own.set(name, signal)
     this.#inputs.set(name, { secretHash, disconnect })

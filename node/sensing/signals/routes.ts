@@ -1,7 +1,9 @@
 import { z } from 'zod'
 import { SIGNAL_NAME } from '../../../protocols/signals/index.ts'
 import { defineRoute } from '../../base/http/route.ts'
+import type { OtherNeed } from '../../base/http/rights.ts'
 import { count, lineOfText, nothing } from '../../base/http/shapes.ts'
+import { standing } from '../coherence/index.ts'
 
 /** The largest magnitude of a reading. */
 export const MAX_READING = 1e100
@@ -32,8 +34,15 @@ const settings = z.strictObject({
   zone: text('The time zone of times that name none, such as `Europe/Berlin` or `+01:00`'),
   measurement: text('Read only the lines of this measurement'),
   tag: z.record(lineOfText(200), lineOfText(200)).exactOptional().describe('Read only the lines with these tags'),
+  chain: flag('Feed the transducers, and through them the chain. It needs the action `signal.chain`'),
+  windowS: z.number().min(1).max(1e10).exactOptional().describe('The least `tau_max` of the Master; by default 30 s'),
 })
 export type SignalSettings = z.output<typeof settings>
+
+/** The actions besides `signal.write` that adding or removing such a signal needs. */
+export function needsOf({ name, chain }: SignalSettings): OtherNeed[] {
+  return (chain === true ? ['signal.chain'] : []).map((action) => ({ action, resource: name }))
+}
 
 const ownInput = z
   .object({
@@ -71,6 +80,7 @@ const site = z
       .nullable()
       .describe('How far the site is behind the reference, up to whole cycles'),
     clocksTooCoarse: z.boolean().describe('The clocks are not exact enough to tell the lag'),
+    chain: standing.exactOptional().describe('Present while the signal feeds the chain at this site'),
   })
   .meta({ id: 'SignalSite' })
 export type SignalSite = z.output<typeof site>
@@ -119,13 +129,15 @@ export const addSignal = defineRoute({
   path: '/api/v1/signals/{name}',
   policy: 'admin',
   action: 'signal.write',
-  resources: byName,
+  otherActions: ['signal.chain'],
+  resources: (params) => [params.name, ...needsOf(params)],
   summary: 'Adds a signal to this node.',
   params: settings,
   answers: {
     document: z.object({
       name: z.string(),
       slotS: z.number(),
+      warmUpS: z.number().exactOptional().describe('With `chain`: a steady rhythm collapses within this time'),
       token: z.string().nullable().describe('The secret for pushing. It is shown only once'),
     }),
   },

@@ -1,18 +1,19 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { DEFAULT_SIGNAL } from '../../../protocols/signals/index.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import { mayAccess } from '../../base/http/rights.ts'
+import { demand, mayAccess } from '../../base/http/rights.ts'
 import { OWNER } from '../../base/http/caller.ts'
 import { serve, type Handler } from '../../base/http/serve.ts'
 import { createAuthorLookup } from '../../mesh/network/index.ts'
 import { rollups } from '../rollups/index.ts'
 import { compareSites, type Site } from './compare.ts'
-import { authorNames, hearSlots, sendSlots, TICK_MS } from './exchange.ts'
+import { authorNames, hearSlots, sendSlots, standingOf, TICK_MS } from './exchange.ts'
 import { findingsOf, registerMetrics } from './health.ts'
 import { pushHandlers } from './push.ts'
 import { noSignal, Registry } from './registry.ts'
-import { addSignal, listSignals, removeSignal, showSignal, type SignalComparison } from './routes.ts'
-import { DEFAULT_SIGNAL, shapeOf } from './settings.ts'
+import { addSignal, listSignals, needsOf, removeSignal, showSignal, type SignalComparison } from './routes.ts'
+import { shapeOf } from './settings.ts'
 import { PeerSites } from './sites.ts'
 import type { Signals, SlotEvent } from './types.ts'
 
@@ -37,6 +38,12 @@ export function create(node: NodeContext): RunningFeature<Signals> {
   const signals = serviceOf(node, registry, peers, listeners)
   const compared = (names: string[]): SignalComparison[] => names.flatMap((name) => signals.compare(name) ?? [])
   registerMetrics(node.metrics, () => compared(signals.names()))
+  const feed = (): string | undefined => node.coherence.feed?.name ?? peers.usualFeed()
+  node.hearSites({
+    standingOf: (peerId) => peers.feedOf(peerId)?.standing,
+    signal: feed,
+    together: () => signals.compare(feed() ?? DEFAULT_SIGNAL)?.together ?? null,
+  })
   return {
     provides: signals,
     async start() {
@@ -52,7 +59,7 @@ export function create(node: NodeContext): RunningFeature<Signals> {
     },
     gossip: hearSlots(node, peers, authors),
     tasks: [{ name: 'send slots', everyMs: TICK_MS, run: sendSlots(node, registry.own) }],
-    handlers: [...handlersOf(signals, registry), ...pushHandlers(node, registry)],
+    handlers: [...handlersOf(node, signals, registry), ...pushHandlers(node, registry)],
     checks: () => findingsOf(compared([...registry.own.keys()]), membership.self.peerId),
     warnings: () =>
       [...registry.own].flatMap(([name, { isStalled }]) =>
@@ -78,10 +85,8 @@ function serviceOf(node: NodeContext, { own }: Registry, peers: PeerSites, liste
     const signal = own.get(name)
     const others = peers.sitesOf(name)
     if (signal === undefined) return others
-    return [
-      { ...signal.series, peerId: self.peerId, name: self.name, isOwn: true, isStalled: signal.isStalled },
-      ...others,
-    ]
+    const state = { isStalled: signal.isStalled, standing: standingOf(node, name) }
+    return [{ ...signal.series, peerId: self.peerId, name: self.name, isOwn: true, ...state }, ...others]
   }
   return {
     names: () => [...new Set([...own.keys(), ...peers.names()])].toSorted(),
@@ -101,7 +106,7 @@ function serviceOf(node: NodeContext, { own }: Registry, peers: PeerSites, liste
   }
 }
 
-function handlersOf(signals: Signals, registry: Registry): Handler[] {
+function handlersOf({ coherence }: NodeContext, signals: Signals, registry: Registry): Handler[] {
   return [
     serve(listSignals, ({ caller }) => {
       const names = signals.names().filter((name) => mayAccess(caller, 'signal.read', name))
@@ -118,9 +123,13 @@ function handlersOf(signals: Signals, registry: Registry): Handler[] {
         throw new CodedError('E_SIGNAL_SERIAL', 'only the owner of the node can choose a serial port', {
           hint: 'run the command on the node’s machine, without a token',
         })
-      return { name: params.name, slotS: shapeOf(params).slotUs / 1e6, token: await registry.add(params) }
+      const token = await registry.add(params)
+      const warmUpS = params.chain === true ? coherence.warmUpS : undefined
+      return { name: params.name, slotS: shapeOf(params).slotUs / 1e6, token, ...(warmUpS && { warmUpS }) }
     }),
-    serve(removeSignal, async ({ params: { name } }) => {
+    serve(removeSignal, async ({ params: { name }, caller }) => {
+      for (const { action, resource } of needsOf({ ...registry.settingsOf(name), name }))
+        demand(caller, action, resource)
       await registry.remove(name)
       return { name }
     }),

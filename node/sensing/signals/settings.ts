@@ -1,12 +1,11 @@
 import { unescaped } from '../../../protocols/shared/content-path.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { DEFAULT_SIGNAL } from '../../../protocols/signals/index.ts'
 import { Zone } from '../../base/host/time-zone.ts'
 import type { SignalSettings } from './routes.ts'
 import type { Shape } from './types.ts'
 
-/** The signal of the configuration's section `signal`. */
-export const DEFAULT_SIGNAL = 'default'
-/** `kairos signal NAME` would take these for its subcommands. */
+/** `kairos signal NAME` takes these for subcommands. Later subcommands are not reserved, because signals may have their names. */
 const RESERVED = ['add', 'ls', 'rm', 'show', 'help']
 /** A fit of a wave and its mean needs this many readings. */
 export const MIN_READINGS = 4
@@ -19,8 +18,12 @@ export interface Broker {
   password?: string
 }
 
-export function shapeOf({ rhythmHz, rateHz, slotS }: Pick<SignalSettings, 'rhythmHz' | 'rateHz' | 'slotS'>): Shape {
-  const seconds = slotS ?? Math.max(1, 1 / (rhythmHz ?? rateHz ?? 1))
+export function shapeOf(settings: Pick<SignalSettings, 'rhythmHz' | 'rateHz' | 'slotS' | 'phases'>): Shape {
+  const { rhythmHz, rateHz, slotS, phases = false } = settings
+  const least = Math.max(1, 1 / (rhythmHz ?? rateHz ?? 1))
+  // Two cycles always hold enough readings, because a wave is sampled more than twice a cycle.
+  const isSparse = rhythmHz !== undefined && !phases && (rateHz ?? Infinity) * least < MIN_READINGS - 0.001
+  const seconds = slotS ?? (isSparse ? 2 * least : least)
   return { omega: rhythmHz === undefined ? null : 2 * Math.PI * rhythmHz, slotUs: Math.round(seconds * 1e6) }
 }
 
@@ -35,6 +38,16 @@ export function checkSettings(settings: SignalSettings): void {
   need(serial !== undefined || settings.baud === undefined, 'only a serial port has a speed', 'leave out --baud')
   need((rhythmHz !== undefined) !== level, 'a signal is a rhythm or a level', 'give either --rhythm 50Hz or --level')
   need(!(phases && level), 'a level has no phases', 'leave out --phases, or give --rhythm')
+  need(
+    !(settings.chain && level),
+    'the chain measures a rhythm, and a level has none',
+    'give --rhythm, or leave out --chain',
+  )
+  need(
+    settings.chain === true || settings.windowS === undefined,
+    'only the chain has a window',
+    'give --chain, or leave out --window',
+  )
   need(times !== 'count' || rateHz !== undefined, 'counted readings need a rate', 'give --rate')
   need(!push || settings.timeField === undefined, 'line protocol has its own times', 'leave out --time-field')
   if (settings.zone !== undefined) {

@@ -1,7 +1,7 @@
-import { slotsFromBytes, type SignalsMessage, type Slot } from '../../../protocols/signals/index.ts'
+import { DEFAULT_SIGNAL, slotsFromBytes, type SignalsMessage, type Slot } from '../../../protocols/signals/index.ts'
+import type { Standing } from '../coherence/index.ts'
 import { isSameShape, type Site } from './compare.ts'
 import { WINDOW_SLOTS } from './pairs.ts'
-import { DEFAULT_SIGNAL } from './settings.ts'
 import type { Shape, SlotEvent } from './types.ts'
 
 /** The signals of all peers together. Beyond this, further ones are not kept. */
@@ -21,6 +21,7 @@ export class SlotSeries implements Shape {
   readonly slots = new Map<number, Slot>()
   newest: Slot | undefined
   isStalled = false
+  standing: Standing | undefined
   readonly #kept: number
 
   constructor({ omega, slotUs }: Shape, isLong = false) {
@@ -66,13 +67,14 @@ export class PeerSites {
     this.#remove(peerId)
     const kept = new Map<string, SlotSeries>()
     const events: SlotEvent[] = []
-    for (const { name, omega, slotUs, stalled, slots } of signals) {
+    for (const { name, omega, slotUs, stalled, slots, chain } of signals) {
       if (this.#series + kept.size >= MAX_SERIES) break
       const old = before?.get(name)
       const isLong = name === DEFAULT_SIGNAL && this.#peers.size < MAX_LONG_SERIES
       const series = old && isSameShape(old, { omega, slotUs }) ? old : new SlotSeries({ omega, slotUs }, isLong)
       kept.set(name, series)
       series.isStalled = stalled
+      series.standing = chain
       for (const slot of slotsFromBytes(slots)) {
         series.add(slot)
         events.push({ signal: name, peerId, isOwn: false, omega, slotUs, slot })
@@ -92,6 +94,18 @@ export class PeerSites {
   names(): string[] {
     this.#forget()
     return [...this.#peers.values()].flatMap(({ signals }) => [...signals.keys()])
+  }
+
+  /** The signal that a peer feeds the chain with, and what the peer says about it. */
+  feedOf(peerId: string): { name: string; standing: Standing } | undefined {
+    for (const [name, { standing }] of this.#peers.get(peerId)?.signals ?? []) if (standing) return { name, standing }
+    return undefined
+  }
+
+  /** The signal that most peers feed the chain with. */
+  usualFeed(): string | undefined {
+    const names = [...this.#peers.keys()].flatMap((peerId) => this.feedOf(peerId)?.name ?? [])
+    return [...Map.groupBy(names, (name) => name).values()].toSorted((a, b) => b.length - a.length)[0]?.[0]
   }
 
   sitesOf(signal: string): Site[] {

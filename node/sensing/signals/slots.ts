@@ -1,6 +1,5 @@
-import type { Slot } from '../../../protocols/signals/index.ts'
 import { MIN_READINGS } from './settings.ts'
-import type { Shape } from './types.ts'
+import type { OwnSlot, Shape } from './types.ts'
 
 /** A wave must cover this many slots of its window of two, or the fit would say more about the gap than about the wave. */
 const MIN_COVERED_SLOTS = 1.5
@@ -9,7 +8,7 @@ const MIN_POWER = 1e-4
 /** Phasors whose mean is shorter than this turn at another frequency. */
 const MIN_MEAN_PHASOR = 0.1
 
-type Measured = Omit<Slot, 'number' | 'boundMs'>
+type Measured = Omit<OwnSlot, 'number' | 'boundMs'>
 
 const NO_RHYTHM: Measured = { re: 0, im: 0, value: 0 }
 
@@ -20,6 +19,8 @@ class Sums {
   first = 0
   from = Infinity
   to = -Infinity
+  least = Infinity
+  greatest = -Infinity
   x = 0
   c = 0
   s = 0
@@ -36,6 +37,8 @@ class Sums {
     const s = Math.sin(angle)
     if (t < this.from) this.from = t
     if (t > this.to) this.to = t
+    if (value < this.least) this.least = value
+    if (value > this.greatest) this.greatest = value
     this.weight += weight
     this.x += weight * x
     this.c += weight * c
@@ -126,8 +129,8 @@ export class SlotMaker {
   }
 
   #measure(sums: Sums): Measured | undefined {
-    const { n, weight } = sums
-    if (this.#kind === 'level') return { re: 0, im: 0, value: sums.first + sums.x / weight }
+    const { n, weight, least, greatest } = sums
+    if (this.#kind === 'level') return { re: 0, im: 0, value: sums.first + sums.x / weight, least, greatest }
     if (this.#kind === 'phases') return phasorOf(sums.c / weight, sums.s / weight, MIN_MEAN_PHASOR)
     const isCovered = n > MIN_READINGS && ((sums.to - sums.from) * n) / (n - 1) >= MIN_COVERED_SLOTS * this.#slotS
     return isCovered ? fitWave(sums) : undefined

@@ -3,6 +3,13 @@ import type { SignalComparison, SignalSite } from './routes.ts'
 /** Above this chance, a value may well be noise, and the text says so. */
 const DOUBTFUL = 1e-3
 
+/** These subcommands are younger than `kairos signal NAME`, so a signal may have such a name. */
+export const LATER_SUBCOMMANDS: readonly string[] = ['export', 'import', 'prove', 'verify']
+
+export function showCommand(name: string): string {
+  return `kairos signal ${LATER_SUBCOMMANDS.includes(name) ? 'show ' : ''}${name}`
+}
+
 export function togetherText({ together, falseAlarm, compared, sites, frequencyHz }: SignalComparison): string {
   const at = frequencyHz === null || frequencyHz <= 0 ? '' : `, at ${rhythmText(frequencyHz)}`
   if (together === null) {

@@ -8,12 +8,18 @@ export interface Shape {
   readonly slotUs: number
 }
 
+/** At its own site, the slot of a level also has the least and the greatest of its readings. */
+export interface OwnSlot extends Slot {
+  readonly least?: number
+  readonly greatest?: number
+}
+
 /** A slot that a site has completed. A peer's slots can be lost, repeated or out of order. */
 export interface SlotEvent extends Shape {
   readonly signal: string
   readonly peerId: string
   readonly isOwn: boolean
-  readonly slot: Slot
+  readonly slot: OwnSlot
 }
 
 /** What other features get from `await node.load(signals)`. */

@@ -10,7 +10,8 @@ export type Actions = ReadonlyMap<string, boolean | string>
 /** @param declared - the actions that features declare besides those of their routes; only `fetch` takes a prefix */
 export function actionsOf(routes: readonly Route[], declared: readonly string[]): Actions {
   const actions = new Map<string, boolean | string>(declared.map((action) => [action, action === FETCH]))
-  for (const { action, resources, takesNoPrefix, onlyPrefix } of routes) {
+  for (const { action, resources, takesNoPrefix, onlyPrefix, otherActions = [] } of routes) {
+    for (const other of otherActions) actions.set(other, true)
     if (action === undefined || actions.get(action) === true) continue
     const prefix = onlyPrefix ?? (resources !== undefined && !takesNoPrefix)
     actions.set(action, prefix || (actions.get(action) ?? false))

@@ -61,6 +61,21 @@ describe('named signals on two nodes', function () {
     expect((await push(sites[1], 'w v=1')).status).to.equal(401)
   })
 
+  it('feeds the chain with --chain, without a restart, until the signal is removed', async () => {
+    const site = await add('one', 'mains --push --rhythm 50Hz --rate 200 --times utc --chain --window 2s')
+    expect(site.warmUpS).to.equal(2)
+    let next = Math.floor(Date.now() / 1000 - 3) * 200
+    await eventually('an epoch has collapsed', async () => {
+      const ticks = Array.from({ length: Math.floor(Date.now() / 5) - next }, () => next++)
+      await push(site, ticks.map((k) => `w v=${[9, 0, -9, 0][k % 4]} ${k * 5}000000`).join('\n'))
+      return /^T_global: .*, collapsed/m.test((await stage.kairos('one', ['epoch', 'show'])).stdout)
+    })
+    const second = await stage.kairos('one', 'signal add other --push --rhythm 1Hz --chain'.split(' '))
+    expect(second.stderr).to.contain('the signal mains already feeds the chain')
+    await stage.did('one', ['signal', 'rm', 'mains'])
+    expect(await stage.json('one', ['coherence'])).to.include({ sync: null })
+  })
+
   it('takes line protocol as InfluxDB 1 and 2 do, and a bad line costs only that line', async () => {
     const heat = await add('one', 'heat --push --level')
     const api = await fileOf('one', 'api')

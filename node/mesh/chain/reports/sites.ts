@@ -83,7 +83,7 @@ export async function removeSite(node: Parts, peer: string): Promise<{ peerId: s
     })
   if (pool.isSiteReporting(peerId))
     throw new CodedError('E_SITE_REPORTS', `${name} still reports a signal, so it would become a site again`, {
-      hint: `stop ${name}, or run \`kairos config set ${isLight ? 'phase.light_site false' : 'signal.source none'}\` on it and restart it; then try again`,
+      hint: `stop ${name}, or run \`kairos config set ${isLight ? 'phase.light_site false' : 'signal.source none'}\` on it and restart it; if it has a signal with --chain, remove that; then try again`,
     })
   await cellState.submit(requestOf(isLight ? lightSiteRemove : siteRemove, { peerId }))
   return { peerId, name }

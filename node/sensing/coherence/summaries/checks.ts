@@ -31,7 +31,7 @@ export async function checkOwnReport(node: Parts): Promise<Finding[]> {
   const { height, policy, operators } = mesh.state
   const isLight = membership.self.role === 'light'
   if (!coherence.isLive)
-    return isLight ? [good(CHECK, 'this node is no signal site, because it has no signal `default`')] : []
+    return isLight ? [good(CHECK, 'this node is no signal site, because no signal of it feeds the chain')] : []
   if (!hasSummaries(policy))
     return isLight ? [good(CHECK, 'this node is no signal site, because the mesh has no summaries')] : []
   if (!holds(membership.self.allow, SIGNAL_WRITERS))

@@ -36,7 +36,7 @@ describe('checkConfig', () => {
 
   it('a transducer that is switched off leaves the other one running', () => {
     const documentOf = (input: ConfigInput) => {
-      const engine = createEngine(engineInit(configSchema.parse(input), 'full', 0.01))
+      const engine = createEngine(engineInit(configSchema.parse(input), 'full', { omega: 2, step: 0.01 }))
       return Object.entries(engine.document()).flatMap(([name, value]) => (value === null ? [] : [name]))
     }
     expect(documentOf({})).to.deep.equal(['emissary', 'master', 'sync'])

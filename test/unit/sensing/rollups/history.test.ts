@@ -48,14 +48,15 @@ describe('the history that upkeep stores', () => {
     const node = {
       store: (name) => database.sublevel(name),
       clock: steadyClock(() => now),
-      config: { signal: { source: 'none' } },
+      coherence: { feed: undefined },
     }
     const listed = (name) =>
       Array.fromAsync(new Rollups(node.store('rollups'), `signal/${name}`).list('hour', 0, 2 * START))
     const first = create(node)
     for (const value of [-4, NaN, 10]) first.provides.take('heat', START, { re: 0, im: 0, value })
-    first.provides.take('heat-2', START, { re: 1, im: 0, value: 1 })
+    first.provides.take('heat-2', START, { re: 1, im: 0, value: 1, least: -7, greatest: 9 })
     await first.stop()
+    expect((await listed('heat-2'))[0]).to.include({ min: -7, mean: 1, max: 9 })
     expect(await listed('heat')).to.eql([{ from: START, count: 2, min: -4, mean: 3, max: 10, t: [0, 0] }])
     const second = create(node)
     await second.start()

@@ -5,7 +5,7 @@ export const deChain = {
   'Epoch {0}': 'Epoche {0}',
   Final: 'Endgültig',
   'in phase': 'in Phase',
-  'not in phase': 'nicht in Phase',
+  'not confirmed in phase': 'nicht nachweislich in Phase',
   'Signed by': 'Unterschrieben von',
   '{0}: {1} of the voting power': '{0}: {1} der Stimmen',
   'Reports of': 'Meldungen von',

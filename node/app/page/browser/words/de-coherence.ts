@@ -27,6 +27,8 @@ export const deCoherence = {
   'Behind {0}': 'Hinter {0}',
   'In step': 'Im Gleichtakt',
   Sensor: 'Sensor',
+  'In the chain': 'In der Kette',
+  'Report this rhythm to the chain': 'Diesen Rhythmus an die Kette melden',
   reference: 'Bezug',
   'unknown: clocks too coarse': 'unbekannt: Uhren zu ungenau',
   'sends readings': 'sendet Messwerte',

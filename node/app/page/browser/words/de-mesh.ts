@@ -37,7 +37,22 @@ export const deMesh = {
   'not known on this node': 'auf diesem Knoten nicht bekannt',
   'As of epoch {0}, at {1}.': 'Stand: Epoche {0}, um {1}.',
   'In phase': 'In Phase',
-  'Not in phase': 'Nicht in Phase',
+  'Warming up': 'Läuft sich ein',
+  'The sites agree so far. Their long average needs about {0} more.':
+    'Die Standorte stimmen bisher überein. Ihr langes Mittel braucht noch etwa {0}.',
+  'Together, off the rhythm': 'Im Gleichtakt, neben dem Rhythmus',
+  'The sites move together at {0}, which is not the nominal rhythm.':
+    'Die Standorte schwingen gemeinsam mit {0}, also nicht im Nennrhythmus.',
+  'Out of step': 'Nicht im Gleichtakt',
+  'Too few sites': 'Zu wenige Standorte',
+  'Less than two thirds of the voting weight reports a signal.':
+    'Weniger als zwei Drittel des Stimmgewichts melden ein Signal.',
+  'Not yet confirmed': 'Noch nicht bestätigt',
+  'not yet confirmed': 'noch nicht bestätigt',
+  'warming up, about {0} left': 'läuft sich ein, noch etwa {0}',
+  'off the nominal rhythm, at {0}': 'neben dem Nennrhythmus, mit {0}',
+  'another frequency': 'einer anderen Frequenz',
+  'a cycle of {0} h': 'einer Periode von {0} h',
   Pins: 'Pins',
   'A node with this role stores no pins': 'Die Rolle dieses Knotens hält keine',
   'Held on this node': 'Auf diesem Knoten gehalten',

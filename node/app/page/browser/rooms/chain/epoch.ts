@@ -96,9 +96,9 @@ function part(title: string, lines: readonly string[]): TemplateResult {
 
 export const percent = (share: number): string => `${Math.round(share * 100)} %`
 
-/** |T|² is exactly zero if no node has reported a signal. */
+/** |T|² is exactly zero if no node has reported a signal. An epoch does not say why the mesh has not collapsed. */
 export function phaseOf({ collapsed, magnitudeSquared }: { collapsed: boolean; magnitudeSquared: number }): string {
-  return magnitudeSquared === 0 ? t('none') : collapsed ? t('in phase') : t('not in phase')
+  return magnitudeSquared === 0 ? t('none') : collapsed ? t('in phase') : t('not confirmed in phase')
 }
 
 customElements.define('epoch-dialog', EpochDialog)

@@ -30,7 +30,15 @@ export default class AddSignalDialog extends Dialog {
         ${choice('kind', 'level', t('A level'), t('such as a temperature'), true)}
         ${choice('kind', 'rhythm', t('A rhythm'), t('such as the mains voltage'))}
       </fieldset>
-      ${this.#isRhythm ? html`<label class="field">${t('Frequency in Hz')} <input name="hz" type="number" step="any" min="0.00000001" max="100000" required /></label>` : nothing}
+      ${
+        this.#isRhythm
+          ? html`<label class="field"
+                >${t('Frequency in Hz')}
+                <input name="hz" type="number" step="any" min="0.00000001" max="100000" required
+              /></label>
+              <label><input type="checkbox" name="chain" /> ${t('Report this rhythm to the chain')}</label>`
+          : nothing
+      }
       <fieldset>
         <legend>${t('Where the readings come from')}</legend>
         ${choice('source', 'push', t('A program sends them'), t('with curl or Telegraf, for example'), true)}
@@ -68,6 +76,7 @@ export default class AddSignalDialog extends Dialog {
     const form = new FormData(event.target as HTMLFormElement)
     const path = `/api/v1/signals/${String(form.get('name'))}`
     const params = {
+      ...(form.has('chain') && { chain: true }),
       ...(this.#isRhythm ? { rhythmHz: Number(form.get('hz')) } : { level: true }),
       ...(this.#isMqtt ? { mqtt: String(form.get('mqtt')).trim() } : { push: true }),
     }

@@ -2,6 +2,7 @@ import { html, nothing, type TemplateResult } from 'lit'
 import type { SignalComparison, SignalSite } from '../../../../../sensing/signals/routes.ts'
 import { lagText } from '../../../../../sensing/signals/text.ts'
 import { decimal } from '../../format.ts'
+import { standingOf } from '../../standing.ts'
 import { tableOf } from '../../table.ts'
 import { locale, t } from '../../words.ts'
 
@@ -16,12 +17,20 @@ const STATES = {
 export function signalView(signal: SignalComparison): TemplateResult {
   const { name, kind, together, compared, sites, reference, frequencyHz } = signal
   const ofRhythm = <T>(cell: T): T[] => (kind === 'rhythm' ? [cell] : [])
-  const titles = [t('Site'), ...ofRhythm(t('Behind {0}', reference)), t('In step'), t('Sensor')]
+  const ofChain = <T>(cell: T): T[] => (sites.some(({ chain }) => chain !== undefined) ? [cell] : [])
+  const titles = [
+    t('Site'),
+    ...ofRhythm(t('Behind {0}', reference)),
+    t('In step'),
+    t('Sensor'),
+    ...ofChain(t('In the chain')),
+  ]
   const rows = sites.map((site, at) => [
     site.name,
     ...ofRhythm(at === 0 ? t('reference') : lagOf(site)),
     site.inStep === null ? '' : decimal(site.inStep, 3),
     STATES[site.state],
+    ...ofChain(site.chain === undefined ? '' : standingOf(site.chain)),
   ])
   return html`<section>
     <h2>${t('Signal “{0}” by site', name)}</h2>

@@ -1,6 +1,6 @@
 import type { Alert } from '../../../../../ops/alerts/routes.ts'
 import type { ValidatorsDocument } from '../../../../../mesh/chain/schemas.ts'
-import type { CoherenceDocument } from '../../../../../sensing/coherence/schemas.ts'
+import type { CoherenceDocument, Standing } from '../../../../../sensing/coherence/schemas.ts'
 import type { PeerRow } from '../../../../../mesh/network/schemas.ts'
 import type { PinStatusDocument } from '../../../../../files/pins/schemas.ts'
 import type { StatusDocument } from '../../../../../ops/status/schemas.ts'
@@ -46,6 +46,7 @@ export interface MeshNode {
   magnitudeSquared: number
   collapsed: boolean
   dissents: boolean
+  standing?: Standing | undefined
 }
 
 /** Every node that is known here, this one first, then by operator and name. */
@@ -54,7 +55,9 @@ export function nodesOf({ status, coherence, peers = [] }: Known): MeshNode[] {
   const heard = (peerId: string) => {
     const report = reports.get(peerId)
     const { t = null, magnitudeSquared = 0, collapsed = false, dissents = false } = report ?? {}
-    return { t, magnitudeSquared, collapsed, dissents }
+    // The chain counts a site that is still warming up as a dissenter, although it may well agree.
+    const standing = report?.standing
+    return { t, magnitudeSquared, collapsed, dissents: dissents && standing?.state !== 'warming', standing }
   }
   const { peerId, name, role, allow, cell, version } = status
   const here = { version, isSelf: true, isConnected: true, link: null, roundTripMs: null }

@@ -11,6 +11,7 @@ import { get, type ApiError } from '../../api.ts'
 import { showDialog } from '../../dialog.ts'
 import { chance, count, decimal, milliseconds, shortTime } from '../../format.ts'
 import { Action, Live } from '../../live.ts'
+import { outlookOf, standingOf } from '../../standing.ts'
 import { isExcluded, missing, problem, problemOfPart, Room, sentence } from '../../room.ts'
 import '../../light/panel.ts'
 import './alerts.ts'
@@ -245,7 +246,7 @@ function figure(name: string, value: unknown, more: unknown): TemplateResult {
   </div>`
 }
 
-function phase({ status: { global } }: Known): TemplateResult | typeof nothing {
+function phase({ status: { global }, coherence }: Known): TemplateResult | typeof nothing {
   const { magnitudeSquared, collapsed, weightAgreeing, weightReporting, falseAlarm } = global
   if (weightReporting === 0) return nothing
   if (global.isUnknown) return figure(t('Signals'), t('Unknown'), t('This node does not hear enough of the mesh.'))
@@ -262,7 +263,8 @@ function phase({ status: { global } }: Known): TemplateResult | typeof nothing {
   )
   const { asOf } = global
   const since = asOf && t('As of epoch {0}, at {1}.', asOf.epoch, shortTime(Date.parse(asOf.time) / 1000, 1))
-  return figure(t('Signals'), collapsed ? t('In phase') : t('Not in phase'), since ? `${since} ${figures}` : figures)
+  const [heading, reason] = collapsed ? [t('In phase'), ''] : outlookOf(coherence?.outlook)
+  return figure(t('Signals'), heading, [since, reason || figures].filter(Boolean).join(' '))
 }
 
 function held(
@@ -287,11 +289,11 @@ function connectionOf({ isConnected, isSelf }: MeshNode): string {
   return isSelf ? t('this node') : isConnected ? t('connected') : t('not connected')
 }
 
-function signalOf({ isConnected, isSelf, t: heard, dissents, collapsed }: MeshNode): string {
+function signalOf({ isConnected, isSelf, t: heard, dissents, collapsed, standing }: MeshNode): string {
   if (!isConnected && !isSelf) return t('not connected')
   if (heard === null) return t('none')
   if (dissents && collapsed) return t('out of phase')
-  return collapsed ? t('steady') : t('not steady')
+  return collapsed ? t('steady') : standingOf(standing)
 }
 
 customElements.define('mesh-room', MeshRoom)

@@ -1,0 +1,42 @@
+import type { Outlook, Standing } from '../../../sensing/coherence/schemas.ts'
+import { duration } from './format.ts'
+import { locale, t } from './words.ts'
+
+/** Whether a site's signal has collapsed, and if not, why. */
+export function standingOf(standing: Standing | undefined): string {
+  if (standing?.state === 'collapsed') return t('steady')
+  if (standing?.state === 'unsteady') return t('not steady')
+  if (standing?.state === 'warming') return t('warming up, about {0} left', leftOf(standing))
+  if (standing?.state === 'off-rhythm') return t('off the nominal rhythm, at {0}', rhythmOf(standing))
+  return t('not yet confirmed')
+}
+
+/** The same for a mesh that has not collapsed: a heading, and a sentence that explains it. */
+export function outlookOf(outlook: Outlook | undefined): [heading: string, reason: string] {
+  switch (outlook?.state) {
+    case 'warming':
+      return [t('Warming up'), t('The sites agree so far. Their long average needs about {0} more.', leftOf(outlook))]
+    case 'off-rhythm':
+      return [
+        t('Together, off the rhythm'),
+        t('The sites move together at {0}, which is not the nominal rhythm.', rhythmOf(outlook)),
+      ]
+    case 'apart':
+      return [t('Out of step'), '']
+    case 'too-few':
+      return [t('Too few sites'), t('Less than two thirds of the voting weight reports a signal.')]
+    default:
+      return [t('Not yet confirmed'), '']
+  }
+}
+
+function leftOf({ leftS }: Standing | Outlook): string {
+  return duration(Math.ceil(leftS ?? 0))
+}
+
+function rhythmOf({ frequencyHz: hertz }: Standing | Outlook): string {
+  if (hertz === null) return t('another frequency')
+  const isSlow = hertz > 0 && hertz < 0.01
+  if (isSlow) return t('a cycle of {0} h', (1 / hertz / 3600).toLocaleString(locale, { maximumSignificantDigits: 4 }))
+  return `${hertz.toLocaleString(locale, { maximumSignificantDigits: 6 })} Hz`
+}

@@ -1,0 +1,65 @@
+import { RELEASE_THRESHOLD } from './constants.ts'
+import type { GlobalCoherence, Outlook, ReportRow, Standing } from './schemas.ts'
+
+/** The share of the weight that a collapse needs, less a margin for rounding. */
+const NEEDED = 2 / 3 - 1e-6
+
+/** What the feature `signals` hears from the sites that feed the chain. */
+export interface HeardSites {
+  standingOf(peerId: string): Standing | undefined
+  /** The signal that feeds the chain here, or else at most sites. */
+  signal(): string | undefined
+  together(): number | null
+}
+
+export interface OutlookInit {
+  global: Pick<GlobalCoherence, 'collapsed' | 'weightReporting' | 'isUnknown'>
+  reports: readonly ReportRow[]
+  threshold: number
+  together(): number | null
+}
+
+/** Says why the mesh has not collapsed. Only the reports are signed, so this explains an epoch and never changes one. */
+export function outlookOf({ global, reports, threshold, together }: OutlookInit): Outlook {
+  const of = (state: Outlook['state']): Outlook => ({ state, leftS: null, frequencyHz: null })
+  if (global.isUnknown) return of('unknown')
+  if (global.collapsed) return of('collapsed')
+  if (global.weightReporting < NEEDED) return of('too-few')
+  const counted = reports.filter(({ state, weight }) => state === 'fresh' && weight > 0)
+  if (counted.length === 0) return of('unknown')
+  const perWeight = global.weightReporting / weightOf(counted)
+  const isEnough = (...rows: ReportRow[]): boolean => weightOf(rows) * perWeight >= NEEDED
+  const inState = (...states: (Standing['state'] | undefined)[]): ReportRow[] =>
+    counted.filter((row) => states.includes(row.collapsed ? 'collapsed' : row.standing?.state))
+  const [onRhythm, off, untold] = [inState('collapsed', 'warming'), inState('off-rhythm'), inState(undefined)]
+  const agreeing = heaviestGroup(onRhythm, threshold).toSorted((a, b) => leftOf(a) - leftOf(b))
+  const last = agreeing.find((_, at) => isEnough(...agreeing.slice(0, at + 1)))
+  if (last !== undefined) return { ...of('warming'), leftS: leftOf(last) }
+  if (off.length > 0 && isEnough(...off, ...onRhythm)) {
+    const inStep = counted.length === 1 ? 1 : together()
+    if (inStep === null) return of('unknown')
+    const frequencies = off.flatMap(({ standing }) => standing!.frequencyHz ?? []).toSorted((a, b) => a - b)
+    const frequencyHz = frequencies[frequencies.length >> 1] ?? null
+    if (inStep >= RELEASE_THRESHOLD) return { ...of('off-rhythm'), frequencyHz }
+  }
+  const mayAgree = isEnough(...agreeing, ...untold) || (untold.length > 0 && isEnough(...off, ...untold))
+  return of(mayAgree ? 'unknown' : 'apart')
+}
+
+function weightOf(rows: readonly ReportRow[]): number {
+  return rows.reduce((sum, { weight }) => sum + weight, 0)
+}
+
+function leftOf({ collapsed, standing }: ReportRow): number {
+  return collapsed ? 0 : (standing?.leftS ?? 0)
+}
+
+/** The reports that would agree once they had grown to their full length. */
+function heaviestGroup(rows: readonly ReportRow[], threshold: number): ReportRow[] {
+  const isNear = (a: ReportRow, b: ReportRow): boolean =>
+    a.t[0] * b.t[0] + a.t[1] * b.t[1] >= (2 * threshold - 1) * Math.sqrt(a.magnitudeSquared * b.magnitudeSquared)
+  const groups = rows
+    .filter((row) => row.magnitudeSquared > 0)
+    .map((centre) => rows.filter((row) => isNear(centre, row)))
+  return groups.reduce((a, b) => (weightOf(b) > weightOf(a) ? b : a), groups[0] ?? [...rows])
+}
