@@ -129,7 +129,7 @@ export const REFUSALS = {
   E_ADMISSION_UNAVAILABLE: refusal(
     'the node cannot admit at the moment',
     'try again later: the ticket is not lost',
-    "see this node's log: its own storage failed, or it keeps as many redeemed tickets as it may",
+    "see this node's log: its own storage failed, it keeps as many redeemed tickets as it may, or it still lacks old revocations",
   ),
 } as const satisfies Record<string, Refusal>
 

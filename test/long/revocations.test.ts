@@ -2,6 +2,7 @@ import { expect } from 'chai'
 import { MAX_REVOKED } from '../../consensus/chain/limits.ts'
 import { membership } from '../../node/mesh/membership/feature.ts'
 import { create } from '../../node/mesh/membership/handlers.ts'
+import { CodedError } from '../../protocols/shared/errors.ts'
 import { Operators } from '../helpers/chain/operators.ts'
 import { eventually } from '../helpers/processes.ts'
 import { identity } from '../unit/protocols/admission/fixtures.ts'
@@ -13,8 +14,19 @@ describe('a cell that revokes more nodes than the chain lists', () => {
   /** The contexts of the running nodes, because no route revokes thousands of keys that never joined. */
   const nodes = {}
   let mesh: Operators
+  let isWithheld = true
   before(async () => {
-    membership.service = async () => ({ create: (node) => create((nodes[node.membership.self.name] = node)) })
+    membership.service = async () => ({
+      create(node) {
+        const feature = create((nodes[node.membership.self.name] = node))
+        const { revocations } = feature.answers
+        feature.answers.revocations = async function* (...args) {
+          if (isWithheld) throw new CodedError('E_QUERY_BUSY', 'not now')
+          yield* revocations(...args)
+        }
+        return feature
+      },
+    })
     mesh = await Operators.open()
   })
   after(() => {
@@ -38,6 +50,15 @@ describe('a cell that revokes more nodes than the chain lists', () => {
     const { peerId } = await mesh.stage.json('alpha', ['peer', 'rm', 'lost'])
     await revokeOthers(MAX_REVOKED)
     await mesh.run('beta', SILENT)
+    await eventually('beta lacks revocations', () => nodes.beta.membership.revocations.gaps().length > 0, 400_000)
+    const outcomes = []
+    for (const type of ['admitted', 'refused'])
+      nodes.beta.membership.addEventListener(type, ({ detail }) => outcomes.push(detail.code ?? detail.member.name))
+    await mesh.run('lost', SILENT)
+    await eventually('beta answers the revoked node', () => outcomes.length > 0)
+    expect(outcomes[0]).to.equal('E_ADMISSION_UNAVAILABLE')
+    await mesh.end('lost')
+    isWithheld = false
     const knows = (name) =>
       eventually(
         `${name} has the whole list`,

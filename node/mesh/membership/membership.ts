@@ -310,6 +310,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     if (ticket === undefined || founderOf(this.genesis, remote.toString()) !== undefined) {
       const member = await this.#memberBy(chain, remote)
       this.#requireToFollow(hello)
+      if (this.revocations?.isInDoubt(member)) throw refuse('E_ADMISSION_UNAVAILABLE', 'revocations are missing')
       return { member, ...optionalExpiry(chain) }
     }
     this.#requireToFollow(hello)

@@ -2,10 +2,10 @@
 import { peerIdFromString } from '@libp2p/peer-id'
 import { z } from 'zod'
 import { peerIdSchema, revocations as agreedRevocations } from '../../../consensus/cell-state/index.ts'
-import { peerIdFromKey } from '../../../protocols/admission/index.ts'
+import { peerIdFromKey, type Member } from '../../../protocols/admission/index.ts'
 import { query } from '../../../protocols/query/index.ts'
 import { backoffMs, jittered } from '../../../protocols/shared/backoff.ts'
-import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
+import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { rest } from '../../../protocols/shared/pause.ts'
 import { shuffled } from '../../../protocols/shared/shuffled.ts'
 import { bad, warning, type Finding } from '../../base/host/findings.ts'
@@ -24,6 +24,8 @@ export class OlderRevocations {
   readonly #kept: MeshRevocations
   readonly #stopped = new AbortController()
   #running: Promise<void> | undefined
+  /** The members whose release could not answer the query when they were last asked. */
+  readonly #outdated = new Set<string>()
 
   constructor(node: NodeContext, kept: MeshRevocations) {
     this.#node = node
@@ -31,6 +33,7 @@ export class OlderRevocations {
   }
 
   start(): void {
+    this.#kept.isInDoubt = (member) => this.#closed().includes(member.cell) && this.#mayWait(member)
     this.#kept.onChange = () => {
       if (this.#gaps().length > 0) this.#running ??= this.#run().finally(() => (this.#running = undefined))
     }
@@ -62,10 +65,13 @@ export class OlderRevocations {
   }
 
   checks(): Finding[] {
+    const closed = this.#closed()
     const findings = this.#missing().map((cell) =>
       warning(
         CHECK,
-        `this node may admit nodes that the cell ${cell} revoked long ago`,
+        closed.includes(cell)
+          ? `this node admits only the voters and relays of the cell ${cell}, because it lacks the nodes that were revoked long ago`
+          : `this node may admit nodes that the cell ${cell} revoked long ago`,
         `start or upgrade a full node of ${cell}, which has the whole list`,
       ),
     )
@@ -91,6 +97,35 @@ export class OlderRevocations {
     return this.#gaps().flatMap(({ cell }) => (this.#membersOf(cell).length > 0 ? [cell] : []))
   }
 
+  /**
+   * The cells whose other nodes are refused until their revocations are here. Two exceptions keep that from lasting for ever:
+   * a node that reaches no member of the chain needs every peer to find one, and earlier releases never give the list.
+   */
+  #closed(): string[] {
+    const { mesh, network } = this.#node
+    const cells = this.#missing().filter((cell) => !this.#membersOf(cell).every((one) => this.#outdated.has(one)))
+    if (cells.length === 0) return []
+    const connected = new Set(network.libp2p.getPeers().map(String))
+    const members = mesh.state.operators.flatMap(({ cell }) => this.#membersOf(cell))
+    return members.some((peerId) => connected.has(peerId)) ? cells : []
+  }
+
+  /** The list comes from the members on the chain, and a relay may be the only way to them. */
+  #mayWait({ peerId, cell, role }: Member): boolean {
+    return role !== 'relay' && !this.#membersOf(cell).includes(peerId)
+  }
+
+  /** Peers that were admitted before the gap became known must wait too. */
+  #hangUpInDoubt(): void {
+    const { network, membership } = this.#node
+    const closed = this.#closed()
+    for (const peer of network.libp2p.getPeers()) {
+      const member = membership.member(peer)
+      if (member !== undefined && closed.includes(member.cell) && this.#mayWait(member))
+        network.libp2p.hangUp(peer).catch(() => undefined)
+    }
+  }
+
   #membersOf(cell: string): string[] {
     const members = this.#node.mesh.state.operators.find((operator) => operator.cell === cell)?.members ?? []
     return shuffled(members.map(peerIdFromKey)).filter((peerId) => peerId !== this.#node.membership.self.peerId)
@@ -101,7 +136,9 @@ export class OlderRevocations {
     for (let round = 0; !signal.aborted && this.#gaps().length > 0; round++) {
       if (round > 0) await rest(jittered(backoffMs(round, 500, 60_000)), signal)
       await Promise.all(this.#gaps().map((gap) => this.#fill(gap)))
+      if (!signal.aborted) this.#hangUpInDoubt()
     }
+    this.#outdated.clear()
   }
 
   /** This node trusts its own cell. Of another cell it asks every member, so that one of them cannot hide a revocation. */
@@ -137,6 +174,8 @@ export class OlderRevocations {
       }
       return true
     } catch (error) {
+      if (codeOf(error) === 'E_QUERY_UNKNOWN') this.#outdated.add(peerId)
+      else this.#outdated.delete(peerId)
       log.forComponent('kairos:revocations').debug('a peer gave no list', { peerId, cell, reason: messageOf(error) })
       return false
     }

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { MAX_REVOKED } from '../../../consensus/chain/limits.ts'
 import type { MeshState, Revocation } from '../../../consensus/chain/types.ts'
-import { peerIdFromKey, strictKeyFrom, type Certificate } from '../../../protocols/admission/index.ts'
+import { peerIdFromKey, strictKeyFrom, type Certificate, type Member } from '../../../protocols/admission/index.ts'
 import { defineCodec } from '../../../protocols/shared/codec.ts'
 import type { LedgerStore } from './ticket-ledger.ts'
 
@@ -48,6 +48,8 @@ export interface Taken {
 export class MeshRevocations {
   /** Is called when the chain's list has changed. */
   onChange = (): void => {}
+  /** Whether the member may be among revocations that this node still lacks. It is refused for now. */
+  isInDoubt = (_member: Member): boolean => false
   /** This node's cell, whose revocations have no limit. */
   readonly #ownCell: string | undefined
   readonly #store: LedgerStore
