@@ -279,7 +279,7 @@ export class EpochApplication implements Application {
 }
 
 function isRoutine(before: MeshState, after: MeshState): boolean {
-  const lists = ['nextValidators', 'revoked', 'out', 'policy', 'resolutions'] as const
+  const lists = ['nextValidators', 'revoked', 'out', 'policy', 'resolutions', 'version'] as const
   if (lists.some((name) => before[name] !== after[name])) return false
   if (before.operators === after.operators) return true
   const membersOf = ({ operators }: MeshState) => operators.flatMap(({ members }) => members)

@@ -64,6 +64,11 @@ const cellGeneration = record<Extract<Change, { type: 'cell-generation' }>>({
   generation: whole(1),
   members: keys(MAX_FIRST_MEMBERS),
 })
+const cellMembers = record<Extract<Change, { type: 'cell-members' }>>({
+  type: oneOf('cell-members'),
+  cell: cellName,
+  members: keys(MAX_FIRST_MEMBERS),
+})
 const policySet = record<Extract<Change, { type: 'policy-set' }>>({
   type: oneOf('policy-set'),
   policy: readSomePolicy,
@@ -73,6 +78,7 @@ export const readChange: Read<Change> = (value) => {
   const type = (value as { type?: unknown } | null)?.type
   if (type === 'operator-set') return operatorSet(value)
   if (type === 'cell-generation') return cellGeneration(value)
+  if (type === 'cell-members') return cellMembers(value)
   if (type === 'resolution') return readResolutionChange(value)
   return type === 'operator-remove' ? operatorRemove(value) : policySet(value)
 }

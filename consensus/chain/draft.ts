@@ -12,6 +12,7 @@ export class Draft {
   policy: Policy
   motions: readonly Motion[]
   resolutions: readonly Resolution[] | undefined
+  version: number | undefined
   revoked: readonly Revocation[]
   out: readonly Uint8Array[]
   /** The cell of the last attestation. A block has at most one per cell, in the order of the cells. */
@@ -24,6 +25,7 @@ export class Draft {
     this.policy = before.policy
     this.motions = before.motions
     this.resolutions = before.resolutions
+    this.version = before.version
     this.revoked = before.revoked
     this.out = before.out
   }

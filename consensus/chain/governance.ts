@@ -13,7 +13,7 @@ import {
 } from './limits.ts'
 import { withResolution } from './resolutions.ts'
 import { DOMAIN, type Signatures } from './signed-bytes.ts'
-import { countsSites, hasSummaries } from './sites.ts'
+import { countsSites, hasSummaries, MEMBERS_VERSION } from './sites.ts'
 import type { Ballot, Change, MeshState, Motion, Move, Operator, Policy, Resolution } from './types.ts'
 import { inOrder, includesKey, isOneHonest, isQuorum, powerOf, totalPower } from './validators.ts'
 
@@ -47,6 +47,7 @@ function move(draft: Draft, { by, at, change, expires, effectiveAt }: Move, id: 
   const motion = { id, change, by, opened: height, expires, effectiveAt, yes: [by], no: [], carried: undefined }
   draft.motions = [...motions, motion]
   if (change.type === 'resolution') draft.resolutions ??= []
+  if (change.type === 'cell-members') draft.version ??= MEMBERS_VERSION
   return undefined
 }
 
@@ -134,6 +135,7 @@ function changed(draft: Draft, change: Change, signatures: Signatures): Changed 
       : { operators: draft.operators, policy: draft.policy, resolutions }
   }
   if (change.type === 'cell-generation') return changedGeneration(draft, change, signatures)
+  if (change.type === 'cell-members') return changedMembers(draft, change, signatures)
   const operators =
     change.type === 'operator-set' ? setOperator(draft, change, signatures) : removeOperator(draft, change.cell)
   if (typeof operators === 'string') return operators
@@ -155,15 +157,33 @@ function changedPolicy({ operators, policy }: Draft, some: Partial<Policy>): Cha
 function changedGeneration(
   draft: Draft,
   { cell, generation, members }: Extract<Change, { type: 'cell-generation' }>,
-  { isKey }: Signatures,
+  signatures: Signatures,
 ): Changed | string {
   const known = draft.operator(cell)
   if (known === undefined) return 'E_GOVERNANCE_CELL'
   if (generation <= (known.generation ?? 0)) return 'E_GOVERNANCE_GENERATION'
+  return withMembers(draft, { ...known, generation, members, attested: undefined }, signatures)
+}
+
+/** The cell's state goes on, so its generation and its last attestation stay. */
+function changedMembers(
+  draft: Draft,
+  { cell, members }: Extract<Change, { type: 'cell-members' }>,
+  signatures: Signatures,
+): Changed | string {
+  const known = draft.operator(cell)
+  if (known === undefined) return 'E_GOVERNANCE_CELL'
+  const { sites: former = [], ...kept } = known
+  const sites = former.filter((key) => includesKey(members, key))
+  return withMembers(draft, { ...kept, members, ...(sites.length > 0 && { sites }) }, signatures)
+}
+
+function withMembers(draft: Draft, operator: Operator, { isKey }: Signatures): Changed | string {
+  const { cell, members } = operator
   if (members.length === 0) return 'E_GOVERNANCE_MEMBERS'
   if (!members.every((key) => draft.mayBeMember(key, cell) && isKey(key))) return 'E_GOVERNANCE_KEY'
   const validators = members.slice(0, draft.policy.maxValidators)
-  const operators = withOperator(draft.operators, { ...known, generation, members, validators, attested: undefined })
+  const operators = withOperator(draft.operators, { ...operator, validators })
   return problemOf(operators, SET_CODES) ?? { operators, policy: draft.policy }
 }
 

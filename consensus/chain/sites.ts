@@ -35,13 +35,15 @@ export function knowsSummaries({ policy, motions }: Pick<MeshState, 'policy' | '
 
 /** The version of the chain that has resolutions. */
 export const RESOLUTIONS_VERSION = 3
+/** The version of the chain that has the motion `cell-members`. */
+export const MEMBERS_VERSION = 4
 
 /** The version of the chain that a node must know to follow it from this state on. */
-export function versionToFollow({ policy = {}, resolutions }: ChainFeatures): number {
-  return Math.max(chainVersionOf(policy), resolutions === undefined ? 1 : RESOLUTIONS_VERSION)
+export function versionToFollow({ policy = {}, resolutions, version = 1 }: ChainFeatures): number {
+  return Math.max(version, chainVersionOf(policy), resolutions === undefined ? 1 : RESOLUTIONS_VERSION)
 }
 
-export interface ChainFeatures extends Pick<MeshState, 'resolutions'> {
+export interface ChainFeatures extends Pick<MeshState, 'resolutions' | 'version'> {
   readonly policy?: Pick<Policy, 'arithmetic' | 'summaries'>
 }
 

@@ -81,7 +81,7 @@ const recovery = record<RecoveryRecord>({
   abandoned: listOf(cidBytes, MAX_VALIDATORS * MAX_PRECOMMITTED),
 })
 
-const readRequired = record<Omit<MeshState, 'recovery' | 'summarised' | 'resolutions'>>({
+const readRequired = record<Omit<MeshState, 'recovery' | 'summarised' | 'resolutions' | 'version'>>({
   mesh: cidBytes,
   height: whole(),
   time: whole(),
@@ -100,7 +100,11 @@ const readRequired = record<Omit<MeshState, 'recovery' | 'summarised' | 'resolut
 const read = withOptional(
   'recovery',
   recovery,
-  withOptional('summarised', onlyTrue, withOptional('resolutions', readResolutions, readRequired)),
+  withOptional(
+    'summarised',
+    onlyTrue,
+    withOptional('resolutions', readResolutions, withOptional('version', whole(4), readRequired)),
+  ),
 )
 
 function write(state: MeshState): unknown {

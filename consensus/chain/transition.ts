@@ -51,6 +51,7 @@ export function settled(draft: Draft, header: { time: number; value: Uint8Array 
     policy: draft.policy,
     motions: draft.motions,
     ...(draft.resolutions && { resolutions: draft.resolutions }),
+    ...(draft.version !== undefined && { version: draft.version }),
     revoked: draft.revoked,
     out: draft.out,
   }

@@ -72,6 +72,8 @@ export type Change =
       readonly generation: number
       readonly members: readonly Uint8Array[]
     }
+  /** The cell has removed members without whose signatures it cannot attest: these members replace the recorded ones. */
+  | { readonly type: 'cell-members'; readonly cell: string; readonly members: readonly Uint8Array[] }
   | { readonly type: 'policy-set'; readonly policy: Partial<Policy> }
   /** Adopts a document under a name, or repeals the resolution of that name if the document is null. */
   | { readonly type: 'resolution'; readonly name: string; readonly document: string | null }
@@ -143,6 +145,8 @@ export interface MeshState {
   readonly recovery?: RecoveryRecord
   /** The resolutions that hold, by name. It is absent until the first one is moved, which earlier releases cannot read. */
   readonly resolutions?: readonly Resolution[]
+  /** The version of the chain that a node must know, from the first motion of version 4 on. */
+  readonly version?: number
 }
 
 /** Where a recovery broke the chain (adr/0002-recovery-of-a-halted-chain.md). The heights between the two are empty. */

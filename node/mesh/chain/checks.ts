@@ -1,7 +1,8 @@
 import { someOf } from '../../base/cli/text.ts'
 import type { Confidence } from './catch-up/trust.ts'
+import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
 import { heldBack } from './newcomers.ts'
-import { isUnrecorded, lacksSigners } from './recovery/own-cell.ts'
+import { entryOf, isUnrecorded, lacksSigners } from './recovery/own-cell.ts'
 import type { MeshService } from './types.ts'
 import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
 import { TOLERATED_AHEAD_MS } from '../clock/index.ts'
@@ -128,8 +129,8 @@ export function checkSigners({
   // A single operator recovers its chain by itself.
   if (state.operators.length > 1 && lacksSigners(cell, tree, state) && !isUnrecorded(cell, tree, state)) {
     const message = `the chain still needs the signatures of members that the cell ${cell} has removed, so its summaries and attestations do not count`
-    const remedy =
-      'stop this node, run `kairos cell recover`, start it, and pass the motion that `kairos chain status` prints'
+    const members = entryOf(cell, tree, state, [])?.members.map(peerIdOf).join(' ') ?? membership.self.peerId
+    const remedy = `a validator runs \`kairos validator move members ${cell} --member ${members}\` and the others vote for it; if the chain is halted, all run \`kairos chain recover\``
     return [bad('record members', message, remedy)]
   }
   const names = heldBack(tree).map((peerId) => membership.recall(peerId)?.name ?? peerId)

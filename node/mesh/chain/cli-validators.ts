@@ -88,6 +88,7 @@ function registerMove(validators: Command, io: Io): void {
   registerOperator(move, io)
   registerRemove(move, io)
   registerGeneration(move, io)
+  registerMembers(move, io)
   registerPolicy(move, io)
 }
 
@@ -131,6 +132,19 @@ function registerGeneration(move: Command, io: Io): void {
     sendMotion(io, { type: 'cell-generation', cell, generation, members: member }, when),
   )
   examples(command, `kairos validator move generation delta 1 --member ${PEER}`)
+}
+
+function registerMembers(move: Command, io: Io): void {
+  const command = whenFlags(
+    move
+      .command('members')
+      .argument('<cell>', 'a cell that has removed members whose signatures the chain still needs')
+      .description('replace the members that the chain lists for a cell, so that its attestations count again')
+      .requiredOption('--member <peers...>', 'its remaining full nodes, as `kairos doctor` on that cell shows them'),
+  ).action((cell: string, { member, ...when }: When & { member: string[] }) =>
+    sendMotion(io, { type: 'cell-members', cell, members: member }, when),
+  )
+  examples(command, `kairos validator move members delta --member ${PEER}`)
 }
 
 function registerPolicy(move: Command, io: Io): void {

@@ -219,6 +219,8 @@ export function changeText(change: Change): string {
       return `the operator of cell ${change.cell} leaves the chain`
     case 'cell-generation':
       return `cell ${change.cell} continues as generation ${change.generation}, with ${change.members.map(peerIdOf).join(', ')}`
+    case 'cell-members':
+      return `cell ${change.cell} continues with the members ${change.members.map(peerIdOf).join(', ')}`
     case 'resolution':
       return change.document === null
         ? `the resolution ${change.name} is repealed`

@@ -218,6 +218,11 @@ export const changeDocument = z
       members: z.array(peer).min(1).max(32).readonly().describe('The members of the new generation'),
     }),
     z.strictObject({
+      type: z.literal('cell-members'),
+      cell,
+      members: z.array(peer).min(1).max(32).readonly().describe('The members that replace the recorded ones'),
+    }),
+    z.strictObject({
       type: z.literal('resolution'),
       name: z.string().regex(RESOLUTION_NAME, 'a-z, 0-9, ".", "_" and "-"; at most 64'),
       document: z

@@ -3,7 +3,6 @@ import { multiaddr, type Multiaddr } from '@multiformats/multiaddr'
 import { grantees } from '../../../consensus/cell-state/index.ts'
 import {
   brokenBy,
-  CHAIN_VERSION,
   parseTicket,
   routesOf,
   type Grant,
@@ -50,9 +49,12 @@ async function checkpointFor({ mesh, membership }: Inviter): Promise<string | un
   return isYoung && isWhole ? undefined : mesh.trust.checkpoint()
 }
 
+/** The release that brought this version of the chain also brought limited members. */
+const LIMITS_CHAIN_VERSION = 3
+
 /** An earlier release refuses the certificate of a limited member. Only the inviter's own full nodes are indispensable. */
 function outdatedAdvice({ membership }: Inviter): InviteDocument['warning'] {
-  const outdated = membership.members().filter(({ peerId }) => membership.isOutdated(peerId, CHAIN_VERSION))
+  const outdated = membership.members().filter(({ peerId }) => membership.isOutdated(peerId, LIMITS_CHAIN_VERSION))
   if (outdated.length === 0) return undefined
   const names =
     outdated

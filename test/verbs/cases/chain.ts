@@ -46,6 +46,14 @@ export const CASES: Cases = {
     says: /motion/i,
     has: 'change',
   },
+  'validator move members': {
+    async args(s) {
+      const other = await twoCells(s)
+      return [other, '--member', (await s.stage.json(other, ['id'])).peerId]
+    },
+    says: /motion/i,
+    has: 'change',
+  },
   'epoch ls': { says: /HEIGHT/, has: 'height' },
   'epoch show': { says: /baf/, has: 'cid' },
   'epoch export': { args: async (s) => ['latest', '-o', await s.file()], says: /saved to/, has: 'output' },

@@ -205,7 +205,7 @@ export class RecoveryOperations {
    * @throws {CodedError} E_NO_QUORUM, E_MOTION_REFUSED
    */
   async checkMotion(change: Change): Promise<void> {
-    if (change.type !== 'operator-remove' && change.type !== 'cell-generation') return
+    if (change.type !== 'operator-remove' && change.type !== 'cell-generation' && change.type !== 'cell-members') return
     const { recovery } = this.#init
     if (this.#isHalted) {
       const command =

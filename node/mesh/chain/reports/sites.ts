@@ -5,6 +5,7 @@ import {
   hasSummaries,
   knowsSites,
   knowsSummaries,
+  MEMBERS_VERSION,
   RESOLUTIONS_VERSION,
   versionToFollow,
 } from '../../../../consensus/chain/sites.ts'
@@ -115,7 +116,7 @@ interface SwitchInit extends Pick<MeshServiceInit, 'libp2p' | 'membership'> {
 }
 
 /**
- * A node of an earlier release cannot read a motion that names the arithmetic, summaries or a resolution, and stops
+ * A node of an earlier release cannot read a motion that names the arithmetic, summaries, a resolution or new members, and stops
  * following the chain there.
  *
  * @throws {CodedError} E_MOTION_REFUSED unless every validator and every connected node is known to read the motion
@@ -124,6 +125,11 @@ export function requireReadable(change: Change, init: SwitchInit): void {
   const { state } = init
   if (change.type === 'resolution' && versionToFollow(state) < RESOLUTIONS_VERSION)
     requireVersion(RESOLUTIONS_VERSION, false, init)
+  if (change.type === 'cell-members' && versionToFollow(state) < MEMBERS_VERSION) {
+    const gone = operatorOf(change.cell, state)?.members.map(peerIdOf)
+    const named = change.members.map(peerIdOf)
+    requireVersion(MEMBERS_VERSION, false, init, new Set(gone?.filter((peerId) => !named.includes(peerId))))
+  }
   if (change.type !== 'policy-set') return
   const key = (['rhythm', 'summaries'] as const).find((one) => change.policy[one] !== undefined)
   if (key !== undefined && !countsSites(state.policy) && !countsSites(change.policy))
@@ -134,14 +140,16 @@ export function requireReadable(change: Change, init: SwitchInit): void {
   requireVersion(version, isForSummaries, init)
 }
 
+/** @param replaced - the members that the motion takes off the chain, which need not read it */
 function requireVersion(
   version: number,
   isForSummaries: boolean,
   { state, naming, libp2p, membership }: SwitchInit,
+  replaced: ReadonlySet<string> = new Set(),
 ): void {
   const members = state.operators.flatMap((operator) => operator.members.map(peerIdOf))
   const outdated = [...new Set([...members, ...libp2p.getPeers().map(String)])]
-    .filter((peerId) => membership.isOutdated(peerId, version))
+    .filter((peerId) => membership.isOutdated(peerId, version) && !replaced.has(peerId))
     .map((peerId) => membership.member(peerId)?.name ?? peerId)
   if (outdated.length > 0)
     throw refused(
@@ -151,7 +159,7 @@ function requireVersion(
   // Summaries need the signatures of all kinds of members.
   const signers = isForSummaries ? state.operators.flatMap((operator) => operator.members) : []
   const needed = [...[...state.validators, ...state.nextValidators].map((validator) => validator.key), ...signers]
-  const absent = needed.filter((one) => !naming.isConnected(one))
+  const absent = needed.filter((one) => !naming.isConnected(one) && !replaced.has(peerIdOf(one)))
   if (absent.length === 0) return
   const names = [...new Set(absent.map((one) => naming.named(one).name))].join(', ')
   throw refused(

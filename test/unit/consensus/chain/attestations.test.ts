@@ -1,5 +1,7 @@
 import { expect } from 'chai'
 import { applyAttestation } from '../../../../consensus/chain/attestations.ts'
+import { versionToFollow } from '../../../../consensus/chain/sites.ts'
+import { stateCodec } from '../../../../consensus/chain/state-codec.ts'
 import { Draft } from '../../../../consensus/chain/draft.ts'
 import type { Attestation } from '../../../../consensus/chain/index.ts'
 import { keysOf, TestMesh, TestNode } from './mesh.ts'
@@ -35,6 +37,17 @@ describe('epoch: attestations', () => {
     expect(code(renewed(), survivor)).to.equal(undefined)
     expect(code(old, nodes)).to.equal('E_ATTESTATION_GENERATION')
     expect(code(renewed(), nodes.slice(1))).to.equal('E_ATTESTATION_STRANGER')
+  })
+
+  it('count from the members that a motion has named, in the same generation', () => {
+    const survivor = nodes.slice(0, 1)
+    const alone = () => mesh.attestation('a', { members: keysOf(survivor), validators: keysOf(survivor) })
+    expect(code(alone(), survivor)).to.equal('E_ATTESTATION_MAJORITY')
+    expect(versionToFollow(mesh.state)).to.be.below(4)
+    mesh.carry({ type: 'cell-members', cell: 'a', members: keysOf(survivor) })
+    expect(code(alone(), survivor)).to.equal(undefined)
+    expect(code(mesh.attestation('a'), nodes.slice(1))).to.equal('E_ATTESTATION_STRANGER')
+    expect(versionToFollow(stateCodec.decode(stateCodec.encode(mesh.state)))).to.equal(4)
   })
 
   it('are refused when forged, short of a majority, or signed by a stranger', () => {

@@ -1,0 +1,42 @@
+import { expect } from 'chai'
+import { Operators } from '../../helpers/chain/operators.ts'
+import { eventually } from '../../helpers/processes.ts'
+
+describe('a cell that has removed a member whose signature the chain needs', () => {
+  let mesh: Operators
+  before(async () => void (mesh = await Operators.open()))
+  after(() => mesh.close())
+
+  const beta = async () => (await mesh.validators('alpha')).operators.find(({ cell }) => cell === 'beta')!
+  const doctor = async () => (await mesh.stage.kairos('beta', ['doctor', '--json'])).stdout
+
+  it('counts again after the motion that doctor prints, without a new generation', async function () {
+    this.timeout(180_000)
+    await mesh.found(['alpha', 'beta'], 200)
+    await Promise.all([mesh.run('alpha'), mesh.run('beta')])
+    await mesh.join('second', 'beta', 'full')
+    await mesh.run('second')
+    await eventually('the chain has both members', async () => (await beta()).members.length === 2)
+
+    // The departure is signed while the chain is halted, and the signatures are lost in a restart.
+    await mesh.end('alpha')
+    const { peerId } = await mesh.stage.json('beta', ['member', 'rm', 'second'])
+    await mesh.end('second')
+    await mesh.end('beta')
+    await Promise.all([mesh.run('alpha'), mesh.run('beta')])
+    const [, motion] = await eventually('doctor prints the motion', async () =>
+      /`kairos (validator move members [^`]+)`/.exec(await doctor()),
+    )
+    const { id } = await eventually('the motion is moved', () =>
+      mesh.stage.json('alpha', motion.split(' ')).catch(() => undefined),
+    )
+    expect(await mesh.vote('beta', id, true)).to.include({ ok: true })
+
+    await eventually('the cell attests its revocation', async () =>
+      (await mesh.validators('alpha')).revoked.some((row) => row.peerId === peerId),
+    )
+    expect((await beta()).members).to.have.length(1)
+    expect(await doctor()).not.to.include('move members')
+    expect(await mesh.stage.json('beta', ['cell', 'status'])).to.include({ generation: 0 })
+  })
+})
