@@ -11,7 +11,7 @@
 #define NAMES_WHAT_IS_NOT_REPEATED (defect == 3)
 #define NAMES_AFTER_A_HALT (defect == 4)
 #define NAMES_ITS_LOG_AGAIN (defect == 5)
-#define HALTS_BETWEEN_THE_VOTES (defect == 6)
+#define HALTS_BETWEEN_THE_VOTES (defect == 6) /* assumed */
 
 #define OPENED 3
 byte now = OPENED;

@@ -1,7 +1,8 @@
 import { readFileSync } from 'node:fs'
-import { forLiveness, forSafety, forTraces, MAX_ARGS, readModel, type Source } from './promela.ts'
+import { MUTANTS } from './mutants.ts'
+import { forLiveness, forSafety, forTraces, readModel, type Source } from './promela.ts'
 import { compile, output, search } from './spin.ts'
-import type { Event, Model, Mutant } from './types.ts'
+import type { Job, Model, Outcome } from './types.ts'
 
 export interface Options {
   readonly directory: string
@@ -12,8 +13,10 @@ export interface Options {
 /** @returns the checks of one model. Each yields the lines of its report, or throws. */
 export function checksOf(name: string, model: Model, options: Options): Promise<string[]>[] {
   const source = readModel(model.file)
-  if (source.defects.length < 2 || model.mutants.length === 0)
-    return [Promise.reject(new Error('a model needs two planted defects and a mutant of the real code'))]
+  const unmatched = source.defects.filter((one) => !one.isAssumed && !one.isEndless && !MUTANTS[name]?.[one.name]?.length)
+  if (source.defects.length < 2) return [Promise.reject(new Error('a model needs two planted defects'))]
+  if (unmatched.length > 0)
+    return [Promise.reject(new Error(`the planted defect ${unmatched[0]!.name} needs a mutant of the real code`))]
   const kinds = model.liveness === undefined ? [false] : [false, true]
   return [
     ...kinds.map((isLiveness) => explore(source, model, options, isLiveness)),
@@ -39,10 +42,11 @@ async function explore(source: Source, model: Model, { directory, isLarge }: Opt
   return lines
 }
 
-async function record(name: string, seeds: number, mutant?: Mutant): Promise<Event[][]> {
-  if (mutant !== undefined) requireText(mutant.file, mutant.from, 'update its mutant in test/proofs/models.ts')
-  const args = ['--no-warnings', 'test/proofs/record.ts', JSON.stringify({ name, seeds, mutant })]
-  return JSON.parse(await output(process.execPath, args)) as Event[][]
+async function record(job: Job): Promise<Outcome> {
+  const { mutant } = job
+  if (mutant !== undefined) requireText(mutant.file, mutant.from, 'update its mutant in test/proofs/mutants.ts')
+  const args = ['--no-warnings', 'test/proofs/record.ts', JSON.stringify(job)]
+  return JSON.parse(await output(process.execPath, args)) as Outcome
 }
 
 function requireText(file: string, text: string, remedy: string): void {
@@ -54,41 +58,24 @@ export function hasExpression(source: string, code: string): boolean {
   return source.split(code).some((rest, at) => at > 0 && !/^(\w|\s+[-+*/|&?])/.test(rest))
 }
 
-/** @returns the first event that the model cannot explain, with the events before it */
-async function firstRejected(cwd: string, { steps }: Source, traces: readonly Event[][]) {
-  for (const [at, events] of traces.entries()) {
-    if (events.length === 0) throw new Error(`the run with seed ${at + 1} recorded no event`)
-    const rows = events.map(({ step, args, view = -1 }) => [
-      steps.findIndex(({ name }) => name === step),
-      view,
-      ...Array.from({ length: MAX_ARGS }, (_, index) => args[index] ?? 0),
-    ])
-    const report = await output('./pan', ['-n', '-E', '-w10', '-m100000'], { cwd, input: rows.flat().join(' ') })
-    const explained = Math.max(0, ...[...report.matchAll(/^explained (\d+)/gm)].map(([, count]) => Number(count)))
-    if (explained === events.length) continue
-    const texts = events.slice(0, explained + 1).map(({ step, args, view }) => `${step}(${args.join()})=${view ?? ''}`)
-    return { where: `seed ${at + 1}, event ${explained + 1}, ${texts.at(-1)}`, before: texts.slice(-40, -1).join(' ') }
-  }
-  return undefined
-}
-
 async function validate(name: string, source: Source, model: Model, options: Options): Promise<string[]> {
   const seeds = options.seeds ?? model.seeds * (options.isLarge ? 20 : 1)
   const cwd = await compile(options.directory, forTraces(source, { ...model.bounds, ...model.traced }), ['-DSAFETY'])
-  const traces = await record(name, seeds)
-  const rejected = await firstRejected(cwd, source, traces)
+  const job = { name, cwd, steps: source.steps.map((step) => step.name) }
+  const { rejected, taken, events } = await record({ ...job, seeds })
   if (rejected !== undefined)
     throw new Error(`the model cannot explain the real code at ${rejected.where}, after\n${rejected.before}`)
-  const taken = new Set(traces.flat().map(({ step }) => step))
-  const unused = source.steps.filter((step) => !taken.has(step.name)).map((step) => step.name)
+  const unused = job.steps.filter((step) => !taken.includes(step))
   if (unused.length > 0) throw new Error(`no trace has the steps ${unused.join(', ')}; try more seeds`)
-  const lines = [`accepted ${seeds} traces with ${traces.flat().length} events, which cover all ${taken.size} steps`]
-  for (const mutant of model.mutants) {
-    const caught = await firstRejected(cwd, source, await record(name, model.seeds, mutant))
-    if (caught === undefined)
-      throw new Error(`the model accepts ${mutant.file} with "${mutant.to}" for "${mutant.from}"`)
-    lines.push(`rejected a mutant of ${mutant.file} at ${caught.where}`)
-  }
+  const lines = [`accepted ${seeds} traces with ${events} events, which cover all ${taken.length} steps`]
+  const missed: string[] = []
+  for (const [defect, mutants] of Object.entries(MUTANTS[name]!))
+    for (const mutant of mutants) {
+      const { rejected: caught } = await record({ ...job, seeds: model.seeds, mutant })
+      if (caught === undefined) missed.push(`the model accepts ${mutant.file} with "${mutant.to}" for "${mutant.from}"`)
+      else lines.push(`rejected ${defect} in ${mutant.file} at ${caught.where}`)
+    }
+  if (missed.length > 0) throw new Error(missed.join('\n'))
   return lines
 }
 

@@ -11,9 +11,6 @@ export const MODELS: Readonly<Record<string, Model>> = {
     traced: { TRIES: 12, FAULTS: 99 },
     liveness: { CALLERS: 3 },
     seeds: 100,
-    mutants: [
-      { file: 'node/ops/maintenance/turn.ts', from: 'isInTime && others.every(', to: 'isInTime || others.every(' },
-    ],
   },
   recovery: {
     file: 'consensus/chain/recovery/recovery.pml',
@@ -22,13 +19,6 @@ export const MODELS: Readonly<Record<string, Model>> = {
     traced: { LIES: 99, CRASHES: 99 },
     liveness: { LIES: 1 },
     seeds: 40,
-    mutants: [
-      {
-        file: 'consensus/chain/recovery/recoverer.ts',
-        from: 'voteFrom(state.height + 2)',
-        to: 'voteFrom(state.height + 1)',
-      },
-    ],
   },
   generations: {
     file: 'node/mesh/cell/recovery/generations.pml',
@@ -36,10 +26,6 @@ export const MODELS: Readonly<Record<string, Model>> = {
     larger: { GENERATIONS: 4 },
     traced: { GENERATIONS: 60, ENTRIES: 60 },
     seeds: 15,
-    mutants: [
-      { file: 'node/mesh/cell/members/succession.ts', from: 'Number(time) - ownTime', to: 'ownTime - Number(time)' },
-      { file: 'node/mesh/cell/recovery/directory-swap.ts', from: 'await move(readyOf(directory), directory)', to: '' },
-    ],
   },
   restored: {
     file: 'node/mesh/chain/restored.pml',
@@ -47,10 +33,6 @@ export const MODELS: Readonly<Record<string, Model>> = {
     larger: { HEIGHTS: 6, INDEXES: 4 },
     traced: { HEIGHTS: 100, INDEXES: 100 },
     seeds: 60,
-    mutants: [
-      { file: 'node/mesh/chain/validating.ts', from: 'wal.append(height + 2, [])', to: 'wal.append(height + 1, [])' },
-      { file: 'consensus/raft/lost-entries.ts', from: 'isVote && index < this.#had', to: 'false' },
-    ],
   },
   summaries: {
     file: 'consensus/chain/summaries.pml',
@@ -58,10 +40,6 @@ export const MODELS: Readonly<Record<string, Model>> = {
     larger: { SITES: 3 },
     traced: { TICKS: 60 },
     seeds: 12,
-    mutants: [
-      { file: 'consensus/chain/summariser.ts', from: 'reports.some((report) => this.#isTooOld(report))', to: 'false' },
-      { file: 'consensus/chain/report-pool.ts', from: 'time - openedAt > maxAgeMs(policy)', to: 'false' },
-    ],
   },
   quiet: {
     file: 'node/mesh/chain/quiet.pml',
@@ -70,7 +48,6 @@ export const MODELS: Readonly<Record<string, Model>> = {
     traced: { RESTARTS: 99 },
     liveness: {},
     seeds: 8,
-    mutants: [{ file: 'node/sensing/coherence/own-reports.ts', from: 'isOutdated || ', to: '' }],
   },
   joining: {
     file: 'node/mesh/chain/joining.pml',
@@ -78,7 +55,6 @@ export const MODELS: Readonly<Record<string, Model>> = {
     larger: { NODES: 4 },
     liveness: {},
     seeds: 12,
-    mutants: [{ file: 'node/mesh/chain/newcomers.ts', from: ' - LARGEST_LAG', to: ' - Infinity' }],
   },
   pins: {
     file: 'node/files/pins/moving.pml',
@@ -87,7 +63,6 @@ export const MODELS: Readonly<Record<string, Model>> = {
     traced: { MOVES: 60 },
     liveness: { MOVES: 1 },
     seeds: 60,
-    mutants: [{ file: 'node/files/pins/reconciler.ts', from: ' || !isHeldEnough(seen[at]!)', to: '' }],
   },
   folders: {
     file: 'node/files/folders/versions.pml',
@@ -95,15 +70,6 @@ export const MODELS: Readonly<Record<string, Model>> = {
     larger: { VERSIONS: 6 },
     traced: { VERSIONS: 60 },
     seeds: 12,
-    mutants: [
-      { file: 'node/files/folders/format/version.ts', from: '!continuesAccess(previous, next)', to: 'false' },
-      { file: 'node/files/folders/home/commands.ts', from: '?? null) !== was)', to: '?? null) === -1)' },
-      {
-        file: 'node/files/folders/device/sharing.ts',
-        from: '[identityOf(), ...keyring.identities]',
-        to: 'keyring.identities',
-      },
-    ],
   },
   agents: {
     file: 'node/compute/agents/ownership.pml',
@@ -111,12 +77,5 @@ export const MODELS: Readonly<Record<string, Model>> = {
     larger: { GENERATIONS: 4, LETTERS: 4 },
     traced: { GENERATIONS: 100, LETTERS: 200 },
     seeds: 12,
-    mutants: [
-      {
-        file: 'node/compute/agents/step-commands.ts',
-        from: 'agent?.generation !== item.generation',
-        to: 'agent === undefined',
-      },
-    ],
   },
 }

@@ -12,7 +12,7 @@ interface Step {
 export interface Source {
   readonly text: string
   readonly steps: readonly Step[]
-  readonly defects: readonly { name: string; number: number; isEndless: boolean }[]
+  readonly defects: readonly { name: string; number: number; isEndless: boolean; isAssumed: boolean }[]
 }
 
 export const MAX_ARGS = 5
@@ -30,6 +30,7 @@ export function readModel(file: string): Source {
     name: name!,
     number: Number(number),
     isEndless: rest!.includes('never ends'),
+    isAssumed: rest!.includes('assumed'),
   }))
   return { text, steps, defects }
 }

@@ -31,5 +31,19 @@ export interface Model {
   /** What differs in the search for a run that never ends. A model without it is checked only for safety. */
   readonly liveness?: Bounds
   readonly seeds: number
-  readonly mutants: readonly Mutant[]
+}
+
+/** What `record.ts` is asked to do. `cwd` holds the compiled model. */
+export interface Job {
+  readonly name: string
+  readonly seeds: number
+  readonly mutant?: Mutant
+  readonly cwd: string
+  readonly steps: readonly string[]
+}
+
+export interface Outcome {
+  readonly events: number
+  readonly taken: readonly string[]
+  readonly rejected: { readonly where: string; readonly before: string } | undefined
 }

@@ -47,9 +47,9 @@ export class AgentSimulation {
 
   constructor(seed: number) {
     this.#dice = new Dice(seed)
-    this.#append({ type: 'agent-code', code: 'x', from: 0, count: 1, parts: [Uint8Array.of(1)] })
+    this.append({ type: 'agent-code', code: 'x', from: 0, count: 1, parts: [Uint8Array.of(1)] })
     for (const [name, settings] of Object.entries(SETTINGS))
-      this.#append({ type: 'agent-start', name, code: 'x', settings: JSON.stringify(settings), owner: 'a' })
+      this.append({ type: 'agent-start', name, code: 'x', settings: JSON.stringify(settings), owner: 'a' })
     for (const name of MEMBERS) this.#boot(name)
   }
 
@@ -99,7 +99,7 @@ export class AgentSimulation {
     await nextTurn()
   }
 
-  #append(request, by) {
+  append(request, by) {
     const index = this.#log.length
     const head = { v: 5, id: `c.${index}`, session: { client: 'c', opened: 0, sequence: index }, time: this.time }
     const entry = { index, term: 1, kind: 'normal', data: TABLE.codec.encode({ ...head, ...request }) }
@@ -121,7 +121,7 @@ export class AgentSimulation {
   #commit(member, type, items) {
     const isFormer = ({ agent }) => type === 'agent-steps' && agentRecords.get(this.tree, agent).owner !== member.name
     const former = items.map(isFormer)
-    const verdicts = this.#append({ type, items }, member.name)
+    const verdicts = this.append({ type, items }, member.name)
     if (former.includes(true)) this.fenced += 1
     if (former.some((is, at) => is && verdicts[at] === 'd')) this.violations.push('a former owner changed an agent')
     return verdicts
@@ -179,7 +179,7 @@ export class AgentSimulation {
     const member = this.#members.get(this.#dice.pick(MEMBERS))
     const fault = this.#dice.pick(['move', 'move', 'cut', 'kill'])
     if (fault === 'move')
-      return this.#append({ type: 'agent-move', moves: [[this.#dice.pick(['first', 'second']), null, member.name]] })
+      return this.append({ type: 'agent-move', moves: [[this.#dice.pick(['first', 'second']), null, member.name]] })
     member.isCut = true
     if (fault === 'cut') return this.#after(this.#dice.exponential(800), () => (member.isCut = member.isDead === true))
     member.isDead = true

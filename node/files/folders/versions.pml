@@ -7,6 +7,8 @@
 #define ACCEPTS_AN_OLDER_LIST (defect == 2)
 #define UNSHARE_KEEPS_THE_KEY (defect == 3)
 #define WRITERS_SIGN_LISTS (defect == 4)
+#define TAKES_ANY_SIGNER (defect == 5)
+#define TRUSTS_AN_UNCOMMITTED_LIST (defect == 6)
 
 #define UNLISTED 0
 #define READER 1
@@ -65,4 +67,14 @@ inline setRole(d, other, role, cheat) { /* step: d < DEVICES, other < DEVICES, r
     skip
   :: else
   fi
+}
+
+/* A host or a device reads a version that d has signed, without the home cell. It takes only a writer's. */
+inline show(d, isTaken) { /* step: d < DEVICES, isTaken < 2 */
+  isTaken == (ROLE(base[d], d) >= WRITER || TAKES_ANY_SIGNER) -> assert(!isTaken || ROLE(base[d], d) >= WRITER)
+}
+
+/* An owner has signed a list that makes d a writer, and has not committed it. The home cell must refuse d. */
+inline usurp(d) { /* step: d < DEVICES */
+  ROLE(head, d) < WRITER -> assert(!TRUSTS_AN_UNCOMMITTED_LIST)
 }

@@ -4,8 +4,8 @@
  *
  * Assumption: a better informed peer answers first. The defects 1 and 2 show the failures without it.
  */
-#define VOTES_BEFORE_IT_HAS_CAUGHT_UP (defect == 1)
-#define IS_ASKED_BEFORE_A_HEARTBEAT (defect == 2)
+#define VOTES_BEFORE_IT_HAS_CAUGHT_UP (defect == 1) /* assumed */
+#define IS_ASKED_BEFORE_A_HEARTBEAT (defect == 2) /* assumed */
 #define ABSTAINS_ONLY_BEYOND_ITS_LOG (defect == 3)
 #define IGNORES_LOST_ENTRIES (defect == 4)
 

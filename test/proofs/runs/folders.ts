@@ -100,6 +100,12 @@ class Folder {
     return access
   }
 
+  /** @returns whether a reader takes the version that the device signs on this base */
+  async isTaken(device, base) {
+    const { cid } = await format.writeVersion(this.put, KEYS[device], base)
+    return format.readVersion(this.get, cid).then(Boolean, () => false)
+  }
+
   /** Each version has its own time, because the cell confirms a repeated version without a new commit. */
   async commit(device, base, cheat, accessOf, at) {
     const { head } = this
@@ -128,6 +134,13 @@ export default async function run(dice, note) {
       note('setRole', [device, other, role, cheat], folder.view)
     }
   }
+  async function usurp(device) {
+    const { head } = folder
+    if (ROLES.indexOf(format.roleOf(head.access, PEERS[device])) >= 2) return
+    const owner = PEERS.findIndex((peerId) => format.roleOf(head.access, peerId) === 'owner')
+    await folder.commit(device, head, 0, () => folder.withRole(owner, head, PEERS[device], 'writer'), ++time)
+    note('usurp', [device], folder.view)
+  }
   function read(device) {
     bases[device] = folder.head
     note('read', [device], folder.view)
@@ -139,5 +152,8 @@ export default async function run(dice, note) {
     folder.cell.overtake = cheat === 0 && dice.chance(0.5) ? () => (read(rival), change(rival, 0)) : undefined
     if (dice.chance(0.3)) read(device)
     else await change(device, cheat)
+    folder.cell.overtake = undefined
+    if (dice.chance(0.2)) note('show', [device, Number(await folder.isTaken(device, bases[device]))], folder.view)
+    if (dice.chance(0.1)) await usurp(device)
   }
 }
