@@ -6,9 +6,9 @@ import type { AddressRanges } from './addresses/address-range.ts'
 import { connectionLimit } from './connections/capacity.ts'
 import * as limits from './limits.ts'
 import { nodeMuxer } from './transport/muxer.ts'
-import { coalescingTcp, type SocketHooks } from './transport/tcp.ts'
+import { coalescingTcp, type SocketHooks } from './patches/tcp.ts'
 import type { NetworkConfig } from './types.ts'
-import { boundedWebSockets } from './transport/web-sockets.ts'
+import { boundedWebSockets } from './patches/web-sockets.ts'
 
 type EncrypterFactory = NonNullable<Libp2pOptions['connectionEncrypters']>[number]
 

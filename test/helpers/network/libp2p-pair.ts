@@ -2,7 +2,7 @@ import { circuitRelayServer, circuitRelayTransport } from '@libp2p/circuit-relay
 import { identify, type Identify } from '@libp2p/identify'
 import type { Libp2p, PrivateKey } from '@libp2p/interface'
 import { createLibp2p } from 'libp2p'
-import { coalescingTcp } from '../../../node/mesh/network/transport/tcp.ts'
+import { coalescingTcp } from '../../../node/mesh/network/patches/tcp.ts'
 import { meshNoise } from '../../../node/mesh/network/transport/noise.ts'
 import { patchedYamux } from '../../../node/mesh/network/patches/yamux.ts'
 import { until } from '../until.ts'

@@ -1,7 +1,7 @@
 import type { Connection, Libp2p, Peer } from '@libp2p/interface'
 import { memberId } from '../../../../protocols/shared/peer-id.ts'
 import type { PeerStatus } from '../../../../protocols/status/index.ts'
-import { unlessNotFound } from '../addresses/address-book.ts'
+import { unlessNotFound } from '../patches/address-book.ts'
 import { isRelayed } from '../addresses/address-range.ts'
 import type { Link, ListedMember, NetworkPeer, PeerCounts } from '../types.ts'
 

@@ -4,7 +4,7 @@ import { LinkedAbort } from '../../../../protocols/shared/linked-abort.ts'
 import { isRelayed } from '../addresses/address-range.ts'
 import { relayIdOf, scopeOf, withoutPeer } from '../addresses/address-scope.ts'
 import { MAX_ADDRESSES_PER_PEER } from '../limits.ts'
-import { componentsOf, type DialJob, type DialQueue } from './internals.ts'
+import { componentsOf, type DialJob, type DialQueue } from '../patches/libp2p.ts'
 
 /** The head start of each address over the next one, as in Happy Eyeballs (RFC 8305). */
 const STAGGER_MS = 200

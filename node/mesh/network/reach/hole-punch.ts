@@ -8,7 +8,7 @@ import { hostOf, isDiallable } from '../addresses/address-range.ts'
 import { scopeOf, tcpAddress, tcpPortOf, withoutPeer } from '../addresses/address-scope.ts'
 import { MAX_TRACKED_ADDRESSES } from '../limits.ts'
 import { TokenBuckets } from '../../../../protocols/shared/token-bucket.ts'
-import { componentsOf, replacing } from './internals.ts'
+import { componentsOf, replacing } from '../patches/libp2p.ts'
 
 export const DCUTR_PROTOCOL = '/libp2p/dcutr'
 /** Addresses that are offered, and that are dialled, in one attempt. */

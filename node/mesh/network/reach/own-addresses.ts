@@ -3,7 +3,7 @@ import { multiaddr, type Multiaddr } from '@multiformats/multiaddr'
 import { isRelayed } from '../addresses/address-range.ts'
 import { scopeOf, withoutPeer } from '../addresses/address-scope.ts'
 import { MAX_ADDRESSES_PER_PEER } from '../limits.ts'
-import { componentsOf } from './internals.ts'
+import { componentsOf } from '../patches/libp2p.ts'
 
 /** A host with many interfaces must leave room for its circuit addresses. */
 const MAX_DIRECT_ADDRESSES = MAX_ADDRESSES_PER_PEER - 4

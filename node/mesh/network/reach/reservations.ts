@@ -5,7 +5,7 @@ import { isDiallable, isRelayed } from '../addresses/address-range.ts'
 import { scopeOf, tcpPortOf, withoutPeer } from '../addresses/address-scope.ts'
 import { redialMs } from '../connections/backoff.ts'
 import { MAX_ADDRESS_BYTES } from '../limits.ts'
-import { componentsOf } from './internals.ts'
+import { componentsOf } from '../patches/libp2p.ts'
 
 const RELAYS_WANTED = 2
 /** One for IPv4 and one for IPv6. */

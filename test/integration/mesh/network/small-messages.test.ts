@@ -5,7 +5,7 @@ import type { Libp2p, Stream } from '@libp2p/interface'
 import { multiaddr } from '@multiformats/multiaddr'
 import { expect } from 'chai'
 import { createLibp2p } from 'libp2p'
-import { coalescingTcp } from '../../../../node/mesh/network/transport/tcp.ts'
+import { coalescingTcp } from '../../../../node/mesh/network/patches/tcp.ts'
 import { patchedYamux } from '../../../../node/mesh/network/patches/yamux.ts'
 import { until } from '../../../helpers/network/libp2p-pair.ts'
 

@@ -6,7 +6,7 @@ import { expect } from 'chai'
 import { MemoryDatastore } from 'datastore-core'
 import * as fc from 'fast-check'
 import { createLibp2p } from 'libp2p'
-import { cacheAddressBook, MAX_CACHED_PEERS } from '../../../../node/mesh/network/addresses/address-book.ts'
+import { cacheAddressBook, MAX_CACHED_PEERS } from '../../../../node/mesh/network/patches/address-book.ts'
 import { rounds, SEED } from '../../../helpers/seeds.ts'
 
 const newPeer = async (): Promise<PeerId> => peerIdFromPrivateKey(await generateKeyPair('Ed25519'))

@@ -4,7 +4,7 @@ import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { expect } from 'chai'
 import { createSchema } from '../../../../node/base/config/schema.ts'
 import { connectionLimit, reservationLimit } from '../../../../node/mesh/network/connections/capacity.ts'
-import { limitReservations, relayServer, releaseReservation } from '../../../../node/mesh/network/transport/relay.ts'
+import { limitReservations, relayServer, releaseReservation } from '../../../../node/mesh/network/patches/relay.ts'
 import { networkConfig } from '../../../../node/mesh/network/settings.ts'
 
 const configOf = (network: object) => networkConfig(createSchema({}).type.parse({ network }))

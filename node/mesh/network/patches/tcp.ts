@@ -3,7 +3,7 @@ import type { Connection as PeerConnection, MultiaddrConnection, Transport, Upgr
 import { tcp, type TCPComponents, type TCPOptions } from '@libp2p/tcp'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { Uint8ArrayList } from 'uint8arraylist'
-import { closable } from '../patches/listeners.ts'
+import { closable } from './listeners.ts'
 
 type Upgraders = { upgrader: Upgrader }
 

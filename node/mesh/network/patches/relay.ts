@@ -7,7 +7,7 @@ import type {
 import { hostOf } from '../addresses/address-range.ts'
 import { MAX_CIRCUITS_PER_SOURCE } from '../limits.ts'
 import { isAnswering } from '../connections/liveness.ts'
-import { replacing } from '../reach/internals.ts'
+import { replacing } from './libp2p.ts'
 import type { RelayConfig } from '../types.ts'
 
 type RelayComponents = CircuitRelayTransportComponents & { upgrader: Upgrader }

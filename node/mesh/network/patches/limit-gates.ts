@@ -4,10 +4,10 @@ import type { PeerId, StreamMiddleware } from '@libp2p/interface'
 import type { KadDHT } from '@libp2p/kad-dht'
 import { peerIdFromMultihash } from '@libp2p/peer-id'
 import { decode as decodeDigest } from 'multiformats/hashes/digest'
-import { CodedError } from '../../../protocols/shared/errors.ts'
-import { holds, NOBODY, requireRight, type Limit } from '../../base/host/member-limit.ts'
-import { DHT_RULES, streamRule, topicRule } from './limit-rules.ts'
-import type { NetworkMembers } from './types.ts'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { holds, NOBODY, requireRight, type Limit } from '../../../base/host/member-limit.ts'
+import { DHT_RULES, streamRule, topicRule } from '../limit-rules.ts'
+import type { NetworkMembers } from '../types.ts'
 
 type Members = Pick<NetworkMembers, 'meshId' | 'self' | 'member' | 'limitOf'>
 

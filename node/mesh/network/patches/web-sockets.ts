@@ -5,8 +5,8 @@ import type { Listener, Transport } from '@libp2p/interface'
 import { webSockets, type WebSocketsComponents } from '@libp2p/websockets'
 import { ownerOf, type AddressRanges } from '../addresses/address-range.ts'
 import * as limits from '../limits.ts'
-import { closable } from '../patches/listeners.ts'
-import { PendingHandshakes } from './pending-handshakes.ts'
+import { closable } from './listeners.ts'
+import { PendingHandshakes } from '../transport/pending-handshakes.ts'
 
 /** A message is one encrypted frame, 64 KiB at most. */
 const MAX_MESSAGE_BYTES = 1_048_576
