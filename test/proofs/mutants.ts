@@ -7,7 +7,7 @@ const inFile =
 const leases = inFile('node/ops/maintenance/leases.ts')
 const recoverer = inFile('consensus/chain/recovery/recoverer.ts')
 const generation = inFile('consensus/cell-state/generation.ts')
-const swap = inFile('node/mesh/cell/directory-swap.ts')
+const swap = inFile('node/mesh/cell/recovery/directory-swap.ts')
 const validating = inFile('node/mesh/chain/validating.ts')
 const reportPool = inFile('consensus/chain/report-pool.ts')
 const ownReports = inFile('node/sensing/coherence/own-reports.ts')
@@ -42,7 +42,7 @@ export const MUTANTS: Readonly<Record<string, Readonly<Record<string, readonly M
       swap('await move(readyOf(directory), directory)', ''),
     ],
     COMPARES_ONLY_NUMBERS: [
-      inFile('node/mesh/cell/succession.ts')(' || Number(time) - ownTime || Number(id > ownId)', ''),
+      inFile('node/mesh/cell/members/succession.ts')(' || Number(time) - ownTime || Number(id > ownId)', ''),
     ],
     IGNORES_THE_NOTE: [generation('?? 0, above)', '?? 0)')],
   },

@@ -70,7 +70,7 @@ inline setRole(d, other, role, cheat) { /* step: d < DEVICES, other < DEVICES, r
 }
 
 /* A host or a device reads a version that d has signed, without the home cell. It takes only a writer's. */
-inline show(d, isTaken) { /* step: d < DEVICES, isTaken < 2 */
+inline offer(d, isTaken) { /* step: d < DEVICES, isTaken < 2 */
   isTaken == (ROLE(base[d], d) >= WRITER || TAKES_ANY_SIGNER) -> assert(!isTaken || ROLE(base[d], d) >= WRITER)
 }
 

@@ -153,7 +153,7 @@ export default async function run(dice, note) {
     if (dice.chance(0.3)) read(device)
     else await change(device, cheat)
     folder.cell.overtake = undefined
-    if (dice.chance(0.2)) note('show', [device, Number(await folder.isTaken(device, bases[device]))], folder.view)
+    if (dice.chance(0.2)) note('offer', [device, Number(await folder.isTaken(device, bases[device]))], folder.view)
     if (dice.chance(0.1)) await usurp(device)
   }
 }

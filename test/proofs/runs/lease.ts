@@ -59,7 +59,7 @@ export default async function run(dice, note) {
   const hasTurnLabel = ({ key }) => NODES.some((name) => key in labels[name])
   const deadInTurn = []
   let caller = callers[1]
-  for (let count = 0; count < 150; count++, now++) {
+  for (let count = 0; count < 250; count++, now++) {
     const node = leases().findIndex(Boolean)
     // A caller that waits to enter has read the clock for its turn label already.
     const isQuiet = callers.every((one) => !isInTurn(one) && one.next?.step !== 'enter')
@@ -80,6 +80,8 @@ export default async function run(dice, note) {
     if (dice.chance(0.3)) caller = dice.pick(callers)
     const { next, number } = caller
     if (next === undefined || (number === 0 && next.step === 'survey' && !hasExpired())) continue
+    // A caller often waits outside its turn, so that another one changes the lease that it has seen.
+    if (['enter', 'check'].includes(next.step) && dice.chance(0.8)) continue
     caller.next = undefined
     if (number > 0 && dice.chance(0.01)) {
       if (hasTurnLabel(caller)) deadInTurn.push(number)
