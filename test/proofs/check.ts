@@ -13,7 +13,9 @@ export interface Options {
 /** @returns the checks of one model. Each yields the lines of its report, or throws. */
 export function checksOf(name: string, model: Model, options: Options): Promise<string[]>[] {
   const source = readModel(model.file)
-  const unmatched = source.defects.filter((one) => !one.isAssumed && !one.isEndless && !MUTANTS[name]?.[one.name]?.length)
+  const unmatched = source.defects.filter(
+    (one) => !one.isAssumed && !one.isEndless && !MUTANTS[name]?.[one.name]?.length,
+  )
   if (source.defects.length < 2) return [Promise.reject(new Error('a model needs two planted defects'))]
   if (unmatched.length > 0)
     return [Promise.reject(new Error(`the planted defect ${unmatched[0]!.name} needs a mutant of the real code`))]

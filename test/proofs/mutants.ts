@@ -97,9 +97,15 @@ export const MUTANTS: Readonly<Record<string, Readonly<Record<string, readonly M
     WRITERS_SIGN_LISTS: [
       inFile('node/files/folders/format/access.ts')("roleOf(newest, peerIdOf(signer)) !== 'owner'", 'false'),
     ],
-    TAKES_ANY_SIGNER: [version("?? 'reader') === 'reader'", "?? 'writer') === 'reader'"), version("=== 'reader')", "=== '')")],
+    TAKES_ANY_SIGNER: [
+      version("?? 'reader') === 'reader'", "?? 'writer') === 'reader'"),
+      version("=== 'reader')", "=== '')"),
+    ],
     TRUSTS_AN_UNCOMMITTED_LIST: [
-      inFile('node/files/folders/home/server.ts')("if (role === 'owner' ||", "if (op === 'commit' || role === 'owner' ||"),
+      inFile('node/files/folders/home/server.ts')(
+        "if (role === 'owner' ||",
+        "if (op === 'commit' || role === 'owner' ||",
+      ),
     ],
   },
   agents: {

@@ -58,6 +58,27 @@ export default async function run(dice, note) {
   const isInTurn = ({ next }) => next !== undefined && !['survey', 'enter', 'check'].includes(next.step)
   const hasTurnLabel = ({ key }) => NODES.some((name) => key in labels[name])
   const deadInTurn = []
+  const restart = (node) => {
+    restarts[NODES[node]] = now - 10
+    note('restart', [node])
+  }
+  async function advance(caller, next) {
+    const { number } = caller
+    Object.assign(caller, { next: undefined, last: next.step, isHealthy: next.step !== 'check' || dice.chance(0.7) })
+    await caller.until(next.take)
+    const view = leases().reduce((sum, lease, at) => sum + (lease ? 1 << at : 0), caller.answer)
+    note(next.step, next.step === 'check' ? [number, Number(caller.isHealthy)] : [number], view)
+    if (number === 0 && !caller.isBusy) await caller.begin()
+  }
+  // Chance alone seldom gives this opening: the node restarts after one survey, and both callers then write its lease.
+  if (dice.chance(0.2)) {
+    await advance(callers[3], callers[3].next)
+    restart(0)
+    const rivals = [callers[1], callers[3]]
+    for (const rival of rivals) while (rival.next.step !== 'check') await advance(rival, rival.next)
+    const first = dice.pick(rivals)
+    await advance(first, first.next)
+  }
   let caller = callers[1]
   for (let count = 0; count < 250; count++, now++) {
     const node = leases().findIndex(Boolean)
@@ -72,26 +93,16 @@ export default async function run(dice, note) {
     } else if (node >= 0 && dice.chance(0.04)) {
       await releaseLease(source, NODES[node])
       note('release', [node])
-    } else if (Object.keys(restarts).length === 0 && dice.chance(0.02)) {
-      const restarted = dice.whole(0, 1)
-      restarts[NODES[restarted]] = now - 10
-      note('restart', [restarted])
-    }
+    } else if (Object.keys(restarts).length === 0 && dice.chance(0.02)) restart(dice.whole(0, 1))
     if (dice.chance(0.3)) caller = dice.pick(callers)
     const { next, number } = caller
     if (next === undefined || (number === 0 && next.step === 'survey' && !hasExpired())) continue
     // A caller often waits outside its turn, so that another one changes the lease that it has seen.
     if (['enter', 'check'].includes(next.step) && dice.chance(0.8)) continue
-    caller.next = undefined
     if (number > 0 && dice.chance(0.01)) {
+      caller.next = undefined
       if (hasTurnLabel(caller)) deadInTurn.push(number)
       note('die', [number])
-      continue
-    }
-    Object.assign(caller, { last: next.step, isHealthy: next.step !== 'check' || dice.chance(0.7) })
-    await caller.until(next.take)
-    const view = leases().reduce((sum, lease, at) => sum + (lease ? 1 << at : 0), caller.answer)
-    note(next.step, next.step === 'check' ? [number, Number(caller.isHealthy)] : [number], view)
-    if (number === 0 && !caller.isBusy) await caller.begin()
+    } else await advance(caller, next)
   }
 }
