@@ -40,13 +40,11 @@ async function start(io: Io, overrides: Record<string, unknown>): Promise<{ node
     import('../../base/telemetry/log.ts'),
     import('../../node.ts'),
   ])
-  const { cachePublicKeys } = await import('../../mesh/network/index.ts')
   const { checkConfig } = await import('../../sensing/coherence/index.ts')
   const { passphraseFrom } = await import('../../base/sealing/node-key.ts')
   const paths = resolvePaths({ path: flags.path, env })
   const { config } = await loadConfig({ path: paths.config, env, flags: overrides })
   checkConfig(config)
-  cachePublicKeys()
   const node = await startNode({ paths, config, log: createLog(config.logging), passphrase: passphraseFrom(io) })
   return { node, config }
 }

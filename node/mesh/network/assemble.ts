@@ -2,7 +2,7 @@ import type { CircuitRelayService } from '@libp2p/circuit-relay-v2'
 import type { GossipSub } from '@libp2p/gossipsub'
 import type { Identify } from '@libp2p/identify'
 import type { KadDHT } from '@libp2p/kad-dht'
-import type { ConnectionGater, Libp2p, PeerId } from '@libp2p/interface'
+import type { ConnectionGater, Libp2p } from '@libp2p/interface'
 import { createLibp2p, type Libp2pOptions } from 'libp2p'
 import { ROLES } from '../../base/host/roles.ts'
 import { cacheAddressBook, type AddressBook } from './patches/address-book.ts'
@@ -13,6 +13,7 @@ import { encrypterOf } from './transport/encrypter.ts'
 import { gossipService } from './gossip/gossip.ts'
 import { baseServices, libp2pOptions } from './libp2p-options.ts'
 import { gateDht, gateGossip, streamGate } from './patches/limit-gates.ts'
+import { reusePeerIds } from './patches/libp2p.ts'
 import type { OwnAddresses } from './reach/own-addresses.ts'
 import { relayServer, relayTransport } from './patches/relay.ts'
 import type { SocketHooks } from './patches/tcp.ts'
@@ -56,7 +57,7 @@ export async function assembleLibp2p(
     peerDiscovery: config.mdns ? [await mdnsDiscovery(membership.meshId)] : [],
     services: {
       limits: streamGate(membership),
-      ...baseServices(init.started),
+      ...baseServices(),
       pubsub: gossipService({
         topics: init.topics,
         trusted: parts.trusted,
@@ -72,13 +73,8 @@ export async function assembleLibp2p(
   gateGossip(libp2p.services.pubsub, membership)
   gateDht(libp2p.services.dht, membership)
   parts.own.attach(libp2p)
-  libp2p.getPeers = () => connectedPeers(libp2p)
+  reusePeerIds(libp2p)
   return { libp2p, datastore, addressBook: cacheAddressBook(libp2p.peerStore) }
-}
-
-/** libp2p's own `getPeers` parses each id anew from its text, and timers ask for them ten times a second. */
-function connectedPeers(libp2p: Libp2p): PeerId[] {
-  return [...new Map(libp2p.getConnections().map(({ remotePeer }) => [remotePeer.toString(), remotePeer])).values()]
 }
 
 /** Uses the mesh's own service name, so that nodes of other meshes on the same network do not even dial. */

@@ -63,21 +63,12 @@ export function libp2pOptions({ config, encrypters, gater, trusted, sockets }: O
   } satisfies Libp2pOptions
 }
 
-/** The services of every role. @param started - nothing is pushed to peers before it resolves */
-export function baseServices(started = Promise.resolve()) {
+/** The services of every role. */
+export function baseServices() {
   return {
     identify: identify({ maxMessageSize: 8192, timeout: 5000, maxInboundStreams: 1 }),
-    identifyPush: pushingAfter(started),
+    identifyPush: identifyPush({ maxMessageSize: 8192, concurrency: 8, debounce: 1000 }),
     // Nodes of the first release take a refused ping for a dead peer; the DHT and people ping, too.
     ping: ping({ maxInboundStreams: 8, maxOutboundStreams: 8 }),
-  }
-}
-
-function pushingAfter(started: Promise<void>): ReturnType<typeof identifyPush> {
-  return (components) => {
-    const service = identifyPush({ maxMessageSize: 8192, concurrency: 8, debounce: 1000 })(components)
-    const push = service.push.bind(service)
-    service.push = () => started.then(push)
-    return service
   }
 }

@@ -69,7 +69,7 @@ export interface NetworkInit {
   dhtNamespaces?: Record<string, DhtNamespace>
   /** Whether a root's block is stored here. A root that is not stored is no longer announced. */
   holds?: (root: CID) => Promise<boolean>
-  /** Resolves when the node speaks all its protocols. They are then announced together, not one by one. */
+  /** Resolves when the node speaks all its protocols. Dormant topics wait for it. */
   started?: Promise<void>
   /** Called with the verdict on each gossip message. */
   onVerdict?: (topic: string, verdict: Verdict) => void

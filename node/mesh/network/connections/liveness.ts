@@ -1,9 +1,9 @@
-import type { Socket } from 'node:net'
 import type { Identify } from '@libp2p/identify'
-import type { Connection, ComponentLogger, Libp2p, MessageStream, PeerId } from '@libp2p/interface'
+import type { Connection, ComponentLogger, Libp2p, PeerId } from '@libp2p/interface'
 import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
 import type { Service } from '../../../base/host/service.ts'
 import { Ticker } from '../../../base/host/ticker.ts'
+import { partsOf } from '../patches/connection-parts.ts'
 import { isOutlived, isSuspect, judgeLink, type LinkHealth } from './link-health.ts'
 
 const TICK_MS = 500
@@ -11,13 +11,6 @@ const TICK_MS = 500
 const REDIAL_MS = 3_000
 /** A connection's round trip time is the least of this many pings, so that a passing queue does not count. */
 const ROUND_TRIP_SAMPLES = 4
-
-/** The internals of a libp2p connection, which its types do not expose. */
-interface ConnectionParts {
-  muxer?: { ping?: () => Promise<number> }
-  maConn?: MessageStream & { socket?: Socket }
-  rtt?: number
-}
 
 interface Tracked extends LinkHealth {
   connection: Connection
@@ -90,7 +83,7 @@ export class Liveness implements Service {
   /** Ends the connections that were made from a lost address, and tests all others at once. */
   hostChanged(lost: ReadonlySet<string>): void {
     for (const link of this.#links.values()) {
-      const local = (link.connection as ConnectionParts).maConn?.socket?.localAddress ?? ''
+      const local = partsOf(link.connection).maConn?.socket?.localAddress ?? ''
       link.isInDoubt = true
       if (lost.has(local.replace(/^::ffff:|%.*$/g, ''))) this.#cut(link, 'this machine has lost its address')
       else this.#ping(link)
@@ -118,7 +111,7 @@ export class Liveness implements Service {
     const times = { heardAt: this.#now, pingedAt: this.#now, outlivedAt: undefined, roundTripMs: 0, roundTrips: [] }
     const link: Tracked = { connection, ...times, isPingOpen: false, isInDoubt: false, isSpare: false }
     this.#links.set(connection, link)
-    ;(connection as ConnectionParts).maConn?.addEventListener('message', () => {
+    partsOf(connection).maConn?.addEventListener('message', () => {
       link.heardAt = this.#now
       link.outlivedAt = undefined
       link.isInDoubt = false
@@ -184,8 +177,8 @@ export class Liveness implements Service {
   /** A ping is never cancelled: yamux ends a connection on which the answer to a cancelled ping arrives. */
   #ping(link: Tracked): void {
     if (link.isPingOpen) return
-    const parts = link.connection as ConnectionParts
-    const answer = parts.muxer?.ping?.()
+    const parts = partsOf(link.connection)
+    const answer = parts.muxer?.ping()
     if (answer === undefined) return
     link.isPingOpen = true
     link.pingedAt = this.#now

@@ -1,7 +1,7 @@
-import type { AbortOptions, Connection, PeerId, PeerInfo, StreamHandler, StreamHandlerOptions } from '@libp2p/interface'
-import type { KadDHT, KadDHTComponents, QueryEvent, Selectors, Validators } from '@libp2p/kad-dht'
+import type { StreamHandler, StreamHandlerOptions } from '@libp2p/interface'
+import type { KadDHT, KadDHTComponents, Selectors, Validators } from '@libp2p/kad-dht'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
-import { machineTime } from '../../../base/host/wall-clock.ts'
+import { addOnlyConnectedPeers, refreshingLater } from '../patches/kad-dht.ts'
 import { sender, type DhtNamespace } from './dht-datastore.ts'
 
 export interface DhtInit {
@@ -15,12 +15,8 @@ export interface DhtInit {
 /** The number of peers that store a record. They are the peers closest to its key. */
 export const BUCKET_SIZE = 20
 
-/** The table is first refreshed after one to two times this, so that nodes do not all refresh at once. */
-const FIRST_REFRESH_MS = 60_000
 /** The longest delay of a timer. */
 const NEVER_MS = 2 ** 31 - 1
-/** A handshake this recent replaces a ping. */
-const FRESH_MS = 10_000
 
 export function dhtProtocol(meshId: string): string {
   return `/kairos/${meshId}/kad/1.0.0`
@@ -50,83 +46,7 @@ export async function dhtService(init: DhtInit): Promise<(components: KadDHTComp
     }),
   })
   return (components) =>
-    refreshingLater(addOnlyConnectedPeers(create(withFewerPings(withSender(components))), components), init.isLowPower)
-}
-
-/** The internals of kad-dht, which its types do not expose. */
-interface Requests {
-  sendRequest(to: PeerId, message: object, options: AbortOptions): AsyncIterable<QueryEvent>
-}
-
-/** One step of a lookup: asks a peer who is near `self`. libp2p is told of those that it names; none is dialled. */
-export async function askForNeighbours(dht: KadDHT, self: PeerId, peer: PeerId, signal: AbortSignal): Promise<void> {
-  const { network } = dht as unknown as { network: Requests }
-  const question = { type: 'FIND_NODE', key: self.toMultihash().bytes }
-  for await (const event of network.sendRequest(peer, question, { signal }))
-    if (event.name === 'QUERY_ERROR') throw event.error
-}
-
-/**
- * kad-dht dials every peer that an answer names, to put it into its table. Here the table takes a peer once it is connected,
- * as in Go: a lookup still dials those that it asks.
- */
-function addOnlyConnectedPeers(dht: KadDHT, { connectionManager }: KadDHTComponents): KadDHT {
-  const inner = dht as unknown as { onPeerConnect(peer: PeerInfo): Promise<void> }
-  const add = inner.onPeerConnect.bind(inner)
-  inner.onPeerConnect = async (peer) => {
-    if (connectionManager.getConnections(peer.id).length > 0) await add(peer)
-  }
-  return dht
-}
-
-/** The internals of kad-dht's table refresh, which its types do not expose. */
-interface Refresh {
-  afterStart(): Promise<void>
-  refreshTable(force: boolean): void
-  /** kad-dht clears this timer when it stops. */
-  refreshTimeoutId: NodeJS.Timeout
-}
-
-/** At its start kad-dht looks up its own key and random ones, and dials whom it asks. The random ones can wait. */
-function refreshingLater(dht: KadDHT, isLowPower = false): KadDHT {
-  const { routingTableRefresh: refresh } = dht as unknown as { routingTableRefresh: Refresh }
-  refresh.afterStart = async () => {
-    if (isLowPower) return
-    const ms = FIRST_REFRESH_MS * (1 + Math.random())
-    refresh.refreshTimeoutId = setTimeout(() => refresh.refreshTable(true), ms)
-  }
-  return dht
-}
-
-/** The internals of kad-dht's two periodic lookups, which its types do not expose. */
-interface Upkeep {
-  peerRouting: { getClosestPeers(...args: unknown[]): AsyncIterable<QueryEvent> }
-}
-
-/** Each periodic lookup dials twenty peers. A node that skips them still finds everything through its connected peers. */
-export function skipUpkeepWhile(dht: KadDHT, isSkipped: () => boolean): void {
-  const { querySelf, routingTableRefresh } = dht as unknown as Record<'querySelf' | 'routingTableRefresh', Upkeep>
-  for (const upkeep of [querySelf, routingTableRefresh]) {
-    const { peerRouting } = upkeep
-    upkeep.peerRouting = {
-      async *getClosestPeers(...args) {
-        if (!isSkipped()) yield* peerRouting.getClosestPeers(...args)
-      },
-    }
-  }
-}
-
-/** The DHT pings a peer before its table takes it. One that has just finished a handshake has shown that it is there. */
-export function withFewerPings(components: KadDHTComponents): KadDHTComponents {
-  const ping = async (peer: PeerId, options?: AbortOptions): Promise<number> => {
-    const isNew = components.connectionManager.getConnections(peer).some(isFresh)
-    return isNew ? 0 : components.ping.ping(peer, options)
-  }
-  return Object.create(components, { ping: { value: { ping } } }) as KadDHTComponents
-}
-
-function isFresh({ status, timeline }: Connection): boolean {
-  return status === 'open' && Math.abs(machineTime() - timeline.open) < FRESH_MS
+    refreshingLater(addOnlyConnectedPeers(create(withSender(components)), components), init.isLowPower)
 }
 
 /** Tells the datastore whose message is being handled. The wrapped objects are class instances and cannot be copied. */

@@ -1,13 +1,17 @@
-import type { Connection, Libp2p } from '@libp2p/interface'
+import type { Socket } from 'node:net'
+import type { Connection, Libp2p, MessageStream } from '@libp2p/interface'
 import { Uint8ArrayList } from 'uint8arraylist'
 
 type Send = (data: Uint8ArrayList) => { sentBytes: number; canSendMore: boolean }
 
 /** The internals of a libp2p connection, which its types do not expose. */
 interface Parts {
-  muxer?: { localGoAway?: number; remoteGoAway?: number }
-  maConn?: { sendData: Send; status: string }
+  muxer?: { localGoAway?: number; remoteGoAway?: number; ping(): Promise<number> }
+  maConn?: MessageStream & { sendData: Send; socket?: Socket }
+  rtt?: number
 }
+
+export const partsOf = (connection: Connection): Parts => connection as Parts
 
 /** The code with which yamux says that it closes a connection on purpose. */
 const NORMAL_TERMINATION = 0
@@ -16,7 +20,7 @@ const CLOSE_MS = 500
 
 /** Whether one end announced that it would close the connection, as a node does when it stops. */
 export function wasClosedInOrder(connection: Connection): boolean {
-  const { localGoAway, remoteGoAway } = (connection as Parts).muxer ?? {}
+  const { localGoAway, remoteGoAway } = partsOf(connection).muxer ?? {}
   return localGoAway === NORMAL_TERMINATION || remoteGoAway === NORMAL_TERMINATION
 }
 
@@ -38,7 +42,7 @@ export function delaySending(libp2p: Libp2p, ms: number): () => void {
   const ends = new Map<Connection, () => void>()
   // A relayed connection runs inside a direct one, and is delayed with it.
   const begin = (connection: Connection): void => {
-    const { maConn } = connection as Parts
+    const { maConn } = partsOf(connection)
     if (connection.direct && maConn !== undefined) ends.set(connection, delayed(maConn, ms))
   }
   const listening = new AbortController()

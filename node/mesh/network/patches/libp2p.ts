@@ -18,9 +18,13 @@ export interface DialQueue {
   ): Promise<{ multiaddr: Multiaddr }[]>
 }
 
-/** The private parts of libp2p that this folder uses. test/integration/mesh/network/internals.test.ts guards them. */
+/** The private parts of libp2p that Kairos uses. */
 interface Components {
-  connectionManager: { dialQueue: DialQueue; setMaxConnections(most: number): void }
+  connectionManager: {
+    dialQueue: DialQueue
+    reconnectQueue: { maybeReconnect(peer: PeerId): Promise<void> }
+    setMaxConnections(most: number): void
+  }
   transportManager: {
     getAddrs(): Multiaddr[]
     getTransports(): Transport[]
@@ -41,4 +45,18 @@ export function replacing<T extends object>(target: T, own: object): T {
       return typeof value === 'function' ? value.bind(inner) : value
     },
   })
+}
+
+/** libp2p redials the peers that the DHT has tagged as near, which would undo each hang-up of a site. */
+export function skipRedials(libp2p: Libp2p, isSkipped: (peerId: string) => boolean): void {
+  const { reconnectQueue } = componentsOf(libp2p).connectionManager
+  const redial = reconnectQueue.maybeReconnect.bind(reconnectQueue)
+  reconnectQueue.maybeReconnect = async (peer) => (isSkipped(peer.toString()) ? undefined : redial(peer))
+}
+
+/** libp2p's own `getPeers` parses each id anew. Timers call it ten times a second, which takes a fifth of a core with 1000 peers. */
+export function reusePeerIds(libp2p: Libp2p): void {
+  libp2p.getPeers = () => [
+    ...new Map(libp2p.getConnections().map(({ remotePeer }) => [remotePeer.toString(), remotePeer])).values(),
+  ]
 }

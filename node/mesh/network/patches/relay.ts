@@ -1,4 +1,4 @@
-import type { Connection, PeerId, Transport, Upgrader } from '@libp2p/interface'
+import type { Connection, Libp2p, PeerId, Transport, Upgrader } from '@libp2p/interface'
 import type {
   CircuitRelayServerComponents,
   CircuitRelayService,
@@ -7,7 +7,7 @@ import type {
 import { hostOf } from '../addresses/address-range.ts'
 import { MAX_CIRCUITS_PER_SOURCE } from '../limits.ts'
 import { isAnswering } from '../connections/liveness.ts'
-import { replacing } from './libp2p.ts'
+import { componentsOf, replacing } from './libp2p.ts'
 import type { RelayConfig } from '../types.ts'
 
 type RelayComponents = CircuitRelayTransportComponents & { upgrader: Upgrader }
@@ -112,4 +112,16 @@ export function* reservationsOf(
   service: CircuitRelayService | undefined,
 ): Generator<{ peerId: string; host: string | undefined }> {
   for (const [peerId, { addr }] of service?.reservations ?? []) yield { peerId: peerId.toString(), host: hostOf(addr) }
+}
+
+/** The client side of @libp2p/circuit-relay-v2. It renews a reservation, and forgets it when its connection closes. */
+interface ReservationStore {
+  addRelay(relay: PeerId, type: 'configured'): Promise<unknown>
+  getReservation(relay: PeerId): { addrs: Uint8Array[] } | undefined
+}
+
+export function reservationStoreOf(libp2p: Libp2p): ReservationStore {
+  const transports = componentsOf(libp2p).transportManager.getTransports()
+  const circuit = transports.find((transport) => 'reservationStore' in transport)
+  return (circuit as unknown as { reservationStore: ReservationStore }).reservationStore
 }

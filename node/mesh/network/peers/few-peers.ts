@@ -1,4 +1,3 @@
-import type { GossipSub } from '@libp2p/gossipsub'
 import type { Connection, Libp2p, PeerId } from '@libp2p/interface'
 import { sha256 } from '../../../../protocols/shared/sha256.ts'
 import type { Service } from '../../../base/host/service.ts'
@@ -77,42 +76,6 @@ export class FewPeers implements Service {
     const isSpare = (peer: PeerId): boolean =>
       !kept.has(peer.toString()) && libp2p.getConnections(peer).every((connection) => isIdle(connection, now))
     for (const peer of peers.filter(isSpare)) libp2p.hangUp(peer).catch(() => undefined)
-  }
-}
-
-/** The internals of libp2p's own redialling, which its types do not expose. */
-interface Redialling {
-  components: { connectionManager: { reconnectQueue: { maybeReconnect(peer: PeerId): Promise<void> } } }
-}
-
-/** libp2p redials the peers that the DHT has tagged as near, which would undo each hang-up of a site. */
-export function skipRedials(libp2p: Libp2p, isSkipped: (peerId: string) => boolean): void {
-  const { reconnectQueue } = (libp2p as unknown as Redialling).components.connectionManager
-  const redial = reconnectQueue.maybeReconnect.bind(reconnectQueue)
-  reconnectQueue.maybeReconnect = async (peer) => (isSkipped(peer.toString()) ? undefined : redial(peer))
-}
-
-/** The internals of gossipsub's offers, which its types do not expose. */
-interface Offering {
-  doEmitGossip(topic: string, peers: Set<string>, messageIds: Uint8Array[]): void
-}
-
-/**
- * Gossipsub forwards a message to twelve subscribers, and offers it to a random quarter of the others. That is too few for
- * sites, which have no other source than their two full nodes. Each site therefore gets every offer, and the random choice is
- * made among the other peers alone.
- */
-export function offerToSites(pubsub: GossipSub, isSite: (peerId: string) => boolean): void {
-  const inner = pubsub as unknown as Offering
-  const offer = inner.doEmitGossip.bind(inner)
-  inner.doEmitGossip = (topic, peers, messageIds) => {
-    if (messageIds.length === 0) return
-    const others = new Set<string>()
-    for (const peerId of peers) {
-      if (isSite(peerId)) offer(topic, new Set([peerId]), messageIds)
-      else others.add(peerId)
-    }
-    offer(topic, others, messageIds)
   }
 }
 

@@ -1,21 +1,15 @@
-import type { Connection, Libp2p, PeerId } from '@libp2p/interface'
+import type { Connection, Libp2p } from '@libp2p/interface'
 import { multiaddr, type Multiaddr } from '@multiformats/multiaddr'
 import { messageOf } from '../../../../protocols/shared/errors.ts'
 import { isDiallable, isRelayed } from '../addresses/address-range.ts'
 import { scopeOf, tcpPortOf, withoutPeer } from '../addresses/address-scope.ts'
 import { redialMs } from '../connections/backoff.ts'
 import { MAX_ADDRESS_BYTES } from '../limits.ts'
-import { componentsOf } from '../patches/libp2p.ts'
+import { reservationStoreOf } from '../patches/relay.ts'
 
 const RELAYS_WANTED = 2
 /** One for IPv4 and one for IPv6. */
 const ADDRESSES_PER_RELAY = 2
-
-/** The client side of @libp2p/circuit-relay-v2. It renews a reservation, and forgets it when its connection closes. */
-interface ReservationStore {
-  addRelay(relay: PeerId, type: 'configured'): Promise<unknown>
-  getReservation(relay: PeerId): { addrs: Uint8Array[] } | undefined
-}
 
 export interface RelayCandidate {
   connection: Connection
@@ -41,13 +35,15 @@ export class Reservations {
   }
 
   circuits(): Multiaddr[] {
-    return this.#held.flatMap((one) => circuitsOf(one, this.#store.getReservation(one.remotePeer)?.addrs ?? []))
+    return this.#held.flatMap((one) =>
+      circuitsOf(one, reservationStoreOf(this.#libp2p).getReservation(one.remotePeer)?.addrs ?? []),
+    )
   }
 
   /** A place that is held is kept when a nearer relay appears, so that the node's addresses stay valid. */
   update(candidates: RelayCandidate[]): void {
     const isHeld = ({ connection }: RelayCandidate): boolean =>
-      this.#store.getReservation(connection.remotePeer) !== undefined
+      reservationStoreOf(this.#libp2p).getReservation(connection.remotePeer) !== undefined
     const isTaken = (candidate: RelayCandidate): boolean => isHeld(candidate) || this.#asking.has(candidate.connection)
     const ranked = candidates
       .filter((one) => isHeld(one) || (this.#failures.get(one.connection)?.retryMs ?? 0) <= performance.now())
@@ -64,16 +60,10 @@ export class Reservations {
       .map(({ connection }) => connection)
   }
 
-  get #store(): ReservationStore {
-    const transports = componentsOf(this.#libp2p).transportManager.getTransports()
-    const circuit = transports.find((transport) => 'reservationStore' in transport)
-    return (circuit as unknown as { reservationStore: ReservationStore }).reservationStore
-  }
-
   async #reserve(connection: Connection): Promise<void> {
     this.#asking.add(connection)
     try {
-      await this.#store.addRelay(connection.remotePeer, 'configured')
+      await reservationStoreOf(this.#libp2p).addRelay(connection.remotePeer, 'configured')
       this.#failures.delete(connection)
     } catch (error) {
       const count = (this.#failures.get(connection)?.count ?? 0) + 1

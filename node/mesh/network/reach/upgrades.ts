@@ -6,6 +6,7 @@ import { isRelayed } from '../addresses/address-range.ts'
 import { scopeOf, withoutPeer } from '../addresses/address-scope.ts'
 import { MAX_TRACKED_ADDRESSES } from '../limits.ts'
 import { isAnswering } from '../connections/liveness.ts'
+import { partsOf } from '../patches/connection-parts.ts'
 import { TokenBuckets, type Allowance } from '../../../../protocols/shared/token-bucket.ts'
 import { DCUTR_PROTOCOL, type HolePunch } from './hole-punch.ts'
 
@@ -20,8 +21,6 @@ const DIRECT_DIAL_TIMEOUT_MS = 5_000
 /** Requests that are under way on the relayed connection get this long to finish. */
 const GRACE_MS = 2_000
 const PING_TIMEOUT_MS = 5_000
-
-type Multiplexed = { muxer: { ping(): Promise<number> } }
 
 /** Replaces each relayed connection by a direct one where that is possible, and moves the traffic over. */
 export class Upgrades {
@@ -108,7 +107,7 @@ export class Upgrades {
     await delay(GRACE_MS, undefined, { signal: this.#signal })
     // The peer may have come through the relay because the direct connection is dead.
     const signal = AbortSignal.any([this.#signal, AbortSignal.timeout(PING_TIMEOUT_MS)])
-    await unlessAborted((direct as unknown as Multiplexed).muxer.ping(), signal)
+    await unlessAborted(partsOf(direct).muxer!.ping(), signal)
     const relayed = this.#open(peer).filter((connection) => !connection.direct)
     await Promise.all(relayed.map((one) => one.close({ signal }).catch((error: Error) => one.abort(error))))
   }

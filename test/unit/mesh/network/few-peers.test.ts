@@ -1,12 +1,8 @@
 import type { GossipSubComponents } from '@libp2p/gossipsub'
 import { expect } from 'chai'
 import { AddressRanges } from '../../../../node/mesh/network/addresses/address-range.ts'
-import {
-  FewPeers,
-  offerToSites,
-  preferredBy,
-  type FewPeersInit,
-} from '../../../../node/mesh/network/peers/few-peers.ts'
+import { FewPeers, preferredBy, type FewPeersInit } from '../../../../node/mesh/network/peers/few-peers.ts'
+import { offerToSites } from '../../../../node/mesh/network/patches/gossip-offers.ts'
 import { gossipService } from '../../../../node/mesh/network/gossip/gossip.ts'
 
 const CELL = { members: ['m1', 'm2', 'm3', 'm4', 'm5'], validators: ['m1', 'm2', 'm3', 'm4', 'm5'] }
