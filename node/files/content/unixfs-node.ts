@@ -2,13 +2,14 @@ import * as dagPb from '@ipld/dag-pb'
 import { UnixFS } from 'ipfs-unixfs'
 import type { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
+import { reader } from 'protons-runtime'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { decodeName } from './file-names.ts'
-import { fieldsIn } from './protobuf-fields.ts'
 import type { FileAttributes } from './types.ts'
 
 /** Numbers of protobuf fields: PBNode.Links, PBLink.Name, and the mode in the data of UnixFS. */
 const [LINKS, NAME, MODE] = [2, 2, 7]
+const LENGTH_DELIMITED = 2
 /** What the decoder of dag-pb drops, or puts in the place of other bytes. */
 const [BOM, REPLACEMENT] = [Buffer.from('\uFEFF'), '\uFFFD']
 
@@ -48,6 +49,21 @@ export function decodeNode(cid: CID, bytes: Uint8Array): UnixFsNode {
   const shape = shapeOf(cid, bytes, node, unixfs)
   if (mode === undefined && mtime === undefined) return shape
   return { ...shape, attributes: { ...(mode !== undefined && { mode }), ...(mtime && { mtime: secondsOf(mtime) }) } }
+}
+
+/**
+ * Returns the undecoded values of one field of a message that a library has already accepted. The libraries of dag-pb and
+ * UnixFS hide two things: the bytes of a name that is not UTF-8, and whether a mode was stored.
+ */
+function fieldsIn(message: Uint8Array, field: number): Uint8Array[] {
+  const found: Uint8Array[] = []
+  for (const input = reader(message); input.pos < input.len;) {
+    const tag = input.uint32()
+    const start = input.pos
+    const bytes = (tag & 7) === LENGTH_DELIMITED ? input.bytes() : void input.skipType(tag & 7)
+    if (tag >>> 3 === field) found.push(bytes ?? message.subarray(start, input.pos))
+  }
+  return found
 }
 
 function secondsOf({ secs, nsecs = 0 }: NonNullable<UnixFS['mtime']>): string {
