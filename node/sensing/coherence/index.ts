@@ -23,7 +23,6 @@ export {
 export { boxcarZero, leak, LEAKY_ZERO, slide } from './integrator.ts'
 export { keyedReference } from './keyed.ts'
 export { latch, latchParams } from './latch.ts'
-export type { HeardSites } from './outlook.ts'
 export { phasorFromComplex, phasorFromPhase } from './phasor.ts'
 export { showCoherence } from './routes.ts'
 export { coherenceValue, globalCoherence, standing, type CoherenceValue, type Standing } from './schemas.ts'
