@@ -1,3 +1,4 @@
+import type { Helia } from 'helia'
 import { checkConfig } from './sensing/coherence/check-config.ts'
 import { applyConfiguredPaths } from './base/config/paths.ts'
 import type { NodeContext } from './base/host/node-context.ts'
@@ -16,6 +17,12 @@ export interface RunningNode {
   readonly operations: Operations
   /** The URL of the node's API. */
   readonly api: string
+  /**
+   * The node's blocks and pins as a Helia, for libraries such as `@helia/unixfs`. It is loaded at the first call.
+   *
+   * @throws {CodedError} E_NOT_IN_ROLE on a node that keeps no content
+   */
+  helia(): Promise<Helia>
   /** Stops the services in the reverse of their start order. It is safe to call this more than once. */
   stop(): Promise<void>
   /** Resolves when the node has stopped. Rejects if the node had to stop, for example because its storage failed. */
@@ -55,5 +62,9 @@ export async function startNode(init: NodeInit): Promise<RunningNode> {
   const { self, meshId } = stored.membership
   runtime.events.publish('node', { state: 'started' })
   runtime.main.info('node started', { peerId: self.peerId, mesh: meshId, role: self.role, cell: self.cell, api: url })
-  return { operations, api: url, stop: () => runtime.stop(), stopped: runtime.stopped }
+  const { stopped } = runtime
+  let loaded: Promise<Helia> | undefined
+  const helia = (): Promise<Helia> =>
+    (loaded ??= import('./app/library/helia/helia.ts').then(({ heliaOf }) => heliaOf(context, stopped)))
+  return { operations, api: url, helia, stop: () => runtime.stop(), stopped }
 }

@@ -157,7 +157,7 @@ class PinIndex implements LocalPins {
   }
 
   async isHeld(cid: CID): Promise<boolean> {
-    return this.#leases.isHeld(cid) || (await this.#isPinned(cid))
+    return this.#leases.isHeld(cid) || (await this.isPinned(cid))
   }
 
   async isStored(cid: CID): Promise<boolean> {
@@ -233,7 +233,7 @@ class PinIndex implements LocalPins {
     this.#checkOpen()
     if (cid !== undefined && (await this.get(cid)) === undefined) throw unknown(cid)
     const pages = cid === undefined ? this.#allBlocks() : pagesOf((page) => this.blocksOf(cid, page))
-    const isPinned = (block: CID): Promise<boolean> => this.#isPinned(block)
+    const isPinned = (block: CID): Promise<boolean> => this.isPinned(block)
     const onMissing = (block: CID): void => this.damaged(block)
     yield* verifyBlocks(pages, { store: this.#store, leases: this.#leases, isPinned, onMissing }, options)
   }
@@ -352,7 +352,7 @@ class PinIndex implements LocalPins {
     yield* pagesOf(async (page) => (await this.#store.list(page)).map(({ cid }) => cid))
   }
 
-  async #isPinned(cid: CID): Promise<boolean> {
+  async isPinned(cid: CID): Promise<boolean> {
     return this.#sublevel.has(rows.countKey(cid.multihash.bytes))
   }
 

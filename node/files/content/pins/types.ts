@@ -110,6 +110,8 @@ export interface LocalPins {
    * @param page.after - multihash of the last one, or any bytes
    */
   blocksOf(cid: CID, page: { after?: Uint8Array; limit: number }): Promise<CID[]>
+  /** Whether a pin holds the block. */
+  isPinned(cid: CID): Promise<boolean>
   /** Whether a pin or a lease holds the block. */
   isHeld(cid: CID): Promise<boolean>
   /** Whether the store has the block, held or not. */

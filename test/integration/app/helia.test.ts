@@ -1,0 +1,108 @@
+import { randomBytes } from 'node:crypto'
+import { join } from 'node:path'
+import { dagCbor } from '@helia/dag-cbor'
+import { unixfs } from '@helia/unixfs'
+import { expect } from 'chai'
+import { CID } from 'multiformats/cid'
+import { kairosHere, runHere } from '../../helpers/here.ts'
+import { ROOT } from '../../helpers/kairos.ts'
+import { eventually, LONGEST_START_MS, Stage } from '../../helpers/processes.ts'
+
+describe('the Helia of an embedded node', function () {
+  this.timeout(2 * LONGEST_START_MS)
+  let stage: Stage
+  let full, light, helia
+  async function kairos(node: string, ...args: string[]) {
+    const { code, stdout, stderr } = await kairosHere(['--path', stage.path(node), ...args])
+    expect(code, stderr).to.equal(0)
+    return stdout.trim()
+  }
+  const bytesOf = async (chunks) => Buffer.concat(await Array.fromAsync(chunks))
+  const codeOf = (work) =>
+    Promise.try(work).then(
+      () => 'no error',
+      (error) => error.code ?? error,
+    )
+
+  before(async () => {
+    stage = await Stage.open()
+    await kairos('full', 'init', '--profile', 'test')
+    full = await runHere(stage.path('full'))
+    const ticket = await kairos('full', 'invite', '--role', 'light', '-q')
+    await kairos('light', 'join', ticket, '--name', 'light', '--profile', 'test')
+    light = await runHere(stage.path('light'))
+    helia = await full.node.helia()
+  })
+  after(async () => {
+    await light?.stop()
+    await full?.stop()
+    await stage.close()
+  })
+
+  it('lets @helia/dag-cbor read a glyph from another node, and an epoch', async () => {
+    await kairos('full', 'glyph', 'add', join(ROOT, 'bootstrap/glyphs'))
+    const glyph = CID.parse(await kairos('full', 'glyph', 'ls', '--name', 'seven', '-q'))
+    const remote = dagCbor(await light.node.helia())
+    expect(await codeOf(() => remote.get(glyph, { offline: true }))).to.equal('E_CONTENT_NOT_FOUND')
+    expect(await remote.get(glyph)).to.include({ name: 'Four seven eight' })
+    const show = () => kairos('full', 'epoch', 'show', '1').catch(() => '')
+    const [epoch] = /bafy\w+/.exec(await eventually('there is an epoch', show))!
+    await eventually('the epoch is stored', () => helia.blockstore.has(CID.parse(epoch)))
+    expect(await dagCbor(helia).get(CID.parse(epoch))).to.include({ height: 1 })
+  })
+
+  it('pins in the cell, and collects only what no pin of the node holds', async () => {
+    const [kept, loose] = [randomBytes(3_000_000), randomBytes(1000)]
+    const files = unixfs(helia)
+    const [root, other] = [await files.addBytes(kept), await files.addBytes(loose)]
+    await kairos('full', 'repo', 'gc')
+    expect(await helia.pins.isPinned(other)).to.equal(false)
+    expect(await helia.blockstore.has(other), 'a new block waits for its pin').to.equal(true)
+    await Array.fromAsync(helia.pins.add(root, { metadata: { by: 'a test' } }))
+    expect(await kairos('full', 'pin', 'ls', '--metadata', 'by=a test', '-q')).to.equal(root.toString())
+    const pins = await Array.fromAsync(helia.pins.ls())
+    expect(pins.find(({ cid }) => cid.equals(root))).to.deep.include({ depth: Infinity, metadata: { by: 'a test' } })
+
+    await helia.gc()
+    expect(await helia.blockstore.has(other)).to.equal(false)
+    for (const { cid } of pins) expect(await helia.blockstore.has(cid)).to.equal(true)
+    expect(kept.equals(await bytesOf(unixfs(await light.node.helia()).cat(root)))).to.equal(true)
+
+    await Array.fromAsync(helia.pins.rm(root))
+    expect(await Array.fromAsync(helia.pins.ls({ cid: root }))).to.eql([])
+    await eventually('its blocks are collected', async () => {
+      await helia.gc()
+      return !(await helia.blockstore.has(root))
+    })
+  })
+
+  it('pins in the cell from a light node', async () => {
+    const own = await light.node.helia()
+    const cid = await dagCbor(own).add({ from: 'the light node' })
+    await Array.fromAsync(own.pins.add(cid, { depth: 0 }))
+    expect(await dagCbor(helia).get(cid, { offline: true })).to.eql({ from: 'the light node' })
+    expect((await helia.pins.get(cid)).depth).to.equal(0)
+  })
+
+  it('refuses what would bypass the node', async () => {
+    const cid = await dagCbor(helia).add({ a: 1 })
+    expect(await codeOf(() => helia.blockstore.put(cid, Uint8Array.of(1)))).to.equal('E_INVALID_INPUT')
+    for (const work of [
+      () => helia.blockstore.delete(cid),
+      () => Array.fromAsync(helia.blockstore.deleteMany([cid])),
+      () => Array.fromAsync(helia.pins.add(cid, { depth: 2 })),
+      () => Array.fromAsync(helia.pins.add(cid, { metadata: { count: 2 } })),
+      () => helia.datastore.put('key', Uint8Array.of(1)),
+      () => helia.stop(),
+    ])
+      expect(await codeOf(work), String(work)).to.equal('E_HELIA_UNSUPPORTED')
+    expect(await dagCbor(helia).get(cid)).to.eql({ a: 1 })
+  })
+
+  it('stops with its node', async () => {
+    const own = await light.node.helia()
+    await light.stop()
+    expect(own.status).to.equal('stopped')
+    expect(await codeOf(() => dagCbor(own).add({ b: 2 }))).to.equal('E_STOPPING')
+  })
+})
