@@ -1,5 +1,6 @@
 // What other features may import from this one.
 export { knownCells } from './calls.ts'
+export { copySet } from './commands.ts'
 export { copiesOf } from './copies.ts'
 export { hosting } from './feature.ts'
 export { hostedFolders } from './guest-edit.ts'

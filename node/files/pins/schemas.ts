@@ -113,20 +113,20 @@ const anyTime = z.iso.datetime({ offset: true, error: 'give a date, a time and a
 
 export const pinClaim = z
   .strictObject({
-    kind: z.enum(['owner', 'name', 'glyph', 'token', 'job', 'host', 'folder', 'update']),
+    kind: z.enum(['owner', 'name', 'glyph', 'token', 'job', 'host', 'folder', 'update', 'readings']),
     id: z
       .string()
       .regex(/^[\x21-\x7e]{1,128}$/)
       .exactOptional()
-      .describe('The followed name, the holder of the token, the guest or the folder'),
+      .describe('The followed name, the holder of the token, the guest, the folder, or the signal and its site'),
     expires: anyTime.nullable(),
     mode,
     ...replication,
   })
   .refine(...replicationOrder)
-  .refine(({ kind, id }) => ['name', 'token', 'host', 'folder'].includes(kind) === (id !== undefined), {
+  .refine(({ kind, id }) => ['name', 'token', 'host', 'folder', 'readings'].includes(kind) === (id !== undefined), {
     path: ['id'],
-    error: 'the claims of names, tokens, guests and folders have an id, and no others',
+    error: 'the claims of names, tokens, guests, folders and readings have an id, and no others',
   })
   .meta({ id: 'PinClaim' })
 /** Who wants content kept, until when, and in how many copies. */

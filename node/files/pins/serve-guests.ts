@@ -48,7 +48,7 @@ const SERVE: Readonly<Record<PinOp, Serve<PinOperations>>> = {
   add: (args, pins, signal) => pins.add(...ARGS.add.parse(args), signal),
   async remove(args, pins, signal) {
     const [path, which] = ARGS.remove.parse(args)
-    if (which?.allClaims === true) await spareFolders(pins, path, signal)
+    if (which?.allClaims === true) await spareHistory(pins, path, signal)
     return pins.remove(path, signal, which)
   },
   update: (args, pins, signal) => pins.update(...ARGS.update.parse(args), signal),
@@ -62,9 +62,14 @@ const SERVE: Readonly<Record<PinOp, Serve<PinOperations>>> = {
   },
 }
 
-/** An infected laptop must not be able to destroy the history from which its folder is restored. */
-async function spareFolders(pins: PinOperations, path: string, signal: AbortSignal): Promise<void> {
-  if ((await pins.get(path, signal)).claims?.some(({ kind }) => kind === 'folder'))
+/** An infected device must not be able to destroy the history from which its folder is restored, or kept readings. */
+async function spareHistory(pins: PinOperations, path: string, signal: AbortSignal): Promise<void> {
+  const { claims = [] } = await pins.get(path, signal)
+  if (claims.some(({ kind }) => kind === 'readings'))
+    throw new CodedError('E_FORBIDDEN', `${path} holds kept readings, which a light node cannot remove`, {
+      hint: 'run `kairos signal forget` on a full node',
+    })
+  if (claims.some(({ kind }) => kind === 'folder'))
     throw new CodedError('E_FORBIDDEN', `${path} belongs to a folder's history, which a light node cannot remove`, {
       hint: 'the cell releases old versions after 30 days',
     })

@@ -76,6 +76,7 @@ export function claimText({ kind, id = '', expires }: PinClaim): string {
     update: 'an update',
     host: `the guest ${id.split('/')[0]}`,
     folder: `the folder ${id}`,
+    readings: `the readings of ${id.split('/')[0]}`,
   }
   return `${who[kind] ?? kind}${expires === null ? '' : `, until ${expires}`}`
 }

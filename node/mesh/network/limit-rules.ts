@@ -13,6 +13,7 @@ interface StreamRule {
 const both = (need: Need): StreamRule => ({ from: need, to: need })
 const KEYS = ['kv.read', 'kv.write']
 const MODELS = ['model.use', 'model.read']
+const READINGS = ['readings.read', 'signal.keep']
 const REGISTERS = ['reg.read', 'reg.write']
 
 const STREAM_RULES = new Map<string, StreamRule>([
@@ -45,6 +46,7 @@ const STREAM_RULES = new Map<string, StreamRule>([
   ['/kairos/pins/1.0.0', { from: ['pin.read', 'pin.write'], to: NOBODY }],
   ['/kairos/kv/1.0.0', { from: KEYS, to: NOBODY }],
   ['/kairos/models/1.0.0', { from: MODELS, to: NOBODY }],
+  ['/kairos/readings/1.0.0', { from: READINGS, to: ['signal.keep'] }],
   // These rights have no prefix, so the stream is all that is checked.
   ['/ipfs/bitswap/1.2.0', both(['content.read'])],
   ['/kairos/tally/1.0.0', { from: ['tally.add'], to: NOBODY }],
@@ -123,6 +125,7 @@ export const QUERY_RULES: Readonly<Record<string, Need>> = {
   agents: ['agent.read'],
   alerts: ['alert.read'],
   attest: ['status.read'],
+  backlog: READINGS,
   coherence: ['coherence.read'],
   epochs: ['chain.read'],
   etcd: KEYS,

@@ -53,6 +53,8 @@ export interface Recorder {
   add(timeUs: number, value: number): void
   /** Resolves when all readings that were added are durable. @throws {CodedError} E_READINGS_FULL, E_DISK_FULL */
   sync(): Promise<void>
+  /** Hands in the backlog and the terms. If that fails, the site tries again by itself. */
+  drain(): Promise<void>
 }
 
 /** What other features get from `await node.load(readings)`. */
@@ -60,4 +62,6 @@ export interface Readings extends ReadingsStore {
   keep(terms: Terms): Promise<Recorder>
   /** Ends the recording. The readings that were recorded are still handed in. */
   release(name: string): Promise<void>
+  /** Removes what this cell holds of one site and signal. @returns the number of blocks @throws {CodedError} E_NOT_KEPT */
+  forget(name: string, site: string, signal: AbortSignal): Promise<number>
 }

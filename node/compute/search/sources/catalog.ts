@@ -28,9 +28,9 @@ interface Named {
   time: number
 }
 
-/** Encrypted folders and the copies of guests are not this cell's to read. */
+/** Encrypted folders and the copies of guests are not this cell's to read, and readings have no text. */
 function pinnedOf({ name, created, metadata, mode, claims }: PinDocument): Pinned | undefined {
-  if (claims?.every(({ kind }) => kind === 'folder' || kind === 'host') === true) return undefined
+  if (claims?.every(({ kind }) => ['folder', 'host', 'readings'].includes(kind)) === true) return undefined
   const { type } = metadata
   const sort = type === 'glyph' || type === 'model' ? type : mode === 'direct' ? 'opaque' : 'content'
   return { name, time: Date.parse(created), sort }

@@ -133,3 +133,21 @@ export function summaryOf({ timesUs, values }: Columns): Summary {
   // dag-cbor has no -0, and adding 0 turns it into 0.
   return { firstUs: timesUs[0]!, lastUs: timesUs.at(-1)!, count: values.length, min: min + 0, max: max + 0, sum }
 }
+
+/** Returns all times and then all values, as little-endian doubles. */
+export function toBytes({ timesUs, values }: Columns): Uint8Array {
+  const both = new Float64Array(2 * values.length)
+  both.set(timesUs)
+  both.set(values, values.length)
+  return new Uint8Array(both.buffer)
+}
+
+export function fromBytes(bytes: Uint8Array): Columns {
+  const length = Math.floor(bytes.length / 16)
+  const both = new Float64Array(new Uint8Array(bytes).buffer, 0, 2 * length)
+  return { timesUs: both.subarray(0, length), values: both.subarray(length) }
+}
+
+export function areReadings({ timesUs, values }: Columns): boolean {
+  return timesUs.length === values.length && timesUs.every((timeUs, at) => isReading(timeUs, values[at]!))
+}

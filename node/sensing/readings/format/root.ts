@@ -56,3 +56,8 @@ export function bodyOf(given: RootBody & { signature?: Uint8Array }): Uint8Array
 export function recordKey(signal: string, site: string): string {
   return `${signal}/${site}`
 }
+
+/** Returns when the segments expire that a root adds. */
+export function expiryOf({ atMs, keepS }: Pick<Root, 'atMs' | 'keepS'>): number {
+  return atMs + Math.ceil(1000 * keepS)
+}

@@ -6,7 +6,7 @@
 import { parquetHeader } from 'hyparquet/src/column.js'
 import { parquetMetadata } from 'hyparquet/src/metadata.js'
 import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
-import { isOrdered, isReading, type Columns } from './columns.ts'
+import { areReadings, isOrdered, type Columns } from './columns.ts'
 
 export const MAX_SEGMENT_READINGS = 65_536
 /** A file of this size is one raw block in UnixFS. */
@@ -36,8 +36,7 @@ export function decodeSegment(bytes: Uint8Array, unzstd: Unzstd): Columns {
     need(layout === 'time INT64 ZSTD,value DOUBLE ZSTD', 'it has other columns')
     const [times, values] = chunks.map((chunk) => pageAt(bytes, Number(chunk.data_page_offset), count, unzstd))
     const columns = { timesUs: timesIn(times!, count), values: valuesIn(values!, count) }
-    const isValid = columns.timesUs.every((timeUs, at) => isReading(timeUs, columns.values[at]!))
-    need(isValid && isOrdered(columns), 'its readings are out of range or out of order')
+    need(areReadings(columns) && isOrdered(columns), 'its readings are out of range or out of order')
     return columns
   } catch (cause) {
     throw new CodedError('E_READINGS_INVALID', `a segment of readings is not valid: ${messageOf(cause)}`, { cause })

@@ -1,0 +1,77 @@
+import { entries, requestOf, type Tree } from '../../../../consensus/cell-state/index.ts'
+import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
+import { ClaimEdit, pinChangesOf, without } from '../../../files/pins/index.ts'
+import { peerIdNamed } from '../../../mesh/membership/index.ts'
+import { readingsSet, records } from '../commands.ts'
+import { recordKey } from '../format/root.ts'
+import { claimantOf, type CellPorts } from './commit.ts'
+
+const PINS_AT_ONCE = 32
+const CLAIMS = 'pin-claim/'
+
+/**
+ * Removes a record with all its pins. The pins are found in the agreed state, so this also works if blocks of the index
+ * are lost. The record goes last, so a removal that was cut off can be repeated.
+ *
+ * @param site - a name or a peer id
+ * @returns the number of blocks
+ */
+export async function forget(ports: CellPorts, name: string, site: string, signal: AbortSignal): Promise<number> {
+  const { cellState, membership } = ports.node
+  const cell = cellState!
+  await cell.read()
+  const key = recordKey(name, await peerIdOf(ports, name, site, signal))
+  const by = claimantOf(key)
+  let count = 0
+  for (let record; (record = records.get(cell.tree, key)) !== undefined;) {
+    const cids = claimedBy(cell.tree, by)
+    try {
+      do {
+        signal.throwIfAborted()
+        const edit = new ClaimEdit(cell.tree)
+        for (const cid of cids.splice(0, PINS_AT_ONCE)) {
+          const pin = edit.get(cid)
+          edit.put(cid, pin && without(pin, (claim) => claim.by === by))
+        }
+        const pins = pinChangesOf(edit, membership.self.peerId)
+        await cell.submit(
+          requestOf(readingsSet, { key, was: record.root, record: cids.length > 0 ? record : null, pins, copies: [] }),
+        )
+        count += pins.length
+      } while (cids.length > 0)
+      break
+    } catch (error) {
+      if (!/^E_(PIN|READINGS)_CHANGED$/.test(codeOf(error))) throw error
+      await cell.read()
+    }
+  }
+  return count
+}
+
+function claimedBy(tree: Tree, by: string): string[] {
+  const cids = []
+  for (const [key] of entries(tree, { prefix: CLAIMS }))
+    if (key.endsWith(`/${by}`)) cids.push(key.slice(CLAIMS.length, -by.length - 1))
+  return cids
+}
+
+async function peerIdOf({ node, reader }: CellPorts, name: string, site: string, signal: AbortSignal): Promise<string> {
+  const { membership } = node
+  const sites = records.entries(node.cellState!.tree, undefined, `${name}/`).map(async ([key, { root }]) => {
+    const peerId = key.slice(name.length + 1)
+    const signed = () =>
+      reader.root(membership.self.cell, root, signal).then(
+        ({ siteName }) => siteName,
+        () => '',
+      )
+    return { peerId, name: membership.member(peerId)?.name ?? (await signed()) }
+  })
+  const known = await Promise.all(sites)
+  const peerId = peerIdNamed(known, site)
+  if (peerId !== undefined) return peerId
+  const names = known.slice(0, 16).map((one) => one.name || one.peerId)
+  throw new CodedError('E_NOT_KEPT', `this cell keeps no readings of ${name} from ${site}`, {
+    hint:
+      names.length > 0 ? `it keeps those of ${names.join(', ')}` : 'run the command on a full node of the site’s cell',
+  })
+}

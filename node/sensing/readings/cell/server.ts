@@ -1,0 +1,99 @@
+import { CID } from 'multiformats/cid'
+import { pinOf, storedClaims } from '../../../../consensus/cell-state/index.ts'
+import type { Member } from '../../../../protocols/admission/index.ts'
+import type { Answers, RequestOf } from '../../../../protocols/readings/index.ts'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { KeyedLock } from '../../../../protocols/shared/keyed-lock.ts'
+import { holds, requireRight } from '../../../base/host/member-limit.ts'
+import type { CellState } from '../../../mesh/cell/index.ts'
+import { records } from '../commands.ts'
+import { recordKey } from '../format/root.ts'
+import { usedBy } from './allowance.ts'
+import { claimantOf, commit, type CellPorts } from './commit.ts'
+
+/** A call must be answered before its stream counts as silent. */
+const BLOCK_MS = 15_000
+
+/** A full node's answers about the records of its cell. */
+export class CellServer {
+  readonly #ports: CellPorts
+  readonly #cell: CellState
+  /** A site commits one root at a time, so that its signals cannot pass its allowance together. */
+  readonly #commits = new KeyedLock()
+
+  constructor(ports: CellPorts, cell: CellState) {
+    this.#ports = ports
+    this.#cell = cell
+  }
+
+  async roots({ signal: name }: RequestOf<'roots'>, asker: Member): Promise<Answers['roots']> {
+    requireRight(asker.allow, ['readings.read'], name ?? undefined)
+    const isStale = await this.#cell.read().then(
+      () => false,
+      () => true,
+    )
+    const all = records.entries(this.#cell.tree, undefined, name === null ? '' : `${name}/`)
+    return { cids: all.flatMap(([key, { root }]) => (mayRead(asker, key) ? [root] : [])).toArray(), isStale }
+  }
+
+  async block({ cid }: RequestOf<'block'>, asker: Member, signal: AbortSignal): Promise<Answers['block']> {
+    const { content } = this.#ports.node
+    if (!holds(asker.allow, ['content.read']) && !this.#isReadable(cid, asker)) {
+      await this.#cell.read()
+      // It is not forbidden for good: a block that a newer root has replaced has no claim either.
+      if (!this.#isReadable(cid, asker))
+        throw new CodedError('E_CONTENT_NOT_FOUND', `${cid} is no part of the readings that ${asker.name} may read`)
+    }
+    const fetch = content.fetch([], { members: pinOf(this.#cell.tree, cid)?.allocations ?? [] })
+    const timeout = AbortSignal.timeout(BLOCK_MS)
+    return fetch(CID.parse(cid), AbortSignal.any([signal, timeout])).catch((cause: unknown) => {
+      if (!timeout.aborted) throw cause
+      throw new CodedError(
+        'E_CONTENT_NOT_FOUND',
+        `no member that can be reached has the block ${cid} of the readings`,
+        {
+          hint: `\`kairos pin status ${cid}\` shows who should have it`,
+        },
+      )
+    })
+  }
+
+  async head({ signal: name }: RequestOf<'head'>, site: Member): Promise<Answers['head']> {
+    const { node, allowanceOf } = this.#ports
+    this.#requireSite(site)
+    requireRight(site.allow, ['signal.keep'], name)
+    await this.#cell.read()
+    const { tree } = this.#cell
+    return {
+      root: records.get(tree, recordKey(name, site.peerId))?.root ?? null,
+      nowMs: Math.floor(node.clock.latest()),
+      usedBytes: usedBy(tree, site.peerId, node.clock.earliest()),
+      allowedBytes: allowanceOf(site),
+    }
+  }
+
+  async commit(request: RequestOf<'commit'>, site: Member, signal: AbortSignal): Promise<null> {
+    this.#requireSite(site)
+    await this.#commits.run(site.peerId, signal, () => commit(this.#ports, request, site, signal))
+    return null
+  }
+
+  #isReadable(cid: string, asker: Member): boolean {
+    const [{ tree }, prefix] = [this.#cell, claimantOf('')]
+    const pin = pinOf(tree, cid)
+    const claims = pin === undefined ? [] : storedClaims(tree, pin)
+    return claims.some(({ by }) => by.startsWith(prefix) && mayRead(asker, by.slice(prefix.length)))
+  }
+
+  #requireSite({ cell, role }: Member): void {
+    const own = this.#ports.node.membership.self.cell
+    if (cell !== own || !['full', 'light'].includes(role))
+      throw new CodedError('E_FORBIDDEN', `only the sites of the cell ${own} can hand in readings here`)
+  }
+}
+
+/** A site needs its own record in order to add to it. */
+function mayRead({ peerId, allow }: Member, key: string): boolean {
+  const [name, site] = key.split('/')
+  return site === peerId || holds(allow, ['readings.read'], name)
+}

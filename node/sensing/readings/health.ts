@@ -1,0 +1,42 @@
+import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
+import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
+import type { ReadingsConfig } from './config.ts'
+import type { KeptSignal } from './site/kept-signal.ts'
+import type { Site } from './site/site.ts'
+
+const CHECK = 'readings'
+const NEARLY_FULL = 0.8
+/** A cell that is electing a leader is no incident. */
+const PATIENCE_MS = 5000
+
+/** The findings of `doctor`, which become alerts too. */
+export function findingsOf(site: Site, config: ReadingsConfig): Finding[] {
+  const all = [...site.signals.values()]
+  if (all.length === 0) return []
+  const waiting = all.reduce((sum, { readings }) => sum + readings, 0)
+  const findings = [...all.flatMap(findingsOfSignal), ...findingsOfRoom(site, config)]
+  return findings.length > 0 ? findings : [good(CHECK, `${waiting} readings wait to be handed in`)]
+}
+
+function findingsOfSignal({ terms: { signal }, failure, refusal, readings }: KeptSignal): Finding[] {
+  const check = `${CHECK} of ${signal}`
+  const hint = failure?.error instanceof CodedError ? failure.error.hint : undefined
+  const cause = failure === undefined ? '' : `; the cell does not take the backlog: ${messageOf(failure.error)}`
+  if (refusal !== undefined)
+    return [bad(check, `new readings are not kept: ${refusal}${cause}`, hint ?? 'make room for the backlog')]
+  if (failure === undefined || performance.now() - failure.since < PATIENCE_MS) return []
+  return [
+    warning(check, `${readings} readings are only on this node${cause}`, hint ?? 'check the full nodes of the cell'),
+  ]
+}
+
+function findingsOfRoom({ signals, backlogBytes }: Site, { backlog_bytes: most }: ReadingsConfig): Finding[] {
+  const shares = signals.values().map(({ head }) => (head?.allowedBytes ? head.usedBytes / head.allowedBytes : 0))
+  const rooms = [
+    ['backlog', backlogBytes / most, 'raise readings.backlog_bytes, or let the site reach its cell'],
+    ['allowance', Math.max(...shares), 'raise readings.allowance_bytes on the full nodes, or shorten --keep'],
+  ] as const
+  return rooms.flatMap(([room, share, remedy]) =>
+    share < NEARLY_FULL ? [] : warning(`${CHECK} ${room}`, `the ${room} is ${Math.floor(100 * share)} % full`, remedy),
+  )
+}

@@ -1,0 +1,3 @@
+// What other features may import from this one.
+export { readings } from './feature.ts'
+export type { Recorder } from './types.ts'

@@ -1,0 +1,177 @@
+import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
+import type { Sublevel, Write } from '../../../base/storage/sublevel.ts'
+import { areReadings, fromBytes, joined, sliced, toBytes, type Columns } from '../format/columns.ts'
+
+const ROW_READINGS = 65_536
+/** What a row costs beside its readings. */
+const ROW_BYTES = 64
+const TAKEN_READINGS = 524_288
+const TAKEN_ROWS = 16_384
+const NUMBER_DIGITS = 16
+
+export const KINDS = ['live', 'imported'] as const
+export type Kind = (typeof KINDS)[number]
+
+/** Some rows of a backlog. */
+export interface Taken {
+  columns: Columns
+  keys: string[]
+}
+
+/** Runs a write of so many bytes, or throws if the site has no room for it. */
+export type Room = (bytes: number, write: () => Promise<void>) => Promise<void>
+
+/**
+ * The readings of one signal that the cell has not confirmed, as rows in the node's database. A row's key is
+ * `row/SIGNAL/KIND/NUMBER/COUNT`. While `importing/SIGNAL` exists, the imported rows from that number on do not count.
+ */
+export class Backlog {
+  readings = 0
+  bytes = 0
+  /** The number of the next row. */
+  next = 0
+  readonly #store: Sublevel
+  readonly #name: string
+  readonly #room: Room
+  readonly #writes = new Set<Promise<void>>()
+  readonly #imports = new Semaphore(1)
+  #importingFrom: number | undefined
+
+  constructor(store: Sublevel, name: string, room: Room) {
+    this.#store = store
+    this.#name = name
+    this.#room = room
+  }
+
+  get isEmpty(): boolean {
+    return this.bytes === 0 && this.#imports.used === 0
+  }
+
+  async open(): Promise<void> {
+    const prefix = `row/${this.#name}/`
+    for await (const key of this.#store.keys({ gt: prefix, lt: `${prefix}~` })) {
+      const { number, count } = parse(Buffer.from(key).toString())
+      this.next = Math.max(this.next, number + 1)
+      this.readings += count
+      this.bytes += bytesOfRow(count)
+    }
+    const mark = await this.#store.get(this.#mark)
+    if (mark !== undefined) this.readings -= await this.#undoImport(Number(Buffer.from(mark).toString()))
+  }
+
+  /** Resolves when the readings are durable. */
+  append(columns: Columns): Promise<void> {
+    const write = this.#write('live', columns).then(() => void (this.readings += columns.values.length))
+    this.#writes.add(write)
+    return write.finally(() => this.#writes.delete(write))
+  }
+
+  /** Resolves when the appends that have begun have ended. */
+  async settled(): Promise<void> {
+    await Promise.allSettled(this.#writes)
+  }
+
+  /** Stores all batches or none. @returns the number of readings */
+  import(batches: AsyncIterable<Columns>): Promise<number> {
+    return this.#imports.run(async () => {
+      // An import that could not be undone must not be completed by this one.
+      if (this.#importingFrom !== undefined) await this.#undoImport(this.#importingFrom)
+      const from = (this.#importingFrom = this.next)
+      let count = 0
+      try {
+        await this.#store.put(this.#mark, Buffer.from(String(from)))
+        for await (const batch of batches) {
+          if (!areReadings(batch)) throw new CodedError('E_READINGS_INVALID', 'a time or a value is out of range')
+          await this.#write('imported', batch)
+          count += batch.values.length
+        }
+        await this.#store.del(this.#mark)
+      } catch (error) {
+        await this.#undoImport(from)
+        throw error
+      }
+      this.#importingFrom = undefined
+      this.readings += count
+      return count
+    })
+  }
+
+  /** Yields the rows with numbers below `before`, oldest first, in portions that fit into memory. */
+  async *portions(kind: Kind, before: number): AsyncGenerator<Taken> {
+    const lt = this.#key(kind, Math.min(before, (kind === 'imported' ? this.#importingFrom : undefined) ?? before))
+    for (let gt = this.#key(kind, 0); ;) {
+      const [rows, keys] = [[] as Columns[], [] as string[]]
+      let count = 0
+      for await (const [key, value] of this.#store.entries({ gt, lt, limit: TAKEN_ROWS })) {
+        keys.push((gt = Buffer.from(key).toString()))
+        rows.push(fromBytes(value))
+        if ((count += rows.at(-1)!.values.length) >= TAKEN_READINGS) break
+      }
+      if (keys.length === 0) return
+      yield { columns: joined(rows), keys }
+    }
+  }
+
+  /** Call this only when the cell holds the readings of these rows. */
+  async drop(keys: readonly string[]): Promise<void> {
+    const count = await this.#delete(keys)
+    this.readings -= count
+  }
+
+  get #mark(): string {
+    return `importing/${this.#name}`
+  }
+
+  #key(kind: Kind, number: number): string {
+    return `row/${this.#name}/${kind}/${String(number).padStart(NUMBER_DIGITS, '0')}`
+  }
+
+  async #write(kind: Kind, columns: Columns): Promise<void> {
+    const writes: Write[] = []
+    let bytes = 0
+    for (let at = 0; at < columns.values.length; at += ROW_READINGS) {
+      const row = sliced(columns, at, at + ROW_READINGS)
+      writes.push({ type: 'put', key: `${this.#key(kind, this.next++)}/${row.values.length}`, value: toBytes(row) })
+      bytes += bytesOfRow(row.values.length)
+    }
+    this.bytes += bytes
+    try {
+      await this.#room(bytes, () => this.#store.batch(writes))
+    } catch (error) {
+      this.bytes -= bytes
+      throw error
+    }
+  }
+
+  /** Rows that return after a power cut are handed in again and add nothing, so this needs no sync. */
+  async #delete(keys: readonly string[]): Promise<number> {
+    await this.#store.batch(
+      keys.map((key) => ({ type: 'del', key })),
+      { sync: false },
+    )
+    const count = keys.reduce((sum, key) => sum + parse(key).count, 0)
+    this.bytes -= 16 * count + ROW_BYTES * keys.length
+    return count
+  }
+
+  /** @returns the number of readings that were deleted */
+  async #undoImport(from: number): Promise<number> {
+    const range = { gt: this.#key('imported', from), lt: this.#key('imported', this.next) }
+    const keys = []
+    for await (const key of this.#store.keys(range)) keys.push(Buffer.from(key).toString())
+    const count = await this.#delete(keys)
+    await this.#store.del(this.#mark)
+    this.#importingFrom = undefined
+    return count
+  }
+}
+
+function bytesOfRow(count: number): number {
+  return 16 * count + ROW_BYTES
+}
+
+function parse(key: string): { number: number; count: number } {
+  const [, , , number, count] = key.split('/')
+  return { number: Number(number), count: Number(count) }
+}

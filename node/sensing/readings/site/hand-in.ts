@@ -1,0 +1,99 @@
+import { setImmediate } from 'node:timers/promises'
+import { isDeepStrictEqual } from 'node:util'
+import { MAX_COMMIT_BYTES, MAX_COMMIT_SEGMENTS, type Answers } from '../../../../protocols/readings/index.ts'
+import { sign } from '../../../../protocols/shared/signature.ts'
+import type { NodeContext } from '../../../base/host/node-context.ts'
+import type { Calls } from '../calls.ts'
+import { countBefore, filtered, ordered, type Columns } from '../format/columns.ts'
+import { bodyOf, expiryOf, recordKey, ROOT_DOMAIN, rootCodec } from '../format/root.ts'
+import type { Root, RootBody, Terms } from '../format/root.ts'
+import { cidOfBlock, entryOfSegment, extended } from '../format/tree.ts'
+import { spanOf, type Reader } from '../reader.ts'
+import { cutIntoSegments, writeSegment } from '../segments.ts'
+import type { SiteRecord } from '../types.ts'
+
+export interface SitePorts {
+  node: NodeContext
+  calls: Calls
+  reader: Reader
+}
+
+interface Closed {
+  columns: Columns
+  bytes: Uint8Array
+  isImported: boolean
+  isRepeat: boolean
+}
+
+/**
+ * Adds readings to this site's record, and resolves when the cell holds all of them. The site remembers nothing of its
+ * record, and leaves out what the record has. So this can be repeated after any failure, and after a restore.
+ *
+ * @returns what the cell said before
+ */
+export async function handIn(
+  ports: SitePorts,
+  terms: Terms,
+  { columns, isImported }: { columns: Columns; isImported: boolean },
+  signal: AbortSignal,
+): Promise<Answers['head']> {
+  const { node, calls, reader } = ports
+  const { cell, peerId } = node.membership.self
+  const head = await calls.cell(cell, { op: 'head', signal: terms.signal }, signal)
+  let record = head.root === null ? undefined : { cid: head.root, root: await reader.root(cell, head.root, signal) }
+  const parts = await sortOut(reader, record?.root, ordered(columns), head.nowMs, signal)
+  let group: Closed[] = []
+  for (const { isRepeat, columns: part } of parts) {
+    for (const piece of cutIntoSegments(part)) {
+      await setImmediate()
+      const bytes = writeSegment(piece, recordKey(terms.signal, peerId))
+      const size = group.reduce((sum, one) => sum + one.bytes.length, bytes.length)
+      if (group.length === MAX_COMMIT_SEGMENTS || size > MAX_COMMIT_BYTES) {
+        record = await commit(ports, terms, record, group, signal)
+        group = []
+      }
+      group.push({ columns: piece, bytes, isImported, isRepeat })
+    }
+  }
+  const hasTerms = record !== undefined && isDeepStrictEqual({ ...record.root, ...terms }, { ...record.root })
+  if (group.length > 0 || !hasTerms) await commit(ports, terms, record, group, signal)
+  return head
+}
+
+/** Leaves out the readings that the record has, and sets apart those that an expired segment may have had. */
+async function sortOut(reader: Reader, root: Root | undefined, given: Columns, nowMs: number, signal: AbortSignal) {
+  const columns = root === undefined ? given : await reader.unknownTo(root, given, nowMs, signal)
+  if (root === undefined || columns.values.length === 0) return [{ columns, isRepeat: false }]
+  const repeats = new Uint8Array(columns.values.length)
+  for await (const { firstUs, lastUs, expiresMs } of reader.segmentsIn(root, spanOf(columns), signal))
+    if (expiresMs <= nowMs) repeats.fill(1, countBefore(columns, firstUs), countBefore(columns, lastUs + 1))
+  return [false, true].map((isRepeat) => ({
+    columns: filtered(columns, (at) => repeats[at] === Number(isRepeat)),
+    isRepeat,
+  }))
+}
+
+async function commit(
+  { node: { membership, privateKey }, calls, reader }: SitePorts,
+  terms: Terms,
+  previous: SiteRecord | undefined,
+  group: readonly Closed[],
+  signal: AbortSignal,
+): Promise<SiteRecord> {
+  const { cell, peerId: site, name: siteName } = membership.self
+  // A device with a wrong clock would have its readings expire at once.
+  const { nowMs: atMs } = await calls.cell(cell, { op: 'head', signal: terms.signal }, signal)
+  const expiresMs = expiryOf({ ...terms, atMs })
+  const added = group.map((one) => entryOfSegment(one.bytes, one.columns, { ...one, expiresMs }))
+  const get = (cid: string) => reader.entries(cell, cid, signal)
+  const { entries, blocks } = await extended(previous?.root.entries ?? [], added, get)
+  const who = { mesh: membership.meshId, cell, site, siteName, key: privateKey.publicKey.raw }
+  const body: RootBody = { v: 1, ...terms, ...who, previous: previous?.cid ?? null, atMs, entries }
+  const root = { ...body, signature: await sign(privateKey, ROOT_DOMAIN, bodyOf(body)) }
+  const rootBytes = rootCodec.encode(root)
+  const segments = group.map(({ bytes, isImported, isRepeat }) => ({ bytes, isImported, isRepeat }))
+  await calls.cell(cell, { op: 'commit', root: rootBytes, segments }, signal)
+  const cid = cidOfBlock('index', rootBytes)
+  for (const block of blocks.set(cid, rootBytes)) reader.remember(...block)
+  return { cid, root }
+}

@@ -1,0 +1,182 @@
+import { MAX_OPEN_READINGS, type Answers } from '../../../../protocols/readings/index.ts'
+import { backoffMs } from '../../../../protocols/shared/backoff.ts'
+import { messageOf } from '../../../../protocols/shared/errors.ts'
+import { sleep } from '../../../../protocols/shared/pause.ts'
+import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
+import { filtered, isReading, joined, NO_READINGS, type Columns, type Span } from '../format/columns.ts'
+import type { Terms } from '../format/root.ts'
+import type { Recorder } from '../types.ts'
+import { KINDS, type Backlog, type Kind } from './backlog.ts'
+
+/** Readings that nobody acknowledges are written this often, which spares the flash memory of a small device. */
+const FLUSH_MS = 30_000
+/** So many readings nearly fill a segment. They are written and handed in without waiting. */
+const ENOUGH_READINGS = 60_000
+const FIRST_RETRY_MS = 500
+const LAST_RETRY_MS = 30_000
+/** Readers can make a site close a segment only this often. */
+const ASKED_EVERY_MS = 2000
+
+export interface KeptSignalInit {
+  backlog: Backlog
+  handInMs: number
+  stopped: AbortSignal
+  handIn(terms: Terms, kind: Kind, columns: Columns): Promise<Answers['head']>
+  /** Called whenever the whole backlog has been handed in. */
+  onDrained(): void
+  onCount(what: 'recorded' | 'refused' | 'handed_in', readings: number): void
+}
+
+/** Records the readings of one signal, and decides when they are handed in. */
+export class KeptSignal implements Recorder {
+  terms: Terms
+  /** False once the signal has been removed. Its backlog is still handed in. */
+  isRecording = false
+  /** Why the last hand-in failed, and since when hand-ins fail, in monotonic milliseconds. */
+  failure: { error: unknown; since: number; count: number } | undefined
+  /** Why the last readings could not be written. */
+  refusal: string | undefined
+  head: Answers['head'] | undefined
+  readonly backlog: Backlog
+  readonly #init: KeptSignalInit
+  readonly #turn = new Semaphore(1)
+  #timesUs: number[] = []
+  #values: number[] = []
+  #flushTimer: NodeJS.Timeout | undefined
+  #plan: { timer: NodeJS.Timeout; at: number } | undefined
+  #askedAt = -Infinity
+
+  constructor(terms: Terms, init: KeptSignalInit) {
+    this.terms = terms
+    this.backlog = init.backlog
+    this.#init = init
+  }
+
+  get readings(): number {
+    return this.backlog.readings + this.#values.length
+  }
+
+  add(timeUs: number, value: number): void {
+    if (!this.isRecording || !isReading(timeUs, value)) throw new RangeError('the reading cannot be kept')
+    const flush = (): void => void this.sync().catch(() => undefined)
+    this.#timesUs.push(timeUs)
+    // The caller's own `sync` comes before the microtask, so it waits for its whole batch.
+    if (this.#values.push(value) === ENOUGH_READINGS) queueMicrotask(flush)
+    this.#flushTimer ??= setTimeout(flush, FLUSH_MS).unref()
+  }
+
+  async sync(): Promise<void> {
+    const columns = this.#unwritten()
+    clearTimeout(this.#flushTimer)
+    ;[this.#timesUs, this.#values, this.#flushTimer] = [[], [], undefined]
+    if (columns.values.length === 0) return
+    try {
+      await this.backlog.append(columns)
+    } catch (error) {
+      this.refusal = messageOf(error)
+      this.#init.onCount('refused', columns.values.length)
+      if (this.failure === undefined) this.plan(0)
+      throw error
+    }
+    this.refusal = undefined
+    this.#init.onCount('recorded', columns.values.length)
+    // A hand-in that is under way makes the next plan when it ends.
+    if (this.#turn.used === 0) this.#planNext()
+  }
+
+  async import(batches: AsyncIterable<Columns>): Promise<number> {
+    try {
+      const count = await this.backlog.import(batches)
+      this.#init.onCount('recorded', count)
+      return count
+    } finally {
+      this.plan(0)
+    }
+  }
+
+  /** Returns the readings of a span that the cell may not have yet, in no order. */
+  async open({ fromUs, toUs }: Span, signal: AbortSignal): Promise<Columns> {
+    if (this.readings > MAX_OPEN_READINGS / 2) {
+      await this.handInNow(signal)
+      // What has arrived meanwhile came after the question.
+      return NO_READINGS
+    }
+    const all = [this.#unwritten()]
+    const before = this.backlog.next
+    await this.backlog.settled()
+    for (const kind of KINDS) for await (const { columns } of this.backlog.portions(kind, before)) all.push(columns)
+    const whole = joined(all)
+    return filtered(whole, (at) => whole.timesUs[at]! >= fromUs && whole.timesUs[at]! < toUs)
+  }
+
+  async handInNow(signal: AbortSignal): Promise<void> {
+    for (let ms; (ms = this.#askedAt + ASKED_EVERY_MS - performance.now()) > 0;) await sleep(ms, signal)
+    this.#askedAt = performance.now()
+    await this.sync()
+    await this.drain(signal)
+  }
+
+  /** Hands in the backlog as it is now. If it is empty, the cell still learns the terms. */
+  drain(signal?: AbortSignal): Promise<void> {
+    return this.#turn.run(async () => {
+      this.#cancelPlan()
+      try {
+        await this.#handInAll()
+      } catch (error) {
+        const { since = performance.now(), count = 0 } = this.failure ?? {}
+        this.failure = { error, since, count: count + 1 }
+        this.#cancelPlan()
+        this.plan(backoffMs(count, FIRST_RETRY_MS, LAST_RETRY_MS))
+        throw error
+      }
+      this.failure = undefined
+      this.#planNext()
+      this.#init.onDrained()
+    }, signal)
+  }
+
+  /** Has the backlog handed in after this time at the latest. */
+  plan(ms: number): void {
+    const at = performance.now() + ms
+    if (this.#init.stopped.aborted || (this.#plan?.at ?? Infinity) <= at) return
+    this.#cancelPlan()
+    const run = (): void => void (this.#turn.waiting === 0 && this.drain().catch(() => undefined))
+    this.#plan = { at, timer: setTimeout(run, ms).unref() }
+  }
+
+  async stop(): Promise<void> {
+    this.#cancelPlan()
+    await this.sync().catch(() => undefined)
+    await Promise.all([this.backlog.settled(), this.#turn.settled()])
+  }
+
+  async #handInAll(): Promise<void> {
+    const [terms, before] = [this.terms, this.backlog.next]
+    await this.backlog.settled()
+    let isSent = false
+    for (const kind of KINDS) {
+      for await (const { columns, keys } of this.backlog.portions(kind, before)) {
+        this.head = await this.#init.handIn(terms, kind, columns)
+        await this.backlog.drop(keys)
+        this.#init.onCount('handed_in', columns.values.length)
+        isSent = true
+      }
+    }
+    if (!isSent && this.isRecording) this.head = await this.#init.handIn(terms, 'live', NO_READINGS)
+  }
+
+  #planNext(): void {
+    const { readings } = this.backlog
+    if (readings === 0 || this.failure !== undefined) return
+    this.plan(readings >= ENOUGH_READINGS || !this.isRecording ? 0 : this.#init.handInMs)
+  }
+
+  #cancelPlan(): void {
+    clearTimeout(this.#plan?.timer)
+    this.#plan = undefined
+  }
+
+  #unwritten(): Columns {
+    return { timesUs: new Float64Array(this.#timesUs), values: new Float64Array(this.#values) }
+  }
+}

@@ -1,0 +1,112 @@
+import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
+import { DiskRoom, spaceAt } from '../../../base/storage/disk-room.ts'
+import type { Sublevel } from '../../../base/storage/sublevel.ts'
+import type { ReadingsConfig } from '../config.ts'
+import type { Terms } from '../format/root.ts'
+import { Backlog, type Room } from './backlog.ts'
+import { handIn, type SitePorts } from './hand-in.ts'
+import { KeptSignal, type KeptSignalInit } from './kept-signal.ts'
+
+const TERMS = 'terms/'
+
+/** The signals that this node keeps, and those that were removed but still have a backlog. */
+export class Site {
+  readonly signals = new Map<string, KeptSignal>()
+  readonly #ports: SitePorts
+  readonly #config: ReadingsConfig
+  readonly #init: Pick<KeptSignalInit, 'stopped' | 'onCount'>
+  readonly #store: Sublevel
+  readonly #disk: DiskRoom
+  readonly #changes = new Semaphore(1)
+  /** One portion of readings is in memory at a time. */
+  readonly #handIns = new Semaphore(1)
+
+  constructor(ports: SitePorts, config: ReadingsConfig, init: Pick<KeptSignalInit, 'stopped' | 'onCount'>) {
+    this.#ports = ports
+    this.#config = config
+    this.#init = init
+    this.#store = ports.node.store('readings')
+    const path = ports.node.paths.data
+    this.#disk = new DiskRoom({ path, writer: 'content', hint: 'make room on this disk', look: () => spaceAt(path) })
+  }
+
+  get backlogBytes(): number {
+    return this.signals.values().reduce((sum, { backlog }) => sum + backlog.bytes, 0)
+  }
+
+  async start(): Promise<void> {
+    for await (const [, value] of this.#store.entries({ gt: TERMS, lt: `${TERMS}~` })) {
+      const kept = await this.#open(JSON.parse(Buffer.from(value).toString()) as Terms)
+      void this.#ports.node.started.then(() => kept.plan(0))
+    }
+  }
+
+  async stop(): Promise<void> {
+    await this.#changes.run(() => Promise.all(this.signals.values().map((kept) => kept.stop())))
+  }
+
+  keep(terms: Terms): Promise<KeptSignal> {
+    return this.#changes.run(async () => {
+      await this.#store.put(TERMS + terms.signal, Buffer.from(JSON.stringify(terms)))
+      const kept = this.signals.get(terms.signal) ?? (await this.#open(terms))
+      kept.terms = terms
+      kept.isRecording = true
+      void this.#ports.node.started.then(() => kept.plan(0))
+      return kept
+    })
+  }
+
+  release(name: string): Promise<void> {
+    return this.#changes.run(async () => {
+      const kept = this.signals.get(name)
+      if (kept === undefined) return
+      kept.isRecording = false
+      await kept.sync().catch(() => undefined)
+      kept.plan(0)
+    })
+  }
+
+  /** @throws {CodedError} E_NOT_KEPT */
+  recording(name: string): KeptSignal {
+    const kept = this.signals.get(name)
+    if (kept?.isRecording === true) return kept
+    throw new CodedError('E_NOT_KEPT', `this node does not keep the readings of a signal ${name}`, {
+      hint: `add it first, for example with \`kairos signal add ${name} --push --level --keep 365d\``,
+    })
+  }
+
+  async #open(terms: Terms): Promise<KeptSignal> {
+    const { stopped } = this.#init
+    const backlog = new Backlog(this.#store, terms.signal, this.#room)
+    await backlog.open()
+    const kept: KeptSignal = new KeptSignal(terms, {
+      ...this.#init,
+      backlog,
+      handInMs: 1000 * this.#config.hand_in_s,
+      handIn: (current, kind, columns) =>
+        this.#handIns.run(
+          () => handIn(this.#ports, current, { columns, isImported: kind === 'imported' }, stopped),
+          stopped,
+        ),
+      onDrained: () => void this.#changes.run(() => this.#forgetIfDone(kept)).catch(() => undefined),
+    })
+    this.signals.set(terms.signal, kept)
+    return kept
+  }
+
+  async #forgetIfDone(kept: KeptSignal): Promise<void> {
+    const name = kept.terms.signal
+    if (kept.isRecording || !kept.backlog.isEmpty || this.signals.get(name) !== kept) return
+    await this.#store.del(TERMS + name)
+    this.signals.delete(name)
+  }
+
+  /** The backlog has already counted the bytes. */
+  readonly #room: Room = async (bytes, write) => {
+    if (this.backlogBytes <= this.#config.backlog_bytes) return this.#disk.write(bytes, write)
+    throw new CodedError('E_READINGS_FULL', `the backlog of readings has reached ${this.#config.backlog_bytes} bytes`, {
+      hint: '`kairos doctor` says why it is not handed in; readings.backlog_bytes sets its size',
+    })
+  }
+}
