@@ -1,5 +1,5 @@
 // What other features may import from this one.
-export { knownCells } from './calls.ts'
+export { knownCells, requireOtherCell } from './calls.ts'
 export { copySet } from './commands.ts'
 export { copiesOf } from './copies.ts'
 export { hosting } from './feature.ts'

@@ -1,3 +1,4 @@
 // What other features may import from this one.
 export { readings } from './feature.ts'
+export { MAX_KEEP_S } from './format/limits.ts'
 export type { Recorder } from './types.ts'

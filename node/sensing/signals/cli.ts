@@ -7,20 +7,22 @@ import {
   durationArgument,
   examples,
   limitArgument,
+  listArgument,
   longFlag,
   pairArgument,
   type Register,
 } from '../../base/cli/program.ts'
 import { routeVerb } from '../../base/cli/route-verb.ts'
-import { humanDuration, list, printable, someOf } from '../../base/cli/text.ts'
+import { humanDuration, humanSize, list, printable, someOf } from '../../base/cli/text.ts'
 import { watch } from '../../base/cli/watch.ts'
 import { parseDuration, parseRate } from '../../base/config/units.ts'
 import { standingText } from '../coherence/index.ts'
-import { addSignal, listSignals, removeSignal, showSignal } from './routes.ts'
+import { addSignal, forgetReadings, listSignals, removeSignal, showSignal } from './routes.ts'
 import type { SignalComparison, SignalSettings, SignalSite } from './routes.ts'
 import { lagText, LATER_SUBCOMMANDS, rhythmText, showCommand, togetherText } from './text.ts'
 
-type AddFlags = Omit<SignalSettings, 'name'> & Partial<Record<'rhythm' | 'rate' | 'slot' | 'delay' | 'window', number>>
+type AddFlags = Omit<SignalSettings, 'name'> &
+  Partial<Record<'rhythm' | 'rate' | 'slot' | 'delay' | 'window' | 'keep', number>>
 
 export const register: Register = (program, io) => {
   const signal = program
@@ -43,6 +45,13 @@ export const register: Register = (program, io) => {
     description: 'remove a signal from this node',
     examples: ['kairos signal rm heat'],
     text: ({ name }) => `removed the signal ${name}`,
+  })
+  routeVerb(signal, io, forgetReadings, {
+    name: 'forget',
+    description: 'remove the kept readings of one site before they expire',
+    examples: ['kairos signal forget heat cellar'],
+    warning: ({ name, site }) => printable(`The cell deletes all readings of ${name} from ${site}, and their sums.`),
+    text: ({ name, site }) => printable(`removed the readings of ${name} from ${site}`),
   })
 }
 
@@ -100,6 +109,8 @@ function registerAdd(signal: Command, io: Io): void {
     .option('--level', 'compare the changes of a level, such as a temperature, instead of a rhythm')
     .option('--chain', 'feed T_sync and the chain with this rhythm; a node has one such signal')
     .option('--window <duration>', 'with --chain: how long the rhythm must be steady; by default 30s', durationArgument)
+    .option('--keep <duration>', 'keep the readings in the cell for this long, such as 365d', durationArgument)
+    .option('--with <cells>', 'have these other operators keep a copy of the readings', listArgument)
     .option('--phases', 'the readings are phases in rad instead of samples of a wave')
     .option('--rate <rate>', 'readings per second if they have no times, such as 1000 or 1/10s', rateArgument)
     .option(
@@ -114,36 +125,54 @@ function registerAdd(signal: Command, io: Io): void {
     .option('--zone <zone>', 'the time zone of times that name none, such as Europe/Berlin')
     .option('--measurement <name>', 'read only the lines of this measurement')
     .option('--tag <key=value>', 'read only the lines with this tag; repeatable', pairArgument)
-    .action(async (name: string, { rhythm, rate, slot, delay, window, ...flags }: AddFlags) => {
-      const client = createClient(io)
-      const delayMs = delay === undefined ? undefined : 1000 * delay
-      const added = await client.ask(addSignal, {
-        ...flags,
-        name,
-        rhythmHz: rhythm,
-        rateHz: rate,
-        slotS: slot,
-        delayMs,
-        windowS: window,
-      })
-      const url = added.token === null ? null : `${await client.url()}/api/v2/write?bucket=${name}`
-      const head = `added the signal ${name}, with slots of ${added.slotS} s\n${warmUpText(added.warmUpS)}`
-      const access = (): string =>
-        list([
-          ['url', url!],
-          ['token', added.token!],
-        ])
-      await io.document({ ...added, url }, () => {
-        if (io.flags.quiet) return added.token ?? ''
-        return url === null ? head : head + access()
-      })
-      if (url !== null) io.note('Send line protocol with "Authorization: Token TOKEN". The token is shown only once.')
-      else io.note(`\`${showCommand(name)}\` shows whether readings arrive.`)
-    })
+    .action((name: string, flags: AddFlags) => add(io, name, flags))
   examples(
     command,
-    'kairos signal add mains --mqtt mqtt://localhost/hall/volts --rhythm 50Hz --rate 1000 --chain',
-    'kairos signal add heat --push --level',
+    'kairos signal add mains --mqtt mqtt://localhost/hall/volts --rhythm 50Hz --rate 1000 --chain --keep 1d',
+    'kairos signal add heat --push --level --keep 365d',
+  )
+}
+
+async function add(
+  io: Io,
+  name: string,
+  { rhythm, rate, slot, delay, window, keep, ...flags }: AddFlags,
+): Promise<void> {
+  const client = createClient(io)
+  const delayMs = delay === undefined ? undefined : 1000 * delay
+  const added = await client.ask(addSignal, {
+    ...flags,
+    name,
+    rhythmHz: rhythm,
+    rateHz: rate,
+    slotS: slot,
+    delayMs,
+    windowS: window,
+    keepS: keep,
+  })
+  const url = added.token === null ? null : `${await client.url()}/api/v2/write?bucket=${name}`
+  const head = `added the signal ${name}, with slots of ${added.slotS} s\n${warmUpText(added.warmUpS)}`
+  const access = (): string =>
+    list([
+      ['url', url!],
+      ['token', added.token!],
+    ])
+  await io.document({ ...added, url }, () => {
+    if (io.flags.quiet) return added.token ?? ''
+    return url === null ? head : head + access()
+  })
+  if (url !== null) io.note('Send line protocol with "Authorization: Token TOKEN". The token is shown only once.')
+  else io.note(`\`${showCommand(name)}\` shows whether readings arrive.`)
+  if (keep !== undefined) io.note(keepText(keep, rate))
+  if (added.keepProblem !== undefined)
+    io.note(printable(`The readings wait on this node, because the cell does not take them yet: ${added.keepProblem}`))
+}
+
+function keepText(keepS: number, rateHz: number | undefined): string {
+  const [least, most] = [2, 10].map((bytes) => humanSize(Math.ceil(bytes * keepS * (rateHz ?? 1))))
+  return (
+    'Every member of the mesh that is not limited can read the kept readings. ' +
+    `At ${rateHz === undefined ? 'one a second' : 'this rate'} they take ${least} to ${most} on each of up to three full nodes.`
   )
 }
 

@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto'
 import type { IClientOptions, MqttClient } from 'mqtt'
 import { messageOf } from '../../../protocols/shared/errors.ts'
 import { Zone } from '../../base/host/time-zone.ts'
@@ -10,14 +11,17 @@ const MAX_PACKET_BYTES = MAX_MESSAGE_BYTES + 4096
 /** MQTT 3.1.1 cannot limit the size of a packet, so the connection is closed when one grows beyond this. */
 const MAX_BUFFERED_BYTES = 1_048_576
 const RETRY_MS = 1000
+/** The broker holds the messages of a kept signal for this long while the node is away. */
+const SESSION_S = 604_800
 /** The codes with which brokers of versions 3.1.1 and 5 refuse a version of the protocol. */
 const WRONG_VERSION: readonly unknown[] = [1, 132]
 
 /** Feeds a signal from its broker, and reconnects for as long as that is away. @returns a function that disconnects */
-export async function subscribe(signal: NamedSignal): Promise<() => void> {
+export async function subscribe(signal: NamedSignal, peerId: string): Promise<() => void> {
   const { connect } = (await import('mqtt')).default
   const { url, topic, ...credentials } = brokerOf(signal.settings.mqtt!)
   const zone = signal.settings.zone === undefined ? undefined : new Zone(signal.settings.zone)
+  const session = sessionOf(signal, peerId)
   let client: MqttClient
   let timer: NodeJS.Timeout | undefined
   let protocolVersion: 4 | 5 = 5
@@ -27,8 +31,10 @@ export async function subscribe(signal: NamedSignal): Promise<() => void> {
   function open(): void {
     // Each attempt has a new client, which leaves nothing of a half-read packet or of the other version behind.
     const options: IClientOptions = { ...credentials, protocolVersion, reconnectPeriod: 0, connectTimeout: 10_000 }
-    const limits = protocolVersion === 5 ? { properties: { maximumPacketSize: MAX_PACKET_BYTES } } : {}
-    const current = (client = connect(url, { ...options, ...limits, keepalive: 10 }))
+    const properties = { maximumPacketSize: MAX_PACKET_BYTES, ...(session && { sessionExpiryInterval: SESSION_S }) }
+    const limits = protocolVersion === 5 ? { properties } : {}
+    const current = (client = connect(url, { ...options, ...limits, ...session, keepalive: 10 }))
+    if (session !== undefined) acknowledgeWhenDurable(current, signal)
     let reason = 'the connection was closed'
     let buffered = 0
     current.stream.on('data', (chunk: Uint8Array) => {
@@ -44,13 +50,13 @@ export async function subscribe(signal: NamedSignal): Promise<() => void> {
       current.stream.destroy()
     })
     current.on('connect', () =>
-      current.subscribe(topic, (error) => {
+      current.subscribe(topic, { qos: session === undefined ? 0 : 1 }, (error) => {
         if (current.connected)
           signal.connectionProblem = error ? `${url} refuses the topic: ${error.message}` : undefined
       }),
     )
     // A retained message is old, although it arrives as if it were new.
-    current.on('message', (_topic, payload, { retain }) => retain || receivePacket(signal, payload, zone))
+    current.on('message', (_topic, payload, { retain }) => retain || isStopped || receivePacket(signal, payload, zone))
     current.once('close', () => {
       signal.connectionProblem = `cannot reach the broker ${url}: ${reason}`
       current.end(true)
@@ -63,6 +69,29 @@ export async function subscribe(signal: NamedSignal): Promise<() => void> {
     isStopped = true
     clearTimeout(timer)
     client.end(true)
+  }
+}
+
+/**
+ * Only messages with times of their own can be delivered late or twice without harm, so only such a kept signal has a
+ * session at the broker.
+ */
+function sessionOf({ keeper, settings }: NamedSignal, peerId: string): IClientOptions | undefined {
+  if (keeper === undefined || settings.timeField === undefined || settings.times === 'count') return undefined
+  const id = hash('sha256', `${peerId} ${settings.name} ${brokerOf(settings.mqtt!).topic}`)
+  // Every broker must accept an id of 23 letters and digits.
+  return { clientId: `kairos${id.slice(0, 17)}`, clean: false }
+}
+
+/** A message that cannot be kept ends the connection, and the broker sends it again. */
+function acknowledgeWhenDurable(client: MqttClient, { keeper }: NamedSignal): void {
+  client.handleMessage = ({ qos }, done) => {
+    if (qos === 0) return done()
+    if (client.disconnecting) return
+    keeper!.recorder.sync().then(
+      () => done(),
+      (error: Error) => void client.emit('error', error),
+    )
   }
 }
 

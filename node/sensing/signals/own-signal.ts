@@ -1,6 +1,7 @@
 import { MAX_SLOTS, type Slot } from '../../../protocols/signals/index.ts'
 import { CountedTimes } from '../coherence/index.ts'
 import type { MeshTime } from '../../base/host/mesh-time.ts'
+import type { Keeper } from './keep.ts'
 import type { SignalInput, SignalSettings } from './routes.ts'
 import { brokerOf, shapeOf } from './settings.ts'
 import { SlotSeries } from './sites.ts'
@@ -71,6 +72,8 @@ export class NamedSignal implements OwnSignal {
   connectionProblem: string | undefined
   /** The transducers, if this signal feeds the chain. */
   chain: Consumer | undefined
+  /** Present if the readings are kept, including those that come too late for the slots. */
+  keeper: Keeper | undefined
   readonly #init: NamedSignalInit
   readonly #maker: SlotMaker
   readonly #counted = new CountedTimes()
@@ -180,8 +183,11 @@ export class NamedSignal implements OwnSignal {
     for (const [k, value] of values.entries()) {
       const time = (first + k) / rateHz
       const placed = time + (this.#counted.offsetAt(time) ?? NaN)
+      if (Number.isNaN(value)) continue
       // Readings have no time until the stream has settled, and none that is plausible while it runs ahead.
-      if (placed <= monotonic + MAX_EARLY_S && !Number.isNaN(value)) this.#add(placed + toMesh, value)
+      const isPlaced = placed <= monotonic + MAX_EARLY_S
+      if (isPlaced) this.#add(placed + toMesh, value)
+      this.keeper?.addUnstamped((isPlaced ? placed : monotonic - (newest - time)) + toMesh, value)
     }
     return 0
   }
@@ -197,11 +203,17 @@ export class NamedSignal implements OwnSignal {
     for (const [k, value] of values.entries()) {
       const stamp = times[k] ?? NaN
       if (Number.isNaN(value)) continue
-      if (Number.isNaN(stamp)) behind += this.#add(now - delay, value) ? 0 : 1
-      else if (stamp + offset > now + MAX_AHEAD_S) ahead += 1
-      else if (stamp > this.#lastStamp && this.#add(stamp + offset - delay, value)) this.#lastStamp = stamp
-      else behind += 1
+      if (Number.isNaN(stamp)) {
+        behind += this.#add(now - delay, value) ? 0 : 1
+        this.keeper?.addUnstamped(now - delay, value)
+      } else if (stamp + offset > now + MAX_AHEAD_S) ahead += 1
+      else {
+        if (stamp > this.#lastStamp && this.#add(stamp + offset - delay, value)) this.#lastStamp = stamp
+        else behind += 1
+        this.keeper?.addStamped(stamp, value)
+      }
     }
+    if (this.keeper !== undefined) behind = 0
     if (ahead > 0) this.note('readings with times in the future were dropped')
     else if (behind > 0) this.note('readings with repeated or backward times were dropped')
     return ahead + behind

@@ -9,6 +9,7 @@ import { MAX_BODY_BYTES } from '../../base/http/request.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
 import { serve, type Call, type Handler } from '../../base/http/serve.ts'
 import { parseLines } from './line-protocol.ts'
+import type { Batch, NamedSignal } from './own-signal.ts'
 import { SECRET_PREFIX, type Registry } from './registry.ts'
 import { pushReadings, writeV1, writeV2 } from './routes.ts'
 
@@ -23,6 +24,7 @@ const INFLUX_CODES: Readonly<Record<number, string>> = {
   413: 'request too large',
   415: 'unsupported media type',
   503: 'unavailable',
+  507: 'unavailable',
 }
 
 export function pushHandlers(node: NodeContext, registry: Registry): Handler[] {
@@ -31,7 +33,16 @@ export function pushHandlers(node: NodeContext, registry: Registry): Handler[] {
     const text = await readBody(call)
     const signal = registry.pushTarget(name)
     const { bad, problems, ...batch } = parseLines(text, signal.settings, call.params.precision)
-    const { accepted } = signal.take(batch)
+    const { accepted, dropped } = await take(signal, batch)
+    // Line protocol has no other way to say that a reading was not kept.
+    if (signal.keeper !== undefined && dropped > 0)
+      throw new CodedError(
+        'E_SIGNAL_INPUT',
+        `partial write, readings kept: ${accepted}; ${[`${dropped} with times in the future were dropped`, ...problems].join('; ')}`,
+        {
+          hint: 'check the clock of the sensor, and the parameter precision',
+        },
+      )
     // Once the field has arrived, a batch with only other fields is no mistake.
     const isOther = bad > 0 && batch.values.length === 0 && signal.input.readings > 0
     if (isOther) signal.noteSkipped()
@@ -47,9 +58,16 @@ export function pushHandlers(node: NodeContext, registry: Registry): Handler[] {
     serve(pushReadings, ({ params: { name, values, times } }) => {
       if (times !== undefined && times.length !== values.length)
         throw new CodedError('E_INVALID_INPUT', `there are ${values.length} values but ${times.length} times`)
-      return registry.pushTarget(name).take({ values, times: times?.map((ms) => ms / 1000) ?? [] })
+      return take(registry.pushTarget(name), { values, times: times?.map((ms) => ms / 1000) ?? [] })
     }),
   ]
+}
+
+/** Resolves when the readings are durable, if the signal keeps them. */
+async function take(signal: NamedSignal, batch: Batch): Promise<{ accepted: number; dropped: number }> {
+  const counts = signal.take(batch)
+  await signal.keeper?.recorder.sync()
+  return counts
 }
 
 /** @returns the name of the signal that the caller may push to */

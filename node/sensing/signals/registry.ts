@@ -4,8 +4,10 @@ import { Semaphore } from '../../../protocols/shared/semaphore.ts'
 import { DEFAULT_SIGNAL, MAX_SIGNALS, type Slot } from '../../../protocols/signals/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Sublevel } from '../../base/storage/sublevel.ts'
+import { readings } from '../readings/index.ts'
 import { feedChain, requireFreeChain } from './chain.ts'
 import { defaultSignal } from './default-signal.ts'
+import { checkHosts, keeperOf, type Keeper } from './keep.ts'
 import { subscribe } from './mqtt.ts'
 import { NamedSignal, type OwnSignal } from './own-signal.ts'
 import type { SignalSettings } from './routes.ts'
@@ -56,6 +58,7 @@ export class Registry {
   add(settings: SignalSettings): Promise<string | null> {
     const { name } = settings
     checkSettings(settings)
+    checkHosts(this.#node, settings)
     return this.#changes.run(async () => {
       if (this.own.has(name))
         throw new CodedError('E_SIGNAL_EXISTS', `this node already has a signal ${name}`, {
@@ -85,14 +88,21 @@ export class Registry {
       await this.#store.del(name)
       this.#inputs.get(name)?.disconnect?.()
       if (this.#node.coherence.feed?.name === name) this.#node.coherence.detach()
+      const isKept = this.settingsOf(name)?.keepS !== undefined
       this.#inputs.delete(name)
       this.own.delete(name)
+      if (isKept) await (await this.#node.load(readings)).release(name)
     })
   }
 
   settingsOf(name: string): SignalSettings | undefined {
     const signal = this.own.get(name)
     return signal instanceof NamedSignal ? signal.settings : undefined
+  }
+
+  keeperOf(name: string): Keeper | undefined {
+    const signal = this.own.get(name)
+    return signal instanceof NamedSignal ? signal.keeper : undefined
   }
 
   /** @throws {CodedError} E_NO_SIGNAL */
@@ -126,11 +136,12 @@ export class Registry {
       isNew,
       onSlot: (slot) => this.#announce(name, slot),
     })
+    signal.keeper = await keeperOf(this.#node, settings)
     const { coherence } = this.#node
     // The configuration may have changed since the signal was added, and it takes precedence.
     if (settings.chain === true && coherence.feed === undefined && coherence.hasTransducers)
       signal.chain = feedChain(coherence, signal)
-    const disconnect = await connect(signal)
+    const disconnect = await connect(signal, this.#node.membership.self.peerId)
     this.own.set(name, signal)
     this.#inputs.set(name, { secretHash, disconnect })
   }
@@ -144,9 +155,9 @@ export class Registry {
 }
 
 /** @returns a function that closes the signal's input, unless its readings are pushed */
-async function connect(signal: NamedSignal): Promise<(() => void) | undefined> {
+async function connect(signal: NamedSignal, peerId: string): Promise<(() => void) | undefined> {
   if (signal.settings.serial !== undefined) return (await import('./serial.ts')).readSerial(signal)
-  return signal.settings.mqtt === undefined ? undefined : subscribe(signal)
+  return signal.settings.mqtt === undefined ? undefined : subscribe(signal, peerId)
 }
 
 export function noSignal(message: string): CodedError {

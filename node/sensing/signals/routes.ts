@@ -1,9 +1,11 @@
 import { z } from 'zod'
 import { SIGNAL_NAME } from '../../../protocols/signals/index.ts'
 import { defineRoute } from '../../base/http/route.ts'
-import type { OtherNeed } from '../../base/http/rights.ts'
+import { ALL_RESOURCES, type OtherNeed } from '../../base/http/rights.ts'
 import { count, lineOfText, nothing } from '../../base/http/shapes.ts'
+import { cellName } from '../../files/pins/index.ts'
 import { standing } from '../coherence/index.ts'
+import { MAX_KEEP_S } from '../readings/index.ts'
 
 /** The largest magnitude of a reading. */
 export const MAX_READING = 1e100
@@ -36,12 +38,27 @@ const settings = z.strictObject({
   tag: z.record(lineOfText(200), lineOfText(200)).exactOptional().describe('Read only the lines with these tags'),
   chain: flag('Feed the transducers, and through them the chain. It needs the action `signal.chain`'),
   windowS: z.number().min(1).max(1e10).exactOptional().describe('The least `tau_max` of the Master; by default 30 s'),
+  keepS: z
+    .number()
+    .min(1)
+    .max(MAX_KEEP_S)
+    .exactOptional()
+    .describe('Keep the readings for this long. It needs the action `signal.keep`'),
+  with: z
+    .array(cellName)
+    .max(2)
+    .exactOptional()
+    .describe('Other cells that keep a copy of the readings. It needs the action `pin.host`'),
 })
 export type SignalSettings = z.output<typeof settings>
 
 /** The actions besides `signal.write` that adding or removing such a signal needs. */
-export function needsOf({ name, chain }: SignalSettings): OtherNeed[] {
-  return (chain === true ? ['signal.chain'] : []).map((action) => ({ action, resource: name }))
+export function needsOf({ name, chain, keepS, with: hosts = [] }: SignalSettings): OtherNeed[] {
+  return [
+    ...(chain === true ? [{ action: 'signal.chain', resource: name }] : []),
+    ...(keepS === undefined ? [] : [{ action: 'signal.keep', resource: name }]),
+    ...(hosts.length > 0 ? [{ action: 'pin.host', resource: ALL_RESOURCES }] : []),
+  ]
 }
 
 const ownInput = z
@@ -51,7 +68,7 @@ const ownInput = z
       .describe('`push`, the broker’s URL without credentials, the serial port, or the source in the configuration'),
     times: z.enum(['host', 'utc', 'count', 'recorded']),
     readings: count.describe('Readings that were accepted since the node started'),
-    dropped: count.describe('Readings with a repeated, backward or future time'),
+    dropped: count.describe('Readings with a future time, and unless they are kept, with a repeated or backward one'),
     bad: count.describe('Lines or messages that could not be read'),
     skipped: count.exactOptional().describe('Messages and pushed batches without the field'),
     problem: z.string().nullable().describe('What is wrong with the input, or the last bad reading'),
@@ -129,7 +146,7 @@ export const addSignal = defineRoute({
   path: '/api/v1/signals/{name}',
   policy: 'admin',
   action: 'signal.write',
-  otherActions: ['signal.chain'],
+  otherActions: ['signal.chain', 'signal.keep'],
   resources: (params) => [params.name, ...needsOf(params)],
   summary: 'Adds a signal to this node.',
   params: settings,
@@ -139,6 +156,7 @@ export const addSignal = defineRoute({
       slotS: z.number(),
       warmUpS: z.number().exactOptional().describe('With `chain`: a steady rhythm collapses within this time'),
       token: z.string().nullable().describe('The secret for pushing. It is shown only once'),
+      keepProblem: z.string().exactOptional().describe('Why the cell takes no readings yet. They wait on this node'),
     }),
   },
 })
@@ -152,6 +170,17 @@ export const removeSignal = defineRoute({
   summary: 'Removes a signal from this node, and with it its secret.',
   params: z.strictObject({ name }),
   answers: { document: z.object({ name: z.string() }) },
+})
+
+export const forgetReadings = defineRoute({
+  method: 'DELETE',
+  path: '/api/v1/signals/{name}/readings/{site}',
+  policy: 'admin',
+  action: 'readings.forget',
+  resources: byName,
+  summary: 'Removes all that this cell keeps of one site’s readings, before it expires. Only a full node can do this.',
+  params: z.strictObject({ name, site: lineOfText(200).describe('The name or the peer id of the site') }),
+  answers: { document: z.object({ name: z.string(), site: z.string(), blocks: count }) },
 })
 
 export const pushReadings = defineRoute({

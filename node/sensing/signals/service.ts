@@ -1,4 +1,5 @@
-import { CodedError } from '../../../protocols/shared/errors.ts'
+import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
+import { unlessAborted } from '../../../protocols/shared/unless-aborted.ts'
 import { DEFAULT_SIGNAL } from '../../../protocols/signals/index.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
@@ -6,16 +7,28 @@ import { demand, mayAccess } from '../../base/http/rights.ts'
 import { OWNER } from '../../base/http/caller.ts'
 import { serve, type Handler } from '../../base/http/serve.ts'
 import { createAuthorLookup } from '../../mesh/network/index.ts'
+import { readings } from '../readings/index.ts'
 import { rollups } from '../rollups/index.ts'
 import { compareSites, type Site } from './compare.ts'
 import { authorNames, hearSlots, sendSlots, standingOf, TICK_MS } from './exchange.ts'
 import { findingsOf, registerMetrics } from './health.ts'
 import { pushHandlers } from './push.ts'
 import { noSignal, Registry } from './registry.ts'
-import { addSignal, listSignals, needsOf, removeSignal, showSignal, type SignalComparison } from './routes.ts'
+import {
+  addSignal,
+  forgetReadings,
+  listSignals,
+  needsOf,
+  removeSignal,
+  showSignal,
+  type SignalComparison,
+} from './routes.ts'
 import { shapeOf } from './settings.ts'
 import { PeerSites } from './sites.ts'
 import type { Signals, SlotEvent } from './types.ts'
+
+/** Adding a kept signal waits this long for the cell. */
+const CELL_MS = 10_000
 
 type Listener = (event: SlotEvent) => void
 
@@ -106,7 +119,7 @@ function serviceOf(node: NodeContext, { own }: Registry, peers: PeerSites, liste
   }
 }
 
-function handlersOf({ coherence }: NodeContext, signals: Signals, registry: Registry): Handler[] {
+function handlersOf(node: NodeContext, signals: Signals, registry: Registry): Handler[] {
   return [
     serve(listSignals, ({ caller }) => {
       const names = signals.names().filter((name) => mayAccess(caller, 'signal.read', name))
@@ -124,8 +137,16 @@ function handlersOf({ coherence }: NodeContext, signals: Signals, registry: Regi
           hint: 'run the command on the node’s machine, without a token',
         })
       const token = await registry.add(params)
-      const warmUpS = params.chain === true ? coherence.warmUpS : undefined
-      return { name: params.name, slotS: shapeOf(params).slotUs / 1e6, token, ...(warmUpS && { warmUpS }) }
+      const warmUpS = params.chain === true ? node.coherence.warmUpS : undefined
+      const added = { name: params.name, slotS: shapeOf(params).slotUs / 1e6, token, ...(warmUpS && { warmUpS }) }
+      const timeout = AbortSignal.timeout(CELL_MS)
+      return unlessAborted(registry.keeperOf(params.name)?.recorder.drain() ?? Promise.resolve(), timeout).then(
+        () => added,
+        (error: unknown) => ({ ...added, keepProblem: timeout.aborted ? 'it does not answer' : messageOf(error) }),
+      )
+    }),
+    serve(forgetReadings, async ({ params: { name, site }, signal }) => {
+      return { name, site, blocks: await (await node.load(readings)).forget(name, site, signal) }
     }),
     serve(removeSignal, async ({ params: { name }, caller }) => {
       for (const { action, resource } of needsOf({ ...registry.settingsOf(name), name }))

@@ -2,13 +2,12 @@ import { z } from 'zod'
 import { defineCodec } from '../../../../protocols/shared/codec.ts'
 import { bytes } from '../../../../protocols/shared/fields.ts'
 import { SIGNAL_NAME } from '../../../../protocols/signals/index.ts'
+import { MAX_KEEP_S } from './limits.ts'
 import { branchEntry, link } from './tree.ts'
 
 /** The site signs `bodyOf(root)` under this domain. */
 export const ROOT_DOMAIN = 'kairos/readings-root/1'
 export const MAX_ROOT_BYTES = 262_144
-/** A hundred years. */
-export const MAX_KEEP_S = 3_155_760_000
 
 const word = z.string().min(1).max(128)
 

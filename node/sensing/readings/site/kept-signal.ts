@@ -57,7 +57,7 @@ export class KeptSignal implements Recorder {
   }
 
   add(timeUs: number, value: number): void {
-    if (!this.isRecording || !isReading(timeUs, value)) throw new RangeError('the reading cannot be kept')
+    if (!isReading(timeUs, value)) throw new RangeError('the reading cannot be kept')
     const flush = (): void => void this.sync().catch(() => undefined)
     this.#timesUs.push(timeUs)
     // The caller's own `sync` comes before the microtask, so it waits for its whole batch.

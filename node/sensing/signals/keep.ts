@@ -1,0 +1,50 @@
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import { requireRight } from '../../base/host/member-limit.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import { requireOtherCell } from '../../files/hosting/index.ts'
+import { readings, type Recorder } from '../readings/index.ts'
+import type { SignalSettings } from './routes.ts'
+import { shapeOf } from './settings.ts'
+
+/** If the clock goes back by more than this, the times follow it. */
+const SET_BACK_US = 2e6
+
+/** Passes the readings of a kept signal on to its recorder. All times are Unix seconds. */
+export class Keeper {
+  readonly recorder: Recorder
+  readonly #delayUs: number
+  #lastUs = 0
+
+  constructor(recorder: Recorder, { delayMs = 0 }: SignalSettings) {
+    this.recorder = recorder
+    this.#delayUs = Math.round(1000 * delayMs)
+  }
+
+  /** A stamp is kept without the present offset to mesh time, so that a batch that is sent again has the same times. */
+  addStamped(stamp: number, value: number): void {
+    this.recorder.add(Math.max(0, Math.round(stamp * 1e6) - this.#delayUs), value)
+  }
+
+  /** Each such reading gets a microsecond of its own, because equal values at one time would count as one. */
+  addUnstamped(time: number, value: number): void {
+    const timeUs = Math.max(0, Math.round(time * 1e6))
+    this.#lastUs = timeUs > this.#lastUs || timeUs < this.#lastUs - SET_BACK_US ? timeUs : this.#lastUs + 1
+    this.recorder.add(this.#lastUs, value)
+  }
+}
+
+/** @returns undefined for a signal whose readings are not kept */
+export async function keeperOf(node: NodeContext, settings: SignalSettings): Promise<Keeper | undefined> {
+  const { name: signal, keepS, rhythmHz = null, phases = false, with: hosts = [] } = settings
+  if (keepS === undefined) return undefined
+  const terms = { signal, rhythmHz, slotS: shapeOf(settings).slotUs / 1e6, phases, keepS, hosts: [...new Set(hosts)] }
+  return new Keeper(await (await node.load(readings)).keep(terms), settings)
+}
+
+export function checkHosts(node: NodeContext, { keepS, with: hosts = [] }: SignalSettings): void {
+  if (hosts.length === 0) return
+  if (keepS === undefined)
+    throw new CodedError('E_INVALID_INPUT', 'only kept readings can be copied to another cell', { hint: 'give --keep' })
+  requireRight(node.membership.self.allow, ['pin.host'])
+  for (const host of hosts) requireOtherCell(node, host)
+}
