@@ -29,6 +29,7 @@ const ON_DEMAND = [
   '@tufjs/models',
   'ajv',
   'croner',
+  'esbuild-wasm',
   'graphql',
   'graphql-http',
   'graphql-ws',

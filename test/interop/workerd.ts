@@ -27,6 +27,7 @@ export async function startWorkerd(file: string) {
       sockets = [(name = "http", address = "127.0.0.1:${port}", http = (), service = "main")]);`,
   )
   const child = spawn(exported.default ?? exported, ['serve', `${file}.capnp`], {
+    env: { TZ: 'UTC' },
     stdio: ['ignore', 'ignore', 'inherit'],
   })
   const stop = async () => child.kill('SIGKILL') && once(child, 'exit')

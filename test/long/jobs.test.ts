@@ -137,6 +137,8 @@ describe('jobs', () => {
     expect(checked).to.include({ stdout: '3\n', reason: '2 operators agree: a, x', isRemembered: false })
     const votes = JSON.parse(await mesh.stage.did('a', ['cat', checked.votes]))
     expect(votes.map(({ result }) => result)).to.deep.equal([checked.result, checked.result])
+    expect(votes.map(({ runtime }) => runtime)).to.deep.equal([checked.runtime, checked.runtime])
+    expect(checked.runtime).to.include('ICU')
     const { stderr } = await tried('count', ...book(), '--operators', '3', '--agree', '3')
     expect(stderr).to.match(/only 2 voted: y: it runs no jobs for other operators/)
     expect((await tried('count', '--operators', '3', '--agree', '1')).stderr).to.match(/not a majority/)

@@ -14,6 +14,7 @@ const OUTSIDE_A_NODE = [
   'node/sensing/journal/time-argument.ts',
   'node/compute/sandbox/runtime/console.ts',
   'node/compute/sandbox/runtime/forms.ts',
+  'node/compute/sandbox/runtime/intl.ts',
   'node/state/kv/transfer/copy.ts',
   'node/state/kv/transfer/types.ts',
   'node/ops/maintenance/api-source.ts',

@@ -2,11 +2,12 @@
 import { getRandomValues, randomFillSync } from 'node:crypto'
 import type { JSValueHandle, QuickJS } from 'quickjs-wasi'
 import {
+  cpuMs,
   createEngine,
   isMarked,
   link,
-  loaderOf,
   needsWeb,
+  settle,
   webOf,
   type Script,
   type WebNeeds,
@@ -36,15 +37,10 @@ let peakBytes = 0
 let limitBytes = Infinity
 let turn = { now: 0, deadlineMs: Infinity, isOver: false, logs: [] as string[] }
 
-function cpuMs(): number {
-  const { user, system } = process.threadCpuUsage()
-  return (user + system) / 1000
-}
-
 async function open({ instance: id, open: given }: Turn): Promise<Instance> {
   const { script, web } = scripts.get(given!.code)!
   const vm = await createEngine({
-    moduleLoader: loaderOf(script),
+    script,
     memoryBytes: STEP_MEMORY_BYTES,
     shouldStop: () => (turn.isOver ||= cpuMs() > turn.deadlineMs),
     nowMs: () => turn.now,
@@ -101,7 +97,7 @@ async function run(order: Turn): Promise<string> {
   const began = cpuMs()
   turn.deadlineMs = began + STEP_CPU_MS - instance.usedMs
   drive(instance, order.input)
-  instance.vm.executePendingJobs()
+  await settle(instance.vm)
   const output = drive(instance, '{}')
   instance.usedMs += cpuMs() - began
   if (turn.isOver) throw new Error('interrupted')

@@ -1,8 +1,10 @@
+import { Readable } from 'node:stream'
 import { z } from 'zod'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../protocols/shared/semaphore.ts'
 import type { Caller } from '../../base/http/caller.ts'
 import type { Fetcher, Skills } from '../agents/index.ts'
+import type { Assets } from './assets.ts'
 import type { Ask } from './messages.ts'
 
 const AT_ONCE = 6
@@ -21,6 +23,7 @@ export interface Reach {
   caller: Caller
   perform: Skills['perform']
   fetcher: Fetcher
+  assets?: Assets | undefined
   /** Says why the version must stop, even in an open request. */
   obstacle?(): string | undefined
 }
@@ -41,6 +44,7 @@ export class Calls {
     const { signal } = this.#ended
     if (op === 'call') return this.#turns.run(() => this.#reach.perform(skillCall.parse(args), signal), signal)
     if (op === 'fetch') return this.#fetch(number, args, bytes)
+    if (op === 'asset') return this.#asset(number, args)
     if (op === 'drop') return this.#drop(args)
     const chunks = this.#fetches.get(args)?.chunks
     if (chunks === undefined) throw new CodedError('E_FETCH_FAILED', 'the response can no longer be read')
@@ -72,13 +76,30 @@ export class Calls {
         this.#fetches.delete(number)
         body.resume()
       }
-      const unread = [...this.#fetches].filter(([, { chunks }]) => chunks !== undefined)
-      if (unread.length > MAX_UNREAD) this.#drop(unread[0]![0])
+      this.#limitUnread()
       return { ...head, hasBody }
     } catch (error) {
       this.#drop(number)
       throw error
     }
+  }
+
+  #asset(number: number, args: unknown): object {
+    const { url, method, headers } = outbound.parse(args)
+    const found = this.#reach.assets?.answer(method, new URL(url), headers['if-none-match'])
+    if (found === undefined) return { url, status: 404, headers: [], hasBody: false }
+    const { body, ...head } = found
+    const hasBody = method === 'GET' && head.status === 200
+    this.#drop(number)
+    const chunks = Readable.from([body])[Symbol.asyncIterator]()
+    if (hasBody) this.#fetches.set(number, { aborter: new AbortController(), chunks })
+    this.#limitUnread()
+    return { ...head, url, hasBody }
+  }
+
+  #limitUnread(): void {
+    const unread = [...this.#fetches].filter(([, { chunks }]) => chunks !== undefined)
+    if (unread.length > MAX_UNREAD) this.#drop(unread[0]![0])
   }
 
   #drop(number: unknown): void {

@@ -18,6 +18,7 @@ interface Flags {
   allow?: string[] | false
   env?: Record<string, string>
   secret?: string[]
+  assets?: string
 }
 
 export const register: Register = (program, io) => {
@@ -45,6 +46,7 @@ function settingFlags(command: Command): Command {
       'grant a right, such as kv.read:shop/ or fetch:https://api.example/; may be repeated',
       repeatedArgument,
     )
+    .option('--assets <directory>', 'static files, which are served before the script is asked')
     .option('--env <key=value>', 'a variable in env; may be repeated', pairArgument)
     .option(
       '--secret <key=@file>',
@@ -75,9 +77,9 @@ function registerDev(parent: Command, io: Io): void {
   )
     .argument('<file>', FILE_HELP)
     .option('--port <port>', 'the port on 127.0.0.1; 0 takes a free one', countArgument(0, 65_535), 8787)
-    .action(async (file: string, { port, allow, env = {}, secret }: Flags & { port: number }) => {
+    .action(async (file: string, { port, allow, env = {}, secret, assets }: Flags & { port: number }) => {
       const { develop } = await import('./dev.ts')
-      await develop(io, file, { port, allow: allow || [], env, secrets: await readSecrets(io, secret) })
+      await develop(io, file, { port, assets, allow: allow || [], env, secrets: await readSecrets(io, secret) })
     })
   examples(dev, 'kairos function dev shop.ts', 'kairos function dev shop.ts --allow kv.write:shop/ --port 3000')
 }
@@ -97,20 +99,29 @@ function registerDeploy(parent: Command, io: Io): void {
     .addOption(new Option('--no-allow', 'take all rights away'))
     .option('--unset <key>', 'remove a variable or a secret; may be repeated', repeatedArgument)
     .action(
-      async (name: string, file: string, { allow, env = {}, secret, unset = [] }: Flags & { unset?: string[] }) => {
+      async (
+        name: string,
+        file: string,
+        { allow, env = {}, secret, assets, unset = [] }: Flags & { unset?: string[] },
+      ) => {
         const { packScript } = await import('../sandbox/index.ts')
+        const { readAssets } = await import('./cli-assets.ts')
         const params = { name, script: await packScript(file), env, unset, secrets: await readSecrets(io, secret) }
         const version = await createClient(io).ask(route.deployFunction, {
           ...params,
+          ...(assets !== undefined && { assets: readAssets(assets) }),
           ...(allow !== undefined && { allow: allow || [] }),
         })
         await io.document(version, () => publishedText(version))
+        for (const member of version.outdated ?? [])
+          io.note(printable(`${member} runs an earlier release, which lacks Intl and parts of crypto; upgrade it`))
         io.note(`\`kairos function url ${name}\` prints its address`)
       },
     )
   examples(
     deploy,
     'kairos function deploy shop shop.ts --allow kv.read:shop/',
+    'kairos function deploy site site.tsx --assets public',
     'kairos function deploy pay pay.ts --allow fetch:https://api.example/v1/ --secret KEY=@key.txt',
   )
 }

@@ -73,6 +73,9 @@ export const functionDeploy = defineCommand({
   },
 })
 
+/** Does what `function-deploy` does. A member of an earlier release would serve the version without its assets. */
+export const functionDeployAssets = defineCommand({ ...functionDeploy, type: 'function-deploy-assets', since: 7 })
+
 export const functionRemove = defineCommand({
   type: 'function-remove',
   since: 6,
@@ -99,5 +102,5 @@ export const functionForget = defineCommand({
   },
 })
 
-export const COMMANDS = [functionParts, functionDeploy, functionRemove, functionForget]
+export const COMMANDS = [functionParts, functionDeploy, functionDeployAssets, functionRemove, functionForget]
 export const SEALED_MAPS = [current, versions, parts]

@@ -14,7 +14,9 @@ import { machineTime } from '../../base/host/wall-clock.ts'
 import { covers, parseRights } from '../../base/http/right-list.ts'
 import { Fetcher } from '../agents/index.ts'
 import { packScript } from '../sandbox/index.ts'
+import { Assets } from './assets.ts'
 import type { Reach } from './calls.ts'
+import { readAssets } from './cli-assets.ts'
 import { programOf } from './messages.ts'
 import { refuse } from './response.ts'
 import { trySkill } from './routes.ts'
@@ -25,6 +27,7 @@ const POLL_MS = 300
 
 interface Options {
   port: number
+  assets: string | undefined
   allow: string[]
   env: Record<string, string>
   secrets: Record<string, string>
@@ -66,7 +69,8 @@ function stampOf(path: string): string {
 }
 
 /** Runs until the command is interrupted. A version that cannot be loaded leaves the one before it in place. */
-export async function develop(io: Io, file: string, { port, allow, env, secrets }: Options): Promise<void> {
+export async function develop(io: Io, file: string, options: Options): Promise<void> {
+  const { port, allow, env, secrets } = options
   const reach = reachOf(io, allow)
   const stamps = new Map<string, string>()
   let loaded: Loaded
@@ -74,13 +78,12 @@ export async function develop(io: Io, file: string, { port, allow, env, secrets 
   const functions = new FunctionServer({ now: machineTime, find: async () => loaded, log })
   async function load(): Promise<void> {
     for (const path of stamps.keys()) stamps.set(path, stampOf(path))
-    const script = await packScript(file, (name) => {
-      const path = join(dirname(file), name)
-      if (!stamps.has(path)) stamps.set(path, stampOf(path))
-    })
-    const program = programOf(randomUUID(), { script, env, secrets })
+    const watch = (path: string): unknown => stamps.has(path) || stamps.set(path, stampOf(path))
+    const script = await packScript(file, (name) => watch(join(dirname(file), name)))
+    const assets = options.assets === undefined ? undefined : readAssets(options.assets, watch)
+    const program = programOf(randomUUID(), { script, assets, env, secrets })
     await functions.check(NAME, program)
-    loaded = { ...reach, program }
+    loaded = { ...reach, assets: assets && new Assets(assets), program }
   }
   let server: Server | undefined
   try {

@@ -7,7 +7,7 @@ import type { Ask, Report } from './messages.ts'
 import type { Run } from './pool.ts'
 import { refuse, writeHead } from './response.ts'
 
-const CALLS = ['call', 'fetch', 'pull', 'drop']
+const CALLS = ['call', 'fetch', 'asset', 'pull', 'drop']
 
 interface Init {
   incoming: IncomingMessage

@@ -7,7 +7,7 @@ import { PIECE_BYTES } from './limits.ts'
  */
 export const GUEST = String.raw`(post, opening) => {
   const { parse, stringify } = JSON
-  const { main, env: values } = parse(opening)
+  const { main, env: values, hasAssets } = parse(opening)
   const runtime = takeRuntime((_, text) => post('log', 0, text))
   const http = runtime.part('http')
   const [waiting, timers] = [new Map(), new Map()]
@@ -18,13 +18,7 @@ export const GUEST = String.raw`(post, opening) => {
     post(op, ++count, stringify(args), bytes)
     waiting.set(count, { resolve, reject })
   })
-  const streamOf = (pull, cancel) => new (runtime.part('streams').ReadableStream)({
-    pull: async (controller) => {
-      const bytes = await pull()
-      bytes ? controller.enqueue(bytes) : controller.close()
-    },
-    cancel,
-  }, { highWaterMark: 0 })
+  const streamOf = (next, cancel) => runtime.part('streams').byteStream(next, cancel)
   const signalOf = (own) => (own.aborter ??= new (runtime.part('events').AbortController)()).signal
 
   function schedule(number, delay) {
@@ -36,12 +30,16 @@ export const GUEST = String.raw`(post, opening) => {
   const clear = (number) => void (timers.delete(number) && post('untimer', number, ''))
   Object.assign(globalThis, { setTimeout: timer(false), setInterval: timer(true), clearTimeout: clear, clearInterval: clear })
 
-  runtime.send = async (request) => {
+  // Libraries such as hono/adapter choose their way to read variables by the start of this text.
+  if (runtime.host !== undefined) globalThis.navigator = { userAgent: 'Cloudflare-Workers (compatible; Kairos)' }
+
+  runtime.send = async (request, op = 'fetch') => {
     const { url, method, headers, redirect, signal } = request
     const bytes = method === 'GET' || method === 'HEAD' ? undefined : await request.bytes()
     signal.throwIfAborted()
-    const asked = ask('fetch', { url, method, redirect, headers: Object.fromEntries(headers) }, bytes)
+    const asked = ask(op, { url, method, redirect, headers: Object.fromEntries(headers) }, bytes)
     const number = count
+    if (request.keepalive) current.later.push(asked.catch(() => {}))
     const drop = () => ask('drop', number)
     signal.addEventListener('abort', drop)
     const failed = (error) => Promise.reject(signal.aborted ? signal.reason : Object.assign(new TypeError(error.message), { code: error.code }))
@@ -50,6 +48,7 @@ export const GUEST = String.raw`(post, opening) => {
   }
 
   const env = {
+    ...(hasAssets && { ASSETS: { fetch: async (input, init) => runtime.send(new http.Request(input, init), 'asset') } }),
     ...values,
     call: async (skill, params = {}) => ask('call', { skill, params: parse(runtime.toJson(params, 'the parameters of ' + skill, 'output')) }),
   }

@@ -13,6 +13,7 @@ export const MAX_HEADER_BYTES = 32_768
 export const PIECE_BYTES = 262_144
 export const MAX_KEPT_VERSIONS = 10
 export const MAX_FUNCTIONS = 256
+export const MAX_ASSETS = 2000
 export const PART_BYTES = 4000
 export const PARTS_AT_ONCE = 16
 export const MAX_PARTS = 272

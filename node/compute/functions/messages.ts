@@ -1,9 +1,11 @@
 // What the node and a thread of the runner tell each other. `id` names a request.
 import type { Script } from '../sandbox/index.ts'
+import type { AssetFiles } from './routes.ts'
 
 /** What a deployment brings, and the cell keeps sealed. */
 export interface Bundle {
   script: Script
+  assets?: AssetFiles | undefined
   env: Record<string, string>
   secrets: Record<string, string>
 }
@@ -13,12 +15,13 @@ export interface Program {
   key: string
   script: Script
   env: Record<string, string>
+  hasAssets: boolean
   /** The values that no report may show. */
   secrets: readonly string[]
 }
 
-export function programOf(key: string, { script, env, secrets }: Bundle): Program {
-  return { key, script, env: { ...env, ...secrets }, secrets: Object.values(secrets) }
+export function programOf(key: string, { script, assets, env, secrets }: Bundle): Program {
+  return { key, script, env: { ...env, ...secrets }, hasAssets: assets !== undefined, secrets: Object.values(secrets) }
 }
 
 export interface RequestHead {

@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { defineRoute } from '../../base/http/route.ts'
 import { count, isoTime, stale, staleMark } from '../../base/http/shapes.ts'
+import { MAX_ASSETS } from './limits.ts'
 
 const name = z
   .string()
@@ -10,6 +11,13 @@ const key = z
   .string()
   .regex(/^(?!call$|__proto__$)[A-Za-z_]\w{0,63}$/, 'must be letters, digits and underscores, and not "call"')
 const allow = z.array(z.string().min(1).max(600)).max(32)
+const assetFiles = z
+  .record(
+    z.string().regex(/^[^/].{0,1023}$/s, 'must be a relative path'),
+    z.union([z.strictObject({ text: z.string() }), z.strictObject({ base64: z.base64() })]),
+  )
+  .refine((files) => Object.keys(files).length <= MAX_ASSETS, `must have at most ${MAX_ASSETS} files`)
+export type AssetFiles = z.output<typeof assetFiles>
 
 const versionRow = z
   .object({
@@ -23,6 +31,10 @@ const versionRow = z
     env: z.array(z.string()).describe('The names of its variables'),
     secrets: z.array(z.string()).describe('The names of its secrets'),
     suspension: z.string().nullable().describe('Why it is not served'),
+    outdated: z
+      .array(z.string())
+      .exactOptional()
+      .describe('After a deployment, the members whose earlier release may give this script other answers'),
   })
   .meta({ id: 'FunctionVersion' })
 export type VersionRow = z.output<typeof versionRow>
@@ -33,7 +45,7 @@ const changing = { method: 'POST', policy: 'admin', action: 'function.deploy', s
 
 export const deployFunction = defineRoute({
   ...changing,
-  maxBodyBytes: 6_291_456,
+  maxBodyBytes: 10_485_760,
   path: '/api/v1/functions/deploy',
   summary: 'Publishes a new version of a function. The caller must hold every right that the version has.',
   params: z.strictObject({
@@ -41,6 +53,7 @@ export const deployFunction = defineRoute({
     script: z
       .strictObject({ main: z.string().max(256), files: z.record(z.string().max(1024), z.string()) })
       .describe('JavaScript modules by name, and the name of the one whose default export has `fetch`'),
+    assets: assetFiles.exactOptional().describe('Static files by path; a version has only those that it is given'),
     allow: allow.exactOptional().describe('Its rights; by default those of the current version'),
     env: z.record(key, z.string().max(16_384)).exactOptional().describe('Variables to add or replace'),
     secrets: z.record(key, z.string().min(1).max(16_384)).exactOptional().describe('Secrets to add or replace'),

@@ -2,12 +2,13 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { ownerOf, scopeOfHost } from '../../mesh/network/index.ts'
 import { headerPairs } from '../agents/index.ts'
+import { Admission } from './admission.ts'
 import type { Reach } from './calls.ts'
 import { Exchange } from './exchange.ts'
 import { LIMITS, MAX_BODY_BYTES, type Limits } from './limits.ts'
 import type { Program, RequestHead } from './messages.ts'
 import { Pool } from './pool.ts'
-import { refuse } from './response.ts'
+import { refuse, writeHead } from './response.ts'
 
 const CHECK_MS = 60_000
 const [MAX_LINES, MAX_LINE_CHARS] = [30, 1000]
@@ -47,6 +48,7 @@ export class FunctionServer {
   readonly #init: Init
   readonly #limits: Limits
   readonly #pool: Pool
+  readonly #admission = new Admission()
   /** The open requests: of the node, of each function and of each visitor. */
   readonly #open = new Map<string, number>()
   #isStopped = false
@@ -63,19 +65,28 @@ export class FunctionServer {
 
   /** It never rejects. @param origin - the function's origin as the visitor sees it */
   async serve(name: string, origin: string, incoming: IncomingMessage, outgoing: ServerResponse): Promise<void> {
+    if (this.#admission.isFull) return refuse(outgoing, 503)
+    let isGone = false
+    outgoing.once('close', () => (isGone = true))
+    // A refusal waits too, or its client would return at once.
+    await this.#admission.enter()
+    if (isGone) return
     const head = headOf(incoming, origin)
     if (head === undefined) return refuse(outgoing, 400)
     if (Number(incoming.headers['content-length']) > MAX_BODY_BYTES) return refuse(outgoing, 413)
     const shares = this.#sharesOf(name, incoming)
     const full = shares.find(([key, max]) => (this.#open.get(key) ?? 0) >= max)
     if (full !== undefined) return refuse(outgoing, full[2])
-    let isGone = false
-    outgoing.once('close', () => (isGone = true))
     this.#count(shares, 1)
     try {
       const loaded = await this.#init.find(name)
       if (isGone) return
       if (loaded === undefined || this.#isStopped) return refuse(outgoing, loaded === undefined ? 404 : 503)
+      const asset = loaded.assets?.answer(head.method, new URL(head.url), incoming.headers['if-none-match'])
+      if (asset !== undefined) {
+        writeHead(outgoing, asset, asset.body)
+        return void outgoing.end(asset.body)
+      }
       await new Exchange({
         incoming,
         outgoing,

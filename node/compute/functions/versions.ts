@@ -7,7 +7,8 @@ import { checkGrant, rightText } from '../../base/http/right-list.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
 import type { Tokens } from '../../state/tokens/index.ts'
-import { functionDeploy, functionRemove, versionsOf, type Version } from './commands.ts'
+import { needsHost } from '../sandbox/index.ts'
+import { functionDeploy, functionDeployAssets, functionRemove, versionsOf, type Version } from './commands.ts'
 import type { Bundle } from './messages.ts'
 import type { deployFunction, VersionRow } from './routes.ts'
 import { codeOfScript, settingsOf, type Settings, type Store } from './store.ts'
@@ -23,11 +24,16 @@ interface Parts {
   store: Store
   /** Throws if the script could not answer a request. */
   check(name: string, key: string, bundle: Bundle): Promise<void>
+  /** The names of the members that have only runtime 1. */
+  outdated(): string[]
 }
 
 const invalid = (message: string, hint: string): CodedError => new CodedError('E_INVALID_INPUT', message, { hint })
 
-function merged({ script, env = {}, secrets = {}, unset = [] }: Deployment, before: Bundle | undefined): Bundle {
+function merged(
+  { script, assets, env = {}, secrets = {}, unset = [] }: Deployment,
+  before: Bundle | undefined,
+): Bundle {
   const twice = Object.keys(env).find((key) => Object.hasOwn(secrets, key))
   if (twice !== undefined) throw invalid(`${twice} is both a variable and a secret`, 'give it only once')
   if (!Object.hasOwn(script.files, script.main))
@@ -41,7 +47,7 @@ function merged({ script, env = {}, secrets = {}, unset = [] }: Deployment, befo
   const values = { env: { ...kept(before?.env), ...env }, secrets: { ...kept(before?.secrets), ...secrets } }
   if (Buffer.byteLength(JSON.stringify(values)) > MAX_VALUES_BYTES)
     throw invalid('the variables and secrets are larger than 128 KiB', 'keep data in keys instead')
-  return { script, ...values }
+  return { script, assets, ...values }
 }
 
 export class Versions {
@@ -84,9 +90,13 @@ export class Versions {
       { allow, env: Object.keys(bundle.env), secrets: Object.keys(bundle.secrets) },
       caller,
     )
+    const command = bundle.assets === undefined ? functionDeploy : functionDeployAssets
+    if (command === functionDeployAssets) await cell.requireKnown(command.type)
     await check(name, randomUUID(), bundle)
     const stored = await store.put(name, bundle)
-    return this.#publish(name, all, { ...stored, code: codeOfScript(bundle.script), settings })
+    const row = await this.#publish(name, all, { ...stored, code: codeOfScript(bundle.script), settings }, command)
+    const outdated = needsHost(bundle.script) ? this.#parts.outdated() : []
+    return outdated.length === 0 ? row : { ...row, outdated }
   }
 
   async rollBack(name: string, wanted: number | undefined, caller: Caller): Promise<VersionRow> {
@@ -129,10 +139,15 @@ export class Versions {
     throw invalid('the rights and the names of the variables are larger than 3 KiB', 'use fewer or shorter ones')
   }
 
-  async #publish(name: string, all: Version[], version: Omit<Version, 'number' | 'time'>): Promise<VersionRow> {
+  async #publish(
+    name: string,
+    all: Version[],
+    version: Omit<Version, 'number' | 'time'>,
+    command: typeof functionDeploy | typeof functionDeployAssets = functionDeploy,
+  ): Promise<VersionRow> {
     const { cell, store } = this.#parts
     const after = all[0]?.number ?? 0
-    await cell.submit(requestOf(functionDeploy, { name, after, version }))
+    await cell.submit(requestOf(command, { name, after, version }))
     const published = versionsOf(cell.tree, name).find(({ number }) => number === after + 1)
     await store.forget(
       name,

@@ -1,7 +1,7 @@
 // A thread of the runner process. Each open request has a QuickJS instance to itself, so stopping one harms no other.
 import { randomFillSync, randomInt } from 'node:crypto'
 import type { JSValueHandle, QuickJS } from 'quickjs-wasi'
-import { createEngine, link, loaderOf, webOf, type WebNeeds } from '../sandbox/index.ts'
+import { cpuMs, createEngine, link, settle, webOf, type WebNeeds } from '../sandbox/index.ts'
 import { GUEST } from './guest.ts'
 import { CPU_MS, CPU_SHARE, LIMITS, LOAD_CPU_MS, MAX_BODY_BYTES, MEMORY_BYTES } from './limits.ts'
 import type { Order, Program, Report } from './messages.ts'
@@ -56,11 +56,6 @@ let turn: { running: Running; report: Report; deadlineMs: number; stop?: string 
 /** Each program has a lane. */
 const turns = new Turns()
 
-function cpuMs(): number {
-  const { user, system } = process.threadCpuUsage()
-  return (user + system) / 1000
-}
-
 /** The engine cannot interrupt some of its built-in methods, so the runner watches the deadline too. */
 function setDeadline(deadlineMs: number): void {
   turn.deadlineMs = deadlineMs
@@ -108,12 +103,12 @@ function shouldStop(): boolean {
   return turn.stop !== undefined
 }
 
-async function open({ key, script, env, web }: Loaded): Promise<Instance> {
+async function open({ key, script, env, hasAssets, web }: Loaded): Promise<Instance> {
   // The clock's first reading seeds `Math.random`, which instances must not share.
   let seed: number | undefined = randomInt(2 ** 40)
   const nowMs = (): number => seed ?? turn.running.clockMs + performance.now()
   const options = { memoryBytes: MEMORY_BYTES, shouldStop, nowMs, web, fillRandom: randomFillSync }
-  const vm = await createEngine({ ...options, moduleLoader: loaderOf(script) })
+  const vm = await createEngine({ ...options, script })
   seed = undefined
   using host = vm.newFunction('post', (op, number, text, data) => {
     try {
@@ -123,7 +118,7 @@ async function open({ key, script, env, web }: Loaded): Promise<Instance> {
     }
     return vm.undefined
   })
-  using opening = vm.newString(JSON.stringify({ main: script.main, env }))
+  using opening = vm.newString(JSON.stringify({ main: script.main, env, hasAssets }))
   using guest = vm.evalCode(GUEST, '<function>')
   return { key, vm, drive: vm.callFunction(guest, vm.undefined, host, opening), bytes: 0 }
 }
@@ -144,12 +139,12 @@ function release({ id, instance, timers }: Running, isSound: boolean): void {
   if (idle.length > MAX_IDLE) discard(idle.shift()!)
 }
 
-function drive(instance: Instance, event: object, bytes?: Uint8Array): void {
+async function drive(instance: Instance, event: object, bytes?: Uint8Array): Promise<void> {
   const { vm } = instance
   using text = vm.newString(JSON.stringify(event))
   using data = bytes === undefined ? vm.undefined : vm.newUint8Array(bytes)
   vm.callFunction(instance.drive, vm.undefined, text, data).dispose()
-  vm.executePendingJobs()
+  await settle(vm)
 }
 
 function measure(instance: Instance, { limitBytes }: Running): void {
@@ -175,8 +170,8 @@ async function step(id: number, isReply: boolean, event: object, bytes?: Uint8Ar
   try {
     const instance = (running.instance ??= await open(running.program))
     const began = cpuMs()
-    drive(instance, event, bytes)
-    drive(instance, {})
+    await drive(instance, event, bytes)
+    await drive(instance, {})
     if (isLoaded) running.leftMs -= cpuMs() - began
     measure(instance, running)
   } catch (error) {

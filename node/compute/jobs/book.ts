@@ -1,6 +1,6 @@
 import { featureMapKeys } from '../../../consensus/cell-state/index.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
-import { jobs, type Job } from './commands.ts'
+import { jobs, runtimes, type Job } from './commands.ts'
 import { specCodec, type Spec } from './spec.ts'
 
 export type Entry = Job & { id: string; parsed: Spec }
@@ -34,6 +34,11 @@ export class Book {
   get(id: string): Entry | undefined {
     const job = jobs.get(this.#cell.tree, id)
     return job && { ...job, id, parsed: specCodec.decode(job.spec) }
+  }
+
+  /** The runtimes that made a job's last two results, by result. */
+  runtimesOf(id: string): Map<string, string> {
+    return new Map(runtimes.get(this.#cell.tree, id))
   }
 
   /** Oldest first. */

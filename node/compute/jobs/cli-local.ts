@@ -84,12 +84,13 @@ export async function runLocally(io: Io, request: JobRequest, directory: string 
   const options = { source, signal, onLog, timeLimitMs: 1000 * request.timeLimitSeconds }
   const outcome = await sandbox.run(task, options).finally(() => sandbox.stop())
   if ('cause' in outcome) throw failureOf({ state: 'failed', cause: outcome.cause, reason: outcome.message })
-  const { exitCode, stdout } = outcome
+  const { exitCode, stdout, runtime } = outcome
   // This also refuses names that would be unsafe on a disk.
   const result = await resultCid(outcome, signal)
   if (directory !== undefined) await save(outcome, directory)
   const state = exitCode === 0 ? 'done' : 'failed'
-  if (io.flags.json) await io.document({ state, result, exitCode, stdout: Buffer.from(stdout).toString() }, () => '')
+  if (io.flags.json)
+    await io.document({ state, result, runtime, exitCode, stdout: Buffer.from(stdout).toString() }, () => '')
   else await io.write(stdout)
   if (exitCode !== 0) throw failureOf({ state, cause: 'exit', reason: `the program exited with code ${exitCode}` })
   if (!io.flags.json) io.note(`result ${result}`)

@@ -4,6 +4,7 @@ import {
   defineFeatureMap,
   memberOf,
   peerIdSchema,
+  type Draft,
   type Result,
 } from '../../../consensus/cell-state/index.ts'
 import { bytes } from '../../../protocols/shared/fields.ts'
@@ -79,6 +80,11 @@ export const submitters = defineFeatureMap('job-submitters', z.array(submitter).
   maxKeys: MAX_JOBS,
   maxBytes: MAX_JOBS * 4200,
 })
+/** By job: its last two different results, each with the runtime that made it. The newest comes last. */
+export const runtimes = defineFeatureMap('job-runtimes', z.array(z.tuple([cid, text(64)])).max(2), {
+  maxKeys: MAX_JOBS,
+  maxBytes: MAX_JOBS * 512,
+})
 
 const submission = z.strictObject({ job: cid, spec: job.shape.spec, terms, rerun: z.boolean() })
 export type Submission = z.infer<typeof submission>
@@ -136,6 +142,12 @@ export function withSubmitter(
   return [...others, { ...by, isWaiting: !isRemembered }]
 }
 
+/** `job-forget` is released, so it cannot remove what later maps hold about the jobs that it forgets. */
+function dropForgotten(draft: Draft, map: typeof submitters | typeof runtimes): void {
+  if (map.use(draft.tree).keys < Math.min(MAX_JOBS, jobs.use(draft.tree).keys + 64)) return
+  for (const id of Array.from(map.keys(draft.tree))) if (jobs.get(draft.tree, id) === undefined) map.delete(draft, id)
+}
+
 /** Does what `job-submit` does, and records the submitter. */
 export const jobSubmitBy = defineCommand({
   type: 'job-submit-by',
@@ -147,10 +159,7 @@ export const jobSubmitBy = defineCommand({
     const before = jobs.get(draft.tree, fields.job)
     const result = jobSubmit.apply(draft, fields)
     if (!result.ok) return result
-    // `job-forget` is released, so it cannot remove the submitters of the jobs that it forgets.
-    if (submitters.use(draft.tree).keys >= Math.min(MAX_JOBS, jobs.use(draft.tree).keys + 64))
-      for (const id of Array.from(submitters.keys(draft.tree)))
-        if (jobs.get(draft.tree, id) === undefined) submitters.delete(draft, id)
+    dropForgotten(draft, submitters)
     const list = (before && submitters.get(draft.tree, fields.job)) ?? []
     const recorded = submitters.set(draft, fields.job, withSubmitter(list, fields.by, before, result.value))
     return recorded.ok ? result : recorded
@@ -178,11 +187,13 @@ function disputed(first: string, { result, log }: End): End {
   return { state: 'disputed', cause: 'disputed', message, ...(log !== undefined && { log }) }
 }
 
+const report = { job: cid, turn: count, how: z.enum(['final', 'accident', 'yield']), end }
+
 /** `yield` returns a job to the queue. So does `accident`, until the job has used its retries. */
 export const jobReport = defineCommand({
   type: 'job-report',
   since: 5,
-  schema: { job: cid, turn: count, how: z.enum(['final', 'accident', 'yield']), end },
+  schema: report,
   grows: 0,
   apply(draft, { job: id, turn, how, end }) {
     const before = jobs.get(draft.tree, id)
@@ -197,6 +208,22 @@ export const jobReport = defineCommand({
     if (how === 'final' || (how === 'accident' && before.retries >= MAX_RETRIES))
       return jobs.set(draft, id, { ...changed, end })
     return jobs.set(draft, id, { ...changed, turn: draft.index, retries: before.retries + Number(how === 'accident') })
+  },
+})
+
+/** Does what `job-report` does, and records the runtime that made the result. */
+export const jobReportFrom = defineCommand({
+  type: 'job-report-from',
+  since: 7,
+  schema: { ...report, runtime: text(64) },
+  grows: 1,
+  apply(draft, fields) {
+    const { job: id, end, runtime } = fields
+    const result = jobReport.apply(draft, fields)
+    if (!result.ok || end.result === undefined || jobs.get(draft.tree, id) === undefined) return result
+    dropForgotten(draft, runtimes)
+    const others = (runtimes.get(draft.tree, id) ?? []).filter(([made]) => made !== end.result)
+    return runtimes.set(draft, id, [...others.slice(-1), [end.result, runtime]])
   },
 })
 
@@ -239,4 +266,4 @@ export const jobOffer = defineCommand({
   },
 })
 
-export const COMMANDS = [jobSubmit, jobSubmitBy, jobAssign, jobReport, jobCancel, jobForget, jobOffer]
+export const COMMANDS = [jobSubmit, jobSubmitBy, jobAssign, jobReport, jobReportFrom, jobCancel, jobForget, jobOffer]

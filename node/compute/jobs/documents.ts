@@ -33,6 +33,14 @@ function whyEnded(roster: Roster, { end, terms, node }: Entry, candidates: reado
   return `${end.message}. ${webAdvice(roster.nameOf(node!))}`
 }
 
+/** A disputed job has no result, but its message names two. */
+function runtimeOf(book: Book, { id, end }: Entry): string | undefined {
+  const known = book.runtimesOf(id)
+  if (end?.state !== 'disputed') return known.get(end?.result ?? '')
+  const named = [...known].filter(([result]) => end.message?.includes(result))
+  return named.map(([result, runtime]) => `${runtime} for ${result}`).join('; ') || undefined
+}
+
 export function documentOf(
   { book, roster, submitters }: { book: Book; roster: Roster; submitters: Submitters },
   job: Entry,
@@ -40,6 +48,7 @@ export function documentOf(
 ): JobDocument {
   const { end } = job
   const state = stateOf(job)
+  const runtime = runtimeOf(book, job)
   const nodes = state === 'waiting' ? verdictsOf(roster, needOf(job), candidates) : undefined
   return {
     id: job.id,
@@ -51,6 +60,7 @@ export function documentOf(
     reason: nodes === undefined ? whyEnded(roster, job, candidates) : whyWaiting(book, job, nodes),
     cause: end?.cause ?? null,
     result: end?.result ?? null,
+    ...(runtime !== undefined && { runtime }),
     exitCode: end?.exitCode ?? null,
     log: end?.log ?? null,
     votes: end?.votes ?? null,

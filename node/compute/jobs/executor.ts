@@ -5,11 +5,11 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import { Sandbox } from '../sandbox/index.ts'
 import type { Book, Entry } from './book.ts'
 import { capacityOf } from './capacity.ts'
-import { jobReport, type End, type Offer } from './commands.ts'
+import { jobReport, jobReportFrom, type End, type Offer } from './commands.ts'
 import type { JobsConfig } from './config.ts'
 import { IdleWatch } from './idle.ts'
 import { Checker } from './operators/checker.ts'
-import { keep, storeFile, storeResult } from './results.ts'
+import { keep, resultCid, storeFile, storeResult } from './results.ts'
 import { runSpec } from './run-spec.ts'
 import { withPrevious } from './spec.ts'
 
@@ -22,6 +22,7 @@ interface Run {
   job: Entry
   phase: Phase
   log: Uint8Array[]
+  runtime?: string | undefined
   /** Ends the run. Its report is still sent if the job is still assigned to this node. */
   halt: AbortController
 }
@@ -111,7 +112,7 @@ export class Executor {
   }
 
   async #carryOut(run: Run): Promise<void> {
-    const { id, turn } = run.job
+    const { id } = run.job
     const end = await this.#attempt(run).catch((error: unknown): End => {
       if (run.halt.signal.aborted) return YIELDED
       return {
@@ -133,7 +134,7 @@ export class Executor {
         // The pin comes first. After a crash between the two, the job runs again instead of being done without a result.
         const refusal = await keep(this.#node, made, 'job result')
         const note = refusal !== undefined && { message: shortened(`the result is not pinned: ${refusal}`) }
-        await this.#node.cellState!.submit(requestOf(jobReport, { job: id, turn, how, end: { ...note, ...end } }))
+        await this.#report(run, how, { ...note, ...end })
         return
       } catch (error) {
         this.#node.log
@@ -142,6 +143,16 @@ export class Executor {
         await delay(1000, undefined, { ref: false })
       }
     }
+  }
+
+  async #report({ job, runtime }: Run, how: 'final' | 'accident' | 'yield', end: End): Promise<unknown> {
+    const [cell, report] = [this.#node.cellState!, { job: job.id, turn: job.turn, how, end }]
+    try {
+      if (runtime !== undefined) return await cell.submit(requestOf(jobReportFrom, { ...report, runtime }))
+    } catch (error) {
+      if (codeOf(error) !== 'E_MEMBER_OUTDATED') throw error
+    }
+    return cell.submit(requestOf(jobReport, report))
   }
 
   async #attempt(run: Run): Promise<End> {
@@ -176,8 +187,12 @@ export class Executor {
     const { exitCode } = outcome
     if (exitCode === 0 && terms.operators > 1) {
       run.phase = 'checking'
-      return this.#checker.check(spec, terms, outcome, signal)
+      const end = await this.#checker.check(spec, terms, outcome, signal)
+      // The votes name the runtime of a result that only other operators have made.
+      if (end.result === (await resultCid(outcome, signal))) run.runtime = outcome.runtime
+      return end
     }
+    run.runtime = outcome.runtime
     const result = await storeResult(content, outcome, signal)
     if (exitCode === 0) return { state: 'done', result, exitCode }
     return { state: 'failed', result, exitCode, cause: 'exit', message: `the program exited with code ${exitCode}` }

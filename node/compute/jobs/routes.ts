@@ -24,6 +24,7 @@ const job = z
     reason: z.string().nullable().describe('Why it waits, or how it ended'),
     cause: z.string().nullable().describe('The kind of failure, such as `time` or `memory`'),
     result: cid.describe('A directory with `stdout`, `exit-code` and `out`'),
+    runtime: z.string().exactOptional().describe('The runtime and the version of ICU that made a script’s result'),
     exitCode: z.int().nullable(),
     log: cid.describe('Its stderr'),
     votes: cid.describe('The signed votes of the operators that checked it'),

@@ -5,6 +5,7 @@ import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import { good, warning, type Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import { HOST_RUNTIME } from '../sandbox/index.ts'
 import { Assigner } from './assigner.ts'
 import { Book, type Entry } from './book.ts'
 import { jobOffer, offers } from './commands.ts'
@@ -120,7 +121,7 @@ export function create(node: NodeContext, config: JobsConfig): RunningFeature {
     tasks: [{ name: 'watch jobs', everyMs: 1000, run: tick }],
     answers: {
       async *jobs() {
-        yield { ...executor.offer(), running: executor.running }
+        yield { ...executor.offer(), running: executor.running, runtime: HOST_RUNTIME }
       },
     },
     status: () =>

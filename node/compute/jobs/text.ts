@@ -30,9 +30,24 @@ export const verdictsText = (nodes: readonly NodeVerdict[]): string =>
   )
 
 export function jobText(job: JobDocument, width: number | undefined): string {
-  const { id, name, program, state, phase, node, cause, reason, result, votes, retries, changed } = job
+  const { id, name, program, state, phase, node, cause, reason, result, runtime, votes, retries, changed } = job
   const submitter = job.submitters?.join(', ')
-  const shown = { id, name, program, submitter, state, phase, node, cause, reason, result, votes, retries, changed }
+  const shown = {
+    id,
+    name,
+    program,
+    submitter,
+    state,
+    phase,
+    node,
+    cause,
+    reason,
+    result,
+    runtime,
+    votes,
+    retries,
+    changed,
+  }
   const pairs = Object.entries(shown).flatMap(([label, value]): [string, string][] =>
     value ? [[label, `${value}`]] : [],
   )

@@ -2,27 +2,30 @@ import { createCipheriv } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { QuickJS, type JSException, type QuickJSOptions } from 'quickjs-wasi'
+import { Bridge } from './host/bridge.ts'
+import { BUNDLE } from './host/stack.ts'
 import { installRuntime, Rejections } from './runtime/install.ts'
-import { resolveImport, type Script } from './script.ts'
-import type { WebNeeds } from './web.ts'
+import { resolveImport, SOURCE_MAP, type Script } from './script.ts'
+import { isHosted, type WebNeeds } from './web.ts'
 
 /** Allows about 1000 nested calls. */
 const MAX_STACK_BYTES = 256 * 1024
 
 export interface EngineOptions {
-  /** Serves `import`. Use `loaderOf(script)`. */
-  moduleLoader: NonNullable<QuickJSOptions['moduleLoader']>
+  /** The code that the host evaluates can import `./MAIN`. */
+  script: Script
   memoryBytes: number
   /** QuickJS calls this about every 10 000 operations, at the same points in every run. True stops the script. */
   shouldStop?: () => boolean
   /** The script's clock. Its first reading also seeds `Math.random`. */
   nowMs?: () => number
-  /** Adds the web APIs. */
+  /** Adds the web APIs to a script of runtime 1. */
   web?: WebNeeds | undefined
   /** The source of `crypto`. Without it, every instance gets the same sequence of bytes. */
   fillRandom?: (bytes: Uint8Array) => unknown
 }
 
+const bridges = new WeakMap<QuickJS, Bridge>()
 const compiled: Record<string, WebAssembly.Module> = {}
 
 function compile(name: string): WebAssembly.Module {
@@ -30,8 +33,9 @@ function compile(name: string): WebAssembly.Module {
   return (compiled[name] ??= new WebAssembly.Module(read()))
 }
 
-function repeatableRandom(): (bytes: Uint8Array) => void {
+function repeatableRandom(skippedBytes: number): (bytes: Uint8Array) => void {
   const stream = createCipheriv('aes-128-ctr', new Uint8Array(16), new Uint8Array(16))
+  stream.update(new Uint8Array(skippedBytes))
   return (bytes) => bytes.set(stream.update(new Uint8Array(bytes.length)))
 }
 
@@ -40,9 +44,9 @@ function repeatableRandom(): (bytes: Uint8Array) => void {
  * The caller must discard the instance after any error that is not a `JSException`.
  */
 export async function createEngine(options: EngineOptions): Promise<QuickJS> {
-  const { moduleLoader, memoryBytes, shouldStop = () => false, nowMs = () => 0, web } = options
+  const { script, memoryBytes, shouldStop = () => false, nowMs = () => 0, web } = options
   const fillRandom = web?.hasCrypto
-    ? (options.fillRandom ?? repeatableRandom())
+    ? (options.fillRandom ?? repeatableRandom(0))
     : (bytes: Uint8Array) => bytes.fill(0x5a)
   const extensions = web?.hasCrypto ? ['encoding', 'crypto'] : ['encoding']
   const rejections = new Rejections()
@@ -54,7 +58,7 @@ export async function createEngine(options: EngineOptions): Promise<QuickJS> {
     timezoneOffset: 0,
     interruptHandler: shouldStop,
     onUnhandledRejection: rejections.track,
-    moduleLoader,
+    moduleLoader: loaderOf(script),
     wasi: (memory) => ({
       clock_time_get(_clock: number, _precision: bigint, at: number) {
         new DataView(memory.buffer).setBigUint64(at, BigInt(Math.floor(nowMs())) * 1_000_000n, true)
@@ -66,20 +70,35 @@ export async function createEngine(options: EngineOptions): Promise<QuickJS> {
       },
     }),
   })
-  installRuntime(vm, rejections, web !== undefined)
+  const isRepeatable = options.fillRandom === undefined
+  if (isHosted(script)) {
+    // The engine takes the first four bytes in runtime 1, and a job gets the same values in both.
+    const random = options.fillRandom ?? repeatableRandom(4)
+    bridges.set(vm, new Bridge(vm, { script, memoryBytes, shouldStop, isRepeatable, fillRandom: random }))
+  }
+  installRuntime(vm, { rejections, hasWeb: web !== undefined, isRepeatable, bridge: bridges.get(vm) })
   return vm
 }
 
-/** Lets the code that the host evaluates import `./MAIN`, and the script its own files. */
-export function loaderOf({ files }: Script): EngineOptions['moduleLoader'] {
+/** Runs a script until it waits for something other than the host's cryptography and compression. */
+export async function settle(vm: QuickJS): Promise<void> {
+  const bridge = bridges.get(vm)
+  vm.executePendingJobs()
+  while (bridge?.isBusy) {
+    await bridge.finish()
+    vm.executePendingJobs()
+  }
+}
+
+function loaderOf({ main, files }: Script): NonNullable<QuickJSOptions['moduleLoader']> {
   return {
     normalize(from, specifier) {
       const name = resolveImport(from, specifier, (candidate) => Object.hasOwn(files, candidate))
       // A string, because an Error would carry the host's stack into the script.
       if (name === undefined) throw `cannot import "${specifier}": it is not one of the script's files`
-      return name
+      return name === main && Object.hasOwn(files, SOURCE_MAP) ? BUNDLE : name
     },
-    load: (name) => files[name]!,
+    load: (name) => files[name === BUNDLE ? main : name]!,
   }
 }
 

@@ -1,5 +1,6 @@
 // A worker's connection to the node. Only code that runs inside the runner may import this file.
 import { parentPort, receiveMessageOnPort, workerData, type MessagePort } from 'node:worker_threads'
+import { borrowedMs } from './cpu-time.ts'
 import type { Answer, FromWorker } from './frames.ts'
 
 const own = (): { data: unknown; answers: MessagePort; bell: Int32Array; task: Float64Array } => workerData
@@ -10,11 +11,11 @@ export const link = {
   data: (): unknown => own().data,
   send: (message: unknown): void => post({ type: 'message', message }),
   onMessage: <Message>(listener: (message: Message) => void): void => void parentPort!.on('message', listener),
-  /** Names the running task, and the reading of the thread's processor time by which it must end. Task 0 is none. */
+  /** Names the running task, and the reading of `cpuMs` by which it must end. Task 0 is none. */
   watch(id: number, deadlineMs: number): void {
     const { task } = own()
     task[0] = id
-    task[1] = deadlineMs
+    task[1] = deadlineMs - borrowedMs()
   },
   /** Blocks the thread until the node has answered, and throws if the node's `answer` threw. */
   ask(question: unknown): unknown {

@@ -1,12 +1,18 @@
+// Turns a script, the files that it imports and its packages into one module.
+import { isUtf8 } from 'node:buffer'
 import { readFileSync, statSync } from 'node:fs'
-import { isBuiltin, stripTypeScriptTypes } from 'node:module'
-import { basename, dirname, join } from 'node:path'
-import { EvalFlags, JSException } from 'quickjs-wasi'
+import { builtinModules } from 'node:module'
+import { basename, dirname, extname, join, resolve } from 'node:path'
+import { deflateRawSync } from 'node:zlib'
+import type { BuildFailure, BuildOptions, Message, Plugin } from 'esbuild-wasm'
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import { createEngine, describeException } from './engine.ts'
-import { addPackages, type PackageImport } from './packages.ts'
-import { encodeScript, isRelative, MAX_SCRIPT_BYTES, resolveImport, type Script } from './script.ts'
-import { needsWeb, WEB_MARK } from './web.ts'
+import { build } from './esbuild.ts'
+import { encodeScript, MAX_SCRIPT_BYTES, SOURCE_MAP, type Script } from './script.ts'
+import { needsHost, needsWeb, WEB_MARK, withRuntime } from './web.ts'
+
+/** An agent may have 512 KiB when compressed, and its source map must not push it over that limit. */
+const MAX_MAPPED_BYTES = 524_288
+const FOREIGN = new RegExp(`^(?:[a-z]{2,}:.*|${builtinModules.join('|')})$`)
 
 const refuse = (message: string, hint = 'correct the script'): CodedError =>
   new CodedError('E_INVALID_INPUT', message, { hint })
@@ -14,103 +20,105 @@ const refuse = (message: string, hint = 'correct the script'): CodedError =>
 const tooLarge = (path: string): CodedError =>
   refuse(`${path}: a script and its imports may have at most 4 MiB`, 'pass data as an input instead')
 
-const JSX_HINT =
-  'a script cannot contain JSX; translate it first, and use the result: ' +
-  '`npx esbuild MAIN --bundle --packages=external --format=esm --jsx=automatic --outfile=app.js`'
+/** A script may try to import a module of another runtime, as long as it can do without it. */
+const optionalImports: Plugin = {
+  name: 'optional-imports',
+  setup: ({ onResolve }) =>
+    onResolve({ filter: FOREIGN }, ({ kind, path }) =>
+      kind === 'dynamic-import' && !path.startsWith('data:') ? { external: true } : undefined,
+    ),
+}
 
-const isFile = (path: string): boolean => statSync(path, { throwIfNoEntry: false })?.isFile() === true
+const OPTIONS = {
+  bundle: true,
+  write: false,
+  metafile: true,
+  format: 'esm',
+  platform: 'browser',
+  target: 'es2024',
+  conditions: ['workerd', 'worker', 'module'],
+  define: { 'process.env.NODE_ENV': '"production"', global: 'globalThis' },
+  // esbuild renames a class or a function whose name occurs in two files.
+  keepNames: true,
+  sourcemap: 'external',
+  sourcesContent: false,
+  outfile: 'packed.js',
+  logLevel: 'silent',
+  plugins: [optionalImports],
+} satisfies BuildOptions
 
-function withoutTypes(path: string, source: string): string {
-  // Node warns once that the function is experimental, which is of no use to the script's author.
-  const { emitWarning } = process
-  process.emitWarning = () => {}
+const LOADERS = {
+  '.js': 'jsx',
+  '.html': 'text',
+  '.css': 'text',
+  '.md': 'text',
+  '.sql': 'text',
+  '.svg': 'text',
+} as const
+const isPackaged = (name: string): boolean => name.includes('node_modules/')
+
+function checkEncoding(path: string): void {
+  if (statSync(path, { throwIfNoEntry: false })?.isFile() && !isUtf8(readFileSync(path)))
+    throw refuse(`${path} is not UTF-8 text`, 'save it as UTF-8')
+}
+
+function explain(path: string, { text, location }: Message): CodedError {
+  const place = location === null ? path : `${join(dirname(path), location.file)}:${location.line}`
+  const specifier = /^Could not resolve "(.*)"$/.exec(text)?.[1]
+  if (specifier === undefined) return refuse(`${place}: ${text.startsWith('No ') ? '' : 'SyntaxError: '}${text}`)
+  if (/^[./]/.test(specifier)) return refuse(`${place}: the file "${specifier}" does not exist`)
+  const hint = FOREIGN.test(specifier)
+    ? 'import only files and npm packages that run without the modules of Node'
+    : `run \`npm install ${/^(@[^/]+\/)?[^/]*/.exec(specifier)![0]}\` in the project of the script`
+  return refuse(`${place}: cannot import "${specifier}"`, hint)
+}
+
+async function bundle(path: string, onFile: (name: string) => void) {
+  const [main, end] = [basename(path), extname(path)]
+  const loader = { ...LOADERS, ...(!/^\.([cm]?[jt]sx?|json)$/.test(end) && { [end]: 'js' as const }) }
+  const options = { ...OPTIONS, absWorkingDir: resolve(dirname(path)), entryPoints: [`./${main}`], loader }
   try {
-    return stripTypeScriptTypes(source)
+    const built = await build(options)
+    // The script's own package.json may say that no file has side effects, which Node would not believe.
+    const isCut = built.warnings.some(({ id, location }) => id === 'ignored-bare-import' && !isPackaged(location!.file))
+    return isCut ? await build({ ...options, ignoreAnnotations: true }) : built
   } catch (error) {
-    const { message, stack = '', code } = error as NodeJS.ErrnoException
-    const hint = code === 'ERR_UNSUPPORTED_TYPESCRIPT_SYNTAX' ? 'use only syntax that can be erased' : undefined
-    throw refuse(`${path}:${/^.*:(\d+)\n/.exec(stack)?.[1] ?? 1}: SyntaxError: ${message}`, hint)
-  } finally {
-    process.emitWarning = emitWarning
+    const first = (error as Partial<BuildFailure>).errors?.[0]
+    if (first === undefined) throw error
+    if (first.location !== null) {
+      onFile(first.location.file)
+      checkEncoding(join(dirname(path), first.location.file))
+    }
+    throw explain(path, first)
   }
-}
-
-function readModule(path: string): string {
-  if (!isFile(path)) throw refuse(`${path} is not a file`, 'check the path')
-  if (statSync(path).size > MAX_SCRIPT_BYTES) throw tooLarge(path)
-  const source = readFileSync(path, 'utf8').replace(/^\uFEFF/, '')
-  if (path.endsWith('.json')) return `export default JSON.parse(${JSON.stringify(source)})`
-  return /\.m?ts$/.test(path) ? withoutTypes(path, source) : source
-}
-
-function placeOf(path: string, source: string, specifier: string): string {
-  const line = source
-    .split('\n')
-    .findIndex((text) => [`'`, `"`].some((quote) => text.includes(quote + specifier + quote)))
-  return `${path}:${Math.max(line, 0) + 1}`
-}
-
-const isPackage = (specifier: string): boolean => /^[\w@#][^:]*$/.test(specifier) && !isBuiltin(specifier)
-
-function badImport(place: string, specifier: string): CodedError {
-  return isRelative(specifier)
-    ? refuse(`${place}: the file "${specifier}" does not exist`)
-    : refuse(
-        `${place}: cannot import "${specifier}"`,
-        'import only relative files and npm packages; scripts have no modules of Node',
-      )
 }
 
 /**
- * Reads a script and the files that it imports, removes their types, and bundles its packages. Nothing is executed.
- * A syntax error or a bad import throws E_INVALID_INPUT with the file and line.
+ * Packs a script as the `tsconfig.json` of its project says. Nothing is executed.
  *
- * @param onFile - hears the name of each of the script's own files before it is read
+ * @param onFile - hears the name of each of the script's own files, relative to the main one
+ * @throws {CodedError} E_INVALID_INPUT with the file and line of a syntax error or a bad import
  */
-export async function packScript(path: string, onFile?: (name: string) => void): Promise<Script> {
-  const pathOf = (name: string): string => join(dirname(path), name)
-  onFile?.(basename(path))
-  const script: Script = { main: basename(path), files: { [basename(path)]: readModule(path) } }
-  const { files } = script
-  const packages = new Map<string, PackageImport>()
-  let refusal: unknown
-  function normalize(from: string, specifier: string): string {
-    try {
-      const name = resolveImport(from, specifier, (candidate) => isFile(pathOf(candidate)))
-      if (name === undefined) {
-        const place = placeOf(pathOf(from), files[from]!, specifier)
-        if (
-          isRelative(specifier) &&
-          ['.tsx', '.jsx'].some((end) => isFile(pathOf(join(dirname(from), specifier + end))))
-        )
-          throw refuse(`${place}: cannot import "${specifier}"`, JSX_HINT)
-        if (!isPackage(specifier)) throw badImport(place, specifier)
-        packages.set(`${from} ${specifier}`, { from, specifier, place })
-        return '<package>'
-      }
-      onFile?.(name)
-      files[name] ??= readModule(pathOf(name))
-      return name
-    } catch (error) {
-      throw (refusal ??= error)
-    }
+export async function packScript(path: string, onFile: (name: string) => void = () => {}): Promise<Script> {
+  const main = basename(path)
+  onFile(main)
+  const stats = statSync(path, { throwIfNoEntry: false })
+  if (!stats?.isFile()) throw refuse(`${path} is not a file`, 'check the path')
+  if (stats.size > MAX_SCRIPT_BYTES) throw tooLarge(path)
+  const { outputFiles, metafile } = await bundle(path, onFile)
+  const inputs = Object.entries(metafile!.inputs).filter(([name]) => !isPackaged(name))
+  for (const [name, { with: attributes }] of inputs) {
+    onFile(name)
+    if (attributes?.['type'] !== 'bytes') checkEncoding(join(dirname(path), name))
   }
-  // The engine's own parser finds the imports, so that it cannot disagree with the packer later.
-  using vm = await createEngine({
-    moduleLoader: { normalize, load: (name) => files[name] ?? '' },
-    memoryBytes: 2 ** 28,
-  })
-  try {
-    vm.evalCode(files[script.main]!, script.main, EvalFlags.TYPE_MODULE | EvalFlags.COMPILE_ONLY)
-  } catch (error) {
-    if (refusal !== undefined) throw refusal
-    if (!(error instanceof JSException)) throw refuse(`${path} is nested too deeply to be parsed`)
-    const text = describeException(error)
-    const hint = /^[^:]*\.[jt]sx:/.test(text) ? JSX_HINT : undefined
-    throw refuse(dirname(path) === '.' ? text : `${dirname(path)}/${text}`, hint)
-  }
-  if (packages.size > 0) await addPackages(path, script, [...packages.values()])
-  if (packages.size > 0 || needsWeb(script)) files[WEB_MARK] = ''
-  if (encodeScript(script).byteLength > MAX_SCRIPT_BYTES) throw tooLarge(path)
-  return script
+  const textOf = (end: string): string => outputFiles!.find((file) => file.path.endsWith(end))!.text
+  const script = withRuntime({ main, files: { [main]: textOf('.js') } })
+  if (inputs.length < Object.keys(metafile!.inputs).length || needsWeb(script) || needsHost(script))
+    script.files[WEB_MARK] = ''
+  if (encodeScript(script).length > MAX_SCRIPT_BYTES) throw tooLarge(path)
+  const { sources, mappings } = JSON.parse(textOf('.map')) as { sources: string[]; mappings: string }
+  const map = JSON.stringify({ sources: sources.map((name) => name.replace(/^.*(?=node_modules\/)/, '')), mappings })
+  const mapped = { main, files: { ...script.files, [SOURCE_MAP]: map } }
+  const bytes = encodeScript(mapped)
+  return bytes.length <= MAX_SCRIPT_BYTES && deflateRawSync(bytes).length <= MAX_MAPPED_BYTES ? mapped : script
 }

@@ -1,5 +1,6 @@
 import { EvalFlags, JSException, type JSValueHandle, type QuickJS } from 'quickjs-wasi'
-import { createEngine, describeException, loaderOf } from './engine.ts'
+import { createEngine, describeException, settle } from './engine.ts'
+import { inSource } from './host/stack.ts'
 import type { World } from './run-module.ts'
 import type { Script } from './script.ts'
 import { outOfFuel, outOfMemory, outOfStack, START_MS, Stop } from './task.ts'
@@ -17,7 +18,7 @@ const FUEL_PER_POLL = 10_000
  */
 const PRELUDE = `(host, main, given) => {
   const print = (stream, line) => host[stream](encode(line + '\\n'))
-  const { toJson, throwUnhandled } = takeRuntime(print, { hasDataOnStdout: true })
+  const { toJson, throwUnhandled, Utf8Decoder } = takeRuntime(print, { hasDataOnStdout: true })
   const encode = (data, place) => typeof data === 'string' ? new TextEncoder().encode(data)
     : ArrayBuffer.isView(data) ? new Uint8Array(data.buffer, data.byteOffset, data.byteLength)
     : data instanceof ArrayBuffer ? new Uint8Array(data) : encode(toJson(data, place, 'output') + '\\n')
@@ -26,13 +27,14 @@ const PRELUDE = `(host, main, given) => {
     return Promise.resolve(host.write(String(path), encode(data, 'the data for ' + path)))
   }
   const read = (path, { offset = 0, length = Infinity } = {}) => host.read(String(path), offset, length)
+  const decode = (bytes) => new Utf8Decoder().decode(bytes)
   const job = {
     ...JSON.parse(given),
     read: async (path, range) => read(path, range),
-    text: async (path) => new TextDecoder().decode(read(path)),
+    text: async (path) => decode(read(path)),
     size: async (path) => host.size(String(path)),
     list: async (path = '.') => JSON.parse(host.list(String(path))),
-    stdin: async () => new TextDecoder().decode(host.stdin()),
+    stdin: async () => decode(host.stdin()),
     write,
   }
   async function start() {
@@ -110,14 +112,15 @@ function hostObject(vm: QuickJS, world: World, stop: (reason: Stop) => void): JS
   return host
 }
 
-function stopOf(error: unknown, { task, log }: World): Stop {
+function stopOf(error: unknown, script: Script, { task, log }: World): Stop {
   if (error instanceof Stop) return error
-  const { message = '', stack } = error as Partial<Error>
+  const { name = 'Error', message = '', stack: packed = '' } = error as Partial<Error>
   if (/^out of memory|malloc failed/.test(message)) return outOfMemory(task)
   if (/^Maximum call stack|^stack overflow/.test(message)) return outOfStack()
   if (!(error instanceof JSException)) return new Stop('trap', `the script engine failed: ${message}`)
-  const text = describeException(error)
-  const frames = (stack ?? '').split('\n').filter((line) => line.trim() !== '' && !line.includes('<host>'))
+  const stack = inSource(script, String(packed))
+  const text = describeException({ name, message, stack })
+  const frames = stack.split('\n').filter((line) => line.trim() !== '' && !line.includes('<host>'))
   if (frames.length > 1) log(Buffer.from(`${[text, ...frames].join('\n')}\n`))
   return new Stop('exception', text)
 }
@@ -128,7 +131,7 @@ export async function runScript(script: Script, world: World): Promise<number> {
   let [fuel, nowMs] = [task.fuel ?? Infinity, START_MS]
   let stopped: Stop | undefined
   const vm = await createEngine({
-    moduleLoader: loaderOf(script),
+    script,
     memoryBytes: task.memoryBytes,
     nowMs: () => nowMs++,
     web: isMarked(script) ? webOf(script) : undefined,
@@ -143,13 +146,13 @@ export async function runScript(script: Script, world: World): Promise<number> {
     const texts = [`./${script.main}`, JSON.stringify({ args: task.args, env })].map((text) => vm.newString(text))
     const started = vm.callFunction(vm.evalCode(PRELUDE, '<host>', EvalFlags.STRICT), vm.undefined, host, ...texts)
     const promise = started.getProp('promise')
-    vm.executePendingJobs()
+    await settle(vm)
     const settled = promise.promiseState === 0 ? undefined : await vm.resolvePromise(promise)
     if (settled !== undefined && 'error' in settled) throw new JSException(settled.error)
     vm.callFunction(started.getProp('throwUnhandled'), vm.undefined)
     if (settled === undefined) throw new Stop('exception', 'the script waits for a promise that never settles')
   } catch (error) {
-    stopped ??= stopOf(error, world)
+    stopped ??= stopOf(error, script, world)
   }
   world.usedBytes = stopped?.reason === 'memory' ? task.memoryBytes : 0
   if (stopped !== undefined) throw stopped

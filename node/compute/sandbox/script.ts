@@ -1,10 +1,13 @@
 import { posix } from 'node:path'
 
-/** A program for QuickJS. Files keep their names and line numbers, but hold JavaScript. */
+/** A program for QuickJS. Its files hold JavaScript, whatever their names are. */
 export interface Script {
   main: string
   files: Record<string, string>
 }
+
+/** The file with the source map of the main file, if that is a bundle. */
+export const SOURCE_MAP = '<map>'
 
 export const MAX_SCRIPT_BYTES = 4 * 1024 * 1024
 
@@ -28,11 +31,9 @@ export function decodeScript(bytes: Uint8Array): Script | undefined {
   }
 }
 
-export const isRelative = (specifier: string): boolean => /^\.\.?\//.test(specifier)
-
 /** Finds the file that an import names. As in TypeScript, `./a` and `./a.js` also name `a.ts`. */
 export function resolveImport(from: string, specifier: string, exists: (name: string) => boolean): string | undefined {
-  if (!isRelative(specifier)) return undefined
+  if (!/^\.\.?\//.test(specifier)) return undefined
   const name = posix.join(posix.dirname(from), specifier)
   return [name, name.replace(/\.(m?)js$/, '.$1ts'), `${name}.ts`, `${name}.js`, `${name}/index.ts`].find(exists)
 }

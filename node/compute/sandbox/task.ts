@@ -52,7 +52,10 @@ export type Cause =
   | 'input'
   | 'runner'
 
-export type Outcome = { exitCode: number; stdout: Uint8Array; out: OutputEntry[] } | { cause: Cause; message: string }
+/** `runtime` names what has run a script. A module's result depends on no version. */
+export type Outcome =
+  | { exitCode: number; stdout: Uint8Array; out: OutputEntry[]; runtime?: string }
+  | { cause: Cause; message: string }
 
 export type Report =
   | { type: 'started' }

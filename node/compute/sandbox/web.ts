@@ -1,4 +1,4 @@
-// Decides which scripts get the web APIs of runtime/.
+// Decides which globals a script gets.
 import type { Script } from './script.ts'
 
 /** The globals, by the part of the runtime that makes them. */
@@ -19,16 +19,40 @@ export const WEB_GLOBALS = {
   ],
 }
 
+/** What runtime 2 adds or replaces. */
+export const HOST_GLOBALS = {
+  crypto: ['crypto', 'Crypto', 'CryptoKey', 'SubtleCrypto'],
+  encoding: ['TextDecoder'],
+  intl: ['Intl'],
+  streams: [
+    'CompressionStream',
+    'DecompressionStream',
+    'ReadableByteStreamController',
+    'ReadableStreamBYOBReader',
+    'ReadableStreamBYOBRequest',
+    'ReadableStreamDefaultController',
+    'TransformStreamDefaultController',
+    'WritableStreamDefaultController',
+  ],
+}
+
 /**
- * A packed script with a file of this name has the web APIs. Without it a script sees the globals of earlier releases,
- * so a stored job that tests for an API keeps its result.
+ * A packed script with a file of this name needs the web APIs. A script of runtime 1 has them only then, so a stored job
+ * that tests for an API keeps its result.
  */
 export const WEB_MARK = '<web>'
+
+/**
+ * A packed script with a file of this name has runtime 2. One that an earlier release has packed keeps the engine's own
+ * `crypto`, `TextDecoder` and locale methods, so it keeps its results and meets no new exceptions.
+ */
+const RUNTIME_MARK = '<runtime>'
 
 const NAMED = new RegExp(
   `(?<![\\w$.])(?:globalThis\\.)?(${Object.values(WEB_GLOBALS).flat().join('|')}|crypto)\\b`,
   'g',
 )
+const HOSTED = /\b(?:crypto|Intl|toLocale\w+|localeCompare|\w*ompressionStream|TextDecoder\w*\((?!["']utf-?8)[^)])/
 
 export interface WebNeeds {
   hasCrypto: boolean
@@ -42,8 +66,18 @@ export function needsWeb({ files }: Script): boolean {
 }
 
 /** The engine's extension for `crypto` costs each instance memory, so only a script with that word gets it. */
-export function webOf({ files }: Script): WebNeeds {
-  return { hasCrypto: Object.values(files).some((text) => text.includes('crypto')) }
+export function webOf(script: Script): WebNeeds {
+  return { hasCrypto: !isHosted(script) && Object.values(script.files).some((text) => text.includes('crypto')) }
 }
 
 export const isMarked = ({ files }: Script): boolean => Object.hasOwn(files, WEB_MARK)
+export const isHosted = ({ files }: Script): boolean => Object.hasOwn(files, RUNTIME_MARK)
+export const withRuntime = ({ main, files }: Script): Script => ({ main, files: { ...files, [RUNTIME_MARK]: '2' } })
+
+/** Says whether a node that has only runtime 1 could compute something else. */
+export const needsHost = (script: Script): boolean => isHosted(script) && HOSTED.test(script.files[script.main]!)
+
+/** The versions on which the results of runtime 2 depend. */
+export const HOST_RUNTIME = `runtime 2, ICU ${process.versions['icu']}, tz ${process.versions['tz']}`
+export const ENGINE_RUNTIME = 'runtime 1'
+export const runtimeOf = (script: Script): string => (isHosted(script) ? HOST_RUNTIME : ENGINE_RUNTIME)

@@ -1,3 +1,4 @@
 // What other features may import from this one.
 export { gateway } from './feature.ts'
 export type { FunctionPort } from './functions.ts'
+export { SNIFFED_BYTES, typeByContent, typeByName } from './media-types.ts'

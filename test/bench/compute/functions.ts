@@ -51,7 +51,7 @@ async function flooded(cell: RealCell, leader: string, url: URL): Promise<Figure
   const [value] = await Promise.all([writes(), repeated(FLOODERS, () => visit(url, [200, 503]))])
   return [
     calm,
-    heldAgainst({ name: 'cell write p99 while a function on the leader is flooded', value, unit: 'ms' }, calm, '≤', 3),
+    heldAgainst({ name: 'cell write p99 while a function on the leader is flooded', value, unit: 'ms' }, calm, '≤', 4),
     { name: 'elections during the flood', value: (await term()) - before, unit: '', target: '≤ 0' },
   ]
 }

@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { mkdir, symlink, writeFile } from 'node:fs/promises'
 import { request } from 'node:http'
@@ -5,7 +6,7 @@ import { resolve } from 'node:path'
 import { expect } from 'chai'
 import { connect } from '../../../node/app/library/client-node.ts'
 import { RealCell } from '../../helpers/cell/cell.ts'
-import { ask } from '../../helpers/content/gateway.ts'
+import { ask, writeTree } from '../../helpers/content/gateway.ts'
 import { startKairos } from '../../helpers/kairos.ts'
 import { until } from '../../helpers/until.ts'
 
@@ -46,6 +47,39 @@ describe('functions in a cell', () => {
     expect((await visit(url, '/price/tea')).status).to.equal(200)
     const other = { host: `other.fn.localhost:${url.port}`, 'x-forwarded-host': url.host }
     expect((await visit(url, '/price/tea', other)).status, 'a function cannot pose as another').to.equal(404)
+  })
+
+  it('serves the assets of a version on every member, and lets the script read them', async () => {
+    const picture = Buffer.from('89504e47ff00', 'hex')
+    const files = {
+      'index.html': 'home',
+      'a b/index.html': 'inner',
+      'about.html': 'about',
+      logo: picture,
+      '.env': 'key',
+    }
+    const folder = await writeTree(cell.stage.path('public'), files)
+    const source = answering(`const found = await env.ASSETS?.fetch(new URL('/logo', request.url))
+      return new Response('script ' + (await found?.bytes())?.toHex())`)
+    await deploy('site', source, '--assets', folder)
+    const url = await urlOf('b', 'site')
+    const texts = await Promise.all(['/', '/a%20b/', '/about', '/.env', '/%ff'].map((path) => visit(url, path)))
+    const own = 'script 89504e47ff00'
+    expect(texts.map(({ text }) => text)).to.deep.equal(['home', 'inner', 'about', own, own])
+    expect((await visit(url, '/a%20b?c')).headers.location).to.equal('/a%20b/?c')
+    const { headers } = await visit(url, '/logo')
+    expect(headers).to.include({ 'content-type': 'image/png', 'content-length': '6' })
+    expect((await visit(url, '/logo', { 'if-none-match': headers.etag })).status).to.equal(304)
+    await deploy('site', source)
+    await until(async () => (await visit(url)).text === 'script undefined')
+    await did('function', 'rollback', 'site')
+    await until(async () => (await visit(url)).text === 'home')
+
+    const again = ['function', 'deploy', 'site', cell.stage.path('project', 'site.ts'), '--assets', folder]
+    await writeFile(`${folder}/large`, randomBytes(1_100_000))
+    expect((await cell.stage.kairos('a', again)).stderr).to.include('1 MiB when compressed')
+    await symlink(cell.stage.path('project'), `${folder}/link`)
+    expect((await cell.stage.kairos('a', again)).stderr).to.include('is a link')
   })
 
   it('fails no request while versions change, and keeps ten of them', async () => {

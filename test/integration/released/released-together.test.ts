@@ -8,6 +8,7 @@ import type {
   ValidatorsDocument,
 } from '../../../node/app/start/operations.ts'
 import { Checkout } from '../../helpers/checkout.ts'
+import { ask, writeTree } from '../../helpers/content/gateway.ts'
 import { document, eventually, LONGEST_START_MS, Stage, type RunningProcess } from '../../helpers/processes.ts'
 import { isSince, RELEASES } from '../../helpers/releases.ts'
 
@@ -137,6 +138,24 @@ for (const release of RELEASES) {
         await writeFile(stage.path('hello.js'), 'export default { fetch: () => new Response() }')
         const { stderr } = await stage.kairos('new', ['function', 'deploy', 'hello', stage.path('hello.js')])
         expect(stderr).to.include('E_MEMBER_OUTDATED').and.include('start old with this release')
+      })
+
+    if (release === '1d45bbe')
+      it('serve a newly packed function on both, and name the node that lacks locales and assets', async () => {
+        const [file, job] = [stage.path('hello.js'), stage.path('date.js')]
+        const date = "new Date(0).toLocaleDateString('de')"
+        await writeFile(file, `export default { fetch: () => new Response(${date}) }`)
+        const deploy = ['function', 'deploy', 'hello', file]
+        expect((await stage.kairos('new', deploy)).stderr).to.include('old runs an earlier release')
+        for (const node of ['old', 'new']) {
+          const { port, host } = new URL(await did(node, 'function', 'url', 'hello'))
+          expect((await ask(port, '/', { host })).text).to.include('1970')
+        }
+        const assets = await writeTree(stage.path('public'), { 'a.txt': 'a' })
+        expect((await stage.kairos('new', [...deploy, '--assets', assets])).stderr).to.include('start old with this')
+        await writeFile(job, `export default () => ${date}`)
+        expect(await read('new', 'job', 'run', job)).to.include({ node: 'new', stdout: '1.1.1970\n' })
+        await did('new', 'function', 'rm', 'hello', '--yes')
       })
 
     if (release === '754b92c')

@@ -2,14 +2,16 @@ import { hash } from 'node:crypto'
 import { text } from 'node:stream/consumers'
 import { setTimeout as delay } from 'node:timers/promises'
 import { peerIdFromString } from '@libp2p/peer-id'
+import { z } from 'zod'
 import { faultOfVote, signVote, type Vote } from '../../../../protocols/jobs/index.ts'
 import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { fullNodesOf } from '../../../state/kv/index.ts'
+import { ENGINE_RUNTIME, HOST_RUNTIME } from '../../sandbox/index.ts'
 import type { End, Terms } from '../commands.ts'
-import { askPeer } from '../peers.ts'
+import { askPeer, probe } from '../peers.ts'
 import { resultCid, storeFile, storeResult, type Exited } from '../results.ts'
 import { idOf, specCodec, type Spec } from '../spec.ts'
 import { tally } from './tally.ts'
@@ -21,6 +23,14 @@ interface Commitment {
 }
 
 type SignedVote = Vote & { node: string; signature: string }
+
+/** A node of an earlier release names no runtime. */
+const runtimeRow = z.object({
+  runtime: z
+    .string()
+    .regex(/^[\w ,.]{1,64}$/)
+    .default(ENGINE_RUNTIME),
+})
 
 /** The cells of the other operators. */
 export function otherCells({ mesh, membership }: NodeContext): string[] {
@@ -59,12 +69,24 @@ export class Checker {
     signal.throwIfAborted()
     await storeResult(content, own, signal)
     const signature = Buffer.from(await signVote(privateKey, vote)).toString('base64')
-    const votes = [{ ...vote, node: membership.self.peerId, signature }, ...revealed.filter((one) => one !== undefined)]
+    const signed = [
+      { ...vote, node: membership.self.peerId, signature },
+      ...revealed.filter((one) => one !== undefined),
+    ]
+    const votes = await Promise.all(
+      signed.map(async (one) => ({ ...one, runtime: await this.#runtimeOf(one.node, own, signal) })),
+    )
     const end = tally(votes, terms.agree, absent)
     end.votes = await storeFile(content, Buffer.from(`${JSON.stringify(votes, null, 2)}\n`), signal)
     if (end.result === undefined) return end
     const exitCode = await text(content.cat(`${end.result}/exit-code`, { length: 16 }, signal))
     return exitCode === '0\n' ? { ...end, exitCode: 0 } : { ...end, state: 'failed', cause: 'exit' }
+  }
+
+  /** A vote has no room for its runtime, so the voter is asked. The signature does not cover the answer. */
+  async #runtimeOf(node: string, { runtime }: Exited, signal: AbortSignal): Promise<string | undefined> {
+    if (runtime !== HOST_RUNTIME || node === this.#node.membership.self.peerId) return runtime
+    return runtimeRow.safeParse(await probe(this.#node, node, signal).catch(() => {})).data?.runtime
   }
 
   /** A cell that refuses is replaced by the next. The order differs from job to job, which spreads the work. */

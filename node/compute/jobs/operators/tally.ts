@@ -3,6 +3,7 @@ import type { End } from '../commands.ts'
 export interface Ballot {
   cell: string
   result: string
+  runtime?: string | undefined
 }
 
 /**
@@ -13,9 +14,10 @@ export interface Ballot {
 export function tally(ballots: readonly Ballot[], agree: number, absent: readonly string[]): End {
   const groups = [...Map.groupBy(ballots, ({ result }) => result)].sort(([, a], [, b]) => b.length - a.length)
   const [[result, winners] = ['', []], ...others] = groups
+  const isMixed = others.length > 0 && new Set(ballots.map(({ runtime }) => runtime)).size > 1
   const names = (group: readonly Ballot[]): string =>
     group
-      .map(({ cell }) => cell)
+      .map(({ cell, runtime }) => (isMixed && runtime !== undefined ? `${cell} (${runtime})` : cell))
       .sort()
       .join(', ')
   if (winners.length >= agree) {

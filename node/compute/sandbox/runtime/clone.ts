@@ -10,6 +10,7 @@ export const CLONE = String.raw`() => {
 
   function shellOf(value, clone) {
     const tag = Object.prototype.toString.call(value).slice(8, -1)
+    if (tag === 'CryptoKey' && Symbol.for('kairos.clone') in value) return value[Symbol.for('kairos.clone')]()
     if (Array.isArray(value)) return new Array(value.length)
     if (value instanceof Map) return new Map()
     if (value instanceof Set) return new Set()

@@ -1,5 +1,5 @@
 /** Runs inside QuickJS. It turns a list of values into the `Description` from which format.ts rebuilds them. */
-export const DESCRIBE = String.raw`() => {
+export const DESCRIBE = String.raw`({ inSource = String }) => {
   const CUSTOM = Symbol.for('nodejs.util.inspect.custom')
   const MAX_VALUES = 20000
   const MAX_ITEMS = 1000
@@ -17,7 +17,7 @@ export const DESCRIBE = String.raw`() => {
     if (value instanceof Date) return { kind: 'Date', items: [refer(value.getTime())] }
     if (value instanceof RegExp) return { kind: 'RegExp', items: [value.source, value.flags].map(refer) }
     if (value instanceof Error) {
-      const frames = String(value.stack ?? '').split('\n').filter((line) => line.trim() !== '' && !/[( ]<\w+>:|\(native\)/.test(line))
+      const frames = inSource(String(value.stack ?? '')).split('\n').filter((line) => line.trim() !== '' && !/[( ]<\w+>:|\(native\)/.test(line))
       return { kind: 'Error', text: [Error.prototype.toString.call(value), ...frames].join('\n') }
     }
     if (value instanceof ArrayBuffer)

@@ -1,5 +1,6 @@
 /** Runs inside QuickJS. Events have one target, so they neither bubble nor are captured. */
-export const EVENTS = String.raw`() => {
+export const EVENTS = String.raw`({ host }) => {
+  const captures = (options) => host !== undefined && Boolean(Object(options) === options ? options.capture : options)
   let dispatch, abort
 
   class Event {
@@ -21,8 +22,8 @@ export const EVENTS = String.raw`() => {
         return !event.defaultPrevented
       }
     }
-    constructor(type, { bubbles = false, cancelable = false } = {}) {
-      Object.assign(this, { type: String(type), bubbles, cancelable, timeStamp: performance.now() })
+    constructor(type, { bubbles = false, cancelable = false, composed = false } = {}) {
+      Object.assign(this, { type: String(type), bubbles, cancelable, composed, timeStamp: performance.now() })
     }
     preventDefault() { this.defaultPrevented = this.cancelable }
     stopPropagation() {}
@@ -38,19 +39,22 @@ export const EVENTS = String.raw`() => {
 
   class EventTarget {
     #entries = []
-    addEventListener(type, listener, options) {
-      const isKnown = this.#entries.some((entry) => entry.type === type && entry.listener === listener)
-      if (listener == null || isKnown || options?.signal?.aborted) return
-      this.#entries.push({ type, listener, once: options?.once })
-      options?.signal?.addEventListener('abort', () => this.removeEventListener(type, listener))
+    #find(type, listener, options) {
+      return this.#entries.find((entry) => entry.type === type && entry.listener === listener && entry.capture === captures(options))
     }
-    removeEventListener(type, listener) {
-      this.#entries = this.#entries.filter((entry) => entry.type !== type || entry.listener !== listener)
+    addEventListener(type, listener, options) {
+      if (listener == null || this.#find(type, listener, options) || options?.signal?.aborted) return
+      this.#entries.push({ type, listener, once: options?.once, capture: captures(options) })
+      options?.signal?.addEventListener('abort', () => this.removeEventListener(type, listener, options))
+    }
+    removeEventListener(type, listener, options) {
+      const found = this.#find(type, listener, options)
+      this.#entries = this.#entries.filter((entry) => entry !== found)
     }
     dispatchEvent(event) {
       const calls = this.#entries.filter(({ type }) => type === event.type).map((entry) => () => {
         if (!this.#entries.includes(entry)) return
-        if (entry.once) this.removeEventListener(entry.type, entry.listener)
+        if (entry.once) this.removeEventListener(entry.type, entry.listener, entry)
         typeof entry.listener === 'function' ? entry.listener.call(this, event) : entry.listener.handleEvent(event)
       })
       return dispatch(event, this, calls)

@@ -7,9 +7,10 @@ export const FORMS = String.raw`({ part }) => {
     #bytes
     #type
     static { bytesOf = (blob) => blob.#bytes }
-    constructor(parts = [], { type = '' } = {}) {
-      this.#bytes = join(Array.from(parts, (one) => (one instanceof Blob ? one.#bytes : toBytes(one))))
-      this.#type = String(type).toLowerCase()
+    constructor(parts = [], options) {
+      const isNative = (one) => typeof one === 'string' && options?.endings === 'native'
+      this.#bytes = join(Array.from(parts, (one) => (one instanceof Blob ? one.#bytes : toBytes(isNative(one) ? one.replace(/\r\n?/g, '\n') : one))))
+      this.#type = String(options?.type ?? '').toLowerCase()
     }
     get size() { return this.#bytes.length }
     get type() { return this.#type }
@@ -17,7 +18,7 @@ export const FORMS = String.raw`({ part }) => {
     async bytes() { return this.#bytes.slice() }
     async arrayBuffer() { return this.#bytes.slice().buffer }
     async text() { return decode(this.#bytes) }
-    stream() { return part('streams').ReadableStream.from([this.#bytes.slice()]) }
+    stream() { return part('streams').streamOf(this.#bytes) }
     get [Symbol.toStringTag]() { return 'Blob' }
   }
 

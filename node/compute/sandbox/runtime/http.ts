@@ -6,11 +6,16 @@ export const HTTP = String.raw`(runtime) => {
   const { part } = runtime
   const CUSTOM = Symbol.for('nodejs.util.inspect.custom')
   const TOKEN = /^[\w!#$%&'*+.^|~\x60-]+$/
-  const [encoder, decoder] = [new TextEncoder(), new TextDecoder()]
+  const [encoder, decoder] = [new TextEncoder(), new runtime.Utf8Decoder()]
   const decode = (bytes) => decoder.decode(bytes)
   const toBytes = (data) => ArrayBuffer.isView(data) ? new Uint8Array(data.buffer, data.byteOffset, data.byteLength)
     : data instanceof ArrayBuffer ? new Uint8Array(data) : encoder.encode(String(data))
   let pairsOf, headersFrom, take, share
+
+  /** Runtime 1 let these mistakes pass. */
+  function demand(isRight, message) {
+    if (!isRight && runtime.host !== undefined) throw new TypeError(message)
+  }
 
   function join(chunks) {
     const bytes = new Uint8Array(chunks.reduce((sum, { length }) => sum + length, 0))
@@ -24,21 +29,27 @@ export const HTTP = String.raw`(runtime) => {
   }
 
   function valueOf(name, value) {
-    const text = String(value).trim()
+    const text = String(value).replace(/^[\t\n\r ]+|(?<![\t\n\r ])[\t\n\r ]+$/g, '')
     if (/[\0\r\n]/.test(text)) throw new TypeError('Invalid value of the header ' + name)
     return text
   }
 
   class Headers {
     #pairs = []
+    #sorted
     static {
       pairsOf = (headers) => headers.#pairs
       headersFrom = (pairs, headers = new Headers()) => ((headers.#pairs = pairs), headers)
     }
     constructor(init) {
+      demand(init !== null, 'The headers must be an object or a list of pairs')
       if (init == null) return
-      if (#pairs in init) this.#pairs = init.#pairs.slice()
-      else for (const [name, value] of Symbol.iterator in init ? init : Object.entries(init)) this.append(name, value)
+      if (#pairs in init && !Object.hasOwn(init, Symbol.iterator)) this.#pairs = init.#pairs.slice()
+      else for (const pair of init[Symbol.iterator] ? init : Object.entries(init)) {
+        const [name, value, ...more] = pair
+        demand(typeof pair === 'object' && pair.length !== 1 && more.length === 0, 'A header must be a pair of a name and a value')
+        this.append(name, value)
+      }
     }
     #all(name) { return this.#pairs.filter((pair) => pair[0] === name).map((pair) => pair[1]) }
     append(name, value) { this.#pairs.push([nameOf(name), valueOf(name, value)]) }
@@ -56,9 +67,17 @@ export const HTTP = String.raw`(runtime) => {
     }
     has(name) { return this.get(name) !== null }
     getSetCookie() { return this.#all('set-cookie') }
-    entries() {
+    /** A change replaces the pairs or adds one. */
+    #list() {
+      if (this.#sorted?.of === this.#pairs && this.#sorted.length === this.#pairs.length) return this.#sorted.list
       const names = [...new Set(this.#pairs.map(([name]) => name))].sort()
-      return names.flatMap((name) => (name === 'set-cookie' ? this.#all(name) : [this.get(name)]).map((value) => [name, value])).values()
+      const list = names.flatMap((name) => (name === 'set-cookie' ? this.#all(name) : [this.get(name)]).map((value) => [name, value]))
+      return (this.#sorted = { of: this.#pairs, length: this.#pairs.length, list }).list
+    }
+    /** In runtime 1 an iterator did not see later changes. */
+    *entries() {
+      const fixed = runtime.host === undefined ? this.#list() : undefined
+      for (let at = 0, pair; (pair = (fixed ?? this.#list())[at]); at++) yield [...pair]
     }
     keys() { return this.entries().map(([name]) => name) }
     values() { return this.entries().map(([, value]) => value) }
@@ -72,7 +91,10 @@ export const HTTP = String.raw`(runtime) => {
     if (typeof body === 'string') return [body, 'text/plain;charset=UTF-8']
     if (ArrayBuffer.isView(body) || body instanceof ArrayBuffer) return [toBytes(body).slice()]
     const tag = body[Symbol.toStringTag]
-    if (tag === 'ReadableStream') return [body]
+    if (tag === 'ReadableStream') {
+      demand(!body.locked && !part('streams').isDisturbed(body), 'The stream of the body is locked or has been read')
+      return [body]
+    }
     if (tag === 'URLSearchParams') return [String(body), 'application/x-www-form-urlencoded;charset=UTF-8']
     if (tag === 'Blob' || tag === 'File') return [part('forms').bytesOf(body), body.type]
     if (tag === 'FormData') return part('forms').writeForm(body)
@@ -99,7 +121,7 @@ export const HTTP = String.raw`(runtime) => {
       }
     }
     constructor(body, headers) {
-      this.#headers = new Headers(headers)
+      this.#headers = new Headers(headers ?? undefined)
       if (body == null) return
       const [source, type] = extract(body)
       this.#source = source
@@ -109,17 +131,24 @@ export const HTTP = String.raw`(runtime) => {
     get bodyUsed() { return this.#isUsed || (isStream(this.#source) && part('streams').isDisturbed(this.#source)) }
     get body() {
       if (this.#source === null || isStream(this.#source)) return this.#source
-      return (this.#source = part('streams').ReadableStream.from(this.#isUsed ? [] : [toBytes(this.#source)]))
+      this.#source = part('streams').streamOf(this.#isUsed ? undefined : toBytes(this.#source))
+      if (this.#isUsed && runtime.host !== undefined) this.#source.getReader()
+      return this.#source
     }
     async #all() {
       const source = take(this) ?? ''
-      return isStream(source) ? join((await Array.fromAsync(source)).map(toBytes)) : source
+      if (!isStream(source)) return source
+      const [reader, chunks] = [source.getReader(), []]
+      for (let step; !(step = await reader.read()).done; chunks.push(toBytes(step.value)))
+        demand(step.value instanceof Uint8Array, 'The stream of a body must hold Uint8Arrays')
+      if (runtime.host === undefined) reader.releaseLock()
+      return join(chunks)
     }
     async bytes() { return toBytes(await this.#all()) }
     async arrayBuffer() { return (await this.bytes()).slice().buffer }
     async text() {
       const all = await this.#all()
-      return typeof all === 'string' ? all : decode(all)
+      return typeof all === 'string' ? all.toWellFormed() : decode(all)
     }
     async json() { return JSON.parse(await this.text()) }
     async blob() { return new (part('forms').Blob)([await this.#all()], { type: this.#headers.get('content-type') ?? '' }) }
@@ -128,9 +157,41 @@ export const HTTP = String.raw`(runtime) => {
 
   // The host has checked what a request with this mark is made of.
   const TRUSTED = Symbol()
+  /** The values of each option of a request. The first is the default. */
+  const CHOICES = {
+    cache: ['default', 'no-store', 'reload', 'no-cache', 'force-cache', 'only-if-cached'],
+    credentials: ['same-origin', 'omit', 'include'],
+    duplex: ['half'],
+    mode: ['cors', 'same-origin', 'no-cors'],
+    priority: ['auto', 'high', 'low'],
+    redirect: ['follow', 'manual', 'error'],
+    referrerPolicy: ['', 'no-referrer', 'no-referrer-when-downgrade', 'same-origin', 'origin', 'strict-origin',
+      'origin-when-cross-origin', 'strict-origin-when-cross-origin', 'unsafe-url'],
+  }
+  const DEFAULTS = { integrity: '', keepalive: false, referrer: 'about:client', destination: '', isHistoryNavigation: false, isReloadNavigation: false }
+
+  function optionsOf(init, inherited) {
+    const options = { ...inherited }
+    for (const name of [...Object.keys(CHOICES), 'integrity', 'referrer']) {
+      if (init?.[name] == null) continue
+      options[name] = String(init[name])
+      demand(CHOICES[name]?.includes(options[name]) ?? true, 'Invalid value of the option ' + name + ': ' + options[name])
+    }
+    if (init?.keepalive !== undefined) options.keepalive = Boolean(init.keepalive)
+    demand(init?.window == null, 'The option window must be null')
+    demand(options.cache !== 'only-if-cached' || options.mode === 'same-origin', 'only-if-cached needs the mode same-origin')
+    return options
+  }
 
   class Request extends Body {
     #fields
+    static {
+      for (const name of Object.keys({ ...CHOICES, ...DEFAULTS })) {
+        const get = function () { return this.#fields.options?.[name] ?? DEFAULTS[name] ?? CHOICES[name][0] }
+        // A script of runtime 1 may keep values of its own under these names.
+        if (runtime.host !== undefined || name === 'redirect') Object.defineProperty(this.prototype, name, { get, configurable: true })
+      }
+    }
     constructor(input, init) {
       if (input === TRUSTED) {
         super(init.body, headersFrom(init.headers))
@@ -140,15 +201,17 @@ export const HTTP = String.raw`(runtime) => {
       const base = input instanceof Request ? input : undefined
       const method = String(init?.method ?? base?.method ?? 'GET').replace(/^(get|head|post|put|delete|options)$/i, (name) => name.toUpperCase())
       if (!TOKEN.test(method)) throw new TypeError('Invalid method: ' + method)
+      demand(!/^(connect|trace|track)$/i.test(method), 'The method ' + method + ' is not allowed')
+      const [url, options] = [base ? undefined : new (part('url').URL)(input), optionsOf(init, base?.#fields.options)]
+      demand(!url?.username && !url?.password, 'The URL of a request cannot hold a user or a password; send the header Authorization')
       const body = init?.body ?? (base && take(base))
       if (body != null && (method === 'GET' || method === 'HEAD')) throw new TypeError('A GET or HEAD request cannot have a body')
       super(body, init?.headers ?? base?.headers)
-      const [signal, redirect] = [init?.signal ?? base?.signal, init?.redirect ?? base?.redirect]
-      this.#fields = { url: base?.url ?? new (part('url').URL)(input).href, method, redirect, signalOf: signal && (() => signal) }
+      const signal = init?.signal ?? base?.signal
+      this.#fields = { url: base?.url ?? url.href, method, options, signalOf: signal && (() => signal) }
     }
     get url() { return this.#fields.url }
     get method() { return this.#fields.method }
-    get redirect() { return this.#fields.redirect ?? 'follow' }
     get signal() { return (this.#fields.signal ??= this.#fields.signalOf?.() ?? new (part('events').AbortController)().signal) }
     clone() { return share(this, new Request(TRUSTED, { ...this.#fields, body: null, headers: pairsOf(this.headers) })) }
     [CUSTOM]() { return { method: this.method, url: this.url, headers: this.headers } }
@@ -168,7 +231,7 @@ export const HTTP = String.raw`(runtime) => {
       }
     }
     static json(value, init) {
-      const [text, headers] = [JSON.stringify(value), new Headers(init?.headers)]
+      const [text, headers] = [JSON.stringify(value), new Headers(init?.headers ?? undefined)]
       if (text === undefined) throw new TypeError('The value is not JSON')
       if (!headers.has('content-type')) headers.set('content-type', 'application/json')
       return new Response(text, { status: init?.status, statusText: init?.statusText, headers })
@@ -182,6 +245,7 @@ export const HTTP = String.raw`(runtime) => {
       const status = Math.trunc(init?.status ?? 200)
       if (!(status >= 200 && status <= 599)) throw new RangeError('The status must be between 200 and 599')
       if (body != null && body !== '' && EMPTY.includes(status)) throw new TypeError('A response with the status ' + status + ' cannot have a body')
+      demand(init?.statusText == null || !/[^\t\x20-\x7e\x80-\xff]/.test(init.statusText), 'Invalid status text')
       super(EMPTY.includes(status) ? null : body, init?.headers)
       this.#fields = { status, statusText: init?.statusText }
     }
@@ -200,7 +264,18 @@ export const HTTP = String.raw`(runtime) => {
     const request = new Request(input, init)
     request.signal.throwIfAborted()
     if (runtime.send === undefined) throw new TypeError('a job has no network; pass the data as an input')
+    if (runtime.host !== undefined) applyOptions(request)
     return runtime.send(request)
+  }
+
+  /** A script has no origin, cookies or cache, so the other options have nothing to act on. */
+  function applyOptions({ cache, headers, integrity, referrer }) {
+    demand(integrity === '', 'fetch does not support the option integrity; compare a digest of the body instead')
+    demand(referrer === '' || referrer === DEFAULTS.referrer, 'fetch does not support the option referrer; send the header Referer instead')
+    demand(cache !== 'only-if-cached', 'fetch has no cache')
+    const added = cache === 'no-cache' ? { 'cache-control': 'max-age=0' }
+      : cache === 'no-store' || cache === 'reload' ? { 'cache-control': 'no-cache', pragma: 'no-cache' } : {}
+    for (const name in added) if (!headers.has(name)) headers.set(name, added[name])
   }
 
   const requestFrom = (fields) => new Request(TRUSTED, fields)

@@ -1,25 +1,34 @@
 // What every script finds in its instance, whether it is a job, an agent or a function.
 import { EvalFlags, type JSValueHandle, type QuickJS, type QuickJSOptions } from 'quickjs-wasi'
-import { WEB_GLOBALS } from '../web.ts'
+import type { Bridge } from '../host/bridge.ts'
+import { HOST_GLOBALS, WEB_GLOBALS } from '../web.ts'
 import { CLONE } from './clone.ts'
 import { CONSOLE } from './console.ts'
+import { CRYPTO } from './crypto.ts'
 import { formatValues } from './format.ts'
 import { DESCRIBE } from './describe.ts'
+import { ENCODING } from './encoding.ts'
 import { EVENTS } from './events.ts'
 import { FORMS } from './forms.ts'
+import { HOST, HOST_SETUP } from './host.ts'
 import { HTTP } from './http.ts'
+import { INTL } from './intl.ts'
 import { TO_JSON } from './json.ts'
-import { STREAMS } from './streams.ts'
+import { polyfill, STREAMS } from './streams.ts'
 import { URL_CALLS, URL_CLASSES } from './url.ts'
 
 /** A part is compiled when a script first uses it, so an instance pays only for what it needs. */
 const PARTS: Record<string, string> = {
   clone: CLONE,
   console: CONSOLE,
+  crypto: CRYPTO,
   describe: DESCRIBE,
+  encoding: ENCODING,
   events: EVENTS,
   forms: FORMS,
+  host: HOST,
   http: HTTP,
+  intl: INTL,
   json: TO_JSON,
   streams: STREAMS,
   url: URL_CLASSES,
@@ -34,12 +43,13 @@ const MAX_CALL_CHARS = 8_388_608
  * It gets `toJson` and `checkJson` (json.ts), `show`, which formats any value, and `throwUnhandled`, which throws if a
  * promise was rejected and nothing has handled that. With the option `hasDataOnStdout`, plain data is printed there as JSON.
  */
-const SETUP = String.raw`(load, callHost, unhandled) => {
+const SETUP = String.raw`(load, callHost, unhandled, globals) => {
   const { parse, stringify } = JSON
   const parts = {}
   const part = (name) => (parts[name] ??= load(name)(runtime))
   const runtime = {
     part,
+    Utf8Decoder: TextDecoder,
     call: (name, ...args) => parse(callHost(name, stringify(args))),
     format: (style, values) => runtime.call('format', style, part('describe')(values)),
     show: (value) => (typeof value === 'string' ? value : runtime.format('log', [value])),
@@ -52,25 +62,32 @@ const SETUP = String.raw`(load, callHost, unhandled) => {
       }
     },
   }
-  for (const [name, from] of [['console', 'console'], ['URL', 'url'], ['URLSearchParams', 'url'], ['structuredClone', 'clone']]) {
-    const set = (value) => (Object.defineProperty(globalThis, name, { value, writable: true }), value)
-    Object.defineProperty(globalThis, name, { configurable: true, get: () => set(part(from)[name]), set })
-  }
-  globalThis.takeRuntime = (print, { hasDataOnStdout = false } = {}) => {
-    delete globalThis.takeRuntime
-    return Object.assign(runtime, { print, hasDataOnStdout })
-  }
-  return part
-}`
-
-const WEB_SETUP = `(part) => {
-  for (const [from, names] of Object.entries(${JSON.stringify(WEB_GLOBALS)}))
+  for (const [from, names] of Object.entries(parse(globals)))
     for (const name of names) {
       const set = (value) => (Object.defineProperty(globalThis, name, { value, writable: true }), value)
       Object.defineProperty(globalThis, name, { configurable: true, get: () => set(part(from)[name]), set })
     }
-  globalThis.self = globalThis
+  if ('Request' in globalThis) globalThis.self = globalThis
+  globalThis.takeRuntime = (print, { hasDataOnStdout = false } = {}) => {
+    delete globalThis.takeRuntime
+    return Object.assign(runtime, { print, hasDataOnStdout })
+  }
+  return runtime
 }`
+
+const BASIC = { console: ['console'], url: ['URL', 'URLSearchParams'], clone: ['structuredClone'] }
+const GLOBALS = {
+  basic: JSON.stringify(BASIC),
+  web: JSON.stringify({ ...BASIC, ...WEB_GLOBALS }),
+  hosted: JSON.stringify({
+    ...BASIC,
+    ...WEB_GLOBALS,
+    ...HOST_GLOBALS,
+    streams: [...WEB_GLOBALS.streams, ...HOST_GLOBALS.streams],
+  }),
+}
+
+const bytecodes = new Map<string, Uint8Array>()
 
 /** The rejected promises that have no handler yet. A handle keeps each alive, so that no other gets its identity. */
 export class Rejections {
@@ -101,16 +118,30 @@ function call(name: JSValueHandle, args: JSValueHandle): string {
   }
 }
 
-export function installRuntime(vm: QuickJS, rejections: Rejections, hasWeb: boolean): void {
-  const evaluate = (code: string): JSValueHandle => vm.evalCode(code, '<host>', EvalFlags.STRICT)
+interface Options {
+  rejections: Rejections
+  hasWeb: boolean
+  isRepeatable: boolean
+  /** Only a script of runtime 2 has one. */
+  bridge: Bridge | undefined
+}
+
+export function installRuntime(vm: QuickJS, { rejections, hasWeb, isRepeatable, bridge }: Options): void {
+  function evaluate(code: string): JSValueHandle {
+    // A job must use the same memory whether or not its thread has run another one before.
+    if (isRepeatable) return vm.evalCode(code, '<host>', EvalFlags.STRICT)
+    if (!bytecodes.has(code)) bytecodes.set(code, vm.compile(code, '<host>', EvalFlags.STRICT))
+    return vm.evalBytecode(bytecodes.get(code)!)
+  }
   // The engine copies the handle that a function returns, and nothing else would free the original.
   let returned: JSValueHandle | undefined
   const define = (name: string, run: (...args: JSValueHandle[]) => JSValueHandle): JSValueHandle =>
     vm.newFunction(`runtime.${name}`, (...args) => {
       returned?.dispose()
+      returned = undefined
       return (returned = run(...args))
     })
-  using load = define('load', (name) => evaluate(PARTS[name.toString()]!))
+  using load = define('load', (name) => evaluate(name.toString() === 'polyfill' ? polyfill() : PARTS[name.toString()]!))
   using callHost = define('call', (name, args) => vm.newString(call(name, args)))
   using unhandled = define('unhandled', () => {
     const list = vm.newArray()
@@ -119,6 +150,11 @@ export function installRuntime(vm: QuickJS, rejections: Rejections, hasWeb: bool
     return list
   })
   using setup = evaluate(SETUP)
-  using part = vm.callFunction(setup, vm.undefined, load, callHost, unhandled)
-  if (hasWeb) evaluate(WEB_SETUP).consume((web) => vm.callFunction(web, vm.undefined, part).dispose())
+  using globals = vm.newString(GLOBALS[bridge !== undefined ? 'hosted' : hasWeb ? 'web' : 'basic'])
+  using runtime = vm.callFunction(setup, vm.undefined, load, callHost, unhandled, globals)
+  if (bridge === undefined) return
+  using host = vm.newObject()
+  for (const [name, run] of Object.entries(bridge.functions()))
+    define(name, run).consume((made) => host.setProp(name, made))
+  evaluate(HOST_SETUP).consume((more) => vm.callFunction(more, vm.undefined, runtime, host).dispose())
 }

@@ -22,6 +22,8 @@ const ROUTES = {
   grows() { for (const all = []; ; ) all.push(new Uint8Array(2 ** 22)) },
   hangs: () => new Promise(() => {}),
   text: () => 'no response',
+  nothing() {},
+  hashes: async () => { for (const data = new Uint8Array(2 ** 20); ; ) await crypto.subtle.digest('SHA-512', data) },
   floods() { for (;;) setTimeout(() => {}, 1e6) },
   header: () => new Response('', { headers: { a: 'x'.repeat(40000) } }),
   waits: () => new Promise((resolve) => setTimeout(resolve, 1e6)),
@@ -34,6 +36,7 @@ const ROUTES = {
   cookies: () => new Response('', { headers: { 'set-cookie': 'a=1; Domain=localhost; Path=/', 'clear-site-data': '"*"', 'content-length': '9' } }),
   later(_, env, context) { context.waitUntil(env.call('good', { n: 1 }).then(console.log)); return new Response('') },
   out: (request) => fetch(request.headers.get('to'), { method: 'POST', body: 'sent' }).catch(({ code }) => new Response(code)),
+  options: (request) => fetch(request.headers.get('to'), JSON.parse(request.headers.get('init'))).catch(({ message }) => new Response(message)),
 }
 export default { fetch: (request, ...rest) => ROUTES[new URL(request.url).pathname.slice(1)](request, ...rest) }`
 
@@ -97,6 +100,8 @@ describe('the server of functions', () => {
     grows: /memory/,
     hangs: /nothing can settle/,
     text: /must return a Response/,
+    nothing: /returned undefined/,
+    hashes: /processor time/,
     floods: /more than 256/,
     header: /larger than 32 KiB/,
   }
@@ -164,6 +169,15 @@ describe('the server of functions', () => {
     await load('caller', OWN, [`fetch:${outside}/v1`])
     const text = async (path) => (await call('out', { headers: { name: 'caller', to: outside + path } })).text()
     expect([await text('/v1/a'), await text('/v10')]).to.deep.equal(['sent', 'E_FORBIDDEN'])
+  })
+
+  it('asks for a fresh answer if a fetch says so, and refuses an option that it cannot honour', async () => {
+    const to = await listen((incoming, outgoing) => outgoing.end(incoming.headers['cache-control']))
+    await load('options', OWN, [`fetch:${to}/`])
+    const sent = async (init) =>
+      (await call('options', { headers: { name: 'options', to, init: JSON.stringify(init) } })).text()
+    expect(await sent({ cache: 'no-store', keepalive: true })).to.equal('no-cache')
+    expect(await sent({ integrity: 'sha256-a' })).to.include('does not support the option integrity')
   })
 
   it('answers 503 while it is full, and 504 for a function that never answers', async () => {

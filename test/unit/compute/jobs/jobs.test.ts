@@ -13,9 +13,11 @@ import {
   jobAssign,
   jobCancel,
   jobReport,
+  jobReportFrom,
   jobs,
   jobSubmit,
   MAX_SPEC_BYTES,
+  runtimes,
 } from '../../../../node/compute/jobs/commands.ts'
 import { tally } from '../../../../node/compute/jobs/operators/tally.ts'
 import { commitmentOf, faultOfVote, signVote } from '../../../../protocols/jobs/index.ts'
@@ -55,6 +57,9 @@ function cell() {
     submit: (rerun = false) => send(jobSubmit, { job: 'j', spec: new Uint8Array(MAX_SPEC_BYTES), terms: TERMS, rerun }),
     assign: async () => (await send(jobAssign, { moves: [['j', job().turn, NODE]] })) && job().turn,
     report: (turn, how, end) => send(jobReport, { job: 'j', turn, how, end }),
+    reportFrom: (turn, result, runtime) =>
+      send(jobReportFrom, { job: 'j', turn, how: 'final', end: { state: 'done', result }, runtime }),
+    runtimes: () => runtimes.get(state.tree, 'j'),
   }
 }
 
@@ -90,6 +95,20 @@ describe('the agreed state of a job', () => {
     expect(job().end).to.deep.equal({ state: 'cancelled' })
   })
 
+  it('keeps the runtimes of the two results that it last compared', async () => {
+    const { submit, assign, reportFrom, job, ...seen } = cell()
+    for (const result of 'abc') {
+      await submit(true)
+      await reportFrom(await assign(), result, `ICU ${result}`)
+    }
+    await reportFrom(0, 'd', 'ICU d')
+    expect(job().end.message).to.include('c and d')
+    expect(seen.runtimes()).to.deep.equal([
+      ['c', 'ICU c'],
+      ['d', 'ICU d'],
+    ])
+  })
+
   for (const isRerun of [true, false])
     it(`is disputed when ${isRerun ? 'a second run' : 'a late report'} has another result`, async () => {
       const { submit, assign, report, job } = cell()
@@ -107,6 +126,11 @@ describe('the votes of operators', () => {
   it('outvote a cell with another result, and name it', () => {
     const message = '2 operators agree: c1, c2; a different result came from c0'
     expect(tally(ballots('baa'), 2, [])).to.deep.equal({ state: 'done', result: 'a', message })
+  })
+
+  it('name their runtimes if those may explain a difference', () => {
+    const mixed = ballots('ab').map((one, at) => ({ ...one, runtime: `ICU 7${at}` }))
+    expect(tally(mixed, 2, []).message).to.equal('the operators disagree: c0 (ICU 70) against c1 (ICU 71)')
   })
 
   it('give no result without enough equal votes', () => {

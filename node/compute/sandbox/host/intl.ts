@@ -1,0 +1,97 @@
+// Locales and time zones. The defaults are en-US and UTC on every machine.
+import { Recent } from './recent.ts'
+
+const KINDS = [
+  'Collator',
+  'DateTimeFormat',
+  'DisplayNames',
+  'DurationFormat',
+  'ListFormat',
+  'Locale',
+  'NumberFormat',
+  'PluralRules',
+  'RelativeTimeFormat',
+  'Segmenter',
+]
+const [MAX_OPTION_CHARS, MAX_SEGMENTED_CHARS] = [16_384, 262_144]
+/** The collector does not see the memory that ICU holds for a formatter. */
+const COLLECT_EVERY = 1000
+
+type Methods = Record<string, (...args: unknown[]) => unknown>
+type Kind = Methods & { new (locales: unknown, options: unknown): Methods; prototype: object }
+type Locales = string | string[] | undefined
+
+const recent = new Recent<Methods>()
+let madeCount = 0
+
+function classOf(kind: string): Kind {
+  if (!KINDS.includes(kind)) throw new TypeError(`there is no Intl.${kind}`)
+  return (Intl as unknown as Record<string, Kind>)[kind]!
+}
+
+function counted<Value>(value: Value): Value {
+  if (++madeCount % COLLECT_EVERY === 0) globalThis.gc?.()
+  return value
+}
+
+/** ICU would replace a missing or unknown locale with that of the machine. */
+const orEnglish = (locales: Locales): string[] => [...Intl.getCanonicalLocales(locales), 'en-US']
+
+function inUtc(options: { timeZone?: string } | null = {}): object | null {
+  return options && { ...options, timeZone: options.timeZone === undefined ? 'UTC' : options.timeZone }
+}
+
+/** @param how - the JSON of the class, the locales and the options */
+function formatterOf(how: string): Methods {
+  if (how.length > MAX_OPTION_CHARS) throw new RangeError('the locales and options are larger than 16 KiB')
+  return recent.get(how, () => {
+    const { kind, locales, options } = JSON.parse(how, (_, value) =>
+      Array.isArray(value?.$) ? Number(value.$[0]) : value,
+    )
+    const Made = classOf(kind)
+    if (kind === 'Locale') return counted(new Made(locales, options))
+    return counted(new Made(orEnglish(locales), kind === 'DateTimeFormat' ? inUtc(options) : options))
+  })
+}
+
+export const compare = (how: string, a: string, b: string): number => formatterOf(how)['compare']!(a, b) as number
+
+/** JSON would turn NaN and Infinity into null, which Intl reads as 0. */
+const keepNumbers = (_: string, value: unknown): unknown =>
+  typeof value === 'number' && !Number.isFinite(value) ? { $: [String(value)] } : value
+
+export const INTL_CALLS = {
+  /** The members of each class, and whether they are getters. */
+  intlShapes: () =>
+    KINDS.map((kind) => {
+      const members = Object.entries(Object.getOwnPropertyDescriptors(classOf(kind).prototype))
+      return [kind, members.filter(([name]) => name !== 'constructor').map(([name, { get }]) => [name, !!get])]
+    }),
+  intlNew(kind: string, locales: Locales, options: unknown): string {
+    const how = JSON.stringify({ kind, locales, options }, keepNumbers)
+    formatterOf(how)
+    return how
+  },
+  intlUse(how: string, name: string, ...args: unknown[]): unknown {
+    const formatter = formatterOf(how)
+    if (name in Object.prototype && name !== 'toString') throw new TypeError(`there is no method ${name}`)
+    const value = typeof formatter[name] === 'function' ? formatter[name](...args) : formatter[name]
+    return value instanceof Intl.Locale ? value.toString() : value
+  },
+  /** The script has the text, so only the start of each segment travels, and whether it is a word. */
+  intlSegments(how: string, text: string): unknown[] {
+    if (text.length > MAX_SEGMENTED_CHARS) throw new RangeError('a text to segment may have 262 144 characters')
+    const segments = (formatterOf(how) as unknown as Intl.Segmenter).segment(text)
+    return Array.from(segments, ({ index, isWordLike }) => ({ index, ...(isWordLike !== undefined && { isWordLike }) }))
+  },
+  intlSupported: (kind: string, locales: Locales, options: unknown) =>
+    classOf(kind)['supportedLocalesOf']!(locales, options),
+  intlCanonical: (locales: Locales) => Intl.getCanonicalLocales(locales),
+  intlValues: (key: 'calendar') => Intl.supportedValuesOf(key),
+  dateText(name: 'toLocaleString', time: number, locales: Locales, options: object | undefined): string {
+    if (!/^toLocale(Date|Time)?String$/.test(name)) throw new TypeError(`there is no method ${name}`)
+    return counted(new Date(time)[name](orEnglish(locales), inUtc(options)!))
+  },
+  changeCase: (isUpper: boolean, text: string, locales: Locales) =>
+    isUpper ? text.toLocaleUpperCase(orEnglish(locales)) : text.toLocaleLowerCase(orEnglish(locales)),
+}

@@ -1,0 +1,72 @@
+/** Runs inside QuickJS. It makes `Intl` and the locale methods of the built-in types, whose work host/intl.ts does. */
+export const INTL = String.raw`({ part, host }) => {
+  const { ask, packed } = part('host')
+  const hows = new WeakMap()
+  const define = (owner, name, value) => Object.defineProperty(owner, name, { value, writable: true, configurable: true })
+  const primitive = (value) => (Object(value) !== value || value instanceof Date ? value : typeof value.valueOf() === 'object' ? String(value) : value.valueOf())
+  const Intl = {}
+
+  function segment(how, text) {
+    const input = String(text)
+    const all = ask('intlSegments', how, input).map(({ index, ...rest }, at, starts) =>
+      ({ segment: input.slice(index, starts[at + 1]?.index), index, input, ...rest }))
+    return { [Symbol.iterator]: () => all.values(), containing: (at = 0) => all.findLast(({ index }) => index <= at && at < input.length) }
+  }
+
+  function use(kind, how, name, args) {
+    if (name === 'compare') return host.compare(how, String(args[0]), String(args[1]))
+    if (name === 'segment') return segment(how, args[0])
+    // The host's clock is not the script's.
+    if (kind === 'DateTimeFormat' && args[0] === undefined && !name.includes('Range')) args = [Date.now()]
+    const value = ask('intlUse', how, name, ...(kind === 'ListFormat' || kind === 'DurationFormat' ? args : args.map(primitive)))
+    return name === 'maximize' || name === 'minimize' ? new Intl.Locale(value) : value
+  }
+
+  function classOf(kind, members) {
+    const isCallable = ['Collator', 'DateTimeFormat', 'NumberFormat'].includes(kind)
+    function Made(locales, options) {
+      if (new.target === undefined && !isCallable) throw new TypeError('Constructor Intl.' + kind + " requires 'new'")
+      if (new.target === undefined) return new Made(locales, options)
+      hows.set(this, ask('intlNew', kind, locales, options))
+      if (kind === 'Locale') packed.set(this, this.toString())
+    }
+    for (const [name, isGetter] of members) {
+      const run = function (...args) { return use(kind, hows.get(this), name, args) }
+      const bound = function () { return (...args) => run.call(this, ...args.slice(0, name === 'format' ? 1 : 2)) }
+      if (isGetter) Object.defineProperty(Made.prototype, name, { get: kind === 'Locale' ? run : bound, configurable: true })
+      else define(Made.prototype, name, run)
+    }
+    define(Made.prototype, Symbol.toStringTag, 'Intl.' + kind)
+    if (kind !== 'Locale') define(Made, 'supportedLocalesOf', (locales, options) => ask('intlSupported', kind, locales, options))
+    return define(Made, 'name', kind)
+  }
+
+  for (const [kind, members] of ask('intlShapes')) define(Intl, kind, classOf(kind, members))
+  define(Intl, 'getCanonicalLocales', (locales) => ask('intlCanonical', locales))
+  define(Intl, 'supportedValuesOf', (key) => ask('intlValues', key))
+  define(Intl, Symbol.toStringTag, 'Intl')
+
+  // A sort calls localeCompare with the same locale and equal options many times.
+  let collator = {}
+  function collatorOf(locales, options) {
+    const isPlain = Object(locales) !== locales && (options === undefined || Object.getPrototypeOf(options ?? 0) === Object.prototype)
+    const key = isPlain ? JSON.stringify({ locales, options }) : {}
+    if (collator.key !== key) collator = { key, how: ask('intlNew', 'Collator', locales, options) }
+    return collator.how
+  }
+
+  const number = (type) => (_, value, locales, options) =>
+    ask('intlUse', ask('intlNew', 'NumberFormat', locales, options), 'format', type.prototype.valueOf.call(value))
+  const list = (name, items, locales, options) => Array.from(items, (item) => item?.[name](locales, options) ?? '').join(',')
+  const methods = {
+    Date: (name, date, locales, options) => ask('dateText', name, Date.prototype.getTime.call(date), locales, options),
+    String: (name, text, first, locales, options) => name === 'localeCompare'
+      ? host.compare(collatorOf(locales, options), String(text), String(first))
+      : ask('changeCase', name === 'toLocaleUpperCase', String(text), first),
+    Number: number(Number),
+    BigInt: number(BigInt),
+    Array: list,
+    TypedArray: list,
+  }
+  return { Intl, methods }
+}`

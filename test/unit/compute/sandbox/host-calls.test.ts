@@ -1,0 +1,121 @@
+import { gunzipSync } from 'node:zlib'
+import { expect } from 'chai'
+import { Sandbox } from '../../../../node/compute/sandbox/index.ts'
+import { runScript } from '../../../helpers/compute/scripts.ts'
+
+const { subtle } = crypto
+const RSA = { modulusLength: 1024, publicExponent: Uint8Array.of(1, 0, 1), hash: 'SHA-256' }
+const SIGNING = [
+  { name: 'RSASSA-PKCS1-v1_5', ...RSA },
+  { name: 'RSA-PSS', saltLength: 32, ...RSA },
+  { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-384' },
+  { name: 'Ed25519' },
+]
+const DATA = Uint8Array.of(7)
+const literal = (value: object) => JSON.stringify(value).replace(/\{"0":1[^}]*\}/, 'Uint8Array.of(1, 0, 1)')
+
+describe('what a script asks of Node', () => {
+  const sandbox = new Sandbox()
+  after(() => sandbox.stop())
+
+  const SHARED = 'const subtle = crypto.subtle, DATA = Uint8Array.of(7), list = (data) => [...new Uint8Array(data)]'
+  const files = (body: string) => ({ 'a.js': `${SHARED}\nexport default async () => { ${body} }`, '<web>': '' })
+  const job = (body: string, limits = {}) =>
+    runScript(sandbox, { main: 'a.js', files: { ...files(body), '<runtime>': '2' } }, limits)
+  const earlierJob = (body: string) => runScript(sandbox, { main: 'a.js', files: files(body) })
+
+  for (const how of SIGNING) {
+    it(`imports keys of ${how.name} in the usual formats`, async () => {
+      const { publicKey, privateKey } = await subtle.generateKey(how, true, ['sign', 'verify'])
+      const bytes = (data) => `Uint8Array.of(${new Uint8Array(data)})`
+      const [signature, ...verdicts] = await job(`const how = ${literal(how)}
+        const check = async (format, key) => subtle.verify(how, await subtle.importKey(format, key, how, false, ['verify']),
+          ${bytes(await subtle.sign(how, privateKey, DATA))}, DATA)
+        const own = await subtle.importKey('pkcs8', ${bytes(await subtle.exportKey('pkcs8', privateKey))}, how, false, ['sign'])
+        return [list(await subtle.sign(how, own, DATA)),
+          await check('jwk', ${JSON.stringify(await subtle.exportKey('jwk', publicKey))}),
+          await check('spki', ${bytes(await subtle.exportKey('spki', publicKey))}),
+          await subtle.exportKey('jwk', own).catch(() => 'sealed')]`)
+      expect(verdicts).to.deep.equal([true, true, 'sealed'])
+      expect(await subtle.verify(how, publicKey, Uint8Array.from(signature), DATA)).to.equal(true)
+    })
+
+    it(`gives a job the same valid keys and signatures of ${how.name} in every run`, async () => {
+      const body = `const how = ${literal(how)}, pair = await subtle.generateKey(how, true, ['sign', 'verify'])
+        return [await subtle.exportKey('jwk', pair.publicKey), list(await subtle.sign(how, pair.privateKey, DATA))]`
+      const [jwk, signature] = await job(body)
+      expect(await job(body)).to.deep.equal([jwk, signature])
+      const key = await subtle.importKey('jwk', jwk, how, false, ['verify'])
+      expect(await subtle.verify(how, key, Uint8Array.from(signature), DATA)).to.equal(true)
+    })
+  }
+
+  it('gives a job the same ciphertext of RSA-OAEP and the same secret key in every run', async () => {
+    const body = `const how = { ...${literal({ name: 'RSA-OAEP', ...RSA })}, label: DATA }, aes = { name: 'AES-GCM', length: 128 }
+      const pair = await subtle.generateKey(how, false, ['encrypt', 'decrypt', 'wrapKey'])
+      const secret = await subtle.generateKey(aes, true, ['encrypt'])
+      const boxes = [await subtle.encrypt(how, pair.publicKey, DATA), await subtle.wrapKey('raw', secret, pair.publicKey, how)]
+      const opened = await Promise.all(boxes.map((box) => subtle.decrypt(how, pair.privateKey, box)))
+      return [boxes.map(list), opened.map(list), list(await subtle.exportKey('raw', secret))]`
+    const first = await job(body)
+    expect(first[1]).to.deep.equal([[7], first[2]])
+    expect(await job(body)).to.deep.equal(first)
+  })
+
+  it('gives a job the random values that it had in runtime 1', async () => {
+    const body = 'return [list(crypto.getRandomValues(new Uint8Array(5))), crypto.randomUUID(), Math.random()]'
+    expect(await job(body)).to.deep.equal(await earlierJob(body))
+  })
+
+  it('refuses work that could not be interrupted in time, and charges no fuel for waiting', async () => {
+    const body = `const key = await subtle.importKey('raw', DATA, 'PBKDF2', false, ['deriveBits'])
+      const derive = (iterations, bits) => subtle.deriveBits({ name: 'PBKDF2', hash: 'SHA-256', salt: DATA, iterations }, key, bits)
+      for (let count = 0; count < 200; count++) await subtle.digest('SHA-1', DATA)
+      const huge = subtle.generateKey(${literal({ name: 'RSA-PSS', ...RSA, modulusLength: 16_384 })}, true, ['sign'])
+      return Promise.all([derive(2 ** 31, 256), derive('1000000', 65536), derive(1, -8), huge].map((work) => work.catch((e) => e.name)))`
+    expect(await job(body, { fuel: 1_000_000 })).to.deep.equal(Array(4).fill('OperationError'))
+  })
+
+  it('counts open codecs and inflated data towards the memory of the script', async () => {
+    expect(await job('for (const all = []; ; ) all.push(new CompressionStream("gzip"))')).to.include('32 MiB of memory')
+    const bomb = `let count = 0
+      const zeros = new ReadableStream({ pull: (to) => (count++ < 64 ? to.enqueue(new Uint8Array(2 ** 20)) : to.close()) })
+      await new Response(zeros.pipeThrough(new CompressionStream('gzip')).pipeThrough(new DecompressionStream('gzip'))).bytes()`
+    expect(await job(bomb)).to.include('32 MiB of memory')
+  })
+
+  it('compresses for zlib, and refuses data that is cut off or has an appendix', async () => {
+    const [packed, ...others] =
+      await job(`const through = (data, pair) => new Response(new Blob(data).stream().pipeThrough(pair)).bytes()
+      const packed = await through(['tea'.repeat(99)], new CompressionStream('gzip'))
+      const open = (...data) => through(data, new DecompressionStream('gzip')).then(({ length }) => length, ({ name }) => name)
+      return [list(packed), await open(packed), await open(packed.slice(0, -1)), await open(packed, '\\0'), await open('tea')]`)
+    expect(gunzipSync(Uint8Array.from(packed)).toString()).to.equal('tea'.repeat(99))
+    expect(others).to.deep.equal([297, 'TypeError', 'TypeError', 'TypeError'])
+  })
+
+  it('formats for a locale and a time zone, and otherwise for en-US, UTC and the clock of the job', async () => {
+    const body = `const moment = new Date('2026-03-04T23:30:00Z')
+      return [moment.toLocaleDateString('en-GB'), moment.toLocaleTimeString('de-DE', { timeZone: 'Europe/Berlin' }),
+        (0.25).toLocaleString('en-US', { style: 'percent' }), ['Zinc', 'apple'].sort((a, b) => a.localeCompare(b, 'en')),
+        new Intl.DateTimeFormat('xx').format(), new Intl.DateTimeFormat().resolvedOptions().timeZone,
+        await Promise.try(() => moment.toLocaleString('en', { timeZone: 'Mars' })).catch(({ name }) => name)]`
+    const expected = ['04/03/2026', '00:30:00', '25%', ['apple', 'Zinc'], '1/1/2000', 'UTC', 'RangeError']
+    expect(await job(body)).to.deep.equal(expected)
+  })
+
+  it('honours or refuses the options of a request', async () => {
+    const body = `const refusal = (init) => fetch('http://a/', init).catch(({ message }) => message.split(/[;:]/)[0])
+      return [new Request('http://a/', { cache: 'reload' }).clone().cache, await refusal({ cache: 'never' })]`
+    expect(await job(body)).to.deep.equal(['reload', 'Invalid value of the option cache'])
+  })
+
+  it('lets a script of runtime 1 keep its results and its mistakes', async () => {
+    const body = `const text = (strategy, type) => new Response(new ReadableStream({ type, start: (to) => (to.enqueue('a'), to.close()) }, strategy)).text()
+      const request = Object.assign(new Request('http://u:p@a/', { cache: 'never', headers: new Headers(null) }), { mode: 'own' })
+      new WritableStream({ write() { throw new Error('unheeded') } }).getWriter().write(1)
+      return [new Date(0).toLocaleDateString('no locale', { timeZone: 'Mars' }), typeof Intl, request.mode,
+        await text(undefined, 'bytes'), await text(new ByteLengthQueuingStrategy({ highWaterMark: 1 })), await Array.fromAsync(ReadableStream.from('ab'))]`
+    expect(await earlierJob(body)).to.deep.equal(['01/01/1970', 'undefined', 'own', 'a', 'a', ['a', 'b']])
+  })
+})
