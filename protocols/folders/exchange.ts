@@ -32,12 +32,20 @@ const hostCopy = z.object({
   version: version.nullable(),
 })
 
+/** `bytes` is what the answering node stores only for earlier versions. It is null until that has been measured. */
+const past = z.object({ bytes: z.int().min(0).nullable(), keepMs: time, thinAfterMs: time })
+
+/** Nodes before 0.5.0 neither send nor read the optional fields. */
 const answers = {
-  head: z.object({ version, hosts }).nullable(),
+  head: z.object({ version, hosts, freeBytes: z.int().min(0).optional() }).nullable(),
   watch: z.boolean(),
   commit: z.enum(['committed', 'lost', 'pending']),
   history: z.array(z.object({ version, at: time })).max(MAX_HISTORY_ROWS),
-  copies: z.object({ holders: z.int().min(0), hosts: z.array(hostCopy).max(MAX_FOLDER_HOSTS) }),
+  copies: z.object({
+    holders: z.int().min(0),
+    hosts: z.array(hostCopy).max(MAX_FOLDER_HOSTS),
+    history: past.optional(),
+  }),
   hosts: z.null(),
   remove: z.null(),
   list: z.array(z.object({ id, version })).max(MAX_FOLDERS),

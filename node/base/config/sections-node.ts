@@ -152,7 +152,12 @@ export const mesh = z
 export const content = z
   .strictObject({
     path: z.string().min(1).exactOptional().describe('Directory of the blocks; by default `blocks` in storage.path.'),
-    quota_bytes: count(10_737_418_240, 0, Number.MAX_SAFE_INTEGER, 'Maximum size of the block store, in bytes.'),
+    quota_bytes: count(
+      10_737_418_240,
+      0,
+      Number.MAX_SAFE_INTEGER,
+      'Maximum size of the block store, in bytes. `init` and `join` set it to half of the disk.',
+    ),
     epoch_share: z
       .number()
       .min(0)

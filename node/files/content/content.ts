@@ -243,6 +243,10 @@ class ContentService implements Content {
     return this.#store.has(cid)
   }
 
+  sizeOf(cid: CID): Promise<number | undefined> {
+    return this.#store.sizeOf(cid)
+  }
+
   async isHeldBy(peerId: string, cid: CID, signal: AbortSignal): Promise<boolean> {
     this.#running()
     const take = async (bytes: Uint8Array): Promise<void> => void (await this.#store.put(cid, bytes))
@@ -258,16 +262,18 @@ class ContentService implements Content {
     })
   }
 
-  async space(): Promise<{ freeBytes: number; totalBytes: number }> {
+  async space({ withYielding = false } = {}): Promise<{ freeBytes: number; totalBytes: number }> {
     const { quotaBytes } = this.#init.limits
     const [held, used, disk] = [
       await this.local.stat(),
       await this.#store.usedBytes(),
       await statfs(this.#init.blocksPath),
     ]
+    const yielding = withYielding ? this.#yielding?.yieldableBytes() : 0
+    const keptBytes = Math.max(0, held.bytes - (yielding ?? 0))
     // What no pin holds can go, so it counts as free.
-    const onDisk = disk.bavail * disk.bsize + Math.max(0, used - held.bytes)
-    return { freeBytes: Math.max(0, Math.min(quotaBytes - held.bytes, onDisk)), totalBytes: quotaBytes }
+    const onDisk = disk.bavail * disk.bsize + Math.max(0, used - keptBytes)
+    return { freeBytes: Math.max(0, Math.min(quotaBytes - keptBytes, onDisk)), totalBytes: quotaBytes }
   }
 
   async *cat(path: string, range: ByteRange, signal: AbortSignal): AsyncGenerator<Uint8Array> {

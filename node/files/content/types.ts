@@ -67,6 +67,8 @@ export type NameResolver = (path: string, signal: AbortSignal) => Promise<string
 export interface YieldingContent {
   /** `pinnedBytes` is the part of `bytes` that pins hold. `budgetBytes` is null where all of it is to be kept. */
   usage(): Promise<{ bytes: number; pinnedBytes: number; budgetBytes: number | null }>
+  /** The pinned bytes that `free` can take, as they were last counted. */
+  yieldableBytes(): number
   /** @returns whether some of it has left the store */
   free(): Promise<boolean>
 }
@@ -93,14 +95,16 @@ export interface Content extends Service, ContentOperations {
   fetch(origins: readonly string[], options?: OriginOptions): GetBlock
   /** Whether the block is in the store. */
   has(cid: CID): Promise<boolean>
+  /** @returns undefined if the block is not stored */
+  sizeOf(cid: CID): Promise<number | undefined>
   /** Whether this peer sends the block when it is asked. A failure counts as no. */
   isHeldBy(peerId: string, cid: CID, signal: AbortSignal): Promise<boolean>
   /**
    * Reads only from the store, and fetches nothing. A `checksum` finds damage at a fraction of the cost of the hash.
    */
   stored(cid: CID, check?: 'checksum'): Promise<Uint8Array | undefined>
-  /** The space for pinned blocks, limited by both the quota and the disk. */
-  space(): Promise<{ freeBytes: number; totalBytes: number }>
+  /** The space for pinned blocks, limited by both the quota and the disk. `withYielding` adds what makes way for a write. */
+  space(options?: { withYielding: boolean }): Promise<{ freeBytes: number; totalBytes: number }>
   /** A way to get blocks for one operation: from the store, else from the mesh, and then they are stored. */
   fetching(options?: FetchOptions): GetBlock
   /**

@@ -67,24 +67,23 @@ export function checkCopies(tree: Tree, times: CheckTimes): Finding[] {
   return [good(check, `${held} of ${rows.length} held at ${[...new Set(rows.map(({ host }) => host))].join(', ')}`)]
 }
 
-/** @param freeBytes - the room for pins on this node */
+export const MORE_ROOM = 'Raise content.quota_bytes or free the disk, or lower an allowance with `kairos host allow`.'
+
+/** Says so if the guests may store more than fits. @param freeBytes - the room for pins on this node */
+export function shortageOf(tree: Tree, freeBytes: number): string | undefined {
+  const promised = guests
+    .entries(tree)
+    .reduce((sum, [, one]) => sum + (one.endsAt === null ? Math.max(0, one.spaceBytes - one.usedBytes) : 0), 0)
+  if (promised <= freeBytes) return undefined
+  return `${humanSize(promised)} more is allowed, but this node has room for ${humanSize(freeBytes)}`
+}
+
 export function checkGuests(tree: Tree, freeBytes: number): Finding[] {
   const check = 'hosting'
   const all = guests.entries(tree).toArray()
   if (all.length === 0) return []
   const used = all.reduce((sum, [, { usedBytes }]) => sum + usedBytes, 0)
-  const promised = all.reduce(
-    (sum, [, one]) => sum + (one.endsAt === null ? Math.max(0, one.spaceBytes - one.usedBytes) : 0),
-    0,
-  )
   const message = `${humanSize(used)} kept for ${counted(all.length, 'guest')}`
-  if (promised <= freeBytes) return [good(check, message)]
-  const short = `${humanSize(promised)} more is allowed, but this node has room for ${humanSize(freeBytes)}`
-  return [
-    warning(
-      check,
-      `${message}; ${short}`,
-      'Raise the quota of the store, or lower an allowance with `kairos host allow`.',
-    ),
-  ]
+  const shortage = shortageOf(tree, freeBytes)
+  return [shortage === undefined ? good(check, message) : warning(check, `${message}; ${shortage}`, MORE_ROOM)]
 }

@@ -17,7 +17,9 @@ export const register: Register = (program, io) => {
     .action(async (cell: string, { space, retain }: { space: number; retain?: number }) => {
       const guest = await createClient(io).ask(allowGuest, { cell, spaceBytes: space, retainSeconds: retain })
       await io.document(guest, () => allowedText(guest))
-      if (io.flags.json === undefined) advise(io, `${cell} can now use --with in \`pin add\` and \`folder add\``)
+      if (io.flags.json !== undefined) return
+      for (const line of guest.warnings ?? []) io.note(line)
+      advise(io, `${cell} can now use --with in \`pin add\` and \`folder add\``)
     })
   spelled(allow, { spaceBytes: '--space', retainSeconds: '--retain' })
   examples(allow, 'kairos host allow alpha --space 100GiB', 'kairos host allow alpha --space 1TiB --retain 90d')

@@ -7,7 +7,7 @@ import { serve, type Handler } from '../../base/http/serve.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
 import { answerCalls, type Parts } from './answer.ts'
 import { askCell, requireOtherCell } from './calls.ts'
-import { checkCopies, checkGuests, troublesOf, type CheckTimes } from './checks.ts'
+import { checkCopies, checkGuests, MORE_ROOM, shortageOf, troublesOf, type CheckTimes } from './checks.ts'
 import { copies, guests as guestMap } from './commands.ts'
 import { copiesOf, copyDocument, wantedCopies } from './copies.ts'
 import { findHeads } from './find.ts'
@@ -97,9 +97,11 @@ function handlersOf({ node, state, guests }: Parts): Handler[] {
       const rows = guestMap.entries(state.tree).map(([cell, guest]) => guestDocumentOf(cell, guest))
       return { guests: rows.toArray(), hosts: await hostsOf(node, state, signal) }
     }),
-    serve(allowGuest, ({ params: { cell, spaceBytes, retainSeconds } }) => {
+    serve(allowGuest, async ({ params: { cell, spaceBytes, retainSeconds } }) => {
       if (guestMap.get(state.tree, cell) === undefined) requireOtherCell(node, cell)
-      return guests.allow(cell, spaceBytes, retainSeconds && Math.round(retainSeconds * 1000))
+      const guest = await guests.allow(cell, spaceBytes, retainSeconds && Math.round(retainSeconds * 1000))
+      const shortage = shortageOf(state.tree, (await node.content.space()).freeBytes)
+      return shortage === undefined ? guest : { ...guest, warnings: [`${shortage}. ${MORE_ROOM}`] }
     }),
     serve(removeGuest, ({ params: { cell, now }, signal }) => guests.remove(cell, now, signal)),
   ]

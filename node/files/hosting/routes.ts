@@ -30,7 +30,7 @@ export const allowGuest = defineRoute({
       .exactOptional()
       .describe('How long released content is kept; 30 days for a new guest'),
   }),
-  answers: { document: guestDocument },
+  answers: { document: guestDocument.extend({ warnings: z.array(z.string()).optional() }) },
 })
 
 export const removeGuest = defineRoute({

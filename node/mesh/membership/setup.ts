@@ -1,5 +1,6 @@
-import { access } from 'node:fs/promises'
+import { access, statfs } from 'node:fs/promises'
 import { hostname } from 'node:os'
+import { dirname } from 'node:path'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { loadConfig } from '../../base/config/node-config.ts'
 import { applyConfiguredPaths } from '../../base/config/paths.ts'
@@ -22,16 +23,18 @@ export async function ensureKey({ paths }: Workplace): Promise<string> {
 /**
  * Plans the configuration. Nothing is written yet, so that a refused flag leaves nothing behind.
  *
- * @returns the changes, which name an unnamed node after its machine
+ * @returns the changes, which name an unnamed node after its machine, and size a new node's store by its disk
  * @throws {CodedError} E_CONFIG_INVALID
  */
 export async function planConfig(
   { paths, env }: Workplace,
   wanted: Changes,
 ): Promise<{ config: Config; changes: Changes }> {
-  const { sources } = await loadConfig({ path: paths.config, env })
+  const { sources, config: before } = await loadConfig({ path: paths.config, env })
   const name = wanted['name'] ?? (sources['name'] === 'default' ? defaultName() : undefined)
-  const changes = { ...wanted, name }
+  const isUnsized = sources['content.quota_bytes'] === 'default' && !(await exists(paths.key))
+  const quota = isUnsized ? await quotaFor(applyConfiguredPaths(paths, before).blocks) : undefined
+  const changes = { 'content.quota_bytes': quota, ...wanted, name }
   const { config } = await loadConfig({ path: paths.config, env, flags: changes })
   return { config, changes }
 }
@@ -73,6 +76,16 @@ async function hasGuests({ paths, env }: Workplace): Promise<boolean> {
   } finally {
     await database.close()
   }
+}
+
+/** Returns half of the disk, because a node that syncs a folder has its files beside their encrypted blocks. */
+async function quotaFor(directory: string): Promise<string | undefined> {
+  const disk = await statfs(directory).catch(() => undefined)
+  if (disk === undefined) return dirname(directory) === directory ? undefined : quotaFor(dirname(directory))
+  const mebibytes = Math.floor((disk.blocks * disk.bsize) / 2 / 2 ** 20)
+  // Some file systems report no size, or one without a limit.
+  if (mebibytes === 0 || mebibytes > 2 ** 30) return undefined
+  return mebibytes < 10_240 ? `${mebibytes}MiB` : `${Math.floor(mebibytes / 1024)}GiB`
 }
 
 /** By default a node is named after its machine. */

@@ -118,6 +118,15 @@ export const DISTURBING: Record<string, Action> = {
     const directory = world.path(world.newName('recovered'))
     await world.attempt(device, ['folder', 'recover', directory, '--key', world.path('recovery.key')])
   },
+  async prune(world, dice, device) {
+    // A device that cannot look up its unanswered commit keeps both sides.
+    world.oracle.hasLostHistory = world.oracle.mayRepeatThePast = true
+    await during(world, dice, 'desk', `folder keep ${world.folder} --for 7d --thin-after 1d`)
+    for (const writer of [device, 'desk']) {
+      await transfer(world, dice, writer)
+      await world.attempt('desk', `folder prune ${world.folder} --yes`)
+    }
+  },
   async 'stop hosting'(world, dice) {
     const end = dice.pick(['host rm desk --yes', 'host rm desk --now --yes'])!
     await during(world, dice, 'friend', 'host allow desk --space 1KiB', end, 'repo gc')

@@ -9,6 +9,8 @@ export class MemoryVersions {
   readonly history: Version[] = [{ id: '', root: undefined, counters: {} }]
   readonly listings = new Map<string, Array<[string, StoredEntry]>>()
   readonly blobs = new Map<string, Buffer>()
+  /** What the home cell says about its room. */
+  freeBytes = Infinity
   #commits = 0
 
   get head(): Version {
@@ -29,6 +31,10 @@ export class MemoryVersions {
         before('fetch')
         yield blobs.get(ref)!
       },
+      room: async () => ({
+        own: { freeBytes: Infinity, node: 'this node' },
+        home: { freeBytes: this.freeBytes, node: 'desk' },
+      }),
       async write(content) {
         before('store')
         const bytes = Buffer.concat(await Array.fromAsync(content))

@@ -66,6 +66,22 @@ describe('the home cell of a folder, with three full nodes and a light device', 
     }
   })
 
+  it('lets only a full node prune, which frees the room of a deleted file', async () => {
+    await mkdir(path('Films'))
+    await writeFile(path('Films', 'film'), randomBytes(3_000_000))
+    const { id } = JSON.parse(await did('desk', 'folder', 'add', path('Films'), '--json'))
+    const films = async () => JSON.parse(await did('desk', 'folder', 'status', 'films', '--wait', '--json'))
+    await films()
+    await rm(path('Films', 'film'))
+    await eventually('the film is history', async () => (await films()).history?.bytes > 3_000_000)
+    for (const verb of ['prune', 'keep'])
+      assert.match((await run('desk', 'folder', verb, 'films')).stderr, /only a full node of the home cell/)
+    assert.match(await did('a', 'folder', 'keep', id, '--for', '7d'), /keeps every version for 7 days/)
+    assert.ok(JSON.parse(await did('a', 'folder', 'prune', id, '--json')).freedBytes > 3_000_000)
+    await eventually('the history is empty', async () => (await films()).history?.bytes === 0)
+    assert.match(await did('desk', 'folder', 'status', 'films'), /history: .*every version for 7 days\ntrash: /)
+  })
+
   it('has the history in its backup, and deletes no later file after a restore', async () => {
     await synced(3)
     await did('a', 'backup', '--secrets', '--content', '-o', path('a.backup'))

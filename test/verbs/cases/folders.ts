@@ -71,6 +71,12 @@ export const CASES: Cases = {
     has: 'restored',
   },
   'folder trash empty': { args: trashed, says: /deleted 1 file/, has: 'bytes' },
+  'folder keep': {
+    args: async (s) => [...(await added(s)), '--thin-after', '2d'],
+    says: /one of each day/,
+    has: 'keepSeconds',
+  },
+  'folder prune': { args: added, says: /now begins at/, has: 'freedBytes' },
   'folder pause': { args: added, says: /is paused/, has: 'state' },
   'folder resume': { args: added, says: /is resumed/, has: 'state' },
   'folder share': { args: async (s) => [...(await added(s)), 'two'], says: /two +writer/, has: 'members' },

@@ -8,6 +8,7 @@ import { routeVerb } from '../../../base/cli/route-verb.ts'
 import { printable, table } from '../../../base/cli/text.ts'
 import { EXIT, type ExitCode } from '../../../base/host/error-kinds.ts'
 import { addVerb, keyVerbs, recoverVerb } from './cli-keys.ts'
+import { pruningVerbs } from './cli-pruning.ts'
 import { trashVerbs } from './cli-trash.ts'
 import * as routes from './routes.ts'
 import { extractedText, foldersText, membersText, statusText } from './text.ts'
@@ -165,5 +166,6 @@ export const register: Register = (program, io) => {
   settleVerb(folder, io)
   trashVerbs(folder, io)
   readVerbs(folder, io)
+  pruningVerbs(folder, io)
   shareVerbs(folder, io)
 }

@@ -4,11 +4,13 @@ import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { hosting } from '../../hosting/index.ts'
 import { formatIdentity, identityOf, signingKeyOf, Tree, writeAccess, type Blocks } from '../format/index.ts'
+import { namesOf } from '../home/releases.ts'
+import type { FolderAddress } from '../home/types.ts'
 import { markFolder, unmarkFolder } from '../sync/marker.ts'
 import { getFrom } from './blocks.ts'
 import { Joined, readRecords, type FolderRecord } from './joined.ts'
 import { overlaps, usableDirectory } from './paths.ts'
-import { spaceWarnings } from './space.ts'
+import { spaceWarnings, type Place } from './space.ts'
 import { commitVersion, Vault, type Device } from './vault.ts'
 
 const NAME = /^[\p{L}\p{N}][\p{L}\p{N}\p{M}._-]{0,63}$/u
@@ -20,7 +22,8 @@ export interface Found {
   vault: Vault
 }
 
-const isIdOf = ({ id }: { id: string }, given: string): boolean => given.length >= MIN_ID_CHARS && id.startsWith(given)
+export const isIdOf = ({ id }: { id: string }, given: string): boolean =>
+  given.length >= MIN_ID_CHARS && id.startsWith(given)
 
 /** Whoever makes a folder chooses its name, so a name must not pass for the whole id of another folder. */
 /** Case does not matter, because the folder of the directory Photos is called photos. */
@@ -93,13 +96,14 @@ export class Folders {
   }
 
   /** Returns the free space that each host allows. A light node cannot ask, and learns of a refusal from the status. */
-  async allowances(hosts: readonly string[], signal: AbortSignal): Promise<[place: string, freeBytes: number][]> {
+  async allowances(hosts: readonly string[], signal: AbortSignal): Promise<Place[]> {
     const { node } = this.device
     if (hosts.length === 0 || node.membership.self.role !== 'full') return []
     const service = await node.load(hosting)
-    const ask = async (host: string): Promise<[string, number]> => {
+    const ask = async (host: string): Promise<Place> => {
       const { spaceBytes, usedBytes } = await service.allowance(host, signal)
-      return [`the allowance at ${host}`, spaceBytes - usedBytes]
+      const remedy = `Its operator can raise it with "kairos host allow ${node.membership.self.cell} --space SIZE".`
+      return { name: `the allowance at ${host}`, freeBytes: spaceBytes - usedBytes, remedy }
     }
     return Promise.all(hosts.map(ask))
   }
@@ -116,7 +120,7 @@ export class Folders {
           hint: `sync with it by "kairos folder join ${name} DIRECTORY", or choose another --name`,
         })
       const hosts = [...new Set(given.with)]
-      const warnings = await spaceWarnings(node, directory, await this.allowances(hosts, signal), signal)
+      const allowances = await this.allowances(hosts, signal)
       const recovery = identityOf()
       const keyring = { name, identities: [identityOf()] }
       const draft = async (blocks: Blocks) => {
@@ -129,6 +133,8 @@ export class Folders {
       try {
         const version = await commitVersion(this.device, { cell, hosts, get: getFrom(node, [], signal) }, draft, signal)
         if (version === undefined) throw new CodedError('E_FOLDER_EXISTS', 'the cell already has this folder')
+        const places = [...allowances, ...(await this.#homeStore({ id: version.id, cell }, signal))]
+        const warnings = await spaceWarnings(directory, places, signal)
         await this.#begin({ id: version.id, cell, name, directory, marker, lists: version.access.hashes })
         return { name, id: version.id, directory, recoveryKey: formatIdentity(recovery), warnings }
       } catch (error) {
@@ -160,6 +166,17 @@ export class Folders {
       if (folder !== undefined) this.joined.delete(folder)
       return { name, id }
     })
+  }
+
+  /** A failure gives no warning, because it must not cost the recovery key of the folder that was just made. */
+  async #homeStore(address: FolderAddress, signal: AbortSignal): Promise<Place[]> {
+    const { node, home } = this.device
+    const head = await home.head(address, signal).catch(() => null)
+    if (head?.freeBytes === undefined) return []
+    const isSelf = head.peerId === node.membership.self.peerId
+    const name = isSelf ? "this node's store" : `the store of ${namesOf(node, [head.peerId])}`
+    const remedy = `Raise content.quota_bytes${isSelf ? '' : ' there'} with "kairos config set", or free room on its disk.`
+    return [{ name, freeBytes: head.freeBytes, remedy }]
   }
 
   async #removeAtHome(name: string, signal: AbortSignal): Promise<Found> {

@@ -5,8 +5,10 @@
 import { z } from 'zod'
 import { BYTES_TYPE, defineRoute, TAR_TYPE } from '../../../base/http/route.ts'
 import { nothing } from '../../../base/http/shapes.ts'
+import { retention } from './history-routes.ts'
 import { force } from './key-routes.ts'
 
+export { keepFolder, pruneFolder } from './history-routes.ts'
 export { addFolderKey, listFolderKeys, revokeFolderKey } from './key-routes.ts'
 
 const name = z.string().min(1).max(64).describe('The name or id of the folder')
@@ -42,6 +44,12 @@ const status = folder
       bytes: z.number(),
       unstored: z.number().describe('Files that no stored version has'),
     }),
+    history: retention
+      .extend({
+        bytes: z.number().nullable().describe('What a node of the home cell stores only for earlier versions'),
+      })
+      .optional()
+      .describe('Absent if the home cell did not report it'),
     members: z.array(member),
     olderDevices: z.array(member).optional().describe('The nodes that were last seen with a release before 0.5.0'),
     warnings: z.array(z.string()).optional(),

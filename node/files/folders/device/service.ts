@@ -11,6 +11,7 @@ import { Folders } from './folders.ts'
 import { checkFolder, checkTrash, measureFolders } from './health.ts'
 import { keyHandlers } from './keys.ts'
 import { pathInFolder } from './paths.ts'
+import { inSeconds, pruningHandlers } from './pruning.ts'
 import { recover, restore, timeOf } from './recovery.ts'
 import * as routes from './routes.ts'
 import { membersOf, peerIdFor, requireOwner, setRole } from './sharing.ts'
@@ -50,14 +51,18 @@ function reading(folders: Folders): Handler[] {
         skipped,
         trash: folder.trashed(),
         ...(await accessStatus(folders.device, folder.vault, signal)),
-        copies,
+        copies: copies && { holders: copies.holders, hosts: copies.hosts },
+        ...(copies?.history && { history: { bytes: copies.history.bytes, ...inSeconds(copies.history) } }),
       }
     }),
     serve(routes.folderHistory, async ({ params, caller, signal }) => {
       const { name, id, vault } = await folders.find(params.name, signal)
       demand(caller, 'folder.read', name)
       const until = timeOf(params.at, node.clock.now())
-      const versions = await home.history(vault.address, signal, until === undefined ? {} : { until })
+      const versions = await home.history(vault.address, signal, {
+        withThinned: true,
+        ...(until !== undefined && { until }),
+      })
       return { name, id, versions: versions.map(({ version, at }) => ({ version, at: new Date(at).toISOString() })) }
     }),
     serve(routes.restoreFolder, ({ params, signal }) => restore(folders, params, signal)),
@@ -147,7 +152,9 @@ export async function create(node: NodeContext): Promise<RunningFeature<FolderSh
       share: async (id, peerId, role, signal) =>
         void (await setRole(folders.device, (await folders.find(id, signal)).vault, { peerId, role }, signal)),
     },
-    handlers: [reading, browsing, trashHandlers, changing, keyHandlers].flatMap((handlersOf) => handlersOf(folders)),
+    handlers: [reading, browsing, trashHandlers, changing, keyHandlers, pruningHandlers].flatMap((handlersOf) =>
+      handlersOf(folders),
+    ),
     checks: async () => [
       ...[...folders.joined].flatMap((folder) => [checkFolder(folder), ...checkTrash(folder)]),
       ...(await checkAccess(folders)),

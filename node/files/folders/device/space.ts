@@ -1,7 +1,6 @@
 import { lstat, readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { humanSize } from '../../../base/cli/text.ts'
-import type { NodeContext } from '../../../base/host/node-context.ts'
 
 const MEASURING_MS = 3000
 
@@ -17,19 +16,23 @@ async function sizeOf(directory: string, signal: AbortSignal): Promise<number> {
   return bytes
 }
 
+export interface Place {
+  name: string
+  freeBytes: number
+  remedy: string
+}
+
 /** Names the places that have too little room for an encrypted copy of a directory. */
 export async function spaceWarnings(
-  node: NodeContext,
   directory: string,
-  allowances: readonly (readonly [place: string, freeBytes: number])[],
+  places: readonly Place[],
   signal: AbortSignal,
 ): Promise<string[]> {
   const bytes = await sizeOf(directory, AbortSignal.any([signal, AbortSignal.timeout(MEASURING_MS)]))
-  const places = [...allowances]
-  if (node.membership.self.role === 'full') places.push(["this node's store", (await node.content.space()).freeBytes])
   return places
-    .filter(([, freeBytes]) => freeBytes < bytes)
+    .filter(({ freeBytes }) => freeBytes < bytes)
     .map(
-      ([place, free]) => `The files take ${humanSize(bytes)}, but ${place} has ${humanSize(Math.max(0, free))} left.`,
+      ({ name, freeBytes, remedy }) =>
+        `The files take ${humanSize(bytes)}, but ${name} has ${humanSize(Math.max(0, freeBytes))} left. ${remedy}`,
     )
 }

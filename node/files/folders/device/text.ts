@@ -1,4 +1,4 @@
-import { counted, humanSize, list, printable, table } from '../../../base/cli/text.ts'
+import { counted, humanDuration, humanSize, list, printable, table } from '../../../base/cli/text.ts'
 import type { Extracted, FolderRow, FolderStatus, Recovered } from './routes.ts'
 
 export const amount = ({ files, bytes }: { files: number; bytes: number }): string =>
@@ -39,6 +39,25 @@ function copyLines({ copies, cell }: FolderStatus): string[] {
   return [`home cell ${cell}: ${home}`, ...(hosts.length > 0 ? hosts : [none])]
 }
 
+const periodText = (seconds: number): string =>
+  seconds % 86_400 === 0 ? counted(seconds / 86_400, 'day') : humanDuration(seconds)
+
+export function retentionText({
+  keepSeconds,
+  thinAfterSeconds,
+}: {
+  keepSeconds: number
+  thinAfterSeconds: number
+}): string {
+  const every = `every version for ${periodText(thinAfterSeconds)}`
+  return thinAfterSeconds < keepSeconds ? `${every}, and one of each day for ${periodText(keepSeconds)}` : every
+}
+
+function historyText(history: NonNullable<FolderStatus['history']>): string {
+  const size = history.bytes === null ? 'being measured' : humanSize(history.bytes)
+  return `${size} at the home cell, which keeps ${retentionText(history)}`
+}
+
 function trashText({ name, trash }: FolderStatus): string {
   if (trash.unstored === 0) return amount(trash)
   return `${amount(trash)}; no stored version has ${trash.unstored} of them, see "kairos folder trash ls ${name}"`
@@ -53,8 +72,9 @@ export function statusText(status: FolderStatus): string {
     ['size', amount(status)],
   ]
   if (pending.files > 0) pairs.push(['pending', amount(pending)])
+  if (status.history !== undefined) pairs.push(['history', historyText(status.history)])
   // A node of release 1d45bbe reports no trash.
-  if (status.trash?.files > 0) pairs.push(['trash', trashText(status)])
+  if (status.trash !== undefined) pairs.push(['trash', trashText(status)])
   if (version !== null) pairs.push(['version', version])
   return [
     list(pairs.map(([label, value]) => [label, printable(value)])).trimEnd(),

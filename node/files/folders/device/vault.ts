@@ -17,10 +17,13 @@ import {
   type TreeChange,
   type Version,
 } from '../format/index.ts'
-import type { FolderAddress, FolderHome } from '../home/types.ts'
+import { namesOf } from '../home/releases.ts'
+import { roomOf } from '../home/room.ts'
+import type { FolderAddress, FolderHome, HomeHead } from '../home/types.ts'
 import {
   StaleContent,
   type Change,
+  type Room,
   type StoredFile,
   type Version as SyncVersion,
   type VersionReader,
@@ -85,6 +88,7 @@ export class Vault implements VersionStore {
   /** The loop and the verbs share the vault, and an older answer must not replace a newer one. */
   readonly #opening = new Semaphore(1)
   #source: string[] = []
+  #head: HomeHead | undefined
   /** Keeps written pieces from gc until their commit. */
   #written: { lease: Lease; identities: number } | undefined
 
@@ -121,6 +125,7 @@ export class Vault implements VersionStore {
         hint: 'your files are untouched; run "kairos folder rm" and then "kairos folder add" to upload them again',
       })
     this.#source = [head.peerId]
+    this.#head = head
     if (this.opened?.version.cid === head.version) return this.opened
     return this.#adopt(await readVersion(this.get(signal), head.version, this.address.id), signal)
   }
@@ -148,6 +153,13 @@ export class Vault implements VersionStore {
     return (await readVersion(this.get(signal), id, this.address.id)).tree
   }
 
+  async room(): Promise<Room> {
+    const { node } = this.#device
+    const { peerId = '', freeBytes = Infinity } = this.#head ?? {}
+    const home = { freeBytes, node: peerId === node.membership.self.peerId ? 'this node' : namesOf(node, [peerId]) }
+    return { own: { freeBytes: await roomOf(node), node: 'this node' }, home }
+  }
+
   async write(content: AsyncIterable<Uint8Array>, size: number, previous: StoredFile | undefined): Promise<string> {
     const { node } = this.#device
     const { keyring } = this.opened!
@@ -159,7 +171,7 @@ export class Vault implements VersionStore {
       return putUnder(node, own)(cid, bytes)
     }
     try {
-      const pieces = await writePieces(put, keyring, content, previous && piecesOf(previous), size)
+      const pieces = await writePieces(put, keyring, content, previous && piecesOf(previous), size).catch(withRemedy)
       const written = (this.#written ??= { lease: node.content.local.hold(), identities: Infinity })
       // A slow file may have been encrypted under an older key than those that ended before it.
       written.identities = Math.min(written.identities, keyring.identities.length)

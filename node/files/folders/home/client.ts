@@ -116,9 +116,16 @@ export function createClient(
           if (answer !== 'pending') return answer === 'committed'
         }
       }),
-    async history({ id, cell }, signal, { until = Number.MAX_SAFE_INTEGER, limit = MAX_HISTORY_ROWS } = {}) {
+    async history(
+      { id, cell },
+      signal,
+      { until = Number.MAX_SAFE_INTEGER, limit = MAX_HISTORY_ROWS, withThinned } = {},
+    ) {
       const page = { until: Math.max(0, Math.floor(until)), limit: Math.min(limit, MAX_HISTORY_ROWS) }
-      return (await home.ask<'history'>(cell, { op: 'history', id, ...page }, signal)).answer
+      const rows = (await home.ask<'history'>(cell, { op: 'history', id, ...page }, signal)).answer
+      const rest = { until: (rows.at(-1)?.at ?? 0) - 1, limit: page.limit - rows.length }
+      if (withThinned !== true || rest.until < 0 || rest.limit === 0) return rows
+      return [...rows, ...(await home.ask<'history'>(cell, { op: 'history', id, ...rest }, signal)).answer]
     },
     copies: async ({ id, cell }, signal) => (await home.ask<'copies'>(cell, { op: 'copies', id }, signal)).answer,
     async setHosts({ id, cell }, hosts, signal) {

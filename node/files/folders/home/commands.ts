@@ -44,6 +44,18 @@ export const folders = defineFeatureMap('folders', folderSchema.extend({ revisio
 export const folderRoles = defineFeatureMap('folder-roles', rolesSchema, { maxKeys: 256, maxBytes: 2_097_152 })
 export const folderRoots = defineFeatureMap('folder-roots', rootSchema, { maxKeys: 131_072, maxBytes: 33_554_432 })
 
+const retentionSchema = z.strictObject({
+  /** A version can be restored for at least this long, or until the history is thinned. */
+  keepMs: whole,
+  /** Beyond this age only the daily checkpoints are kept. */
+  thinAfterMs: whole,
+})
+export type Retention = z.output<typeof retentionSchema>
+/** A folder without an entry keeps every version for 30 days. */
+export const folderRetention = defineFeatureMap('folder-retention', retentionSchema, { maxKeys: 256, maxBytes: 65_536 })
+
+const folderId = z.string().regex(/^[0-9a-f]{64}$/)
+
 export const rootKey = (id: string, number: number): string => `${id}/${String(number).padStart(16, '0')}`
 
 /**
@@ -54,7 +66,7 @@ export const folderChange = defineCommand({
   type: 'folder-change',
   since: 6,
   schema: {
-    folderId: z.string().regex(/^[0-9a-f]{64}$/),
+    folderId,
     was: whole.nullable(),
     folder: folderSchema.nullable(),
     roles: rolesSchema.nullable(),
@@ -68,7 +80,7 @@ export const folderChange = defineCommand({
     if (typeof writePins !== 'function') return writePins
     const results = [
       ...(folder === null
-        ? [folders.delete(draft, id), folderRoles.delete(draft, id)]
+        ? [folders.delete(draft, id), folderRoles.delete(draft, id), folderRetention.delete(draft, id)]
         : [folders.set(draft, id, { ...folder, revision: draft.index })]),
       ...(folder === null || roles === null ? [] : [folderRoles.set(draft, id, roles)]),
       ...roots.map(([number, root]) =>
@@ -87,4 +99,24 @@ export const folderChange = defineCommand({
   },
 })
 
-export const COMMANDS = [folderChange]
+/** It also raises the folder's revision, so a release that was planned under the old retention is refused. */
+export const folderKeep = defineCommand({
+  type: 'folder-keep',
+  since: 7,
+  schema: { folderId, retention: retentionSchema },
+  grows: 1,
+  apply(draft, { folderId: id, retention }): Result {
+    const folder = folders.get(draft.tree, id)
+    if (folder === undefined) return { ok: false, code: 'E_FOLDER_UNKNOWN' }
+    const results = [
+      folderRetention.set(draft, id, retention),
+      folders.set(draft, id, { ...folder, revision: draft.index }),
+    ]
+    const refused = results.find((result) => !result.ok)
+    if (refused === undefined) requireVersion(draft, 7)
+    else draft.discard()
+    return refused ?? { ok: true }
+  },
+})
+
+export const COMMANDS = [folderChange, folderKeep]

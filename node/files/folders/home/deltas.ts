@@ -6,7 +6,7 @@ import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { keyOf } from '../../../../protocols/shared/key-of.ts'
 import { checkWalkable, isInline, isLeaf, linksOf } from '../../content/index.ts'
 import type { Folder } from './commands.ts'
-import { rootsOfHead, tipsOf, type NumberedRoot } from './records.ts'
+import { rootsOfHead, standsAlone, tipsOf, type NumberedRoot } from './records.ts'
 
 const MAX_DELTA_BLOCKS = 10_000
 const MAX_COMMIT_BLOCKS = 1_000_000
@@ -104,16 +104,23 @@ export async function buildDeltas(
   return { chain, deltas }
 }
 
-/** Yields the versions that were committed up to a time, newest first. */
+/**
+ * Yields the versions that were committed up to a time, newest first. Devices count versions to notice a rollback, so a
+ * listing that begins among consecutive versions ends with them, and only one that begins earlier has the thinned ones.
+ */
 export async function* versionsOf(
   roots: readonly NumberedRoot[],
   until: number,
   get: Get,
 ): AsyncGenerator<{ version: string; at: number }> {
   const tips = tipsOf(roots)
+  const firstConsecutive = tips.findLastIndex((_, index) => standsAlone(tips, index))
   for (const [index, { cid, chain, at }] of [...tips.entries()].reverse()) {
     // A checkpoint repeats the version before it, unless that version's delta has been released.
-    if (chain === null && index === 0 && at <= until) yield { version: cid, at }
+    if (standsAlone(tips, index) && at <= until) {
+      yield { version: cid, at }
+      if (index === firstConsecutive) return
+    }
     if (chain === null || (tips[index - 1]?.at ?? 0) > until) continue
     for (let next: CID | null = CID.parse(cid); next !== null;) {
       const delta: Delta = dagCbor.decode(await get(next))

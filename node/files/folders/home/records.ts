@@ -2,7 +2,17 @@ import { pinOf, requestOf, type Tree } from '../../../../consensus/cell-state/in
 import { codeOf } from '../../../../protocols/shared/errors.ts'
 import type { CellState } from '../../../mesh/cell/index.ts'
 import { ClaimEdit, pinChangesOf, withClaim, without } from '../../pins/index.ts'
-import { folderChange, folderRoles, folderRoots, folders, type Folder, type Roles, type Root } from './commands.ts'
+import {
+  folderChange,
+  folderRetention,
+  folderRoles,
+  folderRoots,
+  folders,
+  type Folder,
+  type Retention,
+  type Roles,
+  type Root,
+} from './commands.ts'
 
 export const DAY_MS = 86_400_000
 export const RETENTION_MS = 30 * DAY_MS
@@ -15,6 +25,9 @@ export interface NumberedRoot extends Root {
 
 export const subjectOf = (id: string): string => `folder:${id}`
 
+export const retentionOf = (tree: Tree, id: string): Retention =>
+  folderRetention.get(tree, id) ?? { keepMs: RETENTION_MS, thinAfterMs: RETENTION_MS }
+
 /** Returns the roots of a folder, oldest first. */
 export function rootsOf(tree: Tree, id: string): NumberedRoot[] {
   return folderRoots
@@ -26,6 +39,12 @@ export function rootsOf(tree: Tree, id: string): NumberedRoot[] {
 /** Returns the checkpoints and the newest delta of each chain, which together reach every block that is kept. */
 export function tipsOf(roots: readonly NumberedRoot[]): NumberedRoot[] {
   return roots.filter(({ chain }, at) => chain === null || roots[at + 1]?.chain !== chain)
+}
+
+/** Tells whether a tip is a checkpoint that no longer has the delta of its own version before it. */
+export function standsAlone(tips: readonly NumberedRoot[], index: number): boolean {
+  const { chain, number } = tips[index]!
+  return chain === null && (index === 0 || tips[index - 1]!.number !== number - 1)
 }
 
 /** Returns the roots that the head needs: the newest checkpoint and the chains after it. */

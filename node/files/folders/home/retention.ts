@@ -1,5 +1,5 @@
-import type { Folder } from './commands.ts'
-import { DAY_MS, RETENTION_MS, tipsOf, type NumberedRoot } from './records.ts'
+import type { Folder, Retention } from './commands.ts'
+import { DAY_MS, tipsOf, type NumberedRoot } from './records.ts'
 
 /** Roots that can be released as soon as the cell fully holds the root `after`. */
 export interface Release {
@@ -8,14 +8,17 @@ export interface Release {
 }
 
 /** Age alone decides what is released, so a flood of new versions cannot push out old ones. */
-export function releasesOf(roots: readonly NumberedRoot[], now: number): Release[] {
+export function releasesOf(roots: readonly NumberedRoot[], { keepMs, thinAfterMs }: Retention, now: number): Release[] {
   const chains = Map.groupBy(roots, ({ chain }) => chain)
   const superseded = tipsOf(roots).flatMap((after) =>
     after.chain === null ? [] : { after, roots: chains.get(after.chain)!.slice(0, -1) },
   )
-  const expired = roots.flatMap((after, index) =>
-    after.chain === null && now - after.at > RETENTION_MS ? { after, roots: roots.slice(0, index) } : [],
-  )
+  const expired = roots.flatMap((after, index) => {
+    if (after.chain !== null || now - after.at <= Math.min(keepMs, thinAfterMs)) return []
+    const earlier = roots.slice(0, index)
+    // Thinning takes the newest deltas first, so the versions that are left at any moment are whole.
+    return { after, roots: now - after.at > keepMs ? earlier : earlier.filter(({ chain }) => chain !== null).reverse() }
+  })
   return [...expired.reverse(), ...superseded].filter((release) => release.roots.length > 0)
 }
 

@@ -10,7 +10,18 @@ import { hosting } from '../../hosting/index.ts'
 import { folders, type Folder } from './commands.ts'
 import { ANSWER_WITHIN_MS, Commits, getterOf, type Home } from './commits.ts'
 import { versionsOf } from './deltas.ts'
-import { changeFolder, foldersOf, roleOf, rootsOf, rootsOfHead, subjectOf, type Proposer } from './records.ts'
+import { HistorySizes } from './history-size.ts'
+import { roomOf } from './room.ts'
+import {
+  changeFolder,
+  foldersOf,
+  retentionOf,
+  roleOf,
+  rootsOf,
+  rootsOfHead,
+  subjectOf,
+  type Proposer,
+} from './records.ts'
 import { holdersOf } from './upkeep.ts'
 
 type RequestOf<Op> = Extract<FolderRequest, { op: Op }>
@@ -21,6 +32,7 @@ export class HomeServer {
   readonly #cell: CellState
   readonly #proposer: Proposer
   readonly #commits: Commits
+  readonly #sizes: HistorySizes
 
   constructor(home: Home, stopped: AbortSignal) {
     const { node } = home
@@ -28,6 +40,7 @@ export class HomeServer {
     this.#cell = node.cellState!
     this.#proposer = { cell: this.#cell, self: node.membership.self.peerId }
     this.#commits = new Commits(home, stopped)
+    this.#sizes = new HistorySizes(node, stopped)
   }
 
   async answer(request: FolderRequest, peerId: string, signal: AbortSignal): Promise<Partial<FolderAnswers>> {
@@ -37,10 +50,7 @@ export class HomeServer {
     if (request.op === 'list') return { list: await this.#list(peerId, limit, signal) }
     const folder = this.#authorize(request, peerId)
     if (request.op === 'watch') return { watch: await this.#watch(request, signal) }
-    if (request.op === 'head')
-      return {
-        head: folder === undefined ? null : { version: folder.version, hosts: folder.hosts.map(({ host }) => host) },
-      }
+    if (request.op === 'head') return { head: folder === undefined ? null : await this.#head(folder) }
     if (request.op === 'commit' && (folder !== undefined || request.base === null)) {
       if (folder === undefined) await this.#checkNew(request, peerId, signal)
       return { commit: await this.#commits.answer(request, peerId, signal) }
@@ -65,6 +75,10 @@ export class HomeServer {
     throw new CodedError('E_FOLDER_DENIED', message, {
       hint: `an owner can run \`kairos folder share FOLDER ${peerId} --as ${needed}\``,
     })
+  }
+
+  async #head({ version, hosts }: Folder): Promise<FolderAnswers['head']> {
+    return { version, hosts: hosts.map(({ host }) => host), freeBytes: await roomOf(this.#node) }
   }
 
   #unknown(id: string): CodedError {
@@ -133,6 +147,7 @@ export class HomeServer {
   }
 
   async #copies(id: string, folder: Folder, signal: AbortSignal): Promise<FolderAnswers['copies']> {
+    const measured = this.#sizes.of(id).catch(() => null)
     let whole: string[] | undefined
     for (const { cid } of rootsOfHead(rootsOf(this.#cell.tree, id))) {
       const holders = await holdersOf(this.#node, cid, signal)
@@ -146,7 +161,11 @@ export class HomeServer {
       const isBehind = state === 'held' && version !== folder.version
       return { host, state: isBehind ? ('fetching' as const) : state, message: message.slice(0, 2048), version }
     })
-    return { holders: whole?.length ?? 0, hosts }
+    return {
+      holders: whole?.length ?? 0,
+      hosts,
+      history: { bytes: await measured, ...retentionOf(this.#cell.tree, id) },
+    }
   }
 
   async #setHosts({ id, hosts }: RequestOf<'hosts'>, before: Folder, signal: AbortSignal): Promise<null> {

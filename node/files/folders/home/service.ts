@@ -10,6 +10,7 @@ import type { CellState } from '../../../mesh/cell/index.ts'
 import { createClient } from './client.ts'
 import { folderRoles, folders } from './commands.ts'
 import { HostedVersions } from './hosted.ts'
+import { Pruning } from './pruning.ts'
 import { foldersOf } from './records.ts'
 import { Releases } from './releases.ts'
 import { HomeServer } from './server.ts'
@@ -56,7 +57,7 @@ function onFullNode(node: NodeContext, cell: CellState, releases: Releases): Run
     }
   }
   return {
-    provides: { ...createClient(node, server), releases, hosted, isSharedWith },
+    provides: { ...createClient(node, server), releases, hosted, isSharedWith, pruning: new Pruning(node) },
     async start() {
       await serveCalls(
         network.libp2p,

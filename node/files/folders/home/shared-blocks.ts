@@ -7,7 +7,7 @@ import { isLeaf } from '../../content/index.ts'
 import { folders } from './commands.ts'
 import { getterOf } from './commits.ts'
 import { linksBelow } from './deltas.ts'
-import { foldersOf, rootsOf, tipsOf } from './records.ts'
+import { foldersOf, rootsOf, standsAlone, tipsOf } from './records.ts'
 
 const UNUSED_MS = 600_000
 
@@ -54,8 +54,8 @@ export class SharedBlocks {
     const last = folders.get(tree, id)?.last ?? 0
     if (last === index.last) return index
     const [get, tips] = [getterOf(this.#node, id, signal), tipsOf(rootsOf(tree, id))]
-    // Every later checkpoint consists of blocks that the roots before it list.
-    let level = tips.filter(({ chain }, at) => chain !== null || at === 0).map(({ cid }) => CID.parse(cid))
+    // Every other checkpoint consists of blocks that the roots before it list.
+    let level = tips.filter(({ chain }, at) => chain !== null || standsAlone(tips, at)).map(({ cid }) => CID.parse(cid))
     const walked = new Set<string>()
     while (level.length > 0) {
       for (const { multihash } of level) index.multihashes.add(keyOf(multihash.bytes))

@@ -1,6 +1,7 @@
 import type { CID } from 'multiformats/cid'
 import type { FolderAnswers } from '../../../../protocols/folders/index.ts'
 import type { HostedRow } from './hosted.ts'
+import type { Pruning } from './pruning.ts'
 import type { Releases } from './releases.ts'
 
 /** A folder's id and the name of its home cell. */
@@ -12,6 +13,8 @@ export interface FolderAddress {
 export interface HomeHead {
   version: string
   hosts: string[]
+  /** The room for files on the node that answered. A node before 0.5.0 does not tell it. */
+  freeBytes?: number | undefined
   /** The full node that answered, from which the version's blocks can be fetched. */
   peerId: string
 }
@@ -33,11 +36,12 @@ export interface FolderHome {
   watch(folder: FolderAddress, known: string | null, signal: AbortSignal): Promise<void>
   /** @returns false if the head is no longer the base */
   commit(folder: FolderAddress, commit: Commit, signal: AbortSignal): Promise<boolean>
-  /** Returns the versions that were committed up to `until` (Unix milliseconds), newest first, and at most 1000. */
+  /** Returns the versions that were committed up to `until` (Unix milliseconds), newest first, and at most 1000.
+   * The versions that thinning has left follow only with `withThinned`, or if `until` lies among them. */
   history(
     folder: FolderAddress,
     signal: AbortSignal,
-    page?: { until?: number; limit?: number },
+    page?: { until?: number; limit?: number; withThinned?: boolean },
   ): Promise<FolderAnswers['history']>
   /** `holders` counts the home cell's whole copies of the head. A host's `version` is the newest that it has whole. */
   copies(folder: FolderAddress, signal: AbortSignal): Promise<FolderAnswers['copies']>
@@ -47,6 +51,8 @@ export interface FolderHome {
   /** Returns the folders of a cell that list this node. */
   list(cell: string, signal: AbortSignal): Promise<(FolderAddress & { version: string; peerId: string })[]>
   releases: Releases
+  /** Only a full node has it, for the folders of its own cell. */
+  pruning?: Pruning
   /** Returns the versions that this node keeps as a host under any of these public keys. */
   hosted(keys: readonly string[], signal: AbortSignal): Promise<HostedRow[]>
   /** Tells whether a block belongs to a folder that lists this peer. */

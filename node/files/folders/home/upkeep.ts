@@ -9,7 +9,7 @@ import { readVersion } from '../format/index.ts'
 import { folders, type Folder } from './commands.ts'
 import { getterOf } from './commits.ts'
 import { versionOfRoot } from './hosted.ts'
-import { changeFolder, RETENTION_MS, rootsOf, subjectOf, tipsOf, type Proposer } from './records.ts'
+import { changeFolder, RETENTION_MS, retentionOf, rootsOf, subjectOf, tipsOf, type Proposer } from './records.ts'
 import { checkpointOf, releasesOf } from './retention.ts'
 
 const SETTLED_PAUSE_MS = 60_000
@@ -20,6 +20,12 @@ export async function holdersOf(node: NodeContext, cid: string, signal: AbortSig
   if (pinOf(node.cellState!.tree, cid) === undefined) return []
   const { copies } = await node.operations.pins.status(cid, { local: false }, signal)
   return copies.filter(({ status }) => status === 'pinned').map(({ peerId }) => peerId)
+}
+
+/** Tells whether a root has enough whole copies to replace the roots before it. */
+export async function isSafelyHeld(node: NodeContext, cid: string, signal: AbortSignal): Promise<boolean> {
+  const needed = pinOf(node.cellState!.tree, cid)?.allocations.length ?? 1
+  return (await holdersOf(node, cid, signal)).length >= Math.max(1, Math.min(2, needed))
 }
 
 interface Round {
@@ -91,13 +97,15 @@ export class Upkeep {
   async #retain(id: string, signal: AbortSignal): Promise<boolean> {
     const { isInDoubt, earliest } = this.#node.clock
     const [{ cell }, now] = [this.#proposer, Math.floor(earliest())]
-    for (const { after, roots } of releasesOf(rootsOf(cell.tree, id), now)) {
-      const needed = pinOf(cell.tree, after.cid)?.allocations.length ?? 1
-      if ((await holdersOf(this.#node, after.cid, signal)).length < Math.max(1, Math.min(2, needed))) continue
-      const numbers = new Set(roots.map(({ number }) => number))
+    const due = () => releasesOf(rootsOf(cell.tree, id), retentionOf(cell.tree, id), now)
+    for (const { after } of due()) {
+      if (!(await isSafelyHeld(this.#node, after.cid, signal))) continue
       await this.#changeAll(id, (folder) => {
-        const release = rootsOf(cell.tree, id).filter(({ number }) => numbers.has(number))
-        return release.length === 0 ? undefined : { folder, release: release.slice(0, MAX_PINS_AT_ONCE) }
+        // A chain may have grown meanwhile, and only its roots before `after` are known to be replaced.
+        const release = due()
+          .find((one) => one.after.number === after.number || (after.chain !== null && one.after.chain === after.chain))
+          ?.roots.filter(({ number }) => number < after.number)
+        return release?.length ? { folder, release: release.slice(0, MAX_PINS_AT_ONCE) } : undefined
       })
     }
     await this.#changeAll(id, (folder) => {
@@ -113,7 +121,7 @@ export class Upkeep {
       })
       return claim.length === 0 ? undefined : { folder, claim: claim.slice(0, 8) }
     })
-    return releasesOf(rootsOf(cell.tree, id), now).length === 0
+    return due().length === 0
   }
 
   /** Repeats a change until its plan finds nothing more to do. */

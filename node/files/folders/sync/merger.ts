@@ -3,6 +3,7 @@ import { Folder } from './folder.ts'
 import { meetHead } from './lineage.ts'
 import { MassChange } from './mass-change.ts'
 import { IGNORE_FILE } from './names.ts'
+import { Oversized } from './oversized.ts'
 import { plan } from './plan.ts'
 import type { LocalStep, RemoteStep, Step } from './plan.ts'
 import type { Skipped, StoredFile, SyncOptions, Version } from './ports.ts'
@@ -40,6 +41,7 @@ export class Merger {
   readonly #massChange = new MassChange()
   readonly #uploaded = new Map<string, StoredFile>()
   readonly #memory = { isStoreDamaged: false }
+  readonly #oversized = new Oversized()
   readonly #plan: typeof plan
   #waiting: ReadonlySet<string> = new Set()
   #accepted: ReadonlySet<string> = new Set()
@@ -60,9 +62,10 @@ export class Merger {
     this.folder.unsettleAll()
   }
 
-  /** Lets the deletions through that wait because they may be halves of moves. */
+  /** Lets the deletions through that wait because they may be halves of moves, and tries the files that had no room. */
   acceptDeletions(): void {
     this.#accepted = this.#waiting
+    this.#oversized.forget()
   }
 
   async round(signal: AbortSignal): Promise<Outcome> {
@@ -143,6 +146,7 @@ export class Merger {
       writer: this.#writer,
       uploaded: this.#uploaded,
       memory: this.#memory,
+      oversized: this.#oversized,
     }
     const pulls = steps.filter(isLocal)
     const pushes = steps.filter(isRemote)

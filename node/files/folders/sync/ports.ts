@@ -47,6 +47,9 @@ export interface VersionReader {
   read(file: StoredFile, signal: AbortSignal, similar?: SimilarFile): AsyncIterable<Uint8Array>
 }
 
+/** The room for files on this device, which holds them until their commit, and on the node that keeps them afterwards. */
+export type Room = Record<'own' | 'home', { freeBytes: number; node: string }>
+
 export interface VersionStore extends VersionReader {
   /** Returns the newest version, and throws if the home cell cannot be asked. */
   head(signal: AbortSignal): Promise<Version>
@@ -54,6 +57,7 @@ export interface VersionStore extends VersionReader {
   history(signal: AbortSignal): AsyncIterable<string>
   /** Returns the reference of a version's top directory. */
   rootOf(id: string, signal: AbortSignal): Promise<string | undefined>
+  room(): Promise<Room>
   /**
    * Encrypts and stores content, and returns its reference. Several calls run at once. A file that changes while it is
    * read makes `content` throw. `previous` is a stored file whose unchanged pieces can be kept.

@@ -1,10 +1,11 @@
 import { Changed, inParallel, readUnchanged, verified } from './content.ts'
-import { codeOf } from './disk.ts'
+import { codeOf, reasonOf } from './disk.ts'
 import { Moves } from './moves.ts'
 import { conflictPath } from './names.ts'
+import { LARGE_BYTES } from './oversized.ts'
 import { privacyToStore } from './permissions.ts'
 import type { RemoteStep } from './plan.ts'
-import type { Change, StoredFile, Version } from './ports.ts'
+import type { Change, Room, StoredFile, Version } from './ports.ts'
 import { twinsIn } from './reuse.ts'
 import type { Entries } from './sync-index.ts'
 import type { Parts, Transfer } from './transfer.ts'
@@ -17,6 +18,8 @@ const MAX_UNSENT = 1000
 /** What the base holds for a path once the step is done. */
 const outcomeOf = (step: RemoteStep): BaseEntry | null =>
   step.do === 'upload' ? step.file : step.do === 'add directory' ? step.directory : null
+
+type Upload = RemoteStep & { do: 'upload' }
 
 interface Obstacles {
   /** The paths on the disk that the plan could not look at or send. */
@@ -36,6 +39,11 @@ export class Push {
   readonly #moves: Moves
   /** The references of the stored files that have the content of an upload, by its hash. */
   readonly #twins: Map<string, string>
+  /** The sizes of the files that wait for room, by their paths. */
+  readonly #roomless = new Map<string, number>()
+  /** The uploads whose content this push has stored. */
+  readonly #written = new Set<string>()
+  #room: Room | undefined
 
   constructor(transfer: Transfer, steps: RemoteStep[]) {
     this.#transfer = transfer
@@ -51,6 +59,7 @@ export class Push {
   /** Commits in batches, and stops if another device commits first. @returns whether it sent any commit */
   async run(parent: Version, obstacles: Obstacles): Promise<boolean> {
     for (const [path, reason] of this.#moves.beyondLimits()) this.#transfer.holdBack(path, reason)
+    await this.#holdBackOversized()
     const commits = this.#moves.commits()
     let hasSent = false
     for (const batch of commits) {
@@ -74,8 +83,42 @@ export class Push {
     return hasSent
   }
 
+  async #holdBackOversized(): Promise<void> {
+    const { folder, oversized } = this.#parts
+    const uploads = this.#steps.flatMap((step) => {
+      if (step.do !== 'upload' || this.#knownRef(step) !== undefined) return []
+      const { hash, size } = step.file
+      return { path: step.path, hash, size, newBytes: Math.max(0, size - (this.#modelOf(step)?.size ?? 0)) }
+    })
+    if (uploads.length === 0) return
+    this.#room = await folder.options.store.room()
+    const waiting = oversized.among(uploads, this.#room, folder.options.now())
+    for (const { path, size } of uploads.filter((upload) => waiting.has(upload.path))) {
+      this.#transfer.holdBack(path, waiting.get(path)!)
+      this.#roomless.set(path, size)
+    }
+  }
+
+  #noteRefusal({ path, file: { hash, size } }: Upload, error: unknown, room: Room, by: keyof Room): void {
+    this.#roomless.set(path, size)
+    this.#parts.oversized.refused({ path, hash, size }, room, {
+      by,
+      reason: reasonOf(error),
+      atMs: this.#parts.folder.options.now(),
+    })
+  }
+
+  /** Leaves the largest uploads out of a commit that the home cell had no room for. @returns whether there were any */
+  #dropLargest(steps: RemoteStep[], error: unknown): boolean {
+    const written = steps.filter((step) => step.do === 'upload').filter(({ path }) => this.#written.has(path))
+    const largest = written.reduce((most, { file }) => Math.max(most, file.size), 0)
+    if (codeOf(error) !== 'E_QUOTA' || largest < LARGE_BYTES || this.#room === undefined) return false
+    for (const step of written) if (step.file.size > largest / 2) this.#noteRefusal(step, error, this.#room, 'home')
+    return true
+  }
+
   async #commit(parent: Version, steps: RemoteStep[], changes: Change[]): Promise<Version | undefined> {
-    const { folder, uploaded, memory } = this.#parts
+    const { folder, uploaded, memory, oversized } = this.#parts
     await folder.check()
     const entries: Entries = steps
       .filter((step) => step.do !== 'copy aside')
@@ -86,11 +129,13 @@ export class Push {
     const version = await folder.options.store.commit(parent, changes, note, this.#signal).catch((error: unknown) => {
       uploaded.clear()
       memory.isStoreDamaged ||= codeOf(error) === 'E_CONTENT_NOT_FOUND'
+      if (this.#dropLargest(steps, error)) return undefined
       throw error
     })
     if (version === undefined) return undefined
     uploaded.clear()
     memory.isStoreDamaged = false
+    oversized.committed()
     for (const { entry } of changes) if (entry?.kind === 'file') this.#twins.set(entry.hash, entry.ref)
     await folder.index.save({ entries, counters: version.counters, version: version.id, offers: [] })
     return version
@@ -106,10 +151,13 @@ export class Push {
     ]
     const known = new Set(index.notes.unsent)
     const marks = await Promise.all(unsent.slice(0, MAX_UNSENT).map((path) => this.#markOf(path)))
-    const suspect = unsent.find((path, at) => !known.has(marks[at] ?? path))
-    for (const step of suspect === undefined ? [] : steps) {
-      const deletes = (step.do === 'erase' || step.do === 'add directory') && remote.get(step.path)?.kind === 'file'
-      if (!deletes || moves.isDeparture(step) || accepted.has(step.path) || transfer.isHeldBack(step.path)) continue
+    const suspects = unsent.filter((path, at) => !known.has(marks[at] ?? path))
+    const suspectFor = this.#suspectAmong(suspects)
+    for (const step of suspects.length === 0 ? [] : steps) {
+      const stored = step.do === 'erase' || step.do === 'add directory' ? remote.get(step.path) : undefined
+      if (stored?.kind !== 'file' || moves.isDeparture(step) || accepted.has(step.path)) continue
+      const suspect = suspectFor(stored.size)
+      if (suspect === undefined || transfer.isHeldBack(step.path)) continue
       this.waiting.add(step.path)
       transfer.holdBack(
         step.path,
@@ -122,6 +170,14 @@ export class Push {
         transfer.holdBack(step.path, `it stays in the stored version until the move to ${stuck!.path} can be sent`)
     const kept = marks.filter((mark) => this.waiting.size === 0 || known.has(mark))
     if (kept.length !== known.size || kept.some((mark) => !known.has(mark))) await index.save({ unsent: kept })
+  }
+
+  /** A file that only lacks room holds up no deletion, except that of a file of about its own size. */
+  #suspectAmong(suspects: string[]): (size: number) => string | undefined {
+    const classOf = (size: number): number => Math.floor(Math.log2(size + 1))
+    const other = suspects.find((path) => !this.#roomless.has(path))
+    const bySize = new Map(suspects.map((path) => [classOf(this.#roomless.get(path) ?? 0), path]))
+    return (size) => other ?? [0, 1, -1].map((near) => bySize.get(classOf(size) + near)).find(Boolean)
   }
 
   /** A move into a skipped directory changes the directory's time, which makes it count as a new failure. */
@@ -174,13 +230,37 @@ export class Push {
     return (await folder.disk.list(folder.at(parent))).has(nameOf(path))
   }
 
-  async #upload(step: RemoteStep & { do: 'upload' }): Promise<StoredFile> {
+  /** Returns the reference of the content if it is stored already. */
+  #knownRef(step: Upload): string | undefined {
+    const { folder, uploaded } = this.#parts
+    const { hash } = step.file
+    const candidates = [folder.remote.get(step.path), this.#moves.sourceOf(step)?.file, uploaded.get(step.path)]
+    return (
+      candidates.filter((one) => one?.kind === 'file').find((one) => one.hash === hash)?.ref ?? this.#twins.get(hash)
+    )
+  }
+
+  /** Returns a stored file that may have some of the upload's pieces. */
+  #modelOf({ path, file }: Upload): StoredFile | undefined {
+    const previous = this.#parts.folder.remote.get(path)
+    return previous?.kind === 'file' ? previous : this.#moves.ancestorOf(file)
+  }
+
+  async #write(step: Upload, content: AsyncIterable<Uint8Array>): Promise<string> {
+    this.#written.add(step.path)
+    return this.#parts.folder.options.store
+      .write(content, step.file.size, this.#modelOf(step))
+      .catch((error: unknown) => {
+        if (codeOf(error) === 'E_QUOTA' && this.#room !== undefined) this.#noteRefusal(step, error, this.#room, 'own')
+        throw error
+      })
+  }
+
+  async #upload(step: Upload): Promise<StoredFile> {
     const { path, file } = step
     const { folder, uploaded } = this.#parts
     const facts = await folder.disk.stat(folder.at(path))
     if (facts?.kind !== 'file' || facts.size !== file.size) throw new Changed()
-    const remote = folder.remote.get(path)
-    const previous = remote?.kind === 'file' ? remote : undefined
     const { hash, size, executable } = file
     const content = verified(
       readUnchanged(folder.disk, folder.at(path), facts, this.#signal),
@@ -190,11 +270,7 @@ export class Push {
     const source = this.#moves.sourceOf(step)
     const before = source?.path ?? path
     const privacy = privacyToStore(file, folder.index.base.get(before), folder.remote.get(before))
-    const known = [previous, source?.file, uploaded.get(path)].find((stored) => stored?.hash === hash)
-    const ref =
-      known?.ref ??
-      this.#twins.get(hash) ??
-      (await folder.options.store.write(content, size, previous ?? this.#moves.ancestorOf(file)))
+    const ref = this.#knownRef(step) ?? (await this.#write(step, content))
     const stored: StoredFile = {
       kind: 'file',
       ref,

@@ -1,6 +1,7 @@
 import { Changed, TransferBudget } from './content.ts'
 import { isAbsence, reasonOf } from './disk.ts'
 import type { Folder } from './folder.ts'
+import type { Oversized } from './oversized.ts'
 import type { LocalStep, RemoteStep } from './plan.ts'
 import type { StoredFile } from './ports.ts'
 import type { Scanner } from './scanner.ts'
@@ -40,6 +41,7 @@ export interface Parts {
   uploaded: Map<string, StoredFile>
   /** A commit has failed for a lost block, so copies are sent anew until one succeeds. */
   memory: { isStoreDamaged: boolean }
+  oversized: Oversized
 }
 
 /** Keeps account of the steps of one plan. A step that fails is reported, and holds back those at and below its path. */

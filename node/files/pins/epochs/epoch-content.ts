@@ -89,6 +89,7 @@ export class EpochContent implements Service {
         const bytes = this.#pinnedBytes + this.#leasedBytes()
         return { bytes, pinnedBytes, budgetBytes: mesh.keep === 0 ? null : budgetBytes }
       },
+      yieldableBytes: () => (mesh.keep === 0 ? 0 : this.#pinnedBytes),
       free: () => (this.#evicting ??= this.#evict().finally(() => (this.#evicting = undefined))),
     })
     this.#unlisten = mesh.onFinal(() => this.#wake())

@@ -13,8 +13,9 @@ import { linksOf } from '../../../../node/files/content/pins/links.ts'
 import { identityOf, signingKeyOf, writeAccess, writeVersion } from '../../../../node/files/folders/format/index.ts'
 import { putDirectory, putFile } from '../../../../node/files/folders/format/unixfs.ts'
 import { createClient } from '../../../../node/files/folders/home/client.ts'
-import { COMMANDS, folders } from '../../../../node/files/folders/home/commands.ts'
+import { COMMANDS, folderRetention, folders } from '../../../../node/files/folders/home/commands.ts'
 import { buildDeltas } from '../../../../node/files/folders/home/deltas.ts'
+import { Pruning } from '../../../../node/files/folders/home/pruning.ts'
 import { DAY_MS } from '../../../../node/files/folders/home/records.ts'
 import { HomeServer } from '../../../../node/files/folders/home/server.ts'
 import { SharedBlocks } from '../../../../node/files/folders/home/shared-blocks.ts'
@@ -60,6 +61,9 @@ class Home {
     content: {
       put: this.put,
       fetch: () => async (cid) => this.blocks.get(nameOf(cid)) ?? expect.fail(`${cid} is lost`),
+      space: async () => ({ freeBytes: 1e9, totalBytes: 1e9 }),
+      stored: async (cid) => this.blocks.get(nameOf(cid)),
+      sizeOf: async (cid) => this.blocks.get(nameOf(cid))?.length,
       isHeldBy: async (_peer, cid) => !this.unsent.has(String(cid)),
       local: {
         isStored: async (cid) => this.blocks.has(nameOf(cid)),
@@ -67,6 +71,7 @@ class Home {
       },
     },
     operations: {
+      repo: { async *gc() {} },
       pins: {
         status: async () => ({ copies: [{ peerId: OWNER.peerId, status: this.isHeld ? 'pinned' : 'pinning' }] }),
       },
@@ -85,6 +90,7 @@ class Home {
   readonly server = new HomeServer({ node: this.node, isShared: this.shared.isSharedWith.bind(this.shared) }, NEVER)
   readonly client = createClient(this.node, this.server)
   readonly upkeep = new Upkeep(this.node)
+  readonly pruning = new Pruning(this.node)
   head
   folder
 
@@ -237,6 +243,53 @@ describe('the home cell of a folder', () => {
     expect(await home.history()).to.deep.equal([later[1], later[0], second])
     await home.pass(400)
     expect([...pins(home.tree)].map(({ cid }) => cid)).to.deep.equal([later[1]])
+  })
+
+  it('thins the history to one version a day, and shows devices no gap', async () => {
+    await home.pruning.keep(home.folder.id, { keepMs: 10 * DAY_MS, thinAfterMs: 1.5 * DAY_MS })
+    const days = []
+    for (let day = 0; day < 5; day++) {
+      days.unshift([await home.save(`morning ${day}`), await home.save(`evening ${day}`)].reverse())
+      await home.pass(1)
+    }
+    const kept = [...days[0], ...days[1], days[2][0], days[3][0], days[4][0]]
+    expect(await home.history()).to.deep.equal(kept.slice(0, 5))
+    expect(await home.history({ withThinned: true })).to.deep.equal(kept)
+    expect(await home.history({ until: home.now - 2.5 * DAY_MS, limit: 1 })).to.deep.equal([days[3][0]])
+    expect(days.flat().filter((version) => home.isWhole(version))).to.deep.equal(kept)
+    expect(await home.shared.isSharedWith(WRITER.peerId, CID.parse(days[3][0]))).to.equal(true)
+    await home.pass(8.5)
+    expect(await home.history({ withThinned: true })).to.deep.equal([days[0][0], days[1][0], days[2][0]])
+    await home.client.remove(home.folder, NEVER)
+    await home.pass(0)
+    expect(folderRetention.use(home.tree).keys).to.equal(0)
+  })
+
+  it('prunes up to a checkpoint or to the head, and only behind a whole copy', async () => {
+    const historyBytes = async () => (await home.client.copies(home.folder, NEVER)).history.bytes
+    const old = await home.save('x'.repeat(50_000))
+    await home.pass(1)
+    const [middle, head] = [await home.save('middle'), await home.save('head')]
+    home.now += DAY_MS / 2
+    expect(await historyBytes()).to.be.within(100_000, 110_000)
+    expect((await home.pruning.prune(home.folder.id, DAY_MS, NEVER)).since).to.equal(undefined)
+    await home.pruning.prune(home.folder.id, DAY_MS / 4, NEVER)
+    expect(await home.history()).to.deep.equal([head, middle, old])
+    home.isHeld = false
+    expect(await home.pruning.prune(home.folder.id, undefined, AbortSignal.timeout(100)).catch(() => 'waits')).to.equal(
+      'waits',
+    )
+    expect(await home.history()).to.have.length(3)
+    home.isHeld = true
+    await home.pruning.prune(home.folder.id, undefined, NEVER)
+    await home.pass(0)
+    expect([await home.history(), home.isWhole(head), home.isWhole(old), await historyBytes()]).to.deep.equal([
+      [head],
+      true,
+      false,
+      0,
+    ])
+    expect(home.isWhole(await home.save('head', 'later'))).to.equal(true)
   })
 
   it('counts the 30 days from the end of a doubt about the time', async () => {
