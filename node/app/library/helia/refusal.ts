@@ -1,7 +1,7 @@
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 
 /** Stands in for the signal that Helia's callers may leave out. */
-export const NEVER = new AbortController().signal
+export const NEVER: AbortSignal = new AbortController().signal
 
 export function unsupported(what: string, hint: string): never {
   throw new CodedError('E_HELIA_UNSUPPORTED', `the Helia of a Kairos node cannot ${what}`, { hint })
