@@ -88,4 +88,6 @@ export const PROGRAMS = {
   'hono-jsx': HONO_JSX,
   'date-fns': DATE_FNS,
   ...Object.fromEntries(Object.entries(COMPUTATIONS).map(([name, body]) => [name, computing('', body)])),
+  // Unlike Node, workerd does not restore a quotation mark in the name of a field.
+  forms: computing('', COMPUTATIONS.forms.replaceAll('a"', 'a')),
 }

@@ -149,7 +149,7 @@ describe('kairos job run --local', () => {
   })
 
   it('names the file and line of a mistake', async () => {
-    for (const mistake of ['let 1', 'import fs from "node:fs"', 'import "./gone.ts"', 'null.a']) {
+    for (const mistake of ['let 1', 'import "node:fs"', 'import "./gone.ts"', 'null.a']) {
       const { code, stderr } = await local(`\n\n${mistake}`)
       expect(stderr).to.match(/a\.ts:3: /)
       expect(code).to.equal(mistake === 'null.a' ? 1 : 3)
