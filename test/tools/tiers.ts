@@ -3,6 +3,7 @@ import { sep } from 'node:path'
 
 /** The integration tests of `npm test`: the README's tour, and short files with real nodes. Slower ones are in `test:full`. */
 const QUICK = [
+  'app/main-job',
   'app/tour',
   'compute/learn',
   'compute/models',
