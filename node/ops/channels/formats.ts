@@ -1,5 +1,4 @@
 import { createHmac, hash } from 'node:crypto'
-import { printable } from '../../base/cli/text.ts'
 import type { Destination } from './routes.ts'
 import type { LabelledAlert, Message } from './types.ts'
 
@@ -58,7 +57,7 @@ const FORMATS: Record<Destination['kind'], Format> = {
   },
   ntfy(to, { title, text }) {
     const headers: Record<string, string> = { 'content-type': 'text/plain; charset=utf-8' }
-    if (title !== undefined) headers['title'] = headerText(printable(title))
+    if (title !== undefined) headers['title'] = headerText(harmless(title).replace(/[\n\t]/g, ' '))
     return { method: 'POST', url: new URL(to.url), headers, body: cutToBytes(harmless(text), NTFY_BYTES) }
   },
   matrix(to, message) {
@@ -149,12 +148,16 @@ function plain({ title, text }: Message): string {
   return harmless(title === undefined ? text : `${title}\n${text}`)
 }
 
-/** Keeps line breaks and tabs, and replaces other control characters. */
+/**
+ * Keeps line breaks, tabs and the marks that right-to-left text needs, and replaces other control characters. The two
+ * overrides of direction are dropped, because they make a text read differently from what it says.
+ */
 function harmless(text: string): string {
   return text
     .toWellFormed()
     .replaceAll('\r\n', '\n')
-    .replace(/[^\n\t]+/g, printable)
+    .replace(/[\u202d\u202e]/g, '')
+    .replace(/(?![\n\t])\p{Cc}/gu, '�')
 }
 
 /** A header holds only ASCII, so other text is encoded as in RFC 2047. */

@@ -35,6 +35,14 @@ describe('channels', () => {
     expect(JSON.parse(body)).to.nested.include({ version: '4', 'alerts[0].annotations.description': SAFE })
   })
 
+  it('keep the marks of right-to-left text, and drop the overrides of direction', async () => {
+    const hebrew = '\u2067עד 4\u200f/3\u200f/2026\u2069\u200e'
+    const sent = { ...message, title: hebrew, text: `${hebrew}\u202e` }
+    await send({ kind: 'ntfy', url: receiver.url }, sent, 5000, never)
+    const { body, headers } = receiver.requests.at(-1)
+    expect([body, headers.title]).to.eql([hebrew, `=?UTF-8?B?${Buffer.from(hebrew).toString('base64')}?=`])
+  })
+
   it('keep text as text for Slack, ntfy, Matrix and Signal', async () => {
     const slack = JSON.parse((await received('slack')).body)
     expect(slack).to.include({ text: 'Tür\n&lt;!channel&gt; &amp; @room "quoted"\n�[31m*bold*', mrkdwn: false })
