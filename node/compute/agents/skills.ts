@@ -1,3 +1,4 @@
+import { z } from 'zod'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Caller } from '../../base/http/caller.ts'
 import { validateParams } from '../../base/http/params.ts'
@@ -64,15 +65,18 @@ export function createSkills(
     const { params, options } = split(route, given)
     return collect((await api.call(route, params, { ...options, caller, signal })) as Content)
   }
+  async function check(effect: SkillCall): Promise<void> {
+    if (effect.skill === FETCH) return void demandUrl(caller, outboundOf(effect.params).url)
+    const route = await routeOf(effect)
+    checkAction(caller, route)
+    checkResources(caller, route, validateParams(route.params, split(route, effect.params).params))
+  }
   return {
-    async check(effect) {
-      if (effect.skill === FETCH) return void demandUrl(caller, outboundOf(effect.params).url)
-      const route = await routeOf(effect)
-      checkAction(caller, route)
-      checkResources(caller, route, validateParams(route.params, split(route, effect.params).params))
-    },
+    check,
     checkSend: (to) => demand(caller, 'agent.call', to),
     async read(asked, signal, remedy = 'it needs me.do instead of me.call') {
+      if (asked.skill === 'skills.describe') return describe(await routeOf(namedIn(asked)), caller)
+      if (asked.skill === 'skills.check') return check(namedIn(asked)).then(() => true)
       if (asked.skill === FETCH) {
         const request = outboundOf(asked.params)
         if (request.method === 'GET') return fetchWhole(fetcher, caller, request, signal)
@@ -87,6 +91,18 @@ export function createSkills(
       effect.skill === FETCH
         ? fetchWhole(fetcher, caller, outboundOf(effect.params), signal)
         : call(await routeOf(effect), effect.params, signal),
+  }
+}
+
+const named = z.strictObject({ skill: z.string(), params: z.record(z.string(), z.unknown()).default({}) })
+const namedIn = ({ params }: SkillCall): SkillCall => validateParams(named, params) as z.output<typeof named>
+
+/** The form is that of a tool for a model. @throws {CodedError} E_FORBIDDEN if the skill is not granted */
+function describe(route: Route, caller: Caller): object {
+  checkAction(caller, route)
+  return {
+    description: route.summary,
+    parameters: z.toJSONSchema(route.params, { io: 'input', unrepresentable: 'any' }),
   }
 }
 

@@ -15,12 +15,19 @@ const PERSON = '15551234567'
 const MESSAGES = '/v23.0/106540352242922/messages'
 const SECRETS = { 'access-token.txt': 'access', 'app-secret.txt': 'app secret', 'verify-token.txt': 'verify' }
 
-/** Answers as Ollama does, with a model that echoes, and as WhatsApp's Cloud API does. */
+/** The model echoes, or calls a tool if it is told `use TOOL ARGUMENTS`. */
+function replyTo(said) {
+  const [, name, json] = /^use (\S+) (.*)/.exec(said) ?? []
+  if (name === undefined) return { content: `re: ${said}` }
+  return { content: '', tool_calls: [{ function: { name, arguments: JSON.parse(json) } }] }
+}
+
+/** Answers as Ollama does, and as WhatsApp's Cloud API does. */
 function mock(response, { url, headers, body }): void {
   const answer = (status, json) => response.writeHead(status).end(`${JSON.stringify(json)}\n`)
   if (url === '/v1/models') return answer(200, { data: [{ id: 'smol' }] })
   const { messages, messaging_product, type, to } = JSON.parse(body)
-  if (url === '/api/chat') return answer(200, { message: { content: `re: ${messages.at(-1).content}` }, done: true })
+  if (url === '/api/chat') return answer(200, { message: replyTo(messages.at(-1).content), done: true })
   if (headers.authorization !== 'Bearer access') return answer(401, { error: { code: 190 } })
   if (url !== MESSAGES || messaging_product !== 'whatsapp' || type !== 'text')
     return answer(400, { error: { code: 100 } })
@@ -42,6 +49,7 @@ describe('the example assistant, set up as docs/functions.md says', () => {
     const [response] = await once(sent, 'response')
     return [response.statusCode, await text(response)]
   }
+  const post = async (body) => expect(await visit('/', body, signed(body))).to.eql([200, 'OK'])
   const replies = () => outside.at(MESSAGES).map(({ body }) => JSON.parse(body))
 
   before(async () => {
@@ -76,7 +84,6 @@ describe('the example assistant, set up as docs/functions.md says', () => {
     const forged = said('f', 'forged')
     for (const signature of [undefined, 'sha256=00', signed(forged, 'other'), signed(`${forged} `)])
       expect(await visit('/', forged, signature)).to.eql([403, 'Forbidden'])
-    const post = async (body) => expect(await visit('/', body, signed(body))).to.eql([200, 'OK'])
     await post(said('s', 'stranger', '15550000000'))
     await post(eventOf({ statuses: [{ id: 'wamid.sent', status: 'read' }] }))
     await post(eventOf({ messages: [{ from: PERSON, id: 'i', type: 'image', image: {} }] }))
@@ -92,6 +99,43 @@ describe('the example assistant, set up as docs/functions.md says', () => {
     const [system, ...turns] = JSON.parse(outside.at('/api/chat').at(-1).body).messages
     expect(system.content).to.include('You are Kai').and.include('honesty')
     expect(turns.map(({ content }) => content)).to.eql(['Grüße 🙂', 're: Grüße 🙂', 'more'])
+  })
+
+  it('logs a message without a sender, and a failed delivery', async () => {
+    await post(eventOf({ messages: [{ id: 'hidden', type: 'text', text: { body: 'hi' } }] }))
+    const errors = [{ code: 131_047, title: 'Re-engagement message' }]
+    await post(eventOf({ statuses: [{ id: 'late', status: 'failed', recipient_id: PERSON, errors }] }))
+    expect(await stage.did('a', ['function', 'logs', 'whatsapp']))
+      .to.include('hidden has no sender')
+      .and.include(`late did not reach ${PERSON}: Re-engagement message (131047)`)
+  })
+
+  it('lets the model use granted skills, remembers the outcomes, and asks before a risk beyond its autonomy', async () => {
+    const profile = JSON.parse(await readFile(stage.path('project', 'profile.json'), 'utf8'))
+    const skills = { 'kv.get': 0, 'kv.put': 0.5, 'names.set': 0 }
+    await stage.did('a', ['kv', 'put', 'profiles/assistant', JSON.stringify({ ...profile, skills, autonomy: 0.2 })])
+    const grants = ['kv.read', 'kv.write:notes/', 'model.use:smol', 'notify:whatsapp']
+    await stage.did('a', ['agent', 'update', 'assistant', ...grants.flatMap((one) => ['--allow', one])])
+    async function answerTo(words) {
+      const count = replies().length
+      await post(said(`chat-${count}`, words))
+      return (await eventually(`an answer to ${words}`, async () => replies()[count])).text.body
+    }
+    const put = (key, value) => answerTo(`use kv_put ${JSON.stringify({ key, value })}`)
+    expect(await put('notes/a', 'tea'))
+      .to.include('"value":"tea"')
+      .and.include('"yes 1"')
+    expect(await put('notes/a', 'milk')).to.include('"yes 2"')
+    expect(await answerTo('yes 1')).to.include('did nothing')
+    expect((await stage.kairos('a', ['kv', 'get', 'notes/a'])).code).to.not.equal(0)
+    expect(await answerTo('Yes 2.')).to.include('revision')
+    expect(await answerTo('yes 2')).to.include('did nothing')
+    expect(await answerTo('use kv_get {"key":"notes/a"}')).to.include('milk')
+    expect(await put('other', 'x')).to.include('Refused')
+    expect(await answerTo('use notify {}')).to.include('no such tool')
+    const { tools, messages } = JSON.parse(outside.at('/api/chat').at(-1).body)
+    expect(tools.map((tool) => tool.function.name)).to.eql(['kv_get', 'kv_put'])
+    expect(messages.find(({ role }) => role === 'tool').content).to.include('did not approve')
   })
 
   it('refuses a profile that does not match the schema, and a message for a stranger', async () => {

@@ -13,8 +13,14 @@ interface Env {
   call(skill: string, params: object): Promise<unknown>
 }
 
+interface Change {
+  /** A person who hides their number behind a user name has no `from`. */
+  messages?: { id: string; from?: string; text?: { body: string } }[]
+  statuses?: { id: string; status: string; recipient_id?: string; errors?: { code: number; title?: string }[] }[]
+}
+
 interface Notification {
-  entry?: { changes?: { value?: { messages?: { id: string; from: string; text?: { body: string } }[] } }[] }[]
+  entry?: { changes?: { value?: Change }[] }[]
 }
 
 const utf8 = (text: string) => new TextEncoder().encode(text)
@@ -46,11 +52,16 @@ export default {
     const body = await request.arrayBuffer()
     if (!(await isSigned(request, body, env))) return refusal()
     const { entry = [] }: Notification = JSON.parse(new TextDecoder().decode(body))
-    const messages = entry.flatMap(({ changes = [] }) => changes).flatMap(({ value }) => value?.messages ?? [])
+    const values = entry.flatMap(({ changes = [] }) => changes).map(({ value }) => value ?? {})
+    for (const { id, status, recipient_id: to, errors = [] } of values.flatMap(({ statuses = [] }) => statuses)) {
+      const causes = errors.map(({ code, title }) => `${title ?? 'error'} (${code})`).join(', ')
+      if (status === 'failed') console.error(`the message ${id} did not reach ${to ?? 'its recipient'}: ${causes}`)
+    }
     const people = env.PEOPLE.split(',').map((number) => number.replace(/\D/g, ''))
     // If a message cannot be stored, the answer is 500, and WhatsApp sends the event again.
-    for (const { id, from, text } of messages)
-      if (text !== undefined && people.includes(from))
+    for (const { id, from, text } of values.flatMap(({ messages = [] }) => messages))
+      if (!from) console.warn(`the message ${id} has no sender's number, so it gets no answer`)
+      else if (text !== undefined && people.includes(from))
         await env.call('agents.send', { name: 'assistant', method: 'message', arg: { id, from, text: text.body } })
     return new Response('OK')
   },
