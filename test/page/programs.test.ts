@@ -24,7 +24,7 @@ describe('the programs on the page', () => {
     await stage?.close()
   })
 
-  it('show an agent with its state and log, and the members of a collective', async () => {
+  it('show an agent with its state and log, and a collective with its members and answers', async () => {
     const { page } = looking
     const button = (name: string) => page.getByRole('button', { name, exact: true })
     await page.getByRole('link', { name: 'Programs', exact: true }).click()
@@ -33,6 +33,9 @@ describe('the programs on the page', () => {
     await page.getByText('noted').waitFor()
     await button('jury').click()
     await button('jury.1').waitFor()
+    await stage.did('one', ['collective', 'ask', 'jury', 'note', '"<i>tea</i>"', '--vote', 'majority'])
+    await page.getByText('2 of 2 answered, and 2 gave the most frequent answer.').waitFor()
+    await page.getByText('"<i>tea</i>"').waitFor()
     await looking.inspect('programs')
   })
 

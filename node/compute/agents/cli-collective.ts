@@ -14,8 +14,12 @@ const MAX_ITEMS_BYTES = 1_000_000
 
 const suspensionText = ({ name, suspension }: route.CollectiveRow): string =>
   suspension === undefined ? '' : `\n${name} is ${suspension}; \`kairos collective update ${name} FILE\` resumes it`
+const scalingText = ({ name, scaling }: route.CollectiveRow): string =>
+  scaling === undefined
+    ? ''
+    : `\n${name} scales from ${scaling.min} to ${scaling.max}; active members: ${scaling.active}, waiting messages: ${scaling.waiting}`
 const sizeText = (row: route.CollectiveRow): string =>
-  `${row.name} has ${counted(row.members, 'member')}${suspensionText(row)}`
+  `${row.name} has ${counted(row.members, 'member')}${scalingText(row)}${suspensionText(row)}`
 
 export const register: Register = (program, io) => {
   const group = program
@@ -41,7 +45,10 @@ export const register: Register = (program, io) => {
         one.settings.methods.join(', '),
       ])
       if (rows.length === 0) return 'no collectives'
-      return table(['NAME', 'MEMBERS', 'WANTED', 'METHODS'], rows) + collectives.map(suspensionText).join('')
+      return (
+        table(['NAME', 'MEMBERS', 'WANTED', 'METHODS'], rows) +
+        collectives.map((one) => scalingText(one) + suspensionText(one)).join('')
+      )
     },
   })
   routeVerb(group, io, route.scaleCollective, {
@@ -51,7 +58,31 @@ export const register: Register = (program, io) => {
     examples: ['kairos collective scale jury 64'],
     text: sizeText,
   })
+  registerScaling(group, io)
   registerRemoval(group, io)
+}
+
+function registerScaling(group: Command, io: Io): void {
+  routeVerb(group, io, route.autoscaleCollective, {
+    name: 'autoscale',
+    description: 'scale between bounds by the waiting messages; no member loses its state',
+    arguments: ['name'],
+    examples: ['kairos collective autoscale jury --min 2 --max 32', 'kairos collective autoscale jury --off'],
+    text: sizeText,
+  })
+  const send = group
+    .command('send')
+    .description('queue a message for one member of a collective that scales by itself')
+    .argument('<name>', 'the collective')
+    .argument('<method>', 'a method of its script')
+    .argument('[json]', 'the argument; - reads it from stdin')
+    .option('--id <id>', 'a message with the same id counts once within five minutes')
+    .action(async (name: string, method: string, json: string | undefined, { id }: { id?: string }) => {
+      const message = await parts.messageFrom(io, method, json, id)
+      const sent = await createClient(io).ask(route.sendToCollective, { name, ...message })
+      await io.document(sent, () => (sent.isRepeated ? `${name} already has this message` : `sent to ${name}`))
+    })
+  examples(send, `kairos collective send jury rate '"text"'`)
 }
 
 /** `stop` is the name in earlier releases, and never asks. */

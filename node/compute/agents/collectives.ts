@@ -10,37 +10,44 @@ import type { Context } from './context.ts'
 import { suspensionOf } from './grantors.ts'
 import { checkMessage, requireFreeName } from './handlers.ts'
 import { awaitReady, prepare, update } from './program.ts'
-import { agentRecords, collectives, memberName, type CollectiveRecord } from './records.ts'
+import { agentRecords, collectives, memberName, queues, type CollectiveRecord } from './records.ts'
 import { reduce } from './reduce.ts'
 import * as route from './routes.ts'
+import { waitingIn } from './scaling/dealer.ts'
 import { checkMethod, settingsOf } from './settings.ts'
 
 const MAX_ANSWERS_BYTES = 16_777_216
+/** The node remembers the last question to this many collectives, unless its JSON is longer than this. */
+const [KEPT_QUESTIONS, KEPT_CHARS] = [32, 262_144]
 
 type Asking = Call<ParamsOf<typeof route.askCollective>>
 
 function rowOf({ cell: { tree }, tokens }: Context, name: string, record: CollectiveRecord): route.CollectiveRow {
   const suspension = suspensionOf(tree, tokens, name, agentRecords.get(tree, memberName(name, 0)) ?? record)
   const { count, size: members, code } = record
-  return { name, count, members, code, settings: settingsOf(record), ...(suspension && { suspension }) }
+  const row = { name, count, members, code, settings: settingsOf(record), ...(suspension && { suspension }) }
+  const queue = queues.get(tree, name)
+  if (queue === undefined) return row
+  const { min, max, perMember, active } = queue
+  return { ...row, scaling: { min, max, perMember, active, waiting: waitingIn(tree, name, queue) } }
 }
 
-async function find({ cell, barrier }: Context, name: string): Promise<CollectiveRecord> {
+export async function find({ cell, barrier }: Context, name: string): Promise<CollectiveRecord> {
   await barrier()
   const record = collectives.get(cell.tree, name)
   if (record !== undefined) return record
   throw new CodedError('E_AGENT_UNKNOWN', `there is no collective ${name}`, { hint: 'see `kairos collective ls`' })
 }
 
-const membersOf = (name: string, size: number): string[] =>
+export const membersOf = (name: string, size: number): string[] =>
   Array.from({ length: size }, (_, at) => memberName(name, at))
 
 /** A rule that protects one member must not be passed by way of its collective. */
-function demandMembers(caller: Caller, action: string, members: string[]): void {
+export function demandMembers(caller: Caller, action: string, members: string[]): void {
   for (const member of members) demand(caller, action, member)
 }
 
-async function settled(context: Context, name: string, signal: AbortSignal): Promise<route.CollectiveRow> {
+export async function settled(context: Context, name: string, signal: AbortSignal): Promise<route.CollectiveRow> {
   await context.supervisor.fit(name)
   const record = await find(context, name)
   await awaitReady(context, membersOf(name, record.size), signal)
@@ -117,6 +124,7 @@ async function askAll(context: Context, call: Asking): Promise<route.Verdict> {
 
 export function collectiveHandlers(context: Context): Handler[] {
   const { cell, supervisor } = context
+  const questions = new Map<string, route.Question>()
   return [
     serve(route.startCollective, async (call) => {
       const { name, count } = call.params
@@ -141,6 +149,7 @@ export function collectiveHandlers(context: Context): Handler[] {
       demandMembers(caller, 'agent.write', membersOf(name, size))
       await cell.submit(requestOf(agentStop, { name }))
       await supervisor.fit(name)
+      questions.delete(name)
       return { name, members: size }
     }),
     serve(route.listCollectives, async ({ params: { stale }, caller }) => {
@@ -148,6 +157,22 @@ export function collectiveHandlers(context: Context): Handler[] {
       const visible = [...collectives.entries(cell.tree)].filter(([name]) => mayAccess(caller, 'agent.read', name))
       return { collectives: visible.map(([name, record]) => rowOf(context, name, record)) }
     }),
-    serve(route.askCollective, (call) => askAll(context, call)),
+    serve(route.askCollective, async (call) => {
+      const { name, method, arg, each } = call.params
+      const verdict = await askAll(context, call)
+      const time = new Date(context.node.clock.now()).toISOString()
+      const question = { method, arg: each ?? arg, by: call.caller.name, time, verdict }
+      questions.delete(name)
+      if (JSON.stringify(question).length <= KEPT_CHARS) questions.set(name, question)
+      if (questions.size > KEPT_QUESTIONS) questions.delete(questions.keys().next().value!)
+      return verdict
+    }),
+    serve(route.showQuestion, ({ params: { name }, caller }) => {
+      const question = questions.get(name) ?? null
+      // Another caller's question is as private as the state of the members that answered it.
+      for (const member of new Set([name, ...(question?.verdict.answers.map((one) => one.member) ?? [])]))
+        demand(caller, 'agent.read', member)
+      return { question }
+    }),
   ]
 }

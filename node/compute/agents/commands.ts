@@ -2,6 +2,7 @@ import { z } from 'zod'
 import { defineCommand, MAX_GROWTH, type Draft, type Result } from '../../../consensus/cell-state/index.ts'
 import { MAX_AGENTS, MAX_BATCH, MAX_MEMBERS, RETRY_WINDOW_MS } from './limits.ts'
 import * as record from './records.ts'
+import { collectiveBound, collectiveDeal, collectiveSend } from './scaling/commands.ts'
 import { agentSend, agentSendLarge, agentSteps, agentStepsLarge } from './step-commands.ts'
 
 const { agentRecords, box, codeParts, collectives, data, heads, ids, mail, memberName, program, whole, word } = record
@@ -51,6 +52,13 @@ function remove(draft: Draft, name: string): number {
   agentRecords.delete(draft, name)
   heads.delete(draft, name)
   return deleted
+}
+
+/** @returns whether the queue is gone; a long one takes several commands */
+function removeQueue(draft: Draft, name: string): boolean {
+  const keys = [...mail.keys(draft.tree, `${name}/`).take(MAX_DELETED)]
+  for (const key of keys) mail.delete(draft, key)
+  return keys.length < MAX_DELETED && record.queues.delete(draft, name).ok
 }
 
 /** The first key wins. */
@@ -147,6 +155,7 @@ export const collectiveScale = defineCommand({
     if (obstacle) return obstacle
     const before = start ? { ...start, count: 0, size: 0, isStopping: false } : collectives.get(draft.tree, name)
     if (before === undefined || before.isStopping) return UNKNOWN
+    if (record.queues.get(draft.tree, name) !== undefined) return { ok: false, code: 'E_COLLECTIVE_SCALING' }
     if (count > before.count && agentRecords.use(draft.tree).keys + count - before.size > MAX_AGENTS) return FULL
     return collectives.set(draft, name, { ...before, count }).ok ? OK : FULL
   },
@@ -166,7 +175,10 @@ export const collectiveFit = defineCommand({
       if (!add(draft, memberName(name, size++), collective, owner)) return undone(draft)
     for (let deleted = 0; size > collective.count && deleted < MAX_DELETED;)
       deleted += remove(draft, memberName(name, --size))
-    if (size === 0 && collective.isStopping) return collectives.delete(draft, name)
+    if (size === 0 && collective.isStopping) {
+      if (record.queues.get(draft.tree, name) === undefined || removeQueue(draft, name))
+        return collectives.delete(draft, name)
+    }
     return collectives.set(draft, name, { ...collective, size }).ok ? OK : undone(draft)
   },
 })
@@ -232,6 +244,9 @@ export const COMMANDS = [
   agentPause,
   collectiveScale,
   collectiveFit,
+  collectiveBound,
+  collectiveSend,
+  collectiveDeal,
 ]
 
 export { SEALED_MAPS } from './records.ts'

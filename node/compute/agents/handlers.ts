@@ -40,6 +40,11 @@ export async function checkMessage({ node, cell }: Context, { arg, sentAt = 0 }:
     throw new CodedError('E_INVALID_INPUT', 'sentAt lies in the future', { hint: 'check the clock of the sender' })
 }
 
+export function requireStored(name: string, verdict: string): void {
+  const code = CODE_OF[verdict]
+  if (code !== undefined) throw new CodedError(code, `${ERRORS[code]!.meaning} The message to ${name} was not stored.`)
+}
+
 /** Fails before a script is stored in vain. */
 export async function requireFreeName({ cell, barrier }: Context, name: string): Promise<void> {
   const kindOf = () => (agentRecords.get(cell.tree, name) ? 'agent' : collectives.get(cell.tree, name) && 'collective')
@@ -81,8 +86,7 @@ async function send(context: Context, params: ParamsOf<typeof route.sendToAgent>
     context.letters.add({ item, ...size, isWanted: () => !signal.aborted, settle })
   })
   if (typeof verdict !== 'string') throw verdict ?? signal.reason
-  const code = CODE_OF[verdict]
-  if (code !== undefined) throw new CodedError(code, `${ERRORS[code]!.meaning} The message to ${name} was not stored.`)
+  requireStored(name, verdict)
   const record = agentRecords.get(context.cell.tree, name)
   const { tree } = context.cell
   const suspension = isPaused(tree, name) ? 'paused' : record && suspensionOf(tree, context.tokens, name, record)

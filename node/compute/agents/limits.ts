@@ -18,6 +18,8 @@ export const LIMITS = { valueBytes: 131_072, stepBytes: 229_376, stateBytes: 524
 export const EARLIER_LIMITS = { valueBytes: SMALL_VALUE_BYTES, stepBytes: 49_152, stateBytes: 131_072 }
 export const MAX_STATE_KEYS = 1000
 export const MAX_MAIL = 1000
+/** The messages that wait for a collective that scales by itself. */
+export const MAX_QUEUE = 10_000
 export const MAX_TIMERS = 100
 export const MAX_OUTBOX = 100
 export const MAX_FAILED = 256
@@ -32,3 +34,5 @@ export const MAX_WAITING_BYTES = 33_554_432
 /** The cell remembers the id of a message for this long. */
 export const RETRY_WINDOW_MS = 300_000
 export const OWNER_TIMEOUT_MS = 5000
+/** An owner whose connections have closed is given up sooner than one that is only slow. */
+export const DISCONNECTED_TIMEOUT_MS = 2500

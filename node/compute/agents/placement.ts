@@ -2,7 +2,7 @@ import type { Tree } from '../../../consensus/cell-state/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { byRanks, certifiedName, rosterOf } from '../../mesh/cell/index.ts'
 import { agentRecords } from './records.ts'
-import type { Settings } from './settings.ts'
+import { settingsOf, type Settings } from './settings.ts'
 
 type Wishes = Pick<Settings, 'labels' | 'near' | 'web'>
 
@@ -34,6 +34,42 @@ export class Placement {
     return JSON.stringify(this.#places.map(({ peerId, labels, obstacle }) => [peerId, [...labels], obstacle]))
   }
 
+  /** The members that can take agents. */
+  get available(): string[] {
+    return this.#places.filter(({ obstacle }) => obstacle === undefined).map(({ peerId }) => peerId)
+  }
+
+  /**
+   * Chooses agents that move to a newcomer, each from the busiest member that has at least two agents more. No agent goes
+   * to a member that suits it less.
+   *
+   * @returns their names
+   */
+  spreadTo(newcomer: string, limit: number): string[] {
+    const loads = (this.#loads ??= this.#count())
+    const loadOf = (peerId: string): number => loads.get(peerId) ?? 0
+    const movable = [...agentRecords.entries(this.#tree)].filter(([, agent]) => {
+      const wishes = settingsOf(agent)
+      const isWorse = (flaw: (peerId: string) => boolean): boolean => flaw(newcomer) && !flaw(agent.owner)
+      const flaws = [(peerId: string) => this.isUnfit(peerId, wishes), (peerId: string) => this.#isFar(peerId, wishes)]
+      return this.obstacle(newcomer, wishes) === undefined && !flaws.some(isWorse)
+    })
+    const byOwner = Map.groupBy(movable, ([, { owner }]) => owner)
+    const chosen: string[] = []
+    while (chosen.length < limit) {
+      const [busiest] = [...byOwner].filter(([, some]) => some.length > 0).sort(([a], [b]) => loadOf(b) - loadOf(a))
+      if (busiest === undefined || loadOf(busiest[0]) - loadOf(newcomer) < 2) break
+      const [owner, some] = busiest
+      chosen.push(some.pop()![0])
+      loads.set(owner, loadOf(owner) - 1).set(newcomer, loadOf(newcomer) + 1)
+    }
+    return chosen
+  }
+
+  #isFar(peerId: string, { near }: Wishes): boolean {
+    return near !== undefined && this.#places.find((one) => one.peerId === peerId)?.labels.get('region') !== near
+  }
+
   /** Says why a member cannot own an agent. */
   obstacle(peerId: string, { labels = {} }: Wishes): string | undefined {
     const place = this.#places.find((one) => one.peerId === peerId)
@@ -50,13 +86,12 @@ export class Placement {
   /** Prefers a member that has what the script names, then the wished region, and then the member with the fewest agents. */
   choose(wishes: Wishes, except?: string): string | undefined {
     const loads = (this.#loads ??= this.#count())
-    const isFar = ({ labels }: Place): boolean => wishes.near !== undefined && labels.get('region') !== wishes.near
     const [best] = this.#places
       .filter(({ peerId }) => peerId !== except && this.obstacle(peerId, wishes) === undefined)
       .sort(
         byRanks((place) => [
           Number(this.isUnfit(place.peerId, wishes)),
-          Number(isFar(place)),
+          Number(this.#isFar(place.peerId, wishes)),
           loads.get(place.peerId) ?? 0,
         ]),
       )

@@ -43,6 +43,22 @@ const collective = z.strictObject({ ...program, count: whole, size: whole, isSto
 export type CollectiveRecord = z.output<typeof collective>
 export const collectives = defineFeatureMap('collectives', collective, PER_AGENT)
 
+/**
+ * The queue of a collective that scales by itself holds the messages from `first` up to `next`. The members below `active`
+ * get them, and the others rest. `born` tells the ids of its messages from those of an earlier queue.
+ */
+const queue = z.strictObject({
+  min: whole,
+  max: whole,
+  perMember: whole,
+  active: whole,
+  born: whole,
+  first: whole,
+  next: whole,
+})
+export type Queue = z.output<typeof queue>
+export const queues = defineFeatureMap('collective-queues', queue, PER_AGENT)
+
 /** By `AGENT/KIND/KEY`. The kinds are `s` for state, `t` for timers, `o` for the outbox and `f` for failed messages. */
 export const data = defineFeatureMap('agent-data', box, LARGE)
 /** By `AGENT/NUMBER`. */
@@ -70,6 +86,7 @@ export const SEALED_MAPS = [
   agentRecords,
   heads,
   collectives,
+  queues,
   data,
   mail,
   ids,

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { defineRoute } from '../../base/http/route.ts'
 import { count, isoTime, peer, stale, staleMark } from '../../base/http/shapes.ts'
-import { MAX_MEMBERS } from './limits.ts'
+import { MAX_MEMBERS, MAX_QUEUE } from './limits.ts'
 
 const RULE = 'must be up to 63 lower-case letters, digits, hyphens and underscores'
 const name = z
@@ -217,8 +217,18 @@ export const retryFailed = defineRoute({
 })
 
 const size = z.int().min(0).max(MAX_MEMBERS).describe('The number of members')
+const scaling = z
+  .object({
+    min: count,
+    max: count,
+    perMember: count,
+    active: count.describe('The members that get messages from the queue; the others rest'),
+    waiting: count.describe('The messages in the queue and in the mailboxes'),
+  })
+  .exactOptional()
+  .describe('Present if it scales by itself')
 const collectiveRow = z
-  .object({ name: z.string(), count, members: count, code: z.string(), settings: shownSettings, suspension })
+  .object({ name: z.string(), count, members: count, code: z.string(), settings: shownSettings, suspension, scaling })
   .meta({ id: 'CollectiveRow' })
 export type CollectiveRow = z.output<typeof collectiveRow>
 
@@ -245,6 +255,34 @@ export const scaleCollective = defineRoute({
   summary: 'Changes the number of members. Those that are removed lose their state.',
   params: z.strictObject({ name, count: size }),
   answers: { document: collectiveRow },
+})
+
+export const autoscaleCollective = defineRoute({
+  ...changing,
+  action: 'collective.scale',
+  path: '/api/v1/collectives/autoscale',
+  summary: 'Gives a collective a queue, and lets it scale between bounds by its waiting messages.',
+  params: z.strictObject({
+    name,
+    min: size.min(1).exactOptional().describe('The fewest active members; 1 by default'),
+    max: size.min(1).exactOptional().describe('The most members'),
+    perMember: z
+      .int()
+      .min(1)
+      .max(MAX_QUEUE)
+      .exactOptional()
+      .describe('Waiting messages for each active member; 10 by default'),
+    off: z.boolean().exactOptional().describe('Stop scaling, and keep all members'),
+  }),
+  answers: { document: collectiveRow },
+})
+
+export const sendToCollective = defineRoute({
+  ...calling,
+  path: '/api/v1/collectives/send',
+  summary: 'Stores a message in the queue of a collective that scales by itself. One member handles it.',
+  params: z.strictObject({ name, ...message }),
+  answers: { document: z.object({ name: z.string(), isRepeated: z.boolean() }) },
 })
 
 export const stopCollective = defineRoute({
@@ -290,4 +328,15 @@ export const askCollective = defineRoute({
     timeoutMs,
   }),
   answers: { document: verdict },
+})
+
+const question = z.object({ method: z.string(), arg: value.optional(), by: z.string(), time: isoTime, verdict })
+export type Question = z.output<typeof question>
+
+export const showQuestion = defineRoute({
+  ...reading,
+  path: '/api/v1/collectives/question',
+  summary: 'Returns the last question that this node has put to a collective since it started, with the answers.',
+  params: z.strictObject({ name }),
+  answers: { document: z.object({ question: question.nullable() }) },
 })

@@ -20,9 +20,11 @@ import { agentHandlers } from './handlers.ts'
 import { Host } from './host.ts'
 import { requireLarge, submitLetters, submitSteps } from './large.ts'
 import type { Ports } from './ports.ts'
-import { agentRecords, data, heads, vaultKeys } from './records.ts'
+import { agentRecords, data, heads, queues, vaultKeys } from './records.ts'
 import { EventRelay } from './relay.ts'
 import { Router } from './router.ts'
+import { Dealer } from './scaling/dealer.ts'
+import { scalingHandlers } from './scaling/handlers.ts'
 import { settingsOf, type Settings } from './settings.ts'
 import { createSkills, skillsOf } from './skills.ts'
 import { moved } from './stepper.ts'
@@ -47,12 +49,14 @@ export async function create(node: NodeContext): Promise<RunningFeature> {
   const letters: Context['letters'] = new Batcher((items) => submitLetters(cell, items))
   const context: Context = { node, cell, tokens, barrier, store, router, supervisor, letters, methods: new Map() }
   const hosting = createHosting(context, engine)
+  const dealer = new Dealer(cell)
   const relay = new EventRelay(node, router)
   const stopping = new AbortController()
   const ends: (() => void)[] = []
   const onChange = (keys?: readonly string[]): void => {
     for (const part of [supervisor, relay]) part.onChange(keys)
     hosting.host?.update(keys)
+    void dealer.deal()
   }
   const own = () => ({ owned: hosting.host?.size ?? 0, awake: engine.awake })
   measure(context, own)
@@ -68,7 +72,7 @@ export async function create(node: NodeContext): Promise<RunningFeature> {
       ends.push(
         cell.subscribe(onChange, onChange),
         every(node, 2 * TICK_MS, async () => supervisor.ping()),
-        every(node, TICK_MS, () => supervisor.supervise()),
+        every(node, TICK_MS, () => supervisor.supervise().finally(() => void dealer.deal())),
         every(node, TICK_MS, async () => enabled && agentRecords.use(cell.tree).keys > 0 && hosting.open()),
       )
     },
@@ -79,12 +83,8 @@ export async function create(node: NodeContext): Promise<RunningFeature> {
       await engine.stop()
       await node.network.libp2p.unhandle(AGENTS_PROTOCOL)
     },
-    handlers: [...agentHandlers(context), ...collectiveHandlers(context)],
-    tasks: [
-      { name: 'forget the ids of messages', everyMs: 5000, delayMs: 5000, run: () => supervisor.forgetIds() },
-      { name: 'forget unused scripts', everyMs: 60_000, delayMs: 60_000, run: () => supervisor.forgetScripts() },
-      { name: 'put idle agents to sleep', everyMs: 30_000, delayMs: 30_000, run: () => engine.rest() },
-    ],
+    handlers: [...agentHandlers(context), ...collectiveHandlers(context), ...scalingHandlers(context)],
+    tasks: tasksOf(supervisor, engine),
     answers: {
       async *agents() {
         yield own()
@@ -167,8 +167,17 @@ function createHosting({ node, cell, tokens, barrier, store }: Context, engine: 
   return hosting
 }
 
+function tasksOf(supervisor: Supervisor, engine: Engine): NonNullable<RunningFeature['tasks']> {
+  return [
+    { name: 'forget the ids of messages', everyMs: 5000, delayMs: 5000, run: () => supervisor.forgetIds() },
+    { name: 'forget unused scripts', everyMs: 60_000, delayMs: 60_000, run: () => supervisor.forgetScripts() },
+    { name: 'put idle agents to sleep', everyMs: 30_000, delayMs: 30_000, run: () => engine.rest() },
+  ]
+}
+
 function measure({ node: { metrics }, cell }: Context, own: () => { owned: number; awake: number }): void {
-  const waiting = (): number => heads.entries(cell.tree).reduce((sum, [, head]) => sum + head[2], 0)
+  const queued = (): number => queues.entries(cell.tree).reduce((sum, [, { first, next }]) => sum + next - first, 0)
+  const waiting = (): number => heads.entries(cell.tree).reduce((sum, [, head]) => sum + head[2], queued())
   const gauges = [
     [metrics.gauge('kairos_agents_owned_entries', 'Agents that this node owns'), () => own().owned],
     [metrics.gauge('kairos_agents_awake_entries', 'Agents that are awake on this node'), () => own().awake],

@@ -34,6 +34,7 @@ const stepWith = (value: typeof box) =>
 export type Step = z.output<ReturnType<typeof stepWith>>
 
 const letter = z.strictObject({ agent: word, message: box, hash: word.nullable(), sentAt: whole.nullable() })
+export const largeLetter = letter.extend({ message: largeBox })
 export type Letter = z.output<typeof letter>
 
 /** An upper bound for the encoded size of a step. */
@@ -52,15 +53,15 @@ const SMALL: Form = {
   reserveBytes: 131_072,
   write: (draft, map, key, value) => (value === null ? map.delete(draft, key) : map.set(draft, key, value)).ok,
 }
-const LARGE: Form = { reserveBytes: 327_680, write: writeBox }
+export const LARGE: Form = { reserveBytes: 327_680, write: writeBox }
 
 /** An item is refused before a map is really full, so that none of its writes can fail after another was made. */
-function isFull(draft: Draft, map: FeatureMap<unknown>, { reserveBytes }: Form): boolean {
+export function isFull(draft: Draft, map: FeatureMap<unknown>, { reserveBytes }: Form): boolean {
   const { keys, bytes } = map.use(draft.tree)
   return keys > MAX_FEATURE_KEYS - 2 * MAX_GROWTH || bytes > MAX_FEATURE_BYTES - reserveBytes
 }
 
-function deliver(draft: Draft, name: string, message: Uint8Array, form: Form): void {
+export function deliver(draft: Draft, name: string, message: Uint8Array, form: Form): void {
   const [steps, next, waiting, slot] = heads.get(draft.tree, name)!
   form.write(draft, mail, mailKey(name, next), message)
   heads.set(draft, name, [steps, next + 1, waiting + 1, slot])
@@ -108,7 +109,7 @@ function applyStep(draft: Draft, item: Step, form: Form): string {
 }
 
 /** The extra minute covers a sender whose clock is ahead. */
-function remember(draft: Draft, key: string, reply: Uint8Array | null): void {
+export function remember(draft: Draft, key: string, reply: Uint8Array | null): void {
   ids.set(draft, key, [draft.time + RETRY_WINDOW_MS + 60_000, reply])
 }
 
@@ -171,7 +172,7 @@ export const agentSend = defineCommand({
 export const agentSendLarge = defineCommand({
   type: 'agent-send-large',
   since: 6,
-  schema: { items: z.array(letter.extend({ message: largeBox })).max(MAX_BATCH) },
+  schema: { items: z.array(largeLetter).max(MAX_BATCH) },
   grows: MAX_GROWTH,
   returns: z.string(),
   apply: (draft, { items }) => ({ ok: true, value: items.map((item) => applyLetter(draft, item, LARGE)).join('') }),

@@ -5,7 +5,7 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import { lacksWeb } from '../sandbox/index.ts'
 import { agentForget, agentMove, collectiveFit } from './commands.ts'
 import { noteGrantIndexes } from './grantors.ts'
-import { MAX_BATCH, OWNER_TIMEOUT_MS, RETRY_WINDOW_MS } from './limits.ts'
+import { DISCONNECTED_TIMEOUT_MS, MAX_BATCH, OWNER_TIMEOUT_MS, RETRY_WINDOW_MS } from './limits.ts'
 import { Placement } from './placement.ts'
 import { agentRecords, codeParts, collectives, ids } from './records.ts'
 import type { Router } from './router.ts'
@@ -14,11 +14,15 @@ import { settingsOf, type Settings } from './settings.ts'
 const RECORDS = featureMapKeys('agents')
 const MEMBERS_AT_ONCE = 64
 const IDS_AT_ONCE = 4096
+/** A member that has returned gets agents only when it has stayed this long, and then only a few each second. */
+const SETTLE_MS = 10_000
+const SPREAD_AT_ONCE = 4
 const OFF = 'has agents turned off'
 
+type Move = [name: string, generation: number, owner: string]
 type Node = Pick<NodeContext, 'network' | 'membership' | 'clock' | 'log'>
 
-/** Places agents. On the leader it also moves them off members that are lost or drained, and removes leftovers. */
+/** Places agents. On the leader it also moves them off members that are lost or drained and onto those that return, and removes leftovers. */
 export class Supervisor {
   readonly #node: Node
   readonly #cell: AttestingState
@@ -29,6 +33,10 @@ export class Supervisor {
   #leading: { term: number; since: number; lastPing: number } | undefined
   /** The fingerprint of the placement under which no agent had to move. */
   #calm: string | undefined
+  /** The members that were available in the last round. */
+  #available: string[] | undefined
+  /** The members that have returned or joined, with the time of their next share of agents. */
+  readonly #newcomers = new Map<string, number>()
   #lastId: string | undefined
   /** Whether every agent of an earlier release has the index of its grant. */
   #isNoted = false
@@ -46,12 +54,9 @@ export class Supervisor {
 
   /** For new owners, which must be connected now. */
   placement(): Placement {
-    const isConnected = (peerId: string): boolean =>
-      peerId === this.#node.membership.self.peerId ||
-      this.#node.network.libp2p.getConnections(peerIdFromString(peerId)).length > 0
     return new Placement(
       this.#cell.tree,
-      (peerId) => this.#absence(peerId) ?? (isConnected(peerId) ? undefined : 'is not connected'),
+      (peerId) => this.#absence(peerId) ?? (this.#isConnected(peerId) ? undefined : 'is not connected'),
       (peerId) => lacksWeb(this.#node, peerId),
     )
   }
@@ -76,7 +81,7 @@ export class Supervisor {
   }
 
   async supervise(): Promise<void> {
-    if (!this.#cell.isLeader) return
+    if (!this.#cell.isLeader) return void (this.#available = undefined)
     if (!this.#isNoted) {
       this.#isNoted = true
       // The cell refuses this until every member is upgraded.
@@ -84,6 +89,7 @@ export class Supervisor {
     }
     const present = new Placement(this.#cell.tree, (peerId) => this.#absence(peerId))
     if (present.fingerprint !== this.#calm) await this.#rescue(present)
+    await this.#spread(present.available)
     for (const [name, { size, count, isStopping }] of collectives.entries(this.#cell.tree))
       if (size !== count || isStopping) await this.fit(name).catch(() => undefined)
   }
@@ -92,7 +98,7 @@ export class Supervisor {
   async leaveUnfit(name: string, wishes: Settings): Promise<void> {
     const { tree } = this.#cell
     const placement = this.placement()
-    const moves: [string, number, string][] = []
+    const moves: Move[] = []
     for (const [one, { owner, generation }] of agentRecords.entries(tree, undefined, name)) {
       if ((one !== name && !one.startsWith(`${name}.`)) || !placement.isUnfit(owner, wishes)) continue
       const better = placement.choose(wishes)
@@ -137,14 +143,40 @@ export class Supervisor {
   #absence(peerId: string): string | undefined {
     if (peerId === this.#node.membership.self.peerId) return this.#isEnabled ? undefined : OFF
     if (this.#leading === undefined) return undefined
+    const timeoutMs = this.#isConnected(peerId) ? OWNER_TIMEOUT_MS : DISCONNECTED_TIMEOUT_MS
     const { at = 0, isEnabled = true } = this.#heard.get(peerId) ?? {}
-    if (performance.now() - Math.max(at, this.#leading.since) > OWNER_TIMEOUT_MS) return 'does not answer'
+    if (performance.now() - Math.max(at, this.#leading.since) > timeoutMs) return 'does not answer'
     return isEnabled ? undefined : OFF
+  }
+
+  #isConnected(peerId: string): boolean {
+    const { membership, network } = this.#node
+    return peerId === membership.self.peerId || network.libp2p.getConnections(peerIdFromString(peerId)).length > 0
+  }
+
+  /** Only a return or a join starts this, so an agent that a person has moved otherwise stays where it is. */
+  async #spread(available: string[]): Promise<void> {
+    const now = performance.now()
+    const newcomers = this.#newcomers
+    for (const peerId of available)
+      if (this.#available?.includes(peerId) === false) newcomers.set(peerId, now + SETTLE_MS)
+    this.#available = available
+    const placement = newcomers.size === 0 ? undefined : this.placement()
+    for (const [peerId, dueAt] of newcomers) {
+      if (now < dueAt) continue
+      const names = placement!.spreadTo(peerId, SPREAD_AT_ONCE)
+      if (names.length === 0) newcomers.delete(peerId)
+      else {
+        newcomers.set(peerId, now + 1000)
+        const moves = names.map((name): Move => [name, agentRecords.get(this.#cell.tree, name)!.generation, peerId])
+        return void (await this.#cell.submit(requestOf(agentMove, { moves })))
+      }
+    }
   }
 
   async #rescue(present: Placement): Promise<void> {
     const placement = this.placement()
-    const moves: [string, number, string][] = []
+    const moves: Move[] = []
     let isCalm = true
     for (const [name, agent] of agentRecords.entries(this.#cell.tree)) {
       const wishes = settingsOf(agent)

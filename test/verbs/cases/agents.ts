@@ -16,6 +16,12 @@ const started =
     return [name, ...rest]
   }
 
+async function queued(s) {
+  const [name] = await started('collective')(s)
+  await s.did('collective', 'autoscale', name, '--max', '4')
+  return [name, 'add', '2']
+}
+
 async function asked(s) {
   const [name] = await started('agent')(s)
   await s.did('agent', 'ask', name, 'add', '1')
@@ -44,6 +50,8 @@ export const CASES: Cases = {
   'collective ask': { args: started('collective', 'add', '2', '--vote', 'majority'), says: /3 of 3/, has: 'tally' },
   'collective ls': { says: /NAME|no collectives/, has: 'collectives' },
   'collective scale': { args: started('collective', '1'), says: /has 1 member/, has: 'members' },
+  'collective autoscale': { args: started('collective', '--max', '4'), says: /scales from 1 to 4/, has: 'scaling' },
+  'collective send': { args: queued, says: /sent to/, has: 'isRepeated' },
   'collective rm': { args: started('collective'), says: /removed/, has: 'members' },
   'collective stop': { args: started('collective'), says: /stopped/, has: 'members' },
 }

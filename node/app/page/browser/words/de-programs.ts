@@ -36,4 +36,12 @@ export const dePrograms = {
   'It has no rights outside its own state.': 'Er hat keine Rechte außerhalb seines eigenen Zustands.',
   'Rights: {0}': 'Rechte: {0}',
   'Stored key': 'Gespeicherter Schlüssel',
+  '{0} active, at most {1}; {2} messages wait': '{0} aktiv, höchstens {1}; {2} Nachrichten warten',
+  'The last question from this node': 'Die letzte Frage von diesem Knoten',
+  Result: 'Ergebnis',
+  Answer: 'Antwort',
+  'The collective reached no decision.': 'Das Kollektiv kam zu keiner Entscheidung.',
+  '{0} of {1} answered, and {2} gave the most frequent answer.':
+    '{0} von {1} haben geantwortet, davon {2} mit der häufigsten Antwort.',
+  'Answers by member ({0} of {1})': 'Antworten der Mitglieder ({0} von {1})',
 } as const

@@ -8,6 +8,7 @@ import { t } from '../../words.ts'
 import './agent.ts'
 import './functions.ts'
 import './jobs.ts'
+import './question.ts'
 
 const STATES: Record<AgentRow['state'], string> = {
   awake: t('awake'),
@@ -64,7 +65,7 @@ export default class ProgramsRoom extends Room {
         <h2>${t('Collectives')}</h2>
         <p class="quiet">${t('A collective is a group of agents that are asked together.')}</p>
         ${collectives.length === 0 ? noneYet('kairos collective start') : this.#collectives(collectives)}
-        ${members.length === 0 ? nothing : this.#agents(members)}
+        ${members.length === 0 ? nothing : html`<collective-question .name=${this.#collective}></collective-question>${this.#agents(members)}`}
       </section>`
   }
 
@@ -91,9 +92,13 @@ export default class ProgramsRoom extends Room {
       this.#collective = this.#collective === name ? undefined : name
       this.#all.refresh()
     }
-    const rows = collectives.map(({ name, members, count, settings }) => [
+    const rows = collectives.map(({ name, members, count, settings, scaling }) => [
       html`<button class="link" aria-expanded=${this.#collective === name} @click=${() => open(name)}>${name}</button>`,
-      members === count ? members : t('{0} of {1}', members, count),
+      scaling === undefined
+        ? members === count
+          ? members
+          : t('{0} of {1}', members, count)
+        : t('{0} active, at most {1}; {2} messages wait', scaling.active, scaling.max, scaling.waiting),
       settings.methods.join(', '),
     ])
     return tableOf([t('Name'), t('Members'), t('Methods')], rows)
