@@ -1,4 +1,5 @@
 // What other features may import from this one.
 export { readings } from './feature.ts'
+export { LAST_US } from './format/columns.ts'
 export { MAX_KEEP_S } from './format/limits.ts'
 export type { Recorder } from './types.ts'

@@ -2,7 +2,7 @@ import { CodedError } from '../../../protocols/shared/errors.ts'
 import { requireRight } from '../../base/host/member-limit.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { requireOtherCell } from '../../files/hosting/index.ts'
-import { readings, type Recorder } from '../readings/index.ts'
+import { LAST_US, readings, type Recorder } from '../readings/index.ts'
 import type { SignalSettings } from './routes.ts'
 import { shapeOf } from './settings.ts'
 
@@ -13,11 +13,18 @@ const SET_BACK_US = 2e6
 export class Keeper {
   readonly recorder: Recorder
   readonly #delayUs: number
+  readonly #isPushed: boolean
   #lastUs = 0
 
-  constructor(recorder: Recorder, { delayMs = 0 }: SignalSettings) {
+  constructor(recorder: Recorder, { delayMs = 0, push = false }: SignalSettings) {
     this.recorder = recorder
     this.#delayUs = Math.round(1000 * delayMs)
+    this.#isPushed = push
+  }
+
+  /** The wrong clock may be this node's, so a reading from the future is kept unless its sender can be told. */
+  takesFuture(stamp: number): boolean {
+    return !this.#isPushed && stamp * 1e6 <= LAST_US
   }
 
   /** A stamp is kept without the present offset to mesh time, so that a batch that is sent again has the same times. */

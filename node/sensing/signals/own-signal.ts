@@ -18,6 +18,7 @@ const MAX_EARLY_S = 0.25
 const OFF_RATE_S = 5
 /** A bad reading is shown as the signal's problem for this long. */
 const PROBLEM_MS = 60_000
+const FUTURE = 'readings with times in the future were dropped'
 const DISPLACED = 'it does not feed the chain, because the configuration sets signal.source or disables the transducers'
 
 /** A signal that this node measures. */
@@ -206,16 +207,18 @@ export class NamedSignal implements OwnSignal {
       if (Number.isNaN(stamp)) {
         behind += this.#add(now - delay, value) ? 0 : 1
         this.keeper?.addUnstamped(now - delay, value)
-      } else if (stamp + offset > now + MAX_AHEAD_S) ahead += 1
-      else {
+      } else if (stamp + offset > now + MAX_AHEAD_S) {
+        if (this.keeper?.takesFuture(stamp) === true) this.keeper.addStamped(stamp, value)
+        else ahead += 1
+        this.note(this.keeper === undefined ? FUTURE : 'readings have times in the future')
+      } else {
         if (stamp > this.#lastStamp && this.#add(stamp + offset - delay, value)) this.#lastStamp = stamp
         else behind += 1
         this.keeper?.addStamped(stamp, value)
       }
     }
-    if (this.keeper !== undefined) behind = 0
-    if (ahead > 0) this.note('readings with times in the future were dropped')
-    else if (behind > 0) this.note('readings with repeated or backward times were dropped')
+    if (this.keeper !== undefined) return ahead
+    if (ahead === 0 && behind > 0) this.note('readings with repeated or backward times were dropped')
     return ahead + behind
   }
 

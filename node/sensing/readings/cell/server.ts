@@ -62,6 +62,11 @@ export class CellServer {
     const { node, allowanceOf } = this.#ports
     this.#requireSite(site)
     requireRight(site.allow, ['signal.keep'], name)
+    // Readings that are handed in at a wrong time could expire as soon as the clock is corrected.
+    if (node.clock.isInDoubt)
+      throw new CodedError('E_CELL_CLOCK', `the time is in doubt on ${node.membership.self.name}`, {
+        hint: '`kairos doctor` on that node says what to do',
+      })
     await this.#cell.read()
     const { tree } = this.#cell
     return {

@@ -1,0 +1,174 @@
+import assert from 'node:assert/strict'
+import { generateKeyPairFromSeed } from '@libp2p/crypto/keys'
+import { peerIdFromPrivateKey } from '@libp2p/peer-id'
+import { sign } from '../../../../protocols/shared/signature.ts'
+import { bytesOf, withExpiring } from '../../../../node/sensing/readings/cell/allowance.ts'
+import { CellServer } from '../../../../node/sensing/readings/cell/server.ts'
+import { COMMANDS } from '../../../../node/sensing/readings/commands.ts'
+import { joined, sliced } from '../../../../node/sensing/readings/format/columns.ts'
+import { bodyOf, ROOT_DOMAIN, rootCodec } from '../../../../node/sensing/readings/format/root.ts'
+import { Reader } from '../../../../node/sensing/readings/reader.ts'
+import { Backlog } from '../../../../node/sensing/readings/site/backlog.ts'
+import { handIn } from '../../../../node/sensing/readings/site/hand-in.ts'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { PinnedState } from '../../../helpers/sensing/pinned-state.ts'
+import { Fuse, MemorySublevel } from '../../../helpers/storage/memory-sublevel.ts'
+
+const NEVER = new AbortController().signal
+const ALL = { fromUs: 0, toUs: Infinity }
+const DAY_MS = 86_400_000
+const TERMS = { signal: 'heat', rhythmHz: null, slotS: 1, phases: false, keepS: 86_400, hosts: [] }
+const [KEY, OTHER_KEY] = await Promise.all(
+  [1, 2].map((n) => generateKeyPairFromSeed('Ed25519', new Uint8Array(32).fill(n))),
+)
+
+function series(length: number, stepUs = 1e6, fromUs = 1.7e15) {
+  return {
+    timesUs: Float64Array.from({ length }, (_, k) => fromUs + k * stepUs),
+    values: Float64Array.from({ length }, (_, k) => k % 7),
+  }
+}
+
+/** The code of a site and of its cell's only full node, with the state and the blocks in memory. */
+function siteAndCell() {
+  const self = { peerId: peerIdFromPrivateKey(KEY).toString(), name: 'cellar', cell: 'alpha', role: 'light' }
+  const clock = { ms: 1.8e12, isInDoubt: false, now: () => clock.ms, latest: () => clock.ms, earliest: () => clock.ms }
+  const [blocks, cellState] = [new Map(), new PinnedState(self.peerId, COMMANDS, clock.now)]
+  const content = {
+    local: { hold: () => ({ release() {} }) },
+    put: async (cid, bytes) => void blocks.set(`${cid}`, bytes),
+    fetch: () => async (cid) => blocks.get(`${cid}`),
+  }
+  const network = { libp2p: { getPeers: () => [] } }
+  const node = { membership: { self, meshId: 'mesh' }, privateKey: KEY, clock, cellState, content, network }
+  const hooks = { change: async (request) => request, afterCommit() {} }
+  const calls = {
+    async cell(_cell, request) {
+      if (request.op !== 'commit') return server[request.op](request, self, NEVER)
+      await server.commit(await hooks.change(request), self, NEVER)
+      return hooks.afterCommit()
+    },
+  }
+  const reader = new Reader(node, calls)
+  const server = new CellServer({ node, reader, allowanceOf: () => null }, cellState)
+  const root = async () => reader.root('alpha', (await server.head(TERMS, self)).root, NEVER)
+  return {
+    clock,
+    hooks,
+    root,
+    handIn: (columns) => handIn({ node, calls, reader }, TERMS, { columns, isImported: false }, NEVER),
+    read: async () => joined(await Array.fromAsync(reader.read({ root: await root() }, ALL, NEVER))),
+    count: async () => (await root()).entries.reduce((sum, { count }) => sum + count, 0),
+  }
+}
+
+describe('handing in readings', () => {
+  it('adds nothing twice when the answers to its commits are lost', async () => {
+    const { handIn, hooks, read, count } = siteAndCell()
+    const readings = series(400, 1000 * DAY_MS * 2)
+    hooks.afterCommit = () => Promise.reject(new CodedError('E_READINGS_BROKEN', 'lost'))
+    let failures = 0
+    while (
+      await handIn(readings).then(
+        () => false,
+        ({ code }) => code === 'E_READINGS_BROKEN',
+      )
+    )
+      failures++
+    assert.equal(failures, 4)
+    assert.deepEqual(await read(), readings)
+    assert.equal(await count(), 400)
+  })
+
+  it('keeps the sums of expired readings, and does not double them when the readings come again', async () => {
+    const { handIn, clock, read, count } = siteAndCell()
+    const readings = series(100)
+    await handIn(sliced(readings, 0, 60))
+    clock.ms += DAY_MS
+    assert.deepEqual([(await read()).values.length, await count()], [0, 60])
+    await handIn(readings)
+    await handIn(readings)
+    assert.deepEqual([await read(), await count()], [readings, 100])
+  })
+
+  it('waits while the time of the cell is in doubt', async () => {
+    const { handIn, clock } = siteAndCell()
+    clock.isInDoubt = true
+    await assert.rejects(handIn(series(1)), /in doubt/)
+  })
+
+  const other = { site: peerIdFromPrivateKey(OTHER_KEY).toString(), key: OTHER_KEY.publicKey.raw }
+  const WRONG_ROOTS = {
+    'leaves out a year': [({ entries }) => ({ entries: entries.slice(1) }), /does not just add/],
+    'changes a sum': [({ entries }) => ({ entries: entries.map((one) => ({ ...one, sum: 1 })) }), /does not just add/],
+    'starts over': [() => ({ previous: null }), /does not follow/],
+    'is dated back': [({ atMs }) => ({ atMs: atMs - DAY_MS }), /its time/],
+    'has another name': [() => ({ siteName: 'attic' }), /only its own/],
+    'is of another mesh': [() => ({ mesh: 'other' }), /another mesh/],
+    'names a site that has not signed it': [() => other, /has not signed/],
+    'is that of another site': [() => other, /only its own/, OTHER_KEY],
+  }
+  for (const [what, [changeOf, refusal, key = KEY]] of Object.entries(WRONG_ROOTS)) {
+    it(`is refused if the root ${what}`, async () => {
+      const { handIn, hooks, read } = siteAndCell()
+      await handIn(series(5))
+      hooks.change = async (request) => {
+        const given = rootCodec.decode(request.root)
+        const body = { ...given, ...changeOf(given) }
+        return {
+          ...request,
+          root: rootCodec.encode({ ...body, signature: await sign(key, ROOT_DOMAIN, bodyOf(body)) }),
+        }
+      }
+      await assert.rejects(handIn(series(5, 1e6, 1.75e15)), refusal)
+      assert.deepEqual(await read(), series(5))
+    })
+  }
+
+  it('counts no fewer bytes than are kept, and at most a fifth more, over many periods', () => {
+    let expiring = []
+    for (let hour = 0; hour < 3000; hour++) {
+      expiring = withExpiring(expiring, [hour + 720, 10], hour)
+      const [counted, kept] = [bytesOf({ indexBytes: 0, expiring }, hour), 10 * Math.min(hour + 1, 720)]
+      assert.ok(expiring.length <= 32 && counted >= kept && counted <= 1.2 * kept, `${counted} of ${kept}`)
+    }
+  })
+})
+
+describe('the backlog of a site', () => {
+  async function opened(rows, fuse = new Fuse()) {
+    const backlog = new Backlog(new MemorySublevel(rows, fuse), 'heat', (_bytes, write) => write())
+    await backlog.open()
+    return backlog
+  }
+  const imported = async (backlog) =>
+    (await Array.fromAsync(backlog.portions('imported', backlog.next))).flatMap(({ columns }) => [...columns.values])
+  async function* batches(last = series(3)) {
+    yield* [series(3), series(3), last]
+  }
+
+  it('has all of an import or none of it, wherever the node dies', async () => {
+    const lengths = new Set()
+    for (let step = 0; step < 14; step++) {
+      const rows = new Map()
+      await (await opened(rows)).import(batches())
+      const isAnswered = await (
+        await opened(rows, new Fuse(step >> 1, step % 2 === 0))
+      )
+        .import(batches())
+        .catch(() => 0)
+      const backlog = await opened(rows)
+      assert.equal((await imported(backlog)).length, backlog.readings)
+      assert.ok(!isAnswered || backlog.readings === 18)
+      lengths.add(backlog.readings)
+    }
+    assert.deepEqual([...lengths], [9, 18])
+  })
+
+  it('stores nothing of an import with a bad reading', async () => {
+    const rows = new Map()
+    const backlog = await opened(rows)
+    await assert.rejects(backlog.import(batches(series(3, 0.5))), { code: 'E_READINGS_INVALID' })
+    assert.deepEqual([rows.size, backlog.bytes, backlog.readings], [0, 0, 0])
+  })
+})
