@@ -38,7 +38,7 @@ describe('the rules for limited members', () => {
   })
 
   it('use only actions that tokens have', async () => {
-    const actions = (await loadRoutes(FEATURES)).map(({ action }) => action)
+    const actions = (await loadRoutes(FEATURES)).flatMap(({ action, otherActions = [] }) => [action, ...otherActions])
     actions.push(...FEATURES.flatMap((feature) => feature.actions ?? []))
     expect(actions).to.include.members([...LIMIT_ACTIONS.keys()])
   })
