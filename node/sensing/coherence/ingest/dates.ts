@@ -22,6 +22,13 @@ const SHORT_MONTH = /^(?<month>[a-z]{3,})[- ](?<year>\d\d)$/i
 export class DateReader {
   #isDayFirst: boolean | undefined
   #forms = CLEAR
+  readonly #isGiven: boolean
+
+  /** @param isDayFirst - the order of day and month, if the user has given it */
+  constructor(isDayFirst?: boolean) {
+    this.#isDayFirst = isDayFirst
+    this.#isGiven = isDayFirst !== undefined
+  }
 
   /**
    * Looks ahead at dates to find out whether the day or the month comes first.
@@ -32,6 +39,7 @@ export class DateReader {
   learn(cells: readonly string[], isAll: boolean): boolean {
     const months = cells.slice(0, 3).map((cell) => SHORT_MONTH.exec(cell.trim())?.[1])
     if (new Set(months).size === 3) this.#forms = [...CLEAR, SHORT_MONTH]
+    if (this.#isGiven) return true
     const dates = cells.map((cell) => YEAR_LAST.exec(dateIn(cell))).filter((date) => date !== null)
     const days = new Set(dates.map(([text]) => text))
     const numbers = (at: number) => dates.map((date) => Number(date[at]))

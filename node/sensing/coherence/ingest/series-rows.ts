@@ -4,6 +4,8 @@ import { excerpt } from './numbers.ts'
 
 /** The columns in which services say which series a row belongs to. */
 const SERIES_NAME = /^(?:(?:entity|statistic|sensor|device)[_ ]?id|_measurement|_field)$/i
+/** These columns often tell sensors apart too. They matter only where no check of the times would notice a mixture. */
+const PLACE_NAME = /^(?:site|sensor|device|station|location|room|host|topic|channel|name)(?:[_ ]?(?:id|name))?$/i
 
 /** Picks one series from an export that has a row for each reading of each sensor. */
 export class SeriesRows {
@@ -16,7 +18,7 @@ export class SeriesRows {
    * @param where - conditions of the form COLUMN=VALUE
    * @throws CodedError E_INPUT_COLUMN if a condition names no column
    */
-  constructor(format: Format, where: readonly string[] = []) {
+  constructor(format: Format, where: readonly string[] = [], heedsPlaces = false) {
     const { names, values, from } = format
     this.#format = format
     this.#wanted = where.map((condition) => {
@@ -27,7 +29,8 @@ export class SeriesRows {
       if (column < 0) throw noColumn(from, name, names)
       return [column, value.trim()] as const
     })
-    const named = [...names.keys()].filter((at) => SERIES_NAME.test(names[at]!) && !values.includes(at))
+    const isKey = (name: string): boolean => SERIES_NAME.test(name) || (heedsPlaces && PLACE_NAME.test(name))
+    const named = [...names.keys()].filter((at) => isKey(names[at]!) && !values.includes(at))
     // InfluxDB gives each combination of tags a table of its own.
     const table = names.includes('_time') && names.includes('table') ? [names.indexOf('table')] : []
     this.#keys = [...named, ...table].map((column) => ({ column }))

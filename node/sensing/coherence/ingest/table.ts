@@ -32,6 +32,10 @@ export interface TableOptions extends Wanted {
   readonly onElapsed?: ((elapsed: number) => void) | undefined
   /** Decides whether a row is left out because of its time. `last` is the time of the last row that was kept. */
   readonly drops?: ((time: number, last: number) => boolean) | undefined
+  /** Every row keeps the time that the file gives it, even if that time repeats or goes back. */
+  readonly keepsTimes?: true
+  /** Whether 01/02/2026 is the first of February. By default the dates themselves must show it. */
+  readonly isDayFirst?: boolean | undefined
 }
 
 /** Receives the rows one by one. The reader does not keep them. */
@@ -111,7 +115,7 @@ export class TableReader {
     this.#options = options
     this.#sink = sink
     this.#numbers = new NumberReader(options.missing)
-    this.#times = new TimeReader(this.#numbers, options.zone)
+    this.#times = new TimeReader(this.#numbers, options.zone, options.isDayFirst)
   }
 
   take({ bytes, isCut, isWide }: LineBytes): void {
@@ -209,7 +213,7 @@ export class TableReader {
     if (!isAll && isTimed && rows.length < TELLING_ROWS && this.#waitingChars < ahead) return
     const format = findFormat(rows, this.#options, this.#numbers, isAll)
     if (format === undefined) return
-    this.#series = new SeriesRows(format, where)
+    this.#series = new SeriesRows(format, where, this.#options.keepsTimes)
     this.#timeName = format.time?.columns.map((at) => format.names[at]).join(' and ') ?? ''
     if (!this.#knowsTimes(format, isAll)) return
     if (this.#isDescending && !isAll) return void (this.#openAt = Infinity)
@@ -232,7 +236,8 @@ export class TableReader {
     if (format.time === undefined) return true
     const rows = this.#waiting.filter(({ line }) => line >= format.from)
     const texts = rows.map((row) => fromRow(format.cells, row, () => timeText(format)))
-    if (this.#times.learn(texts, this.#timeName, isAll)) {
+    // The order of day and month makes no difference within one day, unless the dates themselves are kept.
+    if (this.#times.learn(texts, this.#timeName, isAll && !this.#options.keepsTimes)) {
       this.#isDescending = (this.#options.ahead ?? 0) > 0 && this.#times.isDescending(texts)
       return true
     }
@@ -268,6 +273,7 @@ export class TableReader {
     if (this.#early !== undefined) this.#judge(this.#early, time!)
     if (time === undefined) this.#values.fill(NaN)
     else this.#read(format, line)
+    if (this.#options.keepsTimes) return this.#keep(time!, line)
     if (format.time !== undefined && this.#last > -Infinity && time! - this.#last > FAR_STEPS * this.#step) {
       this.#early = { time: time!, values: this.#values.slice(), line }
     } else this.#give(time ?? this.#regular(), this.#values)
@@ -280,6 +286,14 @@ export class TableReader {
     this.#early = undefined
     if (next >= time) this.#give(time, values)
     else this.#refuse(new CodedError('E_INPUT_TIME', `time ${time} s is followed by ${next} s`), line)
+  }
+
+  #keep(time: number, line: number): void {
+    try {
+      this.#sink.row(time, this.#values)
+    } catch (error) {
+      this.#refuse(error, line)
+    }
   }
 
   #give(time: number, values: Float64Array): void {
@@ -305,6 +319,7 @@ export class TableReader {
         ? this.#times.read(timeText(format), this.#timeName)
         : format.cells.number(format.time.columns[0]!) / scale
     if (Number.isNaN(time)) throw new CodedError('E_INPUT_NUMBER', `${this.#timeName} is empty`)
+    if (this.#options.keepsTimes) return time
     if (this.#options.drops?.(time, this.#last - this.#shift) === true) return undefined
     if (time + this.#shift >= this.#last) {
       this.#repeats.check(time + this.#shift)

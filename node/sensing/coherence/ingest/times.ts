@@ -48,7 +48,7 @@ export class TimeReader {
   /** how the file writes them, for people; undefined before the first */
   form: string | undefined
   readonly #numbers: NumberReader
-  readonly #dates = new DateReader()
+  readonly #dates: DateReader
   readonly #zone: Zone | undefined
   #digitDate: (typeof DIGIT_DATES)[number] | undefined
   #scale: number | undefined
@@ -61,7 +61,8 @@ export class TimeReader {
   #wall: WallClock | undefined
 
   /** @throws CodedError E_INVALID_INPUT for an unknown zone */
-  constructor(numbers: NumberReader, zone?: string) {
+  constructor(numbers: NumberReader, zone?: string, isDayFirst?: boolean) {
+    this.#dates = new DateReader(isDayFirst)
     this.#numbers = numbers
     this.#zone = zone === undefined ? undefined : new Zone(zone)
   }

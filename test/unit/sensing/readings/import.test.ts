@@ -1,0 +1,53 @@
+import { expect } from 'chai'
+import { DatedReader } from '../../../../node/sensing/coherence/index.ts'
+
+async function read(file: string | Buffer, options = {}) {
+  const rows: [string, number][] = []
+  const reader = new DatedReader(options, (time, value) => void rows.push([new Date(1000 * time).toISOString(), value]))
+  async function* chunks() {
+    yield Buffer.from(file)
+  }
+  for await (const _ of reader.read(chunks()));
+  return rows
+}
+const refusal = (file: string, options = {}) =>
+  read(file, options).then(
+    () => 'read',
+    ({ message, hint }) => `${message}; ${hint}`,
+  )
+
+describe('the file of an import', () => {
+  const rows = [
+    ['2026-01-13T11:00:00.000Z', 20.5],
+    ['2026-01-13T11:10:00.000Z', -3.25],
+  ]
+
+  it('is read as loggers and spreadsheets save it', async () => {
+    const german = '\ufeffLogger 7\r\n\r\nZeit;Wert\r\n13.01.2026 12:00;20,5\r\n13.01.2026 12:10;-3,25\r\n'
+    expect(await read(german, { zone: 'Europe/Berlin' })).to.deep.equal(rows)
+    expect(await read(Buffer.from(german, 'utf16le'), { zone: '+01:00' })).to.deep.equal(rows)
+    expect(await read('"Date Time, GMT-05:00",T\n01/13/26 06:00 AM,20.5\n01/13/26 06:10 AM,-3.25')).to.deep.equal(rows)
+    expect(await read('{"t":1768302000000,"v":20.5}\n{"t":1768302600000,"v":-3.25}\n')).to.deep.equal(rows)
+  })
+
+  it('keeps the times of rows that are out of order or share a time', async () => {
+    const file = 'time,v\n2026-01-13 11:00,1\n2026-01-13 11:00,2\n2026-01-13 13:00,3\n2026-01-13 12:00,4\n'
+    const hours = (await read(file)).map(([time, value]) => `${time.slice(11, 19)} ${value}`)
+    expect(hours).to.deep.equal(['11:00:00 1', '11:00:00 2', '13:00:00 3', '12:00:00 4'])
+  })
+
+  it('is refused with the cause if a reading would get a wrong time or belong to another sensor', async () => {
+    expect(await refusal('v\n1\n2\n')).to.match(/no column holds the dates/)
+    expect(await refusal('time,v\n0,1\n1,2\n')).to.match(/^line 2: the time has no date/)
+    expect(await refusal('time,v\n11:00:00,1\n11:00:01,2\n')).to.match(/^line 2: the time has no date/)
+    expect(await refusal('time,v\n01/02/2026 11:00,1\n01/02/2026 12:00,2\n')).to.match(/^line 2: .*1 February or 2 January.*--dates dmy/)
+    expect((await read('time,v\n01/02/2026 11:00,1\n', { dates: 'mdy' }))[0]![0]).to.match(/^2026-01-02/)
+    expect(await refusal('time,a,b\n2026-01-13 11:00,1,2\n')).to.match(/2 columns of numbers; name one with --column/)
+    const sites = 'time,site,value\n2026-01-13 11:00,east,1\n2026-01-13 11:00,west,2\n'
+    expect(await refusal(sites)).to.match(/^line 3: .*several series.*--where "site=east"$/)
+    expect(await read(sites, { where: ['site=west'] })).to.deep.equal([[rows[0]![0], 2]])
+    const autumn = ['01:30', '02:00', '02:30', '02:00', '02:30'].map((time) => `2025-10-26 ${time},1\n`).join('')
+    expect(await refusal(`time,v\n${autumn}`)).to.match(/clocks seem to change.*--zone/)
+    expect((await read(`time,v\n${autumn}`, { zone: 'Europe/Berlin' })).at(-1)![0]).to.equal('2025-10-26T01:30:00.000Z')
+  })
+})
