@@ -1,4 +1,4 @@
-import { spanText } from '../../node/sensing/signals/text.ts'
+import { spanText } from '../../node/sensing/coherence/slots/text.ts'
 import type { SignalComparison } from '../../node/sensing/signals/routes.ts'
 import { documentAt } from './client.ts'
 

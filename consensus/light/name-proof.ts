@@ -124,7 +124,20 @@ export interface AttestedRoot {
  * @throws {CodedError} E_LIGHT_NO_NAME where it had said nothing yet
  */
 export function attestedIn({ epoch, state }: Pick<ExportBytes, 'epoch' | 'state'>, cell: string): AttestedRoot {
-  const attested = attestationsIn(epoch).find((one) => one.get('cell') === cell) ?? attestedBefore(state, cell)
+  return rootOf(attestationsIn(epoch).find((one) => one.get('cell') === cell) ?? attestedBefore(state, cell), cell)
+}
+
+/**
+ * Returns what a cell had attested by the time of an epoch. That time is the one of the votes for the epoch before, so
+ * the epoch's own attestations may be younger, and do not count.
+ *
+ * @throws {CodedError} as `attestedIn`
+ */
+export function attestedByTimeOf({ state }: Pick<ExportBytes, 'state'>, cell: string): AttestedRoot {
+  return rootOf(attestedBefore(state, cell), cell)
+}
+
+function rootOf(attested: Fields | undefined, cell: string): AttestedRoot {
   if (attested === undefined)
     throw new CodedError('E_LIGHT_NO_NAME', `up to that epoch the cell ${cell} had not said anything of itself`, {
       hint: 'check the name of the cell, or ask for a newer proof',

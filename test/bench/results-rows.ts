@@ -198,6 +198,19 @@ export const SECTIONS: Record<string, Section> = {
       'The kernels run in WebAssembly on large f32 inputs, and a speed below 1 is slower than NumPy. In f64 and on small inputs they gain less, and can be slower than TypeScript.',
     remarks: /^NumPy/,
   },
+  signals: {
+    rows: [
+      beside('ingest line protocol durably', 'InfluxDB', 'durable ingest by line protocol'),
+      beside('store a reading of hourly weather', 'InfluxDB', 'stored bytes for a reading'),
+      ['chart a year at one reading a second', ['a chart of * at one reading a second']],
+      [
+        'export ten times the span: time; memory',
+        ['export of ten times the span: time', 'export of ten times the span: memory'],
+      ],
+      ['written in a day by a light site that keeps one MQTT reading a second', ['written in a day by a light site*']],
+    ],
+    remarks: /InfluxDB/,
+  },
   watch: {
     rows: [['anomalies: NAB score; forecasts: MASE on M4', ['NAB, standard profile', 'M4 hourly, MASE']]],
     method:

@@ -5,17 +5,22 @@ import { freePort } from '../helpers/ports.ts'
 import { document, eventually, Stage } from '../helpers/processes.ts'
 import { compared, mains, virtualSite } from '../helpers/sensing/signal-sites.ts'
 import type { Figure, Report } from './figure.ts'
+import { INFLUXDB_VERSION, startInfluxdb } from './signals/influxdb.ts'
+import { chartAndExport, durableIngest, storedBytes, lightSiteWrites } from './signals/readings.ts'
 
 const SAMPLES = 2_000_000
 const LINES_A_PUSH = 5000
 const SAMPLES_A_MESSAGE = 500
 /** The samples are stamped at this rate, so that they all lie in the past. */
 const RATE_HZ = 10_000
+/** The days of readings behind the chart. The export needs 30. */
+const DAYS = Math.max(30, Number(process.env['BENCH_DAYS'] ?? 365))
 const RHYTHM = ['--rhythm', '50Hz']
 
-/** How fast a node in a process of its own takes samples, and how well two sites are compared. */
+/** How fast a node in a process of its own takes samples, how well two sites are compared, and what kept readings cost. */
 export async function benchSignals(): Promise<Report> {
   const stage = await Stage.open()
+  const influxdb = INFLUXDB_VERSION === undefined ? undefined : await startInfluxdb(stage.path('influxdb'))
   try {
     await stage.did('one', ['init', '--profile', 'test'])
     await stage.runApart('one')
@@ -23,13 +28,21 @@ export async function benchSignals(): Promise<Report> {
       ...accuracy(),
       await byLineProtocol(stage),
       ...(MOSQUITTO === undefined ? [] : [await byMqtt(stage)]),
+      ...(await durableIngest(stage, influxdb, pushes())),
+      ...(await storedBytes(stage, influxdb)),
+      ...(await chartAndExport(stage, DAYS)),
+      ...(MOSQUITTO === undefined ? [] : [await lightSiteWrites(stage)]),
     ]
     const remarks = [
       `A push has ${LINES_A_PUSH} lines, and an MQTT message ${SAMPLES_A_MESSAGE} samples. The wandering wave runs under a virtual clock.`,
       ...(MOSQUITTO === undefined ? ['MQTT was not measured, because Mosquitto is missing.'] : []),
+      influxdb === undefined
+        ? 'InfluxDB was not measured, because `influxd` is not on the PATH.'
+        : `The peer is InfluxDB ${INFLUXDB_VERSION}. Stored bytes are those of one copy of the hourly Seattle weather, with the index.`,
     ]
     return { figures, remarks }
   } finally {
+    await influxdb?.stop()
     await stage.close()
   }
 }
@@ -53,6 +66,12 @@ function batchesOf(size: number): { us: number; values: number[] }[] {
   }))
 }
 
+function pushes(): string[] {
+  return batchesOf(LINES_A_PUSH).map(({ us, values }) =>
+    values.map((value, k) => `mains,site=north volts=${value} ${us + (1e6 * k) / RATE_HZ}000`).join('\n'),
+  )
+}
+
 async function inputOf(stage: Stage, name: string) {
   return (await document<SignalComparison>(stage.path('one'), `signals/${name}`))?.input
 }
@@ -72,9 +91,7 @@ async function byLineProtocol(stage: Stage): Promise<Figure> {
     '--push',
     ...RHYTHM,
   ])
-  const bodies = batchesOf(LINES_A_PUSH).map(({ us, values }) =>
-    values.map((value, k) => `mains,site=north volts=${value} ${us + (1e6 * k) / RATE_HZ}000`).join('\n'),
-  )
+  const bodies = pushes()
   return rateOf(stage, 'a', 'ingest by line protocol', async () => {
     for (const body of bodies) await fetch(url, { method: 'POST', headers: { authorization: `Token ${token}` }, body })
   })

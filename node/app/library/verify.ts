@@ -1,5 +1,5 @@
 /**
- * Verifies an epoch of a mesh's record, or what a name of a cell stands for, in Node or in a page, without a node and without asking anybody.
+ * Verifies an epoch of a mesh's record, what a name of a cell stands for, or the readings of its sites, in Node or in a page, without a node and without asking anybody.
  *
  * `kairos epoch export HEIGHT -o FILE` writes an epoch with all that proves it. Whoever reads the file must know one
  * thing from elsewhere: the mesh's id (`kairos id`) while the mesh is young, or a checkpoint. The checkpoint that the command
@@ -11,6 +11,8 @@
  * ```
  *
  * `kairos name prove CELL/NAME -o FILE` does the same for a name, which {@link verifyName} checks.
+ *
+ * `kairos signal prove NAME -o FILE` does the same for the readings of sensors, which {@link verifyReadings} checks.
  *
  * `epoch.recoveries` lists the breaks of a chain that halted and was recovered by its operators. Unless more than half of the
  * trusted power signed a recovery, the file is refused with `E_LIGHT_RECOVERY` until the reader supplies its `checkpoint`.
@@ -35,4 +37,15 @@ export { trustingMsIn } from '../../../consensus/light/trusting-period.ts'
 export { verifyStrict, type Verifier } from '../../../consensus/light/strict.ts'
 export { cidText, parseCheckpoint, parseCid, type Checkpoint } from '../../../consensus/light/text.ts'
 export { verifyExport, type ExportTrust, type VerifiedExport } from '../../../consensus/light/verify-export.ts'
+export type { Columns } from '../../sensing/readings/format/columns.ts'
+export type { Unzstd } from '../../sensing/readings/format/segment.ts'
+export type { ComparedSite, PastComparison } from '../../sensing/readings/past/compare.ts'
+export type { Gap, SiteStatistics } from '../../sensing/readings/past/statistics.ts'
+export { MAX_READINGS_PROOF_BYTES } from '../../sensing/readings/proof/file.ts'
+export {
+  verifyReadings,
+  type ReadingsTrust,
+  type VerifiedReadings,
+  type VerifiedSite,
+} from '../../sensing/readings/proof/verify.ts'
 export type { Validator } from '../../../wasm/bft/types.ts'

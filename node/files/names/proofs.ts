@@ -6,14 +6,14 @@ import { cidText, parseCid } from '../../../consensus/light/text.ts'
 import { decodeExport } from '../../../consensus/light/file.ts'
 import { attestedIn, encodeNameProof, versionsIn } from '../../../consensus/light/name-proof.ts'
 import type { Operator } from '../../../consensus/chain/types.ts'
-import { MAX_PATH } from '../../../consensus/light/state-entry.ts'
+import { entryIn, MAX_PATH } from '../../../consensus/light/state-entry.ts'
 import { query } from '../../../protocols/query/index.ts'
 import { defineCodec } from '../../../protocols/shared/codec.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { peerOf } from '../../../protocols/shared/peer-of-key.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { AttestedStates } from './attested-states.ts'
-import type { Versions } from './commands.ts'
+import { agreedNames, type Versions } from './commands.ts'
 
 /** Members that are asked one after the other, and how long each may take. */
 const MAX_ASKED = 4
@@ -55,11 +55,15 @@ async function pathIn(rows: AsyncIterable<unknown>): Promise<readonly Uint8Array
 
 type ProofNode = Pick<NodeContext, 'mesh' | 'network' | 'membership'>
 
-interface Question {
+/** Asks a cell for one entry of the state that it has attested. */
+export interface Question {
   cell: string
-  name: string
-  /** The root of the state that the cell has attested. */
+  key: string
+  /** The root of that state. */
   root: Uint8Array
+  /** The query whose rows hold the path, as `partsOf` writes them. */
+  what: string
+  params: Record<string, string>
 }
 
 /** Names of any cell of the mesh, each proved by the state that its cell has attested. */
@@ -84,7 +88,7 @@ export class NameProofs {
     if (root === undefined) throw unproven(cell, 'it has not said anything of itself yet')
     const known = this.#proved.get(`${cell}/${name}`)
     if (known !== undefined && equalBytes(known.root, root)) return known.versions
-    const { versions } = await this.#prove({ cell, name, root }, signal)
+    const { versions } = await this.#prove(cell, name, root, signal)
     if (this.#proved.size >= MAX_KEPT) this.#proved.clear()
     this.#proved.set(`${cell}/${name}`, { root, versions })
     return versions
@@ -123,7 +127,7 @@ export class NameProofs {
     this.#operator(cell)
     const epoch = await this.#node.mesh.exportEpoch('latest', from)
     const { root, index } = attestedIn(decodeExport(epoch), cell)
-    return { epoch, index, ...(await this.#prove({ cell, name, root }, signal)) }
+    return { epoch, index, ...(await this.#prove(cell, name, root, signal)) }
   }
 
   #operator(cell: string): Operator {
@@ -135,18 +139,27 @@ export class NameProofs {
     })
   }
 
-  async #prove({ cell, name, root }: Question, signal: AbortSignal) {
+  async #prove(cell: string, name: string, root: Uint8Array, signal: AbortSignal) {
+    const params = { name, root: cidText(root) }
+    const path = await this.path({ cell, key: agreedNames.keyOf(name), root, what: 'names', params }, signal)
+    return { path, versions: versionsOf(root, name, path) }
+  }
+
+  /** Returns the blocks that prove an entry, or that there is none. @throws {CodedError} as `find` */
+  async path(question: Question, signal: AbortSignal): Promise<readonly Uint8Array[]> {
+    const { cell, key, root, what } = question
     let why = 'none of its members is known'
     for (const peer of this.#inOrder(this.#operator(cell).members)) {
       try {
-        const path = await this.#ask(peer, { name, root }, signal)
-        return { path, versions: versionsOf(root, name, path) }
+        const path = await this.#ask(peer, question, signal)
+        entryIn(root, key, path)
+        return path
       } catch (error) {
         signal.throwIfAborted()
         why = messageOf(error)
       }
     }
-    throw unproven(cell, why)
+    throw unproven(cell, why, what)
   }
 
   /** This node first, then those that are connected. */
@@ -164,13 +177,12 @@ export class NameProofs {
     return peer.toString() === this.#node.membership.self.peerId
   }
 
-  async #ask(peer: PeerId, { name, root }: { name: string; root: Uint8Array }, signal: AbortSignal) {
-    if (this.#isSelf(peer) && this.#own !== undefined) return this.#own.prove(name, root)
+  async #ask(peer: PeerId, { key, root, what, params }: Question, signal: AbortSignal) {
+    if (this.#isSelf(peer) && this.#own !== undefined) return this.#own.proveEntry(key, root)
     const { libp2p } = this.#node.network
     const until = AbortSignal.any([signal, AbortSignal.timeout(PATIENCE_MS)])
     if (libp2p.getConnections(peer).length === 0) await this.#node.network.connect(peer.toString(), until)
-    const params = { name, root: cidText(root) }
-    return pathIn(query(libp2p, peer, { what: 'names', params }, { signal: until }))
+    return pathIn(query(libp2p, peer, { what, params }, { signal: until }))
   }
 }
 
@@ -185,8 +197,8 @@ export function refuseUnknown(cell: string, name: string): never {
   })
 }
 
-function unproven(cell: string, why: string): CodedError {
-  return new CodedError('E_NAME_UNPROVEN', `no node can currently prove the names of ${cell}: ${why}`, {
+function unproven(cell: string, why: string, what = 'names'): CodedError {
+  return new CodedError('E_NAME_UNPROVEN', `no node can currently prove the ${what} of ${cell}: ${why}`, {
     hint: `try again in a moment; \`kairos peers\` tells whether a node of ${cell} is connected`,
   })
 }

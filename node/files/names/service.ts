@@ -13,7 +13,7 @@ import { createFollowing, isForeignName } from './follow-service.ts'
 import type { IpnsNames } from './ipns/lookup.ts'
 import { createIpns } from './ipns/service.ts'
 import { OwnNames } from './own-names.ts'
-import { NameProofs, partsOf, rootIn } from './proofs.ts'
+import { NameProofs, partsOf, rootIn, type Question } from './proofs.ts'
 import { Resolver } from './resolver.ts'
 
 /** What names provides to other features. */
@@ -24,6 +24,10 @@ export interface Names {
   isForeign(path: string): boolean
   /** Returns the blocks that prove an entry of a state which the cell has recently attested. */
   proveEntry: (key: string, root: Uint8Array) => Uint8Array[]
+  /** Asks the members of any cell for the blocks that prove an entry of its attested state. */
+  pathIn(question: Question, signal: AbortSignal): Promise<readonly Uint8Array[]>
+  /** Answers the query of such a question. */
+  pathRows(key: string, root: unknown): Iterable<unknown>
   ipns: IpnsNames
 }
 
@@ -55,6 +59,8 @@ export function create(node: NodeContext): RunningFeature<Names> {
   return {
     provides: {
       proveEntry: (key, root) => states?.proveEntry(key, root) ?? [],
+      pathIn: (question, signal) => proofs.path(question, signal),
+      pathRows: (key, root) => partsOf(states?.proveEntry(key, rootIn(root)) ?? []),
       resolvePath,
       isForeign: (path) => isForeignName(cellState!.tree, resolver.nameIn(path)),
       ipns: ipns.lookup,

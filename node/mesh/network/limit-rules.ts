@@ -142,6 +142,7 @@ export const QUERY_RULES: Readonly<Record<string, Need>> = {
   peers: ['status.read'],
   pins: ['pin.read'],
   practice: NOBODY,
+  readings: ['readings.read'],
   requests: NOBODY,
   schemas: REGISTERS,
   stable: ['status.read'],

@@ -13,6 +13,7 @@ import { numberText, spanText } from './text.ts'
 interface Flags extends RecordingFlags {
   for?: number
   season?: number
+  readings?: true
 }
 
 export const register: Register = (program, io) => {
@@ -27,16 +28,19 @@ export const register: Register = (program, io) => {
       'the rhythm of a file; by default a day and a week, or a year for months',
       durationArgument,
     )
-  recordingFlags(command).action(async (what: string | undefined, { for: forSeconds, ...ofFile }: Flags) => {
+    .option('--readings', 'use the kept readings of a signal, and start after the last one')
+  recordingFlags(command).action(async (what: string | undefined, { for: forSeconds, readings, ...ofFile }: Flags) => {
+    if (readings && Object.keys(ofFile).length > 0)
+      throw new CodedError('E_USAGE', '--readings does not go with the options for a file')
     if (what === undefined) {
-      if (forSeconds !== undefined || Object.keys(ofFile).length > 0)
+      if (forSeconds !== undefined || readings || Object.keys(ofFile).length > 0)
         throw new CodedError('E_USAGE', 'say what to forecast')
       return printSeries(io)
     }
     const forecast =
-      Object.keys(ofFile).length > 0 || (await isFile(what))
+      Object.keys(ofFile).length > 0 || (!readings && (await isFile(what)))
         ? await forecastFile(what, ofFile, forSeconds, io)
-        : await createClient(io).ask(showForecast, { series: what, forSeconds })
+        : await createClient(io).ask(showForecast, { series: what, forSeconds, readings })
     await io.document(forecast, () => forecastText(forecast))
   })
   examples(

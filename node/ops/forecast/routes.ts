@@ -30,6 +30,7 @@ export const showForecast = defineRoute({
   params: z.strictObject({
     series: z.string().min(1).max(140),
     forSeconds: z.number().positive().exactOptional().describe('By default an hour, or as far as the history allows'),
+    readings: z.boolean().exactOptional().describe('Forecast from the last kept reading on. It needs `readings.read`'),
   }),
   answers: { document: forecast },
 })

@@ -7,10 +7,19 @@ import type { Readings } from './types.ts'
 export const readings = defineFeature<Readings>({
   name: 'readings',
   roles: ['full', 'light'],
+  subcommands: { signal: () => import('./cli.ts') },
+  routes: () => import('./read-routes.ts'),
   config: () => import('./config.ts'),
   commands: () => import('./commands.ts'),
   errors: ERRORS,
   queries: {
+    readings: {
+      columns: [
+        ['SIGNAL', 24, (row) => row.at('signal').text()],
+        ['SITE', 52, (row) => row.at('site').text()],
+        ['ROOT', 0, (row) => row.at('root').text()],
+      ],
+    },
     backlog: {
       columns: [
         ['SIGNAL', 24, (row) => row.at('signal').text()],

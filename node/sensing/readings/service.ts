@@ -12,6 +12,7 @@ import { CellServer } from './cell/server.ts'
 import type { ReadingsConfig } from './config.ts'
 import { NO_READINGS, toBytes } from './format/columns.ts'
 import { findingsOf } from './health.ts'
+import { createReading } from './read-handlers.ts'
 import { Reader } from './reader.ts'
 import { Site } from './site/site.ts'
 import type { Readings } from './types.ts'
@@ -32,8 +33,10 @@ export function create(node: NodeContext, config: ReadingsConfig): RunningFeatur
   const ports = { node, reader, allowanceOf }
   const answer = answererOf(node, site, cellState && new CellServer(ports, cellState))
   const provides = serviceOf(ports, site)
+  const reading = createReading(node, provides)
   return {
     provides,
+    ...reading,
     async start() {
       await site.start()
       await serveCalls(
@@ -49,6 +52,7 @@ export function create(node: NodeContext, config: ReadingsConfig): RunningFeatur
       await site.stop()
     },
     answers: {
+      ...reading.answers,
       async *backlog(_params, { peer }) {
         for (const [signal, { readings, failure }] of site.signals) {
           if (holds(peer && membership.limitOf(peer), ['readings.read'], signal))

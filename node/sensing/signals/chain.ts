@@ -1,11 +1,17 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { DEFAULT_SIGNAL } from '../../../protocols/signals/index.ts'
-import { shortestWindow, type CoherenceService, type Sample, type Windows } from '../coherence/index.ts'
+import {
+  SlotMaker,
+  MIN_READINGS,
+  shortestWindow,
+  type CoherenceService,
+  type Sample,
+  type Windows,
+} from '../coherence/index.ts'
 import type { Consumer, NamedSignal } from './own-signal.ts'
 import { INDEPENDENT } from './pairs.ts'
 import type { SignalSettings } from './routes.ts'
-import { MIN_READINGS, shapeOf } from './settings.ts'
-import { SlotMaker } from './slots.ts'
+import { shapeOf } from './settings.ts'
 
 /** Shorter blocks would cost work and gain nothing. */
 const MIN_BLOCK_S = 0.02

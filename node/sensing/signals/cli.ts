@@ -1,4 +1,5 @@
 import { InvalidArgumentError, Option, type Command } from 'commander'
+import { CodedError } from '../../../protocols/shared/errors.ts'
 import { createClient } from '../../base/cli/client.ts'
 import type { Io } from '../../base/cli/io.ts'
 import { narrowTable } from '../../base/cli/narrow.ts'
@@ -16,13 +17,16 @@ import { routeVerb } from '../../base/cli/route-verb.ts'
 import { humanDuration, humanSize, list, printable, someOf } from '../../base/cli/text.ts'
 import { watch } from '../../base/cli/watch.ts'
 import { parseDuration, parseRate } from '../../base/config/units.ts'
-import { standingText } from '../coherence/index.ts'
+import { rhythmText, standingText } from '../coherence/index.ts'
+import { timeArgument } from '../journal/index.ts'
 import { addSignal, forgetReadings, listSignals, removeSignal, showSignal } from './routes.ts'
 import type { SignalComparison, SignalSettings, SignalSite } from './routes.ts'
-import { lagText, LATER_SUBCOMMANDS, rhythmText, showCommand, togetherText } from './text.ts'
+import { lagText, LATER_SUBCOMMANDS, showCommand, togetherText } from './text.ts'
 
 type AddFlags = Omit<SignalSettings, 'name'> &
   Partial<Record<'rhythm' | 'rate' | 'slot' | 'delay' | 'window' | 'keep', number>>
+
+type ShowFlags = { reference?: string; from?: number; to?: number; watch?: true; every: number }
 
 export const register: Register = (program, io) => {
   const signal = program
@@ -76,15 +80,22 @@ function registerShow(signal: Command, io: Io, displaced: () => Command | undefi
     .description('show how far the sites of a signal are together, and who lags')
     .argument('[name]', 'the signal; without it, all signals are listed')
     .option('--reference <site>', 'the site that lags are measured against; by default this node')
+    .option('--from <time>', 'compare the kept readings from this time on, or from this long ago', timeArgument)
+    .option('--to <time>', 'compare the kept readings before this time, or this long ago', timeArgument)
     .option('--watch', 'refresh until Ctrl-C')
     .option('--every <duration>', 'the refresh interval for --watch', limitArgument, 1)
-    .action(async (name: string | undefined, flags: { reference?: string; watch?: true; every: number }) => {
+    .action(async (name: string | undefined, { from, to, ...flags }: ShowFlags) => {
       const client = createClient(io)
       const subcommand = displaced()
       // Without such a signal, the subcommand says what it lacks.
       if (subcommand !== undefined)
         await client.ask(showSignal, { name: name! }).catch(() => subcommand.parseAsync([], { from: 'user' }))
       await watch(io, flags, async () => {
+        if (from !== undefined || to !== undefined) {
+          if (name === undefined) throw new CodedError('E_USAGE', '--from and --to need the name of a signal')
+          const { askPast } = await import('../readings/index.ts')
+          return askPast(io, name, { from, to, reference: flags.reference })
+        }
         if (name === undefined) {
           const document = await client.ask(listSignals)
           return { document, text: (width) => listText(document.signals, width) }
@@ -93,7 +104,7 @@ function registerShow(signal: Command, io: Io, displaced: () => Command | undefi
         return { document, text: (width) => comparisonText(document, width) }
       })
     })
-  examples(command, 'kairos signal heat', 'kairos signal heat --json')
+  examples(command, 'kairos signal heat', 'kairos signal heat --from 2h --to 1h', 'kairos signal heat --json')
 }
 
 function registerAdd(signal: Command, io: Io): void {

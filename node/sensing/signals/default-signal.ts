@@ -1,9 +1,8 @@
 import type { Slot } from '../../../protocols/signals/index.ts'
-import { signalConfig, signalOmega, signalStep, type Sample } from '../coherence/index.ts'
+import { SlotMaker, signalConfig, signalOmega, signalStep, type Sample } from '../coherence/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { keepSlot, type OwnSignal } from './own-signal.ts'
 import { SlotSeries } from './sites.ts'
-import { SlotMaker } from './slots.ts'
 
 /** A slot that is further than this from now belongs to a recording. */
 const LIVE_WITHIN_S = 3600

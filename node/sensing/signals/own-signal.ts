@@ -1,11 +1,10 @@
 import { MAX_SLOTS, type Slot } from '../../../protocols/signals/index.ts'
-import { CountedTimes } from '../coherence/index.ts'
+import { SlotMaker, CountedTimes } from '../coherence/index.ts'
 import type { MeshTime } from '../../base/host/mesh-time.ts'
 import type { Keeper } from './keep.ts'
 import type { SignalInput, SignalSettings } from './routes.ts'
 import { brokerOf, shapeOf } from './settings.ts'
 import { SlotSeries } from './sites.ts'
-import { SlotMaker } from './slots.ts'
 
 const STALLED_SLOTS = 3
 /** The operator gets this long to connect the sensor of a signal that was just added. */

@@ -2,13 +2,12 @@ import { unescaped } from '../../../protocols/shared/content-path.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { DEFAULT_SIGNAL } from '../../../protocols/signals/index.ts'
 import { Zone } from '../../base/host/time-zone.ts'
+import { MIN_READINGS } from '../coherence/index.ts'
 import type { SignalSettings } from './routes.ts'
 import type { Shape } from './types.ts'
 
 /** `kairos signal NAME` takes these for subcommands. Later subcommands are not reserved, because signals may have their names. */
 const RESERVED = ['add', 'ls', 'rm', 'show', 'help']
-/** A fit of a wave and its mean needs this many readings. */
-export const MIN_READINGS = 4
 
 export interface Broker {
   /** Without credentials and topic. */

@@ -1,3 +1,4 @@
+import { rhythmText, spanText, tenths, withPoint } from '../coherence/index.ts'
 import type { SignalComparison, SignalSite } from './routes.ts'
 
 /** Above this chance, a value may well be noise, and the text says so. */
@@ -21,31 +22,8 @@ export function togetherText({ together, falseAlarm, compared, sites, frequencyH
   return `${together.toFixed(3)} (${compared} of ${sites.length} sites)${at}${doubt}`
 }
 
-/** A slow rhythm is shown as its period. */
-export function rhythmText(hertz: number): string {
-  const short = (value: number): number => Number(value.toPrecision(5))
-  return hertz >= 0.01 || hertz === 0 ? `${short(hertz)} Hz` : `a cycle of ${spanText(1000 / hertz)}`
-}
-
-/** Writes a number with this many digits behind the point. The page passes one for its language. */
-type Decimal = (value: number, digits: number) => string
-const withPoint: Decimal = (value, digits) => value.toFixed(digits)
-
 export function lagText({ lag, clocksTooCoarse }: SignalSite, decimal = withPoint): string {
   if (lag === null) return clocksTooCoarse ? 'unknown: clocks too coarse' : '-'
   const error = lag.errorDegrees < 1 ? decimal(lag.errorDegrees, 1) : Math.ceil(lag.errorDegrees)
   return `${tenths(lag.degrees, decimal)}° ± ${error}°, ${spanText(lag.ms, decimal)}`
-}
-
-export function spanText(ms: number, decimal = withPoint): string {
-  const fixed = (value: number): string => tenths(value, decimal)
-  const size = Math.abs(ms)
-  if (size < 1000) return `${fixed(ms)} ms`
-  if (size < 120_000) return `${fixed(ms / 1000)} s`
-  return size < 7_200_000 ? `${fixed(ms / 60_000)} min` : `${fixed(ms / 3_600_000)} h`
-}
-
-/** A value that rounds to zero has no sign. */
-function tenths(value: number, decimal: Decimal): string {
-  return decimal(Math.abs(value) < 0.05 ? 0 : value, 1)
 }

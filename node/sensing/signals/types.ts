@@ -1,12 +1,8 @@
 import type { Slot } from '../../../protocols/signals/index.ts'
+import type { Shape } from '../coherence/index.ts'
 import type { SignalComparison } from './routes.ts'
 
-/** How a site measures a signal. Only sites with the same shape are compared. */
-export interface Shape {
-  /** The rhythm in rad/s, or null for a level. */
-  readonly omega: number | null
-  readonly slotUs: number
-}
+export type { Shape }
 
 /** At its own site, the slot of a level also has the least and the greatest of its readings. */
 export interface OwnSlot extends Slot {

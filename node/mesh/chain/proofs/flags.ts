@@ -49,8 +49,10 @@ export async function readBounded(
   file: string,
   hint: string,
   signal: AbortSignal = new AbortController().signal,
+  maxBytes?: number,
 ): Promise<Uint8Array> {
   const { MAX_EXPORT_BYTES } = await import('../../../../consensus/light/index.ts')
+  const limit = maxBytes ?? MAX_EXPORT_BYTES
   const found = await stat(file)
   if (!found.isFile() && !found.isFIFO()) throw new CodedError('E_LIGHT_FILE', `${file} is no file`, { hint })
   const chunks: Uint8Array[] = []
@@ -58,7 +60,7 @@ export async function readBounded(
   for await (const chunk of readInput(file, signal)) {
     chunks.push(chunk)
     size += chunk.byteLength
-    if (size > MAX_EXPORT_BYTES) break
+    if (size > limit) break
   }
-  return new Uint8Array(Buffer.concat(chunks, Math.min(size, MAX_EXPORT_BYTES + 1)))
+  return new Uint8Array(Buffer.concat(chunks, Math.min(size, limit + 1)))
 }

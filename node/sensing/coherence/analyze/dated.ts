@@ -9,7 +9,10 @@ import type { AnalyzeOptions } from './options.ts'
 const LEAST_DATE_S = 1e8
 const DATE_HINT = 'write times as 2026-01-31 12:00:00 or as Unix times, and name their column with --time-column'
 
-export interface DatedOptions extends Pick<AnalyzeOptions, 'column' | 'timeColumn' | 'zone' | 'where' | 'missing' | 'onBadSample'> {
+export interface DatedOptions extends Pick<
+  AnalyzeOptions,
+  'column' | 'timeColumn' | 'zone' | 'where' | 'missing' | 'onBadSample'
+> {
   readonly dates?: 'dmy' | 'mdy' | undefined
 }
 
@@ -22,6 +25,8 @@ export class DatedReader {
   readonly warnings: string[] = []
   /** The lines or cells that could not be read and were skipped. */
   bad = 0
+  /** The rows whose value is marked as missing. */
+  missing = 0
   readonly #table: TableReader
   readonly #options: DatedOptions
 
@@ -41,7 +46,8 @@ export class DatedReader {
         open: (names) => this.#open(names),
         row: (time, [value = NaN]) => {
           if (time < LEAST_DATE_S) this.#checkDate(time)
-          if (!Number.isNaN(value)) take(time, value)
+          if (Number.isNaN(value)) this.missing += 1
+          else take(time, value)
         },
         bad: () => void (this.bad += 1),
         warn: (text) => void this.warnings.push(withoutKeys(text)),

@@ -40,7 +40,9 @@ describe('the file of an import', () => {
     expect(await refusal('v\n1\n2\n')).to.match(/no column holds the dates/)
     expect(await refusal('time,v\n0,1\n1,2\n')).to.match(/^line 2: the time has no date/)
     expect(await refusal('time,v\n11:00:00,1\n11:00:01,2\n')).to.match(/^line 2: the time has no date/)
-    expect(await refusal('time,v\n01/02/2026 11:00,1\n01/02/2026 12:00,2\n')).to.match(/^line 2: .*1 February or 2 January.*--dates dmy/)
+    expect(await refusal('time,v\n01/02/2026 11:00,1\n01/02/2026 12:00,2\n')).to.match(
+      /^line 2: .*1 February or 2 January.*--dates dmy/,
+    )
     expect((await read('time,v\n01/02/2026 11:00,1\n', { dates: 'mdy' }))[0]![0]).to.match(/^2026-01-02/)
     expect(await refusal('time,a,b\n2026-01-13 11:00,1,2\n')).to.match(/2 columns of numbers; name one with --column/)
     const sites = 'time,site,value\n2026-01-13 11:00,east,1\n2026-01-13 11:00,west,2\n'

@@ -11,6 +11,7 @@ import { deModels } from './de-models.ts'
 import { dePalace } from './de-palace.ts'
 import { dePractice } from './de-practice.ts'
 import { dePrograms } from './de-programs.ts'
+import { deReadings } from './de-readings.ts'
 import { deSearch } from './de-search.ts'
 import { deState } from './de-state.ts'
 import { deTokens } from './de-tokens.ts'
@@ -31,6 +32,7 @@ export const de = {
   ...dePrograms,
   ...deMesh,
   ...deCoherence,
+  ...deReadings,
   ...deContent,
   ...deFolders,
   ...deChain,

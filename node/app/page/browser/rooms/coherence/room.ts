@@ -15,6 +15,7 @@ import './chart.ts'
 import './forecast.ts'
 import type { CoherenceChart } from './chart.ts'
 import { csvOf, epochsIn, pastOf, type EpochMark, type Past, type Range } from './past.ts'
+import './readings.ts'
 import { recordedPart } from './recorded.ts'
 import { signalView } from './signals.ts'
 import { t } from '../../words.ts'
@@ -107,6 +108,7 @@ export default class CoherenceRoom extends Room {
       ${problem(this.#adding.error)} ${hasRhythm ? this.#choices() : nothing}
       ${shown === undefined ? missing(error) : html`${problem(error)} ${hasRhythm ? this.#chart(shown) : this.#withoutRhythm()}`}
       ${problemOfPart(this.#signals.error)} ${signals?.map(signalView)}
+      <readings-section></readings-section>
       <forecast-chart .isOptional=${!hasRhythm && !signals?.length}></forecast-chart>`
   }
 

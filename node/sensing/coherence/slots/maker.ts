@@ -1,6 +1,5 @@
-import { MIN_READINGS } from './settings.ts'
-import type { OwnSlot, Shape } from './types.ts'
-
+/** A fit of a wave and its mean needs this many readings. */
+export const MIN_READINGS = 4
 /** A wave must cover this many slots of its window of two, or the fit would say more about the gap than about the wave. */
 const MIN_COVERED_SLOTS = 1.5
 /** A rhythm with less than this share of the variance is leakage from another frequency. */
@@ -8,7 +7,21 @@ const MIN_POWER = 1e-4
 /** Phasors whose mean is shorter than this turn at another frequency. */
 const MIN_MEAN_PHASOR = 0.1
 
-type Measured = Omit<OwnSlot, 'number' | 'boundMs'>
+/** How a site measures a signal. Only sites with the same shape are compared. */
+export interface Shape {
+  /** The rhythm in rad/s, or null for a level. */
+  readonly omega: number | null
+  readonly slotUs: number
+}
+
+/** A rhythm has a unit phasor and its amplitude. A level has its mean, its least and its greatest. */
+interface Measured {
+  readonly re: number
+  readonly im: number
+  readonly value: number
+  readonly least?: number
+  readonly greatest?: number
+}
 
 const NO_RHYTHM: Measured = { re: 0, im: 0, value: 0 }
 

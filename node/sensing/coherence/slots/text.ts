@@ -1,0 +1,22 @@
+/** A slow rhythm is shown as its period. */
+export function rhythmText(hertz: number): string {
+  const short = (value: number): number => Number(value.toPrecision(5))
+  return hertz >= 0.01 || hertz === 0 ? `${short(hertz)} Hz` : `a cycle of ${spanText(1000 / hertz)}`
+}
+
+/** Writes a number with this many digits behind the point. The page passes one for its language. */
+type Decimal = (value: number, digits: number) => string
+export const withPoint: Decimal = (value, digits) => value.toFixed(digits)
+
+export function spanText(ms: number, decimal = withPoint): string {
+  const fixed = (value: number): string => tenths(value, decimal)
+  const size = Math.abs(ms)
+  if (size < 1000) return `${fixed(ms)} ms`
+  if (size < 120_000) return `${fixed(ms / 1000)} s`
+  return size < 7_200_000 ? `${fixed(ms / 60_000)} min` : `${fixed(ms / 3_600_000)} h`
+}
+
+/** A value that rounds to zero has no sign. */
+export function tenths(value: number, decimal: Decimal): string {
+  return decimal(Math.abs(value) < 0.05 ? 0 : value, 1)
+}

@@ -1,0 +1,63 @@
+import { extname } from 'node:path'
+import { Option, type Command } from 'commander'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { createClient } from '../../../base/cli/client.ts'
+import type { Io } from '../../../base/cli/io.ts'
+import { STDOUT, writeOutput } from '../../../base/cli/output.ts'
+import { examples, limitArgument } from '../../../base/cli/program.ts'
+import { humanSize, printable } from '../../../base/cli/text.ts'
+import { EXPORT_TYPES, exportReadings, type ExportFormat } from '../read-routes.ts'
+import { SpanBytes, spanFlags, type SpanFlags } from '../span-flags.ts'
+
+const BY_ENDING = new Map<string, ExportFormat>([
+  ['', 'csv'],
+  ['.csv', 'csv'],
+  ['.txt', 'csv'],
+  ['.ndjson', 'ndjson'],
+  ['.jsonl', 'ndjson'],
+  ['.parquet', 'parquet'],
+])
+
+export function formatOption(): Option {
+  const help = 'the format of the readings; by default the ending of the file decides, or else csv'
+  return new Option('--format <format>', help).choices(Object.keys(EXPORT_TYPES))
+}
+
+/** @throws {CodedError} E_USAGE, so that `heat.xlsx` does not become a CSV file */
+export function formatOf(output: string, given: ExportFormat | undefined): ExportFormat {
+  const format = given ?? BY_ENDING.get(extname(output).toLowerCase())
+  if (format !== undefined) return format
+  throw new CodedError('E_USAGE', `readings cannot be written as ${extname(output)}`, {
+    hint: 'name a file that ends in .csv, .ndjson or .parquet, or give --format',
+  })
+}
+
+type Flags = SpanFlags & { output?: string; format?: ExportFormat; step?: number }
+
+export function registerExport(signal: Command, io: Io): void {
+  const command = spanFlags(signal.command('export').description('write the kept readings of all sites to a file'))
+    .option('-o, --output <file>', 'a new file; by default stdout')
+    .addOption(formatOption())
+    .option('--step <duration>', 'write the mean, the least and the greatest of each step instead', limitArgument)
+    .action(async (name: string, { output = STDOUT, step, ...flags }: Flags) => {
+      const format = formatOf(output, flags.format ?? (output === STDOUT && io.flags.json ? 'ndjson' : undefined))
+      const answer = new SpanBytes()
+      const ask = (partial: true | undefined) =>
+        createClient(io).bytes(exportReadings, { ...flags, name, format, stepS: step, partial })
+      let bytes = 0
+      async function* chunks(): AsyncGenerator<Uint8Array> {
+        for await (const chunk of answer.read(io, flags, ask)) {
+          bytes += chunk.length
+          yield chunk
+        }
+      }
+      if (!(await writeOutput(io, output, chunks(), { isText: format !== 'parquet' }))) return
+      const document = { name, output, format, bytes, missing: answer.missing }
+      await io.document(document, () => printable(`saved ${humanSize(bytes)} to ${output}`))
+    })
+  examples(
+    command,
+    'kairos signal export heat --from 7d -o heat.csv',
+    'kairos signal export heat --step 1h --site east -o heat.parquet',
+  )
+}

@@ -1,0 +1,92 @@
+import { Option, type Command } from 'commander'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { createClient } from '../../../base/cli/client.ts'
+import { readSource } from '../../../base/cli/input.ts'
+import type { Io } from '../../../base/cli/io.ts'
+import { examples, repeatedArgument } from '../../../base/cli/program.ts'
+import { counted, list, printable } from '../../../base/cli/text.ts'
+import { BYTES_TYPE } from '../../../base/http/route.ts'
+import type { DatedOptions, DatedReader } from '../../coherence/index.ts'
+import { timeText } from '../past/text.ts'
+import { importReadings } from '../read-routes.ts'
+import { checkReading, pairBytes } from './pairs.ts'
+
+export function registerImport(signal: Command, io: Io): void {
+  const onBadSample = new Option('--on-bad-sample <what>', 'stop at a line that cannot be read (default), or skip it')
+  const command = signal
+    .command('import')
+    .description('add the readings in a file to a signal that this node keeps')
+    .argument('<name>', 'the signal')
+    .argument('<file>', 'CSV as a logger or a spreadsheet saves it, or NDJSON; - for stdin')
+    .option('--column <name>', 'the column of values, by name or number; by default the only one')
+    .option('--time-column <name>', 'the column of times, or DATE,TIME for two; by default the one with dates')
+    .option('--zone <zone>', 'the time zone of times that name none, such as Europe/Berlin; by default UTC')
+    .addOption(
+      new Option('--dates <order>', 'the order in dates such as 01/02/2026, if the file does not show it').choices([
+        'dmy',
+        'mdy',
+      ]),
+    )
+    .option('--where <column=value>', 'read only the rows with this value; repeatable', repeatedArgument)
+    .option('--missing <value>', 'a number or word that marks a missing value; repeatable', repeatedArgument)
+    .addOption(onBadSample.choices(['stop', 'invalid']))
+    .option('--dry-run', 'show how the file is read, and store nothing')
+    .action(async (name: string, file: string, { dryRun, ...options }: DatedOptions & { dryRun?: true }) => {
+      const { DatedReader } = await import('../../coherence/index.ts')
+      const table = new Table((take) => new DatedReader(options, take))
+      const chunks = table.chunks(readSource(io, file))
+      if (dryRun) for await (const _ of chunks);
+      else for await (const _ of createClient(io).upload(importReadings, { name }, { type: BYTES_TYPE, chunks }));
+      const { column, form, warnings, bad, missing } = table.reader
+      const document = { name, ...table.sums, column, form, skipped: bad, missing, warnings, dryRun: dryRun === true }
+      for (const warning of warnings) io.note(`warning: ${printable(warning)}`)
+      if (bad > 0) io.note(`warning: skipped ${counted(bad, 'line')} that could not be read`)
+      if (missing > 0) io.note(`warning: skipped ${counted(missing, 'row')} without a value`)
+      await io.document(document, (width) => {
+        const { readings, firstMs, lastMs, min, max } = table.sums
+        const zone = /without a zone/.test(form)
+          ? `; taken as ${options.zone ?? 'UTC unless the header names a zone'}`
+          : ''
+        const pairs: [string, string][] = [
+          ['times', `${timeText(firstMs)} to ${timeText(lastMs)}`],
+          ['values', `${min} to ${max}, from the column ${column}`],
+          ['file', form + zone],
+        ]
+        return `${dryRun ? 'would import' : 'imported'} ${counted(readings, 'reading')} into ${name}\n${list(pairs, width)}`
+      })
+    })
+  examples(
+    command,
+    'kairos signal import heat logger.csv --column value --time-column time',
+    'kairos signal import heat logger.csv --zone Europe/Berlin --dry-run',
+  )
+}
+
+/** Turns a file into the body of an import, and sums up its readings on the way. */
+class Table {
+  readonly reader: DatedReader
+  readonly sums = { readings: 0, firstMs: Infinity, lastMs: -Infinity, min: Infinity, max: -Infinity }
+  readonly #pairs: number[] = []
+  readonly #nowMs = Date.now()
+
+  constructor(open: (take: (time: number, value: number) => void) => DatedReader) {
+    this.reader = open((time, value) => this.#take(Math.round(time * 1e6), value))
+  }
+
+  async *chunks(file: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+    for await (const _ of this.reader.read(file)) if (this.#pairs.length > 0) yield pairBytes(this.#pairs.splice(0))
+    if (this.sums.readings === 0)
+      throw new CodedError('E_INPUT_EMPTY', 'the file holds no readings', { hint: 'check --column and --where' })
+  }
+
+  #take(timeUs: number, value: number): void {
+    checkReading(timeUs, value, this.#nowMs)
+    const { sums } = this
+    sums.readings += 1
+    sums.firstMs = Math.min(sums.firstMs, timeUs / 1000)
+    sums.lastMs = Math.max(sums.lastMs, timeUs / 1000)
+    sums.min = Math.min(sums.min, value)
+    sums.max = Math.max(sums.max, value)
+    this.#pairs.push(timeUs, value)
+  }
+}

@@ -1,0 +1,223 @@
+// Compares the sites of a signal over a past span. The offline verifier runs this too, so it must not need a node.
+import { falseAlarm, inner, SlotMaker } from '../../coherence/index.ts'
+import type { Columns } from '../format/columns.ts'
+import { Statistics, type SiteStatistics } from './statistics.ts'
+
+/** The windows of neighbouring phasors overlap, so at worst only this share of them is independent. */
+const INDEPENDENT = 2 / 3
+const MIN_COMMON_SLOTS = 4
+/** With more sites than this, each is compared only with the reference. */
+const MAX_ALL_PAIRS = 16
+
+/** How a site measures a signal. Only sites with the same rhythm and slot are compared. */
+export interface PastShape {
+  readonly rhythmHz: number | null
+  readonly slotUs: number
+  readonly phases: boolean
+}
+
+export interface PastSite extends PastShape {
+  readonly name: string
+  readonly peerId: string
+  /** The site's readings in the order of their times. */
+  readonly runs: AsyncIterable<Columns>
+}
+
+export interface ComparedSite extends SiteStatistics {
+  name: string
+  peerId: string
+  /** The site has another rhythm or slot than the reference. */
+  isDifferent: boolean
+  /** The mean amplitude of a rhythm. */
+  amplitude: number | null
+  /** |T|² of a rhythm, or the correlation of the changes of a level, with the reference. */
+  inStep: number | null
+  /** The chance that noise alone is as much in step. */
+  falseAlarm: number | null
+  /** How far the site is behind the reference, up to whole cycles. */
+  lag: { degrees: number; ms: number } | null
+}
+
+export interface PastComparison {
+  kind: 'rhythm' | 'level'
+  rhythmHz: number | null
+  /** The mean frequency at the reference. */
+  frequencyHz: number | null
+  slotS: number
+  /** The median of `inStep` over the pairs of sites. */
+  together: number | null
+  /** The number of sites that count in `together`. */
+  compared: number
+  reference: string
+  /** The reference comes first. */
+  sites: ComparedSite[]
+}
+
+interface Slot {
+  readonly number: number
+  readonly re: number
+  readonly im: number
+  readonly value: number
+}
+
+/** One site while its readings are turned into slots. */
+class Lane {
+  readonly site: PastSite
+  readonly statistics = new Statistics()
+  /** The slots that wait for those of the other sites. */
+  readonly waiting: Slot[] = []
+  /** No slot with a lower number will follow. */
+  next = -Infinity
+  readonly sums = { slots: 0, amplitude: 0, turnRe: 0, turnIm: 0 }
+  readonly #runs: AsyncIterator<Columns>
+  readonly #maker: SlotMaker
+  #last: Slot | undefined
+
+  constructor(site: PastSite) {
+    const { rhythmHz, slotUs, phases } = site
+    const omega = rhythmHz === null ? null : 2 * Math.PI * rhythmHz
+    this.site = site
+    this.#runs = site.runs[Symbol.asyncIterator]()
+    this.#maker = new SlotMaker({ omega, slotUs }, phases, (number, measured) => this.#take({ number, ...measured }))
+  }
+
+  async advance(): Promise<void> {
+    const step = await this.#runs.next()
+    if (step.done === true) {
+      this.#maker.flush()
+      this.next = Infinity
+      return
+    }
+    const { timesUs, values } = step.value
+    this.statistics.add(step.value)
+    for (let at = 0; at < timesUs.length; at++) this.#maker.add(timesUs[at]! / 1e6, values[at]!)
+    this.next = (this.#last?.number ?? -Infinity) + 1
+  }
+
+  async close(): Promise<void> {
+    await this.#runs.return?.()
+  }
+
+  #take(slot: Slot): void {
+    const turn = this.#last?.number === slot.number - 1 ? inner(this.#last, slot) : { re: 0, im: 0 }
+    this.sums.slots += 1
+    this.sums.amplitude += slot.value
+    this.sums.turnRe += turn.re
+    this.sums.turnIm += turn.im
+    this.#last = slot
+    this.waiting.push(slot)
+  }
+}
+
+/** Every common slot of the span counts alike, unlike in the live comparison, which forgets. */
+class Pair {
+  readonly a: Lane
+  readonly b: Lane
+  #count = 0
+  readonly #sums = [0, 0, 0, 0]
+  #before: [Slot, Slot] | undefined
+
+  constructor(a: Lane, b: Lane) {
+    this.a = a
+    this.b = b
+  }
+
+  add(u: Slot, v: Slot): void {
+    const [lastU, lastV] = this.#before ?? [u, v]
+    const [du, dv, { re, im }] = [u.value - lastU.value, v.value - lastV.value, inner(u, v)]
+    // Slots weigh in the lag by their amplitudes, as in a cross spectrum.
+    const weight = u.value * v.value
+    const terms = this.a.site.rhythmHz === null ? [du * dv, du * du, dv * dv] : [re, im, weight * re, weight * im]
+    for (const [k, term] of terms.entries()) this.#sums[k]! += term
+    this.#before = [u, v]
+    this.#count += 1
+  }
+
+  /** `behind` is in rad. @returns undefined for too few slots, or for a level that does not change */
+  get result(): { inStep: number; falseAlarm: number; behind: number } | undefined {
+    const [x = 0, y = 0, z = 0, w = 0] = this.#sums
+    const count = this.#count
+    if (count < MIN_COMMON_SLOTS) return undefined
+    if (this.a.site.rhythmHz !== null) {
+      const inStep = Math.min(1, (x * x + y * y) / count ** 2)
+      return { inStep, falseAlarm: falseAlarm(INDEPENDENT * count, inStep), behind: -Math.atan2(w, z) }
+    }
+    const inStep = Math.max(-1, Math.min(1, x / Math.sqrt(y) / Math.sqrt(z)))
+    const chance = inStep <= 0 ? 1 : (1 - inStep * inStep) ** ((count - 2) / 2)
+    return Number.isNaN(inStep) ? undefined : { inStep, falseAlarm: chance, behind: 0 }
+  }
+}
+
+/**
+ * Reads all sites side by side, so it holds only one run of readings for each.
+ *
+ * @param sites - at least one; the first is the reference
+ */
+export async function comparePast(sites: readonly PastSite[]): Promise<PastComparison> {
+  const lanes = sites.map((site) => new Lane(site))
+  const reference = lanes[0]!
+  const { rhythmHz, slotUs } = reference.site
+  const alike = lanes.filter(({ site }) => site.rhythmHz === rhythmHz && site.slotUs === slotUs)
+  const firsts = alike.length > MAX_ALL_PAIRS ? [reference] : alike
+  const pairs = firsts.flatMap((a, at) => alike.slice(at + 1).map((b) => new Pair(a, b)))
+  try {
+    await readAlong(alike, pairs)
+    for (const lane of lanes) await readAlong([lane], [])
+  } finally {
+    await Promise.all(lanes.map((lane) => lane.close()))
+  }
+  const found = pairs.filter(({ result }) => result !== undefined)
+  const steps = found.map(({ result }) => result!.inStep).toSorted((a, b) => a - b)
+  const frequencyHz = frequencyOf(reference)
+  return {
+    kind: rhythmHz === null ? 'level' : 'rhythm',
+    rhythmHz,
+    frequencyHz,
+    slotS: slotUs / 1e6,
+    together: steps.length === 0 ? null : (steps[(steps.length - 1) >> 1]! + steps[steps.length >> 1]!) / 2,
+    compared: new Set(found.flatMap(({ a, b }) => [a, b])).size,
+    reference: reference.site.name,
+    sites: lanes.map((lane) => {
+      const pair = pairs.find(({ a, b }) => a === reference && b === lane)
+      return { ...rowOf(lane, pair?.result, frequencyHz ?? rhythmHz), isDifferent: !alike.includes(lane) }
+    }),
+  }
+}
+
+async function readAlong(lanes: readonly Lane[], pairs: readonly Pair[]): Promise<void> {
+  const slowest = (): Lane => lanes.reduce((a, b) => (b.next < a.next ? b : a))
+  while (slowest().next < Infinity) {
+    await slowest().advance()
+    const { next } = slowest()
+    const ready = new Map(
+      lanes.map((lane) => {
+        const slots = lane.waiting.splice(0, lane.waiting.findLastIndex(({ number }) => number < next) + 1)
+        return [lane, new Map(slots.map((slot) => [slot.number, slot]))]
+      }),
+    )
+    for (const pair of pairs) {
+      const others = ready.get(pair.b)!
+      for (const [number, slot] of ready.get(pair.a)!) if (others.has(number)) pair.add(slot, others.get(number)!)
+    }
+  }
+}
+
+/** The frequency follows from how far the phasor turns between slots. It is ambiguous by one cycle a slot. */
+function frequencyOf({ site: { rhythmHz, slotUs }, sums: { turnRe, turnIm } }: Lane): number | null {
+  if (rhythmHz === null || (turnRe === 0 && turnIm === 0)) return null
+  const turns = Math.atan2(turnIm, turnRe) / (2 * Math.PI) - (rhythmHz * slotUs) / 1e6
+  return rhythmHz + ((turns - Math.round(turns)) * 1e6) / slotUs
+}
+
+function rowOf({ site, statistics, sums }: Lane, pair: Pair['result'], hertz: number | null) {
+  const hasLag = pair !== undefined && hertz !== null && hertz > 0 && pair.inStep > 0
+  return {
+    name: site.name,
+    peerId: site.peerId,
+    ...statistics.result,
+    amplitude: site.rhythmHz === null || site.phases || sums.slots === 0 ? null : sums.amplitude / sums.slots,
+    inStep: pair?.inStep ?? null,
+    falseAlarm: pair?.falseAlarm ?? null,
+    lag: hasLag ? { degrees: (pair.behind * 180) / Math.PI, ms: (500 * pair.behind) / (Math.PI * hertz) } : null,
+  }
+}

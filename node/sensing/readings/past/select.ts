@@ -1,0 +1,90 @@
+// Finds the sites of a span, and says what is missing from it.
+import { CodedError } from '../../../../protocols/shared/errors.ts'
+import type { NodeContext } from '../../../base/host/node-context.ts'
+import { LAST_US, type Span } from '../format/columns.ts'
+import { entriesIn, type Entry, type GetEntries } from '../format/tree.ts'
+import type { SpanParams } from '../read-routes.ts'
+import type { ReadingsStore, SiteView } from '../types.ts'
+import { isCalled, labelled, noSuchSite, type Labelled } from './sites.ts'
+import { timeText } from './text.ts'
+
+export interface Reader {
+  readonly node: Pick<NodeContext, 'clock' | 'membership'>
+  readonly store: ReadingsStore
+  readonly signal: AbortSignal
+}
+
+export interface Selection {
+  readonly span: Span
+  readonly sites: readonly Labelled<SiteView>[]
+  /** A sentence for each cell and site whose readings may be incomplete. */
+  readonly missing: string[]
+}
+
+/** @throws {CodedError} E_NOT_KEPT, E_READINGS_NONE, E_READINGS_PARTIAL, E_READINGS_SPAN */
+export async function select({ node, store, signal }: Reader, params: SpanParams): Promise<Selection> {
+  const { name, from = 0, to = LAST_US / 1000, site: wanted } = params
+  const span = { fromUs: Math.round(1000 * from), toUs: Math.round(1000 * to) }
+  if (span.fromUs >= span.toUs)
+    throw new CodedError('E_READINGS_SPAN', 'the span ends before it begins', {
+      hint: 'the hour before the last one is --from 2h --to 1h',
+    })
+  const found = await store.view(name, span, signal, (root) => wanted === undefined || isCalled(root, wanted))
+  const sites = labelled(found.sites).filter(({ root }) => wanted === undefined || isCalled(root, wanted))
+  const isNeeded = (cell: string): boolean =>
+    wanted === undefined || sites.length === 0 || sites.some(({ root }) => root.cell === cell)
+  const missing = found.silentCells
+    .filter(isNeeded)
+    .map((cell) => `the cell ${cell} did not answer, so its readings may be missing`)
+  if (sites.length === 0) {
+    if (missing.length > 0) throw partial(missing, 'try again later; `kairos peers` shows who is connected')
+    const others = wanted === undefined ? [] : (await store.records(name, signal)).sites
+    if (others.length > 0) throw noSuchSite(others, wanted!)
+    throw new CodedError('E_NOT_KEPT', `no site keeps the readings of ${name}`, {
+      hint: 'a site keeps them if its signal was added with --keep, such as --keep 30d',
+    })
+  }
+  for (const { name: site, root, open } of sites)
+    // A former member will never hand in anything more.
+    if (open === undefined && root.atMs < to && !node.membership.isRevoked(root.site, root.cell))
+      missing.push(`${site} did not answer, and last handed in readings at ${timeText(root.atMs)}`)
+  return { span, sites, missing }
+}
+
+export function indexOf({ store, signal }: Reader, { root }: Pick<SiteView, 'root'>): GetEntries {
+  return (cid) => store.entries(root.cell, cid, signal)
+}
+
+export function isExpired({ node }: Reader, { expiresMs }: Entry): boolean {
+  return expiresMs <= node.clock.now()
+}
+
+/** Returns the time of the last reading of the span that has expired at a site. */
+export async function lastExpiredUs(reader: Reader, site: SiteView, span: Span): Promise<number | undefined> {
+  const hasExpired = (entry: Entry): boolean => isExpired(reader, entry)
+  let lastUs: number | undefined
+  for await (const entry of entriesIn(site.root.entries, span, indexOf(reader, site), hasExpired))
+    if (hasExpired(entry)) lastUs = Math.max(lastUs ?? 0, entry.lastUs)
+  return lastUs
+}
+
+/** Like `select`. If the span has a beginning, readings that have expired count as missing. */
+export async function selectWhole(reader: Reader, params: SpanParams): Promise<Selection> {
+  const selection = await select(reader, params)
+  for (const site of params.from === undefined ? [] : selection.sites) {
+    const lastUs = await lastExpiredUs(reader, site, selection.span)
+    if (lastUs !== undefined) selection.missing.push(expiredText(site.name, lastUs))
+  }
+  return selection
+}
+
+export function expiredText(site: string, lastUs: number): string {
+  return `readings of ${site} up to ${timeText(Math.ceil(lastUs / 1000))} have expired`
+}
+
+export function partial(missing: readonly string[], hint: string): CodedError {
+  const more = missing.length > 3 ? `; and ${missing.length - 3} more` : ''
+  return new CodedError('E_READINGS_PARTIAL', `the span is not complete: ${missing.slice(0, 3).join('; ')}${more}`, {
+    hint,
+  })
+}

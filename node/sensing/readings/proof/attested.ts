@@ -1,0 +1,82 @@
+// Collects what the cells have attested about the sites of a signal, as of the latest epoch.
+import { decodeExport } from '../../../../consensus/light/file.ts'
+import { attestedByTimeOf } from '../../../../consensus/light/name-proof.ts'
+import { cidText } from '../../../../consensus/light/text.ts'
+import { codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
+import { sleep } from '../../../../protocols/shared/pause.ts'
+import type { NodeContext } from '../../../base/host/node-context.ts'
+import { names } from '../../../files/names/index.ts'
+import { rootCodec, type Root } from '../format/root.ts'
+import { cidOfBlock } from '../format/tree.ts'
+import type { ReadingsStore } from '../types.ts'
+import { rootCidIn, stateKey } from './contents.ts'
+import type { ProvedSite } from './file.ts'
+
+/** How long the chain may take to attest new readings, and how often the node looks. */
+const ATTESTED_MS = 30_000
+const LOOK_MS = 250
+
+interface Asker {
+  readonly node: NodeContext
+  readonly store: ReadingsStore
+  readonly signal: AbortSignal
+}
+
+interface Attested {
+  readonly epoch: Uint8Array
+  readonly sites: (ProvedSite & { readonly root: Root })[]
+  /** The blocks of the paths, and the signed roots. */
+  readonly blocks: Map<string, Uint8Array>
+  /** Why some sites are missing. */
+  problem?: string
+}
+
+/**
+ * Waits until an epoch attests these roots, or later ones. After a while it returns what there is, with a `problem`.
+ *
+ * @param height - the epoch that the verifier has a checkpoint of
+ */
+export async function untilAttested(asker: Asker, roots: readonly Root[], height?: number): Promise<Attested> {
+  const until = performance.now() + ATTESTED_MS
+  for (;;) {
+    const attested = await attestedNow(asker, roots, height).catch((error: unknown) => {
+      // A new node has no epoch yet.
+      if (codeOf(error) !== 'E_EPOCH_UNKNOWN' || height !== undefined || performance.now() > until) throw error
+    })
+    if (attested && (attested.problem === undefined || performance.now() > until)) return attested
+    asker.node.mesh.pace.wake()
+    await sleep(LOOK_MS, asker.signal)
+  }
+}
+
+async function attestedNow(
+  { node, store, signal }: Asker,
+  wanted: readonly Root[],
+  height?: number,
+): Promise<Attested> {
+  const epoch = await node.mesh.exportEpoch('latest', height)
+  const attested: Attested = { epoch, sites: [], blocks: new Map() }
+  const [content, silent] = [decodeExport(epoch), new Set<string>()]
+  for (const { signal: name, cell, site, siteName, atMs } of wanted) {
+    if (silent.has(cell)) continue
+    try {
+      const [state, key] = [attestedByTimeOf(content, cell).root, stateKey(name, site)]
+      const question = { cell, key, root: state, what: 'readings', params: { name, site, root: cidText(state) } }
+      const path = await node.use(names).pathIn(question, signal)
+      const cid = rootCidIn(state, key, path)
+      const bytes = cid === undefined ? undefined : await store.block(cell, cid, signal)
+      const root = bytes && rootCodec.decode(bytes)
+      if (bytes === undefined || root === undefined || root.atMs < atMs) {
+        attested.problem ??= `no epoch attests the newest readings of ${siteName} yet`
+        continue
+      }
+      attested.sites.push({ cell, site, path: path.map((one) => cidOfBlock('index', one)), root })
+      for (const block of [...path, bytes]) attested.blocks.set(cidOfBlock('index', block), block)
+    } catch (error) {
+      signal.throwIfAborted()
+      silent.add(cell)
+      attested.problem ??= messageOf(error)
+    }
+  }
+  return attested
+}

@@ -1,0 +1,148 @@
+import { decodeExport } from '../../../../consensus/light/file.ts'
+import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
+import { verifyBytes } from '../../../../protocols/shared/signature.ts'
+import type { NodeContext } from '../../../base/host/node-context.ts'
+import type { ParamsOf } from '../../../base/http/route.ts'
+import type { Span } from '../format/columns.ts'
+import type { Root } from '../format/root.ts'
+import { expiredText, lastExpiredUs, partial, select, type Reader, type Selection } from '../past/select.ts'
+import type { proveReadings } from '../read-routes.ts'
+import { untilAttested } from './attested.ts'
+import { contentsOf, segmentsIn, tooLarge, type SiteContents } from './contents.ts'
+import { encodeFrame, encodeSegment, type Frame } from './file.ts'
+import { MAX_PROVED_BLOCKS, MAX_PROVED_READINGS, MAX_PROVED_SITES, MAX_READINGS_PROOF_BYTES } from './file.ts'
+import type { Stamps } from './stamps.ts'
+
+/** The most bytes that the file's format adds to a segment. */
+const SEGMENT_HEAD_BYTES = 5
+
+type Prover = Reader & { readonly node: NodeContext }
+type Params = ParamsOf<typeof proveReadings>
+
+/** What a proof must hold: the segments of the span, and the blocks of the index that lead to them. */
+interface Wanted extends Span {
+  readonly signal: string
+  readonly sites: readonly SiteContents[]
+  readonly blocks: ReadonlyMap<string, Uint8Array>
+}
+
+/** @throws {CodedError} as `select`; E_READINGS_UNPROVEN if the chain does not attest the readings in time */
+export async function prove(prover: Prover, stamps: Stamps, params: Params): Promise<AsyncIterable<Uint8Array>> {
+  const { node, store, signal } = prover
+  const selection = await select(prover, { ...params, to: Math.min(params.to ?? Infinity, node.clock.now()) })
+  if (selection.missing.length > 0 && params.partial !== true)
+    throw partial(selection.missing, 'give --partial to prove what has been handed in')
+  const span = await keptSpan(prover, selection, params.from !== undefined)
+  let wanted = await wantedOf(prover, await handedIn(prover, selection), span)
+  const lastMs = Math.max(...entriesOf(wanted).map(({ lastUs }) => lastUs / 1000))
+  let frame =
+    params.height === undefined ? await stamps.first(params.name, lastMs, (one) => fitted(one, wanted)) : undefined
+  if (frame === undefined) {
+    const rootsOf = (sites: readonly { root: Root }[]): Root[] => sites.map(({ root }) => root)
+    const attested = await untilAttested(prover, rootsOf(wanted.sites), params.height)
+    if (attested.problem !== undefined) throw unproven(attested.problem)
+    // The sites may have handed in more meanwhile.
+    wanted = await wantedOf(prover, rootsOf(attested.sites), span)
+    frame = await fitted(attested, wanted)
+    if (frame === undefined) throw unproven('a cell has attested a root that is not valid')
+  }
+  const segments = [...new Map(entriesOf(wanted).map((entry) => [entry.cid, entry])).values()]
+  const firstUs = Math.min(...segments.map((entry) => entry.firstUs))
+  const fromUs = params.from === undefined ? Math.max(span.fromUs, firstUs) : span.fromUs
+  const head = encodeFrame({ ...frame, fromUs }, segments.length)
+  const size = segments.reduce((sum, { bytes }) => sum + bytes + SEGMENT_HEAD_BYTES, head.length)
+  if (size > MAX_READINGS_PROOF_BYTES) throw tooLarge('128 MiB')
+  if (frame.blocks.size > MAX_PROVED_BLOCKS) throw tooLarge(`${MAX_PROVED_BLOCKS} blocks of indexes`)
+  async function* file(): AsyncGenerator<Uint8Array> {
+    yield head
+    for (const { cell, cid } of segments) yield encodeSegment(await store.block(cell, cid, signal))
+  }
+  return file()
+}
+
+/** Has the sites hand in what they have of the span, and returns their roots. */
+async function handedIn({ store, signal }: Prover, { sites }: Selection): Promise<Root[]> {
+  const filled = sites.filter(({ open }) => open !== undefined && open.values.length > 0)
+  await Promise.all(filled.map(({ root }) => store.handIn(root, signal)))
+  const newest = filled.length === 0 ? [] : (await store.records(filled[0]!.root.signal, signal)).sites
+  return sites.map((before) => {
+    const { root, cid } = newest.find((one) => one.root.site === before.peerId) ?? before
+    if (cid !== before.cid || !filled.includes(before)) return root
+    throw unproven(`the readings that ${before.name} has just handed in are not known here yet`)
+  })
+}
+
+/** Leaves out the sites that have no readings in the span. */
+async function wantedOf({ store, signal }: Prover, roots: readonly Root[], span: Span): Promise<Wanted> {
+  const wanted = {
+    ...span,
+    signal: roots[0]!.signal,
+    sites: [] as SiteContents[],
+    blocks: new Map<string, Uint8Array>(),
+  }
+  for (const root of roots) {
+    const segments = await segmentsIn(root, span, async (cid) => {
+      wanted.blocks.set(cid, await store.block(root.cell, cid, signal))
+      return wanted.blocks.get(cid)!
+    })
+    if (segments.length > 0) wanted.sites.push({ root, segments })
+    if (wanted.sites.length > MAX_PROVED_SITES) throw tooLarge(`${MAX_PROVED_SITES} sites`)
+    if (wanted.sites.reduce((sum, site) => sum + site.segments.length, 0) > MAX_PROVED_BLOCKS)
+      throw tooLarge(`${MAX_PROVED_BLOCKS} segments`)
+  }
+  const count = entriesOf(wanted).reduce((sum, entry) => sum + entry.count, 0)
+  if (count > MAX_PROVED_READINGS) throw tooLarge('100 million readings')
+  if (wanted.sites.length > 0) return wanted
+  throw new CodedError('E_READINGS_NONE', `there are no readings of ${wanted.signal} in this span`, {
+    hint: 'check --from and --to',
+  })
+}
+
+function entriesOf({ sites }: Wanted) {
+  return sites.flatMap(({ root: { cell }, segments }) => segments.map((entry) => ({ ...entry, cell })))
+}
+
+/** A proof lacks no segment, so it cannot reach back to readings that have expired. */
+async function keptSpan(prover: Prover, { sites, span }: Selection, isGiven: boolean): Promise<Span> {
+  let { fromUs } = span
+  for (const site of sites) {
+    const lastUs = await lastExpiredUs(prover, site, span)
+    if (lastUs === undefined) continue
+    if (isGiven || lastUs + 1 >= span.toUs)
+      throw partial([expiredText(site.name, lastUs)], 'choose a span without them')
+    fromUs = Math.max(fromUs, lastUs + 1)
+  }
+  return { ...span, fromUs }
+}
+
+/** @returns the frame of a proof, if what was attested lists all of the wanted segments and no others */
+async function fitted(attested: Pick<Frame, 'epoch' | 'sites' | 'blocks'>, wanted: Wanted): Promise<Frame | undefined> {
+  const { signal, fromUs, toUs } = wanted
+  const sites = wanted.sites.flatMap(({ root }) => attested.sites.find(({ site }) => site === root.site) ?? [])
+  if (sites.length < wanted.sites.length) return undefined
+  const frame = {
+    signal,
+    fromUs,
+    toUs,
+    epoch: attested.epoch,
+    sites,
+    blocks: new Map([...attested.blocks, ...wanted.blocks]),
+  }
+  const found = await contentsOf(frame, decodeExport(frame.epoch), verifyBytes).catch((error: unknown) => {
+    // A block of the index has been replaced since.
+    if (codeOf(error) !== 'E_READINGS_PROOF') throw error
+  })
+  const cidsOf = ({ segments }: SiteContents): string =>
+    segments
+      .map(({ cid }) => cid)
+      .toSorted()
+      .join()
+  const isSame = found?.sites.every((site, at) => cidsOf(site) === cidsOf(wanted.sites[at]!))
+  return isSame === true ? { ...frame, blocks: found!.used } : undefined
+}
+
+function unproven(why: string): CodedError {
+  return new CodedError('E_READINGS_UNPROVEN', `the readings cannot be proved now: ${why}`, {
+    hint: 'try again in a moment; `kairos status` tells whether the chain advances',
+  })
+}

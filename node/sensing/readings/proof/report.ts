@@ -1,0 +1,97 @@
+// What `signal prove` and `signal verify` do with a proof, and what they say about it.
+import { decodeExport, readEpoch } from '../../../../consensus/light/file.ts'
+import { recoveryRow, recoveryText } from '../../../../consensus/light/recovery.ts'
+import { cidText } from '../../../../consensus/light/text.ts'
+import { verifyExport } from '../../../../consensus/light/verify-export.ts'
+import { verifyBytes } from '../../../../protocols/shared/signature.ts'
+import type { Io } from '../../../base/cli/io.ts'
+import { writeOutput } from '../../../base/cli/output.ts'
+import { counted, list, printable } from '../../../base/cli/text.ts'
+import { nodeWordPairs, readBounded, saveProof, verifyTrusting, type TrustFlags } from '../../../mesh/chain/index.ts'
+import { fileOf } from '../export/file.ts'
+import { labelled } from '../past/sites.ts'
+import { pastText, timeText } from '../past/text.ts'
+import type { ExportFormat } from '../read-routes.ts'
+import { readSegment } from '../segments.ts'
+import { contentsOf } from './contents.ts'
+import { decodeProof, MAX_READINGS_PROOF_BYTES } from './file.ts'
+import { originOf, readingsIn, type VerifiedSite } from './verify.ts'
+
+const CAVEAT =
+  'The proof shows what these sites recorded. It cannot show that a sensor was right, or that the mesh has no other sites.'
+
+export interface VerifyFlags extends TrustFlags {
+  readonly output?: string
+  readonly format?: ExportFormat
+  readonly reference?: string
+}
+
+export async function save(io: Io, file: Uint8Array, output: string, missing: string | null): Promise<void> {
+  const proof = decodeProof(file)
+  const epoch = decodeExport(proof.epoch)
+  const sites = labelled((await contentsOf(proof, epoch, verifyBytes)).sites).map(({ name, peerId, segments }) => {
+    const { outside } = originOf(segments, proof, ({ cid }) => readSegment(proof.segments.get(cid)!))
+    return {
+      name,
+      peerId,
+      readings: segments.reduce((sum, { count }) => sum + count, -(outside?.readings ?? 0)),
+      outside,
+    }
+  })
+  const recordedByMs = readEpoch(epoch).header.time
+  const total = sites.reduce((sum, { readings }) => sum + readings, 0)
+  const lines = [
+    `saved ${counted(total, 'reading')} of ${counted(sites.length, 'site')} to ${output}, recorded by ${timeText(recordedByMs)}`,
+    ...sites.flatMap(({ name, outside }) => {
+      if (outside === null) return []
+      const span = `between ${timeText(outside.firstMs)} and ${timeText(outside.lastMs)}`
+      return `it also reveals ${counted(outside.readings, 'reading')} of ${name} outside the span, ${span}`
+    }),
+  ].map(printable)
+  const document = { name: proof.signal, output, recordedByMs, sites, missing }
+  const made = { file, epochIn: () => proof.epoch, output, verb: ['signal', 'verify'] }
+  await saveProof(io, made, document, lines.join('\n'))
+  if (output === '-') for (const line of lines.slice(1)) io.note(line)
+}
+
+export async function verify(io: Io, path: string, flags: VerifyFlags & { format: ExportFormat }): Promise<void> {
+  const file = await readBounded(
+    path,
+    'give a file that `kairos signal prove` wrote',
+    io.signal,
+    MAX_READINGS_PROOF_BYTES,
+  )
+  const proof = decodeProof(file)
+  const { trustedNode, ...epoch } = await verifyTrusting(io, flags, { file, epochIn: () => proof.epoch }, (trust) =>
+    verifyExport(proof.epoch, { ...trust, verify: verifyBytes }),
+  )
+  const { readings, ...verified } = await readingsIn(proof, epoch, { verify: verifyBytes, reference: flags.reference })
+  if (flags.output !== undefined) {
+    const sites = verified.sites.map(({ name, peerId }) => ({ name, runs: readings(peerId) }))
+    if (!(await writeOutput(io, flags.output, fileOf(sites, flags.format), { isText: flags.format !== 'parquet' })))
+      return
+  }
+  const document = {
+    ...verified,
+    epoch: { height: epoch.header.height, time: new Date(epoch.header.time).toISOString() },
+    trust: epoch.trust,
+    trustedNode,
+    recoveries: epoch.recoveries.map(recoveryRow),
+    mesh: { id: cidText(epoch.mesh), name: epoch.name },
+  }
+  const pairs: [string, string][] = [
+    ['signal', verified.signal],
+    ['span', `${timeText(verified.fromMs)} to ${timeText(verified.toMs)}`],
+    ['recorded by', `${timeText(verified.recordedByMs)}, the time of epoch ${epoch.header.height}`],
+    ...verified.sites.map((site): [string, string] => ['site', siteText(site)]),
+    ['trusted', `the ${epoch.trust} of the mesh “${epoch.name}” (${document.mesh.id})`],
+    ...nodeWordPairs(trustedNode),
+    ...document.recoveries.map((recovery): [string, string] => ['break', recoveryText(recovery)]),
+  ]
+  await io.document(document, (width) => `${list(pairs, width)}\n${pastText(verified, width)}\n${CAVEAT}`)
+}
+
+function siteText({ name, peerId, cell, handedInMs, imported }: VerifiedSite): string {
+  const files = imported === 0 ? '' : `; ${counted(imported, 'reading')} imported from files`
+  return `${name} (${peerId}) of the cell ${cell}, as signed at ${timeText(handedInMs)}${files}`
+}

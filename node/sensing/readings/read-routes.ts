@@ -1,0 +1,182 @@
+import { z } from 'zod'
+import { SIGNAL_NAME } from '../../../protocols/signals/index.ts'
+import { BYTES_TYPE, defineRoute, NDJSON_TYPE } from '../../base/http/route.ts'
+import { count, lineOfText, nothing } from '../../base/http/shapes.ts'
+import { LAST_US } from './format/columns.ts'
+
+export const EXPORT_TYPES = {
+  csv: 'text/csv',
+  ndjson: NDJSON_TYPE,
+  parquet: 'application/vnd.apache.parquet',
+} as const
+export type ExportFormat = keyof typeof EXPORT_TYPES
+
+const name = z
+  .string()
+  .regex(SIGNAL_NAME, 'use up to 64 lower-case letters, digits, dots, dashes and underscores')
+  .describe('The name of the signal')
+const time = z
+  .number()
+  .min(0)
+  .max(LAST_US / 1000)
+const span = {
+  name,
+  from: time.exactOptional().describe('Unix milliseconds; by default the oldest reading that is still kept'),
+  to: time.exactOptional().describe('Unix milliseconds, not included; by default there is no end'),
+  site: lineOfText(200).exactOptional().describe('The name or peer id of one site; by default all sites'),
+}
+export type SpanParams = z.output<z.ZodObject<typeof span>>
+
+const reading = {
+  method: 'GET',
+  policy: 'read',
+  action: 'readings.read',
+  resources: ({ name: signal }: { name: string }): string[] => [signal],
+} as const
+const partial = z.boolean().exactOptional().describe('Answer even if a site is away or readings have expired')
+const missing = z.array(z.string()).describe('A sentence for each cell and site whose readings may be incomplete')
+const ms = z.number().describe('Unix milliseconds')
+const maybe = z.number().nullable()
+
+export const listKept = defineRoute({
+  ...reading,
+  path: '/api/v1/readings',
+  resources: () => [],
+  summary: 'Lists the signals whose readings are kept, with the span that each site has handed in.',
+  params: nothing,
+  answers: {
+    document: z.object({
+      signals: z.array(
+        z.object({
+          name: z.string(),
+          sites: z.array(
+            z.object({
+              name: z.string(),
+              peerId: z.string(),
+              readings: count,
+              firstMs: ms.nullable(),
+              lastMs: ms.nullable(),
+            }),
+          ),
+        }),
+      ),
+    }),
+  },
+})
+
+export const exportReadings = defineRoute({
+  ...reading,
+  path: '/api/v1/readings/{name}/export',
+  summary: 'Exports readings, ordered by site and time. The answer fails if a part of the span is unavailable.',
+  params: z.strictObject({
+    ...span,
+    partial,
+    format: z.enum(['csv', 'ndjson', 'parquet']).default('csv'),
+    stepS: z.number().min(0.001).max(1e9).exactOptional().describe('Gives the mean, least and greatest of each step'),
+  }),
+  answers: { bytes: Object.values(EXPORT_TYPES) },
+})
+
+const chartPoint = z
+  .object({
+    fromMs: ms.describe('The time of the first reading'),
+    toMs: ms.describe('The time of the last reading'),
+    count,
+    min: z.number(),
+    mean: z.number(),
+    max: z.number(),
+    afterGap: z.literal(true).exactOptional().describe('Readings are missing before this point'),
+    sumsOnly: z.enum(['expired', 'unavailable']).exactOptional().describe('Why the point cannot be drawn finer'),
+  })
+  .meta({ id: 'ReadingsPoint' })
+export type ChartPoint = z.output<typeof chartPoint>
+
+const chart = z.object({
+  name: z.string(),
+  fromMs: ms,
+  toMs: ms,
+  stepMs: z.number(),
+  missing,
+  sites: z.array(z.object({ name: z.string(), peerId: z.string(), points: z.array(chartPoint) })),
+})
+export type ReadingsChart = z.output<typeof chart>
+
+export const chartReadings = defineRoute({
+  ...reading,
+  path: '/api/v1/readings/{name}/chart',
+  summary: 'Sums up the readings of a span for a chart. A long span is answered from the index alone.',
+  params: z.strictObject({
+    ...span,
+    points: z.number().int().min(1).max(5000).default(600).describe('About how many for each site'),
+  }),
+  answers: { document: chart },
+})
+
+const comparedSite = z
+  .object({
+    name: z.string(),
+    peerId: z.string(),
+    isDifferent: z.boolean().describe('The site has another rhythm or slot than the reference'),
+    readings: count,
+    firstMs: ms.nullable(),
+    lastMs: ms.nullable(),
+    min: maybe,
+    mean: maybe,
+    max: maybe,
+    gapCount: count.describe('Pauses of more than five usual steps'),
+    gaps: z.array(z.object({ fromMs: ms, toMs: ms })).describe('The first hundred'),
+    amplitude: maybe,
+    inStep: maybe.describe('|T|² of a rhythm, or the correlation of the changes of a level'),
+    falseAlarm: maybe.describe('Chance that noise alone is as much in step'),
+    lag: z.object({ degrees: z.number(), ms: z.number() }).nullable().describe('How far the site is behind'),
+  })
+  .meta({ id: 'PastSite' })
+
+export const compareReadings = defineRoute({
+  ...reading,
+  path: '/api/v1/readings/{name}/comparison',
+  summary: 'Compares the sites of a signal over a past span, from their kept readings.',
+  params: z
+    .strictObject({ ...span, reference: span.site.describe('The site that lags are measured against') })
+    .omit({ site: true }),
+  answers: {
+    document: z.object({
+      name: z.string(),
+      missing,
+      kind: z.enum(['rhythm', 'level']),
+      rhythmHz: maybe,
+      frequencyHz: maybe.describe('The mean frequency at the reference'),
+      slotS: z.number(),
+      together: maybe.describe('The median of `inStep` over the pairs of sites'),
+      compared: count.describe('Sites that count in `together`'),
+      reference: z.string(),
+      sites: z.array(comparedSite).describe('The reference comes first'),
+    }),
+  },
+})
+
+export const proveReadings = defineRoute({
+  ...reading,
+  path: '/api/v1/readings/{name}/proof',
+  summary: 'Exports the readings of a span with a proof that a third party can verify.',
+  params: z.strictObject({
+    ...span,
+    partial,
+    height: z.number().int().min(1).exactOptional().describe('Start the proof at this epoch'),
+  }),
+  answers: { bytes: [BYTES_TYPE] },
+})
+
+export const importReadings = defineRoute({
+  method: 'POST',
+  path: '/api/v1/readings/{name}/import',
+  policy: 'admin',
+  action: 'readings.import',
+  resources: reading.resources,
+  summary:
+    'Adds earlier readings to a signal that this node keeps. The body holds two little-endian doubles for each: its ' +
+    'time in whole Unix microseconds, and its value. Nothing is stored unless the whole body arrives and is valid.',
+  params: z.strictObject({ name }),
+  accepts: [BYTES_TYPE],
+  answers: { rows: z.object({ name: z.string(), readings: count }) },
+})

@@ -1,0 +1,50 @@
+import type { Command } from 'commander'
+import { codeOf, messageOf } from '../../../protocols/shared/errors.ts'
+import type { Io } from '../../base/cli/io.ts'
+import { printable } from '../../base/cli/text.ts'
+import { timeArgument } from '../journal/index.ts'
+
+export interface SpanFlags {
+  from?: number
+  to?: number
+  site?: string
+  partial?: true
+}
+
+export function spanFlags(command: Command): Command {
+  return command
+    .argument('<name>', 'the signal')
+    .option(
+      '--from <time>',
+      'start at this time, or this long ago; by default at the oldest kept reading',
+      timeArgument,
+    )
+    .option('--to <time>', 'end before this time, or this long ago', timeArgument)
+    .option('--site <site>', 'only this site; by default all sites')
+    .option('--partial', 'go on with a warning if a site is away, or if readings have expired')
+}
+
+/** Asks for the whole span first, even with --partial, because the node's refusal says what is missing. */
+export class SpanBytes {
+  /** What the answer lacks; null if it is whole. */
+  missing: string | null = null
+
+  async *read(
+    io: Io,
+    { partial }: SpanFlags,
+    ask: (partial: true | undefined) => AsyncIterable<Uint8Array>,
+  ): AsyncGenerator<Uint8Array> {
+    let hasBegun = false
+    try {
+      for await (const chunk of ask(undefined)) {
+        hasBegun = true
+        yield chunk
+      }
+    } catch (error) {
+      if (partial !== true || hasBegun || codeOf(error) !== 'E_READINGS_PARTIAL') throw error
+      this.missing = messageOf(error)
+      yield* ask(true)
+      io.note(`warning: ${printable(this.missing)}`)
+    }
+  }
+}
