@@ -9,7 +9,7 @@ async function added(scene: Scene): Promise<string[]> {
 async function kept(scene: Scene): Promise<string[]> {
   const name = scene.name()
   await scene.did('signal', 'add', name, '--push', '--level', '--slot', '1h', '--keep', '1d')
-  return [name, await scene.did('id', '-q')]
+  return [name, scene.node]
 }
 
 export const CASES: Cases = {
