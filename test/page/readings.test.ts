@@ -37,7 +37,7 @@ describe('kept readings on the page', () => {
     const section = page.locator('readings-section')
     await page.getByRole('link', { name: 'Coherence', exact: true }).click()
     await section.getByText(/readings: 7,300, .* gaps: 1/).waitFor()
-    await section.scrollIntoViewIfNeeded()
+    await section.locator('canvas').scrollIntoViewIfNeeded()
     await looking.inspect('readings')
     const download = page.waitForEvent('download')
     await section.getByRole('button', { name: 'Download the readings' }).click()

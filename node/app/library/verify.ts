@@ -41,11 +41,11 @@ export type { Columns } from '../../sensing/readings/format/columns.ts'
 export type { Unzstd } from '../../sensing/readings/format/segment.ts'
 export type { ComparedSite, PastComparison } from '../../sensing/readings/past/compare.ts'
 export type { Gap, SiteStatistics } from '../../sensing/readings/past/statistics.ts'
-export { MAX_READINGS_PROOF_BYTES } from '../../sensing/readings/proof/file.ts'
 export {
+  MAX_READINGS_PROOF_BYTES,
   verifyReadings,
   type ReadingsTrust,
   type VerifiedReadings,
   type VerifiedSite,
-} from '../../sensing/readings/proof/verify.ts'
+} from '../../sensing/readings/proof/on-demand.ts'
 export type { Validator } from '../../../wasm/bft/types.ts'

@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs'
 import { readFile, writeFile } from 'node:fs/promises'
+import { zstdDecompressSync } from 'node:zlib'
 import { expect } from 'chai'
 import { decode, encode } from '../../../consensus/light/cbor.ts'
 import { parseCid, verifyReadings } from '../../../node/app/library/verify.ts'
@@ -8,6 +9,7 @@ import { readSegment, writeSegment } from '../../../node/sensing/readings/segmen
 import { Operators } from '../../helpers/chain/operators.ts'
 import { eventually, LONGEST_START_MS } from '../../helpers/processes.ts'
 import { importInto, iso, readingsIn, series } from '../../helpers/sensing/imported-readings.ts'
+import { verifierInPage } from '../../helpers/sensing/verifier-in-page.ts'
 
 const HOUR = 3_600_000
 const START = Date.parse('2025-01-30T00:00Z')
@@ -174,6 +176,16 @@ describe('kept readings, read back in a mesh of two cells', function () {
         /1800 readings imported[^]*together: 1\.000[^]*gap from 2025-01-31T05:59:00Z[^]*sensor was right/,
       )
       expect(await readFile(out, 'utf8')).to.equal(await did('beta', `signal export heat ${span(24, 60)}`))
+    })
+
+    it('is verified by the library in a page, which brings its own zstd', async () => {
+      const { verifyReadings: inPage } = await verifierInPage()
+      const found = await inPage(file, {
+        mesh: parseCid(meshId),
+        now: Date.now(),
+        unzstd: (packed) => zstdDecompressSync(packed),
+      })
+      expect(JSON.stringify(found.sites)).to.equal(JSON.stringify((await verified(file)).sites))
     })
 
     const changed = (segment) => {

@@ -2,17 +2,12 @@ import { decodeExport, readEpoch } from '../../../../consensus/light/file.ts'
 import { equalBytes } from '../../../../consensus/light/bytes.ts'
 import { vouchFrom } from '../../../../consensus/light/vouch.ts'
 import { readSet } from '../../../../consensus/light/wire.ts'
-import {
-  cidText,
-  DEFAULT_TRUSTING_MS,
-  parseCid,
-  trustingMsIn,
-  verifyStrict,
-  verifyExport,
-  type Break,
-  type Checkpoint,
-  type VerifiedExport,
-} from '../../library/verify.ts'
+import type { Break } from '../../../../consensus/chain/types.ts'
+import { DEFAULT_TRUSTING_MS } from '../../../../consensus/light/skip.ts'
+import { verifyStrict } from '../../../../consensus/light/strict.ts'
+import { cidText, parseCid, type Checkpoint } from '../../../../consensus/light/text.ts'
+import { trustingMsIn } from '../../../../consensus/light/trusting-period.ts'
+import { verifyExport, type VerifiedExport } from '../../../../consensus/light/verify-export.ts'
 import type { exportEpoch, showTrust } from '../../../mesh/chain/routes.ts'
 import type { showId, showStatus } from '../../../ops/status/routes.ts'
 import { bytes, get, isAway, refusalOf } from './api.ts'

@@ -5,9 +5,8 @@ import { MAX_PATH } from '../../../../consensus/light/state-entry.ts'
 import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
 import type { Span } from '../format/columns.ts'
 import { cidOfBlock } from '../format/tree.ts'
+import { MAX_READINGS_PROOF_BYTES } from './on-demand.ts'
 
-/** The largest proof of readings, 128 MiB. */
-export const MAX_READINGS_PROOF_BYTES = 134_217_728
 export const MAX_PROVED_SITES = 1024
 /** The limit of the segments, and that of the other blocks. */
 export const MAX_PROVED_BLOCKS = 32_768

@@ -9,8 +9,15 @@ import { expiredText, lastExpiredUs, partial, select, type Reader, type Selectio
 import type { proveReadings } from '../read-routes.ts'
 import { untilAttested } from './attested.ts'
 import { contentsOf, segmentsIn, tooLarge, type SiteContents } from './contents.ts'
-import { encodeFrame, encodeSegment, type Frame } from './file.ts'
-import { MAX_PROVED_BLOCKS, MAX_PROVED_READINGS, MAX_PROVED_SITES, MAX_READINGS_PROOF_BYTES } from './file.ts'
+import {
+  encodeFrame,
+  encodeSegment,
+  MAX_PROVED_BLOCKS,
+  MAX_PROVED_READINGS,
+  MAX_PROVED_SITES,
+  type Frame,
+} from './file.ts'
+import { MAX_READINGS_PROOF_BYTES } from './on-demand.ts'
 import type { Stamps } from './stamps.ts'
 
 /** The most bytes that the file's format adds to a segment. */

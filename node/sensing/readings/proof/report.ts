@@ -14,8 +14,9 @@ import { pastText, timeText } from '../past/text.ts'
 import type { ExportFormat } from '../read-routes.ts'
 import { readSegment } from '../segments.ts'
 import { contentsOf } from './contents.ts'
-import { decodeProof, MAX_READINGS_PROOF_BYTES } from './file.ts'
-import { originOf, readingsIn, type VerifiedSite } from './verify.ts'
+import { decodeProof } from './file.ts'
+import { MAX_READINGS_PROOF_BYTES, type VerifiedSite } from './on-demand.ts'
+import { originOf, readingsIn } from './verify.ts'
 
 const CAVEAT =
   'The proof shows what these sites recorded. It cannot show that a sensor was right, or that the mesh has no other sites.'
