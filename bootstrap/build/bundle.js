@@ -26,19 +26,23 @@ const ON_DEMAND = [
   '@bufbuild/protobuf',
   '@cedar-policy/cedar-wasm',
   '@modelcontextprotocol/server',
+  '@orama/stemmers',
   '@tufjs/models',
   'ajv',
   'croner',
   'esbuild-wasm',
+  'fflate',
   'graphql',
   'graphql-http',
   'graphql-ws',
+  'htmlparser2',
   'hyparquet',
   'hyparquet-writer',
   'mqtt',
   'quickjs-wasi',
   're2js',
   'tuf-js',
+  'unpdf',
 ]
 /** One that bundlers are told to leave alone; the compiler wraps its argument in a call. */
 const UNBUNDLED_IMPORT = /\bimport(?=\((\w+\()?\/\* webpackIgnore)/g

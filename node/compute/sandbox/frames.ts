@@ -1,6 +1,14 @@
 /** What a node tells its runner process. `id` names a worker. */
 export type ToRunner =
-  | { type: 'open'; id: number; script: string; data: unknown; heapMb: number; isWatched: boolean }
+  | {
+      type: 'open'
+      id: number
+      script: string
+      data: unknown
+      heapMb: number
+      isWatched: boolean
+      maxProcessBytes: number
+    }
   | { type: 'message'; id: number; message: unknown }
   | { type: 'answer'; id: number; answer: Answer }
   | { type: 'end'; id: number }

@@ -5,6 +5,7 @@ import type { Ending, FromRunner, FromWorker, ToRunner } from './frames.ts'
 /** Allows a module some 100 000 nested calls. */
 const STACK_MB = 16
 const WATCH_MS = 250
+const WEIGH_MS = 20
 /** A task gets this much further processor time to stop by itself, which spares its thread. */
 const GRACE_MS = 500
 
@@ -25,7 +26,7 @@ function watch(worker: Worker, task: Float64Array, onOverdue: (id: number) => vo
   worker.once('exit', () => clearInterval(timer))
 }
 
-function open({ id, script, data, heapMb, isWatched }: ToRunner & { type: 'open' }): void {
+function open({ id, script, data, heapMb, isWatched, maxProcessBytes }: ToRunner & { type: 'open' }): void {
   const { port1, port2 } = new MessageChannel()
   const bell = new Int32Array(new SharedArrayBuffer(4))
   const task = new Float64Array(new SharedArrayBuffer(16))
@@ -41,11 +42,18 @@ function open({ id, script, data, heapMb, isWatched }: ToRunner & { type: 'open'
       ending = { cause: 'error', message: 'a task could not be interrupted', overdue }
       void worker.terminate()
     })
+  const weigh = (): void => {
+    if (process.memoryUsage.rss() <= maxProcessBytes) return
+    ending = { cause: 'memory', message: 'the process has reached its limit of memory' }
+    void worker.terminate()
+  }
+  const scale = maxProcessBytes < Infinity ? setInterval(weigh, WEIGH_MS) : undefined
   worker.on('message', (frame: FromWorker) => tell({ ...frame, id }))
   worker.on('error', (error: NodeJS.ErrnoException) => {
     ending = { cause: error.code === 'ERR_WORKER_OUT_OF_MEMORY' ? 'memory' : 'error', message: String(error.message) }
   })
   worker.on('exit', () => {
+    clearInterval(scale)
     workers.delete(id)
     port1.close()
     tell({ type: 'ended', id, ending })

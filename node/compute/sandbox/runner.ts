@@ -14,6 +14,8 @@ export interface WorkerOptions<Message> {
   data?: unknown
   /** Bounds the worker's JavaScript heap, but not the memory of WebAssembly instances. */
   heapMb?: number
+  /** The runner ends the worker if the whole process grows beyond this size, which includes buffers. */
+  maxProcessBytes?: number
   /** The runner ends the worker if a task overruns the limit that it has given to `link.watch`. */
   isWatched?: boolean
   onMessage(message: Message): void
@@ -75,8 +77,8 @@ export class Runner {
     const id = ++this.#lastId
     this.#child ??= this.#start()
     this.#workers.set(id, options)
-    const { script, data, heapMb = 256, isWatched = false } = options
-    this.#tell({ type: 'open', id, script: script.href, data, heapMb, isWatched })
+    const { script, data, heapMb = 256, isWatched = false, maxProcessBytes = Infinity } = options
+    this.#tell({ type: 'open', id, script: script.href, data, heapMb, isWatched, maxProcessBytes })
     return {
       send: (message) => this.#tell({ type: 'message', id, message }),
       end: () => {

@@ -41,11 +41,12 @@ function indexText(index: IndexDocument, width: number | undefined): string {
 }
 
 function explain(io: Io, answer: SearchDocument, { offset = 0, within }: Asked): void {
-  const { hits, more, searched, skipped, complete, notice } = answer
+  const { hits, more, searched, skipped, complete, corrected, notice } = answer
   const unread =
     skipped === 0 ? '' : `; the text of ${counted(skipped, 'file')} was skipped (see \`kairos search --status\`)`
   const found = hits.length > 0 ? counted(hits.length, 'hit') : offset > 0 ? 'no further hits' : 'nothing found'
   advise(io, `${found} among ${counted(searched, 'item')}${unread}`)
+  if (corrected) io.note('no word matched as typed, so words that differ by one letter were searched')
   if (searched === 0 && within !== undefined)
     io.note(`check --within ${printable(within)}: an address begins with @NAME, folder:NAME or the CID of a pin`)
   if (more) io.note(`--offset ${offset + hits.length} shows more`)

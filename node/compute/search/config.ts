@@ -14,7 +14,14 @@ export const section = z
       .min(0)
       .max(67_108_864)
       .default(4_194_304)
-      .describe('A larger file is found only by its name.'),
+      .describe('A larger file, or a document with more text, is found only by its name.'),
+    max_document_bytes: z
+      .number()
+      .int()
+      .min(0)
+      .max(67_108_864)
+      .default(33_554_432)
+      .describe('A larger PDF or office document is found only by its name.'),
     fetch: z.boolean().default(true).describe('Whether to fetch the texts of pins that only other members hold.'),
     model: z
       .string()

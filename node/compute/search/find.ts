@@ -1,5 +1,6 @@
 import { hash } from 'node:crypto'
 import { countBuffers } from '../../base/host/heap.ts'
+import type { Slice } from '../../base/host/idle.ts'
 import type { Caller } from '../../base/http/caller.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
 import type { Indexer } from './indexer.ts'
@@ -11,7 +12,8 @@ import type { SearchIndex } from './search-index.ts'
 import type { Door, Source } from './sources/source.ts'
 import { DamagedSegment, type Item, type Segment } from './store/segment.ts'
 import { oneLine, snippetOf } from './text/passages.ts'
-import { termsOfQuery } from './text/terms.ts'
+import { MAX_QUERY_TERMS, termsOfQuery } from './text/terms.ts'
+import { termsNear } from './text/typing.ts'
 
 const TURN_MS = 4
 const READ_AT_ONCE = 32
@@ -127,9 +129,7 @@ function distinct(ranked: readonly Ranked<ViewedPart>[], query: Query): Ranked<V
   })
 }
 
-async function rank(index: SearchIndex, request: Request, query: Query) {
-  const { params, signal } = request
-  const turn = takingTurns(signal, TURN_MS)
+async function scan(index: SearchIndex, request: Request, query: Query, turn: Slice): Promise<Ranking<ViewedPart>> {
   const ranking = new Ranking<ViewedPart>(query)
   for (const indexer of index.indexers) {
     const view = new View(indexer, request)
@@ -139,13 +139,34 @@ async function rank(index: SearchIndex, request: Request, query: Query) {
       await turn()
     }
   }
+  return ranking
+}
+
+/** Finds the terms of visible items that are one typing mistake away from a word of the query. */
+async function correctionsOf(index: SearchIndex, request: Request, turn: Slice): Promise<Map<number, number>> {
+  const weighted = (terms: number[]) => new Map(terms.slice(0, MAX_QUERY_TERMS).map((term) => [term, 1]))
+  const near = await termsNear(request.params.query, turn)
+  const found: number[] = []
+  for (let at = 0; at < near.length; at += MAX_QUERY_TERMS)
+    found.push(...(await scan(index, request, { terms: weighted(near.slice(at)), depth: 1 }, turn)).found)
+  return weighted(found)
+}
+
+async function rank(index: SearchIndex, request: Request, asked: Query) {
+  const { params, signal } = request
+  const turn = takingTurns(signal, TURN_MS)
+  const exact = await scan(index, request, asked, turn)
+  const terms = exact.found.length === 0 ? await correctionsOf(index, request, turn) : new Map<number, number>()
+  const corrected = terms.size > 0
+  const query = corrected ? { ...asked, terms } : asked
+  const ranking = corrected ? await scan(index, request, query, turn) : exact
   const ranked = distinct(await ranking.result(turn), query)
   const page = ranked.slice(params.offset, params.offset + params.limit)
   const hits: (Hit | undefined)[] = []
   for (let at = 0; at < page.length; at += READ_AT_ONCE)
     hits.push(...(await Promise.all(page.slice(at, at + READ_AT_ONCE).map((one) => hitOf(one, query)))))
   const lacking = new Set([...ranking.unembedded].map(({ view }) => view.indexer))
-  return { hits, more: ranked.length > params.offset + params.limit, counts: ranking.counts, lacking }
+  return { hits, more: ranked.length > params.offset + params.limit, counts: ranking.counts, lacking, corrected }
 }
 
 async function meaningOf(index: SearchIndex, { params, signal }: Request) {
@@ -203,6 +224,7 @@ export async function find(index: SearchIndex, request: Request): Promise<Search
     more: found.more,
     ...found.counts,
     complete: !index.indexers.some(isPending),
+    corrected: found.corrected,
     meaning: meaning !== undefined,
     notice: noticeFor(caller, index, notice),
   }

@@ -10,7 +10,7 @@ export function describeIndex(index: SearchIndex | undefined, maxPassages: numbe
   const indexers = index?.indexers ?? []
   const model = index?.meaning.model
   const sums = { items: 0, passages: 0, bytes: 0, embedded: 0 }
-  const skipped = { binary: 0, huge: 0, malformed: 0, unavailable: 0 }
+  const skipped = { binary: 0, encrypted: 0, huge: 0, malformed: 0, unavailable: 0 }
   for (const { source } of indexers) {
     if (source.embedding !== 'nowhere') sums.passages += source.shelf.slots
     for (const { items, dead, bytes, layout } of source.shelf.segments) {

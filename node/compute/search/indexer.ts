@@ -9,7 +9,7 @@ const BATCH = 8
 const BATCHES_PER_WRITE = 32
 const RETRY_MS = 60_000
 
-export interface Shared extends Pick<Work, 'maxFileBytes' | 'room'> {
+export interface Shared extends Omit<Work, 'signal' | 'slice'> {
   pace: Pace
   meaning: Meaning
   /** Only one batch is embedded at a time. */
@@ -90,8 +90,7 @@ export class Indexer {
 
   async #run(): Promise<void> {
     const { signal } = this.#stop
-    const { pace, maxFileBytes, room } = this.#shared
-    const work = { signal, slice: pace.sliceOf(signal), maxFileBytes, room }
+    const work = { ...this.#shared, signal, slice: this.#shared.pace.sliceOf(signal) }
     try {
       await this.source.shelf.open()
       for (;;) {

@@ -121,6 +121,11 @@ export class Ranking<P extends Part> {
     this.#newest = new Top(query.depth)
   }
 
+  /** The terms that some visible item of the scanned parts has. */
+  get found(): number[] {
+    return [...this.#terms].filter((_, number) => this.#frequencies[number]! > 0)
+  }
+
   scan(part: P): void {
     const { segment, columns } = part
     const { rows } = segment.layout

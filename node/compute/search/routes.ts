@@ -44,6 +44,9 @@ const searchDocument = z
     searched: count.describe('Items that the caller may read and that pass the filters'),
     skipped: count.describe('Files among them of which only the name was searched'),
     complete: z.boolean().describe('False while something that the caller may read is still being indexed'),
+    corrected: z
+      .boolean()
+      .describe('Whether no word matched, so that the hits have words that differ by one typing mistake'),
     meaning: z.boolean().describe('Whether an embedding model took part'),
     notice: z.string().nullable().describe('What limits this search, and the remedy'),
   })
@@ -86,7 +89,7 @@ const indexDocument = z
     maxPassages: count,
     bytes: count.describe('Size on the disk'),
     skipped: z
-      .object({ binary: count, huge: count, malformed: count, unavailable: count })
+      .object({ binary: count, encrypted: count, huge: count, malformed: count, unavailable: count })
       .describe('Files of which only the name is indexed, by reason'),
     model: z.string().nullable().describe('The embedding model'),
     embedded: count.describe('Passages that have a vector of this model'),

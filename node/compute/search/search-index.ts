@@ -9,6 +9,7 @@ import { hasStoredState } from '../../base/host/stored-state.ts'
 import { directorySize } from '../../base/storage/directory-size.ts'
 import { folders, type FolderContents } from '../../files/folders/index.ts'
 import type { SearchConfig } from './config.ts'
+import { DocumentReader } from './documents/reader.ts'
 import { Indexer, type Shared } from './indexer.ts'
 import { Meaning } from './meaning.ts'
 import { Pace } from './pace.ts'
@@ -58,8 +59,9 @@ export class SearchIndex {
       pins.shelf.slots
     this.#node = node
     this.meaning = new Meaning(node, catalog, config.model)
-    const maxFileBytes = config.max_file_bytes
-    this.#shared = { pace: new Pace(), meaning: this.meaning, engine: new Semaphore(1), maxFileBytes, room }
+    const { max_file_bytes: maxFileBytes, max_document_bytes: maxDocumentBytes } = config
+    const reading = { maxFileBytes, maxDocumentBytes, documents: new DocumentReader({ maxChars: maxFileBytes }) }
+    this.#shared = { pace: new Pace(), meaning: this.meaning, engine: new Semaphore(1), room, ...reading }
     this.#fixed = [pins, new JournalSource(node, shelfAt('journal'))].map((source) => new Indexer(source, this.#shared))
     void catalog.follow(this.#stop.signal)
     const task = { name: 'search index', everyMs: LOOK_EVERY_MS, delayMs: LOOK_EVERY_MS }
@@ -100,6 +102,7 @@ export class SearchIndex {
   async stop(): Promise<void> {
     this.#stop.abort()
     await Promise.all([...this.indexers.map((indexer) => indexer.stop()), this.#task.stop()])
+    await this.#shared.documents.stop()
     await this.lock.settled()
   }
 

@@ -11,6 +11,7 @@ const PROFILES = {
     'network.max_connections': '100',
     'jobs.max_memory_mib': '128',
     'search.max_passages': '20000',
+    'search.max_document_bytes': '4194304',
   },
 } satisfies Record<string, Record<string, string>>
 

@@ -31,7 +31,9 @@ describe('search on a node', () => {
 
   let manual: string
   before(async () => {
-    cell = await RealCell.of(1, { env: { KAIROS_SEARCH_MAX_FILE_BYTES: '10000' } })
+    cell = await RealCell.of(1, {
+      env: { KAIROS_SEARCH_MAX_FILE_BYTES: '10000', KAIROS_SEARCH_MAX_DOCUMENT_BYTES: '40000' },
+    })
     manual = await pin('manual', {
       'ops/recovery.md':
         '# Recovery\n\nA **backup** is restored into an [empty directory](https://example.org/hidden).',
@@ -140,6 +142,39 @@ describe('search on a node', () => {
     expect(await found('otter')).to.deep.equal([])
   })
 
+  it('reads documents in pins and private folders, and counts those that it cannot read', async () => {
+    const fixture = (name: string) => readFileSync(join(ROOT, 'test/fixtures/documents', name))
+    const names = ['letter.pdf', 'costs.xlsx', 'locked.docx']
+    const papers = await pin('papers', {
+      ...Object.fromEntries(names.map((name) => [name, fixture(name)])),
+      'thick.pdf': Buffer.concat([fixture('letter.pdf'), Buffer.alloc(20_000)]),
+      'torn.odt': fixture('letter.odt').subarray(0, 5000),
+      'Stromrechnung.txt': 'Die Häuser sind nicht versichert.',
+    })
+    const single = await did('add', join(ROOT, 'test/fixtures/documents/slides.odp'), '--pin', '-q')
+    await did('folder', 'add', await directory('desk', { 'lease.docx': fixture('letter.docx') }))
+    expect(await found('deposits')).to.have.members([`${papers}/letter.pdf`, 'folder:desk/lease.docx'])
+    expect(await found('plumber')).to.deep.equal([`${papers}/costs.xlsx`])
+    expect(await found('passport')).to.deep.equal([single])
+    for (const query of ['haus', 'rechnung']) expect(await found(query)).to.deep.equal([`${papers}/Stromrechnung.txt`])
+    expect((await search('--status')).skipped).to.include({ encrypted: 1, huge: 2, malformed: 1 })
+    await did('folder', 'rm', 'desk')
+    for (const cid of [papers, single]) await did('pin', 'rm', cid)
+  })
+
+  it('forgives a typing mistake only if nothing that the caller may read matches', async () => {
+    const reader = await token('typist', 'content.read:@handbook/ops/', 'name.read:handbook')
+    const ask = () => search('directroy', '--token', reader)
+    const before = await ask()
+    expect(before.corrected).to.equal(true)
+    expect(before.hits.map(({ name }) => name)).to.deep.equal(['recovery.md'])
+    expect((await cell.stage.kairos('a', ['search', 'directroy'])).stderr).to.include('no word matched as typed')
+    const draft = await pin('draft', { 'a.txt': 'directroy', 'b.txt': 'directrox' })
+    expect(await found('directroy')).to.deep.equal([`${draft}/a.txt`])
+    expect(await ask()).to.deep.equal(before)
+    await did('pin', 'rm', draft)
+  })
+
   it('lets a light node search the texts that only its cell holds', async () => {
     const { stage } = cell
     await stage.did('phone', ['join', await did('invite', '--role', 'light', '-q'), '--profile', 'test'])
@@ -153,7 +188,7 @@ describe('search on a node', () => {
     await stage.did('phone', ['stop'])
   })
 
-  it('builds the index again after it was deleted or damaged', async () => {
+  it('builds the index again after it was deleted or damaged, or if it has an earlier format', async () => {
     expect((await search('--delete-index')).freedBytes).to.be.above(0)
     expect(existsSync(path('a', 'search'))).to.equal(false)
     await eventually('a new index', async () => (await cell.stage.json('a', ['search', 'restored'])).hits.length === 1)
@@ -166,6 +201,12 @@ describe('search on a node', () => {
     await cell.run('a')
     expect(await found('restored')).to.deep.equal(['@handbook/ops/recovery.md'])
     expect((await cell.stage.kairos('a', ['doctor'])).stdout).to.match(/search: .*only by name/)
+    await cell.end('a')
+    const segments = globSync(path('a', 'search', '*', '*'))
+    for (const file of segments) await writeFile(file, readFileSync(file).fill(1, 0, 1))
+    await cell.run('a')
+    expect(await found('restored')).to.deep.equal(['@handbook/ops/recovery.md'])
+    expect(globSync(path('a', 'search', '*', '*')).filter((file) => readFileSync(file)[0] === 1)).to.deep.equal([])
   })
 
   it('embeds with a server of the cell, but not the text of a private folder', async () => {

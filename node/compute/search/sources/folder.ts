@@ -3,13 +3,19 @@ import { mayAccess } from '../../../base/http/rights.ts'
 import type { FolderContents } from '../../../files/folders/index.ts'
 import type { Details, Item } from '../store/segment.ts'
 import type { Shelf } from '../store/shelf.ts'
+import { hasDocumentName } from '../documents/kinds.ts'
 import { hasBinaryName } from '../text/decode.ts'
-import { put, type Door, type Draft, type Source, type Work } from './source.ts'
+import { maxBytesOf, put, type Door, type Draft, type Source, type Work } from './source.ts'
 
 /** A search waits for a scan that has just begun, but not for a long transfer. */
 const YOUNG_SYNC_MS = 3000
 const RETRY_MS = 600_000
 const GROUP = ''
+
+/** Changes when new limits may give another result for a file. */
+function limitsOf(path: string, size: number, work: Work): string {
+  return size > maxBytesOf(path, work) ? '+' : hasDocumentName(path) ? `<${work.maxFileBytes}` : ''
+}
 
 /** One private folder of this device. Its text is read from the person's directory, and never leaves the device. */
 export class FolderSource implements Source {
@@ -50,7 +56,7 @@ export class FolderSource implements Source {
     await shelf.flush(work.slice)
     let isFull = false
     for (const [path, file] of entries) {
-      const stamp = file === null ? '/' : `${file.hash.slice(0, 12)}${file.size > work.maxFileBytes ? '+' : ''}`
+      const stamp = file === null ? '/' : `${file.hash.slice(0, 12)}${limitsOf(path, file.size, work)}`
       const old = shelf.get(GROUP, path)
       await work.slice()
       if (old?.stamp === stamp && old.skipped !== 'unavailable') continue
@@ -91,7 +97,7 @@ export class FolderSource implements Source {
     return `${this.#folder.revision()} ${this.shelf.losses} ${this.#staleHits}`
   }
 
-  async #draftOf(path: string, stamp: string, { maxFileBytes }: Work): Promise<Draft | undefined> {
+  async #draftOf(path: string, stamp: string, work: Work): Promise<Draft | undefined> {
     const facts = await this.#folder.stat(path)
     if (facts === undefined) return undefined
     const { kind, time, size } = facts
@@ -99,7 +105,7 @@ export class FolderSource implements Source {
     const draft = { group: GROUP, path, kind, time, stamp, name: label.split('/').at(-1)!, label, cid: null, size }
     if (kind === 'directory') return { ...draft, size: null }
     if (hasBinaryName(path)) return { ...draft, skipped: 'binary' }
-    if (size > maxFileBytes) return { ...draft, skipped: 'huge' }
+    if (size > maxBytesOf(path, work)) return { ...draft, skipped: 'huge' }
     const bytes = await this.#folder.read(path, size).catch(() => undefined)
     return bytes === undefined ? { ...draft, skipped: 'unavailable' } : { ...draft, bytes }
   }

@@ -82,7 +82,7 @@ export class JournalSource implements Source {
     return group === this.#head?.origin && mayRead(caller) ? [DOOR] : []
   }
 
-  async #put(group: string, { index, type, time, data }: JournalRow, { slice }: Work): Promise<void> {
+  async #put(group: string, { index, type, time, data }: JournalRow, work: Work): Promise<void> {
     const name = type.replace('/api/v1/', '')
     const label = oneLine([name, ...valuesIn(data)].join(' '))
       .slice(0, MAX_LABEL_CHARS)
@@ -90,7 +90,7 @@ export class JournalSource implements Source {
     const facts = { group, path: String(index), time: Date.parse(time), stamp: stampOf(label) }
     const old = this.shelf.get(group, facts.path)
     if (old?.stamp === facts.stamp && old.time === facts.time) return
-    await put(this.shelf, { ...facts, kind: 'event', name, label, cid: null, size: null }, { slice, room: () => 1 })
+    await put(this.shelf, { ...facts, kind: 'event', name, label, cid: null, size: null }, { ...work, room: () => 1 })
   }
 
   async #rows(kind: string, first: number, { signal, slice }: Work): Promise<JournalRow[]> {

@@ -2,9 +2,10 @@ import { CID } from 'multiformats/cid'
 import { checkName } from '../../../../protocols/shared/content-path.ts'
 import { decodeNode, readFile, type Content, type GetBlock, type UnixFsNode } from '../../../files/content/index.ts'
 import { glyphIn } from '../../../sensing/glyphs/index.ts'
+import { kindOf } from '../documents/kinds.ts'
 import { hasBinaryName } from '../text/decode.ts'
 import type { Pinned } from './catalog.ts'
-import type { Draft, Work } from './source.ts'
+import { maxBytesOf, type Draft, type Work } from './source.ts'
 
 const FETCH_TIMEOUT_MS = 10_000
 const MAX_PATH_CHARS = 1024
@@ -110,13 +111,20 @@ export class PinReader {
     const file = { kind: 'file', size: node.size } as const
     if (node.type === 'symlink') return file
     if (hasBinaryName(path)) return { ...file, skipped: 'binary' }
-    if (node.size > this.#work.maxFileBytes) return { ...file, skipped: 'huge' }
+    const { maxFileBytes, maxDocumentBytes } = this.#work
+    // A file that is pinned by itself has no name, so its first bytes must tell whether it is a document.
+    const maxBytes = path === '' ? Math.max(maxFileBytes, maxDocumentBytes) : maxBytesOf(path, this.#work)
+    if (node.size > maxBytes) return { ...file, skipped: 'huge' }
     if (node.type === 'raw') return { ...file, bytes: Buffer.from(node.data.buffer, node.data.byteOffset, node.size) }
     let blocks = 0
     const get = (block: CID) => (++blocks > MAX_FILE_BLOCKS ? Promise.reject(new RangeError()) : this.#get(block))
     try {
       const chunks: Uint8Array[] = []
-      for await (const chunk of readFile(cid, { get, signal: this.#work.signal })) chunks.push(chunk)
+      for await (const chunk of readFile(cid, { get, signal: this.#work.signal })) {
+        const isFirst = chunks.push(chunk) === 1
+        if (isFirst && path === '' && node.size > (kindOf(Buffer.from(chunk)) ? maxDocumentBytes : maxFileBytes))
+          return { ...file, skipped: 'huge' }
+      }
       return { ...file, bytes: Buffer.concat(chunks) }
     } catch (error) {
       return { ...file, skipped: this.#skipOf(error) }

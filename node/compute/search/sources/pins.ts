@@ -144,13 +144,14 @@ export class PinSource implements Source {
   }
 
   /** The stamp of a pin's top counts the items below it, so that a lost segment or a kill cannot leave a gap. */
-  #stampOf(cid: string, { maxFileBytes }: Work, isPartial = false): string {
+  #stampOf(cid: string, { maxFileBytes, maxDocumentBytes }: Work, isPartial = false): string {
     const count = (this.shelf.groups.get(cid)?.size ?? 0) - Number(this.shelf.get(cid, '') !== undefined)
-    return stampOf(JSON.stringify([this.#catalog.pins.get(cid), maxFileBytes, isPartial || count]))
+    return stampOf(JSON.stringify([this.#catalog.pins.get(cid), maxFileBytes, maxDocumentBytes, isPartial || count]))
   }
 
   #isCurrent(cid: string, work: Work): boolean {
-    return this.shelf.get(cid, '')?.stamp === this.#stampOf(cid, work)
+    const top = this.shelf.get(cid, '')
+    return top?.stamp === this.#stampOf(cid, work) && top.skipped !== 'unavailable'
   }
 
   async #indexName(group: string, work: Work): Promise<boolean> {
@@ -181,6 +182,8 @@ export class PinSource implements Source {
       const isSame = old?.stamp === stamp && old.kind === draft.kind && old.skipped === (draft.skipped ?? null)
       if (isSame && !hasText) continue
       if (!(await put(shelf, { ...draft, stamp }, work))) return false
+      // The process that reads documents may have been lost.
+      reader.isPartial ||= shelf.get(cid, draft.path)?.skipped === 'unavailable'
     }
     if (reader.isPartial) this.#retries.set(cid, performance.now() + RETRY_MS)
     return true

@@ -1,10 +1,13 @@
 import { hash } from 'node:crypto'
 import type { Slice } from '../../../base/host/idle.ts'
 import type { Caller } from '../../../base/http/caller.ts'
+import { hasDocumentName } from '../documents/kinds.ts'
+import type { DocumentReader } from '../documents/reader.ts'
 import type { Hit } from '../routes.ts'
 import { slotsOf, type Details, type Entry, type Item, type Skip } from '../store/segment.ts'
 import type { Shelf } from '../store/shelf.ts'
 import { decode } from '../text/decode.ts'
+import { ENGLISH, languageOf } from '../text/languages.ts'
 import { isHtml, isMarkdown, textOfHtml, textOfMarkdown } from '../text/markup.ts'
 import { oneLine, passagesOf } from '../text/passages.ts'
 import { termsOfLabel, termsOfText } from '../text/terms.ts'
@@ -29,6 +32,8 @@ export interface Work {
   signal: AbortSignal
   slice: Slice
   maxFileBytes: number
+  maxDocumentBytes: number
+  documents: DocumentReader
   /** Returns how many more passages the index takes. */
   room(): number
 }
@@ -52,6 +57,10 @@ export interface Source {
   holds?(item: Item, details: Details): Promise<boolean>
 }
 
+/** The size up to which a file of this name is read. */
+export const maxBytesOf = (path: string, work: Work): number =>
+  hasDocumentName(path) ? work.maxDocumentBytes : work.maxFileBytes
+
 export const stampOf = (text: string): string => hash('sha256', text, 'base64url').slice(0, 11)
 
 /** What a source knows about an item. */
@@ -66,38 +75,49 @@ function* piecesOf(text: string): Generator<string> {
   for (let at = 0; at < text.length; at += PIECE_CHARS) yield text.slice(at, at + PIECE_CHARS)
 }
 
-function readingOf({ bytes, markdown, name, skipped }: Draft): { pieces: Iterable<string>; skipped: Skip | null } {
+async function readingOf(
+  draft: Draft,
+  { documents, maxFileBytes, signal }: Work,
+): Promise<{ pieces: Iterable<string>; skipped: Skip | null }> {
+  const { bytes, markdown, name, skipped } = draft
   if (bytes === undefined) return { pieces: textOfMarkdown(markdown ?? ''), skipped: skipped ?? null }
-  const decoded = decode(bytes)
+  const document = await documents.read(bytes, name, signal)
+  // A file that only has the name of a document was read up to the larger limit.
+  const decoded = document ?? (bytes.length > maxFileBytes ? { skipped: 'huge' as const } : decode(bytes))
   if ('skipped' in decoded) return { pieces: [], skipped: decoded.skipped }
   const read = isHtml(name, decoded.text) ? textOfHtml : isMarkdown(name) ? textOfMarkdown : piecesOf
-  return { pieces: read(decoded.text), skipped: null }
+  return { pieces: (document === undefined ? read : piecesOf)(decoded.text), skipped: null }
 }
 
-async function entryOf(draft: Draft, slice: Slice): Promise<Entry> {
+async function entryOf(draft: Draft, work: Work): Promise<Entry> {
   const { group, path, kind, time, stamp, name, label, cid, size } = draft
-  const { pieces, skipped } = readingOf(draft)
+  const { slice } = work
+  const { pieces, skipped } = await readingOf(draft, work)
   const lines: string[] = []
   for (const piece of pieces) {
     lines.push(oneLine(piece))
     await slice()
   }
-  const terms = [termsOfLabel(label, name)]
+  const terms: Int32Array[] = []
+  let language = ENGLISH
   const texts = [Buffer.from(JSON.stringify({ name, label, cid, size } satisfies Details))]
   for (const passage of passagesOf(lines.join(''))) {
-    terms.push(termsOfText(passage))
+    language = languageOf(passage, language)
+    terms.push(termsOfText(passage, language))
     texts.push(Buffer.from(passage))
     await slice()
   }
+  terms.unshift(termsOfLabel(label, name, languageOf(name, language)))
   const item: Item = { group, path, kind, time, stamp, skipped, passages: texts.length - 1 }
   return { item, terms, texts, vectors: Array.from({ length: slotsOf(item) }, () => undefined) }
 }
 
 /** Indexes an item in place of the one at its path. @returns false if the index has no room for it */
-export async function put(shelf: Shelf, draft: Draft, { slice, room }: Pick<Work, 'slice' | 'room'>): Promise<boolean> {
+export async function put(shelf: Shelf, draft: Draft, work: Work): Promise<boolean> {
+  const { slice, room } = work
   const old = shelf.get(draft.group, draft.path)
   const free = (): number => room() + (old === undefined ? 0 : slotsOf(old))
-  const entry = free() > 0 ? await entryOf(draft, slice) : undefined
+  const entry = free() > 0 ? await entryOf(draft, work) : undefined
   const fits = entry !== undefined && slotsOf(entry.item) <= free()
   if (fits) await shelf.add(entry)
   else if (old !== undefined) shelf.remove(old)

@@ -9,11 +9,11 @@ import { Postings } from './postings.ts'
 import { hasVector } from './vectors.ts'
 
 /** A change to the layout, to the terms or to the passages needs a new number, which makes nodes index again. */
-const FORMAT = 1
+const FORMAT = 2
 /** The format, the header's size and the header's checksum. */
 const PREAMBLE_BYTES = 12
 
-export type Skip = 'binary' | 'huge' | 'malformed' | 'unavailable'
+export type Skip = 'binary' | 'encrypted' | 'huge' | 'malformed' | 'unavailable'
 
 /** One thing that a search can find. Items stay in memory, so whatever only a hit needs is in `Details`. */
 export interface Item {

@@ -5,9 +5,9 @@ const SAMPLE_BYTES = 8192
 // oxlint-disable-next-line no-control-regex
 const CONTROLS = /[\u0001-\u0007\u000e-\u0019\u001c-\u001f]/g
 const BINARY_NAME = new RegExp(
-  '\\.(7z|aac|age|apk|avi|avif|bin|bmp|bz2|car|class|cr2|deb|dll|dmg|dng|docx?|epub|exe|flac|gguf|gif|gz|heic|ico|img|iso|jar|' +
-    'jpe?g|m4[av]|mkv|mov|mp[34]|nef|od[pst]|ogg|onnx|opus|otf|pdf|png|pptx?|psd|rar|rpm|safetensors|so|sqlite|tar|tgz|tiff?|' +
-    'ttf|wasm|wav|web[mp]|woff2?|xlsx?|xz|zip|zst)$',
+  '\\.(7z|aac|age|apk|avi|avif|bin|bmp|bz2|car|class|cr2|deb|dll|dmg|dng|doc|epub|exe|flac|gguf|gif|gz|heic|ico|img|iso|jar|' +
+    'jpe?g|m4[av]|mkv|mov|mp[34]|nef|ogg|onnx|opus|otf|png|ppt|psd|rar|rpm|safetensors|so|sqlite|tar|tgz|tiff?|' +
+    'ttf|wasm|wav|web[mp]|woff2?|xls|xz|zip|zst)$',
   'i',
 )
 
@@ -43,7 +43,7 @@ export function decode(bytes: Buffer): Decoded {
   }
   const sample = text.slice(0, SAMPLE_BYTES)
   const controls = sample.match(CONTROLS)?.length ?? 0
-  const isBinary = sample.includes('\0') || controls > 1 + sample.length / 100 || sample.startsWith('%PDF-')
+  const isBinary = sample.includes('\0') || controls > 1 + sample.length / 100
   return isBinary ? { skipped: 'binary' } : { text }
 }
 

@@ -1,39 +1,21 @@
 /** Reduces HTML and Markdown to the text that a reader sees. The time is linear in the input, however broken that is. */
+import { Tokenizer, type TokenizerCallbacks } from 'htmlparser2'
 
 const PIECE_CHARS = 16_384
 const INLINE = new Set(
   'a abbr b bdi cite code del em font i ins kbd mark q s small span strong sub sup u wbr'.split(' '),
 )
 const HIDDEN = new Set(['script', 'style', 'template'])
-const ACCENTS: Readonly<Record<string, string>> = {
-  grave: '\u0300',
-  acute: '\u0301',
-  circ: '\u0302',
-  tilde: '\u0303',
-  uml: '\u0308',
-  ring: '\u030a',
-  caron: '\u030c',
-  cedil: '\u0327',
-}
-const ENTITIES = new Map(
-  (
-    'amp& lt< gt> quot" apos\' szligß aeligæ AEligÆ oeligœ OEligŒ oslashø OslashØ ethð thornþ shy\u00ad ndash– mdash— hellip… ' +
-    'lsquo‘ rsquo’ ldquo“ rdquo” bdquo„ laquo« raquo» copy© reg® euro€ pound£ deg° sect§ times× middot·'
-  )
-    .split(' ')
-    .map((entry) => [entry.slice(0, -1), entry.at(-1)!]),
-)
 
-function entityOf(name: string): string {
-  if (name.startsWith('#')) {
-    const code = Number(name.replace(/^#x/i, '0x').replace('#', ''))
-    return code > 0 && code <= 0x10ffff ? String.fromCodePoint(code).toWellFormed() : ' '
-  }
-  const accent = Object.hasOwn(ACCENTS, name.slice(1)) ? ACCENTS[name.slice(1)] : undefined
-  return ENTITIES.get(name) ?? (accent === undefined ? ' ' : (name[0]! + accent).normalize())
+const ignore = (): void => {}
+const UNUSED = {
+  onattribend: ignore,
+  oncdata: ignore,
+  oncomment: ignore,
+  ondeclaration: ignore,
+  onend: ignore,
+  onprocessinginstruction: ignore,
 }
-
-const unescaped = (text: string): string => text.replace(/&(#?\w{1,10});/g, (_, name: string) => entityOf(name))
 
 export function isHtml(name: string, text: string): boolean {
   return (
@@ -49,35 +31,42 @@ function indexAfter(text: string, pattern: RegExp, from: number): number {
   return pattern.test(text) ? pattern.lastIndex : text.length
 }
 
-/** A `>` within a quoted value does not end the tag. */
-function endOfTag(html: string, from: number): number {
-  for (let at = from; ;) {
-    at = indexAfter(html, />|=\s?["']/g, at)
-    if (at >= html.length || html[at - 1] === '>') return at
-    at = html.indexOf(html[at - 1]!, at) + 1 || html.length
+/** Uses the library's tokenizer alone, because its parser takes quadratic time for elements that are never closed. */
+export function* textOfHtml(html: string): Generator<string> {
+  let [piece, tag, hiddenBy, isAlt] = ['', '', '', false]
+  const add = (text: string): void => void (hiddenBy === '' && (piece += text))
+  const passTag = (start: number, end: number): void => {
+    tag = html.slice(start, end).toLowerCase()
+    if (!INLINE.has(tag)) add(' ')
+  }
+  const callbacks: TokenizerCallbacks = {
+    ...UNUSED,
+    ontext: (start, end) => add(html.slice(start, end)),
+    ontextentity: (code) => add(String.fromCodePoint(code)),
+    onopentagname: passTag,
+    onattribname: (start, end) => void (isAlt = tag === 'img' && html.slice(start, end).toLowerCase() === 'alt'),
+    onattribdata: (start, end) => add(isAlt ? html.slice(start, end) : ''),
+    onattribentity: (code) => add(isAlt ? String.fromCodePoint(code) : ''),
+    onselfclosingtag: () => add(tag === 'img' ? ' ' : ''),
+    onopentagend() {
+      if (tag === 'img') add(' ')
+      if (HIDDEN.has(tag)) hiddenBy ||= tag
+    },
+    onclosetag(start, end) {
+      passTag(start, end)
+      if (tag === hiddenBy) hiddenBy = ''
+    },
+  }
+  const tokenizer = new Tokenizer({ recognizeSelfClosing: true }, callbacks)
+  for (let at = 0; at < html.length; at += PIECE_CHARS) {
+    tokenizer.write(html.slice(at, at + PIECE_CHARS))
+    if (at + PIECE_CHARS >= html.length) tokenizer.end()
+    yield piece
+    piece = ''
   }
 }
 
-export function* textOfHtml(html: string): Generator<string> {
-  const opening = /<(?:!--|[!?]|(\/?)([a-z][a-z\d-]{0,63}))/gi
-  let piece = ''
-  for (let at = 0, yieldedAt = 0; at < html.length;) {
-    opening.lastIndex = at
-    const tag = opening.exec(html)
-    piece += unescaped(html.slice(at, tag?.index))
-    if (tag === null) break
-    const name = tag[2]?.toLowerCase() ?? ''
-    at = tag[0] === '<!--' ? indexAfter(html, /-->/g, tag.index + 2) : endOfTag(html, opening.lastIndex)
-    if (name === 'img') piece += ` ${unescaped(/\salt=(["'])(.*?)\1/is.exec(html.slice(tag.index, at))?.[2] ?? '')}`
-    if (HIDDEN.has(name) && tag[1] === '' && html[at - 2] !== '/')
-      at = endOfTag(html, indexAfter(html, new RegExp(`</${name}`, 'gi'), at))
-    if (name !== '' && !INLINE.has(name)) piece += ' '
-    if (at - yieldedAt < PIECE_CHARS) continue
-    yield piece
-    ;[piece, yieldedAt] = ['', at]
-  }
-  yield piece
-}
+const unescaped = (text: string): string => text.replace(/(?:&#?\w{1,32};)+/g, (some) => [...textOfHtml(some)].join(''))
 
 const MARKDOWN_TAG =
   /<\/?(?:a|b|br|details|div|em|h\d|i|img|kbd|p|span|strong|sub|summary|sup|t[dhr]|table)\b[^<>]{0,500}>/gi

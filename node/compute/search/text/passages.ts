@@ -1,3 +1,4 @@
+import { languageOf } from './languages.ts'
 import { UNSPACED, visitTerms } from './terms.ts'
 
 /** A passage fits the context of a small embedding model. */
@@ -46,7 +47,11 @@ type Mark = [start: number, end: number]
 /** Cuts out the part of a passage that has the most of the query's terms. */
 export function snippetOf(passage: string, terms: ReadonlyMap<number, number>): { snippet: string; marks: Mark[] } {
   const found: { term: number; start: number; end: number }[] = []
-  visitTerms(passage, (term, start, end) => void (terms.has(term) && found.push({ term, start, end })))
+  visitTerms(
+    passage,
+    languageOf(passage),
+    (term, start, end) => void (terms.has(term) && found.push({ term, start, end })),
+  )
   const within = (from: number, to: number) => found.filter(({ start, end }) => start >= from && end <= to)
   const worthOf = (from: number): number =>
     new Set(within(from, from + SNIPPET_CHARS - SNIPPET_LEAD_CHARS).map(({ term }) => term)).size

@@ -2,6 +2,7 @@ import { copyFile, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/pro
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect } from 'chai'
+import { DocumentReader } from '../../../../node/compute/search/documents/reader.ts'
 import { Indexer } from '../../../../node/compute/search/indexer.ts'
 import { Meaning } from '../../../../node/compute/search/meaning.ts'
 import { Pace } from '../../../../node/compute/search/pace.ts'
@@ -15,6 +16,8 @@ import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 
 const slice = async () => {}
+const documents = new DocumentReader({ maxChars: 0 })
+const { signal } = new AbortController()
 const TOPICS = [/cat|kitten/, /car|engine/, /rain|storm/]
 const vectorOf = (text: string) => Float32Array.of(...TOPICS.map((topic) => Number(topic.test(text))), 0.01)
 
@@ -28,7 +31,11 @@ describe('the search index', () => {
     await shelf.open()
     for (const [path, text] of Object.entries(files)) {
       const draft = { group: '', path, kind: 'file', time: 0, stamp: '', name: path, label: path, cid: null, size: 0 }
-      await put(shelf, { ...draft, bytes: Buffer.from(text) }, { slice, room })
+      await put(
+        shelf,
+        { ...draft, bytes: Buffer.from(text) },
+        { slice, room, documents, maxFileBytes: Infinity, signal },
+      )
     }
     await shelf.flush(slice)
     return shelf

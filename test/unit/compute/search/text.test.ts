@@ -1,9 +1,10 @@
 import { expect } from 'chai'
 import { decode } from '../../../../node/compute/search/text/decode.ts'
+import { ENGLISH, languageOf } from '../../../../node/compute/search/text/languages.ts'
 import { textOfHtml, textOfMarkdown } from '../../../../node/compute/search/text/markup.ts'
 import { oneLine, passagesOf, snippetOf } from '../../../../node/compute/search/text/passages.ts'
-import { stem } from '../../../../node/compute/search/text/stem.ts'
 import { termsOfLabel, termsOfQuery, termsOfText } from '../../../../node/compute/search/text/terms.ts'
+import { termsNear } from '../../../../node/compute/search/text/typing.ts'
 
 const finds = (query: string, terms: Int32Array) => terms.some((term) => termsOfQuery(query).has(term))
 const read = (pieces: Iterable<string>) => oneLine([...pieces].join('')).trim()
@@ -56,12 +57,7 @@ describe('the text that search indexes', () => {
 
   it('is not taken from binary or broken files', () => {
     const numbers = Buffer.from(Uint16Array.from({ length: 999 }, (_, at) => at % 40).buffer)
-    for (const bytes of [
-      Buffer.alloc(64),
-      Buffer.from('%PDF-1.7 text'),
-      Buffer.from('\x7fELF\x02\x01\x01\0\0'),
-      numbers,
-    ])
+    for (const bytes of [Buffer.alloc(64), Buffer.from('\x7fELF\x02\x01\x01\0\0'), numbers])
       expect(decode(bytes)).to.deep.equal({ skipped: 'binary' })
     for (const hex of ['fffe410000d84100', 'fffe0000ffffffff'])
       expect(decode(Buffer.from(hex, 'hex'))).to.deep.equal({ skipped: 'malformed' })
@@ -71,14 +67,27 @@ describe('the text that search indexes', () => {
     const html =
       '<!doctype html><title>A &amp; B</title><STYLE>p{}</STYLE><!-- <p>no</p> --><p class="a>b">un<b>broken</b></p>' +
       '<script>if (a < b) "</p>"</script>1 < 2<img alt="caf&eacute;"><li>&#x41;&#66;&#99999999;&constructor'
-    expect(read(textOfHtml(html))).to.equal('A & B unbroken 1 < 2 café AB &constructor')
+    expect(read(textOfHtml(html))).to.equal('A & B unbroken 1 < 2 café AB\ufffd&constructor')
     expect(read(textOfMarkdown('# Title\n- a [link](http://x.y/z) and `Map<K>`\n```sh\nls\n```'))).to.equal(
       'Title a link and Map<K> ls',
     )
   })
 
   it('is read to its end however broken the markup is', () => {
-    for (const piece of ['<', '<a ', '<!--', '<a b="', '<script>', '[', '[a](', '&', '<img alt="a">', '- '])
+    for (const piece of [
+      '<',
+      '<a ',
+      '<!--',
+      '<a b="',
+      '<script>',
+      '<b>',
+      '&a;',
+      '[',
+      '[a](',
+      '&',
+      '<img alt="a">',
+      '- ',
+    ])
       for (const reader of [textOfHtml, textOfMarkdown])
         expect(read(reader(`start ${piece.repeat(30_000)}`)), piece).to.match(/^start/)
   })
@@ -122,10 +131,51 @@ describe('the text that search indexes', () => {
       expect(finds(query, termsOfLabel('papers/taxReturn2024.pdf', 'taxReturn2024.pdf')), query).to.equal(true)
   })
 
-  it('has the stems of Porter’s paper', () => {
-    const stems = { caresses: 'caress', ponies: 'poni', agreed: 'agre', hopping: 'hop', filing: 'file', sky: 'sky' }
-    const longer = { relational: 'relat', generalizations: 'gener', oscillators: 'oscil', adoption: 'adopt' }
-    for (const [word, expected] of Object.entries({ ...stems, ...longer })) expect(stem(word)).to.equal(expected)
+  it('matches four or more letters from the middle of a name', () => {
+    const name = 'Hausratversicherung_20240315.pdf'
+    for (const query of ['versicherung', 'Versicherungen', 'sicher', '0315'])
+      expect(finds(query, termsOfLabel(name, name)), query).to.equal(true)
+    for (const query of ['rat', 'versuch']) expect(finds(query, termsOfLabel(name, name)), query).to.equal(false)
+  })
+
+  it('matches other endings in the main European languages, and marks the word', () => {
+    for (const [query, word, text] of [
+      ['Haus', 'Häuser', 'Die Häuser sind nicht versichert.'],
+      ['cheval', 'chevaux', 'Les chevaux sont dans le pré.'],
+      ['pagar', 'pagaron', 'Los clientes pagaron el alquiler.'],
+      ['fattura', 'fatture', 'Le fatture della casa sono qui.'],
+      ['informação', 'informações', 'As informações não estão no contrato.'],
+      ['rekening', 'rekeningen', 'De rekeningen van het huis.'],
+      ['räkning', 'räkningarna', 'Jag har inte räkningarna och är ledsen.'],
+      ['regning', 'regningerne', 'Jeg har ikke set regningerne af huset.'],
+      ['regning', 'regningene', 'Jeg liker ikke å betale regningene.'],
+      ['talo', 'talossa', 'Hän on talossa ja nukkuu.'],
+      ['factura', 'facturile', 'Facturile și actele sunt pe masă, facturile.'],
+      ['книга', 'книгами', 'Полка с книгами.'],
+      ['книга', 'книгами', 'Це полиця із книгами.'],
+      ['δρόμος', 'δρόμου', 'Το τέλος του δρόμου.'],
+    ]) {
+      expect(finds(query, termsOfText(text, languageOf(text))), query).to.equal(true)
+      const { snippet, marks } = snippetOf(text, termsOfQuery(query))
+      expect(marks.map(([start, end]) => snippet.slice(start, end))).to.include(word)
+    }
+  })
+
+  it('keeps the language for a passage that shows none, and gives English words no foreign stem', () => {
+    const german = languageOf('Das ist ein Brief.')
+    expect(languageOf('Rechnungen 2024', german)).to.equal(german)
+    expect(languageOf('It was a car, and a die.', german)).to.equal(ENGLISH)
+    expect(finds('care', termsOfText('It was a car.'))).to.equal(false)
+  })
+
+  it('is found in spite of one typing mistake, but not of two or in a short word', async () => {
+    const [english, russian, short] = termsOfText('insurance договор cart')
+    const near = (query: string) => termsNear(query, async () => {})
+    for (const query of ['insurnace', 'insuance', 'insurrance', 'Inzurance', 'nsurance'])
+      expect(await near(query), query).to.include(english)
+    expect(await near('догавор')).to.include(russian)
+    expect(await near('inzurnace')).not.to.include(english)
+    expect(await near('cort')).not.to.include(short)
   })
 
   it('gives a snippet around the most words of the query, and marks them', () => {

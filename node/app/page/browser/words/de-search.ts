@@ -14,6 +14,8 @@ export const deSearch = {
   'Open the content with this CID': 'Den Inhalt mit dieser CID öffnen',
   'Nothing was found.': 'Es wurde nichts gefunden.',
   'Nothing was found so far.': 'Bisher wurde nichts gefunden.',
+  'No word matched as typed, so similar words were searched.':
+    'Kein Wort passte genau, daher wurden ähnliche Wörter gesucht.',
   'Items searched: {0}.': 'Durchsuchte Einträge: {0}.',
   'Files of which only the name was searched: {0}.': 'Dateien, von denen nur der Name durchsucht wurde: {0}.',
   'The node is still building its index, so more results may follow.':

@@ -43,8 +43,9 @@ function filter<K extends 'kind' | 'days'>(
   return html`<div role="group" aria-label=${label}>${options.map(link)}</div>`
 }
 
-export function summaryOf({ searched, skipped, complete }: SearchDocument): string {
+export function summaryOf({ searched, skipped, complete, corrected }: SearchDocument): string {
   return [
+    corrected ? t('No word matched as typed, so similar words were searched.') : '',
     t('Items searched: {0}.', count(searched)),
     skipped === 0 ? '' : t('Files of which only the name was searched: {0}.', count(skipped)),
     complete ? '' : t('The node is still building its index, so more results may follow.'),
