@@ -133,13 +133,13 @@ describe('search on a node', () => {
     expect(filesWith('kingfisher')).to.deep.equal(filesWith('kingfisher', 'folders')).and.have.length(1)
 
     await did('folder', 'pause', 'diary')
-    await writeFile(path('diary', 'may.txt'), 'We saw an otter.')
+    await writeFile(path('diary', 'may.txt'), 'We saw an ocelot.')
     await rm(path('diary', 'june.txt'))
     expect(await found('kingfisher heron')).to.deep.equal([])
-    expect(await found('otter')).to.deep.equal(['folder:diary/may.txt'])
+    expect(await found('ocelot')).to.deep.equal(['folder:diary/may.txt'])
     await did('folder', 'rm', 'diary')
-    expect(filesWith('otter')).to.deep.equal([])
-    expect(await found('otter')).to.deep.equal([])
+    expect(filesWith('ocelot')).to.deep.equal([])
+    expect(await found('ocelot')).to.deep.equal([])
   })
 
   it('reads documents in pins and private folders, and counts those that it cannot read', async () => {
