@@ -62,7 +62,7 @@ for (const source of ['store', 'backup'])
     it('has the history of its keys, its reminder and its search index', async () => {
       expect(await did('kv', 'get', 'config/mode', '--revision', String(contents.revision - 1))).to.equal('slow')
       expect(await did('practice', 'ls')).to.include(contents.reminder)
-      expect(await did('search', 'lighthouse')).to.include('march.md')
+      expect(await did('search', 'lighthouse', '--wait')).to.include('march.md')
     })
 
     it('recovers the folder from its host, with the first key and with a further one', async () => {
