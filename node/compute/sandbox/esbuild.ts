@@ -1,18 +1,23 @@
 import { createRequire } from 'node:module'
-import { delimiter, dirname } from 'node:path'
+import { dirname } from 'node:path'
 import type * as Esbuild from 'esbuild-wasm'
 
 const require = createRequire(import.meta.url)
 let started: Promise<typeof Esbuild> | undefined
 
+/** V8 would spend two seconds of processor time on optimizing a module that has finished by then. */
+const UNOPTIMIZED = `import { setFlagsFromString as set } from 'node:v8'
+set('--no-wasm-dynamic-tiering --no-wasm-tier-up')`
+
 /** The WebAssembly build runs on every system, so it is the one that Kairos depends on. */
 export async function startPortable(): Promise<typeof Esbuild> {
   const esbuild = require('esbuild-wasm') as typeof Esbuild
-  // The library starts the `node` that it finds on the PATH, and an installed release has none there.
-  const { PATH = '' } = process.env
-  process.env['PATH'] = dirname(process.execPath) + delimiter + PATH
-  const starting = esbuild.transform('')
-  process.env['PATH'] = PATH
+  // The library starts the `node` that it finds on the PATH, with this environment. An installed release has none there.
+  const { env } = process
+  const NODE_OPTIONS = `--import=data:text/javascript,${encodeURIComponent(UNOPTIMIZED)}`
+  process.env = { PATH: dirname(process.execPath), NODE_OPTIONS }
+  const starting = Promise.try(() => esbuild.transform(''))
+  process.env = env
   await starting
   return esbuild
 }

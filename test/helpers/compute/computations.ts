@@ -43,7 +43,8 @@ export const COMPUTATIONS = {
       new Intl.NumberFormat('de-DE', { style: 'currency', currency: 'EUR' }).format(12n), new Intl.PluralRules('pl').select(22),
       ['z', 'ä', 'a10', 'a9'].sort(new Intl.Collator('sv', { numeric: true }).compare), new Intl.ListFormat('fr').format(['a', 'b']),
       new Intl.RelativeTimeFormat('es', { numeric: 'auto' }).format(-1, 'day'), new Intl.Locale('zh-TW').maximize().script,
-      Array.from(new Intl.Segmenter('en').segment('e\\u0301!'), ({ segment }) => segment)]`,
+      Array.from(new Intl.Segmenter('en').segment('e\\u0301!'), ({ segment }) => segment),
+      new Intl.Segmenter('en', { granularity: 'word' }).segment('tea time').containing(5)]`,
   encodings: `const parts = new TextDecoder('shift_jis')
     return [new TextDecoder('iso-8859-2').decode(Uint8Array.of(0xb1)), new TextDecoder('utf-16be').decode(Uint8Array.of(0, 65)),
       parts.decode(Uint8Array.of(0x82), { stream: true }) + parts.decode(Uint8Array.of(0xa0)),

@@ -79,10 +79,10 @@ export const INTL_CALLS = {
     return value instanceof Intl.Locale ? value.toString() : value
   },
   /** The script has the text, so only the start of each segment travels, and whether it is a word. */
-  intlSegments(how: string, text: string): unknown[] {
+  intlSegments(how: string, text: string): string {
     if (text.length > MAX_SEGMENTED_CHARS) throw new RangeError('a text to segment may have 262 144 characters')
     const segments = (formatterOf(how) as unknown as Intl.Segmenter).segment(text)
-    return Array.from(segments, ({ index, isWordLike }) => ({ index, ...(isWordLike !== undefined && { isWordLike }) }))
+    return JSON.stringify(Array.from(segments, ({ index, isWordLike }) => ({ index, isWordLike })))
   },
   intlSupported: (kind: string, locales: Locales, options: unknown) =>
     classOf(kind)['supportedLocalesOf']!(locales, options),

@@ -8,9 +8,15 @@ export const INTL = String.raw`({ part, host }) => {
 
   function segment(how, text) {
     const input = String(text)
-    const all = ask('intlSegments', how, input).map(({ index, ...rest }, at, starts) =>
-      ({ segment: input.slice(index, starts[at + 1]?.index), index, input, ...rest }))
-    return { [Symbol.iterator]: () => all.values(), containing: (at = 0) => all.findLast(({ index }) => index <= at && at < input.length) }
+    const starts = JSON.parse(ask('intlSegments', how, input))
+    function segmentAt(at) {
+      const { index, isWordLike } = starts[at]
+      return { segment: input.slice(index, starts[at + 1]?.index), index, input, ...(isWordLike !== undefined && { isWordLike }) }
+    }
+    return {
+      *[Symbol.iterator]() { for (let at = 0; at < starts.length; at++) yield segmentAt(at) },
+      containing: (at = 0) => (at >= 0 && at < input.length ? segmentAt(starts.findLastIndex(({ index }) => index <= at)) : undefined),
+    }
   }
 
   function use(kind, how, name, args) {
