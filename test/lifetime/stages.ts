@@ -1,6 +1,7 @@
 import { expect } from 'chai'
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { eventually } from '../helpers/processes.ts'
+import { handedIn, pushLines, someReadings, storedReadings } from '../helpers/sensing/kept-readings.ts'
 import { complaints } from './inspection.ts'
 import { FOUNDERS, settles, type Role, type World } from './world.ts'
 
@@ -15,7 +16,7 @@ export async function found(world: World): Promise<void> {
   for (const name of ['a', 'b', 'c']) await writeFile(world.stage.path('docs', name), name)
   await world.did('alpha', 'folder', 'add', world.stage.path('docs'))
   await world.untilPruned()
-  await join(world, 'light', 'alpha')
+  await promiseReadings(world, await keepReadings(world, await join(world, 'light', 'alpha'), 400))
 }
 
 export async function join(world: World, role: Role, cell: string): Promise<string> {
@@ -58,10 +59,13 @@ export async function live(world: World, days: number): Promise<void> {
 }
 
 export async function sleep(world: World, names: string[], meanwhile: () => Promise<void>): Promise<void> {
+  const sensor = names.find((name) => world.nodes.get(name)!.role === 'light')
+  const backlog = sensor && (await keepReadings(world, sensor, 30))
   await world.stop(...names)
   await meanwhile()
   await world.untilPruned()
   await world.start(...names)
+  if (backlog) await promiseReadings(world, backlog)
 }
 
 /** Nobody in its cell can vouch for the chain when a whole operator returns, so `doctor` must ask for a checkpoint. */
@@ -126,7 +130,9 @@ export async function hostBootsInThePast(world: World, daysOff: number): Promise
     async () => !(await world.did('alpha', 'pin', 'status', cid)).includes('at beta'),
   )
   await pinForAMonth(world, 'beta')
+  const backlog = await keepReadings(world, 'beta', 30)
   world.calendar.setError('beta', 0)
+  await promiseReadings(world, backlog)
   world.promise('a host retains a released copy', 30, async () => {
     await world.did('beta', 'task', 'run', 'released-copies')
     await world.did('beta', 'pin', 'ls', cid)
@@ -152,6 +158,29 @@ export async function bootWrongly(world: World, names: string[], errorDays: numb
       await settles(`the owner writes on ${name}`, () => pinForAMonth(world, name))
   }
   for (const name of names) world.calendar.setError(name, 0)
+}
+
+/** Leaves some readings in the backlog of a site. */
+async function keepReadings(world: World, site: string, days: number) {
+  const [signal, readings] = [world.unique('heat'), someReadings(Date.UTC(2020, 0), 50)]
+  await world.did(site, 'signal', 'add', signal, '--push', '--level', '--keep', `${days}d`)
+  expect((await pushLines(world.stage, site, signal, readings)).status).to.equal(204)
+  return { site, signal, readings, days }
+}
+
+async function promiseReadings(
+  world: World,
+  { site, signal, readings, days }: Awaited<ReturnType<typeof keepReadings>>,
+) {
+  await world.did(site, 'signal', 'rm', signal)
+  await handedIn(world.stage, site)
+  const [made, { cell }] = [world.calendar.today, world.nodes.get(site)!]
+  const stored = () => storedReadings(world.stage, cell, `${signal}/${site}`)
+  world.promise(`${signal} of ${site} is kept for ${days} days, and no longer`, days + 1000, async () => {
+    const age = world.calendar.today - made
+    if (age < days) expect(await stored()).to.deep.equal(readings)
+    else if (age > days) await eventually('the readings expire', async () => (await stored()).length === 0)
+  })
 }
 
 async function expectDoubt(world: World, name: string): Promise<void> {
