@@ -5,7 +5,7 @@ import { drained } from '../shared/drain.ts'
 import { CodedError } from '../shared/errors.ts'
 import { refusalOf } from '../shared/fields.ts'
 import { answerCodec } from './codec.ts'
-import { REFUSAL_LINGER_MS, STALL_MS } from './constants.ts'
+import { MIN_PROGRESS_BYTES, REFUSAL_LINGER_MS, STALL_MS } from './constants.ts'
 
 /** Hands one frame to the stream. @returns false when the peer is slower than we are */
 export function sendFrame(stream: Stream, parts: readonly Uint8Array[]): boolean {
@@ -16,16 +16,20 @@ export function sendFrame(stream: Stream, parts: readonly Uint8Array[]): boolean
 /**
  * Sends one frame and waits until it has left our memory.
  *
- * @throws {CodedError} E_BLOCKS_STALLED when the peer takes nothing for STALL_MS, E_STREAM_CLOSED, E_ABORTED
+ * @throws {CodedError} E_BLOCKS_STALLED when the peer takes next to nothing for STALL_MS, E_STREAM_CLOSED, E_ABORTED
  */
 export async function writeFrame(stream: Stream, parts: readonly Uint8Array[], signal: AbortSignal): Promise<void> {
   if (sendFrame(stream, parts)) return
-  const stalled = AbortSignal.timeout(STALL_MS)
-  try {
-    await drained(stream, AbortSignal.any([signal, stalled]))
-  } catch (error) {
-    if (!stalled.aborted) throw error
-    throw new CodedError('E_BLOCKS_STALLED', `the peer took nothing for ${STALL_MS / 1000} s`)
+  for (;;) {
+    const [stalled, unsentBytes] = [AbortSignal.timeout(STALL_MS), stream.writeBufferLength]
+    try {
+      return await drained(stream, AbortSignal.any([signal, stalled]))
+    } catch (error) {
+      if (!stalled.aborted) throw error
+      // A limit on uploads, shared by several peers, can make one frame take longer.
+      if (unsentBytes - stream.writeBufferLength >= MIN_PROGRESS_BYTES) continue
+      throw new CodedError('E_BLOCKS_STALLED', `the peer took nothing for ${STALL_MS / 1000} s`)
+    }
   }
 }
 

@@ -40,6 +40,28 @@ describe('the test network', () => {
     expect(existsSync(`/run/netns/${id}`)).to.equal(false)
   })
 
+  it('delays a burst of packets in either direction without losing any', () =>
+    withInternet(async (internet) => {
+      const [near, far] = [await internet.publicHost('near'), await internet.publicHost('far')]
+      await far.cable.delay(40)
+      for (const [from, to] of [
+        [near, far],
+        [far, near],
+      ] as const) {
+        await to.sh(
+          `nft 'table ip burst { chain input { type filter hook input priority 0; udp dport 9 counter drop; }; }'`,
+        )
+        await mirror(to)
+        await call(from, to.address)
+        const burst = `const s = dgram.createSocket('udp4'); let n = 0
+          for (let i = 0; i < 2000; i++) s.send('x', 9, '${to.address}', () => ++n === 2000 && s.close())`
+        await from.exec([process.execPath, '-e', burst])
+        // The answer to a later call shows that the burst has passed.
+        await call(from, to.address)
+        expect(await to.sh('nft list table ip burst')).to.match(/packets 2000 /)
+      }
+    }))
+
   it('has hosts with IPv6 only, and delays and loses packets', () =>
     withInternet(async (internet) => {
       const [server, six] = [await internet.publicHost('server'), await internet.publicHost('six', { ipv4: false })]

@@ -35,6 +35,12 @@ export const network = z
     bootstrap: addresses.default([]).describe('Members to dial at start.'),
     mdns: flag(false, 'Look for members on the local network.'),
     upnp: flag(false, 'Ask the home router by UPnP to forward a port to this node.'),
+    upload_rate_bytes: z
+      .number()
+      .int()
+      .min(131_072)
+      .exactOptional()
+      .describe('Bytes of content that the node sends to all peers in a second. There is no limit by default.'),
     relay: z
       .strictObject({
         enabled: z

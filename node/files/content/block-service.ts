@@ -52,6 +52,7 @@ export function createBlockService(init: {
   libp2p: Libp2p
   store: BlockStore
   members: MemberPorts | undefined
+  onServed?: (bytes: number) => void
   log: ComponentLogger
 }): BlockService {
   const { libp2p, store, members = NO_MEMBERS } = init
@@ -80,7 +81,10 @@ export function createBlockService(init: {
     authorize: (peer, wish) => members.authorize?.(peer, wish),
     filterFor: (peer) => members.filterFor?.(peer),
     lease: () => members.lease(),
-    served: (blocks, bytes) => members.transferred?.('served', blocks, bytes),
+    served(blocks, bytes) {
+      init.onServed?.(bytes)
+      members.transferred?.('served', blocks, bytes)
+    },
     refused: (peer, code) => members.refused?.(peer, code),
     judge: (peer, verdict) => members.judge(peer, verdict),
     log,

@@ -54,6 +54,7 @@ class ContentService implements Content {
   readonly local: LocalPins
   readonly repo: RepoOperations
   readonly built: BuiltRoots
+  servedBytes = 0
   readonly #store: BlockStore
   #blocks: BlockService | undefined
   #exchange: BlockExchange | undefined
@@ -131,6 +132,7 @@ class ContentService implements Content {
     const blocks = createBlockService({
       libp2p,
       store: this.#store,
+      onServed: (bytes) => (this.servedBytes += bytes),
       members: members && { ...members, lease: () => this.local.hold() },
       log,
     })

@@ -20,6 +20,7 @@ export const NO_CONTENT: Content = {
   repo: NO_REPO,
   space: async () => ({ freeBytes: 0, totalBytes: 0 }),
   has: async () => false,
+  servedBytes: 0,
   sizeOf: refuse,
   isHeldBy: refuse,
   built: { add: refuse, find: async () => 'none', sweep: async () => undefined },

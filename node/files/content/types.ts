@@ -95,6 +95,8 @@ export interface Content extends Service, ContentOperations {
   fetch(origins: readonly string[], options?: OriginOptions): GetBlock
   /** Whether the block is in the store. */
   has(cid: CID): Promise<boolean>
+  /** The bytes of the blocks that members have fetched from this node since it started. */
+  readonly servedBytes: number
   /** @returns undefined if the block is not stored */
   sizeOf(cid: CID): Promise<number | undefined>
   /** Whether this peer sends the block when it is asked. A failure counts as no. */

@@ -13,7 +13,7 @@ import { boundedWebSockets } from './patches/web-sockets.ts'
 type EncrypterFactory = NonNullable<Libp2pOptions['connectionEncrypters']>[number]
 
 export interface OptionsInit {
-  config: Pick<NetworkConfig, 'listen' | 'announce' | 'maxConnections'>
+  config: Pick<NetworkConfig, 'listen' | 'announce' | 'maxConnections' | 'uploadBytesPerSecond'>
   encrypters: ((components: never) => ConnectionEncrypter)[]
   gater: ConnectionGater
   trusted: AddressRanges
@@ -40,7 +40,7 @@ export function libp2pOptions({ config, encrypters, gater, trusted, sockets }: O
       boundedWebSockets({ maxConnections, trusted }),
     ],
     connectionEncrypters: encrypters as EncrypterFactory[],
-    streamMuxers: [nodeMuxer()] as NonNullable<Libp2pOptions['streamMuxers']>,
+    streamMuxers: [nodeMuxer(config.uploadBytesPerSecond)] as NonNullable<Libp2pOptions['streamMuxers']>,
     connectionManager: {
       maxConnections: config.maxConnections,
       maxIncomingPendingConnections: limits.LIBP2P_MAX_PENDING,

@@ -27,6 +27,8 @@ export interface NetworkConfig {
   /** The operator's own address ranges, which get the looser limits. Loopback is always included. */
   allowRanges: string[]
   maxConnections: number
+  /** The limit for the blocks that the node sends to all peers together. */
+  uploadBytesPerSecond?: number | undefined
   transport: 'noise' | 'tls'
   relay: RelayConfig
 }

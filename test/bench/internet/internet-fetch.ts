@@ -37,6 +37,7 @@ export function farFetch(peers: ReadonlySet<Peer>): Promise<Report> {
     await once(holder.spawn([process.execPath, '-e', server]).stdout, 'data')
     const figures: Figure[] = []
     for (const roundTripMs of ROUND_TRIPS_MS) figures.push(...(await measure({ holder, fetcher, kubos }, roundTripMs)))
+    figures.push(...(await withLoss({ holder, fetcher, kubos })))
     const remarks = [
       `A fetch is the faster of ${ROUNDS}, each of new content, on a link with a delay and no other limit. The holder leads a cell of two and is written to every ${WRITE_EVERY_MS} ms meanwhile. Bare TCP is one HTTP download on a new connection.`,
       ...(version === undefined ? [] : [`Kubo ${version} pins the same kind of file over TCP on the same link.`]),
@@ -73,6 +74,24 @@ async function measure(pair: Pair, roundTripMs: number): Promise<Figure[]> {
     ...(kubo === undefined ? [] : [heldAgainst({ ...ours, name: `${name}, beside Kubo` }, kubo, '≤'), kubo]),
     { name: `a write ${during}, p99`, value: quantile(writes, 0.99) / roundTripMs, unit: 'round trips', target: '≤ 3' },
     { name: `elections ${during}`, value: (await holder.api('cell')).term - termBefore, unit: 'terms', target: '≤ 0' },
+  ]
+}
+
+/** Blocks and consensus share one TCP connection, so a lost block delays a write too. */
+async function withLoss(pair: Pair): Promise<Figure[]> {
+  const { holder, fetcher } = pair
+  const [roundTripMs, writes] = [ROUND_TRIPS_MS[0]!, [] as number[]]
+  await fetcher.cable.delay(roundTripMs / 2)
+  await eventually('the cell works on the new link', () => hasQuorum(fetcher))
+  if ((await leading([holder, fetcher])) !== holder) await fetcher.did(['cell', 'transfer'])
+  for (const host of [holder, fetcher]) await host.cable.lose(1)
+  const termBefore = (await holder.api('cell')).term
+  const took = await fetchWhileWriting(pair, writes)
+  const link = `at ${roundTripMs} ms and 1 % loss`
+  return [
+    { name: `${link}: 64 MiB fetched`, value: took, unit: 's' },
+    { name: `${link}: a write meanwhile, p99`, value: quantile(writes, 0.99) / roundTripMs, unit: 'round trips' },
+    { name: `${link}: elections`, value: (await holder.api('cell')).term - termBefore, unit: 'terms', target: '≤ 0' },
   ]
 }
 

@@ -8,6 +8,7 @@ import type { World } from './world.ts'
 /** Every device uses these names, so that edits collide. `plans` is a file at some times and a directory at others. */
 const COMMON = ['notes.txt', 'todo.txt', 'work/report.txt', 'work/old/draft.txt', 'plans', 'plans/trip.txt']
 const MAX_FILES = 30
+/** A file of this size is encrypted and hashed in the node's other thread. */
 export const LARGE_BYTES = 300_000
 
 export class Person {

@@ -1,5 +1,4 @@
 import type { ChildProcess } from 'node:child_process'
-import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { eventually } from '../../helpers/processes.ts'
 import type { Namespace } from './namespace.ts'
@@ -9,7 +8,7 @@ export interface Segment {
   namespace: Namespace
   /** The first three bytes of its IPv4 addresses. */
   subnet: string
-  /** A directory for sockets. */
+  /** A directory for the files of the test. */
   directory: string
 }
 
@@ -20,7 +19,7 @@ export class Cable {
   /** The name of the segment's end of the cable. */
   readonly #port: string
   #number: number
-  #delayers: ChildProcess[] = []
+  #delayer: ChildProcess | undefined
   #delays = 0
 
   private constructor(machine: Namespace, segment: Segment, number: number) {
@@ -65,33 +64,26 @@ export class Cable {
     )
   }
 
-  /** Delays each direction by `oneWayMs`; 0 ends the delay. VDE does the work, because not every kernel has netem. */
+  /** Delays each direction by `oneWayMs`; 0 ends the delay. A small program does the work, because not every kernel has netem. */
   async delay(oneWayMs: number): Promise<void> {
     const { namespace, directory } = this.#segment
-    for (const delayer of this.#delayers.splice(0)) delayer.kill('SIGKILL')
+    this.#delayer?.kill('SIGKILL')
     if (oneWayMs === 0) return void (await namespace.sh(`ip link set ${this.#port} master switch`))
     const name = `${this.#port}-${++this.#delays}`
     const [bridge, inner, outer] = [`b${name}`, `i${name}`, `o${name}`]
-    const socket = join(directory, `vde-${this.#segment.subnet}-${name}`)
-    // machine - port - bridge - inner tap - hub - wirefilter - outer tap - switch
+    const program = join(directory, `delay-${this.#segment.subnet}-${name}`)
+    // machine - port - bridge - inner tap - delay line - outer tap - switch
     await namespace.sh(
+      `gcc -O2 -o '${program}' '${join(import.meta.dirname, 'delay-line.c')}'`,
       `ip link add ${bridge} up type bridge`,
       ...[inner, outer].map((tap) => `ip tuntap add ${tap} mode tap && ip link set ${tap} txqueuelen 10000 up`),
       `ip link set ${inner} master ${bridge}`,
       `ip link set ${outer} master switch`,
     )
-    this.#start(['vde_switch', '--hub', '--tap', inner, '--sock', socket])
-    await eventually('the hub listens', () => existsSync(join(socket, 'ctl')))
-    this.#start(['wirefilter', '-v', `${socket}:tap://${outer}`, '-d', String(oneWayMs)])
-    await eventually('the delay line is up', async () => /LOWER_UP/.test(await namespace.sh(`ip link show ${outer}`)))
+    this.#delayer = namespace.spawn([program, inner, outer, String(oneWayMs)])
+    this.#delayer.stderr!.resume()
+    for (const tap of [inner, outer])
+      await eventually('the delay line is up', async () => /LOWER_UP/.test(await namespace.sh(`ip link show ${tap}`)))
     await namespace.sh(`ip link set ${this.#port} master ${bridge}`)
-  }
-
-  /** Both programs end when their input does, so it stays open. */
-  #start(command: string[]): void {
-    const child = this.#segment.namespace.spawn(command)
-    child.stdout.resume()
-    child.stderr.resume()
-    this.#delayers.push(child)
   }
 }

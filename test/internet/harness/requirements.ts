@@ -5,8 +5,7 @@ const PROGRAMS = {
   ip: 'iproute2',
   nft: 'nftables',
   conntrack: 'conntrack',
-  vde_switch: 'vde-switch',
-  wirefilter: 'vde-wirefilter',
+  gcc: 'gcc libc6-dev',
   curl: 'curl',
 }
 

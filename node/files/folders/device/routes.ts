@@ -29,7 +29,12 @@ const folder = named
     version: z.string().nullable(),
     files: z.number(),
     bytes: z.number(),
-    pending: z.object({ files: z.number(), bytes: z.number() }),
+    pending: z.object({
+      files: z.number(),
+      bytes: z.number(),
+      bytesPerSecond: z.number().optional().describe('The rate of the last 20 seconds'),
+      secondsLeft: z.number().optional(),
+    }),
     conflictCopies: z.number(),
   })
   .meta({ id: 'Folder' })

@@ -58,6 +58,11 @@ function historyText(history: NonNullable<FolderStatus['history']>): string {
   return `${size} at the home cell, which keeps ${retentionText(history)}`
 }
 
+function pendingText({ bytesPerSecond, secondsLeft, ...left }: FolderRow['pending']): string {
+  if (bytesPerSecond === undefined || secondsLeft === undefined) return amount(left)
+  return `${amount(left)}, at ${humanSize(bytesPerSecond)}/s, about ${humanDuration(secondsLeft)} left`
+}
+
 function trashText({ name, trash }: FolderStatus): string {
   if (trash.unstored === 0) return amount(trash)
   return `${amount(trash)}; no stored version has ${trash.unstored} of them, see "kairos folder trash ls ${name}"`
@@ -71,7 +76,7 @@ export function statusText(status: FolderStatus): string {
     ['state', reason === null ? state : `${state}: ${reason}`],
     ['size', amount(status)],
   ]
-  if (pending.files > 0) pairs.push(['pending', amount(pending)])
+  if (pending.files > 0) pairs.push(['pending', pendingText(pending)])
   if (status.history !== undefined) pairs.push(['history', historyText(status.history)])
   // A node of release 1d45bbe reports no trash.
   if (status.trash !== undefined) pairs.push(['trash', trashText(status)])

@@ -160,6 +160,11 @@ export class Vault implements VersionStore {
     return { own: { freeBytes: await roomOf(node), node: 'this node' }, home }
   }
 
+  sentBytes(): number | undefined {
+    const { content, membership } = this.#device.node
+    return this.#head?.peerId === membership.self.peerId ? undefined : content.servedBytes
+  }
+
   async write(content: AsyncIterable<Uint8Array>, size: number, previous: StoredFile | undefined): Promise<string> {
     const { node } = this.#device
     const { keyring } = this.opened!

@@ -38,7 +38,8 @@ class Unread {
       const { done, value } = await this.#chunks.next()
       if (done === true) break
       if (this.#end + value.length > this.#buffer.length) this.#makeRoom(value.length)
-      this.#buffer.set(value, this.#end)
+      // `set` would copy from shared memory in small atomic steps.
+      if (value.length > 0) this.#buffer.fill(value, this.#end, this.#end + value.length)
       this.#end += value.length
     }
     return this.#buffer.subarray(this.#start, this.#end)

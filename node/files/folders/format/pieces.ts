@@ -1,9 +1,10 @@
 /** A file is cut into pieces, and each piece is an age file. */
 import type { Keyring } from './access.ts'
-import { decrypt, encrypt } from './age.ts'
-import { cut, hashOfPiece } from './cuts.ts'
+import type { CutPiece, Cutting } from './cipher-jobs.ts'
+import { begin, runOnce } from './cipher-thread.ts'
 import { MAX_PIECE_BYTES, type Piece } from './listing.ts'
-import { getFile, putFile, type Get, type Put } from './unixfs.ts'
+import { getDecrypted, putSealed } from './sealed.ts'
+import type { Get, Put } from './unixfs.ts'
 
 /** The pieces that are being stored or fetched beside the current one have about this many bytes. */
 const AHEAD_BYTES = 8 * 1_048_576
@@ -19,6 +20,24 @@ export interface SimilarFile {
 /** The oldest identity outlasts every change of access, so the cuts do too. */
 const secretOf = ({ identities }: Keyring): Uint8Array => identities.at(-1)!.secret
 
+/** Reads the next chunk while the one before it is cut. */
+async function* cutInThread(content: AsyncIterable<Uint8Array>, cutting: Cutting): AsyncGenerator<CutPiece> {
+  const job = begin('cut', cutting, cutting.size)
+  let completed: Promise<CutPiece[]> = Promise.resolve([])
+  try {
+    for await (const chunk of content) {
+      const pieces = await completed
+      // A failure is thrown at the next chunk.
+      ;(completed = job.step([chunk], false)).catch(() => undefined)
+      yield* pieces
+    }
+    yield* await completed
+    yield* await job.step([], true)
+  } finally {
+    job.close()
+  }
+}
+
 /** A piece that equals one of `previous` keeps its CID, so it is not sent again. */
 export async function writePieces(
   put: Put,
@@ -31,13 +50,14 @@ export async function writePieces(
   const pieces: { stored: Promise<string>; hash: string; size: number }[] = []
   let [awaited, aheadBytes] = [0, 0]
   try {
-    for await (const { bytes, hash } of cut(content, { secret: secretOf(keyring), size, like: previous })) {
-      const stored = known.get(hash) ?? putFile(put, encrypt(bytes, [keyring.identities[0]!.recipient]))
+    const cutting = { secret: secretOf(keyring), size, like: previous, recipient: keyring.identities[0]!.recipient }
+    for await (const { hash, size: length, sealed } of cutInThread(content, cutting)) {
+      const stored = known.get(hash) ?? putSealed(put, sealed!)
       // A failure is thrown when its piece is awaited.
       stored.catch(() => undefined)
       known.set(hash, stored)
-      pieces.push({ stored, hash, size: bytes.length })
-      for (aheadBytes += bytes.length; aheadBytes > AHEAD_BYTES; aheadBytes -= pieces[awaited++]!.size)
+      pieces.push({ stored, hash, size: length })
+      for (aheadBytes += length; aheadBytes > AHEAD_BYTES; aheadBytes -= pieces[awaited++]!.size)
         await pieces[awaited]!.stored
     }
   } finally {
@@ -55,9 +75,9 @@ export async function writePieces(
 /** Maps the hash of each piece of a similar file to its place. A file that cannot be read only saves no transfer. */
 async function placesIn(similar: SimilarFile, keyring: Keyring, like: readonly Piece[]) {
   const places = new Map<string, [offset: number, length: number]>()
-  const cuts = cut(similar.content(), { secret: secretOf(keyring), size: similar.size, like })
+  const cuts = cutInThread(similar.content(), { secret: secretOf(keyring), size: similar.size, like })
   try {
-    for await (const { hash, offset, bytes } of cuts) places.set(hash, [offset, bytes.length])
+    for await (const { hash, offset, size } of cuts) places.set(hash, [offset, size])
   } catch {
     // The pieces that were found are still checked when they are read.
   }
@@ -75,7 +95,8 @@ export async function* readPieces(
   const read = async ({ cid, hash }: Piece): Promise<Uint8Array> => {
     const place = places?.get(hash)
     const own = place && (await similar!.slice(...place).catch(() => undefined))
-    return own !== undefined && hashOfPiece(own) === hash ? own : decrypt(await getFile(get, cid), keyring.identities)
+    const isSame = own !== undefined && (await runOnce('hash', 'base64url', [own])) === hash
+    return isSame ? own : getDecrypted(get, keyring, cid)
   }
   const ahead: Promise<Uint8Array>[] = []
   for (let [index, aheadBytes] = [0, 0]; index < pieces.length; index++) {

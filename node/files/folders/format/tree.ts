@@ -2,9 +2,9 @@
 import { hash } from 'node:crypto'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import type { Keyring } from './access.ts'
-import { decrypt, encrypt } from './age.ts'
 import { decodeListing, encodeListing, isName, type Entry, type FileEntry, type Listing, type Part } from './listing.ts'
-import { getEntry, getFile, invalid, putDirectory, putFile, type Blocks } from './unixfs.ts'
+import { getDecrypted, putEncrypted } from './sealed.ts'
+import { getEntry, invalid, putDirectory, type Blocks } from './unixfs.ts'
 
 const LIST = 'list.age'
 const MAX_LINKS = 256
@@ -113,7 +113,7 @@ export class Tree {
   async #read(directory: string): Promise<Listing> {
     const list = await getEntry(this.#blocks.get, directory, LIST)
     if (list === undefined) throw invalid('a directory has no listing')
-    return decodeListing(decrypt(await getFile(this.#blocks.get, list), this.#keyring.identities))
+    return decodeListing(await getDecrypted(this.#blocks.get, this.#keyring, list))
   }
 
   async #edit(cid: string | undefined, edits: Map<string, Edit>, level: number): Promise<Part> {
@@ -154,10 +154,7 @@ export class Tree {
     const count = entries.size + sum(parts.values().map((part) => part.entries))
     if (count > MAX_ENTRIES) throw limit(`${MAX_ENTRIES} entries in one directory`)
     const { put } = this.#blocks
-    const list = await putFile(
-      put,
-      encrypt(encodeListing({ entries, parts }), [this.#keyring.identities[0]!.recipient]),
-    )
+    const list = await putEncrypted(put, this.#keyring, encodeListing({ entries, parts }))
     const cid = await putDirectory(put, [[LIST, list], ...links.map((link) => [link, link] as const)])
     const files = sum([...entries.values(), ...parts.values()].map((child) => ('files' in child ? child.files : 1)))
     return { cid, files, entries: count }

@@ -58,14 +58,19 @@ export async function putFile(put: Put, bytes: Uint8Array): Promise<string> {
   return String(await putBlock(put, dagPb.code, dagPb.encode({ Data, Links })))
 }
 
-export async function getFile(get: Get, file: string): Promise<Uint8Array> {
+export async function getLeaves(get: Get, file: string): Promise<Uint8Array[]> {
   const cid = parseCid(file)
   const bytes = await get(cid)
-  if (cid.code === RAW) return bytes
+  if (cid.code === RAW) return [bytes]
   const links = linksIn(bytes)
   if (links.length > MAX_LEAVES || links.some(({ Hash }) => Hash.code !== RAW))
     throw invalid('the folder has a piece that is too large')
-  return Buffer.concat(await Promise.all(links.map(({ Hash }) => get(Hash))))
+  return Promise.all(links.map(({ Hash }) => get(Hash)))
+}
+
+export async function getFile(get: Get, file: string): Promise<Uint8Array> {
+  const leaves = await getLeaves(get, file)
+  return leaves.length === 1 ? leaves[0]! : Buffer.concat(leaves)
 }
 
 export async function putDirectory(put: Put, entries: Iterable<readonly [name: string, cid: string]>): Promise<string> {

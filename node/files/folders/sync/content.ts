@@ -1,5 +1,5 @@
-import { createHash } from 'node:crypto'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
+import { hashed } from '../format/index.ts'
 import type { Disk, Facts } from './disk.ts'
 
 /** The coarsest file times in use, those of FAT, count in steps of two seconds. */
@@ -40,9 +40,9 @@ export async function* readUnchanged(
 }
 
 export async function hashOf(content: AsyncIterable<Uint8Array>): Promise<string> {
-  const hash = createHash('sha256')
-  for await (const chunk of content) hash.update(chunk)
-  return hash.digest('hex')
+  let found = ''
+  for await (const _ of hashed(content, (hash) => (found = hash))) continue
+  return found
 }
 
 /** Passes content on, and throws unless it has the expected size and hash. */
@@ -51,15 +51,24 @@ export async function* verified(
   expected: { size: number; hash: string },
   failure: () => Error = () => new Error('the stored content does not match its hash'),
 ): AsyncGenerator<Uint8Array> {
-  const hash = createHash('sha256')
-  let size = 0
-  for await (const chunk of content) {
+  let [size, found] = [0, '']
+  for await (const chunk of hashed(content, (hash) => (found = hash))) {
     size += chunk.length
     if (size > expected.size) throw failure()
-    hash.update(chunk)
     yield chunk
   }
-  if (size !== expected.size || hash.digest('hex') !== expected.hash) throw failure()
+  if (size !== expected.size || found !== expected.hash) throw failure()
+}
+
+/** Passes content on, and reports the length of each chunk. */
+export async function* counted(
+  content: AsyncIterable<Uint8Array>,
+  onBytes: (bytes: number) => void,
+): AsyncGenerator<Uint8Array> {
+  for await (const chunk of content) {
+    onBytes(chunk.length)
+    yield chunk
+  }
 }
 
 /** Runs a few tasks at a time. After a failure it starts no more, and throws once none is running. */

@@ -88,7 +88,7 @@ class Loop implements RunningSync {
       ...(version === undefined ? {} : { version }),
       files: known.files,
       bytes: known.bytes,
-      pending: { files: 0, bytes: 0, ...transfer?.pending },
+      pending: transfer?.progress.read() ?? { files: 0, bytes: 0 },
       conflicts: [...folder.conflicts].sort(),
       skipped,
     }

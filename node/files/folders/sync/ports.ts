@@ -58,6 +58,8 @@ export interface VersionStore extends VersionReader {
   /** Returns the reference of a version's top directory. */
   rootOf(id: string, signal: AbortSignal): Promise<string | undefined>
   room(): Promise<Room>
+  /** Counts the bytes that the node has sent. It is undefined if a commit sends nothing, because this node takes it. */
+  sentBytes?(): number | undefined
   /**
    * Encrypts and stores content, and returns its reference. Several calls run at once. A file that changes while it is
    * read makes `content` throw. `previous` is a stored file whose unchanged pieces can be kept.
@@ -103,6 +105,14 @@ export interface Skipped {
   reason: string
 }
 
+export interface Pending {
+  files: number
+  bytes: number
+  /** Both are absent until something has been transferred for a second. */
+  bytesPerSecond?: number
+  secondsLeft?: number
+}
+
 export interface SyncStatus {
   /** `incomplete` means that everything is in sync except the skipped files. `failed` is retried. */
   state: 'syncing' | 'in sync' | 'incomplete' | 'paused' | 'failed'
@@ -113,7 +123,7 @@ export interface SyncStatus {
   files: number
   bytes: number
   /** What the current round has yet to transfer. */
-  pending: { files: number; bytes: number }
+  pending: Pending
   /** The paths of the conflict copies in the folder. Like `skipped`, they must not leave the device. */
   conflicts: string[]
   skipped: Skipped[]

@@ -171,7 +171,11 @@ export class Pull {
     if (step.do === 'download') {
       const old = folder.local.get(path)
       const model = this.#twins.get(step.file.hash)?.path ?? path
-      const written = await writer.download(path, step.file, old?.kind === 'file' ? old : undefined, signal, model)
+      const onBytes = (bytes: number): void => this.#transfer.progress.advance(step, bytes)
+      const written = await writer.download(path, step.file, old?.kind === 'file' ? old : undefined, signal, {
+        model,
+        onBytes,
+      })
       this.#twins.set(written.hash, { path })
       return written
     }

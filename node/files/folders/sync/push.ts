@@ -1,4 +1,4 @@
-import { Changed, inParallel, readUnchanged, verified } from './content.ts'
+import { Changed, counted, inParallel, readUnchanged, verified } from './content.ts'
 import { codeOf, reasonOf } from './disk.ts'
 import { Moves } from './moves.ts'
 import { conflictPath } from './names.ts'
@@ -61,6 +61,7 @@ export class Push {
     for (const [path, reason] of this.#moves.beyondLimits()) this.#transfer.holdBack(path, reason)
     await this.#holdBackOversized()
     const commits = this.#moves.commits()
+    const [{ progress }, { store }] = [this.#transfer, this.#parts.folder.options]
     let hasSent = false
     for (const batch of commits) {
       const prepared = new Map<RemoteStep, Change>()
@@ -70,11 +71,13 @@ export class Push {
       if (batch === commits.at(-1)) await this.#holdBackHalfMoves(obstacles)
       const ready = batch.filter((step) => this.#mayCommit(step))
       if (ready.length === 0) continue
-      const version = await this.#commit(
-        parent,
-        ready,
-        ready.map((step) => prepared.get(step)!),
+      const changes = ready.map((step) => prepared.get(step)!)
+      const version = await progress.during(
+        ready.filter(({ path }) => this.#written.has(path)),
+        () => store.sentBytes?.() ?? 0,
+        () => this.#commit(parent, ready, changes),
       )
+      for (const step of batch) progress.end(step)
       if (version === undefined) return true
       hasSent = true
       parent = version
@@ -97,6 +100,7 @@ export class Push {
       this.#transfer.holdBack(path, waiting.get(path)!)
       this.#roomless.set(path, size)
     }
+    for (const step of this.#steps) if (waiting.has(step.path)) this.#transfer.progress.end(step)
   }
 
   #noteRefusal({ path, file: { hash, size } }: Upload, error: unknown, room: Room, by: keyof Room): void {
@@ -247,9 +251,15 @@ export class Push {
   }
 
   async #write(step: Upload, content: AsyncIterable<Uint8Array>): Promise<string> {
+    const { store } = this.#parts.folder.options
     this.#written.add(step.path)
-    return this.#parts.folder.options.store
-      .write(content, step.file.size, this.#modelOf(step))
+    const isAtHome = store.sentBytes?.() === undefined
+    return store
+      .write(
+        isAtHome ? counted(content, (bytes) => this.#transfer.progress.advance(step, bytes)) : content,
+        step.file.size,
+        this.#modelOf(step),
+      )
       .catch((error: unknown) => {
         if (codeOf(error) === 'E_QUOTA' && this.#room !== undefined) this.#noteRefusal(step, error, this.#room, 'own')
         throw error

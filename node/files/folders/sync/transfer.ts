@@ -4,6 +4,7 @@ import type { Folder } from './folder.ts'
 import type { Oversized } from './oversized.ts'
 import type { LocalStep, RemoteStep } from './plan.ts'
 import type { StoredFile } from './ports.ts'
+import { Progress } from './progress.ts'
 import type { Scanner } from './scanner.ts'
 import { parentOf, upFrom } from './tree.ts'
 import type { Writer } from './writer.ts'
@@ -46,7 +47,7 @@ export interface Parts {
 
 /** Keeps account of the steps of one plan. A step that fails is reported, and holds back those at and below its path. */
 export class Transfer {
-  readonly pending = { files: 0, bytes: 0 }
+  readonly progress: Progress<Work>
   readonly failures = new Map<string, string>()
   readonly parts: Parts
   readonly signal: AbortSignal
@@ -56,7 +57,8 @@ export class Transfer {
   constructor(parts: Parts, steps: Work[], signal: AbortSignal) {
     this.parts = parts
     this.signal = signal
-    for (const step of steps) this.#count(step, 1)
+    const files = steps.filter((step) => step.do === 'upload' || step.do === 'download')
+    this.progress = new Progress<Work>(files.map((step) => [step, step.file.size]))
   }
 
   holdBack(path: string, reason: string): void {
@@ -81,11 +83,7 @@ export class Transfer {
       this.holdBack(step.path, reasonOf(error))
       if (error instanceof Changed || isAbsence(error)) this.parts.scanner.distrust(step.path)
     }
-    this.#count(step, -1)
-  }
-
-  #count(step: Work, sign: number): void {
-    if (step.do === 'upload' || step.do === 'download') this.pending.files += sign
-    this.pending.bytes += sign * bytesOf(step)
+    // An upload ends with its commit.
+    if (step.do !== 'upload' || this.isHeldBack(step.path)) this.progress.end(step)
   }
 }

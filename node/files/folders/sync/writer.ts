@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { Changed, hashOf, readUnchanged, stampOf, trustedStamp, verified } from './content.ts'
+import { Changed, counted, hashOf, readUnchanged, stampOf, trustedStamp, verified } from './content.ts'
 import { codeOf, ensureDirectory, isAbsence, moveUnlessTaken, unlessAbsent } from './disk.ts'
 import type { Facts, Permissions } from './disk.ts'
 import type { Folder } from './folder.ts'
@@ -13,6 +13,12 @@ const NEW = 'new-'
 const OLD = 'old-'
 
 const keyOf = (path: string): string => createHash('sha256').update(path).digest('hex').slice(0, 32)
+
+interface Filling {
+  /** A path whose file may have some or all of the content. */
+  model?: string
+  onBytes?: (bytes: number) => void
+}
 
 /**
  * Changes the person's files. A new file is written and flushed in the folder's own directory, and then linked into
@@ -53,14 +59,14 @@ export class Writer {
     file: StoredFile,
     old: LocalFile | undefined,
     signal: AbortSignal,
-    model?: string,
+    how: Filling = {},
   ): Promise<LocalFile> {
     const { disk, options } = this.#folder
     const temporary = this.#folder.own(NEW + keyOf(path))
     const before = old === undefined ? await this.#checkFree(path) : await this.#checkUnchanged(path, old)
     const permissions = permissionsFor(file, before ?? this.origins.get(path))
     try {
-      await this.#fill(file, model, { temporary, permissions }, signal)
+      await this.#fill(file, how, { temporary, permissions }, signal)
       const written = await disk.stat(temporary)
       const place = async (): Promise<void> => {
         if (!(await moveUnlessTaken(disk, temporary, this.#folder.at(path)))) throw new Changed()
@@ -141,13 +147,13 @@ export class Writer {
   /** Writes the content to a new file. The model may have changed since the scan, so only the hash vouches for the result. */
   async #fill(
     file: StoredFile,
-    model: string | undefined,
+    { model, onBytes = () => undefined }: Filling,
     { temporary, permissions }: { temporary: string; permissions: Permissions },
     signal: AbortSignal,
   ): Promise<void> {
     const { disk, local, options } = this.#folder
     const create = (content: AsyncIterable<Uint8Array>): Promise<void> =>
-      disk.create(temporary, verified(content, file), { ...permissions, mtimeMs: file.mtimeMs })
+      disk.create(temporary, counted(verified(content, file), onBytes), { ...permissions, mtimeMs: file.mtimeMs })
     const own = model === undefined ? undefined : local.get(model)
     if (own?.kind !== 'file') return create(options.store.read(file, signal))
     const place = this.#folder.at(model!)

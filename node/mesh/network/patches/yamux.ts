@@ -2,6 +2,7 @@ import type { MessageStream, Stream, StreamMuxer, StreamMuxerFactory } from '@li
 import { yamux, type YamuxMuxerInit } from '@libp2p/yamux'
 import type { Uint8ArrayList } from 'uint8arraylist'
 import { machineTime } from '../../../base/host/wall-clock.ts'
+import type { UploadLimit } from '../transport/upload-limit.ts'
 import { YamuxDecoder, type FrameHeader } from './yamux-decoder.ts'
 import { Pacer } from './yamux-pacer.ts'
 import { wantedWindow, WindowBudget } from './yamux-window.ts'
@@ -23,6 +24,7 @@ export interface BulkOptions {
   /** What windows may have beyond the ordinary maximum: those of one connection, and those of the node together. */
   connectionBudgetBytes: number
   nodeBudgetBytes: number
+  uploadLimit?: UploadLimit | undefined
 }
 
 /** The internals of a muxer of @libp2p/yamux, which its types do not expose. */
@@ -72,7 +74,7 @@ export function patchedYamux(init: YamuxMuxerInit, bulk?: BulkOptions): () => St
       // A stream learns its protocol only after it is made.
       const isBulk = (): boolean => protocols.includes(stream.protocol)
       controlWindow(stream, isBulk, budget)
-      pace(stream, isBulk, pacer)
+      pace(stream, isBulk, pacer, bulk?.uploadLimit)
       return stream
     }
     return muxer
@@ -98,17 +100,22 @@ function pacerOf(muxer: YamuxMuxer, urgentProtocols: readonly string[]): Pacer {
   return pacer
 }
 
-function pace(stream: YamuxStream, isBulk: () => boolean, pacer: Pacer): void {
+function pace(stream: YamuxStream, isBulk: () => boolean, pacer: Pacer, limit: UploadLimit | undefined): void {
   const sendData = stream.sendData.bind(stream)
   const wake = (): void => stream.onMuxerDrain()
-  stream.addEventListener('close', () => pacer.forget(wake))
+  stream.addEventListener('close', () => {
+    pacer.forget(wake)
+    limit?.forget(wake)
+  })
   stream.sendData = (data) => {
     if (!isBulk()) return sendData(data)
-    const room = pacer.room(wake)
+    const paced = pacer.room(wake)
+    const room = paced === 0 || limit === undefined ? paced : Math.min(paced, limit.room(wake))
     if (room === 0) return { sentBytes: 0, canSendMore: false }
     // The stream offers what is left again, for as long as it can send more.
     const result = sendData(data.sublist(0, Math.min(room, data.byteLength)))
     pacer.sent(result.sentBytes, wake)
+    limit?.sent(result.sentBytes, wake)
     return result
   }
 }

@@ -4,12 +4,13 @@ import { BLOCKS_PROTOCOL } from '../../../../protocols/blocks/constants.ts'
 import { RAFT_PROTOCOL } from '../../../../protocols/raft/constants.ts'
 import * as limits from '../limits.ts'
 import { patchedYamux } from '../patches/yamux.ts'
+import { UploadLimit } from './upload-limit.ts'
 
 /** A search fetches the block that it finds over bitswap. */
 const BITSWAP_PROTOCOL = '/ipfs/bitswap/1.2.0'
 
-/** The stream muxer of a node, with its limits. */
-export function nodeMuxer(): () => StreamMuxerFactory {
+/** The stream muxer of a node, with its limits. @param uploadBytesPerSecond - 0 is no limit */
+export function nodeMuxer(uploadBytesPerSecond = 0): () => StreamMuxerFactory {
   return patchedYamux(
     {
       maxInboundStreams: 256,
@@ -30,6 +31,7 @@ export function nodeMuxer(): () => StreamMuxerFactory {
       urgentProtocols: [RAFT_PROTOCOL, BFT_PROTOCOL],
       connectionBudgetBytes: limits.CONNECTION_WINDOW_BUDGET_BYTES,
       nodeBudgetBytes: limits.NODE_WINDOW_BUDGET_BYTES,
+      uploadLimit: uploadBytesPerSecond > 0 ? new UploadLimit(uploadBytesPerSecond) : undefined,
     },
   )
 }

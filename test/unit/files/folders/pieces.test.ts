@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
-import { createCipheriv } from 'node:crypto'
+import crypto, { createCipheriv } from 'node:crypto'
+import { syncBuiltinESMExports } from 'node:module'
 import { encrypt } from '../../../../node/files/folders/format/age.ts'
 import { cut, hashOfPiece } from '../../../../node/files/folders/format/cuts.ts'
 import { identityOf, readPieces, writePieces } from '../../../../node/files/folders/format/index.ts'
@@ -92,6 +93,25 @@ describe('the pieces of a file', function () {
     assert.notEqual(await first(1, plain.length), await first(2, plain.length))
     assert.equal(await first(1, 16_384 * 16 * MIB), 16 * MIB)
     await assert.rejects(first(1, 16_384 * 16 * MIB + 1), /at most 256 GiB/)
+  })
+
+  it('are encrypted and decrypted in another thread, which reports errors with their codes', async () => {
+    const [store, plain] = [new Store(), noise(3 * MIB)]
+    const { createCipheriv, createDecipheriv } = crypto
+    const refuse = () => assert.fail('the main thread was used')
+    Object.assign(crypto, { createCipheriv: refuse, createDecipheriv: refuse })
+    syncBuiltinESMExports()
+    try {
+      const pieces = await store.write(plain)
+      assert.ok((await store.read(pieces)).equals(plain))
+      const tooLarge = writePieces(store.put, store.keyring, chunksOf(plain), [], 2 ** 40)
+      await assert.rejects(tooLarge, { code: 'E_FOLDER_LIMIT' })
+      store.keyring.identities[0] = identityOf()
+      await assert.rejects(store.read(pieces), { code: 'E_FOLDER_KEY' })
+    } finally {
+      Object.assign(crypto, { createCipheriv, createDecipheriv })
+      syncBuiltinESMExports()
+    }
   })
 
   it('keep their lengths in a listing', async () => {

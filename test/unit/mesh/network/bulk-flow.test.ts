@@ -172,16 +172,21 @@ describe('streams of blocks on real connections', () => {
   const nodes: Libp2p[] = []
   afterEach(() => Promise.all(nodes.splice(0).map((node) => node.stop())))
 
-  async function open(protocol: string, receivingMuxer: any): Promise<[sender: Stream, receiver: any]> {
-    for (const muxer of [nodeMuxer(), receivingMuxer]) {
+  async function open(
+    protocol: string,
+    receivingMuxer: any,
+    sendingMuxer = nodeMuxer(),
+  ): Promise<[sender: Stream, receiver: any]> {
+    for (const muxer of [sendingMuxer, receivingMuxer]) {
       const options = { transports: [tcp()], connectionEncrypters: [noise()], connectionMonitor: { enabled: false } }
       nodes.push(
         await createLibp2p({ ...options, addresses: { listen: ['/ip4/127.0.0.1/tcp/0'] }, streamMuxers: [muxer] }),
       )
     }
     const received = Promise.withResolvers<Stream>()
-    await nodes[1]!.handle(protocol, received.resolve)
-    return [await nodes[0]!.dialProtocol(nodes[1]!.getMultiaddrs(), protocol), await received.promise]
+    const [from, to] = nodes.slice(-2) as [Libp2p, Libp2p]
+    await to.handle(protocol, received.resolve)
+    return [await from.dialProtocol(to.getMultiaddrs(), protocol), await received.promise]
   }
 
   async function transfer(sender: Stream, receiver: Stream, frames: number): Promise<void> {
@@ -197,6 +202,16 @@ describe('streams of blocks on real connections', () => {
     expect(sender.send(new Uint8Array(4 * MIN_SEND_WINDOW_BYTES))).to.equal(false)
     expect(sender.writeBufferLength).to.be.at.least(3 * MIN_SEND_WINDOW_BYTES)
     await until(() => receiver.readBufferLength === 4 * MIN_SEND_WINDOW_BYTES)
+  })
+
+  it('share the limit on uploads, which other streams do not count against', async () => {
+    const limited = nodeMuxer(2 * MIB)
+    const pairs = [await open(BLOCKS_PROTOCOL, yamux(), limited), await open(BLOCKS_PROTOCOL, yamux(), limited)]
+    const began = performance.now()
+    await Promise.all(pairs.map(([sender, receiver]) => transfer(sender, receiver, 1)))
+    // A lower bound holds on a machine of any speed.
+    expect(performance.now() - began).to.be.at.least(880)
+    await transfer(...(await open('/other/1.0.0', yamux(), nodeMuxer(1))), 1)
   })
 
   for (const [protocol, extraBytes] of [

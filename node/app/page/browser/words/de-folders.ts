@@ -23,6 +23,7 @@ export const deFolders = {
   'No saved version has this file.': 'Keine gespeicherte Version enthält diese Datei.',
   'Saved versions': 'Gespeicherte Versionen',
   'To get files back, run `{0}`.': '`{0}` holt Dateien zurück.',
+  '{0}/s, about {1} min left': '{0}/s, noch etwa {1} Min.',
   'Still to sync: {0} ({1})': 'Noch abzugleichen: {0} ({1})',
   'Files: {0} ({1})': 'Dateien: {0} ({1})',
   'Accept the changes and resume': 'Änderungen annehmen und fortsetzen',

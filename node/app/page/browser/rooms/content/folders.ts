@@ -208,6 +208,11 @@ class SyncedFolders extends Room {
     if (state === 'in sync') this.#incomplete.delete(id)
     const [tone, text] = isCutOff(folder) ? ['watch', t('offline')] : STATES[state]
     const left = t('Still to sync: {0} ({1})', count(pending.files), bytes(pending.bytes))
+    const { bytesPerSecond = 0, secondsLeft } = pending
+    const pace =
+      secondsLeft === undefined
+        ? ''
+        : t('{0}/s, about {1} min left', bytes(bytesPerSecond), count(Math.ceil(secondsLeft / 60)))
     const done = Math.max(0, folder.bytes - pending.bytes)
     const details = keyed(
       `${version} ${state === 'paused'}`,
@@ -239,7 +244,10 @@ class SyncedFolders extends Room {
       ${
         pending.files === 0
           ? nothing
-          : html`<p><progress aria-label=${left} max=${done + pending.bytes || 1} value=${done}></progress> ${left}</p>`
+          : html`<p>
+              <progress aria-label=${left} max=${done + pending.bytes || 1} value=${done}></progress>
+              ${left}${pace && ` · ${pace}`}
+            </p>`
       }
       ${reasonOf(folder)}
       ${conflictCopies === 0 && !this.#incomplete.has(id) ? nothing : keyed(conflictCopies, conflicts)}

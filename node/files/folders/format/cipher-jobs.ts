@@ -1,0 +1,96 @@
+/** The cryptography of folders, as jobs that run in either thread. A job takes its input in parts, which it must not keep. */
+import { createHash } from 'node:crypto'
+import type { Identity } from './age-keys.ts'
+import { decrypt, encrypt } from './age.ts'
+import { cut } from './cuts.ts'
+import { putFile } from './unixfs.ts'
+
+/** An encrypted file with the blocks that are to be stored for it. */
+export interface Sealed {
+  cid: string
+  blocks: [cid: Uint8Array, bytes: Uint8Array][]
+}
+
+export interface CutPiece {
+  hash: string
+  offset: number
+  size: number
+  /** It is absent without a recipient, and for a piece whose hash has occurred before. */
+  sealed?: Sealed
+}
+
+export type Cutting = Parameters<typeof cut>[1] & { recipient?: Uint8Array }
+
+async function seal(plain: Uint8Array, recipient: Uint8Array): Promise<Sealed> {
+  const blocks: Sealed['blocks'] = []
+  const cid = await putFile(async (block, bytes) => void blocks.push([block.bytes, bytes]), encrypt(plain, [recipient]))
+  return { cid, blocks }
+}
+
+/** Each call returns the pieces that its parts have completed. */
+function cutter({ recipient, ...cutting }: Cutting) {
+  const known = new Set(cutting.like.map(({ hash }) => hash))
+  const pieces: CutPiece[] = []
+  let input = Promise.withResolvers<{ parts: Uint8Array[]; isLast: boolean }>()
+  let used = Promise.withResolvers<void>()
+  async function* content(): AsyncGenerator<Uint8Array> {
+    for (;;) {
+      const { parts, isLast } = await input.promise
+      input = Promise.withResolvers()
+      yield* parts
+      if (isLast) return
+      used.resolve()
+    }
+  }
+  async function run(): Promise<void> {
+    for await (const { bytes, hash, offset } of cut(content(), cutting)) {
+      const sealed = recipient === undefined || known.has(hash) ? undefined : await seal(bytes, recipient)
+      known.add(hash)
+      pieces.push({ hash, offset, size: bytes.length, ...(sealed && { sealed }) })
+    }
+  }
+  run().then(
+    () => used.resolve(),
+    (error: unknown) => used.reject(error),
+  )
+  // A failure before the first call is thrown by that call.
+  used.promise.catch(() => undefined)
+  return async (parts: Uint8Array[], isLast: boolean): Promise<CutPiece[]> => {
+    input.resolve({ parts, isLast })
+    await used.promise
+    used = Promise.withResolvers()
+    return pieces.splice(0)
+  }
+}
+
+function hasher(encoding: 'hex' | 'base64url') {
+  const hash = createHash('sha256')
+  return (parts: Uint8Array[], isLast: boolean): string => {
+    for (const part of parts) hash.update(part)
+    return isLast ? hash.digest(encoding) : ''
+  }
+}
+
+export const JOBS = {
+  hash: hasher,
+  cut: cutter,
+  seal: (recipient: Uint8Array) => (parts: Uint8Array[]) => seal(Buffer.concat(parts), recipient),
+  open:
+    (identities: readonly Identity[]) =>
+    (parts: Uint8Array[]): Uint8Array =>
+      decrypt(Buffer.concat(parts), identities),
+}
+
+export type Step<Output = unknown> = (parts: Uint8Array[], isLast: boolean) => Output | Promise<Output>
+
+export const stepOf = (name: keyof typeof JOBS, init: unknown): Step => JOBS[name](init as never)
+
+/** A request without parts ends a job early. */
+export interface Request {
+  id: number
+  start?: [name: keyof typeof JOBS, init: unknown]
+  parts?: Uint8Array[]
+  isLast: boolean
+}
+
+export type Reply = { id: number } & ({ value: unknown } | { error: { code: string; message: string } })
