@@ -1,6 +1,7 @@
 // Runs the real code of one model, and gives each trace to Spin. It is a process of its own, because a mutant changes loaded modules.
 import { spawnSync } from 'node:child_process'
 import { registerHooks } from 'node:module'
+import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { MAX_ARGS } from './promela.ts'
 import type { Event, Job, Outcome, Run } from './types.ts'
@@ -29,7 +30,7 @@ function firstRejected(events: readonly Event[], seed: number): Outcome['rejecte
     ...Array.from({ length: MAX_ARGS }, (_, index) => args[index] ?? 0),
   ])
   const options = { cwd, input: rows.flat().join(' '), encoding: 'utf8' } as const
-  const { stdout, stderr, status } = spawnSync('./pan', ['-n', '-E', '-w10', '-m100000'], options)
+  const { stdout, stderr, status } = spawnSync(join(cwd, 'pan'), ['-n', '-E', '-w10', '-m100000'], options)
   if (status !== 0) throw new Error(`the verifier failed: ${stderr}${stdout}`)
   const explained = Math.max(0, ...[...stdout.matchAll(/^explained (\d+)/gm)].map(([, count]) => Number(count)))
   if (explained === events.length) return undefined
