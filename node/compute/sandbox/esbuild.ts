@@ -16,7 +16,7 @@ export async function startPortable(): Promise<typeof Esbuild> {
   const { env } = process
   const NODE_OPTIONS = `--import=data:text/javascript,${encodeURIComponent(UNOPTIMIZED)}`
   process.env = { PATH: dirname(process.execPath), NODE_OPTIONS }
-  const starting = Promise.try(() => esbuild.transform(''))
+  const starting = (async () => esbuild.transform(''))()
   process.env = env
   await starting
   return esbuild
