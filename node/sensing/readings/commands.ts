@@ -7,6 +7,7 @@ import {
   pinChangeSchema,
   pinCidSchema,
   preparePinChanges,
+  requireVersion,
   type Result,
 } from '../../../consensus/cell-state/index.ts'
 import { copySet } from '../../files/hosting/index.ts'
@@ -53,6 +54,8 @@ export const readingsSet = defineCommand({
       draft.discard()
       return refused
     }
+    // An earlier release would let a light node end these claims.
+    requireVersion(draft, 7)
     noteShared(draft)
     return writePins()
   },

@@ -7,6 +7,7 @@ import type { HostingDocument } from '../../../node/files/hosting/schemas.ts'
 import type { PinStatusDocument } from '../../../node/files/pins/schemas.ts'
 import { Operators } from '../../helpers/chain/operators.ts'
 import { eventually } from '../../helpers/processes.ts'
+import { handedIn, pinsOfReadings, pushLines, someReadings } from '../../helpers/sensing/kept-readings.ts'
 
 const MIB = 1_048_576
 const SETTINGS = { KAIROS_SIGNAL_SOURCE: 'none', KAIROS_PINS_AUDIT_PERIOD_S: '6' }
@@ -184,6 +185,20 @@ describe('copies at another operator, while the chain is halted', () => {
     await eventually('the new version is held', async () => (await copyOf(two))?.state === 'held')
     await did('laptop', 'pin', 'add', two, '--without', 'beta')
     expect(await copyOf(two)).to.equal(undefined)
+  })
+
+  it('are made of the readings that a light node keeps, and end with them', async () => {
+    const add = ['signal', 'add', 'heat', '--push', '--level', '--keep', '1d', '--with']
+    expect(await refused('laptop', ...add, 'nowhere')).to.include('the mesh has no cell nowhere')
+    await did('laptop', ...add, 'beta')
+    await pushLines(mesh.stage, 'laptop', 'heat', someReadings(Date.UTC(2020, 0), 10))
+    await did('laptop', 'signal', 'rm', 'heat')
+    await handedIn(mesh.stage, 'laptop')
+    const cids = (await pinsOfReadings(mesh.stage, 'alpha', 'heat/laptop')).map(({ cid }) => cid)
+    expect(cids).to.have.length(5)
+    for (const cid of cids) await eventually('the block is held', async () => (await copyOf(cid))?.state === 'held')
+    await did('alpha', 'signal', 'forget', 'heat', 'laptop')
+    for (const cid of cids) await eventually('the block is released', async () => !(await isAtHost(cid)))
   })
 
   it('outlast `host rm` for the retention time, which the guest is told', async () => {

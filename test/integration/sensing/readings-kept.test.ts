@@ -122,7 +122,7 @@ describe('kept readings of a full and two light sites', function () {
       row = await eventually('it is handed in or refused', async () => {
         const rows = (await stage.did('full', ['query', 'backlog', '--all', '--json'])).trim().split('\n')
         const away = rows.map((line) => JSON.parse(line).data).find((one) => one?.signal === 'away')
-        return (away?.readings === 0 || away?.problem) && away
+        return (away?.readings === 0 || Boolean(away?.problem)) && away
       })
     }
     expect(row.problem).to.contain('allowance of 60000 bytes')
