@@ -6,7 +6,7 @@ import { mulberry32 } from '../../../node/sensing/coherence/index.ts'
 import { pairBytes } from '../../../node/sensing/readings/import/pairs.ts'
 import { decodeProof } from '../../../node/sensing/readings/proof/file.ts'
 import { freePort } from '../../helpers/ports.ts'
-import { document, eventually, pidOf, Stage } from '../../helpers/processes.ts'
+import { document, eventually, LONG_WORK, pidOf, Stage } from '../../helpers/processes.ts'
 import { startMosquitto } from '../../helpers/servers/mosquitto.ts'
 import { heldAgainst, inTurns, median, quantile, type Figure } from '../figure.ts'
 import { residentMb } from '../resident.ts'
@@ -120,6 +120,8 @@ async function importYear(stage: Stage, startMs: number, days: number): Promise<
   const answer = await ask(stage, 'readings/year/import', { method: 'POST', headers, body: body(), duplex: 'half' })
   const text = await answer.text()
   if (!text.includes(`"readings":${days * 86_400}`)) throw new Error(`the year was not imported: ${text}`)
+  const isHandedIn = async () => (await (await ask(stage, 'readings')).text()).includes(`"readings":${days * 86_400},`)
+  await eventually('the cell holds the year', isHandedIn, LONG_WORK.timeoutMs)
 }
 
 export async function chartAndExport(stage: Stage, days: number): Promise<Figure[]> {

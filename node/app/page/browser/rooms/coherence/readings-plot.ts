@@ -102,8 +102,7 @@ class ReadingsPlot extends LitElement {
       ctx.globalAlpha = 0.1
       for (const at of starts.slice(1)) {
         const [from, to] = [xOf(plot, points[at - 1]!.toMs), xOf(plot, points[at]!.fromMs)]
-        const lane = bbox.height / sites.length
-        ctx.fillRect(from, bbox.top + index * lane, Math.max(uPlot.pxRatio, to - from), lane)
+        ctx.fillRect(from, bbox.top, Math.max(uPlot.pxRatio, to - from), bbox.height)
       }
       for (const [k, at] of starts.entries()) drawStretch(plot, points.slice(at, starts[k + 1]))
     }
@@ -145,7 +144,8 @@ function drawStretch(plot: uPlot, points: readonly ChartPoint[]): void {
 }
 
 function tickText(seconds: number, step: number): string {
-  if (step >= 1) return shortTime(seconds, step)
+  const isMidnight = new Date(1000 * seconds).toTimeString().startsWith('00:00:00')
+  if (step >= 1) return shortTime(seconds, isMidnight ? Math.max(step, 86_400) : step)
   const format = { minute: '2-digit', second: '2-digit', fractionalSecondDigits: 3 } as const
   return new Date(Math.round(1000 * seconds)).toLocaleTimeString(locale, format)
 }

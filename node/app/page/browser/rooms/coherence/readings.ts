@@ -50,10 +50,10 @@ class ReadingsSection extends LitElement {
     return html`<section>
       <header class="head">
         <h2>${t('Readings')}</h2>
-        <select aria-label=${t('Signal')} @change=${this.#choose}>
-          ${names.map((one) => html`<option ?selected=${one === chart.name}>${one}</option>`)}
-        </select>
         <div class="actions">
+          <select aria-label=${t('Signal')} @change=${this.#choose}>
+            ${names.map((one) => html`<option ?selected=${one === chart.name}>${one}</option>`)}
+          </select>
           <button @click=${() => this.#zoom(chart, 1 / ZOOM)}>${t('Zoom in')}</button>
           <button @click=${() => this.#zoom(chart, ZOOM)}>${t('Zoom out')}</button>
           <button ?disabled=${readings === 0 || this.#saving.isBusy} @click=${() => this.#save(chart)}>
