@@ -13,6 +13,8 @@ export interface Place {
   readonly space: number
   /** The number of pins that the member holds. */
   readonly pins: number
+  /** Set for a member that may be off at any time. */
+  readonly sleeps?: boolean
 }
 
 export interface Replication {
@@ -25,11 +27,11 @@ const DEFAULT_MAX = 3
 
 /**
  * The default replication is 2 to 3 copies. A small cell lowers min to its number of failure domains and max to its
- * number of places, but never below 1.
+ * number of places, but never below 1. Members that sleep do not raise min.
  */
 export function defaultReplication(places: readonly Place[]): Replication {
   return {
-    min: Math.max(1, Math.min(DEFAULT_MIN, domainsOf(places))),
+    min: Math.max(1, Math.min(DEFAULT_MIN, domainsOf(places.filter(({ sleeps }) => !sleeps)))),
     max: Math.max(1, Math.min(DEFAULT_MAX, places.length)),
   }
 }
@@ -68,11 +70,29 @@ export function allocate(places: readonly Place[], wanted: Wanted): number[] | u
   const min = wanted.min === EVERYWHERE ? 1 : wanted.min
   const max = wanted.max === EVERYWHERE ? places.length : wanted.max
   if (domainsOf(places) < min) return undefined
+  if (places.some(({ sleeps }) => sleeps)) return allocateWithSleepers(places, { ...wanted, min, max })
   if (places.length <= max) return places.map(({ seat }) => seat)
   const turn = hashOf(wanted.cid) % places.length
   const left = places.map((place, at) => ({ place, rank: rankOf(place, wanted), turn: (at + turn) % places.length }))
   const chosen: Place[] = []
   while (chosen.length < max) chosen.push(take(left, chosen, max - chosen.length <= min - domainsOf(chosen)))
+  return chosen.map(({ seat }) => seat).sort((a, b) => a - b)
+}
+
+/**
+ * The members that are always on get at least one copy, and the whole minimum if they can hold it. A member that sleeps
+ * displaces one of the further copies only if it is preferred, holds the pin already, or is needed for the minimum.
+ */
+function allocateWithSleepers(places: readonly Place[], wanted: Wanted): number[] | undefined {
+  const { min, max, preferred, kept } = wanted
+  const awake = places.filter(({ sleeps }) => !sleeps)
+  if (awake.length === 0) return undefined
+  const least = Math.min(min, domainsOf(awake))
+  const left = places.filter(({ sleeps }) => sleeps).map((place) => ({ place, rank: rankOf(place, wanted), turn: 0 }))
+  const named = left.filter(({ place }) => preferred.includes(place.seat) || kept.includes(place.seat)).length
+  const seats = allocate(awake, { ...wanted, min: least, max: Math.max(least, max - Math.max(named, min - least)) })!
+  const chosen = awake.filter(({ seat }) => seats.includes(seat))
+  while (chosen.length < max && left.length > 0) chosen.push(take(left, chosen, domainsOf(chosen) < min))
   return chosen.map(({ seat }) => seat).sort((a, b) => a - b)
 }
 

@@ -5,6 +5,7 @@ import { certificateSchema, nonceSchema, peerIdSchema, reasonSchema, text, whole
 import { MAX_FORGOTTEN_AT_ONCE, MAX_TICKET_USES, REDEMPTION_GRACE_MS } from './limits.ts'
 import { removeMember } from './members.ts'
 import { certificateRecord, KEY, revocationRecord, textRecord, ticketRecord, type Result } from './records.ts'
+import { markSleeper } from './sleepers.ts'
 
 /**
  * `issuer` is the node that signed the ticket. `expires` is in Unix milliseconds, and is compared with the state
@@ -102,6 +103,7 @@ export const certificateRevoke = defineCommand({
     }
     draft.set(KEY.revocation(peerId), revocationRecord, { by, reason, time: draft.time })
     draft.delete(KEY.certificate(peerId))
+    markSleeper(draft, peerId, false)
     freeName(draft, peerId)
     return { ok: true }
   },

@@ -21,6 +21,7 @@ import {
   textRecord,
 } from './records.ts'
 import { takeSeat } from './seats.ts'
+import { markSleeper } from './sleepers.ts'
 import { stateOf } from './state.ts'
 import type { Tree } from './tree.ts'
 
@@ -112,6 +113,7 @@ function becomeVoter(draft: Draft, peerId: string, id: number, incarnation: Uint
   const seat = earlier?.seat ?? takeSeat(draft, peerId)
   const member = { id, seat, incarnation: Uint8Array.from(incarnation), status: 'voter', since: draft.time } as const
   draft.set(KEY.member(peerId), memberRecord, member)
+  markSleeper(draft, peerId, false)
   draft.set(KEY.raft(id), textRecord, peerId)
   draft.set(KEY.nextRaftId, counterRecord, id + 1)
   draft.set(KEY.configuration, configurationRecord, {

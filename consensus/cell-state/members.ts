@@ -15,6 +15,7 @@ import {
   type Result,
 } from './records.ts'
 import { takeSeat } from './seats.ts'
+import { markSleeper, sleeps } from './sleepers.ts'
 
 const UNKNOWN = { ok: false, code: 'E_MEMBER_UNKNOWN' } as const
 
@@ -61,7 +62,7 @@ const memberPromoted = defineCommand({
     if (peerId === undefined || member === undefined) return UNKNOWN
     const configuration = draft.get(KEY.configuration, configurationRecord)
     if (configuration?.voters.includes(raftId) !== true) return { ok: false, code: 'E_MEMBER_JOINING' }
-    if (member.status === 'joining')
+    if (member.status === 'joining' && !sleeps(draft.tree, peerId))
       draft.set(KEY.member(peerId), memberRecord, { ...member, status: 'voter', since: draft.time })
     return { ok: true, raftId }
   },
@@ -118,6 +119,29 @@ const memberDrain = defineCommand({
     if (member === undefined) return UNKNOWN
     const { draining: _, ...rest } = member
     draft.set(KEY.member(peerId), memberRecord, on ? { ...rest, draining: true } : rest)
+    return { ok: true }
+  },
+})
+
+/** Marks a member, or a certified node that has yet to join, as one that sleeps. The leader then takes its vote. */
+export const memberSleeps = defineCommand({
+  type: 'member-sleeps',
+  since: 7,
+  schema: { peerId: peerIdSchema, on: z.boolean() },
+  /** the mark, and the needed version */
+  grows: 2,
+  apply(draft, { peerId, on }) {
+    const member = standing(draft, peerId)
+    if (member === undefined && !draft.has(KEY.certificate(peerId))) return UNKNOWN
+    if (on && member !== undefined && !sleeps(draft.tree, peerId)) {
+      if (isLastVoter(draft, member)) return { ok: false, code: 'E_MEMBER_LAST' }
+      const { leaving: _, ...rest } = member
+      draft.set(KEY.member(peerId), memberRecord, { ...rest, status: 'joining' })
+    }
+    // A member that has joined long ago must not look late for its vote.
+    if (!on && member !== undefined && sleeps(draft.tree, peerId))
+      draft.set(KEY.member(peerId), memberRecord, { ...member, since: draft.time })
+    markSleeper(draft, peerId, on)
     return { ok: true }
   },
 })

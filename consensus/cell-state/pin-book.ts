@@ -70,10 +70,10 @@ export class PinBook {
     return undefined
   }
 
-  /** Copies that are being moved away do not count. */
+  /** Copies that are being moved away do not count, and one on a member that sleeps must not keep another one out. */
   isOverMax(pin: PinRecord, seats: readonly number[]): boolean {
     const { max } = replicationOf(pin, this.#usual)
-    return max !== EVERYWHERE && this.#able.filter(({ seat }) => seats.includes(seat)).length > max
+    return max !== EVERYWHERE && this.#able.filter(({ seat, sleeps }) => !sleeps && seats.includes(seat)).length > max
   }
 
   /** A pin that does not change keeps its revision. */

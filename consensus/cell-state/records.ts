@@ -56,6 +56,8 @@ export const KEY = {
   member: (peerId: string) => `member/${peerId}`,
   /** peer id of a member as UTF-8; gone as soon as the member is to leave the configuration */
   raft: (id: number) => `raft/${padded(id)}`,
+  /** when the node was marked as one that sleeps */
+  sleeper: (peerId: string) => `sleeper/${peerId}`,
   certificate: (subject: string) => `cert/${subject}`,
   revocation: (peerId: string) => `revoked/${peerId}`,
   ticket: (nonce: Uint8Array) => `ticket/${hex(nonce)}`,

@@ -3,6 +3,7 @@ import { EVERYWHERE } from './pin-fields.ts'
 import { seats, type AgreedPin } from './pin-readers.ts'
 import { isQuarantined } from './quarantine.ts'
 import type { Seat } from './seats.ts'
+import { amongAwake, sleepingChange, sleepingHolders } from './sleeping-copies.ts'
 import type { Tree } from './tree.ts'
 
 const NOTHING: Change = { add: [], drop: [] }
@@ -41,7 +42,8 @@ export interface RepairPlan {
  * max; the latter is dropped only when min others are seen to be pinned. No copy on a live member is dropped while
  * nobody else is seen to have the content. A copy on a member that is down is still replaced: nobody can tell whether
  * it ever had the content, and if it has, it keeps it until the others have it, too. A completed move is not planned
- * again, so with a stable membership planning comes to an end.
+ * again, so with a stable membership planning comes to an end. All of this concerns the members that are always on, and
+ * `sleeping-copies.ts` plans for the others.
  *
  * @param options.rebalance - whether pins move also for balance: from the member with the most pins to one with far
  *   fewer
@@ -52,22 +54,35 @@ export function planRepair(
   facts: RepairFacts,
   options: { rebalance: boolean } = { rebalance: true },
 ): RepairPlan {
-  const standing = seats(tree)
+  const standing = seats(tree).filter(({ sleeps }) => !sleeps)
+  const sleepers = seats(tree).filter(({ sleeps }) => sleeps)
+  const isUp = (peerId: string): boolean => facts.isDown(peerId) === undefined
   const held = new Map(standing.map(({ seat, pins }) => [seat, pins]))
   const quarantined = standing.filter(({ peerId }) => isQuarantined(tree, peerId))
   const moves: PinMove[] = []
   const short: PinShort[] = []
-  for (const pin of page) {
+  for (const whole of page) {
+    const pin = amongAwake(whole, standing, sleepers)
     const copies = sparing(quarantined, pin, copiesOf(pin, standing, facts))
     const repaired = pin.max === EVERYWHERE ? spread(pin, copies) : repair(pin, copies)
-    const has = domainsOf([...copies.sound, ...repaired.add])
-    if (has < pin.min) short.push({ cid: pin.cid, name: pin.name, wants: pin.min, has })
-    const isRest = repaired.add.length + repaired.drop.length === 0
+    const awake = [...copies.sound, ...repaired.add]
+    const has = awake.length === 0 ? 0 : domainsOf([...awake, ...sleepingHolders(whole, sleepers, copies)])
+    if (has < whole.min) short.push({ cid: pin.cid, name: pin.name, wants: whole.min, has })
+    const isRest = isNothing(repaired)
+    const extra = isRest && sleepers.length > 0 ? sleepingChange(whole, sleepers, copies, isUp) : NOTHING
+    if (!isNothing(extra)) {
+      moves.push(moveOf(pin, extra, reasonOf(pin, copies, extra)))
+      continue
+    }
     const change = isRest && options.rebalance ? rebalanced(pin, copies, held) : repaired
-    if (change === undefined || change.add.length + change.drop.length === 0) continue
+    if (change === undefined || isNothing(change)) continue
     moves.push(moveOf(pin, change, isRest ? 'rebalance' : reasonOf(pin, copies, change)))
   }
   return { moves, short }
+}
+
+function isNothing({ add, drop }: Change): boolean {
+  return add.length + drop.length === 0
 }
 
 /** A member in quarantine gets a copy only if the minimum cannot be reached without it. */

@@ -2,6 +2,7 @@ import type { Place } from './allocation.ts'
 import type { Draft } from './draft.ts'
 import { spaceRecord } from './pin-records.ts'
 import { counterRecord, KEY, memberRecord, readRecord, textRecord } from './records.ts'
+import { sleeps } from './sleepers.ts'
 import { entries, type Tree } from './tree.ts'
 
 /** A standing member, voter or joining, as allocation sees it. */
@@ -33,6 +34,7 @@ function seatOf(tree: Tree, peerId: string): Seat {
     seat,
     peerId,
     draining: draining === true,
+    ...(sleeps(tree, peerId) && { sleeps: true }),
     // A member without this label is assumed to share no disk or host with another.
     domain: readRecord(tree, KEY.label(peerId, 'domain'), textRecord) ?? `/${peerId}`,
     region: readRecord(tree, KEY.label(peerId, 'region'), textRecord) ?? '',

@@ -4,6 +4,8 @@ import type { Change, Configuration, EngineStatus } from '../../wasm/raft/types.
 export interface DesiredMember {
   readonly id: number
   readonly isRemoved: boolean
+  /** The member stays a learner, or becomes one. */
+  readonly isLearner?: boolean
   /** The member is promoted only while the cell has fewer voters than this. */
   readonly maxVoters?: number
 }
@@ -34,12 +36,13 @@ export function nextChanges(
       progress !== undefined && progress.active && progress.match > 0 && progress.match + CAUGHT_UP >= status.lastIndex
     )
   }
-  let staying = voters.size - desired.filter(({ id, isRemoved }) => isRemoved && voters.has(id)).length
-  return desired.flatMap(({ id, isRemoved, maxVoters = Infinity }): Change[] => {
-    if (isRemoved && voters.has(id)) return [{ kind: 'learner', id }]
+  let staying =
+    voters.size - desired.filter(({ id, isRemoved, isLearner }) => (isRemoved || isLearner) && voters.has(id)).length
+  return desired.flatMap(({ id, isRemoved, isLearner, maxVoters = Infinity }): Change[] => {
+    if ((isRemoved || isLearner) && voters.has(id)) return [{ kind: 'learner', id }]
     if (isRemoved) return learners.has(id) ? [{ kind: 'remove', id }] : []
     if (!learners.has(id)) return voters.has(id) ? [] : [{ kind: 'learner', id }]
-    if (staying >= maxVoters || !hasCaughtUp(id)) return []
+    if (isLearner || staying >= maxVoters || !hasCaughtUp(id)) return []
     staying += 1
     return [{ kind: 'voter', id }]
   })

@@ -19,7 +19,15 @@ export { formatLink, parseLabel } from './link.ts'
 export { isPassSigned, issuePass } from './pass.ts'
 export { Challenge, refusalError, refusalFrom, REFUSALS, refuse, type Refusal, type RefusalCode } from './refusals.ts'
 export { decodeTicket, formatTicket, issueTicket, parseTicket } from './ticket.ts'
-export { checkpointEntry, checkpointOf, passEntry, passOf, routesOf } from './ticket-addresses.ts'
+export {
+  checkpointEntry,
+  checkpointOf,
+  isForSleeper,
+  passEntry,
+  passOf,
+  routesOf,
+  SLEEPER_ENTRY,
+} from './ticket-addresses.ts'
 export type {
   Admission,
   AdmissionHost,

@@ -10,6 +10,13 @@ const PASS_ENTRY = /^\/memory\/pass-([a-z2-7]{103})$/
 /** A checkpoint travels under the same prefix, so that released nodes do not take it for a route. */
 const CHECKPOINT_ENTRY = /^\/memory\/pass-at-([1-9]\d{0,14})-(b[a-z2-7]{58})$/
 
+/** The entry of `Ticket.addresses` that admits full nodes as members that sleep. */
+export const SLEEPER_ENTRY = `${PASS_PREFIX}sleeps`
+
+export function isForSleeper({ addresses }: Pick<Ticket, 'addresses'>): boolean {
+  return addresses.includes(SLEEPER_ENTRY)
+}
+
 /** @returns the entry of `Ticket.addresses` that carries this `HEIGHT:CID` */
 export function checkpointEntry(checkpoint: string): string {
   return `${PASS_PREFIX}at-${checkpoint.replace(':', '-')}`

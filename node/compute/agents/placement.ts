@@ -9,8 +9,9 @@ type Wishes = Pick<Settings, 'labels' | 'near' | 'web'>
 /** `obstacle` says why the member takes no agent at all. */
 type Place = ReturnType<typeof rosterOf>[number] & { obstacle?: string | undefined }
 
-function standingOf({ draining, status, isQuarantined }: Place): string | undefined {
+function standingOf({ draining, status, isQuarantined, sleeps }: Place): string | undefined {
   if (draining) return 'is being drained'
+  if (sleeps) return 'sleeps'
   if (status === 'joining') return 'is still joining'
   return isQuarantined ? 'is in quarantine' : undefined
 }

@@ -86,7 +86,7 @@ export async function cellHealth({ cell, mesh, proofs, isRepairing }: CellHealth
     }
   })()
   const short = await findShort(tree, watched, isThere)
-  const away = seats(tree).filter(({ peerId }) => !isThere(peerId))
+  const away = seats(tree).filter(({ peerId, sleeps }) => !sleeps && !isThere(peerId))
   return {
     agreed: pinCount(tree),
     short,

@@ -1,6 +1,7 @@
 import { CID } from 'multiformats/cid'
 import { EVERYWHERE, pinOf, pinsHeldBy, seats, type AgreedPin } from '../../../consensus/cell-state/index.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
+import { isPinnedWhereAwake } from './wait.ts'
 import type { LocalPins } from '../content/index.ts'
 import { machineTime } from '../../base/host/wall-clock.ts'
 import type { PinStatusDocument } from './schemas.ts'
@@ -304,10 +305,11 @@ export class Reconciler {
 }
 
 /** In at least `min` failure domains, or at all of its holders where these are fewer. */
-function isHeldEnough({ copies, pinned, replicationMin }: PinStatusDocument): boolean {
-  if (copies.length === 0) return false
+function isHeldEnough(status: PinStatusDocument): boolean {
+  const { copies, pinned, replicationMin } = status
+  if (pinned === 0) return false
   if (replicationMin !== EVERYWHERE && pinned >= replicationMin) return true
-  return copies.every(({ status }) => status === 'pinned')
+  return replicationMin === EVERYWHERE ? isPinnedWhereAwake(status) : copies.every((copy) => copy.status === 'pinned')
 }
 
 function wantedOf({ cid, mode, priority, origins, owner, allocations, metadata }: AgreedPin, self: string): Wanted {

@@ -106,7 +106,7 @@ export class Repairer {
     const { cell, pinsetIndex } = this.#init
     if (pinCount(cell.tree) <= PAGE || !pinsetIndex.isReady) return []
     const staying = seats(cell.tree).filter(
-      ({ peerId, draining }) => !draining && this.#downSince(peerId) === undefined,
+      ({ peerId, draining, sleeps }) => !draining && (sleeps || this.#downSince(peerId) === undefined),
     )
     return pinHolders(cell.tree).filter((holder) => !staying.some(({ peerId }) => peerId === holder))
   }

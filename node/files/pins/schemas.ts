@@ -260,6 +260,10 @@ const pinCopy = z
     attempts: count,
     since: isoTime,
     progress: pinProgress.nullable(),
+    sleeps: z
+      .literal(true)
+      .exactOptional()
+      .describe('Present if the holder may be off; while it is, the status is `remote`'),
     proven: isoTime.nullable().describe('When the copy last passed an audit; null if it never has'),
   })
   .meta({ id: 'PinCopy' })

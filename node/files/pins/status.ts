@@ -1,7 +1,7 @@
 import { peerIdFromString } from '@libp2p/peer-id'
 import { CID } from 'multiformats/cid'
 import { z } from 'zod'
-import { seats, type AgreedPin } from '../../../consensus/cell-state/index.ts'
+import { seats, sleeps, type AgreedPin } from '../../../consensus/cell-state/index.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { machineTime } from '../../base/host/wall-clock.ts'
 import type { PinFilter, PinPage } from './routes.ts'
@@ -145,7 +145,7 @@ export class Observer {
     const { self } = this.#init.mesh
     const holders = local ? pin.allocations.filter((peerId) => peerId === self) : pin.allocations
     const copies = await Promise.all(holders.map((peerId) => this.#copy(pin, peerId, signal)))
-    return this.#document(pin, copies)
+    return this.#document(pin, copies, local)
   }
 
   /** Observes many pins, a few at a time. */
@@ -161,10 +161,17 @@ export class Observer {
   async #copy(pin: AgreedPin, peerId: string, signal: AbortSignal): Promise<PinCopy> {
     const { mesh, proofs } = this.#init
     const proven = proofs.provenAt(pin.cid, peerId)
-    const copy = peerId === mesh.self ? await this.#own(pin) : await this.#asked(pin.cid, peerId, signal)
+    const mark = sleeps(this.#init.cell.tree, peerId) && { sleeps: true as const }
+    const copy = peerId === mesh.self ? await this.#own(pin) : await this.#ofOther(pin.cid, peerId, signal)
     const isBad = copy.status === 'pinned' && proofs.badCopies(pin.cid).includes(peerId)
     const shown = isBad ? { ...copy, status: 'pin_error' as const, reason: UNPROVEN } : copy
-    return { ...shown, peerId, name: mesh.nameOf(peerId), proven: proven === undefined ? null : timeOf(proven) }
+    return {
+      ...shown,
+      ...mark,
+      peerId,
+      name: mesh.nameOf(peerId),
+      proven: proven === undefined ? null : timeOf(proven),
+    }
   }
 
   async #own({ cid }: AgreedPin): Promise<Seen> {
@@ -181,6 +188,15 @@ export class Observer {
     return { ...rest, status: 'pin_error', reason: reasonOf(new CodedError(code, message)) }
   }
 
+  /** A member that sleeps is not dialled, and its silence is no error. */
+  async #ofOther(cid: string, peerId: string, signal: AbortSignal): Promise<Seen> {
+    const { cell, mesh, system = machineTime } = this.#init
+    if (!sleeps(cell.tree, peerId)) return this.#asked(cid, peerId, signal)
+    const seen = mesh.isConnected(peerId) ? await this.#asked(cid, peerId, signal) : undefined
+    if (seen !== undefined && seen.status !== 'cluster_error') return seen
+    return { ...unseen('it sleeps, and fetches what it lacks when it is back', system()), status: 'remote' }
+  }
+
   async #asked(cid: string, peerId: string, signal: AbortSignal): Promise<Seen> {
     const { mesh, system = machineTime } = this.#init
     try {
@@ -194,9 +210,13 @@ export class Observer {
     }
   }
 
-  #document(pin: AgreedPin, copies: PinCopy[]): PinStatusDocument {
+  #document(pin: AgreedPin, copies: PinCopy[], isLocal: boolean): PinStatusDocument {
     const domains = new Map(seats(this.#init.cell.tree).map(({ peerId, domain }) => [peerId, domain]))
-    const pinned = copies.filter(({ status }) => status === 'pinned').map(({ peerId }) => domains.get(peerId) ?? peerId)
+    const whole = copies.filter(({ status }) => status === 'pinned')
+    // Nobody may delete or acknowledge anything because a member that sleeps has the only copy.
+    const pinned = (isLocal || whole.some((copy) => !copy.sleeps) ? whole : []).map(
+      ({ peerId }) => domains.get(peerId) ?? peerId,
+    )
     const hosts = copiesOf(this.#init.cell.tree, pin.cid)
     return {
       cid: pin.cid,

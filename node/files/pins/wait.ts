@@ -48,13 +48,27 @@ export async function* untilPinned(
   }
 }
 
-function isEnough({ pinned, copies }: PinStatusDocument, wanted: number | undefined): boolean {
+function isEnough(status: PinStatusDocument, wanted: number | undefined): boolean {
+  const { pinned, copies, replicationMin } = status
   if (wanted !== undefined) return pinned >= wanted
+  if (copies.some(isAsleep)) return pinned >= Math.max(1, replicationMin) && isPinnedWhereAwake(status)
   return copies.length > 0 && copies.every(({ status }) => status === 'pinned')
 }
 
+/** Whether all copies are pinned, except those of members that sleep and are away. */
+export function isPinnedWhereAwake({ copies }: PinStatusDocument): boolean {
+  return copies.every((copy) => copy.status === 'pinned' || isAsleep(copy))
+}
+
+function isAsleep({ sleeps, status }: PinCopy): boolean {
+  return sleeps === true && status === 'remote'
+}
+
 function lacksOnlyUnreachable({ copies }: PinStatusDocument): boolean {
-  return copies.some(isUnreachable) && copies.every((copy) => copy.status === 'pinned' || isUnreachable(copy))
+  return (
+    copies.some(isUnreachable) &&
+    copies.every((copy) => copy.status === 'pinned' || isUnreachable(copy) || isAsleep(copy))
+  )
 }
 
 function isUnreachable({ status }: PinCopy): boolean {

@@ -13,7 +13,10 @@ import {
   grantRequest,
   memberOf,
   members,
+  memberSleeps,
   neededVersion,
+  requestOf,
+  sleeps,
   revocationOf,
 } from '../../../consensus/cell-state/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
@@ -43,6 +46,8 @@ export interface CellAdminInit {
   running: () => { cell: Cell; commands: Commands }
   /** Resolves when the chain no longer needs the member's vote. It must not reject. */
   release: (peerId: string) => Promise<unknown>
+  /** As `release`, also for a member that is away. @returns whether the chain can do without the member */
+  isSpared: (peerId: string) => Promise<boolean>
 }
 
 /** The administrative operations on the cell, as run through this node. */
@@ -150,6 +155,26 @@ export class CellAdmin implements Omit<CellService, 'name' | 'start' | 'stop' | 
 
   async drain(peerId: string, on: boolean): Promise<void> {
     await this.#init.running().commands.submit({ type: 'member-drain', peerId, on })
+  }
+
+  async setSleeps(peerId: string, on: boolean): Promise<void> {
+    const { cell, commands } = this.#init.running()
+    await cell.read(READ_TIMEOUT_MS)
+    const name = this.#nameOf(peerId) || peerId
+    const member = this.#members().find((one) => one.peerId === peerId)
+    if (member === undefined) throw unknownMember(name)
+    if (!on && !sleeps(this.#tree, peerId)) return
+    await commands.requireKnown(memberSleeps.type)
+    if (on && !this.#members().some((one) => one.status === 'voter' && one.peerId !== peerId))
+      throw new CodedError('E_MEMBER_LAST', `${name} is the only voter, and a cell needs one that is always on`, {
+        hint: 'invite a full node that is always on, or run `kairos member always-on NAME` for another member',
+      })
+    if (on && !(await this.#init.isSpared(peerId)))
+      throw new CodedError('E_TIMEOUT', `the chain still needs the signature or the vote of ${name}`, {
+        hint: `start ${name}, check that \`kairos chain status\` shows a running chain, and run the command again`,
+      })
+    await commands.submit(requestOf(memberSleeps, { peerId, on }))
+    if (on) await until(() => !hasVote(cell.configuration, member.id), 'the vote was not handed over yet')
   }
 
   /**

@@ -67,8 +67,10 @@ function tolerance({ status: { voters, learners } }: CellService, members: CellM
     return good('cell voters', `${count}; ${Math.max(0, spare)} of them may fail`)
   }
   // A departing voter is briefly a learner too, but is no longer among the members.
-  const isComing = members.some(({ peerId }) => learners.includes(peerId))
-  const next = isComing ? 'a third one is catching up: wait for it' : 'invite a third full node'
+  const isComing = members.some(({ peerId, sleeps }) => !sleeps && learners.includes(peerId))
+  const next = isComing
+    ? 'a third one is catching up: wait for it'
+    : 'invite a third full node, or run `kairos member sleeps NAME` for one that is not always on'
   return warning('cell voters', '2 voters: when either fails the cell stops', next)
 }
 

@@ -6,6 +6,7 @@ import {
   memberByRaftId,
   pinsHeldBy,
   quarantines,
+  sleeps,
   type Tree,
 } from '../../../consensus/cell-state/index.ts'
 import type { Member } from '../../../protocols/admission/index.ts'
@@ -32,6 +33,7 @@ export function cellDocument(
   const peerOf = (id: number): string => memberByRaftId(tree, id)?.peerId ?? `raft id ${id}`
   const leader = cell?.status.leader ?? 0
   const absent = voters.map(peerOf).filter((peerId) => peerId !== self.peerId && !connected.has(peerId))
+  const sleepers = learners.map(peerOf).filter((peerId) => sleeps(tree, peerId))
   return {
     cell: self.cell,
     role: roleOf(cell, voters.includes(raftId)),
@@ -44,6 +46,7 @@ export function cellDocument(
     snapshotIndex: cell?.snapshotIndex ?? 0,
     voters: voters.map(peerOf),
     learners: learners.map(peerOf),
+    ...(sleepers.length > 0 && { sleepers }),
     absent,
     hasQuorum: 2 * absent.length < voters.length,
     problem: problem === undefined ? null : problemOf(problem),
@@ -77,7 +80,7 @@ export function memberRows(
       peerId,
       ...describe(peerId),
       raftId: id,
-      status: isPermanentLearner(tree, { id, status }) ? 'learner' : status,
+      status: isPermanentLearner(tree, { id, peerId, status }) ? 'learner' : status,
       counts: voters.includes(id) ? 'voter' : learners.includes(id) ? 'learner' : 'none',
       isLeader: cell?.status.leader === id,
       isSelf: peerId === self,
@@ -85,6 +88,7 @@ export function memberRows(
       isActive: progress?.active ?? null,
       since: new Date(since).toISOString(),
       draining: isDraining(tree, peerId),
+      ...(sleeps(tree, peerId) && { sleeps: true }),
       ...(quarantine && { quarantinedUntil: new Date(quarantine.until).toISOString() }),
       copies: pinsHeldBy(tree, peerId),
       labels: Object.fromEntries(labelsOf(tree, peerId).map(({ key, value }) => [key, value])),

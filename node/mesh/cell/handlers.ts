@@ -41,6 +41,8 @@ export function create(node: NodeContext): RunningFeature {
       serve(route.labelMember, ({ params: { peer, key, value } }) => cell.label(peer, key, value)),
       serve(route.drainMember, ({ params }) => cell.drain(params.peer, true)),
       serve(route.undrainMember, ({ params }) => cell.drain(params.peer, false)),
+      serve(route.markSleeping, ({ params }) => cell.setSleeps(params.peer, true)),
+      serve(route.markAlwaysOn, ({ params }) => cell.setSleeps(params.peer, false)),
       serve(route.showCell, () => cell.status()),
       serve(route.transferLeadership, ({ params }) => cell.transfer(params.peer)),
       serve(route.limitVoters, ({ params }) => cell.limitVoters(params.most)),

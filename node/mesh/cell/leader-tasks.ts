@@ -1,4 +1,4 @@
-import { requestOf, type FeatureRequest } from '../../../consensus/cell-state/index.ts'
+import { requestOf, sleeps, type FeatureRequest } from '../../../consensus/cell-state/index.ts'
 import type { Cell } from '../../../consensus/raft/index.ts'
 import { messageOf } from '../../../protocols/shared/errors.ts'
 import { repeatShared } from '../../base/host/ticker.ts'
@@ -92,8 +92,9 @@ export class LeaderTasks {
 
   /** Records in the state which joining members have become voters. */
   #promote(voters: readonly number[]): void {
-    for (const { id, status } of standing(this.#init.machine.tree)) {
-      if (status !== 'joining' || !voters.includes(id) || this.#promoting.has(id)) continue
+    const { tree } = this.#init.machine
+    for (const { id, peerId, status } of standing(tree)) {
+      if (status !== 'joining' || sleeps(tree, peerId) || !voters.includes(id) || this.#promoting.has(id)) continue
       this.#promoting.add(id)
       void this.#submit({ type: 'member-promoted', raftId: id }).then(() => this.#promoting.delete(id))
     }

@@ -48,6 +48,13 @@ export function createCellOperations(parts: CellParts): CellOperations {
       const row = (await cell().members({ stale: true })).find((one) => one.peerId === peerId)
       return { peerId, name: nameOf(peerId), draining: on, copies: row?.copies ?? 0 }
     },
+    async setSleeps(member, on) {
+      const peerId = await find(cell(), parts, member)
+      await cell().setSleeps(peerId, on)
+      const rows = await cell().members({ stale: true })
+      const voters = rows.filter(({ status }) => status !== 'learner').length
+      return { peerId, name: nameOf(peerId), sleeps: on, voters }
+    },
     async limitVoters(most) {
       const { voters } = cell().status
       await parts.cellState!.submit(requestOf(voterLimitSet, { most, isDefault: false }))
@@ -74,7 +81,7 @@ function outdatedPeers({ membership, network }: CellParts): GrantDocument['needU
 export function cellSummaries(parts: CellParts): CellSummary[] {
   if (parts.cell === undefined) return []
   const nameOf = namesOf(parts)
-  const { cell: name, leader, voters, learners, ...status } = parts.cell.status
+  const { cell: name, leader, voters, learners, sleepers, ...status } = parts.cell.status
   const { role, term, commitIndex, appliedIndex, hasQuorum, problem } = status
   return [
     {
@@ -86,6 +93,7 @@ export function cellSummaries(parts: CellParts): CellSummary[] {
       appliedIndex,
       voters: voters.map(nameOf),
       learners: learners.map(nameOf),
+      ...(sleepers && { sleepers: sleepers.map(nameOf) }),
       hasQuorum,
       problem,
     },

@@ -11,6 +11,7 @@ import {
   leaveOptions,
   leaveRow,
   removalDocument,
+  sleepsDocument,
   snapshotDocument,
 } from './schemas.ts'
 import { voterCount } from './members/voter-limit.ts'
@@ -89,6 +90,24 @@ export const undrainMember = defineRoute({
   summary: 'Takes draining back.',
   params: z.strictObject({ peer }),
   answers: { document: drainDocument },
+})
+
+export const markSleeping = defineRoute({
+  method: 'POST',
+  path: '/api/v1/members/sleeps',
+  policy: 'admin',
+  summary: 'Marks a member as one that may be off at any time. It keeps copies, but gives up its vote.',
+  params: z.strictObject({ peer }),
+  answers: { document: sleepsDocument },
+})
+
+export const markAlwaysOn = defineRoute({
+  method: 'POST',
+  path: '/api/v1/members/always-on',
+  policy: 'admin',
+  summary: 'Marks a member as always on again, so that it gets a vote when it has caught up.',
+  params: z.strictObject({ peer }),
+  answers: { document: sleepsDocument },
 })
 
 export const showCell = defineRoute({

@@ -7,6 +7,11 @@ const problem = errorDocument
   .nullable()
   .describe('Why the cell is not working on this node, and what to do; null when it works')
 
+const sleepers = z
+  .array(z.string())
+  .exactOptional()
+  .describe('The learners that may be off at any time, if there are any')
+
 const member = z.object({ peerId: z.string(), name: z.string() })
 
 export const cellMemberRow = z
@@ -16,7 +21,9 @@ export const cellMemberRow = z
     raftId: z.number(),
     status: z
       .enum(['joining', 'voter', 'learner'])
-      .describe('`joining` until it has caught up; `learner` while the cell has all the voters that it may have'),
+      .describe(
+        '`joining` until it has caught up; `learner` if it sleeps, or while the cell has all the voters that it may have',
+      ),
     counts: z.enum(['voter', 'learner', 'none']).describe('The member’s current role in Raft'),
     isLeader: z.boolean(),
     isSelf: z.boolean(),
@@ -30,6 +37,7 @@ export const cellMemberRow = z
     draining: z
       .boolean()
       .describe('Whether the member is being drained: its copies move elsewhere and it gets no new ones'),
+    sleeps: z.literal(true).exactOptional().describe('Present for a member that may be off at any time'),
     quarantinedUntil: isoTime.exactOptional().describe('Present while the member is in quarantine for flapping'),
     copies: count.describe('Number of copies allocated to the member'),
     labels: z.record(z.string(), z.string()).describe('In the order of their keys, at most 64'),
@@ -52,6 +60,7 @@ const cellStatus = z.object({
   stateRoot: z.string().describe('CID of the agreed state as applied here'),
   voters: z.array(z.string()),
   learners: z.array(z.string()),
+  sleepers,
   absent: z.array(z.string()).describe('Voters that this node is not connected to'),
   hasQuorum: z.boolean().describe('A majority of voters is connected, as far as this node sees'),
   problem,
@@ -85,6 +94,7 @@ export const cellSummary = z
     appliedIndex: count,
     voters: z.array(z.string()),
     learners: z.array(z.string()),
+    sleepers,
     hasQuorum: z.boolean(),
     problem,
   })
@@ -116,6 +126,13 @@ export const drainDocument = member
   .extend({ draining: z.boolean(), copies: count.describe('Number of copies allocated to the member') })
   .meta({ id: 'DrainDocument' })
 export type DrainDocument = z.output<typeof drainDocument>
+export const sleepsDocument = member
+  .extend({
+    sleeps: z.boolean(),
+    voters: count.describe('Number of members that vote, or will when they have caught up'),
+  })
+  .meta({ id: 'SleepsDocument' })
+export type SleepsDocument = z.output<typeof sleepsDocument>
 export const leaderDocument = z.object({ leader: z.string(), name: z.string() }).meta({ id: 'LeaderDocument' })
 export type LeaderDocument = z.output<typeof leaderDocument>
 export const snapshotDocument = z.object({ index: count, root: z.string() }).meta({ id: 'SnapshotDocument' })

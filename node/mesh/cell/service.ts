@@ -130,6 +130,7 @@ export class NodeCell implements CellService {
       cell: () => this.#cell,
       running: () => this.#running(),
       release: (peerId) => this.#release(peerId),
+      isSpared: async (peerId) => (await this.beforeRemoval?.(peerId)) !== false,
     })
     this.#transport = createTransport({
       system: this.#init.system ?? machineTime,
@@ -229,6 +230,7 @@ export class NodeCell implements CellService {
   readonly grant: CellService['grant'] = (peerId) => this.#admin.grant(peerId)
   readonly leave: CellService['leave'] = () => this.#admin.leave()
   readonly setLabel: CellService['setLabel'] = (peerId, key, value) => this.#admin.setLabel(peerId, key, value)
+  readonly setSleeps: CellService['setSleeps'] = (peerId, on) => this.#admin.setSleeps(peerId, on)
   readonly drain: CellService['drain'] = (peerId, on) => this.#admin.drain(peerId, on)
 
   #joinOptions(): RaftIdentityInit['asking'] {
@@ -382,7 +384,7 @@ export class NodeCell implements CellService {
     }
     const keys = [...changes.keys()]
     this.state.tell(keys)
-    if (keys.some((key) => /^(member|raft|meta\/configuration)/.test(key))) this.#membersChanged()
+    if (keys.some((key) => /^(member|raft|sleeper|meta\/configuration)/.test(key))) this.#membersChanged()
   }
 
   #replaced(): void {

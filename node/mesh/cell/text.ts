@@ -5,13 +5,16 @@ import type {
   DrainDocument,
   GrantDocument,
   RemovalDocument,
+  SleepsDocument,
 } from './schemas.ts'
 import { narrowTable } from '../../base/cli/narrow.ts'
 import { counted, list, printable } from '../../base/cli/text.ts'
 
 /** The cell in one line of `status`. */
 export function summaryText(cell: CellSummary): string {
-  const { role, leader, term, commitIndex, appliedIndex, voters, learners, hasQuorum, problem } = cell
+  const { role, leader, term, commitIndex, appliedIndex, voters, sleepers = [], hasQuorum, problem } = cell
+  const learners = cell.learners.filter((name) => !sleepers.includes(name))
+  const sleeping = sleepers.length === 0 ? '' : `, ${counted(sleepers.length, 'member')} that may sleep`
   const led = leader === null ? 'no leader' : `led by ${leader}`
   const catchingUp =
     learners.length === 0
@@ -22,7 +25,7 @@ export function summaryText(cell: CellSummary): string {
   const quorum = hasQuorum ? '' : ', no quorum seen'
   const applied = `term ${term}, applied ${appliedIndex} of ${commitIndex}`
   const trouble = problem === null ? '' : `; ${problem.message} (${problem.code})`
-  return `${cell.name}, ${role}, ${led} (${counted(voters.length, 'voter')}${catchingUp}${quorum}; ${applied})${trouble}`
+  return `${cell.name}, ${role}, ${led} (${counted(voters.length, 'voter')}${catchingUp}${sleeping}${quorum}; ${applied})${trouble}`
 }
 
 export function cellText(cell: CellDocument, width?: number): string {
@@ -41,6 +44,7 @@ export function cellText(cell: CellDocument, width?: number): string {
       ['voters', `${names(cell.voters)}${cell.hasQuorum ? '' : ' (no majority is connected)'}`],
       ...(cell.absent.length === 0 ? [] : [['not connected', names(cell.absent)] as [string, string]]),
       ['learners', names(cell.learners)],
+      ...(cell.sleepers === undefined ? [] : [['may sleep', names(cell.sleepers)] as [string, string]]),
       ['leader changes', `${counters.leaderChanges} since the start of this node`],
       ...(problem === null ? [] : problemRows(problem)),
     ],
@@ -81,7 +85,7 @@ function columns({ counts, isLeader, isSelf, behind, isActive, ...member }: Cell
     member.peerId,
     `${member.name}${isSelf ? ' (this)' : ''}`,
     String(member.raftId),
-    member.draining ? 'draining' : member.quarantinedUntil === undefined ? member.status : 'quarantined',
+    statusText(member),
     counts,
     isLeader ? 'leader' : '',
     behind === null ? '-' : String(behind),
@@ -93,6 +97,20 @@ function columns({ counts, isLeader, isSelf, behind, isActive, ...member }: Cell
       .map(([key, value]) => `${key}=${value}`)
       .join(' '),
   ]
+}
+
+function statusText(member: Pick<CellMemberRow, 'draining' | 'quarantinedUntil' | 'sleeps' | 'status'>): string {
+  if (member.draining) return 'draining'
+  if (member.quarantinedUntil !== undefined) return 'quarantined'
+  return member.sleeps ? 'sleeps' : member.status
+}
+
+export function sleepsText({ name, sleeps, voters }: SleepsDocument): string {
+  const marked = sleeps
+    ? `${name} may now be off at any time; it keeps copies, and has no vote`
+    : `${name} must now be always on; it votes when it has caught up, if the cell has room for a voter`
+  const warning = '\nThe cell then has two voters, so it stops whenever either of them is off.'
+  return printable(marked) + (voters === 2 ? warning : '')
 }
 
 export function removalText({ peerId, name, advice = [] }: RemovalDocument): string {

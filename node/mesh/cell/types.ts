@@ -12,6 +12,7 @@ import type {
   LeaveOptions,
   LeaveRow,
   RemovalDocument,
+  SleepsDocument,
 } from './schemas.ts'
 
 /** The cell as the rest of the node sees it. */
@@ -51,6 +52,8 @@ export interface CellService extends Service {
    * @throws CodedError as setLabel
    */
   drain(peerId: string, on: boolean): Promise<void>
+  /** Marks a member as one that sleeps, or as always on. @throws CodedError as grant, and E_TIMEOUT */
+  setSleeps(peerId: string, on: boolean): Promise<void>
   /** Hooks for changes of leader, configuration or members, and for each flush of the log. */
   readonly observe: {
     onChange?: () => void
@@ -121,6 +124,8 @@ export interface CellOperations {
   label(member: string, key: string, value: string | null): Promise<LabelDocument>
   /** Starts or stops draining a member. A draining member gets no new copies, and its copies move elsewhere. */
   drain(member: string, on: boolean): Promise<DrainDocument>
+  /** A member that sleeps keeps copies, but has no vote. @throws {CodedError} also E_MEMBER_LAST, E_MEMBER_OUTDATED */
+  setSleeps(member: string, on: boolean): Promise<SleepsDocument>
   /** Sets how many members may vote. @throws {CodedError} also E_MEMBER_OUTDATED */
   limitVoters(most: number): Promise<{ most: number; voters: number }>
   /** @param to - by default the most up-to-date voter */

@@ -24,6 +24,7 @@ import {
   revocations,
   root,
   sharedAt,
+  sleeps,
   type Mark,
   type Tree,
 } from '../../../consensus/cell-state/index.ts'
@@ -247,7 +248,7 @@ function membersOf(tree: Tree, epoch: number, { members }: Operator, gone: Reado
     const member = memberOf(tree, peerId)
     const isLeaving = member?.leaving !== undefined && epoch < member.leaving
     const isOut = member?.status === 'removed' || revocationOf(tree, peerId) !== undefined || gone.has(hex(key))
-    return isOut || isExpelled(tree, peerId) || isLeaving
+    return isOut || isExpelled(tree, peerId) || isLeaving || sleeps(tree, peerId)
       ? []
       : [{ key, raftId: member?.id ?? Number.MAX_SAFE_INTEGER }]
   })

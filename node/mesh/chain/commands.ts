@@ -5,6 +5,7 @@ import {
   memberOf,
   peerIdSchema,
   revocationOf,
+  sleeps,
   type Tree,
 } from '../../../consensus/cell-state/index.ts'
 import { MAX_CELL_SITES } from '../../../consensus/chain/limits.ts'
@@ -15,9 +16,10 @@ export const MAX_ADDED_SITES = 64
 /** The peer ids of the cell's signal sites, which share the weight of its operator. */
 export const signalSites = defineFeatureMap('signal-sites', z.literal(true), { maxKeys: 256, maxBytes: 32_768 })
 
+/** A member that sleeps is no site, because it would count as zero whenever it is off. */
 export function isInCell(tree: Tree, peerId: string): boolean {
   const member = memberOf(tree, peerId)
-  return member !== undefined && member.status !== 'removed'
+  return member !== undefined && member.status !== 'removed' && !sleeps(tree, peerId)
 }
 
 /** Adds those of the nodes that are members, and drops the sites that have left the cell. */
@@ -88,7 +90,9 @@ export function listedSites(tree: Tree): string[] {
 
 /** Whether a change of this key of the cell's state can change `listedSites`. */
 export function changesSites(key: string): boolean {
-  return ['member/', 'revoked/', signalSites.keyOf(''), lightSites.keyOf('')].some((prefix) => key.startsWith(prefix))
+  return ['member/', 'sleeper/', 'revoked/', signalSites.keyOf(''), lightSites.keyOf('')].some((prefix) =>
+    key.startsWith(prefix),
+  )
 }
 
 export const COMMANDS = [siteAdd, siteRemove, lightSiteAdd, lightSiteRemove]

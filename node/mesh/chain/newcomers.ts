@@ -1,4 +1,4 @@
-import { memberOf, type Tree } from '../../../consensus/cell-state/index.ts'
+import { memberOf, sleeps, type Tree } from '../../../consensus/cell-state/index.ts'
 import type { MeshState } from '../../../consensus/chain/index.ts'
 import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
 import { standing, type CellState } from '../cell/index.ts'
@@ -92,7 +92,7 @@ export class Newcomers {
     const admit = async (peerId: string): Promise<void> => {
       // If no other member is left, the recovery of the chain needs those that were held back.
       const isReady = heldBack(cell.tree).includes(self)
-        ? heldBack(cell.tree).length === standing(cell.tree).length
+        ? heldBack(cell.tree).length === standing(cell.tree).filter((one) => !sleeps(cell.tree, one.peerId)).length
         : this.#onChain.includes(self) && (await this.#hasCaughtUp(peerId))
       if (isReady && !this.#isStopped && heldBack(cell.tree).includes(peerId))
         await cell.submit({ type: 'member-leaving', peerId, until: 0 })

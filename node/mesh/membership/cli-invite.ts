@@ -18,6 +18,7 @@ interface Flags {
   allow?: string[]
   folder?: string
   link?: true
+  sleeps?: true
   as?: 'owner' | 'writer' | 'reader'
   expires?: number
   uses?: number
@@ -33,6 +34,7 @@ export const register: Register = (program, io) => {
         .choices(['full', 'light', 'witness', 'relay'])
         .default('full'),
     )
+    .option('--sleeps', 'the full node may be off at any time, like a laptop: it keeps copies, but gets no vote')
     .option('--cell <cell>', 'the cell of the new node; by default this node’s cell')
     .addOption(new Option('--rights <rights...>', 'the rights of the new node').choices(['issue', 'found']))
     .option('--allow <rights...>', 'limit a light node to these rights, each as ACTION or ACTION:PREFIX')
@@ -58,13 +60,17 @@ export const register: Register = (program, io) => {
       const document = await createClient(io).ask(inviteMember, request)
       const { ticket, role, cell, uses, allow } = document
       const limit = allow === undefined ? '' : `, limited to ${printable(allow.join(' '))}`
-      io.note(`${role} of cell ${cell}${limit}, ${uses === 1 ? 'one use' : `${uses} uses`}, until ${document.expires}`)
+      io.note(
+        `${role} of cell ${cell}${limit}${document.sleeps ? ', may sleep' : ''}, ${uses === 1 ? 'one use' : `${uses} uses`}, until ${document.expires}`,
+      )
       await io.document(document, () => (link ? (document.link ?? LINK_PREFIX + ticket) : ticket))
-      if (document.warning !== undefined) advise(io, `${document.warning.message}\n${document.warning.remedy}`)
+      for (const advice of [document.twoVoters, document.warning])
+        if (advice !== undefined) advise(io, `${advice.message}\n${advice.remedy}`)
     })
   lifetimeFlag(command, '--expires', { parameter: 'expiresInSeconds' })
   examples(
     command,
+    'kairos invite --sleeps',
     'kairos invite --role light',
     'kairos invite --role light --allow signal.write kv.read:config/',
     'kairos invite --folder photos --as reader',

@@ -1,6 +1,6 @@
 import { peerIdFromString } from '@libp2p/peer-id'
 import { multiaddr, type Multiaddr } from '@multiformats/multiaddr'
-import { grantees } from '../../../consensus/cell-state/index.ts'
+import { grantees, memberSleeps, seats } from '../../../consensus/cell-state/index.ts'
 import {
   brokenBy,
   parseTicket,
@@ -9,6 +9,7 @@ import {
   type Member,
   type Right,
 } from '../../../protocols/admission/index.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Finding } from '../../base/host/findings.ts'
 import type { Parts } from '../../base/host/node-context.ts'
 import { isRelayed, withoutPeer } from '../network/index.ts'
@@ -26,6 +27,8 @@ export async function invite(node: Inviter, request: InviteRequest): Promise<Inv
   const { self } = node.membership
   const { role, cell = self.cell, rights = [] } = request
   const limit = request.allow && { allow: parseLimit(role, request.allow) }
+  const isFellow = role === 'full' && cell === self.cell
+  if (request.sleeps) await requireSleepers(node, isFellow)
   const { addresses, scope } = await currentRoutes(node, { role, cell, rights })
   const document = await node.membership.invite({
     ...request,
@@ -37,8 +40,30 @@ export async function invite(node: Inviter, request: InviteRequest): Promise<Inv
   return {
     ...document,
     addresses: routesOf(parseTicket(document.ticket)),
+    ...(request.sleeps ? { sleeps: true } : isFellow && twoVotersAdvice(node, document.uses)),
     ...(advice === undefined ? {} : { warning: advice }),
   }
+}
+
+async function requireSleepers({ cellState }: Inviter, isFellow: boolean): Promise<void> {
+  if (!isFellow || cellState === undefined)
+    throw new CodedError(
+      'E_INVALID_INPUT',
+      '--sleeps applies only when a full node invites a full node into its own cell',
+      {
+        hint: 'leave out --sleeps: nodes of other roles have no vote anyway, and a new cell needs a node that is always on',
+      },
+    )
+  await cellState.requireKnown(memberSleeps.type)
+}
+
+function twoVotersAdvice({ cellState }: Inviter, uses: number): Pick<InviteDocument, 'twoVoters'> {
+  // A founder is a voter before the state lists it.
+  const voters = cellState && Math.max(1, seats(cellState.tree).filter(({ sleeps }) => !sleeps).length)
+  if (voters === undefined || voters + uses !== 2) return {}
+  const message = 'the new node will be the second of two voters, so the cell stops whenever either of them is off'
+  const remedy = 'for a machine that is not always on, use `kairos invite --sleeps`; otherwise plan a third full node'
+  return { twoVoters: { message, remedy } }
 }
 
 /** The genesis of a young, unbroken chain serves as well as a checkpoint, and keeps the ticket short. */

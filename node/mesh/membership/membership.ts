@@ -27,6 +27,7 @@ import {
   parseGenesis,
   checkpointEntry,
   passEntry,
+  SLEEPER_ENTRY,
   refuse,
   strictKeyOf,
   TICKET_NONCE_BYTES,
@@ -243,6 +244,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     const needsPass = addresses.some((address) => address.includes('/p2p-circuit'))
     const extras = needsPass ? [passEntry(await issuePass(this.#key, terms))] : []
     if (request.checkpoint !== undefined) extras.push(checkpointEntry(request.checkpoint))
+    if (request.sleeps === true) extras.push(SLEEPER_ENTRY)
     const ticket = await issueTicket(this.#key, {
       ...terms,
       ...grant,

@@ -1,5 +1,13 @@
 /** `kairos join --dry-run` reads an invitation. It contacts nobody and writes nothing. */
-import { meshIdOf, parseLabel, parseTicket, refuse, type Label, type Role } from '../../../protocols/admission/index.ts'
+import {
+  isForSleeper,
+  meshIdOf,
+  parseLabel,
+  parseTicket,
+  refuse,
+  type Label,
+  type Role,
+} from '../../../protocols/admission/index.ts'
 import { list, printable } from '../../base/cli/text.ts'
 import type { Paths } from '../../base/config/paths.ts'
 import { readMembership } from './files.ts'
@@ -15,6 +23,7 @@ export interface Preview {
   role: Role
   allow?: string[]
   requiresTpm?: true
+  sleeps?: true
   folder: NonNullable<Label['folder']> | null
   expires: string
   /** The mesh that this node belongs to now. */
@@ -38,6 +47,7 @@ export async function previewOf(pasted: string, paths: Paths, nowMs: number): Pr
     role,
     ...(allow && { allow }),
     ...(ticket.tpm !== undefined && { requiresTpm: true }),
+    ...(isForSleeper(ticket) && { sleeps: true }),
     folder: label?.folder ?? null,
     expires: new Date(expires).toISOString(),
     memberOf: genesis === undefined ? null : { meshId: meshIdOf(genesis), meshName: genesis.name },
@@ -53,6 +63,7 @@ export function previewText(preview: Preview): string {
     ['node', `${role} of cell ${cell}${allow === undefined ? '' : `, limited to ${printable(allow.join(' '))}`}`],
   ]
   if (folder !== null) rows.push(['folder', `${folder.name}, as ${folder.as}`])
+  if (preview.sleeps) rows.push(['sleeps', 'it may be off at any time, and gets no vote'])
   if (preview.requiresTpm) rows.push(['needs', 'a TPM: add --tpm'])
   return list([...rows, ['until', expires]])
 }

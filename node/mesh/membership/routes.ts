@@ -13,6 +13,10 @@ const inviteRequest = z.strictObject({
     .min(1)
     .exactOptional()
     .describe('Limits a light node to these rights, as ACTION or ACTION:PREFIX'),
+  sleeps: z
+    .boolean()
+    .exactOptional()
+    .describe('The full node may be off at any time: it keeps copies, but gets no vote'),
   requireTpm: z
     .string()
     .max(262_144)
@@ -23,6 +27,8 @@ const inviteRequest = z.strictObject({
 })
 export type InviteRequest = z.output<typeof inviteRequest>
 
+const advice = z.object({ message: z.string(), remedy: z.string() })
+
 const inviteDocument = z
   .object({
     ticket: z.string(),
@@ -32,11 +38,12 @@ const inviteDocument = z
     role: roleSchema,
     rights: z.array(rightSchema),
     allow: memberLimit,
+    sleeps: z.literal(true).exactOptional(),
     expires: isoTime,
     uses: z.number().int(),
     addresses: z.array(z.string()).exactOptional().describe('Where the ticket can be redeemed'),
-    warning: z
-      .object({ message: z.string(), remedy: z.string() })
+    twoVoters: advice.exactOptional().describe('Present if the ticket would give the cell exactly two voters'),
+    warning: advice
       .exactOptional()
       .describe(
         'Present if only this machine or this LAN can use the addresses, or if some nodes will refuse the new one',

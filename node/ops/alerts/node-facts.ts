@@ -1,3 +1,4 @@
+import { sleeps } from '../../../consensus/cell-state/index.ts'
 import { standing } from '../../mesh/cell/index.ts'
 import type { Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
@@ -95,12 +96,17 @@ export function findingFacts(findings: readonly Finding[], seenMs: number): Cond
   })
 }
 
-/** The members of this node's cell that it has no connection to. */
+/** The members of this node's cell that it has no connection to, except those that sleep. */
 export function absentMembers({ cellState, network, membership }: NodeContext): Map<string, string> {
   if (cellState === undefined) return new Map()
   const there = new Set([membership.self.peerId, ...network.libp2p.getPeers().map(String)])
-  const absent = standing(cellState.tree).filter(({ peerId }) => !there.has(peerId))
+  const absent = standing(cellState.tree).filter(({ peerId }) => !there.has(peerId) && !sleeps(cellState.tree, peerId))
   return new Map(absent.map(({ peerId }) => [peerId, membership.member(peerId)?.name || peerId]))
+}
+
+export function isAsleep({ cellState, network, membership }: NodeContext, peerId: string): boolean {
+  if (cellState === undefined || peerId === membership.self.peerId || !sleeps(cellState.tree, peerId)) return false
+  return !network.libp2p.getPeers().some((peer) => peer.toString() === peerId)
 }
 
 /** The facts that are cheap to check. They are seen before the findings that they explain. */

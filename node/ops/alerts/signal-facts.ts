@@ -44,8 +44,17 @@ export class SignalFacts {
     this.#apart.delete(name)
   }
 
-  /** @param absent - the names of the members that are not connected, by peer id */
-  judge(signals: Pick<Signals, 'compare'>, name: string, absent: ReadonlyMap<string, string>, nowMs: number): Verdict {
+  /**
+   * @param absent - the names of the members that are not connected, by peer id
+   * @param isAsleep - whether a peer is a member that sleeps and is away, so that its readings are not expected
+   */
+  judge(
+    signals: Pick<Signals, 'compare'>,
+    name: string,
+    absent: ReadonlyMap<string, string>,
+    nowMs: number,
+    isAsleep = (_peerId: string) => false,
+  ): Verdict {
     const comparison = signals.compare(name)
     const isEarly = nowMs - this.#init.startedMs < UNHEARD_MS + 3000 * (comparison?.slotS ?? 0)
     if (comparison === undefined) {
@@ -56,7 +65,7 @@ export class SignalFacts {
     // After a start, a site that has stalled looks like one that waits.
     const isUnsure = comparison.sites.some(({ state }) => state === 'waiting')
     return {
-      conditions: [...stateFacts(comparison, absent), ...step.conditions, ...this.#lag(comparison)],
+      conditions: [...stateFacts(comparison, absent, isAsleep), ...step.conditions, ...this.#lag(comparison)],
       unknown: [...step.unknown, ...(isUnsure ? [`stalled/${name}`] : [])],
     }
   }
@@ -125,8 +134,12 @@ function largestGroup(signals: Pick<Signals, 'compare'>, first: SignalComparison
   return best
 }
 
-function stateFacts({ name, sites }: SignalComparison, absent: ReadonlyMap<string, string>): Condition[] {
-  const stalled = sites.filter(({ state }) => state === 'stalled')
+function stateFacts(
+  { name, sites }: SignalComparison,
+  absent: ReadonlyMap<string, string>,
+  isAsleep: (peerId: string) => boolean,
+): Condition[] {
+  const stalled = sites.filter(({ peerId, state }) => state === 'stalled' && !isAsleep(peerId))
   const different = sites.filter(({ state }) => state === 'different')
   const facts: Condition[] = []
   if (stalled.length > 0) {

@@ -4,7 +4,7 @@ import { signals as signalsFeature, type Signals } from '../../sensing/signals/i
 import { Book, covers, isFact, slug, type Entry } from './book.ts'
 import type { WatchConfig } from './config.ts'
 import { History } from './history.ts'
-import { absentMembers, findingFacts, nodeFacts } from './node-facts.ts'
+import { absentMembers, findingFacts, isAsleep, nodeFacts } from './node-facts.ts'
 import { Readings } from './readings.ts'
 import type { Alert, Change } from './routes.ts'
 import { SeriesSet } from './series.ts'
@@ -247,7 +247,12 @@ export class Watcher implements Alerts {
     const due = [...names.values().filter((name) => !this.#verdicts.has(name)), ...this.#verdicts.keys()]
     for (const name of isThorough ? due : due.slice(0, SIGNALS_PER_LOOK)) {
       this.#verdicts.delete(name)
-      this.#verdicts.set(name, this.#signalFacts.judge(signals ?? { compare: () => undefined }, name, absent, nowMs))
+      this.#verdicts.set(
+        name,
+        this.#signalFacts.judge(signals ?? { compare: () => undefined }, name, absent, nowMs, (peerId) =>
+          isAsleep(this.#node, peerId),
+        ),
+      )
     }
     return [...this.#verdicts.values()]
   }

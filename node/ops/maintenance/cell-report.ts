@@ -13,7 +13,7 @@ export interface CellReport {
 
 /** Judges a cell by the status of its members alone. */
 export function reportByStatus(found: Survey, cell: string): CellReport {
-  const nodes = found.nodes.filter((node) => node.cell === cell)
+  const nodes = found.nodes.filter((node) => node.cell === cell && !node.sleeps)
   const versions = [...new Set(nodes.flatMap(({ status }) => status?.version ?? []))].sort()
   return { cell, epoch: found.chain.height, versions, missing: nodes.flatMap((node) => faultsOf(found, node)) }
 }

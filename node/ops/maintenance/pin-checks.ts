@@ -10,6 +10,8 @@ interface Copies {
   cid: string
   min: number
   allocated: number
+  /** The further copies on members that sleep. */
+  spare: number
   /** The peer ids of the members that hold the whole pin. */
   holders: string[]
   /** The members that did not say whether they hold it. */
@@ -24,8 +26,9 @@ export interface Tally {
 /** Counts the pins that have fewer copies than their minimum. */
 export async function shortPins(source: Source, found: Survey): Promise<number> {
   let count = 0
-  for await (const { min, allocated, holders } of copiesOf(source, found, {}))
-    if (holders.length < (min === EVERYWHERE ? allocated : min)) count += 1
+  for await (const { min, allocated, spare, holders } of copiesOf(source, found, {}))
+    if (holders.length < (min === EVERYWHERE ? allocated : Math.min(min, spare > 0 ? Math.max(1, allocated) : min)))
+      count += 1
   return count
 }
 
@@ -47,10 +50,15 @@ export async function pinsOnlyAt(source: Source, found: Survey, peerId: string) 
 
 async function* copiesOf(source: Source, found: Survey, filter: { allocatedTo?: string }): AsyncGenerator<Copies> {
   const settled = settledMembers(found)
+  // The copy of a member that sleeps may be away at any time, so it counts only when that member is asked about.
+  const sleepers = found.members.filter(({ peerId, sleeps }) => sleeps && peerId !== filter.allocatedTo)
+  const counts = (peerId: string): boolean => !sleepers.some((one) => one.peerId === peerId)
   for (let next: string | null | undefined; next !== null;) {
     source.signal.throwIfAborted()
     const page = { ...filter, limit: PAGE, ...(next !== undefined && { after: next }) }
-    const answer = await (settled === undefined ? askedPage(source, page) : listedPage(source, page, settled))
+    const answer = await (settled === undefined
+      ? askedPage(source, page, counts)
+      : listedPage(source, page, settled, counts))
     yield* answer.copies
     next = answer.next as string | null
   }
@@ -74,11 +82,18 @@ function settledMembers(found: Survey): Set<string> | undefined {
 type Page = Parameters<Source['pins']>[0]
 type Answer = Promise<{ copies: Copies[]; next: string | null }>
 
-async function askedPage(source: Source, page: Page): Answer {
+type Counts = (peerId: string) => boolean
+
+async function askedPage(source: Source, page: Page, counts: Counts): Answer {
   const { statuses, next } = await source.pinStatuses(page)
-  const copies = statuses.map(({ cid, replicationMin: min, copies }) => ({
+  const counted = statuses.map((status) => {
+    const copies = status.copies.filter(({ peerId }) => counts(peerId))
+    return { ...status, copies, spare: status.copies.length - copies.length }
+  })
+  const copies = counted.map(({ cid, replicationMin: min, copies, spare }) => ({
     cid,
     min,
+    spare,
     allocated: copies.length,
     holders: copies.filter(({ status }) => status === 'pinned').map(({ peerId }) => peerId),
     silent: copies.filter(({ reason }) => reason?.code === 'unreachable').map(({ peerId }) => peerId),
@@ -86,12 +101,13 @@ async function askedPage(source: Source, page: Page): Answer {
   return { copies, next }
 }
 
-async function listedPage(source: Source, page: Page, settled: ReadonlySet<string>): Answer {
+async function listedPage(source: Source, page: Page, settled: ReadonlySet<string>, counts: Counts): Answer {
   const { pins, next } = await source.pins(page)
   const copies = pins.map(({ cid, replicationMin: min, allocations }) => ({
     cid,
     min,
-    allocated: allocations.length,
+    allocated: allocations.filter(counts).length,
+    spare: allocations.filter((peerId) => !counts(peerId)).length,
     holders: allocations.filter((peerId) => settled.has(peerId)),
     silent: allocations.filter((peerId) => !settled.has(peerId)),
   }))

@@ -4,7 +4,7 @@ import type { CellMemberRow } from '../../mesh/cell/index.ts'
 import type { PinDocument, PinStatusDocument } from '../../files/pins/index.ts'
 
 export type Member = Pick<CellMemberRow, 'peerId' | 'name' | 'counts' | 'copies' | 'labels'> &
-  Partial<Pick<CellMemberRow, 'status'>>
+  Partial<Pick<CellMemberRow, 'status' | 'sleeps'>>
 
 export type Powers = readonly { peerId: string; power: number }[]
 

@@ -36,6 +36,7 @@ export async function askToStop(source: Source, question: StopQuestion): Promise
     const note = `this is only advice: ask a full node of cell ${node.cell} to check its pins and take its lease`
     return verdict([...checkCell(found, node), ...checkChain(found, node)], [note])
   }
+  if (node.sleeps) return verdict(await checkPins(source, found, node), [`${node.name} sleeps, so it needs no lease`])
   return askInOwnCell(source, found, node, question.dryRun, verdict)
 }
 

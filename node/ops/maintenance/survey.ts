@@ -15,7 +15,9 @@ export interface Seen {
   isVoter: boolean
   /** Set for a member that stays without a vote, because its cell has enough voters. */
   isLearner?: true
-  /** Undefined if the node does not answer. */
+  /** Set for a member that may be off at any time. Nothing waits for it. */
+  sleeps?: true
+  /** Undefined if the node does not answer, or sleeps and was not asked. */
   status: (Status & { startedAt: number }) | undefined
 }
 
@@ -39,16 +41,18 @@ export async function survey(source: Source, isWanted: (cell: string) => boolean
   const others = chain.operators
     .filter(({ cell }) => (cell === ownCell ? members.length === 0 : isWanted(cell)))
     .flatMap(({ cell, members }) => members.map(({ peerId, name }) => ({ peerId, name, cell, isVoter: true })))
-  const own = members.map(({ peerId, name, counts, status }) => ({
+  const own = members.map(({ peerId, name, counts, status, sleeps }) => ({
     peerId,
     name,
     cell: ownCell!,
     isVoter: counts === 'voter',
     ...(status === 'learner' && { isLearner: true as const }),
+    ...(sleeps && { sleeps }),
   }))
   const applied = (await statusOf(source, source.self.peerId))?.cells[0]?.appliedIndex ?? 0
   const found = { chain, members, cellProblem, applied, ownCell }
   const look = async (node: Omit<Seen, 'status'>): Promise<Seen> => {
+    if (node.sleeps) return { ...node, name: node.name || node.peerId, status: undefined }
     const first = { ...node, name: node.name || node.peerId, status: await statusOf(source, node.peerId) }
     if (first.status === undefined || (cellFault(found, first) ?? chainFault(found, first)) === undefined) return first
     await delay(SECOND_LOOK_MS, undefined, { signal: source.signal })

@@ -77,7 +77,8 @@ export class Warden {
     if (heir !== undefined) await this.#node.cell!.transfer(heir.peerId)
   }
 
+  /** A member that sleeps may come and go as it likes. */
   #members(): string[] {
-    return seats(this.#cell.tree).map(({ peerId }) => peerId)
+    return seats(this.#cell.tree).flatMap(({ peerId, sleeps }) => (sleeps ? [] : peerId))
   }
 }

@@ -5,7 +5,7 @@ import { PAUSE_ADVICE, stable } from '../maintenance/index.ts'
 import type { Board } from './board.ts'
 import { updateSet } from './commands.ts'
 import type { Driver } from './driver.ts'
-import { begin, type Terms } from './rollout.ts'
+import { awakeOf, begin, type Terms } from './rollout.ts'
 import { refusal } from './refusal.ts'
 import { shareRoot } from './rotation.ts'
 import { membersWhere } from './standing.ts'
@@ -43,7 +43,7 @@ export async function applyRelease(updates: Updates, request: ApplyRequest, sign
   await node.cellState?.requireKnown(updateSet.type)
   await requireRoots(node, view, signal)
   // A cell of one has no way to restart without a pause.
-  const terms = { ...given, allowPause: given.allowPause || view.members.length === 1 }
+  const terms = { ...given, allowPause: given.allowPause || awakeOf(view).length === 1 }
   if (!terms.allowPause) await refusePause(node, view, signal)
   const cid = (await node.content.resolve(path, signal)).toV1().toString()
   const release = await stageNewer(updates, { cid, view, terms, onVersion }, signal)
@@ -97,8 +97,8 @@ async function stageNewer(
 }
 
 /** A member that does not answer now halts the rollout later, if it has no root. */
-async function requireRoots(node: NodeContext, { members }: View, signal: AbortSignal): Promise<void> {
-  const names = await membersWhere(node, members, (answer) => answer?.root === null && !answer.wouldAdopt, signal)
+async function requireRoots(node: NodeContext, view: View, signal: AbortSignal): Promise<void> {
+  const names = await membersWhere(node, awakeOf(view), (answer) => answer?.root === null && !answer.wouldAdopt, signal)
   if (names.length > 0)
     throw new CodedError('E_UPDATE_UNTRUSTED', `no root of trust has been chosen on ${names.join(', ')}`, {
       hint: 'run `kairos update trust root.json` there, and apply the release again',
@@ -106,9 +106,9 @@ async function requireRoots(node: NodeContext, { members }: View, signal: AbortS
 }
 
 /** Without this check, the rollout would wait for a lease that it can never get. */
-async function refusePause(node: NodeContext, { members }: View, signal: AbortSignal): Promise<void> {
+async function refusePause(node: NodeContext, view: View, signal: AbortSignal): Promise<void> {
   const stability = await node.load(stable)
-  for (const { peerId: peer } of members) {
+  for (const { peerId: peer } of awakeOf(view)) {
     const { missing } = await stability.askToStop({ peer, allowPause: false, dryRun: true }, signal)
     // The chain may need a member only until the others have caught up.
     const pause = missing.find(({ check, message }) => check !== 'chain' && message.includes(PAUSE_ADVICE))

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { generationOf, requestOf } from '../../../consensus/cell-state/index.ts'
+import { generationOf, requestOf, sleeps } from '../../../consensus/cell-state/index.ts'
 import { codeOf } from '../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../protocols/shared/semaphore.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
@@ -28,7 +28,8 @@ function cellBoard({ cellState, membership }: NodeContext): Board {
   const members = (): Member[] =>
     standing(cell.tree).map(({ peerId }) => {
       const known = peerId === membership.self.peerId ? membership.self : membership.member(peerId)
-      return { peerId, name: certifiedName(cell.tree, peerId) || known?.name || peerId }
+      const name = certifiedName(cell.tree, peerId) || known?.name || peerId
+      return { peerId, name, ...(sleeps(cell.tree, peerId) && { sleeps: true }) }
     })
   const view = (): View =>
     viewOf(Object.fromEntries(records.entries(cell.tree)), members(), generationOf(cell.tree)?.number)

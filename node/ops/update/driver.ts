@@ -1,3 +1,4 @@
+import { sleeps } from '../../../consensus/cell-state/index.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { endTrial, ownFormats } from '../../base/host/trial.ts'
@@ -219,9 +220,9 @@ export class Driver {
       .catch((error: unknown) => this.#log.warn('an earlier release was not removed', { reason: messageOf(error) }))
   }
 
-  /** Nobody's quorum depends on a node outside the consensus of a cell. */
+  /** Nobody's quorum depends on a node outside the consensus of a cell, or on one that sleeps. */
   async #takeLease(view: View, signal: AbortSignal): Promise<boolean> {
-    if (this.#node.cellState === undefined) return true
+    if (this.#node.cellState === undefined || sleeps(this.#node.cellState.tree, this.#self().peerId)) return true
     const question = { peer: this.#self().peerId, allowPause: view.rollout?.allowPause ?? true, dryRun: false }
     const { isStable, missing } = await (await this.#node.load(stable)).askToStop(question, signal)
     if (!isStable) await this.#note(view, missing.map(({ message }) => message).join('; '))

@@ -40,26 +40,33 @@ export type Action =
 const isOnTrial = ({ step }: { step: Step }): boolean => step === 'trying' || step === 'passed'
 const isThrough = ({ step }: { step: Step }): boolean => step === 'passed' || step === 'done'
 
+/** The members that a rollout waits for. */
+export const awakeOf = ({ members }: Pick<View, 'members'>): View['members'] => members.filter(({ sleeps }) => !sleeps)
+
 export function nextAction(view: View, self: Self): Action {
   const { rollout, members } = view
   const own = members.find(({ peerId }) => peerId === self.peerId)
   if (own === undefined) return 'wait'
-  if (self.trial !== undefined) return actionOnTrial(view, own.step, self)
+  if (self.trial !== undefined) return actionOnTrial(view, own, self)
   if (rollout === undefined) return 'rest'
   if (!isOlder(self.version, rollout.version)) {
     if (own.step !== 'done') return { report: 'done' }
     return rollout.state === 'running' ? confirmOrWait(view, self.now) : 'rest'
   }
+  if (own.sleeps && rollout.state === 'confirmed' && own.step !== 'failed')
+    return own.step === 'staged' || own.step === 'trying' ? 'try' : 'stage'
+  if (own.sleeps && !isOnTrial(own)) return 'rest'
   if (rollout.state !== 'running') return isOnTrial(own) ? { report: 'staged' } : 'rest'
   if (own.step === 'staged' || own.step === 'trying') return hasTurn(view, self.peerId) ? 'try' : 'rest'
   return 'stage'
 }
 
-function actionOnTrial(view: View, step: Step, { trial, isSettled, now }: Self): Action {
+function actionOnTrial(view: View, { step, sleeps }: View['members'][number], { trial, isSettled, now }: Self): Action {
   const { rollout, confirmed } = view
   // A restore has rewound the cell, or the cell has gone on to a later release while this node was away.
   if (rollout === undefined || rollout.cid !== trial) return confirmed?.cid === trial ? 'keep' : 'return'
-  if (rollout.state === 'confirmed') return 'keep'
+  // Nobody has seen the release run on a member that sleeps.
+  if (rollout.state === 'confirmed') return sleeps && !isSettled ? 'wait' : 'keep'
   if (rollout.state === 'returning') return 'return'
   if (step !== 'passed') return isSettled ? { report: 'passed' } : 'wait'
   if (rollout.state !== 'running') return 'rest'
@@ -68,14 +75,17 @@ function actionOnTrial(view: View, step: Step, { trial, isSettled, now }: Self):
 }
 
 /** Nobody restarts before every member has the release, and then only one member at a time. */
-export function hasTurn({ rollout, members }: View, peerId: string): boolean {
+export function hasTurn(view: View, peerId: string): boolean {
+  const [{ rollout }, members] = [view, awakeOf(view)]
+  if (view.members.some((one) => one.peerId === peerId && one.sleeps)) return rollout?.state === 'confirmed'
   if (rollout?.state !== 'running' || members.some(({ step }) => step === 'fetching')) return false
   const next = members.find(({ step }) => step === 'trying') ?? members.find((member) => !isThrough(member))
   return next?.peerId === peerId
 }
 
 /** @returns when the cell confirms the release, in Unix milliseconds; undefined until every member has passed */
-export function confirmsAt({ rollout, members }: View): number | undefined {
+export function confirmsAt(view: View): number | undefined {
+  const [{ rollout }, members] = [view, awakeOf(view)]
   if (rollout?.state !== 'running' || !members.every(isThrough)) return undefined
   return rollout.trialS === 0 ? 0 : Math.max(...members.map(({ atMs }) => atMs)) + rollout.trialS * 1000
 }
@@ -140,7 +150,7 @@ export function report(
       .slice(0, MAX_NOTE_CHARS)
       .toWellFormed() ?? null
   const changes = { [reportKey(peerId)]: { ...given, note, atMs: own.step === given.step ? own.atMs : now } }
-  if (given.step !== 'failed' || rollout.state !== 'running') return changes
+  if (given.step !== 'failed' || rollout.state !== 'running' || own.sleeps) return changes
   return { ...changes, rollout: { ...rollout, state: 'halted', reason: `${own.name}: ${note}` } }
 }
 
@@ -148,5 +158,5 @@ export const STATES = ['running', 'halted', 'rolling back', 'rolled back', 'conf
 
 export function stateOf({ rollout, members }: View): (typeof STATES)[number] | undefined {
   if (rollout?.state !== 'returning') return rollout?.state
-  return members.some(isOnTrial) ? 'rolling back' : 'rolled back'
+  return awakeOf({ members }).some(isOnTrial) ? 'rolling back' : 'rolled back'
 }

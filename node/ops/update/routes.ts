@@ -32,7 +32,13 @@ const updateDocument = z
         reason: z.string().nullable().describe('Why it has halted'),
         confirmsAt: isoTime.nullable().describe('Set while the cell waits for the end of a long trial'),
         members: z.array(
-          z.object({ peerId: z.string(), name: z.string(), step: z.enum(STEPS), note: z.string().nullable() }),
+          z.object({
+            peerId: z.string(),
+            name: z.string(),
+            step: z.enum(STEPS),
+            note: z.string().nullable(),
+            sleeps: z.literal(true).exactOptional().describe('Present if the update does not wait for this member'),
+          }),
         ),
       })
       .nullable()

@@ -154,7 +154,13 @@ async function documentOf(
             state: stateOf(view)!,
             reason: rollout.reason,
             confirmsAt: at === undefined || at === 0 ? null : new Date(at).toISOString(),
-            members: members.map(({ peerId, name, step, note }) => ({ peerId, name, step, note })),
+            members: members.map(({ peerId, name, step, note, sleeps }) => ({
+              peerId,
+              name,
+              step,
+              note,
+              ...(sleeps && { sleeps }),
+            })),
           },
   }
 }

@@ -13,7 +13,8 @@ const STEP_WORDS: Record<Member['step'], string> = {
   failed: 'has failed',
 }
 
-export function stepText({ step, note }: Member, { state }: Pick<Rollout, 'state'>): string {
+export function stepText({ step, note, sleeps }: Member, { state }: Pick<Rollout, 'state'>): string {
+  if (sleeps && step === 'fetching' && note === null) return 'sleeps, and installs the release once it is confirmed'
   // A member reports the end of its trial a moment after the confirmation, or when it is back.
   const words = step === 'passed' && state === 'confirmed' ? 'has passed, and will keep the release' : STEP_WORDS[step]
   return printable(`${words}${note === null ? '' : `: ${note}`}`)

@@ -44,6 +44,8 @@ export type Step = Report['step']
 export interface Member {
   peerId: string
   name: string
+  /** Set for a member that may be off at any time. It installs a release after the others have confirmed it. */
+  sleeps?: true
 }
 
 export interface View {

@@ -189,7 +189,9 @@ function createPublisher(
     cell: {
       topic: parts.summaries.names.reports,
       isUsed: () => hasSummaries(mesh.state.policy),
-      isSite: mayBeSite(node),
+      get isSite() {
+        return mayBeSite(node)
+      },
       has: parts.summaries.isOfCell,
     },
     onReport: (envelope, report) =>

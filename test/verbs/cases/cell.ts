@@ -18,6 +18,8 @@ export const CASES: Cases = {
   'member label': { args: ['two', 'rack=r1'], says: /rack/, has: 'value' },
   'member drain': { args: ['two'], says: /drain/, has: 'draining' },
   'member undrain': { args: ['two'], says: /two/, has: 'draining' },
+  'member sleeps': { args: async (s) => [await pair(s)], says: /has no vote/, has: 'sleeps' },
+  'member always-on': { args: ['two'], says: /always on/, has: 'sleeps' },
   'member rm': { args: async (s) => [await pair(s)], says: /removed/, has: 'reason' },
   'member grant': { args: ['two', 'issue'], says: /two/, has: 'name' },
   'cell recover': { args: stopped, says: /voter/, has: 'generation' },

@@ -1,4 +1,5 @@
 import type { PeerId } from '@libp2p/interface'
+import { sleeps } from '../../../../consensus/cell-state/index.ts'
 import {
   folderAnswerCodec,
   FOLDERS,
@@ -36,7 +37,8 @@ class HomeCalls {
     signal: AbortSignal,
   ): Promise<{ answer: FolderAnswers[Op]; peerId: string }> {
     const { self } = this.#node.membership
-    if (this.#server !== undefined && cell === self.cell) {
+    const isForVoter = request.op === 'commit' && this.#server && sleeps(this.#node.cellState!.tree, self.peerId)
+    if (this.#server !== undefined && cell === self.cell && !isForVoter) {
       const checked = FOLDERS.requests.decode(FOLDERS.requests.encode(request))
       return {
         answer: answerIn(await this.#server.answer(checked, self.peerId, signal), request.op),

@@ -1,5 +1,5 @@
 import { CID } from 'multiformats/cid'
-import { pinOf } from '../../../../consensus/cell-state/index.ts'
+import { pinOf, sleeps } from '../../../../consensus/cell-state/index.ts'
 import type { FolderAnswers, FolderRequest } from '../../../../protocols/folders/index.ts'
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import { Pause } from '../../../../protocols/shared/pause.ts'
@@ -56,6 +56,10 @@ export class Commits {
   }
 
   async answer(request: Request, peerId: string, signal: AbortSignal): Promise<FolderAnswers['commit']> {
+    const { cellState, membership } = this.#home.node
+    // It would have the only copy of the new head, which would stop the other devices when it goes to sleep.
+    if (sleeps(cellState!.tree, membership.self.peerId))
+      throw new CodedError('E_PEER_UNREACHABLE', 'only a full node of the home cell that is always on takes changes')
     const key = `${request.id}/${peerId}`
     if (this.#running.get(key)?.version !== request.version) this.#end(key)
     const running = this.#running.get(key) ?? this.#begin(key, request, peerId)

@@ -50,7 +50,7 @@ export class HandOver {
 
   async #findBetter(signal: AbortSignal): Promise<{ peerId: string; name: string; mayBeStale: boolean } | undefined> {
     const { cell, survey, now } = this.#init
-    const members = await cell.members({ stale: true })
+    const members = (await cell.members({ stale: true })).filter(({ sleeps }) => !sleeps)
     const self = members.find(({ isSelf }) => isSelf)?.peerId
     const reached = new Set([self, ...survey.own().map(({ peerId }) => peerId)])
     if (self === undefined || members.every(({ peerId }) => reached.has(peerId))) return undefined

@@ -5,8 +5,17 @@ import { examples, type Register } from '../../../base/cli/program.ts'
 import { routeVerb } from '../../../base/cli/route-verb.ts'
 import { printable } from '../../../base/cli/text.ts'
 import { spelled } from '../../../base/cli/typed-words.ts'
-import { drainMember, grantRight, labelMember, listMembers, removeMember, undrainMember } from '../routes.ts'
-import { drainText, grantText, membersText, removalText } from '../text.ts'
+import {
+  drainMember,
+  grantRight,
+  labelMember,
+  listMembers,
+  markAlwaysOn,
+  markSleeping,
+  removeMember,
+  undrainMember,
+} from '../routes.ts'
+import { drainText, grantText, membersText, removalText, sleepsText } from '../text.ts'
 
 const PEER = '12D3KooWBmAwcd4PJNJvfV89HwE48nwkRmAgo8Vy3uQEyNNHBox2'
 
@@ -39,6 +48,7 @@ export const register: Register = (program, io) => {
     text: grantText,
   })
   registerLabel(members, io)
+  registerSleep(members, io)
   routeVerb(members, io, drainMember, {
     name: 'drain',
     arguments: ['peer'],
@@ -52,6 +62,23 @@ export const register: Register = (program, io) => {
     description: 'stop draining a member (peer id or name)',
     examples: ['kairos member undrain alpha-2'],
     text: drainText,
+  })
+}
+
+function registerSleep(members: Command, io: Io): void {
+  routeVerb(members, io, markSleeping, {
+    name: 'sleeps',
+    arguments: ['peer'],
+    description: 'let a member (peer id or name) be off at any time; it keeps copies, but gives up its vote',
+    examples: ['kairos member sleeps laptop'],
+    text: sleepsText,
+  })
+  routeVerb(members, io, markAlwaysOn, {
+    name: 'always-on',
+    arguments: ['peer'],
+    description: 'give a member that sleeps (peer id or name) a vote again',
+    examples: ['kairos member always-on laptop'],
+    text: sleepsText,
   })
 }
 

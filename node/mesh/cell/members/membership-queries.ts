@@ -9,6 +9,9 @@ import {
   grantRequest,
   memberOf,
   members,
+  memberSleeps,
+  requestOf,
+  sleeps,
   revocationOf,
   root,
   timeResetOf,
@@ -18,6 +21,7 @@ import {
 import {
   certificateCodec,
   founderOf,
+  isForSleeper,
   refuse,
   type Certificate,
   type Genesis,
@@ -95,7 +99,12 @@ export function cellRecord(
       if (Buffer.compare(ticket.nonce.subarray(ticket.nonce.length - mark.length), mark) !== 0)
         throw refuse('E_TICKET_VOID')
       try {
-        return await commit(commands, { ticket, certificate, issuer, name })
+        const issued = await commit(commands, { ticket, certificate, issuer, name })
+        // The node gets its certificate only after this, so it never votes. A member that redeems again stays as it is.
+        const { subject: peerId } = certificate
+        if (isForSleeper(ticket) && !standing(tree()).some((member) => member.peerId === peerId))
+          await commands.submit(requestOf(memberSleeps, { peerId, on: true }), REDEEM_TIMEOUT_MS)
+        return issued
       } catch (error) {
         const code = codeOf(error)
         throw refuse(isTicketCode(code) ? code : 'E_ADMISSION_UNAVAILABLE')
@@ -142,6 +151,7 @@ export function rosterOf(tree: Tree) {
     status: isPermanentLearner(tree, member) ? ('learner' as const) : member.status,
     labels: new Map(labelsOf(tree, member.peerId).map(({ key, value }) => [key, value])),
     isQuarantined: isQuarantined(tree, member.peerId),
+    sleeps: sleeps(tree, member.peerId),
   }))
 }
 
@@ -192,7 +202,10 @@ export function desiredMembers(tree: Tree, configuration: Configuration | undefi
   if (held.length === 0) return []
   const { voters = [], learners = [] } = configuration ?? {}
   const gone = [...voters, ...learners].filter((id) => !held.some((member) => member.id === id))
-  return [...held.map(({ id }) => ({ id, isRemoved: false })), ...gone.map((id) => ({ id, isRemoved: true }))]
+  return [
+    ...held.map(({ id, peerId }) => ({ id, isRemoved: false, ...(sleeps(tree, peerId) && { isLearner: true }) })),
+    ...gone.map((id) => ({ id, isRemoved: true })),
+  ]
 }
 
 export function rootOf(tree: Tree): string {

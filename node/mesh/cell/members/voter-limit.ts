@@ -6,6 +6,7 @@ import {
   MAX_MEMBERS,
   memberByRaftId,
   requireVersion,
+  sleeps,
   type CellMember,
   type Tree,
 } from '../../../../consensus/cell-state/index.ts'
@@ -36,8 +37,12 @@ export const voterLimitSet = defineCommand({
   },
 })
 
-/** Whether a member stays a learner because the cell has all the voters that it may have. */
-export function isPermanentLearner(tree: Tree, { id, status }: Pick<CellMember, 'id' | 'status'>): boolean {
+/** Whether a member stays a learner because it sleeps, or because the cell has all the voters that it may have. */
+export function isPermanentLearner(
+  tree: Tree,
+  { id, peerId, status }: Pick<CellMember, 'id' | 'peerId' | 'status'>,
+): boolean {
+  if (sleeps(tree, peerId)) return true
   const most = voterLimitOf(tree)
   if (most === undefined || status !== 'joining') return false
   const { voters, learners } = configurationOf(tree)

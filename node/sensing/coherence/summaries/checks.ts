@@ -36,7 +36,10 @@ export async function checkOwnReport(node: Parts): Promise<Finding[]> {
     return isLight ? [good(CHECK, 'this node is no signal site, because the mesh has no summaries')] : []
   if (!holds(membership.self.allow, SIGNAL_WRITERS))
     return [good(CHECK, 'this node is no signal site, because it lacks the right signal.write')]
-  if (!mayBeSite(node)) return [good(CHECK, 'this node is no signal site, because of `power` or `phase.light_site`')]
+  if (!mayBeSite(node))
+    return [
+      good(CHECK, `this node is no signal site, because ${isLight ? 'of `power` or `phase.light_site`' : 'it sleeps'}`),
+    ]
   if (!operators.some(({ cell }) => cell === membership.self.cell))
     return [good(CHECK, `the cell ${membership.self.cell} has no weight in the chain, so its reports do not count`)]
   // An epoch carries the reports of the one before it, and the first report may have come too late.

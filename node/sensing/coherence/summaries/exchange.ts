@@ -10,6 +10,7 @@ import { equalBytes } from '../../../../consensus/light/bytes.ts'
 import type { PhaseReport } from '../../../../protocols/phase/index.ts'
 import { codeOf } from '../../../../protocols/shared/errors.ts'
 import { peerIdOf, peerOf } from '../../../../protocols/shared/peer-of-key.ts'
+import { sleeps } from '../../../../consensus/cell-state/index.ts'
 import { verify } from '../../../../protocols/shared/signature.ts'
 import { TokenBuckets } from '../../../../protocols/shared/token-bucket.ts'
 import { ACCEPT, ignore, reject, type Verdict } from '../../../../protocols/shared/verdict.ts'
@@ -41,7 +42,12 @@ export interface SummaryExchangeInit {
 }
 
 /** A node in low power learns of an epoch too late to report for it. */
-export function mayBeSite({ config, membership }: Pick<EarlyContext, 'config' | 'membership'>): boolean {
+export function mayBeSite({
+  config,
+  membership,
+  cellState,
+}: Pick<EarlyContext, 'config' | 'membership' | 'cellState'>): boolean {
+  if (cellState !== undefined && sleeps(cellState.tree, membership.self.peerId)) return false
   return membership.self.role === 'full' || (config.power !== 'low' && config.phase.light_site)
 }
 
@@ -171,7 +177,8 @@ export class SummaryExchange {
     if (cell === undefined) return
     network.pubsub.subscribe(cellSignalsTopic(node.membership.meshId, node.membership.self.cell))
     const tell = (bytes: Uint8Array): void => this.#send(this.names.signing, bytes)
-    const signer = new CellSigner({ node, cell, isOfCell: this.isOfCell, tell, publish: (one) => this.#publish(one) })
+    const isOfCell = (peerId: string): boolean => this.isOfCell(peerId) && !sleeps(cell.tree, peerId)
+    const signer = new CellSigner({ node, cell, isOfCell, tell, publish: (one) => this.#publish(one) })
     this.#signer = signer
     const published = metrics.counter('kairos_summary_published_total', 'Summaries that this node sent for its cell')
     const sites = metrics.gauge('kairos_summary_sites_count', 'Signal sites that share the weight of this cell')

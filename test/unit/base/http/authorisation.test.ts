@@ -46,6 +46,8 @@ const PARAMETERS: Record<string, Record<string, unknown>> = {
   '/api/v1/backup/stored': { created: '2026-01-01T00:00:00Z', secrets: false, content: false },
   '/api/v1/chain/follow': { checkpoint: `7:${FAKE_CID}` },
   '/api/v1/members/drain': { peer: 'alpha-2' },
+  '/api/v1/members/sleeps': { peer: FAKE_PEER },
+  '/api/v1/members/always-on': { peer: FAKE_PEER },
   '/api/v1/members/undrain': { peer: FAKE_PEER },
   '/api/v1/page/preview': { path: FAKE_CID },
   '/api/v1/cat': { path: FAKE_CID },

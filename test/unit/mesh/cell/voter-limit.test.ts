@@ -6,9 +6,18 @@ import { Commands } from '../../../../node/mesh/cell/commands.ts'
 import { voterLimitOf, voterLimitSet } from '../../../../node/mesh/cell/members/voter-limit.ts'
 import { cellOf } from '../../consensus/cell-state/pins.ts'
 
-function changes(voters: number[], learners: number[], { removed = [], behind = [] }: Record<string, number[]> = {}) {
+function changes(
+  voters: number[],
+  learners: number[],
+  { removed = [], behind = [], asleep = [] }: Record<string, number[]> = {},
+) {
   const ids = [...voters, ...learners]
-  const desired = ids.map((id) => ({ id, isRemoved: removed.includes(id), maxVoters: 5 }))
+  const desired = ids.map((id) => ({
+    id,
+    isRemoved: removed.includes(id),
+    isLearner: asleep.includes(id),
+    maxVoters: 5,
+  }))
   const progress = ids.map((id) => ({ id, active: true, match: behind.includes(id) ? 1 : 1000 }))
   const status: any = { role: 'leader', lastIndex: 1000, progress }
   const configuration = { voters, learners, votersOutgoing: [], learnersNext: [] }
@@ -26,6 +35,11 @@ describe('cell: the limit on voters', () => {
 
   it('gives the place of a removed voter to a learner that has caught up', () => {
     expect(changes([1, 2, 3, 4, 5], [6, 7, 8], { removed: [2], behind: [6] })).to.eql(['learner 2', 'voter 7'])
+  })
+
+  it('takes the vote of a member that sleeps, and never promotes one', () => {
+    expect(changes([1, 2], [3], { asleep: [2, 3] })).to.eql(['learner 2'])
+    expect(changes([1, 2, 3, 4, 5], [6, 7], { asleep: [2, 6] })).to.eql(['learner 2', 'voter 7'])
   })
 
   it('does not replace the operator’s limit with the default', async () => {

@@ -25,7 +25,7 @@ describe('a rollout', () => {
   const view = () =>
     viewOf(
       stored,
-      names.map((name) => ({ peerId: name, name })),
+      names.map((name) => ({ peerId: name, name, ...(name === 'asleep' && { sleeps: true }) })),
       generation,
     )
   function agree(changes: Changes): void {
@@ -44,6 +44,25 @@ describe('a rollout', () => {
     names = ['c', 'a', 'b']
     generation = 0
     agree(begin(view(), NEW, TERMS))
+  })
+
+  it('does not wait for a member that sleeps, which tries the release after the confirmation', () => {
+    names = ['asleep', 'b']
+    agree(begin(view(), NEW, TERMS))
+    reach('staged', 'b')
+    expect([action('asleep'), action('b')]).to.deep.equal(['rest', 'try'])
+    reach('passed', 'b')
+    agree(confirm(view(), 1000))
+    expect([stateOf(view()), action('asleep')]).to.deep.equal(['confirmed', 'stage'])
+    reach('staged', 'asleep')
+    expect(action('asleep')).to.equal('try')
+    reach('trying', 'asleep')
+    expect([false, true].map((isSettled) => action('asleep', { ...ON_TRIAL, isSettled }))).to.deep.equal([
+      'wait',
+      'keep',
+    ])
+    reach('failed', 'asleep')
+    expect([stateOf(view()), action('asleep')]).to.deep.equal(['confirmed', 'rest'])
   })
 
   it('restarts nobody before all have the release, and then one member at a time in the order of their names', () => {

@@ -116,9 +116,16 @@ export const deMesh = {
     'Dieser Knoten ist verborgen und wird über {0} erreicht',
   'A laptop or a desktop': 'Ein Laptop oder Desktop',
   'may be switched off at any time (a light node)': 'darf jederzeit aus sein (ein leichter Knoten)',
-  'A server': 'Ein Server',
-  'must always be on, because it votes and holds pins (a full node)':
-    'muss immer laufen, denn er stimmt ab und hält Pins (ein voller Knoten)',
+  'A machine that keeps copies': 'Ein Rechner, der Kopien hält',
+  'holds the state and the pins of this cell (a full node)':
+    'hält den Zustand und die Pins dieser Zelle (ein voller Knoten)',
+  'Is the machine always on?': 'Ist der Rechner immer eingeschaltet?',
+  'No, it sleeps or travels': 'Nein, er ruht oder ist unterwegs',
+  'Nothing waits for it, and it has no vote.': 'Nichts wartet auf ihn, und er hat keine Stimme.',
+  'Yes, like a server': 'Ja, wie ein Server',
+  'It votes, and the cell needs a majority of its voters.':
+    'Er stimmt mit ab, und die Zelle braucht die Mehrheit ihrer Stimmen.',
+  'May sleep': 'Darf ruhen',
   'A witness': 'Ein Zeuge',
   'A relay': 'Ein Relay',
   'Invite a machine': 'Einen Rechner einladen',

@@ -14,10 +14,9 @@ import { t } from '../../words.ts'
 /** The largest QR code holds this many bytes. */
 const MAX_QR_CHARS = 2953
 
-/** A laptop comes first, because a second voter that sleeps would stop the cell. */
 const ROLES = [
   ['light', t('A laptop or a desktop'), t('may be switched off at any time (a light node)')],
-  ['full', t('A server'), t('must always be on, because it votes and holds pins (a full node)')],
+  ['full', t('A machine that keeps copies'), t('holds the state and the pins of this cell (a full node)')],
   ['witness', t('A witness'), t('archives the epochs and checks all journals')],
   ['relay', t('A relay'), t('relays connections for nodes without a public address')],
 ] as const
@@ -53,7 +52,7 @@ export default class InviteDialog extends Dialog {
         <legend>${t('What joins')}</legend>
         ${ROLES.map(([role, title, does]) => choice('role', role, title, does, role === 'light'))}
       </fieldset>
-      ${this.#role === 'light' ? this.#sharing() : nothing}
+      ${this.#role === 'light' ? this.#sharing() : nothing} ${this.#role === 'full' ? alwaysOnField() : nothing}
       <div class="line">
         ${this.#hasFolder ? nothing : html`<label class="field">${t('Number of machines')} <input name="uses" type="number" min="1" max=${MAX_TICKET_USES} value="1" required /></label>`}
         <label class="field">
@@ -86,17 +85,18 @@ export default class InviteDialog extends Dialog {
       ${this.#hasFolder ? html`<p class="quiet">${t('The machine gets only the folders that are shared with it. This node must be running when it joins.')}</p>` : nothing}`
   }
 
-  #shown({ ticket, link = `kairos://join/${ticket}`, role, expires, uses, warning }: InviteDocument): TemplateResult {
+  #shown({
+    ticket,
+    link = `kairos://join/${ticket}`,
+    role,
+    expires,
+    uses,
+    warning,
+    twoVoters,
+  }: InviteDocument): TemplateResult {
     const good = uses === 1 ? t('for one node') : t('for {0} nodes', uses)
     const command = html`<ticket-text .text=${`kairos join ${link}`}></ticket-text>`
-    return html`${
-        warning === undefined
-          ? nothing
-          : html`<div class="problem">
-              <p>${sentence(warning.message)}</p>
-              <p class="quiet">${withCommands(sentence(warning.remedy))}</p>
-            </div>`
-      }
+    return html`${advice(twoVoters)} ${advice(warning)}
       ${
         role === 'light'
           ? html`<p>${t('Open this link on the other machine, where the Kairos application is installed.')}</p>
@@ -127,9 +127,27 @@ export default class InviteDialog extends Dialog {
     const offer = this.#hasFolder
       ? { folder: this.#folder, as: form.get('as') as 'writer', allow: ['folder.sync'] }
       : { uses: Number(form.get('uses')) }
-    const params = { role, expiresInSeconds: Number(form.get('expires')), ...offer }
+    const sleeps = form.get('always-on') === 'no' && { sleeps: true }
+    const params = { role, expiresInSeconds: Number(form.get('expires')), ...offer, ...sleeps }
     void this.#asking.run(async () => (this.#ticket = await post<typeof inviteMember>('/api/v1/invite', params)))
   }
+}
+
+function advice(given: InviteDocument['warning']): TemplateResult | typeof nothing {
+  if (given === undefined) return nothing
+  return html`<div class="problem">
+    <p>${sentence(given.message)}</p>
+    <p class="quiet">${withCommands(sentence(given.remedy))}</p>
+  </div>`
+}
+
+/** The default is no, because a second voter that sleeps would stop the cell. */
+function alwaysOnField(): TemplateResult {
+  return html`<fieldset>
+    <legend>${t('Is the machine always on?')}</legend>
+    ${choice('always-on', 'no', t('No, it sleeps or travels'), t('Nothing waits for it, and it has no vote.'), true)}
+    ${choice('always-on', 'yes', t('Yes, like a server'), t('It votes, and the cell needs a majority of its voters.'))}
+  </fieldset>`
 }
 
 /** The field `as` of a form that shares a folder. */

@@ -47,6 +47,7 @@ class NodeDialog extends Dialog {
       rows.splice(1, 0, [t('Limited to'), node.allow.map((right) => html`<code>${right}</code> `)])
     if (member !== undefined)
       rows.push([t('Copies of pins'), `${count(member.copies)}${member.draining ? t(', draining') : ''}`])
+    if (member?.sleeps) rows.push([t('May sleep'), t('Nothing waits for it, and it has no vote.')])
     if (member?.quarantinedUntil !== undefined)
       rows.push([t('In quarantine'), t('It keeps losing contact, so it gets no new copies and does not lead.')])
     return html`<dl class="facts">
