@@ -108,6 +108,23 @@ describe('the page, on a mesh of two nodes', function () {
     assert.isTrue(await looking.hasFocus('Invite a machine'))
   })
 
+  it('asks whether a full node is always on', async () => {
+    const { page } = looking
+    async function invited(answer: RegExp): Promise<string> {
+      await page.getByRole('button', { name: 'Invite a machine' }).click()
+      await page.getByRole('radio', { name: /keeps copies/ }).check()
+      await page.getByRole('radio', { name: answer }).check()
+      await looking.inspect('invite-full')
+      const asked = page.waitForRequest('**/api/v1/invite')
+      await page.getByRole('button', { name: 'Make a link' }).click()
+      await sees(/^kairos join kairos:/)
+      await page.keyboard.press('Escape')
+      return (await asked).postDataJSON().sleeps
+    }
+    await enter('Mesh')
+    assert.deepEqual([await invited(/^No, it sleeps/), await invited(/^Yes/)], [true, undefined])
+  })
+
   it('keeps what is dropped in, tells how far each copy is, and shows it', async () => {
     const { page } = looking
     await enter('Content')

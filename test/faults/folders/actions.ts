@@ -221,6 +221,7 @@ export const EXCLUSIVE: Record<string, Action> = {
     await during(world, dice, 'desk', `member grant ${spare} issue`, `member release ${spare}`, 'member drain desk')
     await during(world, dice, 'desk', `cell transfer ${spare}`)
     await world.insist('desk', 'member undrain desk')
+    await during(world, dice, 'desk', `member sleeps ${spare}`, `member always-on ${spare}`)
     await transfer(world, dice, 'laptop')
     await world.alone('desk', () => world.insist(spare, 'leave --yes'))
     await world.mesh.end(spare)

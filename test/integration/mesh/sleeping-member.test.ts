@@ -43,7 +43,8 @@ describe('a laptop that sleeps', function () {
   it('keeps copies, but never the only one', async () => {
     const holders = async (cid: string) => (await json('desk', 'pin', 'status', cid)).copies.map(({ name }) => name)
     expect(await holders(await pinned('laptop', 'both'))).to.deep.equal(['desk', 'laptop'])
-    const single = await pinned('laptop', 'one', '--rmin', '1', '--rmax', '1', '--allocations', 'laptop')
+    const single = await pinned('laptop', 'one', '--rmin', '1', '--rmax', '1')
+    await did('laptop', 'pin', 'add', single, '--allocations', 'laptop')
     expect(await holders(single)).to.deep.equal(['desk'])
     expect(await onChain('desk')).to.deep.equal([cell.peerId('desk')])
     expect((await tried('laptop', 'doctor')).code).to.equal(0)
@@ -76,7 +77,25 @@ describe('a laptop that sleeps', function () {
     await eventually('it fetches what it lacks', async () => (await json('desk', 'pin', 'status', cid)).pinned === 2)
   })
 
-  // OFFLINE
+  it('lists and restores the versions that it has, without a quorum', async () => {
+    await did('laptop', 'folder', 'status', 'notes', '--wait')
+    const { versions, stale } = await json('laptop', 'folder', 'history', 'notes')
+    expect(stale).to.equal(undefined)
+    const isFetched = async () => (await json('desk', 'folder', 'status', 'notes')).copies?.holders === 2
+    await eventually('both have the folder', isFetched)
+    await cell.end('desk')
+    await cell.end('laptop')
+    await cell.run('laptop')
+    expect(await json('laptop', 'folder', 'history', 'notes')).to.deep.include({ versions, stale: true })
+    const said = await did('laptop', 'folder', 'restore', 'notes', '--at', versions[1].at, '--to', path('old'))
+    expect(said).to.include('The home cell did not answer')
+    expect(await readFile(path('old', 'list'), 'utf8')).to.equal('first')
+    await rm(path('notes', 'list'))
+    await did('laptop', 'folder', 'restore', 'notes')
+    expect(await readFile(path('notes', 'list'), 'utf8')).to.equal('second')
+    await cell.run('desk')
+    await cell.leader()
+  })
 
   it('changes places with the founder, which was the only validator', async () => {
     expect(await did('desk', 'member', 'always-on', 'laptop')).to.include('two voters')

@@ -11,7 +11,7 @@ import { addVerb, keyVerbs, recoverVerb } from './cli-keys.ts'
 import { pruningVerbs } from './cli-pruning.ts'
 import { trashVerbs } from './cli-trash.ts'
 import * as routes from './routes.ts'
-import { extractedText, foldersText, membersText, statusText } from './text.ts'
+import { extractedText, staleLines, foldersText, membersText, statusText } from './text.ts'
 
 const absolute = async <T extends { directory: string }>(given: T): Promise<T> => ({
   ...given,
@@ -100,11 +100,13 @@ function readVerbs(folder: Command, io: Io): void {
     name: 'history',
     description: 'list the versions that can be restored',
     examples: ['kairos folder history photos'],
-    text: ({ versions }) =>
-      table(
+    text(document) {
+      for (const line of staleLines(document)) io.note(line)
+      return table(
         ['TIME', 'VERSION'],
-        versions.map(({ at, version }) => [at, printable(version)]),
-      ),
+        document.versions.map(({ at, version }) => [at, printable(version)]),
+      )
+    },
   })
   routeVerb(folder, io, routes.restoreFolder, {
     name: 'restore',

@@ -27,7 +27,7 @@ export const isIdOf = ({ id }: { id: string }, given: string): boolean =>
 
 /** Whoever makes a folder chooses its name, so a name must not pass for the whole id of another folder. */
 /** Case does not matter, because the folder of the directory Photos is called photos. */
-const isCalled = (folder: { name: string; id: string }, given: string): boolean =>
+export const isCalled = (folder: { name: string; id: string }, given: string): boolean =>
   isIdOf(folder, given) || (folder.name.toLowerCase() === given.toLowerCase() && !/^[0-9a-f]{64}$/.test(given))
 
 /** Any cell can share a folder of any name with this node, and joining it would hand that cell the directory's files. */

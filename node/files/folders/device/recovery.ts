@@ -23,6 +23,7 @@ import { missingFrom } from './missing.ts'
 import { pathInFolder, usableDirectory } from './paths.ts'
 import type { Extracted, Recovered } from './routes.ts'
 import type { Device } from './vault.ts'
+import { orFromStore, type StoredFolder } from './without-quorum.ts'
 
 interface Dated {
   version: string
@@ -70,30 +71,48 @@ async function extractVersion(
   })
 }
 
-export async function restore(
+interface Restoring {
+  name: string
+  subpath?: string | undefined
+  at?: string | undefined
+  to?: string | undefined
+}
+
+export function restore(folders: Folders, given: Restoring, signal: AbortSignal): Promise<Extracted> {
+  const write = (folder: StoredFolder) => restoreFrom(folder, folders, given, signal)
+  async function fromHome(): Promise<Extracted> {
+    const { name, id, vault } = await folders.find(given.name, signal)
+    const { version: head } = await vault.open(signal)
+    const history = (until = Number.MAX_SAFE_INTEGER) =>
+      folders.device.home.history(vault.address, signal, { until, limit: 1 })
+    return write({ name, id, head, get: vault.get(signal), reader: vault, history })
+  }
+  return orFromStore(folders, given.name, fromHome, write)
+}
+
+async function restoreFrom(
+  { name, id, head, get, reader, history }: StoredFolder,
   folders: Folders,
-  given: { name: string; subpath?: string | undefined; at?: string | undefined; to?: string | undefined },
+  given: Restoring,
   signal: AbortSignal,
 ): Promise<Extracted> {
-  const { node, home } = folders.device
-  const { name, id, vault } = await folders.find(given.name, signal)
+  const { node } = folders.device
   const directory = await usableDirectory(node.paths, given.to ?? folders.require(given.name).record.directory, {
     mustExist: given.to === undefined,
   })
-  await vault.open(signal)
   const until = timeOf(given.at, node.clock.now())
-  let chosen = given.at ?? vault.opened!.version.cid
+  let chosen = given.at ?? head.cid
   if (until !== undefined) {
-    const [before] = await home.history(vault.address, signal, { until, limit: 1 })
+    const [before] = await history(until)
     if (before === undefined)
       throw new CodedError('E_FOLDER_UNKNOWN', `no version from ${iso(until)} or earlier is kept`, {
         hint: `"kairos folder history ${name}" lists the versions`,
       })
     chosen = before.version
   }
-  const version = await readVersion(vault.get(signal), chosen, id)
+  const version = await readVersion(get, chosen, id)
   const place = { subpath: await pathInFolder(folders.local(id)?.record.directory, given.subpath ?? ''), directory }
-  return { name, at: iso(version.at), ...(await extractVersion(vault, version, place, signal)) }
+  return { name, at: iso(version.at), ...(await extractVersion(reader, version, place, signal)) }
 }
 
 /** An owner that was removed can still sign a longer chain of lists, so only a person can choose between two chains. */

@@ -64,8 +64,20 @@ const status = folder
       .describe('Null if the home cell did not answer'),
   })
   .meta({ id: 'FolderStatus' })
+const stale = z
+  .literal(true)
+  .exactOptional()
+  .describe('Present if the home cell did not answer, so that only this node’s store was read')
 const extracted = named
-  .extend({ version: z.string(), at: z.string(), directory: z.string(), files: z.number(), bytes: z.number(), skipped })
+  .extend({
+    version: z.string(),
+    at: z.string(),
+    directory: z.string(),
+    files: z.number(),
+    bytes: z.number(),
+    skipped,
+    stale,
+  })
   .meta({ id: 'ExtractedFolder' })
 
 export type FolderRow = z.output<typeof folder>
@@ -106,7 +118,7 @@ export const folderHistory = defineRoute({
   ...byName,
   summary: 'The versions of a folder that can be restored, newest first, and at most 1000.',
   params: z.strictObject({ name, at: at.describe('List the versions up to this age or date, such as 3d') }),
-  answers: { document: named.extend({ versions: z.array(z.object({ version: z.string(), at: z.string() })) }) },
+  answers: { document: named.extend({ versions: z.array(z.object({ version: z.string(), at: z.string() })), stale }) },
 })
 
 const inFolder = z.string().max(4096).describe('A path in the folder')

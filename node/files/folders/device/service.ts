@@ -13,6 +13,7 @@ import { keyHandlers } from './keys.ts'
 import { pathInFolder } from './paths.ts'
 import { inSeconds, pruningHandlers } from './pruning.ts'
 import { recover, restore, timeOf } from './recovery.ts'
+import { orFromStore, type StoredFolder } from './without-quorum.ts'
 import * as routes from './routes.ts'
 import { membersOf, peerIdFor, requireOwner, setRole } from './sharing.ts'
 import { trashHandlers } from './trash.ts'
@@ -55,15 +56,19 @@ function reading(folders: Folders): Handler[] {
         ...(copies?.history && { history: { bytes: copies.history.bytes, ...inSeconds(copies.history) } }),
       }
     }),
-    serve(routes.folderHistory, async ({ params, caller, signal }) => {
-      const { name, id, vault } = await folders.find(params.name, signal)
-      demand(caller, 'folder.read', name)
+    serve(routes.folderHistory, ({ params, caller, signal }) => {
       const until = timeOf(params.at, node.clock.now())
-      const versions = await home.history(vault.address, signal, {
-        withThinned: true,
-        ...(until !== undefined && { until }),
-      })
-      return { name, id, versions: versions.map(({ version, at }) => ({ version, at: new Date(at).toISOString() })) }
+      async function list({ name, id, history }: Pick<StoredFolder, 'name' | 'id' | 'history'>) {
+        demand(caller, 'folder.read', name)
+        const versions = await history(until)
+        return { name, id, versions: versions.map(({ version, at }) => ({ version, at: new Date(at).toISOString() })) }
+      }
+      async function fromHome() {
+        const { name, id, vault } = await folders.find(params.name, signal)
+        const page = { withThinned: true, ...(until !== undefined && { until }) }
+        return list({ name, id, history: () => home.history(vault.address, signal, page) })
+      }
+      return orFromStore(folders, params.name, fromHome, list)
     }),
     serve(routes.restoreFolder, ({ params, signal }) => restore(folders, params, signal)),
     serve(routes.recoverFolder, ({ params, signal }) => recover(folders.device, params, signal)),

@@ -97,7 +97,11 @@ export function statusText(status: FolderStatus): string {
 export function extractedText(done: Extracted): string {
   const { name, at, directory, version, skipped } = done
   const summary = printable(`Wrote ${amount(done)} of ${name} to ${directory}.`)
-  return [summary, `The version is ${version}, from ${at}.`, ...skippedLines(skipped)].join('\n')
+  return [summary, `The version is ${version}, from ${at}.`, ...staleLines(done), ...skippedLines(skipped)].join('\n')
+}
+
+export function staleLines({ stale }: Pick<Extracted, 'stale'>): string[] {
+  return stale ? ['The home cell did not answer, so only this node’s store was read. Later versions may exist.'] : []
 }
 
 export function recoveredText(done: Recovered): string {

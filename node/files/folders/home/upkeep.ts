@@ -1,4 +1,4 @@
-import { MAX_PINS_AT_ONCE, pinOf } from '../../../../consensus/cell-state/index.ts'
+import { MAX_PINS_AT_ONCE, pinOf, sleeps } from '../../../../consensus/cell-state/index.ts'
 import { backoffMs } from '../../../../protocols/shared/backoff.ts'
 import { messageOf } from '../../../../protocols/shared/errors.ts'
 import { bad, good, type Finding } from '../../../base/host/findings.ts'
@@ -22,10 +22,11 @@ export async function holdersOf(node: NodeContext, cid: string, signal: AbortSig
   return copies.filter(({ status }) => status === 'pinned').map(({ peerId }) => peerId)
 }
 
-/** Tells whether a root has enough whole copies to replace the roots before it. */
+/** Tells whether a root has enough whole copies to replace the roots before it. Members that sleep do not count. */
 export async function isSafelyHeld(node: NodeContext, cid: string, signal: AbortSignal): Promise<boolean> {
-  const needed = pinOf(node.cellState!.tree, cid)?.allocations.length ?? 1
-  return (await holdersOf(node, cid, signal)).length >= Math.max(1, Math.min(2, needed))
+  const isAwake = (peerId: string): boolean => !sleeps(node.cellState!.tree, peerId)
+  const needed = pinOf(node.cellState!.tree, cid)?.allocations.filter(isAwake).length ?? 1
+  return (await holdersOf(node, cid, signal)).filter(isAwake).length >= Math.max(1, Math.min(2, needed))
 }
 
 interface Round {
