@@ -221,6 +221,7 @@ export function fakeOperations(overrides: Partial<Operations> = {}): Operations 
       label: async (name, key, value) =>
         said(`cell.label ${name} ${key} ${value}`, { peerId: FAKE_PEER, name, key, value }),
       limitVoters: async (most) => said(`cell.limitVoters ${most}`, { most, voters: 3 }),
+      setSleeps: async (name, sleeps) => said(`cell.setSleeps ${name}`, { peerId: FAKE_PEER, name, sleeps, voters: 1 }),
       transfer: async (to = 'fake') => said(`cell.transfer ${to}`, { leader: FAKE_PEER, name: to }),
       snapshot: async () => said('cell.snapshot', { index: 12, root: FAKE_CID }),
       grant: async (name) => said(`cell.grant ${name}`, { peerId: FAKE_PEER, name, right: 'issue', needUpgrade: [] }),

@@ -59,14 +59,16 @@ describe('doctor on the cell', () => {
     ]
     for (const { ok, message, remedy } of warnings) expect([ok, remedy], message).to.satisfy(isWarning)
     expect(warnings.slice(0, 2).map(({ remedy }) => remedy)).to.deep.equal([
-      'invite a third full node',
+      'invite a third full node, or run `kairos member sleeps NAME` for one that is not always on',
       'a third one is catching up: wait for it',
     ])
   })
 
   it('does not take a voter that has left for one that catches up', async () => {
     const { remedy } = await found('cell voters', { voters: WELL.voters.slice(0, 2), learners: ['no member any more'] })
-    expect(remedy).to.equal('invite a third full node')
+    expect(remedy).to.equal(
+      'invite a third full node, or run `kairos member sleeps NAME` for one that is not always on',
+    )
   })
 
   it('counts how many voters may fail, and gives a joiner its minute', async () => {

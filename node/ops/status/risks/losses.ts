@@ -13,7 +13,7 @@ export function invitations(mayInvite: boolean, others: readonly string[], hasOt
 }
 
 /** @param voters - how many the cell has, this node included if `isVoter` */
-export function quorum(voters: number, isVoter: boolean): Finding {
+export function quorum(voters: number, isVoter: boolean, hasSleeper = false): Finding {
   const check = 'cell quorum'
   if (!isVoter || voters >= 3)
     return good(
@@ -25,6 +25,12 @@ export function quorum(voters: number, isVoter: boolean): Finding {
     return warning(
       check,
       'the cell has two voters, so it would stop until `kairos cell recover` runs on the other',
+      remedy,
+    )
+  if (hasSleeper)
+    return warning(
+      check,
+      'this is the only voter, so the cell would stop until `kairos cell recover` runs on a member that sleeps',
       remedy,
     )
   return warning(check, 'this is the only voter, so pins and names could only come back from a backup', remedy)

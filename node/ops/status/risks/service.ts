@@ -21,13 +21,13 @@ async function findings(node: NodeContext): Promise<Finding[]> {
     const remedy = 'Pin the content in a cell too: run `kairos pin add CID` on a full node.'
     return [loss.content({ count: pinned, example: undefined, isPartial: false, remedy })]
   }
-  const { voters } = cell.status
+  const { voters, sleepers } = cell.status
   // Other checks report a node that has not joined its cell or has no chain yet.
   if (voters.length === 0) return []
   const validators = await mesh.validators().catch(() => undefined)
   return [
     invitations(node, cellState.tree),
-    loss.quorum(voters.length, voters.includes(self)),
+    loss.quorum(voters.length, voters.includes(self), sleepers !== undefined),
     ...(validators === undefined ? [] : [loss.chain(validators)]),
     loss.content(await singleCopies(cellState.tree, self)),
   ]
