@@ -83,7 +83,11 @@ module.exports = {
       name: 'no-tools-in-the-product',
       comment: 'a production install has no development dependencies; the page is bundled with its own',
       severity: 'error',
-      from: { path: '^(node|protocols|consensus|wasm)/', pathNot: '^node/app/page/browser/' },
+      from: {
+        path: '^(node|protocols|consensus|wasm)/',
+        // The packer prefers the native esbuild, an optional peer, and works without it.
+        pathNot: ['^node/app/page/browser/', '^node/compute/sandbox/esbuild\\.ts$'],
+      },
       to: { dependencyTypes: ['npm-dev'], dependencyTypesNot: ['type-only'] },
     },
     {
