@@ -41,7 +41,8 @@ class Cell {
 
 function serverOf(cellState, { get, put }) {
   const membership = { self: { peerId: PEERS[0], cell: 'home' }, limitOf() {} }
-  const content = { put, fetch: () => get, local: { hold: () => ({ add() {}, release() {} }) } }
+  const local = { hold: () => ({ add() {}, release() {} }), isStored: async (cid) => (await get(cid)) !== undefined }
+  const content = { put, fetch: () => get, local }
   return new HomeServer({ node: { cellState, membership, content, clock: { now: () => 1 } } }, NEVER)
 }
 
