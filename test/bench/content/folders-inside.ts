@@ -29,8 +29,9 @@ await answer(async () => {
   for (const directory of directories) await eventually('all files', () => isWhole(directory), LONGEST_MS)
   const seconds = (performance.now() - began) / 1000
   const rest = more === 'more' && 'pid' in pair ? await editAndIdle(pair) : {}
+  const changes = more === 'changes' && 'pid' in pair ? await renameAndInsert(pair) : {}
   await pair.stop()
-  return { seconds, ...rest }
+  return { seconds, ...rest, ...changes }
 })
 
 function writeFiles(top: string): Map<string, number> {
@@ -53,6 +54,27 @@ async function twoNodes() {
   const settled = () => eventually('both in sync', async () => (await isInSync('a')) && isInSync('b'), LONGEST_MS)
   await settled()
   return { from, to, pid: cell.pid('b'), before, settled, notify: async () => {}, stop: () => cell.close() }
+}
+
+async function renameAndInsert({ from, to, settled }: Awaited<ReturnType<typeof twoNodes>>) {
+  const trafficMib = async (name: string, bytes: number, change: (path: string) => void): Promise<number> => {
+    await settled()
+    const before = loopbackBytes()
+    change(join(from, name))
+    await eventually(
+      'the change',
+      () => fs.statSync(join(to, name), { throwIfNoEntry: false })?.size === bytes,
+      LONGEST_MS,
+    )
+    await settled()
+    return (loopbackBytes() - before) / 2 ** 20
+  }
+  const renameMib = await trafficMib('renamed', Number(size), (path) => fs.renameSync(join(from, 'data/0/0'), path))
+  const insertMib = await trafficMib('renamed', Number(size) + 1, (path) => {
+    fs.writeFileSync(join(root, 'edited'), Buffer.concat([Buffer.of(0), fs.readFileSync(path)]))
+    fs.renameSync(join(root, 'edited'), path)
+  })
+  return { renameMib, insertMib }
 }
 
 async function editAndIdle({ from, to, pid, before, settled }: Awaited<ReturnType<typeof twoNodes>>) {

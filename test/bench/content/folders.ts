@@ -7,10 +7,14 @@ const INSIDE = fileURLToPath(new URL('./folders-inside.ts', import.meta.url))
 const MANY = Number(process.env['BENCH_FILES'] ?? 100_000)
 const FEW = MANY / 10
 const LARGE_MIB = Number(process.env['BENCH_MIB'] ?? 1024)
+const CHANGED_MIB = Math.min(200, LARGE_MIB)
 const SMALL_BYTES = 4096
 const LONGEST_MS = 3_000_000
 
-type Found = Record<'seconds' | 'editSeconds' | 'editKib' | 'idleMb' | 'idlePercent', number>
+type Found = Record<
+  'seconds' | 'editSeconds' | 'editKib' | 'idleMb' | 'idlePercent' | 'renameMib' | 'insertMib',
+  number
+>
 
 const measure = (...args: Array<string | number>) => onLoopbackOnly<Found>(INSIDE, args.map(String), LONGEST_MS)
 
@@ -30,7 +34,10 @@ export const benchFolders: Bench = async (peers) => {
   const [small, large] = await firstSyncs('Kairos')
   const theirs = version === undefined ? [] : await firstSyncs('Syncthing')
   const many = await measure('Kairos', MANY, SMALL_BYTES, 'more')
+  const changed = await measure('Kairos', 1, CHANGED_MIB * 2 ** 20, 'changes')
   const figures: Figure[] = [
+    { name: `traffic of a rename of ${CHANGED_MIB} MiB`, value: changed.renameMib, unit: 'MiB', target: '≤ 1' },
+    { name: `traffic of a byte inserted in ${CHANGED_MIB} MiB`, value: changed.insertMib, unit: 'MiB', target: '≤ 4' },
     { name: `a small edit among ${MANY} files arrives`, value: many.editSeconds, unit: 's', target: '≤ 3' },
     { name: 'traffic of that edit', value: many.editKib, unit: 'KiB', target: '≤ 1024' },
     heldAgainst(small, theirs[0], '≤'),

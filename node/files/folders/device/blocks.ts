@@ -25,8 +25,14 @@ export function piecesOf({ ref }: StoredFile): Piece[] {
   })
 }
 
-function storedFile({ pieces, ...facts }: FileEntry): StoredFile {
-  return { ...facts, ref: refOf(pieces) }
+/** A part of a listing's text would keep the whole text in memory. */
+const copyOf = (text: string): string => Buffer.from(text).toString()
+
+/** A device keeps one of these for each file. A literal gives them all one compact shape. */
+function storedFile({ pieces, hash, size, mtimeMs, executable, isPrivate }: FileEntry): StoredFile {
+  const file: StoredFile = { kind: 'file', ref: copyOf(refOf(pieces)), hash: copyOf(hash), size, mtimeMs, executable }
+  if (isPrivate) file.isPrivate = true
+  return file
 }
 
 const noPut: Put = () => Promise.reject(new Error('a reader stores no blocks'))
@@ -40,10 +46,10 @@ export function readerOf(
     async list(ref, signal) {
       const entries = await new Tree({ get: getting(signal), put: noPut }, keyring()).list(ref, onLost)
       return entries.map(([name, entry]): [string, StoredEntry] => [
-        name,
+        copyOf(name),
         entry.kind === 'file'
           ? storedFile(entry)
-          : { kind: 'directory', ref: entry.cid, ...(entry.isPrivate && { isPrivate: true }) },
+          : { kind: 'directory', ref: copyOf(entry.cid), ...(entry.isPrivate && { isPrivate: true }) },
       ])
     },
     read: (file, signal, similar) => readPieces(getting(signal), keyring(), piecesOf(file), similar),

@@ -13,15 +13,18 @@ const ZERO_NONCE = Buffer.alloc(12)
 const damaged = (what: string): CodedError => new CodedError('E_FOLDER_INVALID', `an encrypted file ${what}`)
 const base64 = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64').replace(/=+$/, '')
 
+/** Node tries each raw key as a key object first, and pays for an exception. */
+const keyOf = (bytes: Uint8Array): crypto.KeyObject => crypto.createSecretKey(bytes)
+
 /** HKDF-SHA-256 with one block of output. */
 export const derive = (secret: Uint8Array, salt: Uint8Array, info: string): Buffer =>
-  Buffer.from(crypto.hkdfSync('sha256', secret, salt, info, 32))
+  Buffer.from(crypto.hkdfSync('sha256', keyOf(secret), salt, info, 32))
 
-const wrappingKey = (shared: Uint8Array, share: Uint8Array, recipient: Uint8Array): Buffer =>
-  derive(shared, Buffer.concat([share, recipient]), `${INTRO}/X25519`)
+const wrappingKey = (shared: Uint8Array, share: Uint8Array, recipient: Uint8Array): crypto.KeyObject =>
+  keyOf(derive(shared, Buffer.concat([share, recipient]), `${INTRO}/X25519`))
 const macOf = (fileKey: Uint8Array, header: string): Buffer =>
   crypto
-    .createHmac('sha256', derive(fileKey, Buffer.alloc(0), 'header'))
+    .createHmac('sha256', keyOf(derive(fileKey, Buffer.alloc(0), 'header')))
     .update(header)
     .digest()
 
@@ -31,12 +34,12 @@ function fromBase64(text: string): Buffer {
   return bytes
 }
 
-function seal(key: Uint8Array, nonce: Uint8Array, plain: Uint8Array): Buffer[] {
+function seal(key: crypto.KeyObject, nonce: Uint8Array, plain: Uint8Array): Buffer[] {
   const cipher = crypto.createCipheriv(CIPHER, key, nonce, { authTagLength: TAG_BYTES })
   return [cipher.update(plain), cipher.final(), cipher.getAuthTag()]
 }
 
-function open(key: Uint8Array, nonce: Uint8Array, sealed: Uint8Array): Buffer | undefined {
+function open(key: crypto.KeyObject, nonce: Uint8Array, sealed: Uint8Array): Buffer | undefined {
   if (sealed.length < TAG_BYTES) return undefined
   const cipher = crypto.createDecipheriv(CIPHER, key, nonce, { authTagLength: TAG_BYTES })
   cipher.setAuthTag(sealed.subarray(-TAG_BYTES))
@@ -68,7 +71,7 @@ export function encrypt(plain: Uint8Array, recipients: readonly Uint8Array[], ma
   if (mark !== undefined) stanzas.unshift(`-> ${mark}\n\n`)
   const header = `${INTRO}\n${stanzas.join('')}---`
   const nonce = crypto.randomBytes(16)
-  const key = derive(fileKey, nonce, 'payload')
+  const key = keyOf(derive(fileKey, nonce, 'payload'))
   const parts: Uint8Array[] = [Buffer.from(`${header} ${base64(macOf(fileKey, header))}\n`), nonce]
   const chunks = Math.max(1, Math.ceil(plain.length / CHUNK_BYTES))
   for (let index = 0; index < chunks; index++) {
@@ -129,7 +132,7 @@ export function decrypt(bytes: Uint8Array, identities: readonly Identity[]): Buf
   const mac = fromBase64(file.toString('latin1', end + 5, nonceAt - 1))
   const fileKey = unwrap(parseStanzas(header.split('\n')), identities)
   if (!crypto.timingSafeEqual(mac, macOf(fileKey, `${header}\n---`))) throw damaged('has an altered header')
-  const key = derive(fileKey, file.subarray(nonceAt, nonceAt + 16), 'payload')
+  const key = keyOf(derive(fileKey, file.subarray(nonceAt, nonceAt + 16), 'payload'))
   const parts: Buffer[] = []
   for (let at = nonceAt + 16; at < file.length; at += CHUNK_BYTES + TAG_BYTES) {
     const next = at + CHUNK_BYTES + TAG_BYTES

@@ -2,6 +2,7 @@
 import { extname } from 'node:path'
 import { Worker } from 'node:worker_threads'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { countBuffers } from '../../../base/host/heap.ts'
 import { stepOf, type JOBS, type Reply, type Request } from './cipher-jobs.ts'
 
 /** Less content than this, or fewer jobs in a second, take the main thread less than about 20 ms. */
@@ -95,6 +96,7 @@ class Thread {
     this.#waiting.delete(request.id)
     if (this.#waiting.size === 0) this.#worker.unref()
     this.#slots.push(...taken)
+    countBuffers(given.reduce((sum, { length }) => sum + length, 0))
     if ('error' in reply) throw new CodedError(reply.error.code, reply.error.message)
     return reply.value
   }
@@ -115,7 +117,10 @@ class Thread {
 
 export function beginHere<N extends Name>(name: N, init: InitOf<N>): Job<OutputOf<N>> {
   const step = stepOf(name, init)
-  return { step: (parts, isLast) => Promise.try(step, parts, isLast) as Promise<OutputOf<N>>, close: () => undefined }
+  return {
+    step: (parts, isLast) => new Promise((resolve) => resolve(step(parts, isLast) as OutputOf<N>)),
+    close: () => undefined,
+  }
 }
 
 /** @param bytes - about how much content the job will get */
