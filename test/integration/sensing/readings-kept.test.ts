@@ -131,4 +131,9 @@ describe('kept readings of a full and two light sites', function () {
     await handedIn(stage, 'light')
     expect(await stored('away/light')).to.deep.equal(readings)
   })
+
+  it('gives a site that goes on recording an empty record when its readings are removed', async () => {
+    await stage.did('full', ['signal', 'forget', 'bare', 'full'])
+    await eventually('it has only a root', async () => (await pinsOfReadings(stage, 'full', 'bare/full')).length === 1)
+  })
 })

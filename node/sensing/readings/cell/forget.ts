@@ -1,5 +1,6 @@
 import { entries, requestOf, type Tree } from '../../../../consensus/cell-state/index.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
+import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
 import { ClaimEdit, pinChangesOf, without } from '../../../files/pins/index.ts'
 import { peerIdNamed } from '../../../mesh/membership/index.ts'
 import { readingsSet, records } from '../commands.ts'
@@ -7,6 +8,7 @@ import { recordKey } from '../format/root.ts'
 import { claimantOf, type CellPorts } from './commit.ts'
 
 const PINS_AT_ONCE = 32
+const SITE_MS = 10_000
 const CLAIMS = 'pin-claim/'
 
 /**
@@ -20,7 +22,8 @@ export async function forget(ports: CellPorts, name: string, site: string, signa
   const { cellState, membership } = ports.node
   const cell = cellState!
   await cell.read()
-  const key = recordKey(name, await peerIdOf(ports, name, site, signal))
+  const peerId = await peerIdOf(ports, name, site, signal)
+  const key = recordKey(name, peerId)
   const by = claimantOf(key)
   let count = 0
   for (let record; (record = records.get(cell.tree, key)) !== undefined;) {
@@ -45,6 +48,9 @@ export async function forget(ports: CellPorts, name: string, site: string, signa
       await cell.read()
     }
   }
+  // Readers ask only the sites that have a record, so a site that goes on recording needs a new one at once.
+  const patience = AbortSignal.any([signal, AbortSignal.timeout(SITE_MS)])
+  await unlessAborted(ports.reader.handIn({ signal: name, site: peerId }, patience), patience).catch(() => undefined)
   return count
 }
 
