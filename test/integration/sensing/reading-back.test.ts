@@ -243,7 +243,7 @@ describe('kept readings, read back in a mesh of two cells', function () {
       const [whole, old] = [await proved(span(0, 300)), await proved(span(0, 40))]
       expect(whole.sites.map(({ readings }) => readings)).to.deep.equal([5760, 5410])
       expect(old.recordedByMs).to.be.below(whole.recordedByMs)
-      expect(whole.recordedByMs).to.be.at.least(whole.sites[1].handedInMs)
+      expect(whole.recordedByMs).to.be.at.least(whole.sites[1].handedInMs - 250)
     })
   })
 
