@@ -20,6 +20,7 @@ import { choosePorts } from './ports.ts'
 import { makeRoot, place, removeOld } from './prepare.ts'
 import { LEGEND, table } from './view.ts'
 import { say, watch } from './watch.ts'
+import { keepWeather } from './weather.ts'
 
 const RECORDING = fileURLToPath(new URL('../recording/seattle-weather-hourly-normals.csv', import.meta.url))
 const FIRST_P2P_PORT = 18_789
@@ -93,9 +94,10 @@ async function run(options: Options, stop: AbortController): Promise<number> {
         .then(() => runExampleJob(nodes[0]!, either))
         .then(() => deployExampleFunction(nodes[0]!, either))
       const kept = pinned.then(() => keepExampleFolder(nodes[0]!, nodes[1]!, root, either))
+      const recorded = keepWeather([nodes[2]!, nodes[3]!], RECORDING, either)
       await watch(mesh, options.for, stop.signal)
       over.abort()
-      await Promise.all([submitted, alerted, kept])
+      await Promise.all([submitted, alerted, kept, recorded])
     }
     return 0
   } catch (error) {

@@ -19,6 +19,8 @@ const LAUNCHER = join(ROOT, 'bootstrap/local-mesh/main.ts')
 const TOTAL_WEIGHT = 12
 /** That come along, and are pinned in the first cell. */
 const GLYPHS = 12
+/** The readings in each column of the recording. */
+const HOURS = 8759
 /** On a machine that does much else; alone it is a tenth. */
 const READY_S = 280
 
@@ -79,6 +81,11 @@ describe('local mesh', () => {
       await says(/breath/, 'function', 'ls')
       await says(/example site/, 'gateway', 'ls')
       await says(/in sync[^]*beta: held/, 'folder', 'status', 'example-folder', '--wait')
+      for (const name of ['temperature', 'pressure'])
+        await eventually(`another cell exports each ${name} of the year`, async () => {
+          const { stdout } = await stage.kairos('m/beta-1', ['signal', 'export', name])
+          return stdout.trimEnd().split('\n').length === 1 + HOURS
+        })
       const { agreed: hosted } = (await viewOf(join(mesh, 'beta-1')))!.status.pins
       expect(hosted).to.be.above(0)
       const { agreed: held } = (await viewOf(join(mesh, 'alpha-1')))!.status.pins
@@ -99,6 +106,7 @@ describe('local mesh', () => {
         const pinned = role === 'full' ? ({ alpha: held, beta: hosted }[cell] ?? 0) : 0
         const agreed = role === 'full' ? pinned : null
         if (role === 'relay') expect(pins, name).to.equal(null)
+        else if (cell === 'gamma' || cell === 'delta') expect(pins.agreed, `the readings of ${name}`).to.be.above(0)
         else expect(pins, name).to.deep.include({ agreed, pinned, underWay: 0, failed: 0 })
         expect(peers, name).to.be.at.least(role === 'light' ? 1 : 7)
         if (role === 'witness' || role === 'relay') expect(coherence, name).to.equal(null)
