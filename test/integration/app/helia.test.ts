@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto'
+import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { dagCbor } from '@helia/dag-cbor'
 import { unixfs } from '@helia/unixfs'
@@ -6,7 +7,7 @@ import { expect } from 'chai'
 import { CID } from 'multiformats/cid'
 import { kairosHere, runHere } from '../../helpers/here.ts'
 import { ROOT } from '../../helpers/kairos.ts'
-import { eventually, LONGEST_START_MS, Stage } from '../../helpers/processes.ts'
+import { document, eventually, LONGEST_START_MS, Stage } from '../../helpers/processes.ts'
 
 describe('the Helia of an embedded node', function () {
   this.timeout(2 * LONGEST_START_MS)
@@ -82,6 +83,22 @@ describe('the Helia of an embedded node', function () {
     await Array.fromAsync(own.pins.add(cid, { depth: 0 }))
     expect(await dagCbor(helia).get(cid, { offline: true })).to.eql({ from: 'the light node' })
     expect((await helia.pins.get(cid)).depth).to.equal(0)
+  })
+
+  it('reads the segments of kept readings as files, and their index as dag-cbor', async () => {
+    await writeFile(stage.path('heat.csv'), 'time,value\n2020-01-01T00:00Z,21.5\n')
+    await kairos('full', 'signal', 'add', 'heat', '--push', '--level', '--keep', '1d')
+    await kairos('full', 'signal', 'import', 'heat', stage.path('heat.csv'))
+    await eventually('the cell has agreed on their root', async () =>
+      (await document(stage.path('full'), 'readings'))?.signals.some(({ name }) => name === 'heat'),
+    )
+    const { pins } = JSON.parse(await kairos('full', 'pin', 'ls', '--name', 'readings/heat/', '--json'))
+    const remote = await light.node.helia()
+    const { segment, index } = Object.groupBy(pins, ({ name }) => (name.endsWith('.parquet') ? 'segment' : 'index'))
+    const file = await bytesOf(unixfs(remote).cat(CID.parse(segment[0].cid)))
+    expect([file.subarray(0, 4), file.subarray(-4)].join()).to.equal('PAR1,PAR1')
+    const blocks = await Promise.all(index.map(({ cid }) => dagCbor(remote).get(CID.parse(cid))))
+    expect(blocks.map(({ signal }) => signal)).to.include('heat')
   })
 
   it('refuses what would bypass the node', async () => {
