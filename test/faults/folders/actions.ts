@@ -6,7 +6,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { eventually } from '../../helpers/processes.ts'
 import type { Dice } from '../../simulation/dice.ts'
 import { checkTrash, joinFolder, share } from './checks.ts'
-import { contentOf } from './oracle.ts'
+import { contentOf, pathsIn } from './oracle.ts'
 import { LARGE_BYTES } from './person.ts'
 import { DEVICES, type World } from './world.ts'
 
@@ -105,6 +105,16 @@ export const HARMLESS: Record<string, Action> = {
     // Somebody may move or delete the copy at any time.
     const command = ['folder', 'settle', world.folder, bytes === undefined ? name : copy, '--keep', keep]
     await world.attempt(device, command, /E_FOLDER_(PATH|UNKNOWN)|not a conflict copy/)
+  },
+  /** Files that are written outside the selection have no base afterwards, and may become conflict copies. */
+  async 'hold a part'(world, dice, device) {
+    world.oracle.mayRepeatThePast = true
+    await transfer(world, dice, device)
+    const [album = '.'] = pathsIn(world.directory(device)).map((path) => path.split('/')[0]!)
+    await world.attempt(device, ['folder', 'only', world.folder, album], /has no/)
+    await transfer(world, dice, dice.pick(DEVICES)!)
+    await world.attempt(device, `folder status ${world.folder} --wait`)
+    await world.attempt(device, `folder only ${world.folder} --all`)
   },
   async 'change hosts'(world, dice) {
     const hosts = `folder hosts ${world.folder} --with=`

@@ -27,6 +27,7 @@ async function mend(world: World, device: string): Promise<string | undefined> {
   if (row === undefined) await joinFolder(world, device)
   else if (row.name !== folder || (wasRolledBack && /older or forked access list/.test(row.reason)))
     await world.attempt(device, `folder rm ${row.name} --yes`)
+  else if (row.only !== undefined) await world.attempt(device, `folder only ${folder} --all`)
   else if (row.state === 'paused') await world.attempt(device, `folder resume ${folder}`)
   else if (row.state === 'in sync') return row.version
   // A status cuts the pause before a retry short. It also scans, which would hide a change that the device has missed.

@@ -95,6 +95,7 @@ export class Device {
   readonly disk: MemoryDisk
   readonly name: string
   readOnly = false
+  only: string[] = []
   merger: Merger | undefined
   readonly #versions: MemoryVersions
   readonly #planner: typeof plan | undefined
@@ -130,7 +131,7 @@ export class Device {
     if (this.merger === undefined) {
       const { name, disk } = this
       const store = this.#versions.storeFor(name, (call) => disk.before(call, ''))
-      const options = { directory: '/f', stateDirectory: '/state', marker: name, device: name, store }
+      const options = { directory: '/f', stateDirectory: '/state', marker: name, device: name, store, only: this.only }
       const merger = new Merger(
         { ...options, readOnly: () => this.readOnly, now: () => disk.now, clock: steadyClock(() => disk.now) },
         disk,

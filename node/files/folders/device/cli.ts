@@ -3,12 +3,13 @@ import type { Command } from 'commander'
 import { createClient } from '../../../base/cli/client.ts'
 import { confirm } from '../../../base/cli/confirm.ts'
 import type { Io } from '../../../base/cli/io.ts'
-import { examples, type Register } from '../../../base/cli/program.ts'
+import { examples, repeatedArgument, type Register } from '../../../base/cli/program.ts'
 import { routeVerb } from '../../../base/cli/route-verb.ts'
 import { printable, table } from '../../../base/cli/text.ts'
 import { EXIT, type ExitCode } from '../../../base/host/error-kinds.ts'
 import { addVerb, keyVerbs, recoverVerb } from './cli-keys.ts'
 import { pruningVerbs } from './cli-pruning.ts'
+import { onlyVerb } from './cli-selection.ts'
 import { trashVerbs } from './cli-trash.ts'
 import * as routes from './routes.ts'
 import { extractedText, staleLines, foldersText, membersText, statusText } from './text.ts'
@@ -21,14 +22,18 @@ const failIfSkipped = ({ skipped }: routes.Extracted): ExitCode => (skipped.leng
 
 function syncVerbs(folder: Command, io: Io): void {
   addVerb(folder, io)
-  routeVerb(folder, io, routes.joinFolder, {
+  const join = routeVerb(folder, io, routes.joinFolder, {
     name: 'join',
     arguments: ['name', 'directory'],
     description: 'sync a directory with a folder that is shared with this node',
-    examples: ['kairos folder join photos ~/Photos'],
+    flags: { only: { value: 'path' } },
+    examples: ['kairos folder join photos ~/Photos', 'kairos folder join photos ~/Photos --only 2025 --only 2026'],
     meant: absolute,
     text: ({ name, directory, cell }) => printable(`${directory} now syncs with ${name} of the cell ${cell}`),
   })
+  // A path may contain commas.
+  join.options.find(({ long }) => long === '--only')!.argParser(repeatedArgument)
+  onlyVerb(folder, io)
   routeVerb(folder, io, routes.pauseFolder, {
     name: 'pause',
     description: 'stop syncing a folder on this device for now',

@@ -2,6 +2,7 @@
 import { basename } from 'node:path'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
+import type { ParamsOf } from '../../../base/http/route.ts'
 import { hosting } from '../../hosting/index.ts'
 import { formatIdentity, identityOf, signingKeyOf, Tree, writeAccess, type Blocks } from '../format/index.ts'
 import { namesOf } from '../home/releases.ts'
@@ -10,6 +11,8 @@ import { markFolder, unmarkFolder } from '../sync/marker.ts'
 import { getFrom } from './blocks.ts'
 import { Joined, readRecords, type FolderRecord } from './joined.ts'
 import { overlaps, usableDirectory } from './paths.ts'
+import type { joinFolder } from './routes.ts'
+import { selectionOf } from './selection.ts'
 import { spaceWarnings, type Place } from './space.ts'
 import { commitVersion, Vault, type Device } from './vault.ts'
 
@@ -144,7 +147,7 @@ export class Folders {
     })
   }
 
-  join(given: { name: string; directory: string; cell?: string | undefined }, signal: AbortSignal): Promise<Joined> {
+  join(given: ParamsOf<typeof joinFolder>, signal: AbortSignal): Promise<Joined> {
     return this.#changing.run(async () => {
       const directory = await this.#vacant(given.directory, false)
       const found = await this.#discover(given.name, given.cell, signal)
@@ -154,7 +157,19 @@ export class Folders {
       const lists = vault.opened!.version.access.hashes
       // Two operators may have chosen the same name.
       const ownName = this.local(name) === undefined && NAME.test(name) ? name : id.slice(0, 12)
-      return this.#begin({ ...vault.address, name: ownName, directory, marker: await markFolder(directory), lists })
+      const only = await selectionOf({ directory, vault }, given.only ?? [], signal)
+      const record = { ...vault.address, name: ownName, directory, lists, ...(only.length > 0 && { only }) }
+      return this.#begin({ ...record, marker: await markFolder(directory) })
+    })
+  }
+
+  select(given: { name: string; only: string[] }, signal: AbortSignal) {
+    return this.#changing.run(async () => {
+      const folder = this.require(given.name)
+      const { name, id, directory } = folder.record
+      const only = await selectionOf({ directory, vault: folder.vault, known: folder.sync.known() }, given.only, signal)
+      await folder.select(only)
+      return { name, id, only }
     })
   }
 

@@ -24,8 +24,10 @@ const record = z.strictObject({
   marker: z.string(),
   /** The hashes of the access lists that this device has seen. */
   lists: z.array(z.string()),
+  /** The paths that this device holds. It is absent for a whole folder, so that earlier releases can read the record. */
+  only: z.array(z.string()).exactOptional(),
 })
-const codec = defineCodec('folder record', 327_680, record)
+const codec = defineCodec('folder record', 655_360, record)
 export type FolderRecord = z.infer<typeof record>
 
 const storeOf = (node: NodeContext) => node.store('folder-devices')
@@ -78,6 +80,7 @@ export class Joined {
         marker,
         stateDirectory: stateOf(node, id),
         device: name,
+        only: this.record.only,
         store: this.vault,
         readOnly: () =>
           this.vault.opened !== undefined && roleOf(this.vault.opened.version.access, peerId) === 'reader',
@@ -110,6 +113,17 @@ export class Joined {
     await unmarkFolder(directory, marker).catch(() => undefined)
   }
 
+  select(only: string[]): Promise<void> {
+    const save = async (): Promise<void> => {
+      this.#stop.signal.throwIfAborted()
+      const { only: _, ...whole } = this.record
+      await storeOf(this.#device.node).put(whole.id, codec.encode(only.length === 0 ? whole : { ...whole, only }))
+      if (only.length === 0) delete this.record.only
+      else this.record.only = only
+    }
+    return this.sync.select(only, () => this.#saving.run(save))
+  }
+
   status(): SyncStatus {
     const nothing = { files: 0, bytes: 0 }
     const failed = { reason: this.#failure, ...nothing, pending: nothing, conflicts: [], skipped: [] }
@@ -140,8 +154,8 @@ export class Joined {
   }
 
   row({ state, reason, version, files, bytes, pending, conflicts }: SyncStatus = this.status()): FolderRow {
-    const { id, cell, name, directory } = this.record
-    const counts = { files, bytes, pending, conflictCopies: conflicts.length }
+    const { id, cell, name, directory, only } = this.record
+    const counts = { files, bytes, pending, conflictCopies: conflicts.length, ...(only && { only }) }
     return { name, id, cell, directory, state, reason: reason ?? null, version: version ?? null, ...counts }
   }
 

@@ -7,9 +7,11 @@ import { BYTES_TYPE, defineRoute, TAR_TYPE } from '../../../base/http/route.ts'
 import { nothing } from '../../../base/http/shapes.ts'
 import { retention } from './history-routes.ts'
 import { force } from './key-routes.ts'
+import { only } from './selection-routes.ts'
 
 export { keepFolder, pruneFolder } from './history-routes.ts'
 export { addFolderKey, listFolderKeys, revokeFolderKey } from './key-routes.ts'
+export { selectInFolder } from './selection-routes.ts'
 
 const name = z.string().min(1).max(64).describe('The name or id of the folder')
 const directory = z.string().min(1).max(4096).describe('A directory on the machine of the node')
@@ -36,6 +38,7 @@ const folder = named
       secondsLeft: z.number().optional(),
     }),
     conflictCopies: z.number(),
+    only: z.array(z.string()).optional().describe('The paths that this device holds; absent if it holds everything'),
   })
   .meta({ id: 'Folder' })
 const member = z.object({ peerId: z.string(), name: z.string().nullable(), role })
@@ -271,6 +274,7 @@ export const joinFolder = defineRoute({
     name,
     directory,
     cell: z.string().max(64).optional().describe("The folder's home cell; the default is this node's, then any other"),
+    only: only.optional().describe('Hold only these files and directories of the folder'),
   }),
   answers: { document: folder },
 })

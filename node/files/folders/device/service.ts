@@ -107,6 +107,7 @@ function changing(folders: Folders): Handler[] {
   return [
     serve(routes.addFolder, ({ params, signal }) => folders.add(params, signal)),
     serve(routes.joinFolder, async ({ params, signal }) => (await folders.join(params, signal)).row()),
+    serve(routes.selectInFolder, ({ params, signal }) => folders.select(params, signal)),
     switching(routes.pauseFolder, 'pause'),
     switching(routes.resumeFolder, 'resume'),
     serve(routes.removeFolder, async ({ params: { name, everywhere = false }, signal }) => ({

@@ -76,6 +76,7 @@ export function statusText(status: FolderStatus): string {
     ['state', reason === null ? state : `${state}: ${reason}`],
     ['size', amount(status)],
   ]
+  if (status.only !== undefined) pairs.push(['holds only', status.only.join(', ')])
   if (pending.files > 0) pairs.push(['pending', pendingText(pending)])
   if (status.history !== undefined) pairs.push(['history', historyText(status.history)])
   // A node of release 1d45bbe reports no trash.

@@ -164,6 +164,12 @@ class Loop implements RunningSync {
     this.wake()
   }
 
+  async select(only: readonly string[], save: () => Promise<void>): Promise<void> {
+    this.#abort.abort()
+    await this.#queue.run(() => this.#merger.select(only, save))
+    this.wake()
+  }
+
   async stop(): Promise<void> {
     this.#isStopped = true
     await this.#halt()

@@ -11,6 +11,7 @@ import { Pull } from './pull.ts'
 import { Push } from './push.ts'
 import { Mirror } from './remote.ts'
 import { Scanner } from './scanner.ts'
+import { forgetAdded, holdsOf, type Holds } from './selection.ts'
 import type { Entries } from './sync-index.ts'
 import { Transfer } from './transfer.ts'
 import { same } from './tree.ts'
@@ -47,6 +48,7 @@ export class Merger {
   #accepted: ReadonlySet<string> = new Set()
   #absent: ReadonlySet<string> = new Set()
   #looks = 0
+  #holds: Holds
 
   /** @param planner - simulations pass one with a planted defect */
   constructor(options: SyncOptions, disk: Disk, onHint: () => void, planner = plan) {
@@ -55,6 +57,7 @@ export class Merger {
     this.#writer = new Writer(this.folder)
     this.#mirror = new Mirror(this.folder.remote, options.store)
     this.#plan = planner
+    this.#holds = holdsOf(options.only ?? [])
   }
 
   async load(): Promise<void> {
@@ -66,6 +69,15 @@ export class Merger {
   acceptDeletions(): void {
     this.#accepted = this.#waiting
     this.#oversized.forget()
+  }
+
+  /** Call this between rounds. @param save - stores the selection for the next start */
+  async select(only: readonly string[], save: () => Promise<void>): Promise<void> {
+    const holds = holdsOf(only)
+    await forgetAdded(this.folder.index, this.#holds, holds)
+    await save()
+    this.#holds = holds
+    this.folder.unsettleAll()
   }
 
   async round(signal: AbortSignal): Promise<Outcome> {
@@ -81,6 +93,7 @@ export class Merger {
     const steps = this.#plan(trees, {
       paths: folder.unsettled,
       ignores: this.scanner.ignores,
+      holds: this.#holds,
       readOnly: folder.options.readOnly(),
     })
     folder.unsettled = new Set(steps.map((step) => step.path))

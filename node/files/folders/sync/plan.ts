@@ -1,6 +1,7 @@
 import type { Ignores } from './ignore.ts'
 import { hasNewPrivacy } from './permissions.ts'
 import type { StoredFile } from './ports.ts'
+import { NOT_HELD, type Holds } from './selection.ts'
 import { childOf, nameOf, parentOf, same } from './tree.ts'
 import type { BaseEntry, LocalDirectory, LocalEntry, LocalFile, RemoteEntry, Tree } from './tree.ts'
 
@@ -15,6 +16,8 @@ interface PlanOptions {
   /** Every path at which the trees may differ. */
   paths: Iterable<string>
   ignores: Ignores
+  /** Whether this device holds a path. The default is every path. */
+  holds?: Holds
   readOnly: boolean
 }
 
@@ -85,6 +88,7 @@ class Planner {
     }
     if (local?.kind === 'blocked' && local.isForeign) this.#record(path, undefined)
     if (local?.kind === 'blocked') return this.#skip(path, local.reason)
+    if (this.#options.holds?.(path) === false) return this.#leaveOut(path, base, local) || remote !== undefined
     if (remote?.kind === 'blocked') return this.#skip(path, remote.reason)
     if (local?.kind === 'directory') {
       if (remote?.kind !== 'directory') return this.#mergeLocalDirectory(path, base, local, remote)
@@ -94,6 +98,32 @@ class Planner {
     }
     if (remote?.kind === 'directory') return this.#mergeRemoteDirectory(path, base, local)
     return this.#mergeFile(path, base?.kind === 'file' ? base : undefined, local, remote)
+  }
+
+  /**
+   * Takes off the disk what was synced and has not changed since. It never changes the stored version.
+   *
+   * @returns whether the path is left on the disk
+   */
+  #leaveOut(path: string, base: BaseEntry | undefined, local: LocalEntry | undefined): boolean {
+    if (local?.kind === 'blocked') return this.#skip(path, local.reason)
+    if (local?.kind === 'file') {
+      if (!same(local, base)) return this.#skip(path, NOT_HELD)
+      this.steps.push({ do: 'remove', path, file: local })
+      return false
+    }
+    if (local?.kind !== 'directory') {
+      this.#record(path, undefined)
+      return local !== undefined
+    }
+    const trees = this.#trees
+    let left = base?.kind !== 'directory'
+    for (const name of new Set([...trees.local.children(path).keys(), ...trees.base.children(path).keys()])) {
+      const child = childOf(path, name)
+      left = this.#leaveOut(child, trees.base.get(child), trees.local.get(child)) || left
+    }
+    if (!left) this.steps.push({ do: 'remove directory', path })
+    return left
   }
 
   #mergeFile(path: string, base?: LocalFile, local?: LocalFile, remote?: StoredFile): boolean {

@@ -90,6 +90,8 @@ export interface SyncOptions {
   /** This device's name, for conflict copies. */
   device: string
   store: VersionStore
+  /** The paths that this device holds at the start. The default is everything. */
+  only?: readonly string[] | undefined
   /** A reader receives changes and never commits. */
   readOnly: () => boolean
   /** The machine's time, which file times are compared with. */
@@ -154,5 +156,7 @@ export interface FolderSync {
   pause(): Promise<void>
   /** Also accepts the mass change that paused the folder, or the deletions that wait in a folder that is not paused. */
   resume(): Promise<void>
+  /** Replaces the paths that this device holds. @param save - stores them for the next start */
+  select(only: readonly string[], save: () => Promise<void>): Promise<void>
   stop(): Promise<void>
 }
