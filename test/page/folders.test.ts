@@ -1,5 +1,6 @@
+import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'
-import { mkdir, rm, symlink, writeFile } from 'node:fs/promises'
+import { mkdir, readFile, rm, symlink, writeFile } from 'node:fs/promises'
 import { Operators } from '../helpers/chain/operators.ts'
 import { eventually } from '../helpers/processes.ts'
 import { Looking } from './browser.ts'
@@ -65,5 +66,30 @@ describe('the folders on the page', () => {
     await page.getByText('Copies and history').click()
     await page.getByRole('button', { name: 'Put back note.txt' }).click()
     await eventually('the file is back', async () => existsSync(mesh.stage.path('photos', 'note.txt')))
+  })
+
+  it('restore a deleted file, and an earlier version beside the present one', async () => {
+    const { page } = looking
+    const press = (name: string | RegExp) => page.getByRole('button', { name }).last().click()
+    const sync = async () => {
+      for (const node of ['alpha', 'beta']) await mesh.stage.did(node, ['folder', 'status', 'photos', '--wait'])
+    }
+    await writeFile(mesh.stage.path('photos', 'lost.txt'), 'lost').then(sync)
+    await writeFile(mesh.stage.path('photos', 'note.txt'), 'edited')
+    await rm(mesh.stage.path('photos', 'lost.txt')).then(sync)
+    await page.getByRole('link', { name: 'photos', exact: true }).first().click()
+    await press('Deleted files')
+    await page.getByText('deleted on alpha').first().waitFor()
+    await looking.inspect('folder-deleted')
+    await press(/^Restore lost\.txt/)
+    await page.getByText('It is now at lost.txt.').waitFor()
+    await press('Close')
+    await page.getByRole('link', { name: 'note.txt', exact: true }).click()
+    await press('Earlier versions')
+    await page.getByText('changed on alpha').waitFor()
+    await press(/^Restore note\.txt/)
+    await page.getByText('It is now at note (restored).txt.').waitFor()
+    await looking.inspect('folder-versions')
+    assert.equal(await readFile(mesh.stage.path('copy', 'note (restored).txt'), 'utf8'), 'hello')
   })
 })

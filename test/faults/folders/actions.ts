@@ -75,7 +75,8 @@ export const HARMLESS: Record<string, Action> = {
   async look(world, dice, device) {
     await transfer(world, dice, device)
     await world.attempt(device, `folder status ${world.folder} --verify`, /is paused/)
-    await during(world, dice, device, `folder history ${world.folder}`)
+    await during(world, dice, device, `folder history ${world.folder}`, `folder history ${world.folder} --deleted`)
+    await world.attempt(device, `folder history ${world.folder} work`)
     await world.attempt(device, ['folder', 'restore', world.folder, '--to', world.path(world.newName('restored'))])
     await world.attempt('desk', 'member ls')
     await world.attempt('friend', 'host ls')
@@ -88,7 +89,11 @@ export const HARMLESS: Record<string, Action> = {
     await transfer(world, dice, device)
     const history = await world.attempt(device, `folder history ${world.folder}`)
     const at = dice.pick<{ version: string }>(history?.versions.slice(0, 5) ?? [])?.version ?? '0s'
-    await world.attempt(device, `folder restore ${world.folder} --at ${at}`, /"skipped"/)
+    await world.attempt(
+      device,
+      `folder restore ${world.folder} --at ${at}${dice.chance(0.5) ? ' --beside' : ''}`,
+      /"skipped"/,
+    )
     const trash = await world.attempt(device, `folder trash ls ${world.folder}`)
     const id = dice.pick<{ id: string }>(trash?.files ?? [])?.id ?? 'nothing'
     await world.attempt(device, `folder trash restore ${world.folder} ${id}`, /"skipped"|has no/)

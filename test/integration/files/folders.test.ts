@@ -123,6 +123,41 @@ describe('a private folder', function () {
     assert.deepEqual(await contentOf(path('Copy')), await contentOf(path('Photos')))
   })
 
+  it('tells who changed and deleted a file, and restores it beside a newer one', async () => {
+    const changes = async (...args: string[]) =>
+      (await mesh.stage.json('desk', ['folder', 'history', 'photos', ...args])).changes
+    await writeFile(path('Photos', 'reply'), 'from the desk').then(() => status('desk'))
+    const [edited, added] = await changes(path('Photos', 'reply'))
+    assert.deepEqual([edited.change, edited.writer.name], ['changed', 'desk'])
+    assert.deepEqual([added.change, added.writer.peerId], ['added', await peerIdOf('laptop')])
+    const said = await did('desk', 'folder', 'restore', 'photos', 'reply', '--at', added.version, '--beside')
+    assert.match(said, /reply \(restored\)/)
+    assert.equal(await readFile(path('Photos', 'reply (restored)'), 'utf8'), 'from the laptop')
+    await status('desk')
+    await rm(path('Photos', 'reply (restored)')).then(() => status('desk'))
+    assert.match(
+      await did('desk', 'folder', 'history', 'photos', '--deleted'),
+      /deleted +desk .* reply \(restored\) +baf/,
+    )
+  })
+
+  it('is held in part by a device, across a restart and without a loss to the others', async () => {
+    const { version: before } = await reaches('desk', 'in sync')
+    const held = async () => (await reaches('desk', 'in sync'), Object.keys(await contentOf(path('Part'))).sort())
+    await did('desk', 'folder', 'rm', 'photos')
+    assert.equal(await refusal('desk', 'folder', 'join', 'photos', path('Part'), '--only', '2052'), 'E_FOLDER_UNKNOWN')
+    await did('desk', 'folder', 'join', 'photos', path('Part'), '--only', '2025/', '--only', 'wide/7')
+    assert.deepEqual(await held(), [`2025/${PLANTED}.txt`, 'wide/7'])
+    await did('desk', 'folder', 'only', 'photos', 'reply')
+    await mesh.end('desk')
+    await mesh.run('desk')
+    assert.deepEqual(await held(), ['reply'])
+    assert.match(await did('desk', 'folder', 'status', 'photos'), /holds only: +reply/)
+    await did('desk', 'folder', 'rm', 'photos')
+    await did('desk', 'folder', 'join', 'photos', path('Photos'))
+    assert.equal((await reaches('desk', 'in sync')).version, before)
+  })
+
   it('is open to a token only with a right for this folder', async () => {
     const tokenFor = async (right: string) =>
       (await did('alpha', 'token', 'create', 'app', '--allow', right, '--for', '1h', '-q')).trim()
@@ -134,6 +169,7 @@ describe('a private folder', function () {
     await succeeds('desk', ...stranger, 'folder', 'ls')
     assert.deepEqual(await mesh.stage.json('desk', [...stranger, 'folder', 'ls']), { folders: [] })
     assert.equal(await refusal('desk', ...stranger, 'folder', 'status', 'photos'), 'E_FORBIDDEN')
+    assert.equal(await refusal('desk', ...stranger, 'folder', 'history', 'photos', '--deleted'), 'E_FORBIDDEN')
   })
 
   it('restores an earlier version of a directory after a restart', async () => {

@@ -5,14 +5,15 @@ import { confirm } from '../../../base/cli/confirm.ts'
 import type { Io } from '../../../base/cli/io.ts'
 import { examples, repeatedArgument, type Register } from '../../../base/cli/program.ts'
 import { routeVerb } from '../../../base/cli/route-verb.ts'
-import { printable, table } from '../../../base/cli/text.ts'
+import { printable } from '../../../base/cli/text.ts'
 import { EXIT, type ExitCode } from '../../../base/host/error-kinds.ts'
+import { historyVerb } from './cli-history.ts'
 import { addVerb, keyVerbs, recoverVerb } from './cli-keys.ts'
 import { pruningVerbs } from './cli-pruning.ts'
 import { onlyVerb } from './cli-selection.ts'
 import { trashVerbs } from './cli-trash.ts'
 import * as routes from './routes.ts'
-import { extractedText, staleLines, foldersText, membersText, statusText } from './text.ts'
+import { extractedText, foldersText, membersText, statusText } from './text.ts'
 
 const absolute = async <T extends { directory: string }>(given: T): Promise<T> => ({
   ...given,
@@ -101,18 +102,7 @@ function readVerbs(folder: Command, io: Io): void {
     examples: ['kairos folder ls'],
     text: ({ folders }) => foldersText(folders),
   })
-  routeVerb(folder, io, routes.folderHistory, {
-    name: 'history',
-    description: 'list the versions that can be restored',
-    examples: ['kairos folder history photos'],
-    text(document) {
-      for (const line of staleLines(document)) io.note(line)
-      return table(
-        ['TIME', 'VERSION'],
-        document.versions.map(({ at, version }) => [at, printable(version)]),
-      )
-    },
-  })
+  historyVerb(folder, io)
   routeVerb(folder, io, routes.restoreFolder, {
     name: 'restore',
     arguments: ['name', 'subpath'],

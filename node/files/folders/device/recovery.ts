@@ -60,11 +60,11 @@ function allowedBy<T extends Dated>(versions: T[], at: string | undefined, nowMs
 async function extractVersion(
   reader: VersionReader,
   version: Version,
-  { subpath, directory }: { subpath: string; directory: string },
+  { subpath, directory, beside = false }: { subpath: string; directory: string; beside?: boolean | undefined },
   signal: AbortSignal,
 ): Promise<Omit<Extracted, 'name' | 'at'>> {
   const names = subpath.split('/').filter((name) => name !== '' && name !== '.')
-  const written = await extract(reader, version.tree, names.join('/'), directory, signal)
+  const written = await extract(reader, version.tree, names.join('/'), directory, signal, { beside })
   if (written !== undefined) return { id: version.id, version: version.cid, directory, ...written }
   throw new CodedError('E_FOLDER_UNKNOWN', 'that version has no such file or directory', {
     hint: 'give a path relative to the folder, or an earlier version with --at',
@@ -76,6 +76,7 @@ interface Restoring {
   subpath?: string | undefined
   at?: string | undefined
   to?: string | undefined
+  beside?: boolean | undefined
 }
 
 export function restore(folders: Folders, given: Restoring, signal: AbortSignal): Promise<Extracted> {
@@ -112,7 +113,11 @@ async function restoreFrom(
   }
   const version = await readVersion(get, chosen, id)
   const place = { subpath: await pathInFolder(folders.local(id)?.record.directory, given.subpath ?? ''), directory }
-  return { name, at: iso(version.at), ...(await extractVersion(reader, version, place, signal)) }
+  return {
+    name,
+    at: iso(version.at),
+    ...(await extractVersion(reader, version, { ...place, beside: given.beside }, signal)),
+  }
 }
 
 /** An owner that was removed can still sign a longer chain of lists, so only a person can choose between two chains. */

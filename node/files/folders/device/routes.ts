@@ -9,6 +9,7 @@ import { retention } from './history-routes.ts'
 import { force } from './key-routes.ts'
 import { only } from './selection-routes.ts'
 
+export { listFolderChanges } from './change-routes.ts'
 export { keepFolder, pruneFolder } from './history-routes.ts'
 export { addFolderKey, listFolderKeys, revokeFolderKey } from './key-routes.ts'
 export { selectInFolder } from './selection-routes.ts'
@@ -79,6 +80,7 @@ const extracted = named
     files: z.number(),
     bytes: z.number(),
     skipped,
+    renamed: z.array(z.string()).optional().describe('The new paths of the files whose own names were taken'),
     stale,
   })
   .meta({ id: 'ExtractedFolder' })
@@ -362,6 +364,7 @@ export const restoreFolder = defineRoute({
     subpath: z.string().max(4096).optional().describe('A file or directory in the folder; the default is everything'),
     at,
     to: directory.optional().describe('Where to write; the default is the folder itself'),
+    beside: z.boolean().optional().describe('Add "(restored)" to the name of a file whose own name is taken'),
   }),
   answers: { document: extracted },
 })

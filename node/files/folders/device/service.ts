@@ -6,6 +6,7 @@ import type { Member } from '../format/index.ts'
 import { folderHome } from '../home/feature.ts'
 import { accessStatus, checkAccess } from './access-health.ts'
 import { listFiles, sendFiles, settle } from './browse.ts'
+import { changeHandlers } from './change-handler.ts'
 import type { FolderContents } from './contents.ts'
 import { Folders } from './folders.ts'
 import { checkFolder, checkTrash, measureFolders } from './health.ts'
@@ -158,8 +159,8 @@ export async function create(node: NodeContext): Promise<RunningFeature<FolderSh
       share: async (id, peerId, role, signal) =>
         void (await setRole(folders.device, (await folders.find(id, signal)).vault, { peerId, role }, signal)),
     },
-    handlers: [reading, browsing, trashHandlers, changing, keyHandlers, pruningHandlers].flatMap((handlersOf) =>
-      handlersOf(folders),
+    handlers: [reading, changeHandlers, browsing, trashHandlers, changing, keyHandlers, pruningHandlers].flatMap(
+      (handlersOf) => handlersOf(folders),
     ),
     checks: async () => [
       ...[...folders.joined].flatMap((folder) => [checkFolder(folder), ...checkTrash(folder)]),

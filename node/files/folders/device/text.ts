@@ -98,7 +98,13 @@ export function statusText(status: FolderStatus): string {
 export function extractedText(done: Extracted): string {
   const { name, at, directory, version, skipped } = done
   const summary = printable(`Wrote ${amount(done)} of ${name} to ${directory}.`)
-  return [summary, `The version is ${version}, from ${at}.`, ...staleLines(done), ...skippedLines(skipped)].join('\n')
+  return [
+    summary,
+    `The version is ${version}, from ${at}.`,
+    ...staleLines(done),
+    ...section('Written under another name', done.renamed ?? []),
+    ...skippedLines(skipped),
+  ].join('\n')
 }
 
 export function staleLines({ stale }: Pick<Extracted, 'stale'>): string[] {

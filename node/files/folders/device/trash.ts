@@ -1,14 +1,14 @@
 /** What a person can do with the trash of a folder. */
-import { dirname, join, parse } from 'node:path'
+import { dirname, join } from 'node:path'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { demand } from '../../../base/http/rights.ts'
 import { serve, type Handler } from '../../../base/http/serve.ts'
 import { ensureDirectory, moveUnlessTaken, realDisk as disk, reasonOf } from '../sync/disk.ts'
 import { checkMarker } from '../sync/marker.ts'
-import { fitted } from '../sync/names.ts'
+import { restoredName } from '../sync/names.ts'
 import type { Skipped } from '../sync/ports.ts'
 import type { Trashed } from '../sync/trash.ts'
-import { childOf, parentOf, upFrom } from '../sync/tree.ts'
+import { childOf, nameOf, parentOf, upFrom } from '../sync/tree.ts'
 import type { Folders } from './folders.ts'
 import type { Joined } from './joined.ts'
 import { pathInFolder } from './paths.ts'
@@ -51,12 +51,8 @@ async function putBack(directory: string, place: string, path: string): Promise<
     if ((await disk.stat(join(directory, above)))?.kind !== 'directory') break
     parent = above
   }
-  const { name, ext, base } = parse(path)
   for (let attempt = 0; ; attempt++) {
-    const target = childOf(
-      parent,
-      attempt === 0 ? base : fitted(name, ` (restored${attempt === 1 ? '' : ` ${attempt}`})${ext.slice(0, 32)}`),
-    )
+    const target = childOf(parent, restoredName(nameOf(path), attempt))
     if (!(await moveUnlessTaken(disk, place, join(directory, target)))) continue
     await disk.flushDirectory(dirname(join(directory, target)))
     return target

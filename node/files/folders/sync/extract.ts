@@ -3,7 +3,7 @@ import { mkdir, realpath } from 'node:fs/promises'
 import { join } from 'node:path'
 import { hashOf, inParallel, TransferBudget, verified } from './content.ts'
 import { ensureDirectory, moveUnlessTaken, realDisk as disk, reasonOf } from './disk.ts'
-import { MAX_ENTRIES, OWN_DIRECTORY, TOO_MANY_FILES } from './names.ts'
+import { MAX_ENTRIES, OWN_DIRECTORY, restoredName, TOO_MANY_FILES } from './names.ts'
 import { permissionsFor } from './permissions.ts'
 import type { Skipped, StoredEntry, StoredFile, VersionReader } from './ports.ts'
 import { faultOfPath, listChecked } from './remote.ts'
@@ -13,12 +13,15 @@ export interface Extracted {
   files: number
   bytes: number
   skipped: Skipped[]
+  /** The paths of the files that were written under another name. */
+  renamed?: string[]
 }
 
 /**
  * Writes a version, or one path of it, to the same path below `target`. It replaces nothing. A file that is already
  * there with the same content counts as written, so an interrupted run can be repeated.
  *
+ * @param options.beside - gives a file another name if its own is taken
  * @returns undefined if the version has no such path
  */
 export async function extract(
@@ -27,6 +30,7 @@ export async function extract(
   subpath: string,
   target: string,
   signal: AbortSignal,
+  { beside = false } = {},
 ): Promise<Extracted | undefined> {
   const names = subpath.split('/').filter((name) => name !== '' && name !== '.')
   let entry: StoredEntry | undefined = root === undefined ? undefined : { kind: 'directory', ref: root }
@@ -34,11 +38,12 @@ export async function extract(
     entry = entry?.kind === 'directory' ? (await listChecked(reader, entry.ref, signal)).get(name) : undefined
   if (entry === undefined && names.length > 0) return undefined
   await mkdir(target, { recursive: true })
-  const extraction = new Extraction(reader, await realpath(target), signal)
+  const extraction = new Extraction(reader, await realpath(target), beside, signal)
   if (root !== undefined) await extraction.run(root, names)
   return extraction.result
 }
 
+const MAX_NAME_ATTEMPTS = 100
 const SCRATCH = 'restore-'
 /** The scratch files of this process that are being written. */
 const writing = new Set<string>()
@@ -50,9 +55,11 @@ class Extraction {
   readonly #scratch: string
   readonly #signal: AbortSignal
   readonly #budget = new TransferBudget()
+  readonly #attempts: number
   #entries = 0
 
-  constructor(reader: VersionReader, target: string, signal: AbortSignal) {
+  constructor(reader: VersionReader, target: string, isBeside: boolean, signal: AbortSignal) {
+    this.#attempts = isBeside ? MAX_NAME_ATTEMPTS : 1
     this.#reader = reader
     this.#target = target
     // No folder syncs a directory of this name, so half-written files stay here even if the target is in a folder.
@@ -84,7 +91,7 @@ class Extraction {
       try {
         const fault = faultOfPath(path, name)
         if (fault !== undefined) throw new Error(fault)
-        if (entry.kind === 'file') return await this.#writeFile(join(this.#target, path), entry)
+        if (entry.kind === 'file') return await this.#writeFile(directory, name, entry)
         await ensureDirectory(disk, join(this.#target, path), permissionsFor(entry).mode)
         if ((await disk.stat(join(this.#target, path)))?.kind !== 'directory')
           throw new Error('a file or link has its name')
@@ -102,16 +109,24 @@ class Extraction {
     await disk.flushDirectory(join(this.#target, directory))
   }
 
-  async #writeFile(path: string, file: StoredFile): Promise<void> {
+  async #writeFile(directory: string, name: string, file: StoredFile): Promise<void> {
+    for (let attempt = 0; attempt < this.#attempts; attempt++) {
+      const path = childOf(directory, restoredName(name, attempt))
+      if (!(await this.#writeAt(join(this.#target, path), file))) continue
+      if (attempt > 0) (this.result.renamed ??= []).push(path)
+      this.result.files++
+      this.result.bytes += file.size
+      return
+    }
+    throw new Error('something else already has its name, and was left as it is')
+  }
+
+  /** @returns whether the path has the file's content afterwards */
+  async #writeAt(path: string, file: StoredFile): Promise<boolean> {
     this.#signal.throwIfAborted()
     const there = await disk.stat(path)
-    const isDone =
-      there === undefined
-        ? await this.#budget.run(file.size, () => this.#create(path, file))
-        : there.kind === 'file' && there.size === file.size && (await hashOf(disk.read(path, file.size))) === file.hash
-    if (!isDone) throw new Error('something else already has its name, and was left as it is')
-    this.result.files++
-    this.result.bytes += file.size
+    if (there === undefined) return this.#budget.run(file.size, () => this.#create(path, file))
+    return there.kind === 'file' && there.size === file.size && (await hashOf(disk.read(path, file.size))) === file.hash
   }
 
   async #create(path: string, file: StoredFile): Promise<boolean> {

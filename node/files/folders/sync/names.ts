@@ -55,8 +55,16 @@ export function conflictPath(path: string, device: string, hash: string, attempt
   return childOf(parentOf(path), fitted(name.slice(0, name.length - extension.length), ending))
 }
 
+/** Names a file that comes back, such as `report (restored 2).txt`. The first attempt keeps its own name. */
+export function restoredName(name: string, attempt: number): string {
+  if (attempt === 0) return name
+  const extension = /(?<=.)\.[^.]{0,31}$/.exec(name)?.[0] ?? ''
+  const ending = ` (restored${attempt === 1 ? '' : ` ${attempt}`})${extension}`
+  return fitted(name.slice(0, name.length - extension.length), ending)
+}
+
 /** Joins the two parts of a name, and shortens the first until the name fits on a disk. */
-export function fitted(stem: string, ending: string): string {
+function fitted(stem: string, ending: string): string {
   const kept = Array.from(stem)
   while (Buffer.byteLength(kept.join('') + ending) > MAX_NAME_BYTES) kept.pop()
   return kept.join('') + ending

@@ -249,6 +249,7 @@ class SyncedFolders extends Room {
               ${left}${pace && ` · ${pace}`}
             </p>`
       }
+      ${folder.only === undefined ? nothing : html`<p class="quiet">${t('This device holds only {0}.', list(folder.only))}</p>`}
       ${reasonOf(folder)}
       ${conflictCopies === 0 && !this.#incomplete.has(id) ? nothing : keyed(conflictCopies, conflicts)}
       <details @toggle=${(event: ToggleEvent) => this.#toggled(id, event.newState === 'open')}>

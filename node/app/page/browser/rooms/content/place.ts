@@ -1,6 +1,7 @@
 import { html, nothing, type TemplateResult } from 'lit'
 import { keyed } from 'lit/directives/keyed.js'
 import { revealButton } from '../../desktop.ts'
+import { present } from '../../dialog.ts'
 import { count, shortCid } from '../../format.ts'
 import { icon } from '../../icons.ts'
 import '../../light/fetch-button.ts'
@@ -76,6 +77,7 @@ class ContentPlace extends Room {
     return html`<div class="actions">
       ${download && html`<a class="button main" href=${download.href} download=${download.name}>${t('Download')}</a>`}
       ${'clipboard' in navigator ? html`<button @click=${this.#copy}>${this.#isCopied ? t('Copied') : t('Copy the link')}</button>` : nothing}
+      ${opened !== undefined && this.place.source === 'folder' ? this.#changesButton(isDirectory(opened.self)) : nothing}
       ${opened?.location === undefined ? nothing : revealButton(opened.location, this.#doing)}
       ${pin !== undefined && this.place.path.length === 0 ? html`<button @click=${copies}>${t('Copies and settings')}</button>` : nothing}
       ${
@@ -87,6 +89,17 @@ class ContentPlace extends Room {
           : nothing
       }
     </div>`
+  }
+
+  #changesButton(deleted: boolean): TemplateResult {
+    const show = async (): Promise<void> => {
+      const { ChangesDialog } = await import('./changes.ts')
+      const asked = { path: this.place.path.join('/'), deleted }
+      await present(new ChangesDialog(this.place.root, asked, this.canChange), () => this.#opened.refresh())
+    }
+    return html`<button @click=${() => this.#doing.run(show)}>
+      ${deleted ? t('Deleted files') : t('Earlier versions')}
+    </button>`
   }
 
   #inside({ self, entries, isAll }: Opened): unknown {
