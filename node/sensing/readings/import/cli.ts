@@ -41,7 +41,6 @@ export function registerImport(signal: Command, io: Io): void {
       const document = { name, ...table.sums, column, form, skipped: bad, missing, warnings, dryRun: dryRun === true }
       for (const warning of warnings) io.note(`warning: ${printable(warning)}`)
       if (bad > 0) io.note(`warning: skipped ${counted(bad, 'line')} that could not be read`)
-      if (missing > 0) io.note(`warning: skipped ${counted(missing, 'row')} without a value`)
       await io.document(document, (width) => {
         const { readings, firstMs, lastMs, min, max } = table.sums
         const zone = /without a zone/.test(form)
