@@ -126,7 +126,9 @@ export function requireReadable(change: Change, init: SwitchInit): void {
   if (change.type === 'resolution' && versionToFollow(state) < RESOLUTIONS_VERSION)
     requireVersion(RESOLUTIONS_VERSION, false, init)
   if (change.type === 'cell-members' && versionToFollow(state) < MEMBERS_VERSION) {
-    const gone = operatorOf(change.cell, state)?.members.map(peerIdOf)
+    // The mesh refuses an earlier release even if the motion fails, and the chain may need the vote of a connected member.
+    const absent = operatorOf(change.cell, state)?.members.filter((key) => !init.naming.isConnected(key))
+    const gone = absent?.map(peerIdOf)
     const named = change.members.map(peerIdOf)
     requireVersion(MEMBERS_VERSION, false, init, new Set(gone?.filter((peerId) => !named.includes(peerId))))
   }
@@ -140,7 +142,7 @@ export function requireReadable(change: Change, init: SwitchInit): void {
   requireVersion(version, isForSummaries, init)
 }
 
-/** @param replaced - the members that the motion takes off the chain, which need not read it */
+/** @param replaced - the absent members that the motion takes off the chain, which need not read it */
 function requireVersion(
   version: number,
   isForSummaries: boolean,
