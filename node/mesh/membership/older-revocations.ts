@@ -103,11 +103,15 @@ export class OlderRevocations {
    */
   #closed(): string[] {
     const { mesh, network } = this.#node
-    const cells = this.#missing().filter((cell) => !this.#membersOf(cell).every((one) => this.#outdated.has(one)))
-    if (cells.length === 0) return []
+    const missing = this.#missing()
+    if (missing.length === 0) return []
     const connected = new Set(network.libp2p.getPeers().map(String))
     const members = mesh.state.operators.flatMap(({ cell }) => this.#membersOf(cell))
-    return members.some((peerId) => connected.has(peerId)) ? cells : []
+    if (!members.some((peerId) => connected.has(peerId))) return []
+    return missing.filter((cell) => {
+      const reached = this.#membersOf(cell).filter((peerId) => connected.has(peerId) || this.#outdated.has(peerId))
+      return reached.length === 0 || reached.some((peerId) => !this.#outdated.has(peerId))
+    })
   }
 
   /** The list comes from the members on the chain, and a relay may be the only way to them. */

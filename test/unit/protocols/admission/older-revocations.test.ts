@@ -1,0 +1,46 @@
+import { expect } from 'chai'
+import { OlderRevocations } from '../../../../node/mesh/membership/older-revocations.ts'
+import { strictKeyFrom } from '../../../../protocols/admission/index.ts'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { until } from '../../../helpers/until.ts'
+import { identity } from './fixtures.ts'
+
+const [AWAY, OLD, BUSY] = ['E_PEER_UNREACHABLE', 'E_QUERY_UNKNOWN', 'E_QUERY_BUSY']
+
+/** Whether a node refuses a light node of a cell whose voters fail to give the list in these ways. */
+async function isRefused(...failures: string[]): Promise<boolean> {
+  const voters = new Map(await Promise.all(failures.map(async (code) => [(await identity()).id, code] as const)))
+  const other = (await identity()).id
+  const operators = [
+    { cell: 'alpha', members: [...voters.keys()].map(strictKeyFrom) },
+    { cell: 'gamma', members: [strictKeyFrom(other)] },
+  ]
+  const libp2p = {
+    getPeers: () => [other, ...voters.keys().filter((id) => voters.get(id) !== AWAY)],
+    getConnections: () => [],
+  }
+  let failed = 0
+  const node = {
+    mesh: { state: { operators } },
+    membership: { self: { peerId: 'self', cell: 'beta' }, member() {} },
+    network: { libp2p, connect: (id) => Promise.reject(new CodedError(voters.get(id), 'no list')) },
+    log: { forComponent: () => ({ debug: () => failed++ }) },
+  }
+  const kept: any = { gaps: () => [{ cell: 'alpha', newest: 'newest' }] }
+  const older = new OlderRevocations(node as any, kept)
+  older.start()
+  await until(() => failed >= voters.size)
+  const verdict = kept.isInDoubt({ peerId: 'sensor', cell: 'alpha', role: 'light' })
+  await older.stop()
+  return verdict
+}
+
+describe('a node that lacks the old revocations of a cell', () => {
+  it('refuses its light nodes while a voter may still give the list', async () => {
+    expect([await isRefused(AWAY, AWAY), await isRefused(OLD, BUSY)]).to.deep.equal([true, true])
+  })
+
+  it('admits them if the cell runs an earlier release, even while one of its voters is away', async () => {
+    expect([await isRefused(OLD, OLD), await isRefused(OLD, OLD, AWAY)]).to.deep.equal([false, false])
+  })
+})
