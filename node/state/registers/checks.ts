@@ -1,7 +1,7 @@
 import { shellWord } from '../../base/cli/text.ts'
 import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
 import { isOnTrial } from '../../base/host/trial.ts'
-import { archivedBytes, MAX_ARCHIVED_BYTES, OWN_LIMITS } from './limits.ts'
+import { archivedBytes, MAX_ARCHIVED_BYTES, OWN_LIMITS, storedBytes } from './limits.ts'
 import type { Replication } from './replication.ts'
 import { fullName, type Space, type Spaces } from './spaces.ts'
 import type { Views } from './views.ts'
@@ -11,8 +11,9 @@ const NEARLY = 0.9
 
 export function checksOf(held: Spaces, views: Views, replication: Replication): Finding[] {
   const spaces = held.all()
-  if (spaces.length === 0) return []
-  const findings = spaces.flatMap((space) => problemsOf(space, views, replication.intake.refusalIn(space)))
+  const findings = roomForRemovals(held.removals)
+  if (spaces.length === 0) return findings
+  findings.push(...spaces.flatMap((space) => problemsOf(space, views, replication.intake.refusalIn(space))))
   findings.push(...roomOf(spaces))
   const outdated = replication.outdated().join(', ')
   if (outdated !== '' && !isOnTrial() && held.hasRemovals)
@@ -32,6 +33,14 @@ function roomOf(spaces: readonly Space[]): Finding[] {
   const { label } = spaces.reduce((a, b) => (b.archive.bytes > a.archive.bytes ? b : a))
   const remedy = `copy the values of ${label} to a new space, and then run \`kairos space rm ${label} --force\``
   return [...findings, warning(CHECK, 'the room for deleted keys is nearly used up', remedy)]
+}
+
+function roomForRemovals(removals: Space): Finding[] {
+  const share = storedBytes(removals) / MAX_ARCHIVED_BYTES
+  if (share < NEARLY) return []
+  const message = `the records of removed spaces take ${Math.floor(100 * share)} % of their room; from 100 % on, this node learns no new spaces from others`
+  const remedy = 'stop the node that keeps removing spaces; `kairos space create` still adds a space on this node'
+  return [(share < 1 ? warning : bad)(CHECK, message, remedy)]
 }
 
 function problemsOf(space: Space, views: Views, limit: string | undefined): Finding[] {

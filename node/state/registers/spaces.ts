@@ -25,6 +25,8 @@ const SHORT_ID_CHARS = 12
 /** Deleted keys are archived once there are this many, or when a limit is reached. */
 const ARCHIVE_BATCH = 1024
 const ARCHIVE_BATCH_BYTES = 1_048_576
+/** The count of a space's generations is remembered from this size on, which also bounds the number of such counts. */
+const MANY_GENERATIONS = 64
 const USED = { type: 'put', key: USED_KEY, value: Uint8Array.of(1) } as const
 
 const spaceRecord = defineCodec(
@@ -60,6 +62,8 @@ export class Spaces {
   readonly #store: Sublevel
   readonly #onChange: (space: Space, keys: readonly string[]) => void
   readonly #byId = new Map<string, Space>()
+  /** Where `current` resumes, by the id of the first generation. Each step may read the disk, and a peer can add steps. */
+  readonly #generations = new Map<string, number>()
   /** Spaces are defined, archived and deleted one at a time. */
   readonly #lock = new Semaphore(1)
   /** The built-in space whose keys are the ids of the removed spaces. */
@@ -112,10 +116,11 @@ export class Spaces {
 
   /** Returns the first generation of a definition that is not known to be removed. */
   current(definition: SpaceDefinition): { id: string; generation: number } {
-    for (let generation = 0; ; generation++) {
-      const id = spaceIdOf(definition, generation)
-      if (!this.#isRemoved(id)) return { id, generation }
-    }
+    const first = spaceIdOf(definition)
+    let generation = this.#generations.get(first) ?? 0
+    while (this.#isRemoved(spaceIdOf(definition, generation))) generation++
+    if (generation >= MANY_GENERATIONS) this.#generations.set(first, generation)
+    return { id: spaceIdOf(definition, generation), generation }
   }
 
   /** @param label - `NAME` or `NAME~ID` */

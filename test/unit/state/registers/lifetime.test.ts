@@ -1,10 +1,11 @@
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import { expect } from 'chai'
 import { beginTrial, endTrial } from '../../../../node/base/host/trial.ts'
+import { checksOf } from '../../../../node/state/registers/checks.ts'
 import { answersTo, missingEntries } from '../../../../node/state/registers/compare.ts'
 import { bodyOf, decodeEntry, signEntry } from '../../../../node/state/registers/entry.ts'
 import { Intake } from '../../../../node/state/registers/intake.ts'
-import { HELD_LIMITS, OWN_LIMITS } from '../../../../node/state/registers/limits.ts'
+import { HELD_LIMITS, MAX_ARCHIVED_BYTES, OWN_LIMITS } from '../../../../node/state/registers/limits.ts'
 import { bodyFor } from '../../../../node/state/registers/plans.ts'
 import { signRemoval } from '../../../../node/state/registers/removals.ts'
 import { Replica } from '../../../../node/state/registers/replica.ts'
@@ -169,6 +170,29 @@ describe('registers over the years', () => {
     expect([restarted.space.generation, restarted.spaces.removals.replica.keyCount]).to.deep.equal([9, 0])
     await pullRemovals(sleeper, restarted)
     expect([sleeper.spaces.all(), sleeper.spaces.current(CREW).generation]).to.deep.equal([[], 9])
+  })
+
+  it('do not read all earlier generations of a space at each comparison', async () => {
+    const { spaces } = await open()
+    const remove = async (generation) =>
+      spaces.merge(spaces.removals, [await signRemoval(privateKey, { ...CREW, generation }, 1)])
+    for (let generation = 0; generation < 70; generation++) await remove(generation)
+    expect(spaces.current(CREW).generation).to.equal(70)
+    await remove(70)
+    const { archive } = spaces.removals
+    const [hasKey, read] = [archive.hasKey.bind(archive), new Set()]
+    archive.hasKey = (key) => (read.add(key), hasKey(key))
+    expect([spaces.current(CREW).generation, read.size]).to.deep.equal([71, 2])
+  })
+
+  it('are reported by doctor when the records of removed spaces fill their room', () => {
+    const findingsAt = (share) => {
+      const removals = { replica: { bytes: 0 }, archive: { bytes: share * MAX_ARCHIVED_BYTES } }
+      return checksOf({ all: () => [], removals } as any, undefined, undefined).map(
+        ({ message }) => /\d+ %/.exec(message)[0],
+      )
+    }
+    expect([0.5, 0.95, 1].map(findingsAt)).to.deep.equal([[], ['95 %'], ['100 %']])
   })
 
   it('take no removal from a reader, and none that names another space', async () => {
