@@ -162,7 +162,7 @@ export const content = z
       10_737_418_240,
       0,
       Number.MAX_SAFE_INTEGER,
-      'Maximum size of the block store, in bytes. `init` and `join` set it to half of the disk.',
+      'Maximum size of the block store, in bytes. `init` and `join` raise it to half of the disk.',
     ),
     epoch_share: z
       .number()

@@ -82,10 +82,9 @@ async function hasGuests({ paths, env }: Workplace): Promise<boolean> {
 async function quotaFor(directory: string): Promise<string | undefined> {
   const disk = await statfs(directory).catch(() => undefined)
   if (disk === undefined) return dirname(directory) === directory ? undefined : quotaFor(dirname(directory))
-  const mebibytes = Math.floor((disk.blocks * disk.bsize) / 2 / 2 ** 20)
-  // Some file systems report no size, or one without a limit.
-  if (mebibytes === 0 || mebibytes > 2 ** 30) return undefined
-  return mebibytes < 10_240 ? `${mebibytes}MiB` : `${Math.floor(mebibytes / 1024)}GiB`
+  const gibibytes = Math.floor((disk.blocks * disk.bsize) / 2 / 2 ** 30)
+  // A small disk keeps the default, with which it can be filled. Some file systems report a size without a limit.
+  return gibibytes > 10 && gibibytes <= 2 ** 20 ? `${gibibytes}GiB` : undefined
 }
 
 /** By default a node is named after its machine. */
