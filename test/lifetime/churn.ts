@@ -7,6 +7,7 @@ import { settles, type World } from './world.ts'
 export async function churn(world: World): Promise<void> {
   const did = (...args: string[]) => world.did('alpha', ...args)
   if (!(await did('space', 'ls')).includes('plans')) await did('space', 'create', 'plans')
+  const { peerId } = await world.ask('beta', 'id')
   for (let round = 0; round < 17; round++) {
     const name = world.unique('thing')
     const token = await did('token', 'create', name, '--allow', 'kv.read', '--for', '365d', '-q')
@@ -14,9 +15,10 @@ export async function churn(world: World): Promise<void> {
     await did('kv', 'put', 'newest', name)
     await did('reg', 'set', `plans/${name}`, 'north')
     await did('reg', 'rm', `plans/${name}`)
-    if (round > 6) continue
     await did('space', 'create', name)
     await did('space', 'rm', name)
+    if (round > 6) continue
+    await settles('access changes', () => did('folder', round % 2 === 0 ? 'share' : 'unshare', 'docs', peerId))
     await writeFile(world.stage.path(name), JSON.stringify({ type: 'object', title: name }))
     await did('schema', 'add', 'order', world.stage.path(name))
     await did('name', 'set', 'site', await did('add', '-Q', world.stage.path(name)))
@@ -28,6 +30,7 @@ export async function churn(world: World): Promise<void> {
       expect(await did('reg', 'ls', 'plans')).not.to.include('north')
     })
   }
+  await did('folder', 'unshare', 'docs', peerId)
 }
 
 /** Revokes more keys than the chain lists. Another operator's newest node must refuse the first of them for good. */

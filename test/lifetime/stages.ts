@@ -25,7 +25,9 @@ export async function join(world: World, role: Role, cell: string): Promise<stri
   await world.mesh.place(name)
   await world.start(name)
   if (role === 'full')
-    await eventually(`${name} votes`, async () => new RegExp(`${name} .*voter`).test(await world.did(cell, 'members')))
+    await settles(`${name} votes`, async () =>
+      expect(await world.did(cell, 'members')).to.match(RegExp(`${name} .*voter`)),
+    )
   return name
 }
 
