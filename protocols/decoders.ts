@@ -17,6 +17,7 @@ import { pinsCodecs } from './pins/index.ts'
 import { queryCodecs } from './query/index.ts'
 import { raftCodecs } from './raft/index.ts'
 import { reachCodecs } from './reach/index.ts'
+import { answerCodec as readingsAnswerCodec, READINGS } from './readings/index.ts'
 import { recoveryCodecs } from './recovery/index.ts'
 import { signalsCodec } from './signals/index.ts'
 import { registersCodecs } from './registers/index.ts'
@@ -55,6 +56,8 @@ export const DECODERS: readonly Decoder[] = [
   ...queryCodecs,
   ...raftCodecs,
   ...reachCodecs,
+  READINGS.requests,
+  readingsAnswerCodec,
   ...recoveryCodecs,
   signalsCodec,
   ...registersCodecs,

@@ -46,7 +46,10 @@ export type Answers = { [Of in Op]: z.output<(typeof answers)[Of]> }
 export const answerCodec = defineCodec(
   'answer about readings',
   16 * MAX_OPEN_READINGS + 1024,
-  z.strictObject(answers).partial(),
+  z
+    .strictObject(answers)
+    .partial()
+    .refine((answer) => Object.keys(answer).length === 1),
 )
 
 export const READINGS: Protocol<ReadingsRequest> = {

@@ -1,6 +1,7 @@
 import { folderAnswerCodec, FOLDERS } from '../../../protocols/folders/exchange.ts'
 import { ANSWERS, HOST } from '../../../protocols/host/codec.ts'
 import { NAMES } from '../../../protocols/names/exchange.ts'
+import { answerCodec, READINGS } from '../../../protocols/readings/index.ts'
 
 const cid = 'bafyreih6eqcvgphbctbil7y3ibekfhrbex4ko6ovbjwuofvcy47tnatyxq'
 const id = 'ab'.repeat(32)
@@ -9,8 +10,14 @@ const subject = `folder:${id}`
 const head = { cell: 'alpha', subject, version: cid, list: 1, sequence: 2, at: 3 }
 const copy = { subject, host: 'beta', state: 'held', message: '', since: 1, provenAt: 2, fault: null } as const
 
-/** One valid frame of each decoder of folders, hosting and names. */
+/** One valid frame of each decoder of folders, hosting, names and readings. */
 export const FILE_SAMPLES: Readonly<Record<string, Uint8Array>> = {
+  'request about readings': READINGS.requests.encode({
+    op: 'commit',
+    root: key,
+    segments: [{ bytes: key, isImported: false, isRepeat: false }],
+  }),
+  'answer about readings': answerCodec.encode({ head: { root: cid, nowMs: 1, usedBytes: 2, allowedBytes: null } }),
   'folder request': FOLDERS.requests.encode({ op: 'commit', id, base: null, version: cid, hosts: ['beta'] }),
   'folder answer': folderAnswerCodec.encode({ history: [{ version: cid, at: 1 }] }),
   'host request': HOST.requests.encode({
