@@ -29,6 +29,7 @@ export const PIN_MUTANTS: readonly PinMutant[] = [
         const seen = await honest.statuses(found, ...more)
         return seen.map((one) => ({
           ...one,
+          pinned: one.copies.length,
           copies: one.copies.map((copy) => ({ ...copy, status: 'pinned' as const })),
         }))
       },

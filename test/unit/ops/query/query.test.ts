@@ -16,8 +16,8 @@ describe('a query that this node cannot answer itself', () => {
     network: { peers: async () => [] },
     content: {},
     clock: { now: Date.now },
-    pool: { global: fail, summaries: { fresh: () => [] } },
-    coherence: { document: () => ({}) },
+    pool: { summaries: { fresh: () => [] } },
+    coherenceNow: fail,
   } as unknown as Parts
   const features: ReturnType<typeof create>[] = []
   const operations = createOperations(parts, features)
