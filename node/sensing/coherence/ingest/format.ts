@@ -384,7 +384,11 @@ function missingColumn({ lines, separators, wanted }: Search): CodedError {
     )
   }
   const tables = separators.map((separator) => lines.map(({ text }) => fieldsOf(text, separator) ?? []))
-  const widths = tables.map((rows) => median(rows.map((row) => row.length)))
+  // Among equally wide tables, the one whose rows agree has the separator. Decimal commas do not split the header.
+  const widths = tables.map((rows) => {
+    const width = median(rows.map(({ length }) => length))
+    return width + rows.filter(({ length }) => length === width).length / (rows.length + 1)
+  })
   const rows = tables[widths.indexOf(Math.max(...widths))]!
   const at = Math.max(
     0,

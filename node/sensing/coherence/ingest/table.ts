@@ -115,7 +115,7 @@ export class TableReader {
     this.#options = options
     this.#sink = sink
     this.#numbers = new NumberReader(options.missing)
-    this.#times = new TimeReader(this.#numbers, options.zone, options.isDayFirst)
+    this.#times = new TimeReader(this.#numbers, options.zone, options.isDayFirst, options.keepsTimes)
   }
 
   take({ bytes, isCut, isWide }: LineBytes): void {
@@ -319,6 +319,7 @@ export class TableReader {
         ? this.#times.read(timeText(format), this.#timeName)
         : format.cells.number(format.time.columns[0]!) / scale
     if (Number.isNaN(time)) throw new CodedError('E_INPUT_NUMBER', `${this.#timeName} is empty`)
+    if (this.#options.keepsTimes && this.#times.scale !== undefined) requireAllDigits(timeText(format))
     if (this.#options.keepsTimes) return time
     if (this.#options.drops?.(time, this.#last - this.#shift) === true) return undefined
     if (time + this.#shift >= this.#last) {
@@ -399,6 +400,14 @@ export class TableReader {
 function timeText({ cells, time }: Format): string {
   const { columns, join } = time!
   return join === undefined ? cells.text(columns[0]!) : join(columns.map((at) => cells.text(at).trim()))
+}
+
+/** A spreadsheet saves a long number as it shows it, and Unix milliseconds are then wrong by up to hours. */
+function requireAllDigits(text: string): void {
+  if (!/^\s*\d(?:[.,]\d{1,5})?E\+\d\d\s*$/.test(text)) return
+  throw new CodedError('E_INPUT_TIME', `a spreadsheet has rounded the time to ${text.trim()}`, {
+    hint: 'import the original file, or format the column as a number without decimals and save it again',
+  })
 }
 
 /** @returns '' for a row that cannot be opened */

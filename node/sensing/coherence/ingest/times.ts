@@ -59,9 +59,14 @@ export class TimeReader {
   #tail = { text: '', seconds: 0, half: '', isLocal: true }
   /** It is absent while times are only compared with their neighbours. */
   #wall: WallClock | undefined
+  readonly #keepsTimes: boolean
 
-  /** @throws CodedError E_INVALID_INPUT for an unknown zone */
-  constructor(numbers: NumberReader, zone?: string, isDayFirst?: boolean) {
+  /**
+   * @param keepsTimes - whether the times themselves are stored. An analysis needs only their steps.
+   * @throws CodedError E_INVALID_INPUT for an unknown zone
+   */
+  constructor(numbers: NumberReader, zone?: string, isDayFirst?: boolean, keepsTimes = false) {
+    this.#keepsTimes = keepsTimes
     this.#dates = new DateReader(isDayFirst)
     this.#numbers = numbers
     this.#zone = zone === undefined ? undefined : new Zone(zone)
@@ -133,7 +138,12 @@ export class TimeReader {
     const date = /^\d+(?:[.,]\d*)?$/.test(text) ? undefined : this.#dates.read(text)
     if (date === undefined) return this.#number(text, name)
     this.form ??= 'dates'
-    return date
+    return this.#local(date)
+  }
+
+  /** Places a date without a time of day, or a spreadsheet's day number, in the zone that was named. */
+  #local(wall: number): number {
+    return this.#keepsTimes && this.#wall?.hasZone === true ? this.#wall.next(wall, true) : wall
   }
 
   /** The divisor that converts this file's numbers to seconds; undefined if the file has dates. */
@@ -147,7 +157,7 @@ export class TimeReader {
     if (Number.isNaN(value)) throw new CodedError('E_INPUT_NUMBER', `${name} is empty`)
     if (this.#isSerial) {
       this.form = 'days of a spreadsheet'
-      return Math.round((value - SERIAL_1970) * DAY_S * 1000) / 1000
+      return this.#local(Math.round((value - SERIAL_1970) * DAY_S * 1000) / 1000)
     }
     if (this.#scale === undefined) {
       const { scale, name: form } =

@@ -23,6 +23,10 @@ export class WallClock {
     this.#zone = zone
   }
 
+  get hasZone(): boolean {
+    return this.#zone !== undefined
+  }
+
   next(wall: number, hasDate: boolean): number {
     if (!hasDate && wall + this.#shift < this.#last - DAY_S / 2) this.#shift += DAY_S
     const time = !hasDate ? wall + this.#shift : this.#zone ? this.#zoned(wall, this.#zone) : this.#inferred(wall)

@@ -36,6 +36,26 @@ describe('the file of an import', () => {
     expect(hours).to.deep.equal(['11:00:00 1', '11:00:00 2', '13:00:00 3', '12:00:00 4'])
   })
 
+  it('places a spreadsheet’s day numbers and bare dates in the zone that was given', async () => {
+    const days = `time,v\n${Array.from({ length: 8 }, (_, k) => `${(46_035.5 + k / 144).toFixed(8)},1\n`).join('')}`
+    expect((await read(days))[0]![0]).to.equal('2026-01-13T12:00:00.000Z')
+    expect((await read(days, { zone: 'Europe/Berlin' }))[0]![0]).to.equal('2026-01-13T11:00:00.000Z')
+    const midnight = await read('time,v\n2026-07-13 23:30,1\n2026-07-14,2\n', { zone: 'Europe/Berlin' })
+    expect(midnight.map(([time]) => time)).to.deep.equal(['2026-07-13T21:30:00.000Z', '2026-07-13T22:00:00.000Z'])
+  })
+
+  it('is refused if a spreadsheet has rounded its Unix times', async () => {
+    expect(await refusal('time,v\n1768302000000,1\n1.7683E+12,2\n')).to.match(
+      /^line 3: .*rounded the time to 1.7683E\+12/,
+    )
+    expect(await read('time,v\n1.768302e+12,20.5\n1.7683026E+12,-3.25\n')).to.deep.equal(rows)
+  })
+
+  it('has its columns listed if the wanted one is missing', async () => {
+    const german = 'Zeit;Wert\n13.01.2026 12:00;20,5\n13.01.2026 12:10;-3,25\n'
+    expect(await refusal(german, { column: 'value' })).to.match(/the columns are: Zeit, Wert$/)
+  })
+
   it('is refused with the cause if a reading would get a wrong time or belong to another sensor', async () => {
     expect(await refusal('v\n1\n2\n')).to.match(/no column holds the dates/)
     expect(await refusal('time,v\n0,1\n1,2\n')).to.match(/^line 2: the time has no date/)
