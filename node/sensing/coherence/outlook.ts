@@ -6,6 +6,8 @@ const NEEDED = 2 / 3 - 1e-6
 
 /** What the feature `signals` hears from the sites that feed the chain. */
 export interface HeardSites {
+  /** The peer ids of the sites that have a signal, this node included. */
+  sitesOf(signal: string): string[]
   standingOf(peerId: string): Standing | undefined
   /** The signal that feeds the chain here, or else at most sites. */
   signal(): string | undefined

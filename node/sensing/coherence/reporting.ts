@@ -32,6 +32,8 @@ export interface Reporting {
   coherenceNow(): CoherenceDocument
   /** Lets `coherenceNow` say why other sites have not collapsed. */
   hearSites(sites: HeardSites): void
+  /** The peer ids of the sites that this node knows to have a signal. */
+  sitesOfSignal(name: string): string[]
   /** Proves that a report is in a cell's summary. */
   proofs: Pick<ReportProofs, 'find' | 'confirmed'>
   /** The epoch of the first report since this node started; undefined before it. */
@@ -69,6 +71,7 @@ export async function create(node: EarlyContext): Promise<RunningFeature<Reporti
       history,
       coherenceNow: () => documentOf(node, coherence, pool, sites),
       hearSites: (heard) => void (sites = heard),
+      sitesOfSignal: (name) => sites?.sitesOf(name) ?? [],
       proofs,
       firstReportedEpoch: () => summaries.firstReportedEpoch,
       uncountedEpochs: () => summaries.uncountedEpochs,

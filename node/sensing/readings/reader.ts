@@ -11,10 +11,16 @@ import type { Root } from './format/root.ts'
 import { entriesIn, indexCodec, isBlockOf, isSegment, type Entry, type SegmentEntry } from './format/tree.ts'
 import { readSegment } from './segments.ts'
 import { checkedRoot } from './signed-root.ts'
-import type { Found, ReadingsStore, SiteRecord, SiteView } from './types.ts'
+import type { Found, Named, ReadingsStore, SiteRecord, SiteView, View } from './types.ts'
 
 const CACHED_BYTES = 2_097_152
 const CALLS_AT_ONCE = 16
+
+/** A site's answer to `open`, or the code of its failure. */
+interface Open {
+  readonly columns?: Columns
+  readonly code?: string
+}
 
 /** Reads the records of all cells. */
 export class Reader implements Omit<ReadingsStore, 'import'> {
@@ -52,23 +58,33 @@ export class Reader implements Omit<ReadingsStore, 'import'> {
     return { sites: sites.sort((a, b) => (orderOf(a) < orderOf(b) ? -1 : 1)), silentCells: [...silent].sort() }
   }
 
-  async view(
-    name: string,
-    span: Span,
-    signal: AbortSignal,
-    isWanted?: (root: Root) => boolean,
-  ): Promise<Found<SiteView>> {
-    const [opens, turns] = [new Map<string, Columns | undefined>(), new Semaphore(CALLS_AT_ONCE)]
-    const wanted = ({ sites }: Found<SiteRecord>): SiteRecord[] => sites.filter(({ root }) => isWanted?.(root) ?? true)
-    const ask = async ({ root }: SiteRecord) => opens.set(root.site, await this.#open(root, span, signal))
-    await Promise.all(wanted(await this.records(name, signal)).map((site) => turns.run(() => ask(site), signal)))
+  async view(name: string, span: Span, signal: AbortSignal, isWanted = (_site: Named) => true): Promise<View> {
+    const [opens, turns] = [new Map<string, Open>(), new Semaphore(CALLS_AT_ONCE)]
+    const { membership } = this.#node
+    // A site acknowledges readings before it has a record, so the sites that gossip the signal are asked too.
+    const heard = this.#node
+      .sitesOfSignal(name)
+      .flatMap((peerId) => (peerId === membership.self.peerId ? membership.self : membership.member(peerId)) ?? [])
+      .map(({ peerId, name: siteName, cell }) => ({ site: peerId, siteName, cell }))
+      .filter(isWanted)
+    const recorded = (await this.records(name, signal)).sites.map(({ root }) => root).filter(isWanted)
+    const asked = new Set([...recorded, ...heard].map(({ site }) => site))
+    const ask = async (site: string) => opens.set(site, await this.#open(name, site, span, signal))
+    await Promise.all([...asked].map((site) => turns.run(() => ask(site), signal)))
     const found = await this.records(name, signal)
     const sites: SiteView[] = []
-    for (const site of wanted(found)) {
-      const open = opens.get(site.root.site)
-      sites.push({ ...site, open: open && (await this.unknownTo(site.root, open, this.#node.clock.now(), signal)) })
+    for (const site of found.sites.filter(({ root }) => isWanted(root))) {
+      const { columns, code = 'E_PEER_UNREACHABLE' } = opens.get(site.root.site) ?? {}
+      const open = columns && (await this.unknownTo(site.root, columns, this.#node.clock.now(), signal))
+      sites.push({ ...site, open, isBehind: code !== 'E_PEER_UNREACHABLE' })
+      opens.delete(site.root.site)
     }
-    return { sites, silentCells: found.silentCells }
+    const hasReadings = ({ columns, code }: Open = {}): boolean =>
+      Boolean(columns?.values.length) || code === 'E_READINGS_PARTIAL'
+    const waiting = heard
+      .filter(({ site, cell }) => !found.silentCells.includes(cell) && hasReadings(opens.get(site)))
+      .map(({ siteName }) => siteName)
+    return { sites, silentCells: found.silentCells, waiting }
   }
 
   async root(cell: string, cid: string, signal: AbortSignal): Promise<Root> {
@@ -129,16 +145,16 @@ export class Reader implements Omit<ReadingsStore, 'import'> {
     await this.#calls.peer(memberId(site), { op: 'hand-in', signal: name }, signal)
   }
 
-  async #open({ signal: name, site }: Root, span: Span, signal: AbortSignal): Promise<Columns | undefined> {
+  async #open(name: string, site: string, span: Span, signal: AbortSignal): Promise<Open> {
     const whole = (timeUs: number): number => Math.min(Math.max(0, Math.ceil(timeUs)), LAST_US + 1)
     const request = { op: 'open', signal: name, fromUs: whole(span.fromUs), toUs: whole(span.toUs) } as const
     try {
       const columns = fromBytes(await this.#calls.peer(memberId(site), request, signal))
-      return areReadings(columns) ? within(ordered(columns), span) : undefined
+      return areReadings(columns) ? { columns: within(ordered(columns), span) } : { code: 'E_READINGS_INVALID' }
     } catch (error) {
       signal.throwIfAborted()
       this.#node.log.forComponent('kairos:readings').debug('a site did not answer', { site, reason: messageOf(error) })
-      return undefined
+      return { code: codeOf(error) }
     }
   }
 }

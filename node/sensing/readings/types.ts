@@ -15,6 +15,15 @@ export interface SiteView extends SiteRecord {
    * did not answer, and readings may then be missing, above all those after `root.atMs`.
    */
   readonly open: Columns | undefined
+  /** The site was reached but gave no readings, so its backlog may hold some of any time. */
+  readonly isBehind: boolean
+}
+
+export type Named = Pick<Root, 'site' | 'siteName'>
+
+export interface View extends Found<SiteView> {
+  /** The names of the sites that have readings in the span, but whose first root the cell has not taken yet. */
+  readonly waiting: string[]
 }
 
 export interface Found<Site> {
@@ -29,7 +38,7 @@ export interface ReadingsStore {
   /** Returns the records of one signal or of all. It asks no site. */
   records(name: string | undefined, signal: AbortSignal): Promise<Found<SiteRecord>>
   /** Asks the sites and then the cells, so that no reading is missed while it is being handed in. */
-  view(name: string, span: Span, signal: AbortSignal, isWanted?: (root: Root) => boolean): Promise<Found<SiteView>>
+  view(name: string, span: Span, signal: AbortSignal, isWanted?: (site: Named) => boolean): Promise<View>
   /** Returns a root, a block of an index or a segment, checked against its CID. @throws if it is unavailable */
   block(cell: string, cid: string, signal: AbortSignal): Promise<Uint8Array>
   /** Like `block`, but decoded and cached. Use it with `entriesIn`. */

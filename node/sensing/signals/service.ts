@@ -53,6 +53,8 @@ export function create(node: NodeContext): RunningFeature<Signals> {
   registerMetrics(node.metrics, () => compared(signals.names()))
   const feed = (): string | undefined => node.coherence.feed?.name ?? peers.usualFeed()
   node.hearSites({
+    sitesOf: (name) =>
+      [...(registry.own.has(name) ? [membership.self] : []), ...peers.sitesOf(name)].map(({ peerId }) => peerId),
     standingOf: (peerId) => peers.feedOf(peerId)?.standing,
     signal: feed,
     together: () => signals.compare(feed() ?? DEFAULT_SIGNAL)?.together ?? null,

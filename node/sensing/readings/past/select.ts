@@ -2,7 +2,7 @@
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { LAST_US, type Span } from '../format/columns.ts'
-import { entriesIn, type Entry, type GetEntries } from '../format/tree.ts'
+import { entriesIn, totalOf, type Entry, type GetEntries } from '../format/tree.ts'
 import type { SpanParams } from '../read-routes.ts'
 import type { ReadingsStore, SiteView } from '../types.ts'
 import { isCalled, labelled, noSuchSite, type Labelled } from './sites.ts'
@@ -36,7 +36,10 @@ export async function select({ node, store, signal }: Reader, params: SpanParams
   const missing = found.silentCells
     .filter(isNeeded)
     .map((cell) => `the cell ${cell} did not answer, so its readings may be missing`)
+  missing.push(...found.waiting.map((site) => `${site} has readings that its cell has not taken yet`))
   if (sites.length === 0) {
+    if (found.waiting.length > 0)
+      throw partial(missing, 'try again later; `kairos query backlog --all` says why they wait')
     if (missing.length > 0) throw partial(missing, 'try again later; `kairos peers` shows who is connected')
     const others = wanted === undefined ? [] : (await store.records(name, signal)).sites
     if (others.length > 0) throw noSuchSite(others, wanted!)
@@ -44,10 +47,16 @@ export async function select({ node, store, signal }: Reader, params: SpanParams
       hint: 'a site keeps them if its signal was added with --keep, such as --keep 30d',
     })
   }
-  for (const { name: site, root, open } of sites)
+  for (const { name: site, root, open, isBehind } of sites) {
     // A former member will never hand in anything more.
-    if (open === undefined && root.atMs < to && !node.membership.isRevoked(root.site, root.cell))
-      missing.push(`${site} did not answer, and last handed in readings at ${timeText(root.atMs)}`)
+    if (open !== undefined || node.membership.isRevoked(root.site, root.cell)) continue
+    // A backlog is handed in oldest first, and may have been cut off. So the last reading counts, and not only the root's time.
+    const lastMs =
+      root.entries.length === 0 ? root.atMs : Math.min(root.atMs, Math.ceil(totalOf(root.entries).lastUs / 1000))
+    if (isBehind) missing.push(`${site} did not answer with its backlog, which it may still be handing in`)
+    else if (lastMs < to)
+      missing.push(`${site} did not answer, and has handed in readings only up to ${timeText(lastMs)}`)
+  }
   return { span, sites, missing }
 }
 

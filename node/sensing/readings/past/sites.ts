@@ -14,7 +14,7 @@ export function labelled<Site extends { readonly root: Root }>(sites: readonly S
   })
 }
 
-export function isCalled({ site, siteName }: Root, wanted: string): boolean {
+export function isCalled({ site, siteName }: Pick<Root, 'site' | 'siteName'>, wanted: string): boolean {
   return wanted === site || wanted === siteName || wanted === `${siteName} (${site.slice(-6)})`
 }
 

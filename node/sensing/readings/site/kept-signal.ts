@@ -1,6 +1,6 @@
 import { MAX_OPEN_READINGS, type Answers } from '../../../../protocols/readings/index.ts'
 import { backoffMs } from '../../../../protocols/shared/backoff.ts'
-import { messageOf } from '../../../../protocols/shared/errors.ts'
+import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
 import { sleep } from '../../../../protocols/shared/pause.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { filtered, isReading, joined, NO_READINGS, type Columns, type Span } from '../format/columns.ts'
@@ -97,7 +97,10 @@ export class KeptSignal implements Recorder {
   /** Returns the readings of a span that the cell may not have yet, in no order. */
   async open({ fromUs, toUs }: Span, signal: AbortSignal): Promise<Columns> {
     if (this.readings > MAX_OPEN_READINGS / 2) {
-      await this.handInNow(signal)
+      await this.handInNow(signal).catch((cause: unknown) => {
+        // The reader must not mistake a cell that this site cannot reach for a site that is away.
+        throw new CodedError('E_READINGS_PARTIAL', `the backlog cannot be handed in: ${messageOf(cause)}`, { cause })
+      })
       // What has arrived meanwhile came after the question.
       return NO_READINGS
     }

@@ -5,8 +5,9 @@ import { sign } from '../../../../protocols/shared/signature.ts'
 import { bytesOf, withExpiring } from '../../../../node/sensing/readings/cell/allowance.ts'
 import { CellServer } from '../../../../node/sensing/readings/cell/server.ts'
 import { COMMANDS } from '../../../../node/sensing/readings/commands.ts'
-import { joined, sliced } from '../../../../node/sensing/readings/format/columns.ts'
+import { joined, sliced, toBytes } from '../../../../node/sensing/readings/format/columns.ts'
 import { bodyOf, ROOT_DOMAIN, rootCodec } from '../../../../node/sensing/readings/format/root.ts'
+import { select } from '../../../../node/sensing/readings/past/select.ts'
 import { Reader } from '../../../../node/sensing/readings/reader.ts'
 import { Backlog } from '../../../../node/sensing/readings/site/backlog.ts'
 import { handIn } from '../../../../node/sensing/readings/site/hand-in.ts'
@@ -40,9 +41,13 @@ function siteAndCell() {
     fetch: () => async (cid) => blocks.get(`${cid}`),
   }
   const network = { libp2p: { getPeers: () => [] } }
-  const node = { membership: { self, meshId: 'mesh' }, privateKey: KEY, clock, cellState, content, network }
-  const hooks = { change: async (request) => request, afterCommit() {} }
+  const membership = { self, meshId: 'mesh', isRevoked: () => false, members: () => [] }
+  const log = { forComponent: () => ({ debug() {} }) }
+  const [mesh, sitesOfSignal] = [{ state: { operators: [] } }, () => [self.peerId]]
+  const node = { membership, privateKey: KEY, clock, cellState, content, network, log, mesh, sitesOfSignal }
+  const hooks = { change: async (request) => request, afterCommit() {}, open: async () => toBytes(series(0)) }
   const calls = {
+    peer: () => hooks.open(),
     async cell(_cell, request) {
       if (request.op !== 'commit') return server[request.op](request, self, NEVER)
       await server.commit(await hooks.change(request), self, NEVER)
@@ -56,11 +61,44 @@ function siteAndCell() {
     clock,
     hooks,
     root,
+    missing: async (span) =>
+      (await select({ node, store: reader, signal: NEVER }, { name: TERMS.signal, ...span })).missing,
     handIn: (columns) => handIn({ node, calls, reader }, TERMS, { columns, isImported: false }, NEVER),
     read: async () => joined(await Array.fromAsync(reader.read({ root: await root() }, ALL, NEVER))),
     count: async () => (await root()).entries.reduce((sum, { count }) => sum + count, 0),
   }
 }
+
+describe('a span of readings', () => {
+  const START_MS = 1.7e12
+  const failing = (code) => () => Promise.reject(new CodedError(code, 'no'))
+
+  it('is not whole beyond the last reading of a site that went away in the middle of its backlog', async () => {
+    const { handIn, hooks, missing } = siteAndCell()
+    await handIn(series(100))
+    hooks.open = failing('E_PEER_UNREACHABLE')
+    assert.deepEqual(await missing({ to: START_MS + 50_000 }), [])
+    assert.match((await missing({ to: START_MS + DAY_MS })).join(), /cellar did not answer.* only up to 2023-/)
+  })
+
+  it('is never whole while a site that was reached has not given its backlog', async () => {
+    const { handIn, hooks, missing } = siteAndCell()
+    await handIn(series(100))
+    for (const code of ['E_TIMEOUT', 'E_READINGS_PARTIAL']) {
+      hooks.open = failing(code)
+      assert.match((await missing({ to: START_MS + 50_000 })).join(), /cellar did not answer with its backlog/)
+    }
+  })
+
+  it('is not whole without a site that has readings but no record yet', async () => {
+    const { handIn, hooks, missing } = siteAndCell()
+    await assert.rejects(missing({}), { code: 'E_NOT_KEPT' })
+    hooks.open = async () => toBytes(series(3))
+    await assert.rejects(missing({}), /cellar has readings that its cell has not taken yet/)
+    await handIn(series(0))
+    assert.deepEqual(await missing({}), [])
+  })
+})
 
 describe('handing in readings', () => {
   it('adds nothing twice when the answers to its commits are lost', async () => {
