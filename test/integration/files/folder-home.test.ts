@@ -82,6 +82,32 @@ describe('the home cell of a folder, with three full nodes and a light device', 
     assert.match(await did('desk', 'folder', 'status', 'films'), /history: .*every version for 7 days\ntrash: /)
   })
 
+  it('does not take a pruned file in the trash for a stored one', async () => {
+    await writeFile(path('Films', 'list'), 'the original')
+    const [kept, pruned] = ['list.conflict-a-1a2b3c4d', 'list.conflict-b-1a2b3c4d']
+    for (const copy of [kept, pruned]) {
+      await writeFile(path('Films', copy), copy)
+      await did('desk', 'folder', 'status', 'films', '--verify')
+      await did('desk', 'folder', 'settle', 'films', copy, '--keep', 'original')
+    }
+    const empty = (...args: string[]) => did('desk', 'folder', 'trash', 'empty', 'films', ...args)
+    assert.match(await empty(kept, '--stored'), /deleted 1 file/)
+    const { id } = JSON.parse(await did('desk', 'folder', 'status', 'films', '--wait', '--json'))
+    await did('a', 'folder', 'prune', id)
+    assert.match(await empty('--stored'), /deleted 0 files/)
+    assert.match(await did('desk', 'folder', 'trash', 'ls', 'films'), /NO +list\.conflict-b/)
+    await empty()
+  })
+
+  it('lets a device hold a path that only its own directory has', async () => {
+    await did('desk', 'folder', 'rm', 'films')
+    await mkdir(path('Camera', 'new'), { recursive: true })
+    await writeFile(path('Camera', 'new', 'clip'), 'clip')
+    await did('desk', 'folder', 'join', 'films', path('Camera'), '--only', 'new')
+    await did('desk', 'folder', 'status', 'films', '--wait')
+    assert.match(await did('desk', 'folder', 'history', 'films', 'new'), /added +desk .* new\/clip/)
+  })
+
   it('has the history in its backup, and deletes no later file after a restore', async () => {
     await synced(3)
     await did('a', 'backup', '--secrets', '--content', '-o', path('a.backup'))

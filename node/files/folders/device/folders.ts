@@ -167,7 +167,7 @@ export class Folders {
     return this.#changing.run(async () => {
       const folder = this.require(given.name)
       const { name, id, directory } = folder.record
-      const only = await selectionOf({ directory, vault: folder.vault, known: folder.sync.known() }, given.only, signal)
+      const only = await selectionOf({ directory, vault: folder.vault }, given.only, signal)
       await folder.select(only)
       return { name, id, only }
     })

@@ -230,7 +230,7 @@ export const emptyFolderTrash = defineRoute({
   params: z.strictObject({
     name,
     file: inTrash.optional().describe('An id, a file or a directory; the default is everything'),
-    stored: z.boolean().optional().describe('Delete only what was found in a stored version'),
+    stored: z.boolean().optional().describe('Delete only what a stored version has now'),
   }),
   answers: { document: z.object({ files: z.number(), bytes: z.number() }) },
 })

@@ -1,14 +1,27 @@
 /** Checks the paths that a person wants a device to hold. */
+import { readdir } from 'node:fs/promises'
+import { join } from 'node:path'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { isOnTrial } from '../../../base/host/trial.ts'
-import type { KnownFiles, StoredEntry } from '../sync/ports.ts'
+import { OWN_DIRECTORY } from '../sync/names.ts'
+import type { StoredEntry } from '../sync/ports.ts'
 import { pathInFolder } from './paths.ts'
 import type { Vault } from './vault.ts'
 
 interface Selected {
   directory: string
   vault: Vault
-  known?: KnownFiles
+}
+
+/** It compares names itself, because a disk that ignores case would also find a path that the selection does not match. */
+async function isOnDisk(directory: string, names: readonly string[]): Promise<boolean> {
+  let place = directory
+  for (const wanted of names.map((name) => name.normalize('NFC'))) {
+    const found = (await readdir(place).catch(() => [])).find((name) => name.normalize('NFC') === wanted)
+    if (found === undefined || found === OWN_DIRECTORY) return false
+    place = join(place, found)
+  }
+  return true
 }
 
 async function isStored(vault: Vault, names: readonly string[], signal: AbortSignal): Promise<boolean> {
@@ -26,16 +39,16 @@ async function isStored(vault: Vault, names: readonly string[], signal: AbortSig
  * @returns the paths relative to the folder, or none if they cover everything
  */
 export async function selectionOf(
-  { directory, vault, known }: Selected,
+  { directory, vault }: Selected,
   given: readonly string[],
   signal: AbortSignal,
 ): Promise<string[]> {
   const paths = new Set<string>()
   for (const one of given) {
     const names = (await pathInFolder(directory, one)).split('/').filter((name) => name !== '' && name !== '.')
-    if (known?.get(names.join('/')) === undefined && !(await isStored(vault, names, signal)))
+    if (!(await isOnDisk(directory, names)) && !(await isStored(vault, names, signal)))
       throw new CodedError('E_FOLDER_UNKNOWN', `the folder has no "${one}"`, {
-        hint: 'give a path relative to the folder, and mind upper and lower case',
+        hint: 'give a path relative to the folder, and mind upper and lower case; if another device has yet to send it, make the directory here first',
       })
     paths.add(names.join('/'))
   }

@@ -97,7 +97,10 @@ export function trashHandlers(folders: Folders): Handler[] {
       const folder = folders.require(params.name)
       const { trash } = folder.sync
       const deleted = { files: 0, bytes: 0 }
-      for (const { file, path } of await select(folder, params.file, signal)) {
+      const selected = await select(folder, params.file, signal)
+      const files = selected.map(({ file }) => file)
+      if (params.stored === true) await trash.recheck(files, signal)
+      for (const { file, path } of selected) {
         const removal =
           params.stored === true ? trash.removeIfStored(file, signal) : trash.remove(file).then(() => true)
         const isGone = await removal.catch((error: unknown) => {

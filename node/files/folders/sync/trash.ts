@@ -113,6 +113,20 @@ export class Trash {
     }, signal)
   }
 
+  /** Looks again for files that were found before, because their versions may have been pruned or have expired since. */
+  recheck(files: readonly Trashed[], signal: AbortSignal): Promise<void> {
+    return this.#searching.run(async () => {
+      const lapsed = new Set<Sought & { file: Trashed }>()
+      for (const file of files)
+        if (file.storedAs !== undefined) lapsed.add({ file, path: await this.pathOf(file), hash: file.storedAs })
+      for await (const found of findStored(this.#options.store, [...lapsed], this.likely, signal)) lapsed.delete(found)
+      for (const { file } of lapsed) {
+        file.isMissing = true
+        await this.#change(file, () => this.#mark(file, undefined))
+      }
+    }, signal)
+  }
+
   /** Deletes stored content that is old or takes too much room. @param neededBytes - are about to be written */
   async trim(signal: AbortSignal, neededBytes = 0): Promise<void> {
     const stored = this.files.filter(({ storedAs }) => storedAs !== undefined)
