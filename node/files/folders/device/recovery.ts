@@ -16,6 +16,7 @@ import {
 } from '../format/index.ts'
 import { extract } from '../sync/extract.ts'
 import type { VersionReader } from '../sync/ports.ts'
+import { holdsOf } from '../sync/selection.ts'
 import { readerOf } from './blocks.ts'
 import type { Folders } from './folders.ts'
 import { hostBlocks, searchHosts, type Search, type Verified } from './host-search.ts'
@@ -57,15 +58,27 @@ function allowedBy<T extends Dated>(versions: T[], at: string | undefined, nowMs
   })
 }
 
+interface Place {
+  subpath: string
+  directory: string
+  beside?: boolean | undefined
+  /** The paths that the directory holds. They limit only a subpath that lies above one of them. */
+  only?: string[] | undefined
+}
+
 async function extractVersion(
   reader: VersionReader,
   version: Version,
-  { subpath, directory, beside = false }: { subpath: string; directory: string; beside?: boolean | undefined },
+  { subpath, directory, beside = false, only = [] }: Place,
   signal: AbortSignal,
 ): Promise<Omit<Extracted, 'name' | 'at'>> {
   const names = subpath.split('/').filter((name) => name !== '' && name !== '.')
-  const written = await extract(reader, version.tree, names.join('/'), directory, signal, { beside })
-  if (written !== undefined) return { id: version.id, version: version.cid, directory, ...written }
+  const path = names.join('/')
+  const isLimited = only.some((one) => path === '' || one.startsWith(`${path}/`))
+  const holds = holdsOf(isLimited ? only : [])
+  const written = await extract(reader, version.tree, path, directory, signal, { beside, holds })
+  if (written !== undefined)
+    return { id: version.id, version: version.cid, directory, ...written, ...(isLimited && { only }) }
   throw new CodedError('E_FOLDER_UNKNOWN', 'that version has no such file or directory', {
     hint: 'give a path relative to the folder, or an earlier version with --at',
   })
@@ -112,7 +125,9 @@ async function restoreFrom(
     chosen = before.version
   }
   const version = await readVersion(get, chosen, id)
-  const place = { subpath: await pathInFolder(folders.local(id)?.record.directory, given.subpath ?? ''), directory }
+  const record = folders.local(id)?.record
+  const only = directory === record?.directory ? record.only : undefined
+  const place = { subpath: await pathInFolder(record?.directory, given.subpath ?? ''), directory, only }
   return {
     name,
     at: iso(version.at),

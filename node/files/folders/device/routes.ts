@@ -81,6 +81,7 @@ const extracted = named
     bytes: z.number(),
     skipped,
     renamed: z.array(z.string()).optional().describe('The new paths of the files whose own names were taken'),
+    only: z.array(z.string()).optional().describe('The paths that this device holds, if nothing else was written'),
     stale,
   })
   .meta({ id: 'ExtractedFolder' })

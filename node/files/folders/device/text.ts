@@ -102,6 +102,9 @@ export function extractedText(done: Extracted): string {
     summary,
     `The version is ${version}, from ${at}.`,
     ...staleLines(done),
+    ...(done.only
+      ? ['Only the paths that this device holds were written. To get the others, name them or add --to.']
+      : []),
     ...section('Written under another name', done.renamed ?? []),
     ...skippedLines(skipped),
   ].join('\n')

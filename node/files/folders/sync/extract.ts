@@ -7,6 +7,7 @@ import { MAX_ENTRIES, OWN_DIRECTORY, restoredName, TOO_MANY_FILES } from './name
 import { permissionsFor } from './permissions.ts'
 import type { Skipped, StoredEntry, StoredFile, VersionReader } from './ports.ts'
 import { faultOfPath, listChecked } from './remote.ts'
+import { holdsOf, type Holds } from './selection.ts'
 import { childOf } from './tree.ts'
 
 export interface Extracted {
@@ -22,6 +23,7 @@ export interface Extracted {
  * there with the same content counts as written, so an interrupted run can be repeated.
  *
  * @param options.beside - gives a file another name if its own is taken
+ * @param options.holds - tells which paths to write
  * @returns undefined if the version has no such path
  */
 export async function extract(
@@ -30,7 +32,7 @@ export async function extract(
   subpath: string,
   target: string,
   signal: AbortSignal,
-  { beside = false } = {},
+  { beside = false, holds = holdsOf([]) } = {},
 ): Promise<Extracted | undefined> {
   const names = subpath.split('/').filter((name) => name !== '' && name !== '.')
   let entry: StoredEntry | undefined = root === undefined ? undefined : { kind: 'directory', ref: root }
@@ -38,7 +40,7 @@ export async function extract(
     entry = entry?.kind === 'directory' ? (await listChecked(reader, entry.ref, signal)).get(name) : undefined
   if (entry === undefined && names.length > 0) return undefined
   await mkdir(target, { recursive: true })
-  const extraction = new Extraction(reader, await realpath(target), beside, signal)
+  const extraction = new Extraction(reader, await realpath(target), { beside, holds }, signal)
   if (root !== undefined) await extraction.run(root, names)
   return extraction.result
 }
@@ -56,10 +58,12 @@ class Extraction {
   readonly #signal: AbortSignal
   readonly #budget = new TransferBudget()
   readonly #attempts: number
+  readonly #holds: Holds
   #entries = 0
 
-  constructor(reader: VersionReader, target: string, isBeside: boolean, signal: AbortSignal) {
-    this.#attempts = isBeside ? MAX_NAME_ATTEMPTS : 1
+  constructor(reader: VersionReader, target: string, options: { beside: boolean; holds: Holds }, signal: AbortSignal) {
+    this.#attempts = options.beside ? MAX_NAME_ATTEMPTS : 1
+    this.#holds = options.holds
     this.#reader = reader
     this.#target = target
     // No folder syncs a directory of this name, so half-written files stay here even if the target is in a folder.
@@ -82,7 +86,7 @@ class Extraction {
 
   async #writeDirectory(directory: string, ref: string, only: string[]): Promise<void> {
     const listing = [...(await listChecked(this.#reader, ref, this.#signal))].filter(
-      ([name]) => name === (only[0] ?? name),
+      ([name]) => name === (only[0] ?? name) && this.#holds(childOf(directory, name)),
     )
     this.#entries += listing.length
     if (this.#entries > MAX_ENTRIES) throw new Error(TOO_MANY_FILES)
