@@ -4,10 +4,11 @@ import { borrow } from '../cpu-time.ts'
 import type { Script } from '../script.ts'
 import { Codecs } from './codecs.ts'
 import { cryptoCalls, fieldsOf, keyOf, type Randomness } from './crypto.ts'
-import { compare, INTL_CALLS } from './intl.ts'
+import { compare, dateText, format, INTL_CALLS } from './intl.ts'
 import { inSource } from './stack.ts'
 
 const MAX_TEXT_CHARS = 2 ** 21
+const CHECK_EVERY_MS = 10
 
 interface Options extends Randomness {
   script: Script
@@ -49,6 +50,7 @@ export class Bridge {
   readonly #slowCalls: Calls
   /** A script keeps its further slow calls in its own memory. */
   #pending: { run(): unknown; resolve: JSValueHandle } | undefined
+  #checkedAt = 0
 
   constructor(vm: QuickJS, options: Options) {
     const [codecs, { subtle, random }] = [new Codecs(vm), cryptoCalls(options)]
@@ -74,10 +76,14 @@ export class Bridge {
           throw String((error as Error).message)
         }
       }
+    const timed = (run: (...args: JSValueHandle[]) => JSValueHandle) =>
+      guarded((...args) => (this.#checkTime(), run(...args)))
     return {
       inSource: guarded((stack) => vm.newString(inSource(this.#options.script, stack.toString()))),
-      compare: guarded((how, a, b) => vm.newNumber(compare(how.toString(), a.toString(), b.toString()))),
-      ask: guarded((...message) => {
+      format: timed((how, value) => vm.newString(format(how.toString(), value.toNumber()))),
+      dateText: timed((how, time, name) => vm.newString(dateText(how.toString(), time.toNumber(), name.toString()))),
+      compare: timed((how, a, b) => vm.newNumber(compare(how.toString(), a.toString(), b.toString()))),
+      ask: timed((...message) => {
         let outcome: object
         try {
           outcome = { value: this.#read(this.#calls, message)() }
@@ -99,10 +105,17 @@ export class Bridge {
     using resolve = this.#pending!.resolve
     const outcome = await borrow(async () => ({ value: await this.#pending!.run() })).catch(failureOf)
     this.#pending = undefined
-    // A job pays fuel for each question, and its time limit ends the thread anyway.
-    if (!this.#options.isRepeatable && this.#options.shouldStop()) throw new Error('interrupted')
+    this.#checkTime()
     using answer = this.#write(outcome)
     this.#vm.callFunction(resolve, this.#vm.undefined, answer).dispose()
+  }
+
+  /** The engine asks whether to stop only after thousands of operations, each of which could be a costly call. */
+  #checkTime(): void {
+    // A job pays fuel for each question, and its time limit ends the thread anyway.
+    if (this.#options.isRepeatable || performance.now() - this.#checkedAt < CHECK_EVERY_MS) return
+    if (this.#options.shouldStop()) throw new Error('interrupted')
+    this.#checkedAt = performance.now()
   }
 
   #read(calls: Calls, [name, text, ...handles]: JSValueHandle[]): () => unknown {

@@ -14,6 +14,8 @@ const KINDS = [
   'Segmenter',
 ]
 const [MAX_OPTION_CHARS, MAX_SEGMENTED_CHARS] = [16_384, 262_144]
+/** V8 compares every locale of a list with every other, and cannot be interrupted meanwhile. */
+const MAX_LOCALES = 1000
 /** The collector does not see the memory that ICU holds for a formatter. */
 const COLLECT_EVERY = 1000
 
@@ -34,20 +36,28 @@ function counted<Value>(value: Value): Value {
   return value
 }
 
+function bounded(locales: Locales): Locales {
+  if (typeof locales === 'object' && locales?.length > MAX_LOCALES)
+    throw new RangeError(`a list may have at most ${MAX_LOCALES} locales`)
+  return locales
+}
+
 /** ICU would replace a missing or unknown locale with that of the machine. */
-const orEnglish = (locales: Locales): string[] => [...Intl.getCanonicalLocales(locales), 'en-US']
+const orEnglish = (locales: Locales): string[] => [...Intl.getCanonicalLocales(bounded(locales)), 'en-US']
 
 function inUtc(options: { timeZone?: string } | null = {}): object | null {
   return options && { ...options, timeZone: options.timeZone === undefined ? 'UTC' : options.timeZone }
 }
 
 /** @param how - the JSON of the class, the locales and the options */
-function formatterOf(how: string): Methods {
+function read(how: string) {
   if (how.length > MAX_OPTION_CHARS) throw new RangeError('the locales and options are larger than 16 KiB')
+  return JSON.parse(how, (_, value) => (Array.isArray(value?.$) ? Number(value.$[0]) : value))
+}
+
+function formatterOf(how: string): Methods {
   return recent.get(how, () => {
-    const { kind, locales, options } = JSON.parse(how, (_, value) =>
-      Array.isArray(value?.$) ? Number(value.$[0]) : value,
-    )
+    const { kind, locales, options } = read(how)
     const Made = classOf(kind)
     if (kind === 'Locale') return counted(new Made(locales, options))
     return counted(new Made(orEnglish(locales), kind === 'DateTimeFormat' ? inUtc(options) : options))
@@ -55,6 +65,13 @@ function formatterOf(how: string): Methods {
 }
 
 export const compare = (how: string, a: string, b: string): number => formatterOf(how)['compare']!(a, b) as number
+export const format = (how: string, value: number): string => formatterOf(how)['format']!(value) as string
+
+export function dateText(how: string, time: number, name: string): string {
+  if (!/^toLocale(Date|Time)?String$/.test(name)) throw new TypeError(`there is no method ${name}`)
+  const { locales, options } = read(how)
+  return counted(new Date(time)[name as 'toLocaleString'](orEnglish(locales), inUtc(options)!))
+}
 
 /** JSON would turn NaN and Infinity into null, which Intl reads as 0. */
 const keepNumbers = (_: string, value: unknown): unknown =>
@@ -85,13 +102,9 @@ export const INTL_CALLS = {
     return JSON.stringify(Array.from(segments, ({ index, isWordLike }) => ({ index, isWordLike })))
   },
   intlSupported: (kind: string, locales: Locales, options: unknown) =>
-    classOf(kind)['supportedLocalesOf']!(locales, options),
-  intlCanonical: (locales: Locales) => Intl.getCanonicalLocales(locales),
+    classOf(kind)['supportedLocalesOf']!(bounded(locales), options),
+  intlCanonical: (locales: Locales) => Intl.getCanonicalLocales(bounded(locales)),
   intlValues: (key: 'calendar') => Intl.supportedValuesOf(key),
-  dateText(name: 'toLocaleString', time: number, locales: Locales, options: object | undefined): string {
-    if (!/^toLocale(Date|Time)?String$/.test(name)) throw new TypeError(`there is no method ${name}`)
-    return counted(new Date(time)[name](orEnglish(locales), inUtc(options)!))
-  },
   changeCase: (isUpper: boolean, text: string, locales: Locales) =>
     isUpper ? text.toLocaleUpperCase(orEnglish(locales)) : text.toLocaleLowerCase(orEnglish(locales)),
 }

@@ -15,6 +15,11 @@ export const HOST_SETUP = String.raw`(runtime, host) => {
     error.stack = inSource(error.stack)
   })
 
+  for (const name of ['toString', 'toTimeString']) {
+    const short = Date.prototype[name]
+    method(Date.prototype, name, function () { return short.call(this).replace(/GMT\+0000$/, '$& (Coordinated Universal Time)') })
+  }
+
   for (const [type, ...names] of [
     [Date, 'toLocaleString', 'toLocaleDateString', 'toLocaleTimeString'],
     [String, 'localeCompare', 'toLocaleUpperCase', 'toLocaleLowerCase'],

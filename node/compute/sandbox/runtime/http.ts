@@ -148,7 +148,8 @@ export const HTTP = String.raw`(runtime) => {
     async arrayBuffer() { return (await this.bytes()).slice().buffer }
     async text() {
       const all = await this.#all()
-      return typeof all === 'string' ? all.toWellFormed() : decode(all)
+      if (typeof all !== 'string') return decode(all)
+      return (all[0] === '\ufeff' && runtime.host !== undefined ? all.slice(1) : all).toWellFormed()
     }
     async json() { return JSON.parse(await this.text()) }
     async blob() { return new (part('forms').Blob)([await this.#all()], { type: this.#headers.get('content-type') ?? '' }) }

@@ -24,6 +24,10 @@ export const INTL = String.raw`({ part, host }) => {
     if (name === 'segment') return segment(how, args[0])
     // The host's clock is not the script's.
     if (kind === 'DateTimeFormat' && args[0] === undefined && !name.includes('Range')) args = [Date.now()]
+    // These are the most frequent calls, and a direct call is ten times as fast as a message.
+    if (name === 'format' && kind === 'NumberFormat' && typeof args[0] === 'number') return host.format(how, args[0])
+    const isTime = kind === 'DateTimeFormat' && (typeof args[0] === 'number' || args[0] instanceof Date)
+    if (name === 'format' && isTime && Math.abs(args[0]) <= 8.64e15) return host.format(how, Number(args[0]))
     const value = ask('intlUse', how, name, ...(kind === 'ListFormat' || kind === 'DurationFormat' ? args : args.map(primitive)))
     return name === 'maximize' || name === 'minimize' ? new Intl.Locale(value) : value
   }
@@ -52,22 +56,32 @@ export const INTL = String.raw`({ part, host }) => {
   define(Intl, 'supportedValuesOf', (key) => ask('intlValues', key))
   define(Intl, Symbol.toStringTag, 'Intl')
 
-  // A sort calls localeCompare with the same locale and equal options many times.
-  let collator = {}
-  function collatorOf(locales, options) {
+  // A sort or a table uses a few locales and options many times.
+  const known = new Map()
+  function howOf(kind, locales, options) {
     const isPlain = Object(locales) !== locales && (options === undefined || Object.getPrototypeOf(options ?? 0) === Object.prototype)
-    const key = isPlain ? JSON.stringify({ locales, options }) : {}
-    if (collator.key !== key) collator = { key, how: ask('intlNew', 'Collator', locales, options) }
-    return collator.how
+    if (!isPlain) return ask('intlNew', kind, locales, options)
+    const key = options === undefined && typeof locales === 'string' ? kind + ' ' + locales : kind + JSON.stringify({ locales, options })
+    if (known.size > 32) known.clear()
+    if (!known.has(key)) known.set(key, ask('intlNew', kind, locales, options))
+    return known.get(key)
+  }
+
+  function dateText(name, date, locales, options) {
+    const time = Date.prototype.getTime.call(date)
+    if (Number.isNaN(time)) return 'Invalid Date'
+    if (options?.[{ toLocaleDateString: 'timeStyle', toLocaleTimeString: 'dateStyle' }[name] ?? Symbol()] !== undefined)
+      throw new TypeError(name + ' does not take this style; use toLocaleString')
+    return host.dateText(howOf('DateTimeFormat', locales, options), time, name)
   }
 
   const number = (type) => (_, value, locales, options) =>
-    ask('intlUse', ask('intlNew', 'NumberFormat', locales, options), 'format', type.prototype.valueOf.call(value))
+    use('NumberFormat', howOf('NumberFormat', locales, options), 'format', [type.prototype.valueOf.call(value)])
   const list = (name, items, locales, options) => Array.from(items, (item) => item?.[name](locales, options) ?? '').join(',')
   const methods = {
-    Date: (name, date, locales, options) => ask('dateText', name, Date.prototype.getTime.call(date), locales, options),
+    Date: dateText,
     String: (name, text, first, locales, options) => name === 'localeCompare'
-      ? host.compare(collatorOf(locales, options), String(text), String(first))
+      ? host.compare(howOf('Collator', locales, options), String(text), String(first))
       : ask('changeCase', name === 'toLocaleUpperCase', String(text), first),
     Number: number(Number),
     BigInt: number(BigInt),

@@ -1,6 +1,6 @@
 import { gunzipSync } from 'node:zlib'
 import { expect } from 'chai'
-import { Sandbox } from '../../../../node/compute/sandbox/index.ts'
+import { createEngine, Sandbox } from '../../../../node/compute/sandbox/index.ts'
 import { runScript } from '../../../helpers/compute/scripts.ts'
 
 const { subtle } = crypto
@@ -102,6 +102,42 @@ describe('what a script asks of Node', () => {
         await Promise.try(() => moment.toLocaleString('en', { timeZone: 'Mars' })).catch(({ name }) => name)]`
     const expected = ['04/03/2026', '00:30:00', '25%', ['apple', 'Zinc'], '1/1/2000', 'UTC', 'RangeError']
     expect(await job(body)).to.deep.equal(expected)
+  })
+
+  it('formats a long table with little fuel, and keeps its formats apart', async () => {
+    const body = `const row = (n) => [n.toLocaleString('de'), n.toLocaleString('de', { style: 'percent' }), (-0).toLocaleString(),
+        new Date(n).toLocaleDateString('de'), new Date(n).toLocaleTimeString('de')]
+      const refusal = (run) => Promise.try(run).catch(({ name }) => name)
+      return [Array.from({ length: 500 }, (_, at) => row(at + 501)).at(-1), new Date(NaN).toLocaleString('de'),
+        await refusal(() => new Intl.DateTimeFormat().format(NaN)), await refusal(() => new Date().toLocaleDateString('de', { timeStyle: 'long' }))]`
+    const row = ['1.000', '100.000\u00a0%', '-0', '1.1.1970', '00:00:01']
+    expect(await job(body, { fuel: 150_000 })).to.deep.equal([row, 'Invalid Date', 'RangeError', 'TypeError'])
+  })
+
+  it('refuses a list of locales that could not be checked in time', async () => {
+    const body = `const locales = Array.from({ length: 1001 }, (_, at) => 'en-x-' + at)
+      const uses = [Intl.getCanonicalLocales, Intl.Collator.supportedLocalesOf, (list) => 'a'.toLocaleUpperCase(list)]
+      return Promise.all(uses.map((use) => Promise.try(use, locales).catch(({ message }) => message)))`
+    expect(await job(body)).to.deep.equal(Array(3).fill('a list may have at most 1000 locales'))
+  })
+
+  it('does no further work for a function or an agent whose time is up', async () => {
+    let isOver = false
+    const script = { main: 'a.js', files: { 'a.js': '', '<runtime>': '2' } }
+    const options = { script, memoryBytes: 2 ** 25, shouldStop: () => isOver, fillRandom: () => {} }
+    for (const call of ['"a".localeCompare("b")', '(1).toLocaleString()', 'new Intl.Segmenter().segment("a")']) {
+      isOver = false
+      using vm = await createEngine(options)
+      isOver = true
+      expect(vm.evalCode(`try { ${call} } catch (error) { String(error) }`).toString()).to.include('interrupted')
+    }
+  })
+
+  it('prints a date and reads a text with a byte order mark as Node does', async () => {
+    const body = `const text = String(new Date(0))
+      return [text, Date.parse(text), String(new Date(NaN)), await new Response('\\ufeff[1]').json()]`
+    const text = 'Thu Jan 01 1970 00:00:00 GMT+0000 (Coordinated Universal Time)'
+    expect(await job(body)).to.deep.equal([text, 0, 'Invalid Date', [1]])
   })
 
   it('honours or refuses the options of a request', async () => {
