@@ -65,8 +65,12 @@ function checkEncoding(path: string): void {
 function explain(path: string, { text, location }: Message): CodedError {
   const place = location === null ? path : `${join(dirname(path), location.file)}:${location.line}`
   const specifier = /^Could not resolve "(.*)"$/.exec(text)?.[1]
+  if (text.startsWith('No loader'))
+    return refuse(`${place}: ${text}`, 'add `with { type: "text" }` or `with { type: "bytes" }` to the import')
   if (specifier === undefined) return refuse(`${place}: ${text.startsWith('No ') ? '' : 'SyntaxError: '}${text}`)
   if (/^[./]/.test(specifier)) return refuse(`${place}: the file "${specifier}" does not exist`)
+  if (/^(~|#|@\/)/.test(specifier))
+    return refuse(`${place}: cannot import "${specifier}"`, 'check the name, and `paths` in tsconfig.json')
   const hint = FOREIGN.test(specifier)
     ? 'import only files and npm packages that run without the modules of Node'
     : `run \`npm install ${/^(@[^/]+\/)?[^/]*/.exec(specifier)![0]}\` in the project of the script`

@@ -55,9 +55,18 @@ describe('the packing of a script', () => {
   it('says what is wrong with an import or a file, and where', async () => {
     const refusal = (source: string | Buffer) => pack(source).catch(({ message, hint }) => `${message}; ${hint}`)
     expect(await refusal('\nimport "@no/such/file"')).to.match(/a\.ts:2: cannot import "@no.*npm install @no\/such`/)
+    expect(await refusal('import "~/gone"')).to.include('`paths` in tsconfig.json')
     expect(await refusal('import "node:fs"')).to.include('without the modules of Node')
     expect(await refusal('import "./gone.ts"')).to.include('a.ts:1: the file "./gone.ts" does not exist')
     expect(await refusal(Buffer.from('export default () => "grün"', 'latin1'))).to.include('is not UTF-8')
+  })
+
+  it('imports any file as text or as bytes, and says so when the attribute is missing', async () => {
+    await writeTree(root, { 'a.csv': 'a,b' })
+    const source = (attribute: string) => `import data from './a.csv' ${attribute}\nexport default () => [...data]`
+    expect(await run(source('with { type: "text" }'))).to.deep.equal(['a', ',', 'b'])
+    expect(await run(source('with { type: "bytes" }'))).to.deep.equal([97, 44, 98])
+    expect(await pack(source('')).catch(({ hint }) => hint)).to.include('with { type: "text" }')
   })
 
   it('has a build of esbuild that needs neither a native program nor Node on the PATH', async () => {
