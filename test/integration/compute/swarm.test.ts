@@ -57,6 +57,13 @@ describe('a collective that scales by itself', () => {
     expect((await cell.stage.kairos(via, ['collective', 'scale', 'pool', '2'])).stderr).to.include('--off')
     await eventually('one member is active', async () => (await pool()).scaling.active === 1, 90_000)
     expect(await kept()).to.deep.equal(all)
+  })
+
+  it('wakes a resting member for a single message when the active one is paused', async () => {
+    await did('agent', 'pause', 'pool.0')
+    await did('collective', 'send', 'pool', 'kept')
+    await eventually('nothing waits', async () => (await pool()).scaling.waiting === 0, 90_000)
+    await did('agent', 'resume', 'pool.0')
     expect(await did('collective', 'autoscale', 'pool', '--off')).to.equal('pool has 9 members\n')
   })
 

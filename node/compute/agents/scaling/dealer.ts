@@ -1,7 +1,7 @@
 import { requestOf, type Tree } from '../../../../consensus/cell-state/index.ts'
 import type { CellState } from '../../../mesh/cell/index.ts'
 import { MAX_AGENTS } from '../limits.ts'
-import { agentRecords, collectives, heads, memberName, queues, type Queue } from '../records.ts'
+import { agentRecords, collectives, heads, isPaused, memberName, queues, type Queue } from '../records.ts'
 import { collectiveDeal, freePlaces } from './commands.ts'
 
 /** A collective shrinks when it has had too many members for this long. */
@@ -12,6 +12,13 @@ export function waitingIn(tree: Tree, name: string, { first, next }: Queue): num
   const length = collectives.get(tree, name)?.size ?? 0
   const mailboxes = Array.from({ length }, (_, at) => heads.get(tree, memberName(name, at))?.[2] ?? 0)
   return mailboxes.reduce((sum, waiting) => sum + waiting, next - first)
+}
+
+/** The fewest active members among whom one is not paused, or 0 if all are. Otherwise a short queue would never move. */
+function fewestToWork(tree: Tree, name: string): number {
+  const { size } = collectives.get(tree, name)!
+  for (let at = 0; at < size; at++) if (!isPaused(tree, memberName(name, at))) return at + 1
+  return 0
 }
 
 /** On the leader, it deals out the queues, and adapts the number of active members to the waiting messages. */
@@ -47,7 +54,8 @@ export class Dealer {
   async #round(name: string, queue: Queue): Promise<boolean> {
     const { tree } = this.#cell
     const room = collectives.get(tree, name)!.size + MAX_AGENTS - agentRecords.use(tree).keys
-    const wanted = Math.ceil(waitingIn(tree, name, queue) / queue.perMember)
+    const fewest = queue.first < queue.next ? fewestToWork(tree, name) : 0
+    const wanted = Math.max(Math.ceil(waitingIn(tree, name, queue) / queue.perMember), fewest)
     const needed = Math.max(Math.min(wanted, queue.max, room), queue.min)
     if (needed >= queue.active || !this.#needed.has(name)) this.#needed.set(name, this.#now())
     const mayChange = needed > queue.active || this.#now() - this.#needed.get(name)! >= SHRINK_AFTER_MS
