@@ -2,6 +2,8 @@ import type { Pending } from './ports.ts'
 
 const WINDOW_MS = 20_000
 const SAMPLE_MS = 1000
+/** Less than this says nothing about the line, unless it is a thousandth of what is left. */
+const TELLING_BYTES = 65_536
 
 /** Counts what a plan has yet to transfer, and estimates the rate from the last 20 seconds. */
 export class Progress<File extends object> {
@@ -57,8 +59,10 @@ export class Progress<File extends object> {
     this.#sample(movedBytes)
     const [first] = this.#samples
     const elapsedMs = this.#now() - first!.atMs
-    const bytesPerSecond = Math.round(((movedBytes - first!.movedBytes) * 1000) / elapsedMs)
-    const isKnown = elapsedMs >= SAMPLE_MS && bytesPerSecond > 0 && this.#left.size > 0
+    const recentBytes = movedBytes - first!.movedBytes
+    const bytesPerSecond = Math.round((recentBytes * 1000) / elapsedMs)
+    const isTelling = elapsedMs >= SAMPLE_MS && recentBytes >= Math.min(TELLING_BYTES, bytes / 1000)
+    const isKnown = isTelling && bytesPerSecond > 0 && this.#left.size > 0
     return {
       files: this.#left.size,
       bytes,

@@ -26,6 +26,13 @@ describe('the progress of a transfer', () => {
     expect(progress.read()).to.deep.equal({ files: 1, bytes: 10_000, bytesPerSecond: 1000, secondsLeft: 10 })
   })
 
+  it('makes no estimate from a few bytes while a large file is on its way', () => {
+    now = 3000
+    progress.advance(copy, 11)
+    progress.end(copy)
+    expect(progress.read()).to.deep.equal({ files: 1, bytes: 100_000 })
+  })
+
   it('follows what the home cell fetches during a commit, up to the size of its files', async () => {
     let sent = 7
     await progress.during(
