@@ -124,4 +124,15 @@ describe('the home cell of a folder, with three full nodes and a light device', 
     for (const directory of ['Notes', 'newest'])
       assert.equal(await readFile(path(directory, 'later'), 'utf8'), 'after the backup')
   })
+
+  it('is not needed to restore the last version on a device that starts without it', async () => {
+    // The device fetches again the keys that garbage collection has taken.
+    await cell.stage.stopAllBut(['a'])
+    await cell.stage.run('desk')
+    const version = await synced(1)
+    await cell.end('a')
+    await cell.stage.stopAllBut([])
+    await cell.stage.run('desk')
+    assert.equal(await restored(version, 'alone'), await readFile(path('Notes', 'plan'), 'utf8'))
+  })
 })

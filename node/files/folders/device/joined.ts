@@ -130,6 +130,10 @@ export class Joined {
     return this.#sync?.status() ?? { state: 'failed', ...failed }
   }
 
+  lastSeen(): string | undefined {
+    return this.#sync?.lastSeen()
+  }
+
   trashed(): FolderStatus['trash'] {
     const files = this.#sync?.trash.files ?? []
     const unstored = this.#sync?.trash.unstored ?? 0

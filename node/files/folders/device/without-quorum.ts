@@ -48,7 +48,7 @@ async function findStored(folders: Folders, name: string): Promise<StoredFolder 
   if (joined !== undefined) {
     const { id } = joined.record
     // The node may have heard of a head whose blocks it never got.
-    const heads = [agreed.find((one) => one.id === id)?.version, joined.status().version]
+    const heads = [agreed.find((one) => one.id === id)?.version, joined.status().version, joined.lastSeen()]
     const found = await openStored(folders, id, heads)
     return found && { ...found, name: joined.record.name }
   }

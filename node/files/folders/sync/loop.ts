@@ -105,6 +105,10 @@ class Loop implements RunningSync {
     return this.#isIdle() && folder.local.size === 0 ? folder.index.base : folder.local
   }
 
+  lastSeen(): string | undefined {
+    return this.#merger.folder.index.notes.version ?? undefined
+  }
+
   paths(): Map<string, KnownFile | null> {
     const { index, local } = this.#merger.folder
     const known = new Map<string, KnownFile | null>()

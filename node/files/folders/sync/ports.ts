@@ -146,6 +146,8 @@ export interface FolderSync {
   settle(): Promise<void>
   /** What the last scan found in the directory. */
   known(): KnownFiles
+  /** The version that this device saw last, even if that was before its start. */
+  lastSeen(): string | undefined
   /** Tells the loop that the head may have changed, or that the home cell can be reached again. */
   wake(): void
   /** Scans the whole folder, merges, and returns the status after that. */
