@@ -5,7 +5,7 @@ type Selection = Pick<SignalSettings, 'field' | 'measurement' | 'tag'>
 
 const SECONDS = { ns: 1e-9, n: 1e-9, '': 1e-9, us: 1e-6, u: 1e-6, ms: 1e-3, s: 1, m: 60, h: 3600 }
 /** Unix time in 1973. An earlier time was almost certainly sent in another unit. */
-const LEAST_DATE_S = 1e8
+export const LEAST_DATE_S = 1e8
 const MAX_NAMED_LINES = 10
 const NUMBER = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?$|^[+-]?\d+i$|^\d+u$/
 const BOOLEAN = /^(?:t|true|f|false)$/i

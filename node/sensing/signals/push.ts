@@ -8,7 +8,7 @@ import { Reply } from '../../base/http/reply.ts'
 import { MAX_BODY_BYTES } from '../../base/http/request.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
 import { serve, type Call, type Handler } from '../../base/http/serve.ts'
-import { parseLines } from './line-protocol.ts'
+import { LEAST_DATE_S, parseLines } from './line-protocol.ts'
 import type { Batch, NamedSignal } from './own-signal.ts'
 import { SECRET_PREFIX, type Registry } from './registry.ts'
 import { pushReadings, writeV1, writeV2 } from './routes.ts'
@@ -58,7 +58,14 @@ export function pushHandlers(node: NodeContext, registry: Registry): Handler[] {
     serve(pushReadings, ({ params: { name, values, times } }) => {
       if (times !== undefined && times.length !== values.length)
         throw new CodedError('E_INVALID_INPUT', `there are ${values.length} values but ${times.length} times`)
-      return take(registry.pushTarget(name), { values, times: times?.map((ms) => ms / 1000) ?? [] })
+      const signal = registry.pushTarget(name)
+      // A signal that only measures may have times of any origin.
+      const early = signal.keeper && times?.find((ms) => ms < LEAST_DATE_S * 1000)
+      if (early !== undefined)
+        throw new CodedError('E_INVALID_INPUT', `the time ${early} is before 1973, so no reading was kept`, {
+          hint: 'give the times in milliseconds since 1970',
+        })
+      return take(signal, { values, times: times?.map((ms) => ms / 1000) ?? [] })
     }),
   ]
 }

@@ -16,7 +16,7 @@ export async function callApi(stage: Stage, node: string, path: string, init: Re
   const read = async (file: string) => (await readFile(stage.path(node, file), 'utf8')).trim()
   return fetch(`${await read('api')}${path}`, {
     ...init,
-    headers: { authorization: `Bearer ${await read('api.token')}` },
+    headers: { ...init.headers, authorization: `Bearer ${await read('api.token')}` },
   })
 }
 

@@ -63,13 +63,20 @@ describe('kept readings of a full and two light sites', function () {
     expect((await stage.json('full', ['signal', 'own'])).input).to.include({ dropped: 0 })
   })
 
-  it('keeps equal readings without times, and says that it drops those from the future', async () => {
+  it('keeps equal readings without times, and says that it drops those with impossible times', async () => {
     await stage.did('full', addArgs('bare'))
     const write = (body) => callApi(stage, 'full', '/api/v2/write?bucket=bare', { method: 'POST', body })
     expect((await write('m v=1\nm v=1\nm v=1')).status).to.equal(204)
     const answer = await write(`m v=2\nm v=3 ${Date.now() + 3_600_000}000000`)
     expect(answer.status).to.equal(400)
     expect((await answer.json()).message).to.contain('readings kept: 1; 1 with times in the future')
+    const body = JSON.stringify({ values: [4], times: [Date.now() / 1000] })
+    const inSeconds = await callApi(stage, 'full', '/api/v1/signals/bare/readings', {
+      method: 'POST',
+      body,
+      headers: { 'content-type': 'application/json' },
+    })
+    expect(await inSeconds.text()).to.contain('before 1973')
     await handedIn(stage, 'full')
     expect((await stored('bare/full')).map(([, value]) => value)).to.deep.equal([1, 1, 1, 2])
   })
