@@ -43,8 +43,10 @@ export class Checkout {
    */
   static async of(commit: string): Promise<Checkout | undefined> {
     if (spawnSync('git', ['cat-file', '-e', commit], { cwd: ROOT }).status !== 0) return undefined
+    // The first lock file lacks the development tools' binaries for other systems, which only `npm ci` refuses.
+    const verb = commit === '6a3f853' ? 'install' : 'ci'
     // The lock files of these commits link to a package in `bootstrap`.
-    const installed = await installOnce(`release-${commit}`, ['ci', '--omit=dev'], (folder) =>
+    const installed = await installOnce(`release-${commit}`, [verb, '--omit=dev'], (folder) =>
       unpack(commit, ['package.json', 'package-lock.json', 'bootstrap'], folder),
     )
     const libraries = join(installed, 'node_modules')
