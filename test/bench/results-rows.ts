@@ -124,6 +124,10 @@ export const SECTIONS: Record<string, Section> = {
       beside('first sync of 10 000 files of 4 KiB', 'Syncthing', 'first sync of 10000 files of 4 KiB', 'Kairos: '),
       beside('first sync of 1 GiB', 'Syncthing', 'first sync of 1024 MiB', 'Kairos: '),
       [
+        'traffic of a rename; of an inserted byte, in 200 MiB',
+        ['traffic of a rename of 200 MiB', 'traffic of a byte inserted in 200 MiB'],
+      ],
+      [
         '100 000 files: a small edit arrives; extra memory when idle',
         ['a small edit among 100000 files arrives', 'idle with 100000 files: more memory'],
       ],
