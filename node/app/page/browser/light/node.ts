@@ -73,6 +73,11 @@ export class LightNode {
     return node
   }
 
+  /** The parts with which a phone opens its folders. */
+  get parts(): { network: Network; membership: Membership; key: Ed25519PrivateKey; mesh: MeshState | undefined } {
+    return { network: this.#network, membership: this.#membership, key: this.#key, mesh: this.#mesh }
+  }
+
   get state(): LightState {
     const { libp2p } = this.#network
     const connected = libp2p.getPeers().map((peer) => this.#membership.member(peer)?.name ?? peer.toString())
