@@ -89,7 +89,7 @@ export class Supervisor {
     }
     const present = new Placement(this.#cell.tree, (peerId) => this.#absence(peerId))
     if (present.fingerprint !== this.#calm) await this.#rescue(present)
-    await this.#spread(present.available)
+    await this.#spread()
     for (const [name, { size, count, isStopping }] of collectives.entries(this.#cell.tree))
       if (size !== count || isStopping) await this.fit(name).catch(() => undefined)
   }
@@ -154,17 +154,21 @@ export class Supervisor {
     return peerId === membership.self.peerId || network.libp2p.getConnections(peerIdFromString(peerId)).length > 0
   }
 
-  /** Only a return or a join starts this, so an agent that a person has moved otherwise stays where it is. */
-  async #spread(available: string[]): Promise<void> {
+  /**
+   * Only a return or a join starts this, so an agent that a person has moved otherwise stays where it is. A member counts as
+   * away as soon as it gets no new agents, even if it returns before its own agents would be moved.
+   */
+  async #spread(): Promise<void> {
     const now = performance.now()
+    const placement = this.placement()
+    const { available } = placement
     const newcomers = this.#newcomers
     for (const peerId of available)
       if (this.#available?.includes(peerId) === false) newcomers.set(peerId, now + SETTLE_MS)
     this.#available = available
-    const placement = newcomers.size === 0 ? undefined : this.placement()
     for (const [peerId, dueAt] of newcomers) {
       if (now < dueAt) continue
-      const names = placement!.spreadTo(peerId, SPREAD_AT_ONCE)
+      const names = placement.spreadTo(peerId, SPREAD_AT_ONCE)
       if (names.length === 0) newcomers.delete(peerId)
       else {
         newcomers.set(peerId, now + 1000)
