@@ -22,6 +22,7 @@ import { glyphs } from './sensing/glyphs/feature.ts'
 import { registerFeatures } from './base/host/catalog.ts'
 import type { Feature } from './base/host/feature.ts'
 import { hosting } from './files/hosting/feature.ts'
+import { https } from './mesh/https/feature.ts'
 import { ipfs } from './files/external-ipfs/feature.ts'
 import { jobs } from './compute/jobs/feature.ts'
 import { journal } from './sensing/journal/feature.ts'
@@ -72,6 +73,7 @@ export const FEATURES: readonly Feature[] = [
   backup,
   query,
   attest,
+  https,
   content,
   pins,
   ipfs,

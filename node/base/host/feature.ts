@@ -3,6 +3,7 @@ import type { AnyDefinition, FeatureMap, Generation } from '../../../consensus/c
 import type { Role, Ticket, TpmEvidence } from '../../../protocols/admission/types.ts'
 import type { Register } from '../cli/program.ts'
 import type { RawConnection, RawProtocol } from '../http/first-bytes.ts'
+import type { Reply } from '../http/reply.ts'
 import type { Handler } from '../http/serve.ts'
 import type { DhtNamespace, TopicSpec } from './network-hooks.ts'
 import type { ErrorTable } from './error-kinds.ts'
@@ -25,6 +26,22 @@ export interface TpmGate {
   /** Throws a refusal or a challenge. @returns a function that enrols the TPM */
   check(ticket: Ticket, peerId: string, shown: TpmEvidence | undefined): Promise<() => Promise<void>>
 }
+
+/** A GET or HEAD request from anybody, for the origin that `https.url` names. */
+export interface PublicRequest {
+  method: string
+  /** As the client sent it, without decoding. */
+  path: string
+  query: URLSearchParams
+  header(name: string): string | undefined
+  /** Aborts when the client has gone. */
+  signal: AbortSignal
+}
+
+/** Phones keep their keys on this origin, so a handler must never let a browser render what a user has supplied. */
+export type PublicHandler = (
+  request: PublicRequest,
+) => Promise<Pick<Reply, 'status'> & Partial<Pick<Reply, 'headers' | 'body'>>>
 
 /**
  * Declares what a feature offers without loading it. The command line loads only the verb that is called, and a node
@@ -80,6 +97,8 @@ export interface Feature<Provided = unknown> {
   ): Promise<{ id: string; name: string }>
   /** Serves `invite --require-tpm`. */
   tpmGate?(node: NodeContext): Promise<TpmGate>
+  /** What the feature serves on the node's public origin, by the start of the path. The first request creates a handler. */
+  publicPaths?: Readonly<Record<string, (node: NodeContext) => Promise<PublicHandler>>>
   /** Postpones loading `routes` and `service` until the feature is used. */
   onDemand?: OnDemand
   /** A protocol besides HTTP/1.1 whose connections to the API go to the running feature's `accept`. It needs `onDemand`. */

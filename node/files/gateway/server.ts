@@ -4,7 +4,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import { createSecureServer, Http2ServerResponse } from 'node:http2'
 import type { AddressInfo, Server, Socket } from 'node:net'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
-import { ownerOf } from '../../mesh/network/index.ts'
+import { Shares } from '../../mesh/network/index.ts'
 import { HttpError, type Answer, type Request } from './answer.ts'
 import type { GatewayApp } from './app.ts'
 import type { GatewayConfig } from './config.ts'
@@ -26,26 +26,6 @@ export function addressOfRequest({ url = '', headers, socket }: IncomingMessage)
   // A client that takes the gateway for a proxy sends the host in the request line.
   const host = /^https?:\/\/([^/?]*)/.exec(url)?.[1] ?? String(headers[':authority'] ?? headers.host ?? '')
   return { host, headers, isTls: 'encrypted' in socket }
-}
-
-/** Counts what each address has in use. All addresses of one IPv6 network count as one. */
-class Shares {
-  total = 0
-  readonly #counts = new Map<string, number>()
-
-  /** @returns a function that gives the share back, or undefined if a limit is reached */
-  take({ remoteAddress = '' }: Socket, maxTotal: number, maxEach: number): (() => void) | undefined {
-    const owner = ownerOf(remoteAddress.replace(/^::ffff:(?=\d+\.)/, ''))
-    const change = (by: number): void => {
-      const count = (this.#counts.get(owner) ?? 0) + by
-      this.total += by
-      if (count === 0) this.#counts.delete(owner)
-      else this.#counts.set(owner, count)
-    }
-    if (this.total >= maxTotal || (this.#counts.get(owner) ?? 0) >= maxEach) return undefined
-    change(1)
-    return () => change(-1)
-  }
 }
 
 /** The gateway's port. It does not use the API's listener, because Kubo fetches from a gateway only over HTTP/2. */

@@ -1,6 +1,8 @@
 // What other features may import from this one.
 export { AddressRanges, isRelayed, ownerOf } from './addresses/address-range.ts'
 export { scopeOf, scopeOfHost, withoutPeer, type Scope } from './addresses/address-scope.ts'
+export { Shares } from './addresses/shares.ts'
+export { adoptWebSockets } from './patches/web-sockets.ts'
 export { createAuthorLookup, type AuthorLookup } from './gossip/author-lookup.ts'
 export { delaySending, wasClosedInOrder } from './patches/connection-parts.ts'
 export type { DhtNamespace } from './dht/dht-datastore.ts'

@@ -130,6 +130,7 @@ export const QUERY_RULES: Readonly<Record<string, Need>> = {
   epochs: ['chain.read'],
   etcd: KEYS,
   hosting: NOBODY,
+  https: ['folder.sync'],
   'hosted-folders': NOBODY,
   folders: ['folder.sync'],
   jobs: ['job.read'],

@@ -1,4 +1,4 @@
-import type { AbortOptions, Connection, Libp2p, PeerId, Transport } from '@libp2p/interface'
+import type { AbortOptions, Connection, Libp2p, PeerId, Transport, Upgrader } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 
 /** A job of libp2p's dial queue. Later dials of the same peer join it and add their addresses. */
@@ -25,6 +25,7 @@ interface Components {
     reconnectQueue: { maybeReconnect(peer: PeerId): Promise<void> }
     setMaxConnections(most: number): void
   }
+  upgrader: Upgrader
   transportManager: {
     getAddrs(): Multiaddr[]
     getTransports(): Transport[]

@@ -1,10 +1,12 @@
 import type { EventEmitter } from 'node:events'
 import type { IncomingMessage } from 'node:http'
 import type { Server, Socket } from 'node:net'
-import type { Listener, Transport } from '@libp2p/interface'
+import type { Libp2p, Listener, Transport } from '@libp2p/interface'
 import { webSockets, type WebSocketsComponents } from '@libp2p/websockets'
 import { ownerOf, type AddressRanges } from '../addresses/address-range.ts'
+import { remoteHostOf } from '../addresses/shares.ts'
 import * as limits from '../limits.ts'
+import { componentsOf } from './libp2p.ts'
 import { closable } from './listeners.ts'
 import { PendingHandshakes } from '../transport/pending-handshakes.ts'
 
@@ -35,6 +37,7 @@ type Upgraded = (webSocket: EventEmitter, request: IncomingMessage) => void
 /** The internals of libp2p's listener, which its types do not expose. */
 interface Inner {
   server: Server
+  onWsServerConnection(webSocket: EventEmitter, request: { socket: Partial<Socket> }): void
   /** The server of the `ws` package. */
   wsServer: {
     options: { maxPayload: number }
@@ -75,4 +78,19 @@ function bounded(listener: Listener, { maxConnections, trusted }: WebSocketOptio
       ),
     )
   return listener
+}
+
+/** Returns a function that makes an upgrade request on another server a connection of the mesh, as if it had come to `/ws`. */
+export function adoptWebSockets(libp2p: Libp2p): (request: IncomingMessage, socket: Socket, head: Buffer) => void {
+  const { transportManager, upgrader } = componentsOf(libp2p)
+  const transport = transportManager.getTransports().find((one) => one[Symbol.toStringTag] === '@libp2p/websockets')!
+  const inner = transport.createListener({ upgrader }) as unknown as Inner
+  // This listener has no port, and would drop every connection as if it had been closed.
+  inner.server.address = () => ({ address: '', family: '', port: 0 })
+  return (request, socket, head) => {
+    const remote = { remoteAddress: remoteHostOf(socket), remotePort: socket.remotePort }
+    inner.wsServer.handleUpgrade(request, socket, head, (webSocket) =>
+      inner.onWsServerConnection(webSocket, { socket: remote }),
+    )
+  }
 }

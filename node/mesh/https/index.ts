@@ -1,0 +1,3 @@
+// What other features may import from this one.
+export { findOrigins, requireOrigin } from './origins.ts'
+export type { PublicOrigin } from './types.ts'

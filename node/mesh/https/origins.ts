@@ -1,0 +1,48 @@
+import type { PeerId } from '@libp2p/interface'
+import { z } from 'zod'
+import { query } from '../../../protocols/query/index.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import { fullNodesOf } from '../membership/index.ts'
+import { originSchema } from './config.ts'
+import { https } from './feature.ts'
+import { hostOf, originOf } from './hosts.ts'
+import type { PublicOrigin } from './types.ts'
+
+const ASK_MS = 5000
+const answer = z.object({ origin: originSchema })
+
+/**
+ * Lists the public origins of this node and of the full nodes of its cell that answer, this node's first. Other cells are
+ * never asked, because whoever serves a page can take the keys that it holds.
+ */
+export async function findOrigins(node: NodeContext, signal: AbortSignal): Promise<PublicOrigin[]> {
+  const own = (await node.load(https)).own()
+  const { peerId, cell } = node.membership.self
+  const others = fullNodesOf(node, cell).filter((peer) => peer.toString() !== peerId)
+  const theirs = await Promise.all(others.map((peer) => ask(node, peer, signal).catch(() => undefined)))
+  signal.throwIfAborted()
+  return [own, ...theirs].filter((one) => one !== undefined)
+}
+
+/** @throws {CodedError} E_NO_HTTPS */
+export async function requireOrigin(node: NodeContext, signal: AbortSignal): Promise<PublicOrigin> {
+  const first = (await node.load(https)).own() ?? (await findOrigins(node, signal))[0]
+  if (first !== undefined) return first
+  const { url } = Reflect.get(node.config, 'https') as { url?: string }
+  if (url !== undefined)
+    throw new CodedError('E_NO_HTTPS', `this node has no valid certificate for ${hostOf(new URL(url))}`, {
+      hint: '`kairos doctor` says why',
+    })
+  throw new CodedError('E_NO_HTTPS', 'no reachable node of this cell serves HTTPS, which browsers need', {
+    hint: 'set https.url and a certificate on a full node that the internet reaches (docs/https.md); `kairos doctor` there shows problems',
+  })
+}
+
+async function ask({ network }: NodeContext, peer: PeerId, ended: AbortSignal): Promise<PublicOrigin | undefined> {
+  const signal = AbortSignal.any([ended, AbortSignal.timeout(ASK_MS)])
+  if (network.libp2p.getConnections(peer).length === 0) await network.connect(peer.toString(), signal)
+  for await (const row of query(network.libp2p, peer, { what: 'https', params: {} }, { signal }))
+    return originOf(new URL(answer.parse(row).origin), peer.toString())
+  return undefined
+}

@@ -1,0 +1,142 @@
+import { once } from 'node:events'
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import { createServer as createHttp2Server } from 'node:http2'
+import { createServer, type Server } from 'node:https'
+import type { Socket } from 'node:net'
+import type { SecureContext, TLSSocket } from 'node:tls'
+import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
+import type { Identity } from '../../base/http/certificate-files.ts'
+import { send } from '../../base/http/reply.ts'
+import { Shares } from '../network/index.ts'
+import { hostOf, isAmong } from './hosts.ts'
+import { textReply } from './pages.ts'
+import type { Site } from './types.ts'
+
+const LIMITS = { connections: 2048, connectionsPerAddress: 256, answers: 256, answersPerAddress: 32 }
+const HTTP1 = { maxHeaderSize: 16_384, headersTimeout: 10_000, connectionsCheckingInterval: 1000 }
+/** It is longer than the gateway's timeout, so that its clients get their 504. */
+const IDLE_MS = 35_000
+const MISDIRECTED = textReply(421, 'This server does not answer for that host name.')
+const CROWDED = textReply(429, 'There are too many requests at once. Try again in a moment.', { 'retry-after': '1' })
+
+export interface ServerInit {
+  /** The node's own origin. */
+  url: URL
+  host: string | undefined
+  port: number
+  /** Without a certificate for the name, the handshake uses the default one. */
+  contextFor(servername: string): SecureContext | undefined
+  pages(incoming: IncomingMessage, outgoing: ServerResponse): Promise<void>
+  webSocket(incoming: IncomingMessage, socket: Socket, head: Buffer): void
+}
+
+/** The public port. The host of each request decides who answers it, so no site ever answers for the node's own origin. */
+export class PublicServer {
+  readonly sites: Site[] = []
+  readonly #init: ServerInit
+  readonly #server: Server
+  readonly #connections = new Shares()
+  readonly #answers = new Shares()
+  readonly #sockets = new Set<Socket>()
+  /** Kubo fetches from a gateway only over HTTP/2. */
+  readonly #http2 = createHttp2Server({
+    settings: { maxConcurrentStreams: LIMITS.answersPerAddress, maxHeaderListSize: HTTP1.maxHeaderSize },
+    maxSessionMemory: 3 * LIMITS.answersPerAddress,
+  })
+
+  constructor(init: ServerInit) {
+    const choose = this.#chooseProtocol
+    this.#init = init
+    const server = createServer({
+      ...HTTP1,
+      minVersion: 'TLSv1.2',
+      handshakeTimeout: HTTP1.headersTimeout,
+      SNICallback: (name, done) => done(null, init.contextFor(name.toLowerCase())),
+      ALPNCallback(this: TLSSocket, { servername, protocols }) {
+        return choose(String(servername).toLowerCase(), protocols)
+      },
+      shouldUpgradeCallback: (incoming) => this.#isOwn(incoming) && /^websocket$/i.test(incoming.headers.upgrade ?? ''),
+    })
+    const [serveHttp1] = server.listeners('secureConnection')
+    server.removeAllListeners('secureConnection').on('secureConnection', (socket: TLSSocket) => {
+      if (socket.alpnProtocol === 'h2') this.#http2.emit('connection', socket)
+      else serveHttp1!.call(server, socket)
+    })
+    server.on('connection', this.#admit).on('upgrade', init.webSocket)
+    server.setTimeout(IDLE_MS).on('request', this.#handle)
+    this.#http2.on('request', this.#handle as () => void).setTimeout(IDLE_MS)
+    this.#server = server
+  }
+
+  /** Sets the certificate for clients that name no host, as those do that dial an IP address. */
+  setDefault(identity: Identity): void {
+    this.#server.setSecureContext({ ...identity, minVersion: 'TLSv1.2' })
+  }
+
+  /** @throws {CodedError} E_PORT_TAKEN, E_LISTEN */
+  async start(): Promise<void> {
+    const { host, port } = this.#init
+    try {
+      await once(this.#server.listen({ host, port, exclusive: true }), 'listening')
+    } catch (cause) {
+      const forward = `set https.port to another port and forward port ${this.#init.url.port || 443} to it`
+      if (codeOf(cause) === 'EADDRINUSE')
+        throw new CodedError('E_PORT_TAKEN', `port ${port} is in use by another program`, {
+          hint: `stop that program, or ${forward}`,
+          cause,
+        })
+      throw new CodedError('E_LISTEN', `cannot listen for HTTPS on port ${port}: ${messageOf(cause)}`, {
+        hint:
+          codeOf(cause) === 'EACCES'
+            ? `give the node the capability CAP_NET_BIND_SERVICE, or ${forward}`
+            : 'check https.host and https.port',
+        cause,
+      })
+    }
+  }
+
+  async stop(): Promise<void> {
+    const closed = new Promise((resolve) => this.#server.close(resolve))
+    for (const socket of this.#sockets) socket.destroy()
+    await closed
+  }
+
+  readonly #chooseProtocol = (name: string, offered: string[]): string | undefined =>
+    (this.#siteOf(name) === undefined ? ['http/1.1', 'http/1.0'] : ['h2', 'http/1.1']).find((one) =>
+      offered.includes(one),
+    )
+
+  readonly #admit = (socket: Socket): void => {
+    const release = this.#connections.take(socket, LIMITS.connections, LIMITS.connectionsPerAddress)
+    if (release === undefined) return void socket.destroy()
+    this.#sockets.add(socket)
+    socket.once('close', () => {
+      this.#sockets.delete(socket)
+      release()
+    })
+  }
+
+  readonly #handle = (incoming: IncomingMessage, outgoing: ServerResponse): void => {
+    const site = this.#siteOf(hostOfRequest(incoming))
+    if (site !== undefined) return site.handle(incoming, outgoing)
+    // A browser that has reused a site's HTTP/2 connection opens a new one when it gets this status.
+    if (!this.#isOwn(incoming) || incoming.httpVersionMajor !== 1) return void send(MISDIRECTED, outgoing)
+    const release = this.#answers.take(incoming.socket, LIMITS.answers, LIMITS.answersPerAddress)
+    if (release === undefined) void send(CROWDED, outgoing)
+    else void this.#init.pages(incoming, outgoing).finally(release)
+  }
+
+  #isOwn(incoming: IncomingMessage): boolean {
+    return hostOfRequest(incoming) === hostOf(this.#init.url)
+  }
+
+  #siteOf(host: string): Site | undefined {
+    return host === hostOf(this.#init.url) ? undefined : this.sites.find(({ hosts }) => isAmong(host, hosts))
+  }
+}
+
+/** @returns '' for a request line that names a host itself, which only proxies get */
+function hostOfRequest({ url = '', headers }: IncomingMessage): string {
+  const parsed = url.startsWith('/') ? URL.parse(`https://${headers[':authority'] ?? headers.host ?? ''}`) : null
+  return parsed === null ? '' : hostOf(parsed)
+}

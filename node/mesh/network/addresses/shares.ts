@@ -1,0 +1,27 @@
+import type { Socket } from 'node:net'
+import { ownerOf } from './address-range.ts'
+
+/** A socket that listens on both families shows an IPv4 client as `::ffff:A.B.C.D`. */
+export function remoteHostOf({ remoteAddress = '' }: Pick<Socket, 'remoteAddress'>): string {
+  return remoteAddress.replace(/^::ffff:(?=\d+\.)/, '')
+}
+
+/** Counts what each address has in use. All addresses of one IPv6 network count as one. */
+export class Shares {
+  total = 0
+  readonly #counts = new Map<string, number>()
+
+  /** @returns a function that gives the share back, or undefined if a limit is reached */
+  take(socket: Socket, maxTotal: number, maxEach: number): (() => void) | undefined {
+    const owner = ownerOf(remoteHostOf(socket))
+    const change = (by: number): void => {
+      const count = (this.#counts.get(owner) ?? 0) + by
+      this.total += by
+      if (count === 0) this.#counts.delete(owner)
+      else this.#counts.set(owner, count)
+    }
+    if (this.total >= maxTotal || (this.#counts.get(owner) ?? 0) >= maxEach) return undefined
+    change(1)
+    return () => change(-1)
+  }
+}
