@@ -34,6 +34,8 @@ export class Scene {
   readonly stage: Stage
   /** The node on whose directory the verb runs. */
   node = 'one'
+  /** Further variables for the verb. */
+  env: NodeJS.ProcessEnv = {}
 
   constructor(stage: Stage) {
     this.stage = stage

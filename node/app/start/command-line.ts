@@ -22,6 +22,8 @@ export async function runProgram(interrupt: AbortSignal): Promise<number> {
   } catch {
     return runHere()
   }
+  // A service must name the installed program, which outlives the releases in the node's directory.
+  if (verb === 'service') return runHere()
   const isRun = verb === 'run' && !args.some((arg) => /^(-h|--help|--version)$/.test(arg))
   return withUpdates({ path: globalFlags(program).path, isRun }, runHere).catch((error: unknown) =>
     report(

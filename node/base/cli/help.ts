@@ -7,7 +7,7 @@ import { EXIT, EXIT_MEANINGS } from '../host/error-kinds.ts'
  */
 const TOPICS: Readonly<Record<string, readonly string[]>> = {
   Setup: ['init', 'genesis', 'invite', 'join', 'config', 'key', 'completion'],
-  Node: ['run', 'stop', 'ui', 'backup', 'restore', 'state', 'time'],
+  Node: ['run', 'stop', 'service', 'ui', 'backup', 'restore', 'state', 'time'],
   Diagnostics: ['status', 'doctor', 'log', 'id', 'version', 'query'],
   Members: ['peer', 'member', 'cell', 'leave'],
   Content: ['add', 'cat', 'get', 'ls', 'stat', 'pin', 'name', 'repo'],

@@ -58,6 +58,7 @@ export const CORE_ERRORS: ErrorTable = {
   E_LOG_LEVEL: invalid('There is no such log level.'),
   E_MODE_TOO_WIDE: denied('Other users can read a key, a token or the node’s directory.'),
   E_LOCKED: refused('Another node is running on this path; the message gives its pid.'),
+  E_SERVICE: failed('The service manager has refused the service, or its node did not start or stop.'),
   E_KEY_EXISTS: refused('A key already exists; it is never overwritten.'),
   E_KEY_MISSING: refused('There is no node key; `kairos init` makes one.', 404),
   E_KEY_SEALED: refused('The sealed node key does not open: the passphrase, the TPM or a measurement is another one.'),

@@ -5,6 +5,7 @@ export const admin = defineFeature({
   name: 'admin',
   verbs: {
     stop: () => import('./cli-stop.ts'),
+    service: () => import('./cli-service.ts'),
     config: () => import('./cli-config.ts'),
     key: () => import('./cli-key.ts'),
     log: () => import('./cli-log.ts'),

@@ -41,7 +41,10 @@ describe('every verb of the program as users get it', () => {
     const { args = [], isEndless, codes = isEndless ? [0, 130] : [0] } = cases[verb]
     const scene = new Scene(stage)
     const given = typeof args === 'function' ? await args(scene) : args
-    const child = startKairos(['--path', stage.path(scene.node), ...flags, ...verb.split(' '), ...given], { bin })
+    const child = startKairos(['--path', stage.path(scene.node), ...flags, ...verb.split(' '), ...given], {
+      bin,
+      env: scene.env,
+    })
     const { end } = stage.watch(child)
     child.stdin.end()
     if (isEndless) {

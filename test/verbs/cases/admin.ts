@@ -1,4 +1,11 @@
-import type { Cases } from '../scene.ts'
+import { mkdir } from 'node:fs/promises'
+import { standInManagers } from '../../helpers/service-managers.ts'
+import type { Cases, Scene } from '../scene.ts'
+
+async function withStandIns(scene: Scene): Promise<string[]> {
+  scene.env = (await standInManagers(await scene.file())).env
+  return []
+}
 
 export const CASES: Cases = {
   run: { args: async (s) => ((s.node = await s.founder()), []), says: /ready: /, has: 'api', isEndless: true },
@@ -6,6 +13,14 @@ export const CASES: Cases = {
     args: async (s) => ((s.node = await s.founder()), await s.stage.runApart(s.node), []),
     says: /stop/,
     has: 'stopped',
+  },
+  'service install': { args: withStandIns, says: /installed: kairos-/, has: 'installed' },
+  'service status': { args: withStandIns, says: /not installed/, has: 'running' },
+  'service rm': { args: withStandIns, says: /no service is installed/, has: 'removed' },
+  'service keep': {
+    args: async (s) => ((s.node = s.name()), await mkdir(s.stage.path(s.node), { mode: 0o700 }), withStandIns(s)),
+    says: /^$/,
+    has: false,
   },
   'config show': { says: /^name: one$/m, has: 'signal' },
   'config get': { args: ['signal'], says: /^source: none$/m, has: 'source' },

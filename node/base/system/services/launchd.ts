@@ -1,0 +1,58 @@
+import { homedir } from 'node:os'
+import { join } from 'node:path'
+import { runTool } from '../tools.ts'
+import { order, xmlText, type Manager, type Service } from './manager.ts'
+
+const HINT = 'log in at the screen of this Mac, and allow the item under General > Login Items in the System Settings'
+
+/** A LaunchAgent. launchd loads every file in that directory at login. */
+export function launchd(service: Service): Manager {
+  const { env, suffix, log } = service
+  const name = `org.kairos-mesh.node${suffix}`
+  const domain = `gui/${process.getuid?.()}`
+  const file = join(env['HOME'] ?? homedir(), 'Library', 'LaunchAgents', `${name}.plist`)
+  const launchctl = (...args: string[]) => order('launchctl', args, env, HINT)
+  const isLoaded = async () => (await runTool('launchctl', ['print', `${domain}/${name}`], env)).isOk
+  async function unload(): Promise<void> {
+    if (await isLoaded()) await launchctl('bootout', `${domain}/${name}`)
+  }
+  return {
+    kind: 'launchd',
+    name,
+    file,
+    log,
+    definition: () => plistOf(name, service),
+    register: () => launchctl('enable', `${domain}/${name}`),
+    async isRegistered() {
+      const { stdout } = await runTool('launchctl', ['print-disabled', domain], env)
+      return !['true', 'disabled'].some((word) => stdout.includes(`"${name}" => ${word}`))
+    },
+    async start() {
+      // launchd reads the file only when it loads the agent.
+      await unload()
+      await launchctl('bootstrap', domain, file)
+    },
+    unregister: unload,
+  }
+}
+
+function plistOf(name: string, { command, variables }: Service): string {
+  const text = (value: string): string => `<string>${xmlText(value)}</string>`
+  const pairs = Object.entries(variables).map(([key, value]) => `<key>${key}</key>${text(value)}`)
+  return `<?xml version="1.0" encoding="UTF-8"?>
+<!DOCTYPE plist PUBLIC "-//Apple//DTD PLIST 1.0//EN" "http://www.apple.com/DTDs/PropertyList-1.0.dtd">
+<plist version="1.0">
+<dict>
+  <key>Label</key>${text(name)}
+  <key>ProgramArguments</key>
+  <array>
+    ${[...command, 'service', 'keep'].map(text).join('\n    ')}
+  </array>
+  <key>EnvironmentVariables</key><dict>${pairs.join('')}</dict>
+  <key>RunAtLoad</key><true/>
+  <key>KeepAlive</key><dict><key>SuccessfulExit</key><false/></dict>
+  <key>ExitTimeOut</key><integer>30</integer>
+</dict>
+</plist>
+`
+}

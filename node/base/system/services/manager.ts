@@ -1,0 +1,50 @@
+import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { runTool } from '../tools.ts'
+
+/** A node as a service of the user who asks. */
+export interface Service {
+  /** The suffix tells the services of several nodes apart. It is empty for the node in the default directory. */
+  suffix: string
+  /** The command that starts `kairos` for this node, up to the verb. */
+  command: string[]
+  /** The variables that the command needs to find the node's directory. */
+  variables: Record<string, string>
+  root: string
+  /** The file to which `service keep` writes the node's log. */
+  log: string
+  /** The environment of the user. */
+  env: NodeJS.ProcessEnv
+}
+
+/** One service in one service manager. */
+export interface Manager {
+  kind: 'systemd' | 'launchd' | 'Task Scheduler'
+  name: string
+  /** The file that defines the service. */
+  file: string
+  /** Where a person reads the node's log: a file or a command. */
+  log: string
+  /** @throws {CodedError} E_SERVICE for a path that the manager would read as another one */
+  definition(): string | Uint8Array
+  /** Has the service start at each login. The caller has written the file. */
+  register(): Promise<void>
+  isRegistered(): Promise<boolean>
+  start(): Promise<void>
+  /** Undoes `register` and `start`. The caller removes the file afterwards. */
+  unregister(): Promise<void>
+  /** @returns what else the user must do to keep the node running */
+  advice?(): Promise<string | undefined>
+}
+
+/** These exit codes are not helped by a restart: bad input, refused, disk error, not allowed, and wrong usage. */
+export const FINAL_EXIT_CODES: readonly number[] = [3, 4, 6, 8, 128]
+
+/** @throws {CodedError} E_SERVICE with the words of the service manager */
+export async function order(program: string, args: string[], env: NodeJS.ProcessEnv, hint: string): Promise<void> {
+  const { isOk, complaint } = await runTool(program, args, env)
+  if (!isOk) throw new CodedError('E_SERVICE', `${[program, ...args].join(' ')} failed: ${complaint}`, { hint })
+}
+
+export function xmlText(text: string): string {
+  return text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;')
+}

@@ -1,0 +1,64 @@
+import { existsSync } from 'node:fs'
+import { homedir } from 'node:os'
+import { isAbsolute, join } from 'node:path'
+import { runTool } from '../tools.ts'
+import { FINAL_EXIT_CODES, order, type Manager, type Service } from './manager.ts'
+
+const HINT = 'log in as the user of the node, not through su or sudo; docs/deploy.md has a unit for the whole machine'
+
+/** A unit of the user's own systemd. */
+export function systemd(service: Service): Manager {
+  const { env, suffix } = service
+  const name = `kairos${suffix}.service`
+  const { XDG_CONFIG_HOME = '', HOME = homedir() } = env
+  const file = join(isAbsolute(XDG_CONFIG_HOME) ? XDG_CONFIG_HOME : join(HOME, '.config'), 'systemd', 'user', name)
+  const systemctl = (...args: string[]) => order('systemctl', ['--user', ...args], env, HINT)
+  return {
+    kind: 'systemd',
+    name,
+    file,
+    log: `journalctl --user --unit ${name}`,
+    definition: () => unitOf(service),
+    async register() {
+      await systemctl('daemon-reload')
+      await systemctl('enable', name)
+    },
+    isRegistered: async () => (await runTool('systemctl', ['--user', 'is-enabled', name], env)).isOk,
+    start: () => systemctl('start', name),
+    async unregister() {
+      if (existsSync(file)) await systemctl('disable', '--now', name)
+    },
+    async advice() {
+      const { stdout } = await runTool('loginctl', ['show-user', `${process.getuid?.()}`, '--property=Linger'], env)
+      if (stdout.includes('Linger=yes')) return undefined
+      return 'The node stops when you log out. To run it from boot to shutdown, run `loginctl enable-linger`.'
+    },
+  }
+}
+
+const quoted = (text: string): string => `"${text.replaceAll(/["\\]/g, '\\$&').replaceAll('%', '%%')}"`
+
+function unitOf({ command, variables }: Service): string {
+  // systemd refuses a program whose path has a quote, but it takes any argument. The shell only passes them on.
+  const words = ['/bin/sh', '-c', 'exec "$0" "$@"', ...command, 'run']
+  return `# Written by \`kairos service install\`, which replaces this file. Use \`systemctl --user edit\` for changes.
+[Unit]
+Description=Kairos, a node of a peer-to-peer mesh
+
+[Service]
+${[
+  ...Object.entries(variables).map(([name, value]) => `Environment=${quoted(`${name}=${value}`)}`),
+  `ExecStart=${words.map((word) => quoted(word).replaceAll('$', () => '$$')).join(' ')}`,
+].join('\n')}
+SyslogIdentifier=kairos
+Restart=on-failure
+RestartPreventExitStatus=${FINAL_EXIT_CODES.join(' ')}
+RestartSec=5
+TimeoutStopSec=30
+KillMode=mixed
+OOMPolicy=continue
+
+[Install]
+WantedBy=default.target
+`
+}

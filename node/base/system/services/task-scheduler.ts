@@ -1,0 +1,86 @@
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { userInfo } from 'node:os'
+import { dirname, join } from 'node:path'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { runTool, windowsTool } from '../tools.ts'
+import { order, xmlText, type Manager, type Service } from './manager.ts'
+
+const HINT = 'check in the Task Scheduler that you may create and delete tasks; an administrator may have forbidden it'
+
+/**
+ * A task that runs at this user's logon. The Task Scheduler restarts no program that has failed, and it shows a window
+ * for as long as a console program runs. So the task only starts `service keep` in the background.
+ */
+export function taskScheduler(service: Service): Manager {
+  const { env, suffix, root, log } = service
+  const { USERNAME: user = userInfo().username, USERDOMAIN: domain } = env
+  // The tasks of all users share one list of names.
+  const name = `Kairos${suffix} (${user})`
+  const file = join(root, 'service.xml')
+  const schtasks = windowsTool('schtasks', env)
+  const isRegistered = async () => (await runTool(schtasks, ['/Query', '/TN', name], env)).isOk
+  return {
+    kind: 'Task Scheduler',
+    name,
+    file,
+    log,
+    definition: () => Buffer.from(`\uFEFF${taskOf(service, domain ? `${domain}\\${user}` : user)}`, 'utf16le'),
+    register: () => order(schtasks, ['/Create', '/TN', name, '/XML', file, '/F'], env, HINT),
+    isRegistered,
+    start: () => keepInBackground(service),
+    async unregister() {
+      if (await isRegistered()) await order(schtasks, ['/Delete', '/TN', name, '/F'], env, HINT)
+    },
+  }
+}
+
+/** Starts `service keep` without a window, so that it outlives this process and its terminal. */
+export async function keepInBackground({ command: [node, ...args], root, env }: Service): Promise<void> {
+  // Windows cannot remove the working directory of a process.
+  const options = { cwd: dirname(root), env, detached: true, stdio: 'ignore', windowsHide: true } as const
+  const child = spawn(node!, [...args, 'service', 'keep'], options)
+  await once(child, 'spawn')
+  child.unref()
+}
+
+/** Quotes an argument so that `CommandLineToArgvW` gives it back. */
+const quoted = (word: string): string => `"${word.replaceAll(/(\\*)"/g, '$1$1\\"').replace(/\\+$/, '$&$&')}"`
+
+/** The Task Scheduler replaces `%NAME%` if that variable exists, and it has no way to escape the sign. */
+function refuseVariables(word: string, env: NodeJS.ProcessEnv): void {
+  const variable = Object.keys(env).find((name) => word.toLowerCase().includes(`%${name.toLowerCase()}%`))
+  if (variable !== undefined)
+    throw new CodedError('E_SERVICE', `the Task Scheduler would replace %${variable}% in ${word}`, {
+      hint: 'rename that directory',
+    })
+}
+
+function taskOf({ command, env }: Service, user: string): string {
+  for (const word of command) refuseVariables(word, env)
+  const [node = '', ...args] = [...command, 'service', 'keep', '--background'].map(quoted)
+  // The default priority, 7, would also slow down the node's use of the disk.
+  return `<?xml version="1.0" encoding="UTF-16"?>
+<Task version="1.2" xmlns="http://schemas.microsoft.com/windows/2004/02/mit/task">
+  <RegistrationInfo><Description>Kairos, a node of a peer-to-peer mesh</Description></RegistrationInfo>
+  <Triggers><LogonTrigger><Enabled>true</Enabled><UserId>${xmlText(user)}</UserId></LogonTrigger></Triggers>
+  <Principals>
+    <Principal id="Author">
+      <UserId>${xmlText(user)}</UserId>
+      <LogonType>InteractiveToken</LogonType>
+      <RunLevel>LeastPrivilege</RunLevel>
+    </Principal>
+  </Principals>
+  <Settings>
+    <MultipleInstancesPolicy>IgnoreNew</MultipleInstancesPolicy>
+    <DisallowStartIfOnBatteries>false</DisallowStartIfOnBatteries>
+    <StopIfGoingOnBatteries>false</StopIfGoingOnBatteries>
+    <ExecutionTimeLimit>PT0S</ExecutionTimeLimit>
+    <Priority>5</Priority>
+  </Settings>
+  <Actions Context="Author">
+    <Exec><Command>${xmlText(node)}</Command><Arguments>${xmlText(args.join(' '))}</Arguments></Exec>
+  </Actions>
+</Task>
+`.replaceAll('\n', '\r\n')
+}
