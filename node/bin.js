@@ -57,8 +57,9 @@ function runUnder(bundled) {
   const args = ['--disable-warning=ExperimentalWarning', fileURLToPath(import.meta.url), ...process.argv.slice(2)]
   const child = spawn(bundled, args, { stdio: inherited() })
   // A terminal signals both processes; `kairos run` takes two signals at once for one.
+  // Windows tells the child itself, and `kill` would end it at once.
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGUSR1', 'SIGUSR2'])
-    process.on(signal, () => child.kill(signal))
+    process.on(signal, () => process.platform === 'win32' || child.kill(signal))
   child.on('error', refuse)
   child.on('exit', (code, signal) => process.exit(code ?? 128 + (constants.signals[signal] ?? 0)))
 }

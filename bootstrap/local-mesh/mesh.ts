@@ -8,6 +8,7 @@ import { startNode } from './cli.ts'
 import { viewOf, type NodeView } from './client.ts'
 import { prepare, type PlacedNode, type PrepareOptions } from './prepare.ts'
 import { sharedOf, type Shared } from './shared.ts'
+import { askToStop } from '../../node/base/system/signals.ts'
 
 const POLL_MS = 100
 /** Constant polling slows a node's start, so the pause between polls is this many times the last response time. */
@@ -110,7 +111,7 @@ export class LocalMesh {
         const { child } = running
         if (endOf(running) !== undefined) return
         const ended = once(child, 'exit')
-        child.kill('SIGTERM')
+        askToStop(child)
         const timer = setTimeout(() => child.kill('SIGKILL'), STOP_TIMEOUT_MS)
         await ended
         clearTimeout(timer)

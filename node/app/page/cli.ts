@@ -3,6 +3,7 @@ import type { Io } from '../../base/cli/io.ts'
 import { createClient } from '../../base/cli/client.ts'
 import { examples, type Register } from '../../base/cli/program.ts'
 import { endSessions, makeCode } from './routes.ts'
+import { browserOpener } from '../../base/system/tools.ts'
 
 interface Flags {
   readOnly?: true
@@ -34,10 +35,8 @@ export const register: Register = (program, io) => {
 
 /** If no browser can be started, the user opens the printed address by hand. */
 function openBrowser({ env }: Io, url: string): void {
-  const { DISPLAY, WAYLAND_DISPLAY } = env
-  const opener = { darwin: ['open'], win32: ['rundll32', 'url.dll,FileProtocolHandler'] }[process.platform as string]
-  if (opener === undefined && DISPLAY === undefined && WAYLAND_DISPLAY === undefined) return
-  const [program = '', ...args] = opener ?? ['xdg-open']
+  const [program, ...args] = browserOpener(env)
+  if (program === undefined) return
   const child = spawn(program, [...args, url], { stdio: 'ignore', detached: true })
   child.on('error', () => undefined)
   child.unref()

@@ -9,7 +9,8 @@ import { whenLeftBehind } from '../../base/cli/termination.ts'
 
 /** A terminal, npm and this program's own launcher may all pass on the same Ctrl-C. */
 const SAME_SIGNAL_MS = 500
-const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
+/** SIGBREAK is Ctrl-Break on Windows. */
+const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGBREAK'] as const
 
 export const register: Register = (program, io) => {
   const command = program

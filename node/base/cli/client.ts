@@ -59,9 +59,9 @@ export async function* onSocket<T>(io: Io, use: (client: Client) => AsyncIterabl
 }
 
 /** Runs `use` with a client for the Unix socket of the node on this path, or else with the usual client. */
-export async function preferSocket<T>(io: Io, use: (client: Client) => Promise<T>): Promise<T> {
+export async function preferSocket<T>(io: Io, use: (client: Client, isOnSocket: boolean) => Promise<T>): Promise<T> {
   const socket = await openSocket(io)
-  return use(socket?.client ?? createClient(io)).finally(socket?.release)
+  return use(socket?.client ?? createClient(io), socket !== undefined).finally(socket?.release)
 }
 
 async function openSocket(io: Io): Promise<{ client: Client; release: () => void } | undefined> {

@@ -1,5 +1,5 @@
 import { createWriteStream, mkdtempSync, rmSync } from 'node:fs'
-import { lstat, realpath, rename, rm, stat } from 'node:fs/promises'
+import { lstat, realpath, rm, stat } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { CodedError } from '../../../protocols/shared/errors.ts'
@@ -7,6 +7,8 @@ import { syncDirectory } from '../storage/files.ts'
 import { isMissing } from '../storage/storage-error.ts'
 import type { Io } from './io.ts'
 import { ENDING_SIGNALS } from './termination.ts'
+import { rename } from '../system/files.ts'
+import { dieOf } from '../system/signals.ts'
 
 /** As the value of `-o`, this means standard output. A file of that name is written as `./-`. */
 export const STDOUT = '-'
@@ -107,7 +109,7 @@ export function createTemporary(parent: string): { path: string; remove(): Promi
     if (process.listeners(signal).some((listener) => !OWN_LISTENERS.has(listener))) return
     removeNow()
     release()
-    if (process.listenerCount(signal) === 0) process.kill(process.pid, signal)
+    if (process.listenerCount(signal) === 0) dieOf(signal)
   }
   const release = () => {
     process.off('exit', removeNow)

@@ -1,5 +1,6 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Io } from './io.ts'
+import { dieOf } from '../system/signals.ts'
 
 export const ENDING_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'] as const
 const PARENT_CHECK_MS = 500
@@ -21,8 +22,7 @@ export async function withOrderlyEnd<T>(io: Io, work: (io: Io) => Promise<T>): P
   } finally {
     for (const signal of ENDING_SIGNALS) process.off(signal, onSignal)
     // A service manager expects the process to die of the signal that it sent. Ctrl-C has its own exit code.
-    if (first !== undefined && first !== 'SIGINT' && process.listenerCount(first) === 0)
-      process.kill(process.pid, first)
+    if (first !== undefined && first !== 'SIGINT' && process.listenerCount(first) === 0) dieOf(first)
   }
 }
 

@@ -2,6 +2,7 @@ import envPaths from 'env-paths'
 import { homedir } from 'node:os'
 import { isAbsolute, join, resolve } from 'node:path'
 import type { Config } from './schema.ts'
+import { typedPath } from '../system/names.ts'
 
 /** The absolute paths of a node's files. */
 export interface Paths {
@@ -35,7 +36,7 @@ export interface Paths {
 export function resolvePaths(options: { path?: string | undefined; env?: NodeJS.ProcessEnv } = {}): Paths {
   const env = options.env ?? process.env
   const own = options.path ?? env['KAIROS_PATH']
-  if (own !== undefined && own !== '') return layOut(resolve(own), resolve(own))
+  if (own !== undefined && own !== '') return layOut(typedPath(own), typedPath(own))
   const xdg = envPaths('kairos', { suffix: '' })
   const data = xdgDirectory(env['XDG_DATA_HOME'], xdg.data, '.local/share')
   return layOut(data, xdgDirectory(env['XDG_CONFIG_HOME'], xdg.config, '.config'))

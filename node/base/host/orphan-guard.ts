@@ -1,4 +1,5 @@
 import { spawn, type ChildProcess } from 'node:child_process'
+import { IS_WINDOWS } from '../system/system.ts'
 
 /** `read` returns when this process's end of the pipe closes. */
 const SCRIPT = 'read _; kill -s KILL -- "$1"; [ -n "$2" ] && rm -f "$2" && rmdir "${2%/*}"'
@@ -10,7 +11,9 @@ const SCRIPT = 'read _; kill -s KILL -- "$1"; [ -n "$2" ] && rm -f "$2" && rmdir
  * @param target - the id of a process, or the negative id of a process group
  * @param leftover - a file that is then removed too, with its directory
  */
-export function startOrphanGuard(target: number, leftover = ''): ChildProcess {
+export function startOrphanGuard(target: number, leftover = ''): ChildProcess | undefined {
+  // Windows ends the children of a Node process with it, and any user could create C:\bin\sh.exe.
+  if (IS_WINDOWS) return undefined
   const args = ['-c', SCRIPT, 'sh', `${target}`, leftover]
   return spawn('/bin/sh', args, { stdio: ['pipe', 'ignore', 'ignore'], detached: true }).on('error', () => undefined)
 }

@@ -4,6 +4,7 @@ import { connect, createServer, type Socket } from 'node:net'
 import { join, resolve } from 'node:path'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { SOCKET_NAME, socketAddress } from './socket-path.ts'
+import { IS_WINDOWS } from '../system/system.ts'
 
 /** The API's Unix socket. The node must hold the lock of its directory. */
 export class UnixSocket {
@@ -17,7 +18,9 @@ export class UnixSocket {
   /** @param configured - the value of `api.socket` */
   constructor(directory: string, configured: string, accept: (socket: Socket) => void) {
     this.#usual = join(directory, SOCKET_NAME)
-    this.#path = configured === 'off' ? undefined : resolve(directory, configured)
+    // Node has no Unix sockets on Windows, so their absence there is not a problem to report.
+    const isOff = configured === 'off' || (IS_WINDOWS && configured === SOCKET_NAME)
+    this.#path = isOff ? undefined : resolve(directory, configured)
     this.#accept = accept
   }
 

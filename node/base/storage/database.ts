@@ -15,6 +15,7 @@ import { RESTORE_HINT, storageError } from './storage-error.ts'
 import { LevelBackedSublevel, openLevelSublevel, type Level, type LevelOperation } from './sublevel.ts'
 import type { Sublevel, SublevelOptions, Write, WriteOptions } from './sublevel.ts'
 import { SyncMark } from './sync-mark.ts'
+import { flushDrive } from '../system/files.ts'
 
 /** Version of the data layout. A newer store is refused, an older one is migrated, none is ever downgraded. */
 export const DATA_VERSION = 1
@@ -234,6 +235,7 @@ class LevelDatabase implements Database {
     if (delayMs > 0) await delay(delayMs)
     try {
       await this.#level.batch(operations, { sync })
+      if (sync && flushDrive !== undefined) await flushDrive(this.#level.location)
       this.#mark.wrote(operations.length, sync)
     } catch (error) {
       throw this.#failures.explain(error)

@@ -1,9 +1,13 @@
 import { randomBytes } from 'node:crypto'
 import { accessSync, statSync } from 'node:fs'
-import { constants, link, mkdir, open, readFile, rename, rm, stat } from 'node:fs/promises'
-import { dirname, resolve } from 'node:path'
+import { constants, link, mkdir, open, opendir, readFile, rm, stat } from 'node:fs/promises'
+import { dirname, resolve, sep } from 'node:path'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { storageError } from './storage-error.ts'
+import { rename, syncDirectory } from '../system/files.ts'
+import { IS_WINDOWS } from '../system/system.ts'
+
+export { syncDirectory }
 
 const SECRET_MODE = 0o600
 const DIRECTORY_MODE = 0o700
@@ -67,6 +71,7 @@ export async function ensureDirectory(directory: string, configKey?: string): Pr
   try {
     const created = await mkdir(directory, { recursive: true, mode: DIRECTORY_MODE })
     if (created !== undefined) await syncDirectory(dirname(resolve(created)))
+    if (IS_WINDOWS) await restrictIfEmpty(resolve(directory))
     checkMode(directory, statSync(directory).mode, DIRECTORY_MODE)
     accessSync(directory, constants.R_OK | constants.W_OK | constants.X_OK)
   } catch (error) {
@@ -74,19 +79,20 @@ export async function ensureDirectory(directory: string, configKey?: string): Pr
   }
 }
 
-export async function syncDirectory(directory: string): Promise<void> {
-  // Windows opens no directories, and keeps renames in its journal.
-  if (process.platform === 'win32') return
-  const handle = await open(directory, constants.O_RDONLY)
-  try {
-    await handle.sync()
-  } finally {
-    await handle.close()
-  }
+/** The directories that this process has checked. What is made inside them inherits their access list. */
+const CHECKED = new Set<string>()
+
+/** Windows ignores the mode of a new directory. A person may also have made an empty one for the node. */
+async function restrictIfEmpty(directory: string): Promise<void> {
+  if (CHECKED.values().some((above) => `${directory}${sep}`.startsWith(above))) return
+  const listing = await opendir(directory)
+  const isEmpty = (await listing.read().finally(() => listing.close())) === null
+  if (isEmpty) await (await import('../system/access-lists.ts')).restrictToUser(directory)
+  CHECKED.add(`${directory}${sep}`)
 }
 
 function checkMode(path: string, mode: number, wanted: number): void {
-  if (process.platform === 'win32' || (mode & OTHERS) === 0) return
+  if (IS_WINDOWS || (mode & OTHERS) === 0) return
   const octal = (bits: number) => (bits & 0o777).toString(8).padStart(4, '0')
   throw new CodedError(
     'E_MODE_TOO_WIDE',

@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { readFile, rm } from 'node:fs/promises'
+import { dirname } from 'node:path'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { writeFileDurable } from './files.ts'
 import { isMissing, storageError } from './storage-error.ts'
@@ -10,28 +11,45 @@ export interface Lock {
   release(): Promise<void>
 }
 
+/** Stands before the address of a beacon. Earlier releases read both as a start time, which they cannot check there. */
+const BEACON = 'beacon'
+const beacons = () => import('../system/beacon.ts')
+
 /**
  * Takes the lock, even from a dead process. Pids are reused, so the holder's start time is also compared where the
- * system reports it. LevelDB's own lock covers processes that cannot see each other, such as two containers.
+ * system reports it. Elsewhere the holder keeps a beacon open. LevelDB's own lock covers processes that cannot see each
+ * other, such as two containers.
  *
  * @throws {CodedError} E_LOCKED naming the pid
  */
 export async function acquireLock(file: string): Promise<Lock> {
-  const own = `${process.pid} ${startOf(process.pid) ?? ''}`.trim()
-  // Each turn but the last clears one dead holder. Losing every race means that a live process holds the lock.
-  for (let turn = 0; turn < 3; turn++) {
-    if (await place(file, own)) return { release: () => release(file, own) }
-    const held = await readLock(file)
-    if (held !== undefined && isAlive(held)) throw locked(file, held)
-    if (held !== undefined) await clear(file, held)
+  const start = startOf(process.pid)
+  const beacon = start === undefined ? await (await beacons()).openBeacon(dirname(file)) : undefined
+  const own = `${process.pid} ${beacon === undefined ? (start ?? '') : `${BEACON} ${beacon.address}`}`.trim()
+  try {
+    // Each turn but the last clears one dead holder. Losing every race means that a live process holds the lock.
+    for (let turn = 0; turn < 3; turn++) {
+      if (await place(file, own)) return { release: () => release(file, own).finally(beacon?.close) }
+      const held = await readLock(file)
+      if (held !== undefined && (await isAlive(held))) throw locked(file, held)
+      if (held !== undefined) await clear(file, held)
+    }
+    throw locked(file, (await readLock(file)) ?? '')
+  } catch (error) {
+    beacon?.close()
+    throw error
   }
-  throw locked(file, (await readLock(file)) ?? '')
 }
 
 /** @returns pid of the living process that holds the lock */
 export async function lockHolder(file: string): Promise<number | undefined> {
   const held = await readLock(file)
-  return held !== undefined && isAlive(held) ? Number.parseInt(held, 10) : undefined
+  return held !== undefined && (await isAlive(held)) ? Number.parseInt(held, 10) : undefined
+}
+
+function beaconOf(held: string): string | undefined {
+  const [, word, ...address] = held.split(' ')
+  return word === BEACON ? address.join(' ') : undefined
 }
 
 async function place(file: string, content: string): Promise<boolean> {
@@ -61,6 +79,8 @@ async function clear(file: string, dead: string): Promise<void> {
   const takeover = await acquireLock(`${file}.takeover`)
   try {
     if ((await readLock(file)) === dead) await rm(file, { force: true })
+    const address = beaconOf(dead)
+    if (address !== undefined) await (await beacons()).removeBeacon(address)
   } catch (error) {
     throw error instanceof CodedError ? error : storageError(error, file)
   } finally {
@@ -79,7 +99,7 @@ function locked(file: string, held: string): CodedError {
   })
 }
 
-function isAlive(held: string): boolean {
+async function isAlive(held: string): Promise<boolean> {
   const [pidText = '', ...start] = held.split(' ')
   const pid = Number(pidText)
   if (!Number.isInteger(pid) || pid <= 0) return false
@@ -88,6 +108,8 @@ function isAlive(held: string): boolean {
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'EPERM') return false
   }
+  const address = beaconOf(held)
+  if (address !== undefined) return !(await (await beacons()).isDark(address))
   const now = startOf(pid)
   return start.length === 0 || now === undefined || now === start.join(' ')
 }

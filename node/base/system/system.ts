@@ -2,3 +2,6 @@
 export const IS_WINDOWS = process.platform === 'win32'
 export const IS_MAC = process.platform === 'darwin'
 export const IS_LINUX = process.platform === 'linux'
+
+/** The address of a Unix socket holds 103 bytes on macOS, and 107 on Linux. */
+export const MAX_SOCKET_BYTES = 103

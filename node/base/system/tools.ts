@@ -1,5 +1,6 @@
 import { execFile } from 'node:child_process'
 import { join } from 'node:path'
+import { IS_MAC, IS_WINDOWS } from './system.ts'
 
 const LONGEST_RUN_MS = 60_000
 
@@ -23,4 +24,11 @@ export function runTool(program: string, args: string[], env: NodeJS.ProcessEnv 
 /** Gives the whole path, because Windows looks for a bare name in the working directory first. */
 export function windowsTool(name: string, env: NodeJS.ProcessEnv = process.env): string {
   return join(env['SystemRoot'] ?? 'C:\\Windows', 'System32', `${name}.exe`)
+}
+
+/** @returns the command that opens an address in the user's browser; it is empty where there is no screen */
+export function browserOpener(env: NodeJS.ProcessEnv): string[] {
+  if (IS_WINDOWS) return [windowsTool('rundll32', env), 'url.dll,FileProtocolHandler']
+  if (IS_MAC) return ['open']
+  return env['DISPLAY'] === undefined && env['WAYLAND_DISPLAY'] === undefined ? [] : ['xdg-open']
 }

@@ -1,5 +1,6 @@
 import { cpus } from 'node:os'
 import type { JobsConfig } from './config.ts'
+import { IS_LINUX } from '../../base/system/system.ts'
 
 function cpuTimes(): { total: number; busy: number; count: number } {
   const all = cpus()
@@ -27,7 +28,7 @@ export class IdleWatch {
   sample(ordinary: number, idle: number): void {
     const now = cpuTimes()
     // Linux counts the runner's time as `nice`. Elsewhere each idle job is taken to use one CPU.
-    const own = process.platform === 'linux' ? 0 : idle / now.count
+    const own = IS_LINUX ? 0 : idle / now.count
     const share = (now.busy - this.#before.busy) / (now.total - this.#before.total) - own
     const isBusy = ordinary > 0 || 100 * share > this.#config.idle_below_percent
     this.#before = now

@@ -1,4 +1,4 @@
-import { rename, rm } from 'node:fs/promises'
+import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { openDatabase, type Database, type DatabaseOptions } from '../../base/storage/database.ts'
@@ -11,6 +11,7 @@ import { openStateBeside } from './log/log-behind.ts'
 import { corruptLog } from './log/log-records.ts'
 import { requireSpare } from './recovery/restore.ts'
 import { STATE_DATABASE, type StateStore } from './state/state-store.ts'
+import { rename } from '../../base/system/files.ts'
 
 export interface CellStoresInit extends LogOwner {
   /** The directory `<store>/cell`. It holds three databases, so that damage to one does not affect the others. */

@@ -1,10 +1,11 @@
 import { existsSync } from 'node:fs'
-import { rename, rm } from 'node:fs/promises'
+import { rm } from 'node:fs/promises'
 import { dirname, join, relative, resolve } from 'node:path'
 import { setAside } from '../../mesh/cell/index.ts'
 import { syncDirectory, writeFileDurable } from '../../base/storage/files.ts'
 import { storageError } from '../../base/storage/storage-error.ts'
 import { readOptional } from './places.ts'
+import { rename } from '../../base/system/files.ts'
 
 const PLAN_FILE = 'restore.plan'
 

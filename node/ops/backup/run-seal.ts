@@ -23,6 +23,7 @@ import { mainDatabaseRemedy } from '../../base/storage/storage-error.ts'
 import { textOf } from '../../base/storage/text-file.ts'
 import { finishRestore } from './commit.ts'
 import { verifyBackup } from './verify.ts'
+import { IS_WINDOWS } from '../../base/system/system.ts'
 
 export interface UnsealFlags {
   backup?: string
@@ -193,7 +194,7 @@ async function settle({ paths, env }: Workplace, key: Ed25519PrivateKey, toSeal:
 
 /** Overwrites the old file only when the new one is safe. Windows cannot replace a file that is open. */
 async function replaceAndErase(file: string, seal: Seal): Promise<void> {
-  if (process.platform === 'win32') return writeSeal(file, seal)
+  if (IS_WINDOWS) return writeSeal(file, seal)
   // A key that its owner has made read-only could not be overwritten.
   await chmod(file, 0o600).catch(() => undefined)
   const old = await open(file, 'r+').catch(() => undefined)

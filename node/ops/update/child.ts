@@ -5,6 +5,8 @@ import { CodedError } from '../../../protocols/shared/errors.ts'
 import { whenLeftBehind } from '../../base/cli/termination.ts'
 import { startOrphanGuard } from '../../base/host/orphan-guard.ts'
 import { LAUNCH_VARIABLE, type Launched } from './launched.ts'
+import { askToStop } from '../../base/system/signals.ts'
+import { IS_WINDOWS } from '../../base/system/system.ts'
 
 const PASSED_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 
@@ -22,7 +24,7 @@ export interface End {
 /** Replaces this process with a program, under the same process id. It returns where that is not possible. */
 export function become({ bin, launched }: Program): void {
   // The channel to a parent, and the pipes of `<(command)`, would be closed.
-  if (process.platform === 'win32' || process.send !== undefined || namedPipes().length > 0) return
+  if (IS_WINDOWS || process.send !== undefined || namedPipes().length > 0) return
   // Node aborts if the call fails, as it would after an upgrade that has removed this version of Node.
   if (existsSync(process.execPath))
     process.execve?.(process.execPath, [process.execPath, ...argsOf(bin)], envOf(launched))
@@ -37,9 +39,7 @@ export class Children {
   constructor(isRun: boolean) {
     const pass = (signal: NodeJS.Signals): void => {
       this.isStopAsked = true
-      // Windows has no signals: `kill` would end the node at once, whereas a closed channel stops it in order.
-      if (process.platform !== 'win32') this.#child?.kill(signal)
-      else if (this.#child?.connected === true) this.#child.disconnect()
+      if (this.#child !== undefined) askToStop(this.#child, signal)
     }
     for (const signal of PASSED_SIGNALS) process.on(signal, () => pass(signal))
     this.#isRun = isRun

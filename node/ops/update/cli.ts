@@ -19,6 +19,8 @@ import {
 } from './routes.ts'
 import { stepText, updateText } from './text.ts'
 import { RESTART_BY_HAND } from './view.ts'
+import { resolvePaths } from '../../base/config/paths.ts'
+import { withProof } from './local-proof.ts'
 
 const LOOK_MS = 500
 /** The asked node restarts during the update, and then has a new token. */
@@ -88,7 +90,11 @@ function registerTrust(update: Command, io: Io): void {
     .description('choose the root of trust; whoever holds its keys can install programs on this node')
     .action(async (file: string) => {
       const root = await readText(io, file, MAX_ROOT_CHARS)
-      const document = await preferSocket(io, (client) => client.ask(trustRoot, { root }))
+      const document = await preferSocket(io, (client, isOnSocket) => {
+        const ask = () => client.ask(trustRoot, { root })
+        if (isOnSocket || io.flags.api !== undefined) return ask()
+        return withProof(resolvePaths({ path: io.flags.path, env: io.env }).root, root, ask)
+      })
       const { digest, keys, threshold, expires, others } = document
       await io.document(document, () =>
         printable(`trusting the root ${digest}: ${threshold} of ${keys} keys sign a release, until ${expires}`),

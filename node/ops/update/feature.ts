@@ -10,7 +10,7 @@ export const update = defineFeature({
   errors: {
     E_UPDATE_ROOT: invalid('The file is not a valid root of trust.'),
     E_UPDATE_UNTRUSTED: refused('No root of trust was chosen on this node, or on another member of its cell.'),
-    E_UPDATE_REMOTE: denied('A root of trust is chosen only on the node’s Unix socket.'),
+    E_UPDATE_REMOTE: denied('A root of trust is chosen only on the node’s machine.'),
     E_UPDATE_SPACE: io('The disk has too little room for the release.'),
     E_UPDATE_RELEASE: refused('The release is expired, older, altered, incomplete or signed by too few keys.'),
     E_UPDATE_BY_HAND: refused('The node cannot update itself, for example in a container.'),

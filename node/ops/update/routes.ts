@@ -63,7 +63,7 @@ export const trustRoot = defineRoute({
   policy: 'admin',
   subject: [],
   summary:
-    'Chooses this node’s root of trust. It is served only on the Unix socket, unless update.remote_trust is set.',
+    'Chooses this node’s root of trust. It is served only on the Unix socket and to `kairos update trust` on this machine, unless update.remote_trust is set.',
   params: z.strictObject({ root: z.string().max(MAX_ROOT_CHARS).describe('The text of a TUF root.json') }),
   answers: {
     document: z.object({

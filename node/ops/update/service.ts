@@ -21,6 +21,8 @@ import { membersWhere, type Standing } from './standing.ts'
 import { Trust } from './trust.ts'
 import { isOlder } from './versions.ts'
 import { RESTART_BY_HAND } from './view.ts'
+import { OWNER } from '../../base/http/caller.ts'
+import { takeProof } from './local-proof.ts'
 
 const STEP_MS = 1000
 const FOLLOW_MS = 5000
@@ -106,8 +108,9 @@ function handlersOf(updates: Updates, document: () => Promise<UpdateDocument>, w
 }
 
 async function trust({ node, board, driver }: Updates, call: Call<{ root: string }>) {
-  if (!driver.trust.isRemote && !isOwnerOnSocket(call))
-    throw new CodedError('E_UPDATE_REMOTE', 'a root of trust is chosen only on the node’s Unix socket', {
+  const isProven = async () => call.caller === OWNER && takeProof(node.paths.root, call.params.root)
+  if (!driver.trust.isRemote && !isOwnerOnSocket(call) && !(await isProven()))
+    throw new CodedError('E_UPDATE_REMOTE', 'a root of trust is chosen only on the node’s machine', {
       hint: 'run the command on the node’s machine without --api, or set update.remote_trust there',
     })
   const { root, anchor } = (await import('./root.ts')).readRoot(call.params.root)

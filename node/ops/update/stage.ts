@@ -1,5 +1,5 @@
 import { createReadStream, createWriteStream, existsSync } from 'node:fs'
-import { mkdir, open, readdir, rename, rm, statfs } from 'node:fs/promises'
+import { mkdir, open, readdir, rm, statfs } from 'node:fs/promises'
 import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { createGunzip } from 'node:zlib'
@@ -15,6 +15,7 @@ import { updatePath } from './places.ts'
 import { refusal } from './refusal.ts'
 import type { ReadRelease, Verified, VerifyInit } from './verify.ts'
 import type { Anchor } from './view.ts'
+import { FLUSH_FLAGS, rename } from '../../base/system/files.ts'
 
 /** The target that holds the program with its libraries, for every system. */
 export const PROGRAM_TARGET = 'kairos.tar.gz'
@@ -162,7 +163,7 @@ async function syncTree(directory: string): Promise<void> {
       const path = join(entry.parentPath, entry.name)
       if (entry.isDirectory()) await syncDirectory(path)
       if (!entry.isFile()) continue
-      const handle = await open(path, process.platform === 'win32' ? 'r+' : 'r')
+      const handle = await open(path, FLUSH_FLAGS)
       await handle.sync().finally(() => handle.close())
     }
   }

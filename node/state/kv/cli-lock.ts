@@ -10,6 +10,7 @@ import { printable } from '../../base/cli/text.ts'
 import { startOrphanGuard } from '../../base/host/orphan-guard.ts'
 import { Lock } from './lock.ts'
 import { ProcessTree } from './process-tree.ts'
+import { IS_WINDOWS } from '../../base/system/system.ts'
 
 const DEFAULT_TTL_SECONDS = 15
 /** After an interruption, the command has this long to end. */
@@ -51,7 +52,7 @@ async function hold(io: Io, name: string, ttl: number, words: string[]): Promise
 async function runHolding(io: Io, lock: Lock, held: { key: string; revision: number }, words: string[]) {
   const env = { ...io.env, KAIROS_LOCK_KEY: held.key, KAIROS_LOCK_REVISION: `${held.revision}` }
   // A group of its own keeps the command's orphans together, but it would cut the command off from a terminal.
-  const hasGroup = process.platform !== 'win32' && io.stdin.isTTY !== true
+  const hasGroup = !IS_WINDOWS && io.stdin.isTTY !== true
   const child = spawn(words[0]!, words.slice(1), { stdio: 'inherit', env, detached: hasGroup })
   const exited = exitCodeOf(child, words[0]!)
   if (child.pid === undefined) return exited
@@ -86,7 +87,7 @@ async function runHolding(io: Io, lock: Lock, held: { key: string; revision: num
     io.signal.throwIfAborted()
     return code
   } finally {
-    guard.kill('SIGKILL')
+    guard?.kill('SIGKILL')
     listening.abort()
     process.off('exit', kill)
     timers.forEach(clearTimeout)

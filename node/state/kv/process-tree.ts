@@ -1,5 +1,6 @@
 import { spawnSync } from 'node:child_process'
 import { readdirSync, readFileSync } from 'node:fs'
+import { IS_LINUX } from '../../base/system/system.ts'
 
 interface Running {
   pid: number
@@ -46,7 +47,7 @@ export class ProcessTree {
 
 /** Leaves out zombies. The list is empty on a system that has neither /proc nor ps. */
 function runningProcesses(): Running[] {
-  const rows = process.platform === 'linux' ? readdirSync('/proc').flatMap(rowOfProc) : rowsOfPs()
+  const rows = IS_LINUX ? readdirSync('/proc').flatMap(rowOfProc) : rowsOfPs()
   return rows
     .filter(([, state = 'Z']) => !state.startsWith('Z'))
     .map(([pid, , parent, group, ...started]) => ({

@@ -1,7 +1,9 @@
 import { spawn, type ChildProcess } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
+import { once } from 'node:events'
 import { accessSync, constants, createReadStream, statSync } from 'node:fs'
 import { mkdtemp, rm } from 'node:fs/promises'
+import { createServer, type AddressInfo } from 'node:net'
 import { delimiter, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
@@ -10,6 +12,8 @@ import { temporaryParent } from '../../../base/storage/temporary.ts'
 import { readHeader } from '../formats/parse.ts'
 import { engineEnvironment, watchProcess, type Engine } from './engine.ts'
 import { askJson, runOpenAi, type Server } from './http.ts'
+import { programName } from '../../../base/system/names.ts'
+import { IS_WINDOWS, MAX_SOCKET_BYTES } from '../../../base/system/system.ts'
 
 /** The requests that one server works on at once. Each has a whole context of its own. */
 export const CHAT_SLOTS = 2
@@ -23,7 +27,7 @@ export function findProgram(
   const directories = directory === undefined ? (process.env['PATH'] ?? '').split(delimiter) : [directory]
   return directories
     .filter(Boolean)
-    .map((one) => join(one, program))
+    .map((one) => join(one, programName(program)))
     .find(isExecutable)
 }
 
@@ -57,7 +61,7 @@ export function spawnLlama(
   })
   if (child.pid === undefined) return child
   const guard = startOrphanGuard(child.pid, socketPath)
-  child.once('exit', () => guard.kill('SIGKILL'))
+  child.once('exit', () => guard?.kill('SIGKILL'))
   return child
 }
 
@@ -68,13 +72,14 @@ interface LlamaInit {
   context: number
 }
 
-/** Starts one llama-server on a private Unix socket, and waits until it has loaded the model. */
+/** Starts one llama-server that only this node can use, and waits until it has loaded the model. */
 export async function startLlama(init: LlamaInit, signal: AbortSignal): Promise<Engine> {
   const args = await argumentsOf(init)
   const directory = await mkdtemp(join(temporaryParent(), 'kairos-llama-'))
   const [socketPath, key] = [join(directory, 'api.sock'), randomBytes(32).toString('hex')]
-  const server: Server = { name: 'llama-server', url: 'http://localhost', socketPath, key }
-  const child = spawnLlama(init.program, [...args, '--host', socketPath], { LLAMA_API_KEY: key }, socketPath)
+  const { flags, ...address } = await addressOf(socketPath)
+  const server: Server = { name: 'llama-server', ...address, key }
+  const child = spawnLlama(init.program, [...args, ...flags], { LLAMA_API_KEY: key }, socketPath)
   let failure: CodedError | undefined
   const ended = watchProcess(child, 'llama-server').then(async (error) => {
     failure = error
@@ -95,6 +100,17 @@ export async function startLlama(init: LlamaInit, signal: AbortSignal): Promise<
     await sleep(50)
   }
   return { pid: child.pid, ended, stop, run: (job, cancelled) => runOpenAi(server, 'model', job, cancelled) }
+}
+
+/** Where no Unix socket can be used, the server gets a port on loopback, and only its key protects it. */
+async function addressOf(socketPath: string): Promise<{ url: string; socketPath?: string; flags: string[] }> {
+  if (!IS_WINDOWS && Buffer.byteLength(socketPath) <= MAX_SOCKET_BYTES)
+    return { url: 'http://localhost', socketPath, flags: ['--host', socketPath] }
+  const probe = createServer().listen(0, '127.0.0.1')
+  await once(probe, 'listening')
+  const { port } = probe.address() as AddressInfo
+  await once(probe.close(), 'close')
+  return { url: `http://127.0.0.1:${port}`, flags: ['--host', '127.0.0.1', '--port', `${port}`] }
 }
 
 async function argumentsOf({ file, isEmbedding, context }: LlamaInit): Promise<string[]> {

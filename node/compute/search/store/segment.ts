@@ -2,11 +2,12 @@
  * A segment is one immutable file of the index. It has a preamble, a header in JSON, the columns that a search scans, and
  * the texts. The index can always be built again, so nothing is flushed, and a damaged segment is dropped.
  */
-import { open, readFile, rename, writeFile } from 'node:fs/promises'
+import { open, readFile, writeFile } from 'node:fs/promises'
 import { crc32 } from 'node:zlib'
 import type { Kind } from '../routes.ts'
 import { Postings } from './postings.ts'
 import { hasVector } from './vectors.ts'
+import { rename } from '../../../base/system/files.ts'
 
 /** A change to the layout, to the terms or to the passages needs a new number, which makes nodes index again. */
 const FORMAT = 2

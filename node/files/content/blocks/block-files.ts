@@ -1,4 +1,4 @@
-import { mkdir, open, opendir, readdir, rename, rm, stat, statfs, unlink, type FileHandle } from 'node:fs/promises'
+import { mkdir, open, opendir, readdir, rm, stat, statfs, unlink, type FileHandle } from 'node:fs/promises'
 import { join } from 'node:path'
 import { base32upper } from 'multiformats/bases/base32'
 import * as Digest from 'multiformats/hashes/digest'
@@ -9,6 +9,7 @@ import { ensureDirectory } from '../../../base/storage/files.ts'
 import { isMissing, storageError } from '../../../base/storage/storage-error.ts'
 import { DirectorySyncs } from './directory-syncs.ts'
 import { markIfEmpty } from './records-mark.ts'
+import { rename } from '../../../base/system/files.ts'
 
 const EXTENSION = '.data'
 const CONFIG_KEY = 'content.path'

@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs'
-import { rename, rm } from 'node:fs/promises'
+import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
@@ -11,6 +11,7 @@ import { salvage } from '../../../base/storage/salvage.ts'
 import { storageError } from '../../../base/storage/storage-error.ts'
 import { BlockIndex, INDEX_DIRECTORY, type BlockIndexInit, type Change } from './block-index.ts'
 import { matches } from './hashes.ts'
+import { rename } from '../../../base/system/files.ts'
 
 /**
  * Opens the index of the block store, and replaces it when it is damaged. The new index gets every small block of the

@@ -1,5 +1,4 @@
 /** The verbs that make, list, revoke and use recovery keys. */
-import { resolve } from 'node:path'
 import type { Command } from 'commander'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { createClient } from '../../../base/cli/client.ts'
@@ -12,16 +11,23 @@ import { checkKeyPlace, deliverKey, readKey } from './key-file.ts'
 import { addFolderKey, listFolderKeys, revokeFolderKey } from './key-routes.ts'
 import { addFolder, recoverFolder } from './routes.ts'
 import { recoveredText } from './text.ts'
+import { typedPath } from '../../../base/system/names.ts'
 
-const KEY_FILE = ['--key-file <file>', 'write the recovery key to this new file instead of printing it'] as const
+/** Other paths stay as they were typed, for the messages and because `-` is no file. */
+const keyPath = (file: string): string => (file.startsWith('~') ? typedPath(file) : file)
+const KEY_FILE = [
+  '--key-file <file>',
+  'write the recovery key to this new file instead of printing it',
+  keyPath,
+] as const
 
 export function addVerb(folder: Command, io: Io): void {
   const command = folder.command('add').description('make a directory an encrypted folder with a new recovery key')
   const paramsOf = routeFlags(command, addFolder, { arguments: ['directory'], flags: { with: { value: 'cells' } } })
   command.option(...KEY_FILE).action(async (...typed: unknown[]) => {
     const [client, given, { keyFile }] = [createClient(io), paramsOf(typed), command.opts<{ keyFile?: string }>()]
-    await checkKeyPlace(client, keyFile, resolve(given.directory))
-    const added = await client.ask(addFolder, { ...given, directory: resolve(given.directory) })
+    await checkKeyPlace(client, keyFile, typedPath(given.directory))
+    const added = await client.ask(addFolder, { ...given, directory: typedPath(given.directory) })
     await deliverKey(io, keyFile, added, added.recoveryKey)
     const { name, directory } = added
     if (io.flags.json === undefined)
@@ -41,7 +47,7 @@ export function recoverVerb(folder: Command, io: Io): void {
       const { key, keyFile = key } = command.opts<{ key?: string; keyFile?: string }>()
       if (keyFile === undefined)
         throw new CodedError('E_USAGE', 'the recovery key is missing', { hint: 'give --key-file FILE' })
-      return { ...given, directory: resolve(given.directory), key: await readKey(io, keyFile) }
+      return { ...given, directory: typedPath(given.directory), key: await readKey(io, keyPath(keyFile)) }
     },
     text(done) {
       for (const line of done.warnings) io.note(printable(line))

@@ -1,4 +1,3 @@
-import { resolve } from 'node:path'
 import type { Command } from 'commander'
 import { createClient } from '../../../base/cli/client.ts'
 import { confirm } from '../../../base/cli/confirm.ts'
@@ -14,10 +13,11 @@ import { onlyVerb } from './cli-selection.ts'
 import { trashVerbs } from './cli-trash.ts'
 import * as routes from './routes.ts'
 import { extractedText, foldersText, membersText, statusText } from './text.ts'
+import { typedPath } from '../../../base/system/names.ts'
 
 const absolute = async <T extends { directory: string }>(given: T): Promise<T> => ({
   ...given,
-  directory: resolve(given.directory),
+  directory: typedPath(given.directory),
 })
 const failIfSkipped = ({ skipped }: routes.Extracted): ExitCode => (skipped.length > 0 ? EXIT.error : EXIT.ok)
 
@@ -109,7 +109,7 @@ function readVerbs(folder: Command, io: Io): void {
     flags: { subpath: { value: 'path' }, at: { value: 'when' }, to: { value: 'directory' } },
     description: 'write the files of an earlier version, without replacing any file',
     examples: ['kairos folder restore photos 2025/ --at 3d --to ~/old'],
-    meant: async (given) => (given.to === undefined ? given : { ...given, to: resolve(given.to) }),
+    meant: async (given) => (given.to === undefined ? given : { ...given, to: typedPath(given.to) }),
     text: extractedText,
     exitCode: failIfSkipped,
   })

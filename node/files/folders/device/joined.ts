@@ -1,5 +1,6 @@
 /** A folder that this device syncs: its record, its loop, and the watch on the home cell. */
-import { rm } from 'node:fs/promises'
+import { existsSync } from 'node:fs'
+import { mkdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { z } from 'zod'
 import { backoffMs, jittered } from '../../../../protocols/shared/backoff.ts'
@@ -15,6 +16,7 @@ import type { FolderSync, SyncStatus } from '../sync/ports.ts'
 import { FolderContents } from './contents.ts'
 import type { FolderRow, FolderStatus } from './routes.ts'
 import { Vault, type Device } from './vault.ts'
+import { writeFileDurable } from '../../../base/storage/files.ts'
 
 const record = z.strictObject({
   id: z.string(),
@@ -29,6 +31,9 @@ const record = z.strictObject({
 })
 const codec = defineCodec('folder record', 655_360, record)
 export type FolderRecord = z.infer<typeof record>
+
+/** A folder with this file beside its index sends no litter. Earlier releases could not read a record that said so. */
+const IGNORES_LITTER = 'ignores-litter'
 
 const storeOf = (node: NodeContext) => node.store('folder-devices')
 const stateOf = (node: NodeContext, id: string): string => join(node.paths.root, 'folders', id)
@@ -60,6 +65,8 @@ export class Joined {
   /** Records a new folder. An index from an earlier time is dropped, because it would turn missing files into deletions. */
   static async create(device: Device, given: FolderRecord): Promise<Joined> {
     await rm(stateOf(device.node, given.id), { recursive: true, force: true })
+    await mkdir(stateOf(device.node, given.id), { recursive: true, mode: 0o700 })
+    await writeFileDurable(join(stateOf(device.node, given.id), IGNORES_LITTER), '')
     await storeOf(device.node).put(given.id, codec.encode(given))
     return new Joined(device, given)
   }
@@ -81,6 +88,7 @@ export class Joined {
         stateDirectory: stateOf(node, id),
         device: name,
         only: this.record.only,
+        ignoresLitter: existsSync(join(stateOf(node, id), IGNORES_LITTER)),
         store: this.vault,
         readOnly: () =>
           this.vault.opened !== undefined && roleOf(this.vault.opened.version.access, peerId) === 'reader',

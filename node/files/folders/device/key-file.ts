@@ -1,6 +1,6 @@
 /** Reads and writes the files of recovery keys for the command line. */
 import { createReadStream } from 'node:fs'
-import { readlink, realpath, rm } from 'node:fs/promises'
+import { realpath, rm } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import type { Client } from '../../../base/cli/client.ts'
@@ -11,6 +11,7 @@ import { syncDirectory } from '../../../base/storage/files.ts'
 import { findKeys, formatKeys } from '../format/key-text.ts'
 import { isWithin } from './paths.ts'
 import { listFolders } from './routes.ts'
+import { fileOfStdout } from '../../../base/system/output.ts'
 
 const MAX_FILE_BYTES = 16_777_216
 
@@ -38,11 +39,11 @@ const isFile = (file: string | undefined): file is string => file !== undefined 
 
 /** Makes sure, before a key exists, that it can be saved. A key inside a folder would be sent to every reader. */
 export async function checkKeyPlace(client: Client, file: string | undefined, added?: string): Promise<void> {
-  // Only Linux tells where the output goes.
-  const place = await (isFile(file) ? realpath(dirname(resolve(file))) : readlink('/proc/self/fd/1')).catch(() => '')
   const directories = added === undefined ? [] : [await realpath(added).catch(() => added)]
   if (isFile(file) || added === undefined)
     directories.push(...(await client.ask(listFolders, {})).folders.map(({ directory }) => directory))
+  const place =
+    (await (isFile(file) ? realpath(dirname(resolve(file))) : fileOfStdout(directories)).catch(() => '')) ?? ''
   const folder = directories.find((directory) => place === resolve(place) && isWithin(place, directory))
   if (folder !== undefined)
     throw new CodedError('E_FOLDER_PATH', `the recovery key would be written into the folder in ${folder}`, {

@@ -17,6 +17,8 @@ async function realPathOf(path: string): Promise<string> {
   try {
     return await realpath(path)
   } catch (error) {
+    if (codeOf(error) === 'ENOENT' && dirname(path) === path)
+      throw refusal(`the drive ${path} does not exist`, 'connect the drive, or choose another directory')
     if (codeOf(error) === 'ENOENT') return join(await realPathOf(dirname(path)), basename(path))
     throw refusal(`${path} cannot be opened (${codeOf(error)})`, 'name a directory that the node may read and write')
   }
@@ -34,7 +36,7 @@ async function requireWritable(directory: string): Promise<void> {
   try {
     await access(directory, constants.W_OK | constants.X_OK)
   } catch (error) {
-    if (codeOf(error) === 'ENOENT') return requireWritable(dirname(directory))
+    if (codeOf(error) === 'ENOENT' && dirname(directory) !== directory) return requireWritable(dirname(directory))
     throw refusal(
       `the node cannot write to ${directory} (${codeOf(error)})`,
       'give the user that runs the node write access, or choose another directory',

@@ -8,13 +8,15 @@ import {
   readdir,
   readFile,
   realpath,
-  rename,
   rmdir,
   statfs,
   unlink,
   type FileHandle,
 } from 'node:fs/promises'
+import { sep } from 'node:path'
 import { syncDirectory } from '../../../base/storage/files.ts'
+import { rename, WATCHES_TREES } from '../../../base/system/files.ts'
+import { IS_WINDOWS } from '../../../base/system/system.ts'
 
 export interface Facts {
   kind: 'file' | 'directory' | 'link' | 'special'
@@ -60,6 +62,8 @@ export interface Disk {
   room(path: string): Promise<{ freeBytes: number; totalBytes: number }>
   /** Lists the system's mount points, where it has such a list. Nothing else reveals a bind mount. */
   mounts(): Promise<string[]>
+  /** Whether a watch also reports the paths in the directories below it. */
+  readonly watchesTrees?: boolean
   /** Reports changed names, or undefined if anything may have changed. @returns the function that ends the watch */
   watch(path: string, onHint: (name: string | undefined, contentOnly: boolean) => void): () => void
 }
@@ -95,7 +99,7 @@ export const realDisk: Disk = {
   flushDirectory: syncDirectory,
   async mkdir(path, permissions) {
     await mkdir(path, permissions?.exact ? 0o700 : permissions?.mode)
-    if (permissions?.exact !== true || process.platform === 'win32') return
+    if (permissions?.exact !== true || IS_WINDOWS) return
     const handle = await open(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_DIRECTORY)
     await permit(handle, permissions).finally(() => handle.close())
   },
@@ -177,8 +181,11 @@ export const realDisk: Disk = {
       await handle.close()
     }
   },
+  watchesTrees: WATCHES_TREES,
   watch(path, onHint) {
-    const watcher = watch(path, { persistent: false }, (type, name) => onHint(name ?? undefined, type === 'change'))
+    const watcher = watch(path, { persistent: false, recursive: this.watchesTrees === true }, (type, name) =>
+      onHint(name?.replaceAll(sep, '/'), type === 'change'),
+    )
     watcher.on('error', () => onHint(undefined, false))
     return () => watcher.close()
   },

@@ -24,8 +24,6 @@ export class Folder {
   /** The device number of the folder's disk. */
   dev: number | undefined
   keepsModes = true
-  /** Whether the disk rewrites names to Unicode's decomposed form, as HFS+ does. */
-  decomposes = false
   #root: string
 
   constructor(options: SyncOptions, disk: Disk, onNoDirectory: (path: string) => void) {

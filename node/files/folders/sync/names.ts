@@ -1,4 +1,6 @@
 import { childOf, nameOf, parentOf } from './tree.ts'
+import { IS_WINDOWS } from '../../../base/system/system.ts'
+import { isBadOnWindows } from '../../../base/system/names.ts'
 
 /** This directory holds the marker, the trash, and files that are being written or replaced. It is never synced. */
 export const OWN_DIRECTORY = '.kairos-folder'
@@ -17,7 +19,6 @@ export const TOO_DEEP = 'it is more than 64 levels deep'
 
 const MAX_NAME_BYTES = 255
 const CONFLICT = /\.conflict-([\w-]+)-[0-9a-f]{8}(?:-\d+)?(\.[^./]*)?$/
-const NOT_ON_WINDOWS = /[\\:*?"<>|]|[. ]$|~\d|^(con|prn|aux|nul|com\d|lpt\d)(\.|$)/i
 
 export const isTooDeep = (path: string): boolean => path.split('/').length > MAX_DEPTH
 export const isConflictCopy = (path: string): boolean => CONFLICT.test(path)
@@ -43,7 +44,7 @@ export function faultOfListing(names: string[]): string | undefined {
 /** @returns why this system must not create the name, or undefined if it may */
 export function faultOfName(name: string): string | undefined {
   if (isOwnName(name)) return 'the name is reserved'
-  return process.platform === 'win32' && NOT_ON_WINDOWS.test(name) ? 'Windows does not allow the name' : undefined
+  return IS_WINDOWS && isBadOnWindows(name) ? 'Windows does not allow the name' : undefined
 }
 
 /** Names a copy such as `report.conflict-laptop-1a2b3c4d.txt`. Attempts after the first add a number. */

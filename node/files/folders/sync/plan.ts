@@ -42,6 +42,8 @@ export type Step =
 
 const READ_ONLY = 'it was changed here, but this device may only read the folder'
 
+const isLitter = (entry: LocalEntry | undefined): boolean => entry?.kind === 'ignored' && entry.isLitter === true
+
 /** Decides how to merge three trees, and changes none of them. A directory is made before its entries and removed after them. */
 export function plan(trees: Trees, options: PlanOptions): Step[] {
   const planner = new Planner(trees, options)
@@ -84,7 +86,7 @@ class Planner {
       // Without a base, nothing that happens while the path is ignored can later pass for a deletion.
       this.#record(path, undefined)
       if (local !== undefined && local.kind !== 'ignored') this.#skip(path, 'an ignored entry has the same name')
-      return true
+      return remote !== undefined || !isLitter(local)
     }
     if (local?.kind === 'blocked' && local.isForeign) this.#record(path, undefined)
     if (local?.kind === 'blocked') return this.#skip(path, local.reason)
@@ -114,7 +116,7 @@ class Planner {
     }
     if (local?.kind !== 'directory') {
       this.#record(path, undefined)
-      return local !== undefined
+      return local !== undefined && !isLitter(local)
     }
     const trees = this.#trees
     let left = base?.kind !== 'directory'

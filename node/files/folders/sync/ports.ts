@@ -92,6 +92,8 @@ export interface SyncOptions {
   store: VersionStore
   /** The paths that this device holds at the start. The default is everything. */
   only?: readonly string[] | undefined
+  /** Whether new files such as `Thumbs.db` stay on this device. */
+  ignoresLitter?: boolean
   /** A reader receives changes and never commits. */
   readOnly: () => boolean
   /** The machine's time, which file times are compared with. */

@@ -10,6 +10,8 @@ import { TOO_DEEP, TOO_MANY_FILES, TOO_WIDE } from './names.ts'
 import type { Entries } from './sync-index.ts'
 import { childOf, directoryOf, nameOf, parentOf } from './tree.ts'
 import type { Blocked, LocalEntry } from './tree.ts'
+import { LITTER } from '../../../base/system/names.ts'
+import { Spelling } from './spelling.ts'
 
 /** After so many hints the system may have dropped some, so everything is scanned. */
 const MAX_HINTS = 4000
@@ -26,7 +28,18 @@ function ignoresOf(rules: string): Ignores {
   return (path, isDirectory) => files.some((ignores) => ignores(path, isDirectory))
 }
 
-/** Keeps the local tree equal to the disk. It watches each directory, and takes events only as hints where to look. */
+const litterOf = (rules: string): Ignores =>
+  parseIgnores(
+    [
+      ...LITTER,
+      ...rules
+        .split('\0')[0]!
+        .split('\n')
+        .filter((line) => line.startsWith('!')),
+    ].join('\n'),
+  )
+
+/** Keeps the local tree equal to the disk. It watches the directories, and takes events only as hints where to look. */
 export class Scanner {
   ignores: Ignores = () => false
   /** Whether a directory could not be watched, so that only a scan finds its changes. */
@@ -42,6 +55,9 @@ export class Scanner {
   #mounts = new Set<string>()
   /** The files whose content may have changed although their stamp has not. */
   readonly #distrusted = new Set<string>()
+  /** The rules of the ignore file come after the usual ones, so they can take a name back. */
+  #isLitter = litterOf('')
+  #spelling: Spelling | undefined
   #everything = true
   #rules = ''
   /** The conflict copies of the ignore file. */
@@ -90,7 +106,9 @@ export class Scanner {
       const rules = await this.#readRules(everything || hints.values().some((path) => path.startsWith(IGNORE_FILE)))
       const hasNewRules = rules !== this.#rules
       if (hasNewRules) this.ignores = ignoresOf(rules)
+      this.#spelling = new Spelling(this.#folder)
       if (everything || hasNewRules) {
+        this.#isLitter = litterOf(rules)
         this.isBlind = false
         await this.#scanDirectory('', signal)
       } else {
@@ -184,8 +202,9 @@ export class Scanner {
       const listing = await disk.list(this.#folder.at(path))
       if (path === '') listing.delete(OWN_DIRECTORY)
       if (listing.size > MAX_DIRECTORY_ENTRIES) throw new Error(TOO_WIDE)
-      const known = local.children(path)
-      const names = only ?? [...new Set([...listing.keys(), ...known.keys()])]
+      await this.#spelling!.restore(path, listing)
+      const wanted = only && this.#spelling!.formsOf(path, only)
+      const names = [...new Set(wanted ?? [...listing.keys(), ...local.children(path).keys()])]
       await inParallel(names, async (name) => {
         signal.throwIfAborted()
         const child = childOf(path, name)
@@ -212,6 +231,7 @@ export class Scanner {
       const facts = await this.#folder.disk.stat(this.#folder.at(path))
       if (facts === undefined) return undefined
       if (this.ignores(path, facts.kind === 'directory')) return { kind: 'ignored' }
+      if (facts.kind === 'file' && this.#isNewLitter(path)) return { kind: 'ignored', isLitter: true }
       if (isTooDeep(path)) return blocked(TOO_DEEP)
       if (facts.kind === 'link') return foreign('it is a symbolic link')
       if (facts.kind === 'special') return foreign('it is not a regular file')
@@ -221,6 +241,12 @@ export class Scanner {
       signal.throwIfAborted()
       return this.#failed(path, error)
     }
+  }
+
+  /** Litter that is synced already stays so, like any other file. */
+  #isNewLitter(path: string): boolean {
+    const { options, index } = this.#folder
+    return options.ignoresLitter === true && index.base.get(path) === undefined && this.#isLitter(path, false)
   }
 
   async #lookAtFile(path: string, facts: Facts, signal: AbortSignal): Promise<LocalEntry> {
@@ -247,14 +273,29 @@ export class Scanner {
     return blocked(reasonOf(error))
   }
 
+  /** A watch of the whole tree also reports paths in directories that are new or ignored. @returns where to look */
+  #inTree(reported: string, contentOnly: boolean): string | undefined {
+    let path = ''
+    for (const name of reported.split('/')) {
+      path = childOf(path, name)
+      const kind = this.#folder.local.get(path)?.kind
+      if (path !== reported && (kind === 'ignored' || path === OWN_DIRECTORY)) return undefined
+      if (kind !== 'directory') return path
+    }
+    // Windows reports a directory as changed with each entry, which is reported itself.
+    return contentOnly ? undefined : path
+  }
+
   /** Always makes a new watch, because a directory of the same name and inode may be a new one. */
   #watch(path: string): void {
+    if (path !== '' && this.#folder.disk.watchesTrees === true) return
     const endOld = this.#watches.get(path)
     this.#watches.delete(path)
     try {
       const end = this.#folder.disk.watch(this.#folder.at(path), (name, contentOnly) => {
-        const child = name === undefined ? path : childOf(path, name)
-        if (child === OWN_DIRECTORY && contentOnly) return
+        const reported = name === undefined ? path : childOf(path, name)
+        const child = this.#folder.disk.watchesTrees === true ? this.#inTree(reported, contentOnly) : reported
+        if (child === undefined || (child === OWN_DIRECTORY && contentOnly)) return
         if (contentOnly && this.#folder.local.get(child)?.kind === 'ignored') return
         this.hint(child)
         this.#onHint()

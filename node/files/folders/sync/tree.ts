@@ -31,7 +31,8 @@ const PRIVATE_DIRECTORY: LocalDirectory = { kind: 'directory', isPrivate: true }
 export const directoryOf = ({ isPrivate }: Privacy): LocalDirectory => (isPrivate ? PRIVATE_DIRECTORY : DIRECTORY)
 
 export type BaseEntry = LocalFile | LocalDirectory
-export type LocalEntry = BaseEntry | Blocked | { kind: 'ignored' }
+/** Litter is ignored too, but it does not keep its directory from being removed. */
+export type LocalEntry = BaseEntry | Blocked | { kind: 'ignored'; isLitter?: true }
 export type RemoteEntry = StoredFile | StoredDirectory | Blocked
 export type AnyEntry = LocalEntry | RemoteEntry | undefined
 

@@ -6,7 +6,7 @@ import type { Folder } from './folder.ts'
 import { conflictPath, TRASH_DIRECTORY } from './names.ts'
 import { isPrivate, permissionsFor, privacy } from './permissions.ts'
 import type { StoredFile } from './ports.ts'
-import { directoryOf, nameOf, parentOf, same } from './tree.ts'
+import { childOf, directoryOf, nameOf, parentOf, same } from './tree.ts'
 import type { LocalDirectory, LocalFile } from './tree.ts'
 
 const NEW = 'new-'
@@ -138,6 +138,13 @@ export class Writer {
 
   async removeDirectory(path: string): Promise<void> {
     await this.#folder.checkDirectories(path)
+    for (const [name, entry] of this.#folder.local.children(path)) {
+      if (entry.kind !== 'ignored' || !entry.isLitter) continue
+      const litter = childOf(path, name)
+      if ((await this.#folder.disk.stat(this.#folder.at(litter)))?.kind === 'file')
+        await this.#folder.trash.put(this.#folder.at(litter), litter)
+      this.#folder.local.set(litter, undefined)
+    }
     await this.#folder.disk.rmdir(this.#folder.at(path)).catch((error: unknown) => {
       const isNews = codeOf(error) === 'ENOTEMPTY' && this.#folder.local.children(path).size === 0
       throw isNews ? new Changed() : error
@@ -187,10 +194,8 @@ export class Writer {
   }
 
   async #checkFree(path: string): Promise<undefined> {
-    const { disk, decomposes } = this.#folder
+    const { disk } = this.#folder
     const name = nameOf(path)
-    if (decomposes && name !== name.normalize('NFD'))
-      throw new Error('this disk would change the Unicode form of the name')
     if ((await disk.stat(this.#folder.at(path))) === undefined) return undefined
     await this.#folder.checkDirectories(parentOf(path))
     if ((await disk.list(this.#folder.at(parentOf(path)))).has(name)) throw new Changed()
@@ -274,7 +279,7 @@ export class Writer {
 
   async #probe(): Promise<void> {
     const { disk } = this.#folder
-    const name = `${NEW}\u00E9`
+    const name = `${NEW}probe`
     try {
       // The trash is made early, because a full disk could not take it.
       await ensureDirectory(disk, this.#folder.own(TRASH_DIRECTORY), 0o700)
@@ -285,7 +290,6 @@ export class Writer {
     }
     const [probe, marker] = await Promise.all([disk.stat(this.#folder.own(name)), disk.stat(this.#folder.own('id'))])
     this.#folder.keepsModes = (((probe?.mode ?? 0) ^ (marker?.mode ?? 0)) & 0o100) !== 0
-    this.#folder.decomposes = !(await disk.list(this.#folder.own())).has(name)
     await disk.unlink(this.#folder.own(name))
   }
 }

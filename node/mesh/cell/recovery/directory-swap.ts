@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs'
-import { rename } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { syncDirectory } from '../../../base/storage/files.ts'
 import { storageError } from '../../../base/storage/storage-error.ts'
+import { rename } from '../../../base/system/files.ts'
 
 /** Where the stores that are to replace those of `directory` are written. */
 export function draftOf(directory: string): string {

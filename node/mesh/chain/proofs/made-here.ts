@@ -1,7 +1,8 @@
 // The digests of the proofs that a node has made. They outlast the epochs and the validators in those proofs.
 import { hash } from 'node:crypto'
-import { appendFile, readFile, rename, stat } from 'node:fs/promises'
+import { appendFile, readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
+import { rename } from '../../../base/system/files.ts'
 
 const FILES = ['proofs', 'proofs.old'] as const
 const LINE_BYTES = 65

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs'
 import { statfs } from 'node:fs/promises'
 import { runDoctor } from '../routes.ts'
 import { createServer } from 'node:net'
@@ -13,9 +14,12 @@ import { peerIdOfKey, sealOf } from '../../../base/sealing/node-key.ts'
 import { lockHolder } from '../../../base/storage/lock.ts'
 import { createClient } from '../../../base/cli/client.ts'
 import type { Io } from '../../../base/cli/io.ts'
+import { readAccess } from '../../../base/system/access-lists.ts'
+import { IS_WINDOWS } from '../../../base/system/system.ts'
 
 /** Under this the node may soon be unable to write. */
 const LEAST_FREE_BYTES = 1_073_741_824
+const UNKNOWN_ACCESS = 'Windows does not tell who else can read it'
 
 /** What can be seen from outside, then what the node says of itself when it runs. Never throws for what it finds. */
 export async function examine(io: Io): Promise<Finding[]> {
@@ -70,13 +74,27 @@ async function checkKey({ key }: Paths): Promise<string> {
   return seal === undefined ? peerIdOfKey(key) : (await import('../../../base/sealing/doctor.ts')).checkSeal(seal)
 }
 
-async function checkDirectory({ root }: Paths): Promise<string> {
+async function checkDirectory({ root, key }: Paths): Promise<string> {
   // Reading the key would not tell whether new files can be made.
   await statfs(root).catch(() => {
     throw new CodedError('E_KEY_MISSING', `${root} does not exist`, { hint: 'kairos init makes it' })
   })
   await ensureDirectory(root)
-  return `${root} is writable, and only for this user`
+  const isPrivate = await checkAccess(root, [root, ...(existsSync(key) ? [key] : [])])
+  return `${root} is writable, ${isPrivate ? 'and only for this user' : `but ${UNKNOWN_ACCESS}`}`
+}
+
+/** Modes are checked when a file is opened, but Windows has none. @returns false if the access lists cannot be read */
+async function checkAccess(root: string, paths: string[]): Promise<boolean> {
+  for (const path of IS_WINDOWS ? paths : []) {
+    const access = await readAccess(path)
+    if (access === undefined) return false
+    if (access.strangers.length > 0)
+      throw new CodedError('E_MODE_TOO_WIDE', `other accounts have access to ${path}: ${access.strangers.join(', ')}`, {
+        hint: `keep the node on an NTFS disk, and run ${access.remedy(root)}`,
+      })
+  }
+  return true
 }
 
 async function checkDisk(paths: Paths): Promise<string> {
@@ -111,7 +129,7 @@ async function checkPort({ api }: Config): Promise<string> {
 async function askNode(io: Io, paths: Paths, pid: number | undefined): Promise<Finding[]> {
   const token = await checked('token', async () => {
     if (io.flags.token === undefined) await readSecretFile(paths.apiToken)
-    return 'readable only for this user'
+    return (await checkAccess(paths.root, [paths.apiToken])) ? 'readable only for this user' : UNKNOWN_ACCESS
   })
   try {
     const { findings } = await createClient(io).ask(runDoctor)
