@@ -24,6 +24,8 @@ const ELSEWHERE = [
   'kairos coherence history --from 7d --svg',
   'kairos glyph',
   'kairos run',
+  // It must never reach the service manager of this machine.
+  'kairos service',
   'kairos invite --require-tpm',
   'kairos join',
   'kairos key seal',
