@@ -37,6 +37,7 @@ ENV NODE_ENV=production KAIROS_PATH=/data NODE_COMPILE_CACHE=/var/cache/kairos
 COPY --from=packages /kairos/node_modules /kairos/node_modules
 COPY --from=sources /kairos /kairos
 COPY --from=built /kairos/dist/page /kairos/dist/page
+COPY --from=built /kairos/dist/phone /kairos/dist/phone
 # A node starts from the bundle for as long as this file is as old as it was then.
 COPY --from=built /kairos/node_modules/.package-lock.json /kairos/node_modules/
 COPY --from=built /kairos/node_modules/.cache /kairos/node_modules/.cache

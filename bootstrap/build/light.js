@@ -1,6 +1,6 @@
 // The light node that runs in a browser (node/app/page/browser/light): the code of a node, but for what it takes of Node itself.
 import { mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
-import { join, relative } from 'node:path'
+import { basename, join, relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { gzipSync } from 'node:zlib'
 import { isFresh, root } from '../../node/fresh-bundle.js'
@@ -46,12 +46,12 @@ const LEFT_OUT = [
 ].map((name) => name.replaceAll('.', '\\.'))
 
 /** Takes a second or two of the processor, so it is done only when something has changed. */
-export async function buildLight(build, folder) {
+export async function buildLight(build, folder, main = join(LIGHT, 'worker.ts')) {
   const madeOf = join(folder, 'light.json')
   if (isFresh(madeOf)) return
   mkdirSync(folder, { recursive: true })
   try {
-    const { contents, times } = await bundled(build, folder)
+    const { contents, times } = await bundled(build, folder, main)
     writeFileSync(join(folder, 'light.js'), contents)
     writeFileSync(join(folder, 'light.js.gz'), gzipSync(contents, { level: 9 }))
     writeFileSync(madeOf, JSON.stringify(times))
@@ -61,11 +61,11 @@ export async function buildLight(build, folder) {
   }
 }
 
-async function bundled(build, folder) {
+async function bundled(build, folder, main) {
   const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
   const { outputFiles, metafile } = await build({
     absWorkingDir: root,
-    entryPoints: [{ in: join(LIGHT, 'worker.ts'), out: 'light' }],
+    entryPoints: [{ in: main, out: 'light' }],
     outdir: folder,
     bundle: true,
     minify: true,
@@ -78,7 +78,7 @@ async function bundled(build, folder) {
     plugins: [inBrowser],
     // Noise would bring a second copy, of which it uses only the encodings of text.
     alias: { multiformats: 'multiformats' },
-    inject: [join(LIGHT, 'platform/buffer.ts')],
+    inject: ['buffer.ts', 'global-timers.ts'].map((name) => join(LIGHT, 'platform', name)),
     define: { VERSION: JSON.stringify(version) },
   })
   const sources = Object.keys(metafile.inputs).filter((file) => /^(node|protocols|consensus|wasm)\//.test(file))
@@ -92,7 +92,9 @@ const inBrowser = {
     build.onResolve({ filter: /^(node:|@libp2p\/tcp$)/ }, ({ path }) => ({
       path: join(LIGHT, 'platform', IN_PLACE_OF[path] ?? path),
     }))
-    build.onResolve({ filter: /\/schema-parser\.ts$/ }, () => ({ path: join(LIGHT, 'platform/schema-parser.ts') }))
+    build.onResolve({ filter: /\/(schema-parser|cipher-thread)\.ts$/ }, ({ path }) => ({
+      path: join(LIGHT, 'platform', basename(path)),
+    }))
     build.onResolve({ filter: /\/helia-class\.ts$/ }, () => ({
       path: join(root, 'node_modules/helia/dist/src/helia.js'),
     }))

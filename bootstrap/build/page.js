@@ -1,5 +1,5 @@
-// The page that a node serves at `/`: from node/app/page/browser into dist/page, each file also packed. `npm install`,
-// `npm start` and `npm run build` do it; it takes a fifth of a second.
+// The pages that a node serves at `/` of its API and of its public port: from node/app/page/browser into dist/page and
+// dist/phone, each file also packed. `npm install`, `npm start` and `npm run build` do it.
 import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
@@ -9,21 +9,31 @@ import { withDirectImports } from './direct-imports.js'
 import { buildLight } from './light.js'
 
 const SOURCE = fileURLToPath(new URL('../../node/app/page/browser/', import.meta.url))
-const BUILT = fileURLToPath(new URL('../../dist/page/', import.meta.url))
+const DIST = fileURLToPath(new URL('../../dist/', import.meta.url))
 const LIT = fileURLToPath(new URL('../../node_modules/lit/', import.meta.url))
 /** What a person sees first. */
 const FIRST = 'rooms/mesh/room.ts'
 /** The palace's picture contains `three`, so the service worker does not fetch it in advance. */
 const ON_DEMAND = /^scene-/
-const AS_THEY_ARE = ['icon.svg', 'icon.png', 'manifest.webmanifest']
+const ICONS = ['icon.svg', 'icon.png']
 
 /** An install without development dependencies has nothing to build with: its nodes say so where the page is asked for. */
 export async function buildPage() {
   const { build, stop } = await import('esbuild').catch(() => ({}))
   if (build === undefined || !existsSync(LIT)) return
+  await buildLight(build, join(DIST, 'page'))
+  await buildOne(build, SOURCE, join(DIST, 'page'))
+  await buildLight(build, join(DIST, 'phone'), join(SOURCE, 'phone/worker/main.ts'))
+  // A phone can do nothing without its light node, so its service worker keeps that too.
+  await buildOne(build, join(SOURCE, 'phone'), join(DIST, 'phone'), ['light.js'])
+  // Its process would stay for as long as this one, with the memory that the largest bundle took.
+  await stop()
+}
+
+async function buildOne(build, source, folder, further = []) {
   const { outputFiles, metafile } = await build({
-    entryPoints: ['main.ts', 'page.css'].map((name) => ({ in: join(SOURCE, name), out: 'page' })),
-    outdir: BUILT,
+    entryPoints: ['main.ts', 'page.css'].map((name) => ({ in: join(source, name), out: 'page' })),
+    outdir: folder,
     chunkNames: '[name]-[hash]',
     bundle: true,
     splitting: true,
@@ -36,17 +46,18 @@ export async function buildPage() {
     metafile: true,
     plugins: [withoutNode, directImports],
   })
-  await buildLight(build, BUILT)
   const made = [
-    ...AS_THEY_ARE.map((name) => [name, readFileSync(join(SOURCE, name))]),
+    ...ICONS.map((name) => [name, readFileSync(join(SOURCE, name))]),
+    ['manifest.webmanifest', readFileSync(join(source, 'manifest.webmanifest'))],
+    ...further.filter((name) => existsSync(join(folder, name))).map((name) => [name, readFileSync(join(folder, name))]),
     ...outputFiles.map(({ path, contents }) => [basename(path), contents]),
   ]
-  const index = withPreloads(readFileSync(join(SOURCE, 'index.html'), 'utf8'), metafile.outputs)
+  const index = withPreloads(readFileSync(join(source, 'index.html'), 'utf8'), metafile.outputs)
   const hash = createHash('sha256').update(index)
   for (const [name, bytes] of made) hash.update(name).update(bytes)
   const id = hash.digest('hex').slice(0, 16)
   const worker = await build({
-    entryPoints: [join(SOURCE, 'service-worker.ts')],
+    entryPoints: [join(source, 'service-worker.ts')],
     define: {
       FILES: JSON.stringify(['', ...made.flatMap(([name]) => (ON_DEMAND.test(name) ? [] : `page/${name}`))]),
       BUILD: JSON.stringify(id),
@@ -56,19 +67,17 @@ export async function buildPage() {
     target: 'es2022',
     write: false,
   })
-  // Its process would stay for as long as this one, with the memory that the largest bundle took.
-  await stop()
   const plain = [
-    ...made,
+    ...made.filter(([name]) => !further.includes(name)),
     ['index.html', index.replace('</head>', `<meta name="build" content="${id}" /></head>`)],
     ['service-worker.js', worker.outputFiles[0].contents],
   ]
   const packed = plain.map(([name, bytes]) => [`${name}.gz`, gzipSync(bytes, { level: 9 })])
   const files = new Map([...plain, ...packed])
-  mkdirSync(BUILT, { recursive: true })
-  for (const [name, bytes] of files) writeFileSync(join(BUILT, name), bytes)
+  mkdirSync(folder, { recursive: true })
+  for (const [name, bytes] of files) writeFileSync(join(folder, name), bytes)
   // Of an earlier build; a page that is open may still ask for what has just been replaced, and is told to load again.
-  for (const name of readdirSync(BUILT)) if (!files.has(name) && !name.startsWith('light.')) rmSync(join(BUILT, name))
+  for (const name of readdirSync(folder)) if (!files.has(name) && !name.startsWith('light.')) rmSync(join(folder, name))
 }
 
 /** What a page checks by itself is the code of a node, but for its cryptography. */

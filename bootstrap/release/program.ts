@@ -11,7 +11,7 @@ const CHECKOUT = join(import.meta.dirname, '../..')
 /** No node reads these. A release runs with the Node that started the installed program. */
 const UNUSED = [
   'node_modules/.bin',
-  'dist/page/light.json',
+  'dist/*/light.json',
   'node_modules/**/*.{map,d.ts,d.cts,d.mts}',
   'package-lock.json',
 ]

@@ -30,7 +30,10 @@ export class Looking {
   }
 
   static async at(url: string, locale?: string): Promise<Looking> {
-    const browser = await startChromium(findChromium()!, locale)
+    return Looking.in(await startChromium(findChromium()!, locale), url)
+  }
+
+  static async in(browser: BrowserContext, url: string): Promise<Looking> {
     const looking = new Looking(browser, await browser.newPage())
     await looking.page.goto(url)
     return looking
@@ -41,8 +44,8 @@ export class Looking {
   }
 
   /** Checks the page in each size, light and dark, and takes a picture of each. */
-  async inspect(name: string): Promise<void> {
-    for (const size of Object.keys(SIZES) as (keyof typeof SIZES)[])
+  async inspect(name: string, sizes = Object.keys(SIZES) as (keyof typeof SIZES)[]): Promise<void> {
+    for (const size of sizes)
       for (const scheme of ['light', 'dark'] as const)
         await this.check(size, scheme).finally(() =>
           this.page.screenshot({ path: `${PICTURES}${name}-${size}-${scheme}.png` }),

@@ -1,7 +1,7 @@
 import { defineFeature } from '../../base/host/feature.ts'
 import { ERRORS } from './errors.ts'
 
-/** The mesh in a browser: the page at `/`, and who is signed in there. */
+/** The mesh in a browser: the page at `/`, who is signed in there, and the page for phones on the public port. */
 export const page = defineFeature({
   name: 'page',
   secretStores: ['page'],
@@ -9,5 +9,6 @@ export const page = defineFeature({
   otherNames: { webui: 'ui', dashboard: 'ui' },
   errors: ERRORS,
   routes: () => import('./routes.ts'),
+  publicPaths: { '/': async () => (await import('./files.ts')).phoneFile },
   service: () => import('./service.ts'),
 })

@@ -2,12 +2,16 @@ import { readFile, stat } from 'node:fs/promises'
 import { extname } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
+import type { PublicHandler } from '../../base/host/feature.ts'
 import { isAccepted } from '../../base/http/media-type.ts'
 import { noRoute } from '../../base/http/router.ts'
 import { Reply } from '../../base/http/reply.ts'
 
-/** `npm install` builds the page's files into this folder. In the package, the code is in `dist` too. */
-const FOLDER = new URL(import.meta.url.endsWith('.ts') ? '../../../dist/page/' : '../../../page/', import.meta.url)
+/** `npm install` builds the files of each page into a folder here. In the package, the code is in `dist` too. */
+const DIST = new URL(import.meta.url.endsWith('.ts') ? '../../../dist/' : '../../../', import.meta.url)
+
+/** The page of the API, or the one that the public port serves to phones. */
+type Page = 'page' | 'phone'
 
 const TYPES: Readonly<Record<string, string>> = {
   '.html': 'text/html; charset=utf-8',
@@ -18,19 +22,19 @@ const TYPES: Readonly<Record<string, string>> = {
   '.webmanifest': 'application/manifest+json',
 }
 
-/** The light node may open WebSockets to members at any address. The page itself may not. */
+/** The light node may open WebSockets to members at any address. The page itself may not, and neither may a phone. */
 const LIGHT = 'light.js'
 
 /** The page may run only its own files and contact only its own node. Inline scripts do not run. */
-const headersOf = (name: string) => ({
+const headersOf = (name: string, page: Page) => ({
   'cache-control': 'no-cache',
   'content-security-policy': [
     "default-src 'none'",
     "script-src 'self'",
     "style-src 'self'",
     "img-src 'self' blob:",
-    "media-src 'self'",
-    name === LIGHT ? 'connect-src ws: wss:' : "connect-src 'self'",
+    page === 'phone' ? 'media-src blob:' : "media-src 'self'",
+    name === LIGHT && page === 'page' ? 'connect-src ws: wss:' : "connect-src 'self'",
     "manifest-src 'self'",
     "base-uri 'none'",
     "form-action 'none'",
@@ -53,15 +57,15 @@ const FOR_ALL = { 'service-worker-allowed': '../' }
 type Header = (name: string) => string | undefined
 
 /** @throws {CodedError} E_NO_ROUTE, E_PAGE_MISSING */
-export async function pageFile(name: string, header: Header): Promise<Reply> {
+export async function pageFile(name: string, header: Header, page: Page = 'page'): Promise<Reply> {
   const type = TYPES[extname(name)]
   if (type === undefined || !/^\w[\w.-]*$/.test(name)) throw noRoute()
   const isPacked = isAccepted(header('accept-encoding'), 'gzip')
-  const path = fileURLToPath(new URL(isPacked ? `${name}.gz` : name, FOLDER))
+  const path = fileURLToPath(new URL(`${page}/${name}${isPacked ? '.gz' : ''}`, DIST))
   try {
     const { size, mtimeMs } = await stat(path)
     const etag = `"${size}-${Math.round(mtimeMs)}"`
-    const headers = { ...headersOf(name), ...(name === WORKER ? FOR_ALL : {}), etag, 'content-type': type }
+    const headers = { ...headersOf(name, page), ...(name === WORKER ? FOR_ALL : {}), etag, 'content-type': type }
     if (header('if-none-match') === etag) return new Reply(304, headers)
     const body = await readFile(path)
     return new Reply(200, isPacked ? { ...headers, 'content-encoding': 'gzip' } : headers, body)
@@ -73,4 +77,10 @@ export async function pageFile(name: string, header: Header): Promise<Reply> {
       cause: error,
     })
   }
+}
+
+/** The public port serves these files and nothing that a user has made. */
+export const phoneFile: PublicHandler = async ({ path, header }) => {
+  if (path !== '/' && !path.startsWith('/page/')) throw noRoute()
+  return pageFile(path === '/' ? 'index.html' : path.slice('/page/'.length), header, 'phone')
 }

@@ -88,11 +88,14 @@ export interface Feature<Provided = unknown> {
   onStolen?(node: NodeContext, peerId: string): Promise<void>
   /** Returns what a person must still do about a member that was removed as stolen. */
   adviseOnStolen?(node: NodeContext, peerId: string): Promise<string[]>
-  /** Serves `invite --folder`. `issue` makes a ticket with these rights, and returns its expiry in Unix milliseconds. */
+  /**
+   * Serves `invite --folder`. `issue` makes a ticket with these rights, and returns its expiry in Unix milliseconds. For a
+   * phone it also gets the public port that serves the page.
+   */
   inviteToFolder?(
     node: NodeContext,
-    request: { folder: string; as: 'owner' | 'writer' | 'reader' },
-    issue: (rights: string[]) => Promise<number>,
+    request: { folder: string; as: 'owner' | 'writer' | 'reader'; phone: boolean },
+    issue: (rights: string[], host?: { origin: string; address: string }) => Promise<number>,
     signal: AbortSignal,
   ): Promise<{ id: string; name: string }>
   /** Serves `invite --require-tpm`. */

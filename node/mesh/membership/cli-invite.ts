@@ -18,6 +18,7 @@ interface Flags {
   allow?: string[]
   folder?: string
   link?: true
+  phone?: true
   sleeps?: true
   as?: 'owner' | 'writer' | 'reader'
   expires?: number
@@ -49,6 +50,7 @@ export const register: Register = (program, io) => {
         role: 'light',
       }),
     )
+    .addOption(new Option('--phone', 'show a QR code with which a phone opens the folder').conflicts('link'))
     .option('--require-tpm <roots>', 'admit only machines whose TPM is certified by an authority in this PEM file')
     .option('--expires <duration>', 'the ticket expires after this long; one day by default', durationArgument)
     .option('--uses <n>', 'how many nodes may use the ticket; 1 by default', countArgument(1))
@@ -58,6 +60,7 @@ export const register: Register = (program, io) => {
       if (flags.requireTpm !== undefined) flags.requireTpm = await readText(io, flags.requireTpm, MAX_ROOTS_BYTES)
       const request = { ...flags, ...(expires === undefined ? {} : { expiresInSeconds: Math.ceil(expires) }) }
       const document = await createClient(io).ask(inviteMember, request)
+      if (flags.phone) return (await import('./cli-phone.ts')).showPhoneCode(io, document)
       const { ticket, role, cell, uses, allow } = document
       const limit = allow === undefined ? '' : `, limited to ${printable(allow.join(' '))}`
       io.note(
@@ -74,6 +77,7 @@ export const register: Register = (program, io) => {
     'kairos invite --role light',
     'kairos invite --role light --allow signal.write kv.read:config/',
     'kairos invite --folder photos --as reader',
+    'kairos invite --folder photos --phone',
     'kairos invite --link',
     'kairos invite --require-tpm roots.pem',
     'kairos invite --role full --for 2h --uses 3',

@@ -57,9 +57,17 @@ async function inviteWithLink(
 
 async function inviteWithFolder(
   node: NodeContext,
-  { folder, as, ...request }: ParamsOf<typeof inviteMember>,
+  { folder, as, phone = false, ...request }: ParamsOf<typeof inviteMember>,
   signal: AbortSignal,
 ): Promise<{ document: InviteDocument } & Pick<Label, 'folder'>> {
+  if (phone && (folder === undefined || as === 'owner' || request.requireTpm !== undefined))
+    throw new CodedError(
+      'E_INVALID_INPUT',
+      'a phone is invited to a folder, as a writer or a reader and without a TPM',
+      {
+        hint: 'run `kairos invite --folder FOLDER --phone`, with `--as reader` if it must not upload',
+      },
+    )
   if (folder === undefined) {
     if (as === undefined) return { document: await node.operations.invite(request) }
     throw new CodedError('E_INVALID_INPUT', '--as gives a role in a folder', { hint: 'add --folder FOLDER' })
@@ -73,11 +81,13 @@ async function inviteWithFolder(
   if (feature?.roles?.includes(self.role) !== true)
     throw new CodedError('E_NOT_IN_ROLE', `a ${self.role} node has no folders`, { hint: 'use a device that owns it' })
   let document: InviteDocument | undefined
-  const issue = async (rights: string[]): Promise<number> => {
-    document = await node.operations.invite({ ...request, allow: [...rights, ...(request.allow ?? [])] })
+  const issue = async (rights: string[], host?: { origin: string; address: string }): Promise<number> => {
+    const allow = [...rights, ...(request.allow ?? [])]
+    document = await node.operations.invite({ ...request, allow, ...(host && { through: host.address }) })
+    if (host !== undefined) document.phoneUrl = `${host.origin}/#${document.ticket}`
     return Date.parse(document.expires)
   }
   const role = as ?? 'writer'
-  const named = await feature.inviteToFolder!(node, { folder, as: role }, issue, signal)
+  const named = await feature.inviteToFolder!(node, { folder, as: role, phone }, issue, signal)
   return { document: document!, folder: { ...named, as: role } }
 }

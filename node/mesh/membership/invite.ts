@@ -23,13 +23,14 @@ const MAX_NAMED = 8
 type Inviter = Pick<Parts, 'membership' | 'network' | 'config' | 'cellState' | 'mesh'>
 
 /** Signs a ticket with the addresses at which it can be redeemed now, and warns if few machines can use them. */
-export async function invite(node: Inviter, request: InviteRequest): Promise<InviteDocument> {
+export async function invite(node: Inviter, { through, ...request }: InviteRequest): Promise<InviteDocument> {
   const { self } = node.membership
   const { role, cell = self.cell, rights = [] } = request
   const limit = request.allow && { allow: parseLimit(role, request.allow) }
   const isFellow = role === 'full' && cell === self.cell
   if (request.sleeps) await requireSleepers(node, isFellow)
-  const { addresses, scope } = await currentRoutes(node, { role, cell, rights })
+  const { addresses, scope } =
+    through === undefined ? await currentRoutes(node, { role, cell, rights }) : routeThrough(node, through)
   const document = await node.membership.invite({
     ...request,
     ...limit,
@@ -42,6 +43,15 @@ export async function invite(node: Inviter, request: InviteRequest): Promise<Inv
     addresses: routesOf(parseTicket(document.ticket)),
     ...(request.sleeps ? { sleeps: true } : isFellow && twoVotersAdvice(node, document.uses)),
     ...(advice === undefined ? {} : { warning: advice }),
+  }
+}
+
+/** The operator has chosen the public port for those who are invited, so its address needs no advice. */
+function routeThrough({ membership }: Inviter, address: string): RouteChoice {
+  const own = `/p2p/${membership.self.peerId}`
+  return {
+    addresses: [address.endsWith(own) ? address.slice(0, -own.length) : `${address}/p2p-circuit`],
+    scope: 'internet',
   }
 }
 

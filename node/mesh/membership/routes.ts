@@ -25,7 +25,10 @@ const inviteRequest = z.strictObject({
   expiresInSeconds: z.number().int().min(1).max(MAX_TICKET_SECONDS, 'is over 30 days').exactOptional(),
   uses: z.number().int().min(1).max(MAX_TICKET_USES).exactOptional(),
 })
-export type InviteRequest = z.output<typeof inviteRequest>
+export type InviteRequest = z.output<typeof inviteRequest> & {
+  /** The WebSocket of a member's public port. The ticket then names only this address. */
+  through?: string
+}
 
 const advice = z.object({ message: z.string(), remedy: z.string() })
 
@@ -33,6 +36,7 @@ const inviteDocument = z
   .object({
     ticket: z.string(),
     link: z.string().exactOptional().describe('The ticket as a link that the desktop application opens'),
+    phoneUrl: z.string().exactOptional().describe('The address that a phone opens, if `phone` was set'),
     meshId: z.string(),
     cell: z.string(),
     role: roleSchema,
@@ -60,6 +64,7 @@ export const inviteMember = defineRoute({
   params: inviteRequest.extend({
     folder: z.string().min(1).max(64).exactOptional().describe('Limits a light node to this folder, and shares it'),
     as: z.enum(['owner', 'writer', 'reader']).exactOptional().describe('Its role in the folder; writer by default'),
+    phone: z.boolean().exactOptional().describe('Invites a phone to the folder, through the public port of this cell'),
   }),
   answers: { document: inviteDocument },
 })

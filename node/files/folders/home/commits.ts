@@ -16,6 +16,8 @@ import { changeFolder, rootsOf, rootsOfHead, tipsOf } from './records.ts'
 export const ANSWER_WITHIN_MS = 20_000
 const ABANDONED_MS = 120_000
 const MAX_COMMITS = 64
+/** This many blocks of unfinished commits are remembered, of all devices together. */
+const MAX_RECEIVED = 32_768
 /** A host takes 1024 roots of a folder. The rest is for checkpoints. */
 const MAX_TIPS = 980
 
@@ -49,6 +51,8 @@ export class Commits {
   readonly #stopped: AbortSignal
   /** Each peer has one commit at a time in each folder. */
   readonly #running = new Map<string, Running>()
+  /** The blocks that limited members have sent, by peer and CID. A commit that is repeated need not send them again. */
+  readonly #received = new Set<string>()
 
   constructor(home: Home, stopped: AbortSignal) {
     this.#home = home
@@ -79,7 +83,7 @@ export class Commits {
     const abandon = new AbortController()
     const running = {
       version: request.version,
-      outcome: commit(this.#home, request, peerId, AbortSignal.any([abandon.signal, this.#stopped])),
+      outcome: commit(this.#home, this.#received, request, peerId, AbortSignal.any([abandon.signal, this.#stopped])),
       abandon,
       timer: setTimeout(() => this.#end(key), ABANDONED_MS).unref(),
     }
@@ -97,6 +101,7 @@ export class Commits {
 
 async function commit(
   { node, isShared }: Home,
+  received: Set<string>,
   request: Request,
   peerId: string,
   signal: AbortSignal,
@@ -113,7 +118,7 @@ async function commit(
     const mayLink = async (cid: CID): Promise<boolean> =>
       holds(node.membership.limitOf(peerId), ['content.read']) ||
       (await isShared(peerId, cid)) ||
-      node.content.isHeldBy(peerId, cid, signal)
+      hasSent(node, received, peerId, cid, signal)
     const admit = async (cid: CID): Promise<void> => {
       await lease.add(cid)
       if (!(await mayLink(cid)))
@@ -129,6 +134,7 @@ async function commit(
     const isSharing = previous?.tree === next.tree && previous.access.hashes.length < next.access.hashes.length
     const blocks = await fetchNewBlocks(CID.parse(version), base === null ? undefined : CID.parse(base), get, keep)
     const tip = await swapHead(node, request, { roles: rolesOf(next), blocks, lease, isSharing })
+    if (tip !== undefined && received.size > 0) for (const cid of blocks) received.delete(`${peerId}/${cid}`)
     return tip !== undefined || head() === version
   } catch (error) {
     throw codeOf(error) === 'E_QUOTA' ? homeIsFull(node, error) : error
@@ -136,6 +142,14 @@ async function commit(
     // Even if this node gets no copy of the delta, its gc now spares the blocks until the holders have them.
     lease.release()
   }
+}
+
+async function hasSent(node: NodeContext, received: Set<string>, peerId: string, cid: CID, signal: AbortSignal) {
+  const key = `${peerId}/${cid}`
+  if (received.has(key)) return true
+  if (!(await node.content.isHeldBy(peerId, cid, signal))) return false
+  if (received.add(key).size > MAX_RECEIVED) received.delete(received.values().next().value!)
+  return true
 }
 
 /** The device shows this error, and must not take it for one of its own store. */

@@ -8,6 +8,7 @@ import { bad } from '../../../base/host/findings.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import type { ScheduledTasks } from '../../../base/host/scheduler.ts'
 import { OWNER } from '../../../base/http/caller.ts'
+import { requireOrigin } from '../../../mesh/https/index.ts'
 import { shareFolder } from '../device/routes.ts'
 import { STORE } from './feature.ts'
 
@@ -43,7 +44,7 @@ export class Invitations {
   }
 
   async invite(
-    { folder, as }: Parameters<InviteToFolder>[1],
+    { folder, as, phone }: Parameters<InviteToFolder>[1],
     issue: Parameters<InviteToFolder>[2],
     signal: AbortSignal,
   ): ReturnType<InviteToFolder> {
@@ -56,7 +57,9 @@ export class Invitations {
       { caller: OWNER, signal },
     )
     const mark = `folder.sync:invitation-${randomBytes(16).toString('hex')}`
-    const expires = await issue([`folder.sync:${document.id}`, mark])
+    const host = phone ? await requireOrigin(this.#node, signal) : undefined
+    // A phone keeps its one key, so it must be able to open the folders that are shared with it later.
+    const expires = await issue([`folder.sync:${document.id}`, mark, ...(phone ? ['folder.sync'] : [])], host)
     const until = expires + GRACE_MS
     await this.#node.store(STORE).put(mark, codec.encode({ id: document.id, as, until }))
     this.#open.set(mark, { id: document.id, as, until })

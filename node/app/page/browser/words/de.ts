@@ -9,6 +9,7 @@ import { deLearn } from './de-learn.ts'
 import { deMesh } from './de-mesh.ts'
 import { deModels } from './de-models.ts'
 import { dePalace } from './de-palace.ts'
+import { dePhone } from './de-phone.ts'
 import { dePractice } from './de-practice.ts'
 import { dePrograms } from './de-programs.ts'
 import { deReadings } from './de-readings.ts'
@@ -24,6 +25,7 @@ export const de = {
   ...deState,
   ...deSearch,
   ...dePalace,
+  ...dePhone,
   ...deModels,
   ...deLearn,
   ...deTokens,

@@ -1,18 +1,29 @@
 import { sha256 } from '@noble/hashes/sha2.js'
-import { Buffer } from 'buffer'
 import { verifyStrict } from '../../../../../../consensus/light/strict.ts'
+import { Buffer } from './buffer.ts'
+
+export * from './ciphers.ts'
 
 /** SHA-256 is the only one that is asked for. */
 export function createHash(_name: 'sha256') {
-  const hash = sha256.create()
+  const state = sha256.create()
   const hasher = {
     update(bytes: Uint8Array) {
-      hash.update(bytes)
+      state.update(bytes)
       return hasher
     },
-    digest: () => Buffer.from(hash.digest()),
+    digest: (encoding?: BufferEncoding) => encoded(state.digest(), encoding),
   }
   return hasher
+}
+
+export function hash(_name: 'sha256', data: string | Uint8Array, encoding: BufferEncoding | 'buffer' = 'hex') {
+  const digest = sha256(typeof data === 'string' ? Buffer.from(data) : data)
+  return encoded(digest, encoding === 'buffer' ? undefined : encoding)
+}
+
+function encoded(digest: Uint8Array, encoding: BufferEncoding | undefined): Buffer | string {
+  return encoding === undefined ? Buffer.from(digest) : Buffer.from(digest).toString(encoding)
 }
 
 export function randomBytes(size: number): Buffer {
@@ -27,9 +38,9 @@ export function randomInt(first: number, second?: number): number {
 
 const KEY_BYTES = 32
 
-/** @returns the raw key, which is the end of its DER form */
-export function createPublicKey({ key }: { key: Uint8Array }): Uint8Array {
-  return key.slice(-KEY_BYTES)
+/** @returns the raw key, which is the end of its DER form, or the `x` of its JWK */
+export function createPublicKey({ key }: { key: Uint8Array | { x: string } }): Uint8Array {
+  return 'x' in key ? Buffer.from(key.x, 'base64url') : key.slice(-KEY_BYTES)
 }
 
 type Told = (error: null, isValid: boolean) => void

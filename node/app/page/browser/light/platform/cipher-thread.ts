@@ -1,0 +1,15 @@
+/** In a browser the light node has a worker of its own, so the cryptography of folders needs no further thread. */
+import { stepOf, type JOBS } from '../../../../../files/folders/format/cipher-jobs.ts'
+import type { Job } from '../../../../../files/folders/format/cipher-thread.ts'
+
+export const WORTH_BYTES = Infinity
+
+export function begin(name: keyof typeof JOBS, init: unknown): Job<unknown> {
+  const step = stepOf(name, init)
+  return { step: async (parts, isLast) => step(parts, isLast), close: () => undefined }
+}
+
+export { begin as beginHere }
+
+export const runOnce = (name: keyof typeof JOBS, init: unknown, parts: Uint8Array[]): Promise<unknown> =>
+  begin(name, init).step(parts, true)

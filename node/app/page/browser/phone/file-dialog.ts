@@ -1,0 +1,111 @@
+import { html, nothing, type TemplateResult } from 'lit'
+import { nameOf } from '../../../../files/folders/sync/tree.ts'
+import { Dialog } from '../dialog.ts'
+import { bytes, date } from '../format.ts'
+import { icon } from '../icons.ts'
+import { Action } from '../live.ts'
+import { problem } from '../room.ts'
+import { save } from '../save.ts'
+import { t } from '../words.ts'
+import { askToPersist } from './door.ts'
+import { phone } from './link.ts'
+import type { Kept } from './messages.ts'
+import { previewTypeOf } from './preview.ts'
+
+/** A larger file is fetched only when the person asks for it, because mobile data costs money. */
+const AT_ONCE_BYTES = 16_000_000
+const TEXT_BYTES = 65_536
+
+/** One file: its preview, and what can be done with it. */
+export class FileDialog extends Dialog {
+  file!: Kept
+  readonly #doing = new Action(this)
+  #preview: TemplateResult | undefined
+  #url = ''
+
+  constructor() {
+    super()
+    phone.shownBy(this)
+  }
+
+  heading(): string {
+    return nameOf(this.file.path)
+  }
+
+  override firstUpdated(): void {
+    const isAtHand = this.#kept?.entry.hash === this.file.entry.hash || this.file.entry.size <= AT_ONCE_BYTES
+    if (isAtHand && this.#type !== undefined) void this.#doing.run(() => this.#show())
+  }
+
+  override disconnectedCallback(): void {
+    super.disconnectedCallback()
+    URL.revokeObjectURL(this.#url)
+  }
+
+  content(): TemplateResult {
+    const { size, mtimeMs, hash } = this.file.entry
+    const share = phone.state?.fetching[hash]
+    const button = (text: unknown, work: () => Promise<unknown>, kind = '') =>
+      html`<button class=${kind} ?disabled=${this.#doing.isBusy} @click=${() => this.#doing.run(work)}>${text}</button>`
+    return html`<p class="quiet">${bytes(size)} · ${date(mtimeMs)}</p>
+      ${this.#preview ?? nothing}
+      ${
+        share === undefined
+          ? nothing
+          : html`<div class="line">
+              <progress aria-label=${t('Fetching…')} value=${share}></progress>
+              <button @click=${() => phone.call('stopFetching', hash)}>${t('Stop fetching')}</button>
+            </div>`
+      }
+      ${problem(this.#doing.error)}
+      <div class="actions">
+        ${button(html`${icon('download')} ${t('Download')}`, () => this.#save(), 'main')}
+        ${this.#type !== undefined && this.#preview === undefined ? button(t('Preview'), () => this.#show()) : nothing}
+        ${this.#kept === undefined ? button(t('Keep offline'), () => this.#keep()) : button(t('Delete offline copy'), () => phone.call('release', this.file))}
+      </div>`
+  }
+
+  get #type(): string | undefined {
+    return previewTypeOf(this.heading())
+  }
+
+  get #kept(): Kept | undefined {
+    return phone.state?.kept.find(({ folder, path }) => folder === this.file.folder && path === this.file.path)
+  }
+
+  async #content(type: string): Promise<Blob> {
+    const content = await phone.call('fetch', this.file)
+    return content.slice(0, content.size, type)
+  }
+
+  async #save(): Promise<void> {
+    save(this.heading(), await this.#content('application/octet-stream'))
+  }
+
+  #keep(): Promise<void> {
+    askToPersist()
+    return phone.call('keep', this.file)
+  }
+
+  async #show(): Promise<void> {
+    const content = await this.#content(this.#type!)
+    const [kind] = content.type.split('/')
+    if (kind === 'text') {
+      this.#preview = html`<pre tabindex="0" dir="auto">${await content.slice(0, TEXT_BYTES).text()}</pre>
+        ${content.size > TEXT_BYTES ? html`<p class="quiet">${t('Only the beginning is shown.')}</p>` : nothing}`
+      return
+    }
+    if (!this.isConnected) return
+    const url = (this.#url = URL.createObjectURL(content))
+    if (kind === 'image') this.#preview = html`<img src=${url} alt=${this.heading()} @error=${this.#fail} />`
+    else if (kind === 'audio') this.#preview = html`<audio src=${url} controls @error=${this.#fail}></audio>`
+    else this.#preview = html`<video src=${url} controls playsinline @error=${this.#fail}></video>`
+  }
+
+  #fail(): void {
+    this.#preview = html`<p class="empty">${t('A browser cannot show this kind of file.')}</p>`
+    this.requestUpdate()
+  }
+}
+
+customElements.define('phone-file', FileDialog)
