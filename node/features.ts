@@ -57,6 +57,7 @@ import { tokens } from './state/tokens/feature.ts'
 import { transports } from './app/rpc/feature.ts'
 import { topics } from './state/topics/feature.ts'
 import { update } from './ops/update/feature.ts'
+import { webrtc } from './mesh/webrtc/feature.ts'
 import { witness } from './sensing/witness/feature.ts'
 
 /** The features of a node, in the order in which they start. docs/features.md explains how to add one. */
@@ -69,6 +70,7 @@ export const FEATURES: readonly Feature[] = [
   monitoring,
   transports,
   network,
+  webrtc,
   cell,
   backup,
   query,

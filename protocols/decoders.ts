@@ -27,6 +27,7 @@ import { INCLUSION } from './summary/index.ts'
 import { syncCodecs } from './sync/index.ts'
 import { frameCodec as topicsCodec } from './topics/index.ts'
 import { timeCodecs } from './time/index.ts'
+import { webRtcCodecs } from './webrtc/index.ts'
 
 /** Anything that turns a peer's bytes into values, with its size limit. */
 export interface Decoder {
@@ -67,4 +68,5 @@ export const DECODERS: readonly Decoder[] = [
   ...syncCodecs,
   topicsCodec,
   ...timeCodecs,
+  ...webRtcCodecs,
 ]

@@ -1,5 +1,7 @@
 // What other features may import from this one.
-export { AddressRanges, isRelayed, ownerOf } from './addresses/address-range.ts'
+export { AddressRanges, hostOf, isRelayed, isWebRtc, ownerOf, parsedAddress } from './addresses/address-range.ts'
+export { componentsOf } from './patches/libp2p.ts'
+export { punchTargets } from './reach/hole-punch.ts'
 export { scopeOf, scopeOfHost, withoutPeer, type Scope } from './addresses/address-scope.ts'
 export { Shares } from './addresses/shares.ts'
 export { adoptWebSockets } from './patches/web-sockets.ts'

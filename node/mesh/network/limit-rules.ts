@@ -26,6 +26,8 @@ const STREAM_RULES = new Map<string, StreamRule>([
   ['/libp2p/dcutr', both(EVERYBODY)],
   ['/kairos/status/1.0.0', both(EVERYBODY)],
   ['/kairos/reach/1.0.0', both(EVERYBODY)],
+  ['/kairos/webrtc/1.0.0', both(EVERYBODY)],
+  ['/kairos/stun/1.0.0', { from: EVERYBODY, to: NOBODY }],
   ['/kairos/time/1.0.0', both(EVERYBODY)],
   ['/kairos/sync/1.0.0', both(EVERYBODY)],
   ['/kairos/sync/1.1.0', both(EVERYBODY)],

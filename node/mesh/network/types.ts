@@ -1,5 +1,5 @@
 import type { EventEmitter } from 'node:events'
-import type { ComponentLogger, Ed25519PrivateKey, Libp2p, PeerId } from '@libp2p/interface'
+import type { ComponentLogger, ConnectionGater, Ed25519PrivateKey, Libp2p, PeerId } from '@libp2p/interface'
 import type { GossipSub } from '@libp2p/gossipsub'
 import type { Datastore } from 'interface-datastore'
 import type { CID } from 'multiformats/cid'
@@ -81,6 +81,11 @@ export interface NetworkInit {
   latest?: () => number
   /** Numbers the messages of gossip. By default gossipsub does that. */
   nextSequence?: () => bigint
+}
+
+export interface Gater extends ConnectionGater {
+  /** Whether so many peers of this IP address are banned that it is refused as a whole. */
+  refusesHost(this: void, host: string): boolean
 }
 
 export type NetworkPeer = Omit<PeerRow, 'reportAgeSeconds'>

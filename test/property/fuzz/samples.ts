@@ -41,6 +41,7 @@ import { signalsCodec, slotsToBytes } from '../../../protocols/signals/index.ts'
 import { frameCodec, requestCodec } from '../../../protocols/query/codec.ts'
 import { answerCodec, messageCodec as raftMessageCodec, openingCodec } from '../../../protocols/raft/codec.ts'
 import * as recovery from '../../../protocols/recovery/codec.ts'
+import * as webrtc from '../../../protocols/webrtc/codec.ts'
 import * as reach from '../../../protocols/reach/codec.ts'
 import * as registers from '../../../protocols/registers/codec.ts'
 import { frameCodec as topicsCodec } from '../../../protocols/topics/codec.ts'
@@ -218,6 +219,14 @@ export const SAMPLES: Readonly<Record<string, Uint8Array>> = {
   'register answer': registers.answerCodec.encode({ type: 'ids', ids: [new Uint8Array(16)] }),
   'topic messages': topicsCodec.encode([['sensors.kitchen', '21.5']]),
   'reach request': reach.requestCodec.encode({ nonce: new Uint8Array(16), ports: [18_789] }),
+  'webrtc description': webrtc.descriptionCodec.encode({
+    ufrag: 'abcd',
+    password: 'p'.repeat(22),
+    fingerprint: Array(32).fill('AB').join(':'),
+    candidates: [{ host: '192.0.2.1', port: 4000 }],
+  }),
+  'stun request': webrtc.stunRequestCodec.encode({}),
+  'stun answer': webrtc.stunAnswerCodec.encode({ port: 3478 }),
   'reach answer': reach.answerCodec.encode({ type: 'dialling', host: '192.0.2.1' }),
   status: statusCodec.encode({
     type: 'status',

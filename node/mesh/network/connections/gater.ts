@@ -1,7 +1,8 @@
-import type { Connection, ConnectionGater, MultiaddrConnection, PeerId } from '@libp2p/interface'
+import type { Connection, MultiaddrConnection, PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { hostOf, isDiallable, isRelayed, ownerOf, type AddressRanges } from '../addresses/address-range.ts'
 import type { PeerScores } from '../peers/peer-score.ts'
+import type { Gater } from '../types.ts'
 import * as limits from '../limits.ts'
 import { PendingHandshakes } from '../transport/pending-handshakes.ts'
 import { TokenBuckets } from '../../../../protocols/shared/token-bucket.ts'
@@ -23,18 +24,20 @@ export interface GaterInit {
  * Decides who may connect and how often, and who is banned. Do not use `connectionManager.allow` instead: an allow-list
  * there disables its limits for everyone.
  */
-export function createGater(init: GaterInit): ConnectionGater {
+export function createGater(init: GaterInit): Gater {
   const rates = new TokenBuckets(limits.MAX_TRACKED_ADDRESSES)
   const pending = new PendingHandshakes()
 
   const isShutOut = (peerId: PeerId): boolean => init.isIsolated?.() === true || init.ledger.isBanned(peerId.toString())
 
+  const refusesHost = (host: string): boolean =>
+    !init.trusted.has(host) && init.ledger.bannedOf(ownerOf(host)) >= limits.BANNED_IDS_PER_HOST
+
   function denyInboundConnection(connection: MultiaddrConnection): boolean {
-    if (init.isIsolated?.() === true) return true
     const host = hostOf(connection.remoteAddr)
+    if (init.isIsolated?.() === true || (host !== undefined && refusesHost(host))) return true
     const trusted = host === undefined || init.trusted.has(host)
     const owner = host === undefined ? relayOf(connection.remoteAddr) : ownerOf(host)
-    if (!trusted && init.ledger.bannedOf(owner) >= limits.BANNED_IDS_PER_HOST) return true
     const ratePerSecond = trusted ? limits.TRUSTED_CONNECTIONS_PER_S : limits.STRANGER_CONNECTIONS_PER_S
     if (!rates.take(owner, { ratePerSecond, burst: ratePerSecond }, init.now())) return true
     pending.add(owner, connection, trusted ? limits.TRUSTED_PENDING : limits.STRANGER_PENDING)
@@ -46,6 +49,7 @@ export function createGater(init: GaterInit): ConnectionGater {
   }
 
   return {
+    refusesHost,
     denyInboundConnection,
     denyInboundEncryptedConnection: denyEncrypted,
     denyOutboundEncryptedConnection: denyEncrypted,

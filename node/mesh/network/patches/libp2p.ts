@@ -1,5 +1,6 @@
-import type { AbortOptions, Connection, Libp2p, PeerId, Transport, Upgrader } from '@libp2p/interface'
+import type { AbortOptions, ComponentLogger, Connection, Libp2p, PeerId, Transport, Upgrader } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
+import type { Gater } from '../types.ts'
 
 /** A job of libp2p's dial queue. Later dials of the same peer join it and add their addresses. */
 export interface DialJob {
@@ -25,6 +26,8 @@ interface Components {
     reconnectQueue: { maybeReconnect(peer: PeerId): Promise<void> }
     setMaxConnections(most: number): void
   }
+  connectionGater: Gater
+  logger: ComponentLogger
   upgrader: Upgrader
   transportManager: {
     getAddrs(): Multiaddr[]

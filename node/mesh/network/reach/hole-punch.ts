@@ -4,7 +4,7 @@ import type { Multiaddr } from '@multiformats/multiaddr'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { LinkedAbort } from '../../../../protocols/shared/linked-abort.ts'
 import { machineTime } from '../../../base/host/wall-clock.ts'
-import { hostOf, isDiallable } from '../addresses/address-range.ts'
+import { hostOf, isDiallable, isWebRtc } from '../addresses/address-range.ts'
 import { scopeOf, tcpAddress, tcpPortOf, withoutPeer } from '../addresses/address-scope.ts'
 import { MAX_TRACKED_ADDRESSES } from '../limits.ts'
 import { TokenBuckets } from '../../../../protocols/shared/token-bucket.ts'
@@ -52,7 +52,8 @@ export class HolePunch {
   }
 
   isPunched(connection: Connection): boolean {
-    return this.#punched.has(connection) || this.#dialling.has(connection.remoteAddr.toString())
+    const { remoteAddr } = connection
+    return this.#punched.has(connection) || isWebRtc(remoteAddr) || this.#dialling.has(remoteAddr.toString())
   }
 
   /** Notes how a member sees this node. These addresses are never announced: nobody listens on them. */

@@ -11,7 +11,7 @@ import {
   readDialBackLine,
 } from '../../../../protocols/reach/index.ts'
 import { rest } from '../../../../protocols/shared/pause.ts'
-import { AddressRanges, hostOf } from '../addresses/address-range.ts'
+import { AddressRanges, hostOf, isWebRtc } from '../addresses/address-range.ts'
 import { scopeOf, scopeOfHost, tcpAddress, tcpPortOf } from '../addresses/address-scope.ts'
 import { dialBackHostOf, isDialBackPort } from './dial-back.ts'
 import type { OwnAddresses } from './own-addresses.ts'
@@ -99,11 +99,12 @@ export class Probes {
     return true
   }
 
-  /** @returns undefined for a member on this machine, which has nothing to tell */
+  /** @returns undefined for a member on this machine or behind WebRTC, which has nothing to tell */
   #kindOf(connection: Connection): Kind | undefined {
     if (!this.#kinds.has(connection)) {
       const [host = '', scope] = [hostOf(connection.remoteAddr), scopeOf(connection.remoteAddr)]
-      const kind = scope === 'machine' ? undefined : { scope, isNeighbour: ownSubnets().has(host), family: isIP(host) }
+      const isSilent = scope === 'machine' || isWebRtc(connection.remoteAddr)
+      const kind = isSilent ? undefined : { scope, isNeighbour: ownSubnets().has(host), family: isIP(host) }
       this.#kinds.set(connection, kind)
     }
     return this.#kinds.get(connection)

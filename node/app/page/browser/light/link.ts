@@ -1,6 +1,7 @@
 import { addressOf } from '../address.ts'
 import { ApiError } from '../api.ts'
 import { CHANNEL, tell, type LightMessage, type LightRequest, type LightState } from './messages.ts'
+import { serveWebRtc } from './webrtc-page.ts'
 import { t } from '../words.ts'
 
 /** This key is in the browser's storage while the browser is a node, so that each page restarts the node. */
@@ -41,6 +42,7 @@ class Light extends EventTarget {
   #start(): void {
     if (this.#worker !== undefined) return
     this.#worker = new Worker(scriptUrl(), { type: 'module' })
+    serveWebRtc(this.#worker)
     this.#worker.addEventListener('error', () => this.#fail())
   }
 

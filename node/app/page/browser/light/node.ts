@@ -22,6 +22,7 @@ import { fetchFile } from './fetch.ts'
 import { RECOVERY_PROTOCOL } from '../../../../../protocols/recovery/constants.ts'
 import type { LightEpoch, LightError, LightState } from './messages.ts'
 import { readEpoch, values, writeEpoch, type Place } from './store.ts'
+import { dialWebRtc } from './webrtc-dialer.ts'
 
 /** The limit on connections. A browser needs only some members, and dials others on demand. */
 const MAX_CONNECTIONS = 64
@@ -39,6 +40,7 @@ export class LightNode {
   readonly #pool: ReportPool
   readonly #authors = createAuthorLookup((peerId, signal) => this.#network.connect(peerId, signal))
   readonly #log = defaultLogger()
+  readonly #stopped = new AbortController()
   #network!: Network
   #epochs!: Epochs
   /** The error with which the last peer turned this node away. */
@@ -68,6 +70,7 @@ export class LightNode {
     const node = new LightNode(place, await MeshRevocations.open(values))
     node.#network = await node.#createNetwork(version)
     node.#epochs = node.#createEpochs(await readEpoch())
+    dialWebRtc(node.#network.libp2p, node.#stopped.signal)
     await node.#network.start()
     node.#epochs.start()
     return node
@@ -107,6 +110,7 @@ export class LightNode {
   }
 
   async stop(): Promise<void> {
+    this.#stopped.abort()
     this.#epochs.stop()
     await this.#authors.stop()
     await this.#network.stop()

@@ -1,0 +1,14 @@
+import { denied, invalid, unreachable } from '../../base/host/error-kinds.ts'
+import { defineFeature } from '../../base/host/feature.ts'
+
+/** Lets browsers reach a hidden node without a relay (docs/network.md, "WebRTC"). */
+export const webrtc = defineFeature({
+  name: 'webrtc',
+  errors: {
+    E_WEBRTC_FAILED: unreachable('A WebRTC connection could not be opened, or has broken.'),
+    E_WEBRTC_PROTOCOL: invalid('A peer violates the protocol of WebRTC connections.'),
+    E_WEBRTC_REFUSED: denied('The node takes no WebRTC offer or STUN request from this peer now.'),
+  },
+  config: () => import('./config.ts'),
+  service: () => import('./service.ts'),
+})

@@ -1,0 +1,6 @@
+export { descriptionCodec, OFFERS, STUN, stunAnswerCodec, webRtcCodecs } from './codec.ts'
+export type { Candidate, Description } from './codec.ts'
+export { CHANNEL, CONNECT_TIMEOUT_MS, GATHER_MS, MAX_MESSAGE_BYTES } from './constants.ts'
+export { STUN_PROTOCOL, WEBRTC_PROTOCOL } from './constants.ts'
+export { askForStun, sendOffer } from './exchange.ts'
+export { descriptionOf, sdpOf } from './sdp.ts'
