@@ -5,7 +5,7 @@ import type * as NodeDataChannel from 'node-datachannel'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { shellWord } from '../../base/cli/text.ts'
 
-export type Library = Pick<typeof NodeDataChannel, 'PeerConnection' | 'cleanup'>
+export type Library = Pick<typeof NodeDataChannel, 'PeerConnection'>
 
 const VERSION = '0.33.4'
 

@@ -2,7 +2,8 @@ import { setTimeout as delay } from 'node:timers/promises'
 import type { Connection, Libp2p, PeerId } from '@libp2p/interface'
 import { messageOf } from '../../../../protocols/shared/errors.ts'
 import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
-import { isRelayed } from '../addresses/address-range.ts'
+import { BLOCKS_PROTOCOL } from '../../../../protocols/blocks/constants.ts'
+import { isRelayed, isWebRtc } from '../addresses/address-range.ts'
 import { scopeOf, withoutPeer } from '../addresses/address-scope.ts'
 import { MAX_TRACKED_ADDRESSES } from '../limits.ts'
 import { isAnswering } from '../connections/liveness.ts'
@@ -20,6 +21,9 @@ const HEAD_START_MS = 500
 const DIRECT_DIAL_TIMEOUT_MS = 5_000
 /** Requests that are under way on the relayed connection get this long to finish. */
 const GRACE_MS = 2_000
+/** The transfers of a browser get this many further periods of grace, because a person is waiting for them. */
+const MAX_TRANSFER_GRACES = 60
+const TRANSFERS = new Set([BLOCKS_PROTOCOL, '/ipfs/bitswap/1.2.0', '/kairos/folders/1.0.0'])
 const PING_TIMEOUT_MS = 5_000
 
 /** Replaces each relayed connection by a direct one where that is possible, and moves the traffic over. */
@@ -100,11 +104,17 @@ export class Upgrades {
     if (this.#direct(peer) === undefined) await dial
   }
 
+  #isTransferring(peer: PeerId): boolean {
+    return this.#open(peer).some(({ direct, streams }) => !direct && streams.some((one) => TRANSFERS.has(one.protocol)))
+  }
+
   /** Long-lived streams, such as those of Raft and BFT, open again on the connection that is left. */
   async #retire(peer: PeerId): Promise<void> {
     const direct = this.#direct(peer)
     if (direct === undefined) return
-    await delay(GRACE_MS, undefined, { signal: this.#signal })
+    let graces = isWebRtc(direct.remoteAddr) ? MAX_TRANSFER_GRACES : 0
+    do await delay(GRACE_MS, undefined, { signal: this.#signal })
+    while (graces-- > 0 && this.#isTransferring(peer))
     // The peer may have come through the relay because the direct connection is dead.
     const signal = AbortSignal.any([this.#signal, AbortSignal.timeout(PING_TIMEOUT_MS)])
     await unlessAborted(partsOf(direct).muxer!.ping(), signal)
