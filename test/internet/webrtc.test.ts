@@ -79,7 +79,7 @@ describe('a browser and a hidden node', () => {
       await untilLink(home, 'punched')
       await page.reload()
       await eventually('a second connection', async () => (await metric(home, 'offers_total{outcome="connected"}')) > 1)
-      expect((await finding(home)).message).to.include('browsers can connect directly')
+      expect((await finding(home)).message).to.include('takes the offers of browsers')
 
       await server.cable.lose(100)
       await expectFile()
@@ -101,6 +101,7 @@ describe('a browser and a hidden node', () => {
       await untilLink(home, 'punched')
       await router.cable.lose(100)
       await expectFile()
+      expect(await home.stop(), 'the exit code with an open connection').to.equal(0)
     }))
 
   it('use the relay behind routers that pick random ports', () =>

@@ -24,5 +24,5 @@ async function checkAnswerer({ network, paths }: NodeContext, answerer?: Answere
   const peers = await Promise.all(libp2p.getPeers().map((peer) => libp2p.peerStore.get(peer).catch(() => undefined)))
   if (isHidden && !peers.some((peer) => peer?.protocols.includes(STUN_PROTOCOL)))
     return [warning(CHECK, 'no connected member answers STUN, so browsers outside this LAN use a relay', ANSWER_STUN)]
-  return [good(CHECK, `browsers can connect directly; connections now: ${answerer.connections}`)]
+  return [good(CHECK, `the node takes the offers of browsers; connections now: ${answerer.connections}`)]
 }

@@ -75,13 +75,14 @@ export class Host extends Namespace {
     })
   }
 
-  /** Ends the node and waits until it has gone. */
-  async stop(signal: NodeJS.Signals = 'SIGTERM'): Promise<void> {
+  /** Ends the node and waits until it has gone. @returns its exit code, if it was running */
+  async stop(signal: NodeJS.Signals = 'SIGTERM'): Promise<number | null> {
     const node = this.#node
     this.#node = undefined
-    if (node === undefined || node.exitCode !== null || node.signalCode !== null) return
+    if (node === undefined || node.exitCode !== null || node.signalCode !== null) return null
     node.kill(signal)
     await once(node, 'close')
+    return node.exitCode
   }
 
   /** Calls the node's API with curl, which costs much less than a command. `route` follows `/api/v1/`. */

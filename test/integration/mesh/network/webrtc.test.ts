@@ -83,7 +83,7 @@ describe('network: WebRTC', () => {
     bystander.on('message', () => packets++)
     const { channel, port } = await offer({ candidates: [{ host: '127.0.0.1', port: bystander.address().port }] })
     const connection = await upgrade(channel)
-    expect(connection.encryption).to.equal('/noise')
+    expect(connection.encryption).to.equal('/kairos/noise/1.0.0')
     await until(() => answerer.connections === 1)
     const direct = home.libp2p.getConnections(browser.libp2p.peerId).find((one) => one.direct)!
     expect(String(direct.remoteAddr)).to.equal(`/ip4/127.0.0.1/udp/${port}/webrtc/p2p/${browser.libp2p.peerId}`)
@@ -103,8 +103,10 @@ describe('network: WebRTC', () => {
     const [relayed] = toHome()
     const stream = await relayed.newStream(BLOCKS_PROTOCOL)
     await upgrade((await offer()).channel)
-    // Without a transfer, the relayed connection lasts for eight seconds at most.
-    await new Promise((resolve) => setTimeout(resolve, 8500))
+    const idle = await mesh.start(3, { config: { listen: [], bootstrap: [addressOf(relay)] } })
+    await idle.connect(home.addresses()[0], patience())
+    await upgrade((await offer({ from: idle })).channel, idle)
+    await until(() => toHome(idle).every(({ direct }) => direct))
     expect(stream.status).to.equal('open')
     stream.abort(new Error('done'))
     await until(() => relayed.status !== 'open')
