@@ -37,7 +37,9 @@ describe('webrtc: descriptions', () => {
     ]
     for (const change of changes) {
       const bytes = descriptionCodec.encode({ ...DESCRIPTION, ...change })
-      expect(() => descriptionCodec.decode(bytes)).to.throw().with.property('code', 'E_FRAME_SCHEMA')
+      expect(() => descriptionCodec.decode(bytes))
+        .to.throw()
+        .with.property('code', 'E_FRAME_SCHEMA')
     }
   })
 })
