@@ -18,10 +18,10 @@ export type Description = z.infer<typeof description>
 export type Candidate = Description['candidates'][number]
 
 export const descriptionCodec = defineCodec<Description>('webrtc description', MAX_DESCRIPTION_BYTES, description)
-export const stunRequestCodec = defineCodec('stun request', 16, z.strictObject({}))
-export const stunAnswerCodec = defineCodec('stun answer', 16, z.strictObject({ port: z.int().min(1024).max(65_535) }))
+export const stunRequestCodec = defineCodec('stun request', 256, z.strictObject({ type: z.literal('stun') }))
+export const stunAnswerCodec = defineCodec('stun answer', 256, z.strictObject({ port: z.int().min(1024).max(65_535) }))
 export const webRtcCodecs = [descriptionCodec, stunRequestCodec, stunAnswerCodec]
 
 const brokenCode = 'E_WEBRTC_PROTOCOL'
 export const OFFERS: Protocol<Description> = { id: WEBRTC_PROTOCOL, requests: descriptionCodec, brokenCode }
-export const STUN: Protocol<Record<string, never>> = { id: STUN_PROTOCOL, requests: stunRequestCodec, brokenCode }
+export const STUN: Protocol<{ type: 'stun' }> = { id: STUN_PROTOCOL, requests: stunRequestCodec, brokenCode }

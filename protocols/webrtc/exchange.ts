@@ -20,5 +20,5 @@ export function sendOffer(relayed: Connection, offer: Description, signal: Abort
 
 /** Asks a member to answer STUN for the next seconds. @returns its UDP port */
 export async function askForStun(connection: Connection, signal: AbortSignal): Promise<number> {
-  return (await call(connection, [STUN, stunAnswerCodec], {}, signal)).port
+  return (await call(connection, [STUN, stunAnswerCodec], { type: 'stun' } as const, signal)).port
 }

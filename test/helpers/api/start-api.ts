@@ -115,7 +115,7 @@ async function featuresOf(
     },
     coherence: { isLive: false, engine: SILENT, document: () => SILENT.document() },
     pool: { global: () => global, rows: () => [], freshReports: 0 },
-    paths: { data: join(directory, 'data'), memory: join(directory, 'memory') },
+    paths: { root: directory, data: join(directory, 'data'), memory: join(directory, 'memory') },
     privateKey: KEY,
     clock: await NodeClock.open(new MemorySublevel(), Infinity),
     scheduler: new Scheduler(node.log.forComponent('test')),

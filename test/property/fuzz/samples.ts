@@ -225,7 +225,7 @@ export const SAMPLES: Readonly<Record<string, Uint8Array>> = {
     fingerprint: Array(32).fill('AB').join(':'),
     candidates: [{ host: '192.0.2.1', port: 4000 }],
   }),
-  'stun request': webrtc.stunRequestCodec.encode({}),
+  'stun request': webrtc.stunRequestCodec.encode({ type: 'stun' }),
   'stun answer': webrtc.stunAnswerCodec.encode({ port: 3478 }),
   'reach answer': reach.answerCodec.encode({ type: 'dialling', host: '192.0.2.1' }),
   status: statusCodec.encode({
