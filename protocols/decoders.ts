@@ -14,6 +14,7 @@ import { modelsCodecs } from './models/index.ts'
 import { NAMES } from './names/index.ts'
 import { phaseCodecs } from './phase/index.ts'
 import { pinsCodecs } from './pins/index.ts'
+import { PUSH, pushAnswerCodec } from './push/index.ts'
 import { queryCodecs } from './query/index.ts'
 import { raftCodecs } from './raft/index.ts'
 import { reachCodecs } from './reach/index.ts'
@@ -54,6 +55,8 @@ export const DECODERS: readonly Decoder[] = [
   NAMES.requests,
   ...phaseCodecs,
   ...pinsCodecs,
+  PUSH.requests,
+  pushAnswerCodec,
   ...queryCodecs,
   ...raftCodecs,
   ...reachCodecs,

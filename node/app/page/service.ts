@@ -8,11 +8,20 @@ import { bearerOf, type Admit, type Caller } from '../../base/http/caller.ts'
 import { isAccepted } from '../../base/http/media-type.ts'
 import { serve, type Call } from '../../base/http/serve.ts'
 import type { ContentOperations } from '../../files/content/index.ts'
+import { channels } from '../../ops/channels/index.ts'
 import { pageFile } from './files.ts'
 import * as route from './routes.ts'
 import { Sessions, type Right } from './sessions.ts'
 
-export function create({ clock, membership, config, store, admit, operations }: NodeContext): RunningFeature {
+export function create({
+  clock,
+  membership,
+  config,
+  store,
+  admit,
+  operations,
+  ifRunning,
+}: NodeContext): RunningFeature {
   const sessions = new Sessions(store('page'), membership.self.peerId, clock)
   clock.onChange(() => sessions.endDoubted())
   const isSecure = config.api.tls !== undefined
@@ -41,6 +50,7 @@ export function create({ clock, membership, config, store, admit, operations }: 
       serve(route.showSession, ({ caller }) => ({ right: rightOf(caller) })),
       serve(route.endSessions, async ({ outgoing }) => {
         await sessions.endAll(outgoing?.socket)
+        await ifRunning(channels)?.dropOwnBrowsers()
         return { revoked: true }
       }),
     ],

@@ -36,6 +36,7 @@ export function earlyContext(runtime: Runtime, services: Agreeing): EarlyContext
     metrics,
     use: (feature) => runtime.features.use(feature),
     load: (feature) => runtime.features.load(feature),
+    ifRunning: (feature) => runtime.features.ifRunning(feature),
     store: (name) =>
       services.sealing?.stores.get(name) ??
       database.sublevel(UNPREFIXED_STORES.includes(name) ? name : `feature-${name}`),

@@ -100,6 +100,11 @@ export class FeatureHost {
     return this.use(feature)
   }
 
+  /** See `NodeContext.ifRunning`. */
+  ifRunning<Provided>({ name }: Feature<Provided>): Provided | undefined {
+    return this.#services.get(name) as Provided | undefined
+  }
+
   /** See `NodeContext.use`. */
   use<Provided>(feature: Feature<Provided>): Provided {
     const { name } = feature

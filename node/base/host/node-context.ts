@@ -41,6 +41,8 @@ export interface EarlyContext {
    * earlier in `node/features.ts`, so that two features never wait for each other.
    */
   load<Provided>(feature: Feature<Provided>): Promise<Provided>
+  /** Returns the service of a feature that runs already, and loads nothing. */
+  ifRunning<Provided>(feature: Feature<Provided>): Provided | undefined
   /** Returns a separate part of the node's database. */
   store(name: string): Sublevel
   /** Records a peer's violation of a protocol. Repeated violations lead to a ban. */

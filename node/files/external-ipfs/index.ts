@@ -2,3 +2,4 @@
 export { ipfs } from './feature.ts'
 export { fetchers } from './commands.ts'
 export { doubtAbout, requirePublishable } from './publishable.ts'
+export { dialOnlyPublic, SYSTEM_WIRES, type Wires } from './public-dialer.ts'

@@ -1,6 +1,8 @@
 import { lookup } from 'node:dns/promises'
 import { once } from 'node:events'
+import type { Agent } from 'node:http'
 import { connect, isIP, type Socket } from 'node:net'
+import { connect as connectTls } from 'node:tls'
 import { AddressRanges } from '../../mesh/network/index.ts'
 
 /** The special-purpose ranges of RFC 6890, and multicast. */
@@ -41,7 +43,7 @@ function isPublicAddress(address: string): boolean {
 }
 
 /**
- * Connects to a host that a router has named. The name is resolved once and the checked address itself is dialled, so a
+ * Connects to a host that a remote party has named. The name is resolved once and the checked address itself is dialled, so a
  * second answer of the name server cannot lead the connection into a private network.
  */
 export async function dialPublic(host: string, port: number, wires: Wires): Promise<Socket> {
@@ -63,6 +65,21 @@ export async function dialPublic(host: string, port: number, wires: Wires): Prom
   throw failure
 }
 
+/** Makes an agent of `node:https` connect only to the host of this URL, and only at a public address. */
+export function dialOnlyPublic(agent: Agent, { hostname, port }: URL, wires: Wires): void {
+  const host = hostname.replace(/^\[|\]$/g, '')
+  agent.createConnection = (_options, done) => {
+    dialPublic(host, Number(port || 443), wires)
+      .then((socket) => connectTls({ socket, host, ...(isIP(host) === 0 && { servername: host }) }))
+      .then(
+        (socket) => done!(null, socket),
+        (error: Error) => done!(error, undefined as never),
+      )
+    return undefined
+  }
+}
+
 function notPublic(address: string): Error {
-  return new Error(`${address} is not a public address, so a router may not name it`)
+  const message = `${address} is not a public address, so a router may not name it`
+  return Object.assign(new Error(message), { code: 'ENOTPUBLIC' })
 }

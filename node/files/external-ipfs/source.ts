@@ -1,9 +1,7 @@
 import { Agent, type IncomingMessage } from 'node:http'
 import { Agent as TlsAgent } from 'node:https'
-import { isIP } from 'node:net'
-import { connect } from 'node:tls'
 import { readUpTo, sendRequest } from '../../base/http/outgoing.ts'
-import { dialPublic, type Wires } from './public-dialer.ts'
+import { dialOnlyPublic, type Wires } from './public-dialer.ts'
 
 export const REQUESTS_AT_ONCE = 8
 const AGENT = { keepAlive: true, maxSockets: REQUESTS_AT_ONCE, timeout: 5000 }
@@ -28,21 +26,11 @@ export class Source {
 
   /** @param wires - given for an address that came from a router; it may then lead only to public addresses */
   constructor(url: string, wires?: Wires) {
-    const { host, hostname, port, protocol } = new URL(url)
+    const { host, protocol } = new URL(url)
     this.name = host
     this.#base = url.replace(/\/+$/, '')
     this.#agent = protocol === 'https:' || wires !== undefined ? new TlsAgent(AGENT) : new Agent(AGENT)
-    if (wires === undefined) return
-    const bare = hostname.replace(/^\[|\]$/g, '')
-    this.#agent.createConnection = (_options, done) => {
-      dialPublic(bare, Number(port || 443), wires)
-        .then((socket) => connect({ socket, host: bare, ...(isIP(bare) === 0 && { servername: bare }) }))
-        .then(
-          (socket) => done!(null, socket),
-          (error: Error) => done!(error, undefined as never),
-        )
-      return undefined
-    }
+    if (wires !== undefined) dialOnlyPublic(this.#agent, new URL(url), wires)
   }
 
   /** @throws {StatusError} for any status but 200 */

@@ -13,6 +13,7 @@ interface StreamRule {
 const both = (need: Need): StreamRule => ({ from: need, to: need })
 const KEYS = ['kv.read', 'kv.write']
 const MODELS = ['model.use', 'model.read']
+const NOTIFIED = ['folder.sync', 'alert.read']
 const READINGS = ['readings.read', 'signal.keep']
 const REGISTERS = ['reg.read', 'reg.write']
 
@@ -46,6 +47,7 @@ const STREAM_RULES = new Map<string, StreamRule>([
   ['/kairos/folders/1.0.0', { from: ['folder.sync'], to: NOBODY }],
   ['/kairos/names/1.0.0', { from: ['name.set'], to: NOBODY }],
   ['/kairos/pins/1.0.0', { from: ['pin.read', 'pin.write'], to: NOBODY }],
+  ['/kairos/push/1.0.0', { from: NOTIFIED, to: NOBODY }],
   ['/kairos/kv/1.0.0', { from: KEYS, to: NOBODY }],
   ['/kairos/models/1.0.0', { from: MODELS, to: NOBODY }],
   ['/kairos/readings/1.0.0', { from: READINGS, to: ['signal.keep'] }],
@@ -145,6 +147,7 @@ export const QUERY_RULES: Readonly<Record<string, Need>> = {
   peers: ['status.read'],
   pins: ['pin.read'],
   practice: NOBODY,
+  push: NOTIFIED,
   readings: ['readings.read'],
   requests: NOBODY,
   schemas: REGISTERS,

@@ -58,14 +58,15 @@ export const register: Register = (program, io) => {
 function registerTo(parent: Command, io: Io): void {
   const command = parent
     .command('to')
-    .description('send alerts to these channels, and to no others; each gets a test first')
+    .description('send alerts to these channels, besides browsers that have asked; each gets a test first')
     .argument('[channel...]', 'channels from `kairos channel ls`')
-    .option('--none', 'send alerts nowhere')
+    .option('--none', 'send alerts to no channel but browsers')
     .option('--no-test', 'send no test messages')
     .action(async (channels: string[], { none = false, test }: { none?: boolean; test: boolean }) => {
       if (none === channels.length > 0) throw new CodedError('E_USAGE', 'name at least one channel, or give --none')
       const routed = await createClient(io).ask(routeAlerts, { channels, test })
-      await io.document(routed, () => `${toText(routed.to)}${test && !none ? ' The test message was accepted.' : ''}`)
+      const to = [...routed.to, ...(routed.browsers ?? [])]
+      await io.document(routed, () => `${toText(to)}${test && !none ? ' The test message was accepted.' : ''}`)
     })
   examples(command, 'kairos alert to ops pager', 'kairos alert to --none')
 }
@@ -86,7 +87,7 @@ function registerSilence(parent: Command, io: Io): void {
 }
 
 function listText(
-  { time, alerts, silences, to, watched, learning }: DocumentOf<typeof listAlerts>,
+  { time, alerts, silences, to, browsers = [], watched, learning }: DocumentOf<typeof listAlerts>,
   width?: number,
 ): string {
   const rows = alerts
@@ -102,7 +103,7 @@ function listText(
     rows.length === 0 ? 'No alerts.' : fits ? whole : rows.map((row) => paragraphOf(row, width)).join('\n'),
     ...silences.map(({ id, until, reason }) => printable(`${id} is silenced until ${until}. ${reason}`).trimEnd()),
     watchedText(watched, learning),
-    toText(to),
+    toText([...to, ...browsers]),
   ].join('\n')
 }
 

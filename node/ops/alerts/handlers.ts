@@ -23,6 +23,7 @@ export function readHandlers(node: NodeContext, watcher: Watcher): Handler[] {
         alerts: watcher.alerts().toSorted((a, b) => rank(a) - rank(b) || b.sinceMs - a.sinceMs),
         silences: watcher.silences().map(([id, { untilMs, reason }]) => ({ id, until: iso(untilMs), reason })),
         to: watcher.settings.to.all().get('all') ?? [],
+        browsers: node.ifRunning(channels)?.alertedBrowsers() ?? [],
         watched: scored.length,
         learning: scored.filter(({ isLearning }) => isLearning).length,
       }
@@ -49,9 +50,18 @@ export function changeHandlers(node: NodeContext, watcher: Watcher): Handler[] {
         throw new CodedError('E_NO_CHANNEL', `there is no channel ${missing} that takes messages`, {
           hint: 'add it with `kairos channel add`',
         })
+      const browser = to.find((name) => service.isBrowser(name))
+      if (browser !== undefined)
+        throw new CodedError(
+          'E_INVALID_INPUT',
+          `${browser} is a browser, which gets alerts if its device may read them`,
+          {
+            hint: 'leave it out; a phone needs an invitation with --allow alert.read',
+          },
+        )
       if (params.test) await Promise.all(to.map((name) => service.test(name, signal)))
       await settings.to.set('all', to.length === 0 ? null : to)
-      return { to }
+      return { to, browsers: service.alertedBrowsers() }
     }),
     serve(route.silenceAlert, async ({ params: { id, forSeconds, reason } }) => {
       await settings.silences.catchUp()

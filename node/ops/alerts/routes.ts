@@ -40,6 +40,8 @@ const id = z
   .describe('The id of an alert, or a kind such as `stalled`')
 const read = { method: 'GET', policy: 'read', action: 'alert.read' } as const
 
+const browsers = z.array(z.string()).exactOptional().describe('The channels of browsers, which get alerts too')
+
 export const listAlerts = defineRoute({
   ...read,
   path: '/api/v1/alerts',
@@ -51,6 +53,7 @@ export const listAlerts = defineRoute({
       alerts: z.array(alert),
       silences: z.array(silence),
       to: z.array(z.string()).describe('The channels that alerts go to'),
+      browsers,
       watched: count.describe('Series that the detector watches'),
       learning: count.describe('Those that are too new to raise a surprise'),
     }),
@@ -86,7 +89,7 @@ export const routeAlerts = defineRoute({
     channels: z.array(z.string().max(64)).max(8),
     test: z.boolean().default(true).describe('Whether to send the test messages'),
   }),
-  answers: { document: z.object({ to: z.array(z.string()) }) },
+  answers: { document: z.object({ to: z.array(z.string()), browsers }) },
 })
 
 export const silenceAlert = defineRoute({

@@ -1,5 +1,12 @@
 import { codeOf } from '../../../protocols/shared/errors.ts'
-import { channels, type Channels, type LabelledAlert, type Message, type SharedMap } from '../channels/index.ts'
+import {
+  ALL_BROWSERS,
+  channels,
+  type Channels,
+  type LabelledAlert,
+  type Message,
+  type SharedMap,
+} from '../channels/index.ts'
 import { humanDuration } from '../../base/cli/text.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { absentMembers, NO_QUORUM } from './node-facts.ts'
@@ -10,6 +17,8 @@ import type { Watcher } from './watcher.ts'
 const REPEAT_MS = 60_000
 /** A record of what was told must fit into one value of the agreed state, whatever its characters are. */
 const MAX_TOLD_CHARS = 250
+/** Eight channels, and the browsers. */
+const MAX_TOLD_CHANNELS = 9
 
 /** Sends each alert once, and once more when it is resolved. One teller serves the node's alerts, and one the cell's. */
 export class Teller {
@@ -40,7 +49,8 @@ export class Teller {
     const nowMs = clock.now()
     this.#speaksSinceMs ??= nowMs
     const told = this.#ledger.all()
-    const to = this.#watcher.settings.to.all().get('all') ?? []
+    const named = this.#watcher.settings.to.all().get('all') ?? []
+    const to = this.#node.ifRunning(channels)?.has(ALL_BROWSERS) ? [...named, ALL_BROWSERS] : named
     if (to.length + told.size === 0) return
     const service = await this.#node.load(channels)
     const alerts = this.#watcher.alerts()
@@ -81,7 +91,7 @@ export class Teller {
     const effects = all.filter(({ cause }) => cause === id).map((effect) => effect.text)
     await notifyAll(service, fresh, this.#message(alert, effects.slice(0, 8)))
     const cut = (whole: string): string => whole.slice(0, MAX_TOLD_CHARS).toWellFormed()
-    const channelsTold = [...(before?.channels ?? []), ...fresh].slice(-8)
+    const channelsTold = [...(before?.channels ?? []), ...fresh].slice(-MAX_TOLD_CHANNELS)
     this.#unrecorded.set(id, { alert: { ...alert, text: cut(text), action: cut(action) }, channels: channelsTold })
   }
 

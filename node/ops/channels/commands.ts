@@ -29,6 +29,27 @@ export const whatsappSet = defineCommand({
   },
 })
 
-export const COMMANDS = [channelSet, whatsappSet]
+export const MAX_BROWSERS = 64
 
-export const SEALED_MAPS = [channelMap]
+/** The JSON text of the VAPID key and of each browser that gets notifications. Their secrets are sealed. */
+export const pushMap = defineFeatureMap('push', text, { maxKeys: MAX_BROWSERS + 1, maxBytes: 393_216 })
+
+/** `was` is the entry that the proposer has seen, so that no member replaces a key or a subscription by accident. */
+export const pushSet = defineCommand({
+  type: 'push-set',
+  since: 7,
+  schema: { key: z.string().regex(/^[a-z]+\/[a-z0-9._-]{1,64}$/), text: text.nullable(), was: text.nullable() },
+  grows: ({ text, was }) => (text !== null && was === null ? 1 : 0),
+  apply(draft, { key, text, was }) {
+    const now = pushMap.get(draft.tree, key) ?? null
+    if (now === text) return { ok: true }
+    if (now !== was) return { ok: false, code: 'E_CHANNEL_CHANGED' }
+    const result = text === null ? pushMap.delete(draft, key) : pushMap.set(draft, key, text)
+    if (result.ok) requireVersion(draft, 7)
+    return result
+  },
+})
+
+export const COMMANDS = [channelSet, whatsappSet, pushSet]
+
+export const SEALED_MAPS = [channelMap, pushMap]

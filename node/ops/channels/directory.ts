@@ -3,10 +3,10 @@ import { z } from 'zod'
 import { requestOf } from '../../../consensus/cell-state/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import { sealFor, secretsOf, unsealFor } from '../../mesh/cell/index.ts'
 import { channelMap, channelSet, MAX_CHANNELS, whatsappSet } from './commands.ts'
 import { secretOf } from './formats.ts'
 import { kind, type Destination } from './routes.ts'
+import { openBox, sealBox } from './sealed.ts'
 import { SharedMap } from './shared-map.ts'
 import type { Message } from './types.ts'
 import { digitsOf } from './whatsapp.ts'
@@ -55,9 +55,8 @@ export class Directory {
     return this.#map.all()
   }
 
-  /** Finds a channel without a quorum. It asks the leader only if the channel may just have been added elsewhere. */
-  async find(name: string): Promise<ChannelRecord> {
-    if (!this.all().has(name)) await this.#map.catchUp().catch(() => undefined)
+  /** @throws {CodedError} E_NO_CHANNEL */
+  get(name: string): ChannelRecord {
     const found = this.all().get(name)
     if (found !== undefined) return found
     throw new CodedError('E_NO_CHANNEL', `there is no channel ${name}`, { hint: '`kairos channel ls` lists them' })
@@ -70,22 +69,15 @@ export class Directory {
   }
 
   async destination(name: string, { box }: ChannelRecord): Promise<Destination> {
-    const { cellState, privateKey } = this.#node
-    const [purpose, sealed] = [`channel ${name}`, Buffer.from(box, 'base64')]
-    const bytes = cellState
-      ? await secretsOf(this.#node).unseal(purpose, sealed)
-      : unsealFor(privateKey.raw, purpose, sealed)
-    return JSON.parse(Buffer.from(bytes).toString()) as Destination
+    return JSON.parse((await openBox(this.#node, `channel ${name}`, box)).toString()) as Destination
   }
 
   /** A WhatsApp request reaches one person, so each recipient gets a message of their own. @param to - only this one */
   async recipients(name: string, found: ChannelRecord, to?: string): Promise<Pick<Message, 'to'>[]> {
-    const refuse = (message: string): never => {
-      throw new CodedError('E_INVALID_INPUT', message, { hint: 'leave out --to, or change the channel' })
-    }
-    if (found.kind !== 'whatsapp') return to === undefined ? [{}] : refuse(`${name} is not a WhatsApp channel`)
+    if (found.kind !== 'whatsapp' && to !== undefined) throw notWhatsApp(name)
+    if (found.kind !== 'whatsapp') return [{}]
     const all = new Set((await this.destination(name, found)).recipients!.map(digitsOf))
-    if (to !== undefined && !all.has(digitsOf(to))) refuse(`${to} is not a recipient of ${name}`)
+    if (to !== undefined && !all.has(digitsOf(to))) throw badRecipient(`${to} is not a recipient of ${name}`)
     return (to === undefined ? [...all] : [digitsOf(to)]).map((one) => ({ to: one }))
   }
 
@@ -104,18 +96,20 @@ export class Directory {
       throw new CodedError('E_CHANNEL_LIMIT', `there are already ${MAX_CHANNELS} channels`, {
         hint: 'remove one with `kairos channel rm NAME`',
       })
-    const { cellState, privateKey } = this.#node
-    const box = cellState
-      ? await secretsOf(this.#node).seal(`channel ${name}`, bytes)
-      : sealFor(privateKey.raw, `channel ${name}`, bytes)
-    await this.#map.set(name, { kind: given.kind, host, box: Buffer.from(box).toString('base64') })
+    await this.#map.set(name, { kind: given.kind, host, box: await sealBox(this.#node, `channel ${name}`, bytes) })
     return secret
   }
 
   async remove(name: string): Promise<void> {
-    await this.find(name)
+    this.get(name)
     await this.#map.set(name, null)
   }
+}
+
+export const notWhatsApp = (name: string): CodedError => badRecipient(`${name} is not a WhatsApp channel`)
+
+function badRecipient(message: string): CodedError {
+  return new CodedError('E_INVALID_INPUT', message, { hint: 'leave out --to, or change the channel' })
 }
 
 /** No error repeats the URL, because it is a secret. */

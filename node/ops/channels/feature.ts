@@ -11,6 +11,11 @@ export const channels = defineFeature<Channels>({
   errors: ERRORS,
   routes: () => import('./routes.ts'),
   commands: () => import('./commands.ts'),
+  queries: { push: { columns: [['BROWSERS', 0, (row) => row.at('browsers').text()]] } },
   service: () => import('./service.ts'),
-  onDemand: { paths: ['/api/v1/channels'], maps: ['channels'], isNeeded: (node) => hasStoredState(node, 'channels') },
+  onDemand: {
+    paths: ['/api/v1/channels'],
+    maps: ['channels', 'push'],
+    isNeeded: async (node) => (await hasStoredState(node, 'channels')) || hasStoredState(node, 'push'),
+  },
 })

@@ -152,7 +152,7 @@ function plain({ title, text }: Message): string {
  * Keeps line breaks, tabs and the marks that right-to-left text needs, and replaces other control characters. The two
  * overrides of direction are dropped, because they make a text read differently from what it says.
  */
-function harmless(text: string): string {
+export function harmless(text: string): string {
   return text
     .toWellFormed()
     .replaceAll('\r\n', '\n')
@@ -167,7 +167,7 @@ function headerText(text: string): string {
     : `=?UTF-8?B?${Buffer.from(text).toString('base64')}?=`
 }
 
-function cutToBytes(text: string, maxBytes: number): string {
+export function cutToBytes(text: string, maxBytes: number): string {
   if (Buffer.byteLength(text) < maxBytes) return text
   return `${text.slice(0, new TextEncoder().encodeInto(text, new Uint8Array(maxBytes - 4)).read)}…`
 }

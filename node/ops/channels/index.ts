@@ -2,4 +2,6 @@
 export { channelMap } from './commands.ts'
 export { channels } from './feature.ts'
 export { SharedMap } from './shared-map.ts'
+export { ALL_BROWSERS } from './types.ts'
 export type { Channels, LabelledAlert, Message } from './types.ts'
+export { askPush } from './push/ask.ts'

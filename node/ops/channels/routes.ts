@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { pushAnswer, pushRequest } from '../../../protocols/push/index.ts'
 import { defineRoute } from '../../base/http/route.ts'
 import { count, isoTime, lineOfText, nothing } from '../../base/http/shapes.ts'
 
@@ -31,7 +32,7 @@ export type Destination = z.output<typeof destination>
 const channel = z
   .object({
     name: z.string(),
-    kind,
+    kind: z.enum([...KINDS, 'push']),
     host: z.string().describe('The rest of the URL is secret'),
     queued: count.describe('Messages that wait on this node'),
     delivered: isoTime.nullable().describe('When this node last delivered a message, since it started'),
@@ -80,6 +81,16 @@ export const testChannel = defineRoute({
   summary: 'Sends a test message, and waits until the receiver has accepted it.',
   params: z.strictObject({ name }),
   answers: { document: named },
+})
+
+export const setUpPush = defineRoute({
+  method: 'POST',
+  path: '/api/v1/channels/push',
+  policy: 'admin',
+  subject: ['step'],
+  summary: 'Turns notifications on or off for a browser that shows this node’s page.',
+  params: pushRequest,
+  answers: { document: pushAnswer },
 })
 
 export const notifyChannel = defineRoute({

@@ -1,12 +1,12 @@
 import type { IncomingMessage } from 'node:http'
 import { retryAfterMs, sendRequest } from '../../base/http/outgoing.ts'
 import { requestFor, type Envelope } from './formats.ts'
-import type { Destination } from './routes.ts'
+import type { ChannelRow, Destination } from './routes.ts'
 import { digitsOf, errorOf } from './whatsapp.ts'
 
-type Kind = Destination['kind']
+type Kind = ChannelRow['kind']
 
-const TIMEOUT_MS = 10_000
+export const TIMEOUT_MS = 10_000
 /**
  * These receivers cannot recognise a repeated message, so giving up on a slow answer would deliver it twice.
  * Signal's bridge itself waits for up to 120 s.
@@ -47,14 +47,20 @@ export async function send(
     const problem = `${failure.problem} with the error code ${error.code}`
     return { ...failure, problem, isFinal: failure.isFinal === true && !error.isPassing }
   } catch (error) {
-    if (deadline.aborted) return { problem: `the receiver did not answer within ${timeoutMs / 1000} s` }
-    const { code } = (error ?? {}) as { code?: unknown }
-    const reason = typeof code === 'string' ? code : 'no answer'
-    return { problem: reason.startsWith('HPE_') ? 'the answer is not HTTP' : `the request failed (${reason})` }
+    return { problem: problemOf(error, deadline, timeoutMs) }
   }
 }
 
-function failureOf(kind: Kind, response: IncomingMessage, nowMs: number): Failure | undefined {
+/** Says why a request got no answer. */
+export function problemOf(error: unknown, deadline: AbortSignal, timeoutMs: number): string {
+  if (deadline.aborted) return `the receiver did not answer within ${timeoutMs / 1000} s`
+  const { code } = (error ?? {}) as { code?: unknown }
+  const reason = typeof code === 'string' ? code : 'no answer'
+  if (reason === 'ENOTPUBLIC') return 'its name leads to an address that is not public'
+  return reason.startsWith('HPE_') ? 'the answer is not HTTP' : `the request failed (${reason})`
+}
+
+export function failureOf(kind: Kind, response: IncomingMessage, nowMs: number): Failure | undefined {
   const { statusCode = 0 } = response
   if (statusCode >= 200 && statusCode < 300) return undefined
   const redirect = statusCode >= 300 && statusCode < 400 ? ', and redirects are not followed' : ''

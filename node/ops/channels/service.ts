@@ -1,15 +1,26 @@
 import { randomUUID } from 'node:crypto'
+import { PUSH } from '../../../protocols/push/index.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import { good, warning, type Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { serve, type Handler } from '../../base/http/serve.ts'
-import { Directory } from './directory.ts'
+import { Directory, notWhatsApp } from './directory.ts'
 import type { Envelope } from './formats.ts'
+import { Browsers } from './push/browsers.ts'
+import { serveGuests } from './push/guests.ts'
 import { Queue } from './queue.ts'
-import { addChannel, listChannels, notifyChannel, removeChannel, testChannel, type ChannelRow } from './routes.ts'
+import {
+  addChannel,
+  listChannels,
+  notifyChannel,
+  removeChannel,
+  setUpPush,
+  testChannel,
+  type ChannelRow,
+} from './routes.ts'
 import { send, type Failure } from './send.ts'
-import type { Channels, LabelledAlert, Message } from './types.ts'
+import { ALL_BROWSERS, type Channels, type LabelledAlert, type Message } from './types.ts'
 
 const HEARTBEAT_MS = 60_000
 /** A new heartbeat begins within this time. */
@@ -17,6 +28,8 @@ const LOOK_MS = 5000
 
 export function create(node: NodeContext): RunningFeature<Channels> {
   const service = new ChannelService(node)
+  const { browsers } = service
+  const stopped = new AbortController()
   const queued = node.metrics.gauge('kairos_channel_queued_entries', 'Messages that wait for delivery', ['channel'])
   node.metrics.beforeScrape(() => {
     queued.reset()
@@ -26,17 +39,32 @@ export function create(node: NodeContext): RunningFeature<Channels> {
     provides: service,
     async start() {
       await service.directory.open()
+      await browsers.open()
       await service.queue.start()
+      if (node.cellState !== undefined) await serveGuests(node, browsers, stopped.signal)
     },
-    stop: () => service.queue.stop(),
-    tasks: [{ name: 'channel heartbeats', everyMs: LOOK_MS, run: (signal) => service.beat(signal) }],
-    handlers: handlersOf(service),
+    async stop() {
+      stopped.abort()
+      await node.network.libp2p.unhandle(PUSH.id)
+      await service.queue.stop()
+    },
+    tasks: [
+      { name: 'channel heartbeats', everyMs: LOOK_MS, run: (signal) => service.beat(signal) },
+      { name: 'drop the browsers of removed members', everyMs: LOOK_MS, run: () => browsers.dropRemoved() },
+    ],
+    answers: {
+      async *push() {
+        yield { browsers: browsers.all().size }
+      },
+    },
+    handlers: handlersOf(node, service),
     checks: () => service.rows().map(findingOf),
   }
 }
 
 class ChannelService implements Channels {
   readonly directory: Directory
+  readonly browsers: Browsers
   readonly queue: Queue
   readonly #node: NodeContext
   readonly #count: (channel: string, outcome: string) => void
@@ -50,6 +78,7 @@ class ChannelService implements Channels {
     this.#node = node
     this.#count = (channel, outcome) => attempts.inc({ channel, outcome })
     this.directory = new Directory(node)
+    this.browsers = new Browsers(node, (name) => this.directory.all().has(name))
     this.queue = new Queue({
       store: node.store('channels'),
       now: node.clock.now,
@@ -64,25 +93,45 @@ class ChannelService implements Channels {
   }
 
   has(name: string): boolean {
-    return (this.directory.all().get(name)?.kind ?? 'heartbeat') !== 'heartbeat'
+    if (name === ALL_BROWSERS) return this.browsers.all().size > 0
+    return this.isBrowser(name) || (this.directory.all().get(name)?.kind ?? 'heartbeat') !== 'heartbeat'
+  }
+
+  isBrowser(name: string): boolean {
+    return this.browsers.all().has(name)
+  }
+
+  alertedBrowsers(): string[] {
+    return [...this.browsers.all()].flatMap(([name, { member }]) => (this.browsers.mayReadAlerts(member) ? name : []))
+  }
+
+  dropOwnBrowsers(): Promise<void> {
+    return this.browsers.drop(({ member }) => member === this.#node.membership.self.peerId)
   }
 
   async notify(name: string, message: Message): Promise<void> {
-    const found = await this.directory.find(name)
-    if (found.kind === 'heartbeat')
-      throw new CodedError('E_NO_CHANNEL', `${name} is a heartbeat, which takes no messages`)
-    for (const recipient of await this.directory.recipients(name, found, message.to))
-      await this.queue.add(this.#envelope(name, { ...message, ...recipient }))
+    if (name === ALL_BROWSERS) {
+      for (const [channel, { member }] of this.browsers.all())
+        if (this.browsers.mayReadAlerts(member))
+          await this.queue.add(this.#envelope(channel, { ...message, to: member }))
+      return
+    }
+    const { kind, recipients } = await this.#find(name, message.to)
+    if (kind === 'heartbeat') throw new CodedError('E_NO_CHANNEL', `${name} is a heartbeat, which takes no messages`)
+    for (const recipient of recipients) await this.queue.add(this.#envelope(name, { ...message, ...recipient }))
   }
 
   async test(name: string, signal: AbortSignal): Promise<void> {
-    const found = await this.directory.find(name)
+    const { host, recipients } = await this.#find(name)
     const text = `This is a test of the channel ${name}, sent by ${this.#node.membership.self.name}.`
-    for (const recipient of await this.directory.recipients(name, found)) {
+    for (const recipient of recipients) {
       const failure = await this.#deliver(this.#envelope(name, { title: 'Kairos test', text, ...recipient }), signal)
       if (failure !== undefined)
-        throw new CodedError('E_CHANNEL_FAILED', `${name} (${found.host}) did not get the test: ${failure.problem}`, {
-          hint: `check the receiver, or correct the channel with \`kairos channel add ${name} --replace\``,
+        throw new CodedError('E_CHANNEL_FAILED', `${name} (${host}) did not get the test: ${failure.problem}`, {
+          hint:
+            name.startsWith('push.') && !this.directory.all().has(name)
+              ? 'turn notifications off and on again in that browser'
+              : `check the receiver, or correct the channel with \`kairos channel add ${name} --replace\``,
         })
     }
     this.queue.retry(name)
@@ -106,12 +155,36 @@ class ChannelService implements Channels {
   }
 
   rows(): ChannelRow[] {
-    return [...this.directory.all()].map(([name, { kind, host, box }]) => {
+    const browsers = [...this.browsers.all()].map(([name, one]) => [name, { ...one, kind: 'push' }] as const)
+    return [...this.directory.all(), ...browsers].map(([name, { kind, host, box }]) => {
       const last = this.#last.get(name)
       const { deliveredMs, problem = null } = last?.box === box ? last : {}
       const delivered = deliveredMs === undefined ? null : new Date(deliveredMs).toISOString()
       return { name, kind, host, queued: this.queue.lengthOf(name), delivered, problem }
     })
+  }
+
+  /** A known channel needs no quorum. The leader is asked only if the channel may just have been added elsewhere. */
+  async #learnOf(name: string): Promise<void> {
+    if (!this.isBrowser(name)) await this.directory.findUnlessRemoved(name).catch(() => undefined)
+  }
+
+  /** @param to - the one recipient that the caller has asked for */
+  async #find(name: string, to?: string) {
+    await this.#learnOf(name)
+    const browser = this.browsers.all().get(name)
+    if (browser === undefined) {
+      const found = this.directory.get(name)
+      return { ...found, recipients: await this.directory.recipients(name, found, to) }
+    }
+    if (to !== undefined) throw notWhatsApp(name)
+    return { kind: 'push', host: browser.host, recipients: [{ to: browser.member }] }
+  }
+
+  async remove(name: string): Promise<void> {
+    await this.#learnOf(name)
+    await (this.isBrowser(name) ? this.browsers.drop((_, one) => one === name) : this.directory.remove(name))
+    this.queue.retry(name)
   }
 
   #envelope(channel: string, message: Message): Envelope {
@@ -122,13 +195,19 @@ class ChannelService implements Channels {
   async #deliver(message: Envelope, signal: AbortSignal): Promise<Failure | undefined> {
     const { channel } = message
     const { clock } = this.#node
-    const record = await this.directory.findUnlessRemoved(channel).catch(() => null)
-    if (record === null) return { problem: 'this node has not caught up with its cell' }
+    const listed = this.isBrowser(channel)
+      ? undefined
+      : await this.directory.findUnlessRemoved(channel).catch(() => null)
+    if (listed === null) return { problem: 'this node has not caught up with its cell' }
+    const record = listed ?? this.browsers.all().get(channel)
     if (record === undefined) return { problem: 'its channel was removed', isFinal: true }
-    const failure = await this.directory
-      .destination(channel, record)
-      .then((to) => send(to, message, clock.system(), signal))
-      .catch((error: unknown): Failure => ({ problem: `this node cannot open the channel (${codeOf(error)})` }))
+    const sending =
+      'member' in record
+        ? this.browsers.deliver(record, message, signal)
+        : this.directory.destination(channel, record).then((to) => send(to, message, clock.system(), signal))
+    const failure = await sending.catch((error: unknown): Failure => ({
+      problem: `this node cannot open the channel (${codeOf(error)})`,
+    }))
     if (signal.aborted) return failure
     this.#count(channel, failure === undefined ? 'delivered' : 'failed')
     this.#last.set(channel, {
@@ -142,24 +221,26 @@ class ChannelService implements Channels {
   }
 }
 
-function handlersOf(service: ChannelService): Handler[] {
+function handlersOf({ membership }: NodeContext, service: ChannelService): Handler[] {
   const { directory, queue } = service
   return [
     serve(listChannels, () => ({ channels: service.rows() })),
     serve(addChannel, async ({ params: { name, replace = false, ...destination } }) => {
+      if (service.isBrowser(name))
+        throw new CodedError('E_CHANNEL_EXISTS', `${name} leads to a browser`, { hint: 'choose another name' })
       const secret = await directory.add(name, destination, replace)
       queue.retry(name)
       return { name, kind: destination.kind, secret }
     }),
     serve(removeChannel, async ({ params: { name } }) => {
-      await directory.remove(name)
-      queue.retry(name)
+      await service.remove(name)
       return { name }
     }),
     serve(testChannel, async ({ params: { name }, signal }) => {
       await service.test(name, signal)
       return { name }
     }),
+    serve(setUpPush, ({ params, signal }) => service.browsers.answer(params, membership.self.peerId, signal)),
     serve(notifyChannel, async ({ params: { channel, ...message } }) => {
       await service.notify(channel, message)
       return { channel, queued: true as const }

@@ -1,3 +1,6 @@
+/** Stands for every browser that may read alerts. No channel can have this name. */
+export const ALL_BROWSERS = 'push.*'
+
 /** An alert as Alertmanager describes it. Equal labels mean the same alert. */
 export interface LabelledAlert {
   labels: Record<string, string>
@@ -10,7 +13,7 @@ export interface LabelledAlert {
 export interface Message {
   title?: string
   text: string
-  /** The one recipient of a WhatsApp channel who gets it. */
+  /** The one recipient of a WhatsApp channel who gets it. In the queue of a browser, it is the browser's member. */
   to?: string
   /** What webhooks and Alertmanager get. Without it they get one alert that is made of the title and the text. */
   alerts?: LabelledAlert[]
@@ -28,6 +31,12 @@ export interface Channels {
   notify(name: string, message: Message): Promise<void>
   /** Sends a test message at once. @throws {CodedError} E_NO_CHANNEL, E_CHANNEL_FAILED */
   test(name: string, signal: AbortSignal): Promise<void>
+  /** Whether this channel leads to a browser, which gets alerts without being named. */
+  isBrowser(name: string): boolean
+  /** The channels of the browsers that may read alerts. */
+  alertedBrowsers(): string[]
+  /** Ends the notifications of the browsers that have subscribed on this node's page. */
+  dropOwnBrowsers(): Promise<void>
   /** Tells an Alertmanager that these alerts still fire. It does nothing for other kinds of channel. */
   repeat(name: string, alerts: LabelledAlert[]): Promise<void>
 }

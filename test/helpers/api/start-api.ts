@@ -123,6 +123,7 @@ async function featuresOf(
     announceHead: () => undefined,
     events: new EventLog(),
     store: () => new MemorySublevel(),
+    ifRunning: () => undefined,
   } as unknown as NodeContext
   const sections = node.config as unknown as Record<string, unknown>
   const running = FEATURES.filter(({ onDemand }) => onDemand === undefined).map(

@@ -36,5 +36,10 @@ export const FILE_SAMPLES: Readonly<Record<string, Uint8Array>> = {
   'host proof': ANSWERS.prove.encode({ digest: key }),
   'host heads': ANSWERS.find.encode({ heads: [head] }),
   'host copies': ANSWERS.copies.encode({ copies: [copy] }),
+  'push request': PUSH.requests.encode({
+    step: 'show',
+    subscription: { endpoint: 'https://push.example/x', p256dh: 'B'.repeat(87), auth: 'A'.repeat(22) },
+  }),
+  'push answer': pushAnswerCodec.encode({ key: 'B'.repeat(87), channel: 'push.ann', getsAlerts: true }),
   'name change': NAMES.requests.encode({ name: 'site', cid, was: cid }),
 }

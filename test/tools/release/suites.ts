@@ -47,7 +47,7 @@ export const SUITES: Suite[] = [
     command: mocha('test:internet'),
     folders: ['internet'],
     needsRoot: true,
-    debian: 'iproute2 nftables conntrack gcc libc6-dev curl miniupnpd-nftables',
+    debian: 'iproute2 nftables conntrack gcc libc6-dev curl miniupnpd-nftables firefox-esr',
   },
   {
     name: 'containers',

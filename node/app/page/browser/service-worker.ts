@@ -1,3 +1,5 @@
+import { handlePush } from './push/worker.ts'
+
 /** The build inserts the list of the page's files, and a value that changes when any of them does. */
 declare const FILES: readonly string[]
 declare const BUILD: string
@@ -24,6 +26,7 @@ let silentUntil = 0
 
 const on = (type: string, listener: (event: Asked) => void) => worker.addEventListener(type, listener as EventListener)
 
+handlePush(worker)
 on('install', (event) => event.waitUntil(install()))
 on('activate', (event) => event.waitUntil(activate()))
 on('fetch', (event) => {

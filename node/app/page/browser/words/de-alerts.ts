@@ -14,4 +14,19 @@ export const deAlerts = {
     'Das Band ist eine Vorhersage. Der Verlauf ist zu kurz, um sie zu prüfen.',
   'The band is a 95 % forecast. In {1} checks against the past, {0} % of the values fell within it.':
     'Das Band ist eine 95-%-Vorhersage. Bei {1} Prüfungen am Verlauf lagen {0} % der Werte darin.',
+  Notifications: 'Benachrichtigungen',
+  'This browser offers notifications only to a page that was loaded over HTTPS. On an iPhone, first add the page to the home screen.':
+    'Dieser Browser bietet Benachrichtigungen nur einer Seite an, die über HTTPS geladen wurde. Auf einem iPhone muss die Seite zuerst auf dem Home-Bildschirm liegen.',
+  'Notifications are off. They travel encrypted through the push service of the browser’s maker.':
+    'Benachrichtigungen sind aus. Sie laufen verschlüsselt über den Push-Dienst des Browser-Herstellers.',
+  'Notifications are on. Reminders and messages for the channel `{0}` appear here.':
+    'Benachrichtigungen sind an. Erinnerungen und Nachrichten für den Kanal `{0}` erscheinen hier.',
+  'So do alerts.': 'Alarme ebenso.',
+  'This device may not read alerts.': 'Dieses Gerät darf keine Alarme lesen.',
+  'Turn notifications on': 'Benachrichtigungen einschalten',
+  'Turn notifications off': 'Benachrichtigungen ausschalten',
+  'The browser does not allow notifications. Allow them in its settings for this site.':
+    'Der Browser erlaubt keine Benachrichtigungen. Sie lassen sich in seinen Einstellungen für diese Seite erlauben.',
+  'The browser cannot reach its push service. Check the connection, and leave private browsing.':
+    'Der Browser erreicht seinen Push-Dienst nicht. Bitte die Verbindung prüfen und den privaten Modus verlassen.',
 } as const

@@ -1,5 +1,7 @@
 import { html, nothing, type TemplateResult } from 'lit'
 import type { explainConfig, setLogLevel, showLog } from '../../../../../ops/admin/routes.ts'
+import type { PushRequest } from '../../../../../../protocols/push/index.ts'
+import type { setUpPush } from '../../../../../ops/channels/routes.ts'
 import type { Finding } from '../../../../../base/host/findings.ts'
 import type { RowOf } from '../../../../../base/http/route.ts'
 import type { runDoctor, showStatus } from '../../../../../ops/status/routes.ts'
@@ -7,6 +9,7 @@ import { get, list, post } from '../../api.ts'
 import { bytes, clock, duration, plural } from '../../format.ts'
 import { Action, Live } from '../../live.ts'
 import { missing, problem, Room, sentence, withCommands } from '../../room.ts'
+import '../../push/switch.ts'
 import './clock.ts'
 import './tokens.ts'
 import './update.ts'
@@ -53,6 +56,7 @@ export default class NodeRoom extends Room {
       ${status.lines?.some(({ label }) => label === 'update') ? html`<section><update-rollout></update-rollout></section>` : nothing}
       <section>${this.#health()}</section>
       ${this.#risks()}
+      ${this.canChange && (role === 'full' || role === 'light') ? html`<section><push-switch .call=${askPush}></push-switch></section>` : nothing}
       <section><mesh-clock></mesh-clock></section>
       <section>
         <h2>${t('Addresses')}</h2>
@@ -164,6 +168,8 @@ export default class NodeRoom extends Room {
     void this.#setting.run(() => post<typeof setLogLevel>('/api/v1/log/level', { level }))
   }
 }
+
+const askPush = (request: PushRequest) => post<typeof setUpPush>('/api/v1/channels/push', request)
 
 function finding({ check, message, remedy }: Finding, tone: string): TemplateResult {
   return html`<li>

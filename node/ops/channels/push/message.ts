@@ -1,0 +1,52 @@
+// The message of web push: its encryption (RFC 8291) and the proof of its sender (VAPID, RFC 8292).
+import { createCipheriv, createECDH, createPrivateKey, hkdfSync, randomBytes, sign, type ECDH } from 'node:crypto'
+import type { Subscription } from '../../../../protocols/push/index.ts'
+
+const RECORD_BYTES = 4096
+const LAST_RECORD = Buffer.of(2)
+/** A push service refuses a token that lasts longer than a day, and its clock may differ from ours. */
+const TOKEN_S = 43_200
+/** Some push services require a contact. A cell has none, so this address is at the domain for examples. */
+const CONTACT = 'mailto:kairos@example.org'
+
+/** @param secret - a private key; by default a new one */
+export function keyPair(secret?: Uint8Array): ECDH {
+  const pair = createECDH('prime256v1')
+  if (secret === undefined) pair.generateKeys()
+  else pair.setPrivateKey(secret)
+  return pair
+}
+
+/** Returns the body of a request. The salt and the sender's key must be new for each message. */
+export function encrypt(
+  { p256dh, auth }: Omit<Subscription, 'endpoint'>,
+  plaintext: Uint8Array,
+  salt: Uint8Array = randomBytes(16),
+  sender: ECDH = keyPair(),
+): Buffer {
+  const [theirs, ours] = [Buffer.from(p256dh, 'base64url'), sender.getPublicKey()]
+  const info = Buffer.concat([Buffer.from('WebPush: info\0'), theirs, ours])
+  const secret = Buffer.from(hkdfSync('sha256', sender.computeSecret(theirs), Buffer.from(auth, 'base64url'), info, 32))
+  const derive = (label: string, length: number): Buffer =>
+    Buffer.from(hkdfSync('sha256', secret, salt, `Content-Encoding: ${label}\0`, length))
+  const cipher = createCipheriv('aes-128-gcm', derive('aes128gcm', 16), derive('nonce', 12))
+  const sizes = Buffer.of(0, 0, 0, 0, ours.length)
+  sizes.writeUInt32BE(RECORD_BYTES)
+  const record = [cipher.update(plaintext), cipher.update(LAST_RECORD), cipher.final(), cipher.getAuthTag()]
+  return Buffer.concat([salt, sizes, ours, ...record])
+}
+
+/** Returns the header `Authorization` for the push service at this origin. */
+export function authorization(vapid: ECDH, origin: string, nowMs: number): string {
+  const point = vapid.getPublicKey()
+  const [x, y] = [point.toString('base64url', 1, 33), point.toString('base64url', 33)]
+  // `getPrivateKey` leaves out leading zeros, which a JSON web key must have.
+  const d = Buffer.from(vapid.getPrivateKey('hex').padStart(64, '0'), 'hex').toString('base64url')
+  const key = createPrivateKey({ format: 'jwk', key: { kty: 'EC', crv: 'P-256', x, y, d } })
+  const claims = { aud: origin, exp: Math.floor(nowMs / 1000) + TOKEN_S, sub: CONTACT }
+  const signed = [{ typ: 'JWT', alg: 'ES256' }, claims]
+    .map((part) => Buffer.from(JSON.stringify(part)).toString('base64url'))
+    .join('.')
+  const signature = sign('sha256', Buffer.from(signed), { key, dsaEncoding: 'ieee-p1363' })
+  return `vapid t=${signed}.${signature.toString('base64url')}, k=${point.toString('base64url')}`
+}

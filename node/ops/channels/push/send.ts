@@ -1,0 +1,78 @@
+import type { ECDH } from 'node:crypto'
+import { Agent } from 'node:https'
+import { isIP } from 'node:net'
+import type { Subscription } from '../../../../protocols/push/index.ts'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { sendRequest } from '../../../base/http/outgoing.ts'
+import { dialOnlyPublic, type Wires } from '../../../files/external-ipfs/index.ts'
+import { cutToBytes, harmless, type Envelope } from '../formats.ts'
+import { failureOf, problemOf, TIMEOUT_MS, type Failure } from '../send.ts'
+import { authorization, encrypt, keyPair } from './message.ts'
+
+/** A message holds 3993 bytes, and JSON may double the length of a text. */
+const [TITLE_BYTES, TEXT_BYTES] = [300, 1600]
+const KEEP_S = 86_400
+
+export interface PushFailure extends Failure {
+  /** The push service says that the subscription has ended. */
+  isGone?: boolean
+}
+
+export interface Sender {
+  vapid: ECDH
+  wires: Wires
+  nowMs: number
+}
+
+/** Where a name leads is checked at each connection. No error repeats the endpoint. @throws {CodedError} E_INVALID_INPUT */
+export function checkSubscription({ endpoint, p256dh }: Subscription): void {
+  const url = URL.parse(endpoint)
+  const isName = url !== null && /^([a-z0-9-]{1,63}\.){1,6}[a-z0-9-]{1,63}$/.test(url.host) && isIP(url.host) === 0
+  if (!isName || url.protocol !== 'https:' || url.username + url.password !== '')
+    throw invalid('the address of a push service must begin with https:// and a public name, without a port')
+  if (!/^[!#-[\]-~]+$/.test(endpoint)) throw invalid('the address of the push service has characters that no URL has')
+  try {
+    keyPair().computeSecret(Buffer.from(p256dh, 'base64url'))
+  } catch {
+    throw invalid('the key of the subscription is not a P-256 key')
+  }
+}
+
+/** Sends one message. It follows no redirect and reads no body. @returns undefined if the push service accepted it */
+export async function sendPush(
+  to: Subscription,
+  { id, title = 'Kairos', text, alerts }: Pick<Envelope, 'id' | 'title' | 'text' | 'alerts'>,
+  { vapid, wires, nowMs }: Sender,
+  ended: AbortSignal,
+): Promise<PushFailure | undefined> {
+  const url = new URL(to.endpoint)
+  const shown = { id, title: cutToBytes(harmless(title), TITLE_BYTES), text: cutToBytes(harmless(text), TEXT_BYTES) }
+  const body = encrypt(to, Buffer.from(JSON.stringify(shown)))
+  const headers = {
+    authorization: authorization(vapid, url.origin, nowMs),
+    'content-encoding': 'aes128gcm',
+    'content-type': 'application/octet-stream',
+    ttl: `${KEEP_S}`,
+    // A sleeping phone gets other messages late, and a reminder is of use only on time.
+    urgency: alerts?.every(({ labels }) => labels['severity'] !== 'critical') ? 'normal' : 'high',
+  }
+  const agent = new Agent()
+  dialOnlyPublic(agent, url, wires)
+  const deadline = AbortSignal.timeout(TIMEOUT_MS)
+  try {
+    const signal = AbortSignal.any([ended, deadline])
+    const response = await sendRequest(url, { method: 'POST', headers, body, agent, signal })
+    response.destroy()
+    if (response.statusCode === 404 || response.statusCode === 410)
+      return { problem: 'the browser has ended its subscription', isFinal: true, isGone: true }
+    return failureOf('push', response, nowMs)
+  } catch (error) {
+    return { problem: problemOf(error, deadline, TIMEOUT_MS) }
+  } finally {
+    agent.destroy()
+  }
+}
+
+function invalid(message: string): CodedError {
+  return new CodedError('E_INVALID_INPUT', message, { hint: 'use a browser with its usual push service' })
+}
