@@ -1,6 +1,7 @@
 import { folderAnswerCodec, FOLDERS } from '../../../protocols/folders/exchange.ts'
 import { ANSWERS, HOST } from '../../../protocols/host/codec.ts'
 import { NAMES } from '../../../protocols/names/exchange.ts'
+import { PUSH, pushAnswerCodec } from '../../../protocols/push/index.ts'
 import { answerCodec, READINGS } from '../../../protocols/readings/index.ts'
 
 const cid = 'bafyreih6eqcvgphbctbil7y3ibekfhrbex4ko6ovbjwuofvcy47tnatyxq'
