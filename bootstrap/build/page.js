@@ -22,7 +22,7 @@ export async function buildPage() {
   const { build, stop } = await import('esbuild').catch(() => ({}))
   if (build === undefined || !existsSync(LIT)) return
   await buildLight(build, join(DIST, 'page'))
-  await buildOne(build, SOURCE, join(DIST, 'page'))
+  await buildOne(build, SOURCE, join(DIST, 'page'), [], await buildViewer(build))
   await buildLight(build, join(DIST, 'phone'), join(SOURCE, 'phone/worker/main.ts'))
   // A phone can do nothing without its light node, so its service worker keeps that too.
   await buildOne(build, join(SOURCE, 'phone'), join(DIST, 'phone'), ['light.js'])
@@ -30,7 +30,8 @@ export async function buildPage() {
   await stop()
 }
 
-async function buildOne(build, source, folder, further = []) {
+/** @param beside - files that share the folder, and that the service worker does not keep */
+async function buildOne(build, source, folder, further = [], beside = []) {
   const { outputFiles, metafile } = await build({
     entryPoints: ['main.ts', 'page.css'].map((name) => ({ in: join(source, name), out: 'page' })),
     outdir: folder,
@@ -69,6 +70,7 @@ async function buildOne(build, source, folder, further = []) {
   })
   const plain = [
     ...made.filter(([name]) => !further.includes(name)),
+    ...beside,
     ['index.html', index.replace('</head>', `<meta name="build" content="${id}" /></head>`)],
     ['service-worker.js', worker.outputFiles[0].contents],
   ]
@@ -78,6 +80,24 @@ async function buildOne(build, source, folder, further = []) {
   for (const [name, bytes] of files) writeFileSync(join(folder, name), bytes)
   // Of an earlier build; a page that is open may still ask for what has just been replaced, and is told to load again.
   for (const name of readdirSync(folder)) if (!files.has(name) && !name.startsWith('light.')) rmSync(join(folder, name))
+}
+
+/** The viewer of links shares no chunk with a page, so that it stays small. */
+async function buildViewer(build) {
+  const { outputFiles } = await build({
+    entryPoints: ['viewer.ts', 'viewer.css'].map((name) => join(SOURCE, 'viewer', name)),
+    outdir: DIST,
+    bundle: true,
+    minify: true,
+    format: 'esm',
+    target: 'es2022',
+    legalComments: 'none',
+    write: false,
+  })
+  return [
+    ['viewer.html', readFileSync(join(SOURCE, 'viewer', 'index.html'))],
+    ...outputFiles.map(({ path, contents }) => [basename(path), contents]),
+  ]
 }
 
 /** What a page checks by itself is the code of a node, but for its cryptography. */

@@ -1,10 +1,13 @@
 import { z } from 'zod'
 import type { Protocol } from '../shared/call.ts'
 import { defineCodec } from '../shared/codec.ts'
+import { bytes } from '../shared/fields.ts'
 
 export const MAX_FOLDER_HOSTS = 8
 export const MAX_HISTORY_ROWS = 1000
 export const MAX_FOLDERS = 256
+const MAX_FOLDER_LINKS = 100
+export const MAX_LINK_MS = 90 * 86_400_000
 const MAX_ANSWER_BYTES = 262_144
 
 const id = z.string().regex(/^[0-9a-f]{64}$/)
@@ -12,6 +15,7 @@ const version = z.string().regex(/^b[a-z2-7]{20,120}$/)
 const time = z.int().min(0)
 const cell = z.string().min(1).max(64)
 const hosts = z.array(cell).max(MAX_FOLDER_HOSTS)
+const label = bytes(0, 1280)
 
 const request = z.discriminatedUnion('op', [
   z.strictObject({ op: z.literal('head'), id }),
@@ -22,6 +26,9 @@ const request = z.discriminatedUnion('op', [
   z.strictObject({ op: z.literal('hosts'), id, hosts }),
   z.strictObject({ op: z.literal('remove'), id }),
   z.strictObject({ op: z.literal('list') }),
+  z.strictObject({ op: z.literal('link'), id, root: version, label, lifetimeMs: z.int().min(1).max(MAX_LINK_MS) }),
+  z.strictObject({ op: z.literal('links'), id }),
+  z.strictObject({ op: z.literal('unlink'), id, cid: version }),
 ])
 export type FolderRequest = z.infer<typeof request>
 
@@ -34,6 +41,9 @@ const hostCopy = z.object({
 
 /** `bytes` is what the answering node stores only for earlier versions. It is null until that has been measured. */
 const past = z.object({ bytes: z.int().min(0).nullable(), keepMs: time, thinAfterMs: time })
+
+const date = time.max(8.64e15)
+const period = { created: date, expires: date }
 
 /** Nodes before 0.5.0 neither send nor read the optional fields. */
 const answers = {
@@ -49,6 +59,9 @@ const answers = {
   hosts: z.null(),
   remove: z.null(),
   list: z.array(z.object({ id, version })).max(MAX_FOLDERS),
+  link: z.object({ origin: z.string().regex(/^https:\/\/[\w.:[\]-]{1,300}$/), ...period }),
+  links: z.array(z.object({ cid: version, by: z.string().max(128), label, ...period })).max(MAX_FOLDER_LINKS),
+  unlink: z.null(),
 }
 export type FolderAnswers = { [Op in keyof typeof answers]: z.infer<(typeof answers)[Op]> }
 

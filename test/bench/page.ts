@@ -63,7 +63,7 @@ async function sizes(): Promise<Figure[]> {
   return [
     {
       name: 'the page, compressed',
-      value: await sizeOf(names.filter((name) => !/^(light\.|scene-)/.test(name))),
+      value: await sizeOf(names.filter((name) => !/^(light\.|scene-|viewer\.)/.test(name))),
       unit: 'kB',
       target: '≤ 200',
     },
@@ -79,6 +79,12 @@ async function sizes(): Promise<Figure[]> {
       unit: 'kB',
     },
     { name: 'the light node, compressed', value: await sizeOf(['light.js.gz']), unit: 'kB', target: '≤ 340' },
+    {
+      name: 'the viewer of a link, compressed',
+      value: await sizeOf(names.filter((name) => name.startsWith('viewer.'))),
+      unit: 'kB',
+      target: '≤ 20',
+    },
   ]
 }
 

@@ -263,6 +263,7 @@ export const SECTIONS: Record<string, Section> = {
   page: {
     rows: [
       ['size of the page; of the light node for browsers', ['the page, compressed', 'the light node, compressed']],
+      ['size of the viewer of a link to a file', ['the viewer of a link, compressed']],
     ],
     method: 'The sizes are those after gzip, with all rooms.',
     remarks: NONE,

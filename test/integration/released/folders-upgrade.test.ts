@@ -86,3 +86,32 @@ describe('a folder with a device and a host of release 1d45bbe', function () {
     await eventually('the upgrade is noticed', async () => (await status('new')).olderDevices.length === 0)
   })
 })
+
+describe('a link to a file in a cell with a member of release 1d45bbe', function () {
+  this.timeout(240_000)
+  let checkout: Checkout | undefined
+  let stage: Stage
+  after(async () => {
+    await stage?.close()
+    await checkout?.remove()
+  })
+
+  it('is refused with the name of that member, whether an old or a new node is asked', async function () {
+    checkout = await Checkout.of('1d45bbe')
+    if (checkout === undefined) return this.skip()
+    stage = await Stage.open()
+    await stage.did('old', ['init', '--name', 'old', ...PROFILE], { bin: checkout.bin })
+    await stage.runApart('old', [], { bin: checkout.bin })
+    for (const role of ['light', 'full']) {
+      const ticket = (await stage.did('old', ['invite', '--role', role, '-q'])).trim()
+      await stage.did(role, ['join', ticket, '--name', role, '--profile', 'test'])
+      await stage.run(role)
+      await eventually('the cell answers', async () => (await stage.kairos(role, ['pin', 'ls'])).code === 0)
+      mkdirSync(stage.path(`${role}-files`))
+      writeFileSync(stage.path(`${role}-files`, 'note'), 'text')
+      await stage.did(role, ['folder', 'add', stage.path(`${role}-files`)])
+      const { stderr } = await stage.kairos(role, ['folder', 'link', `${role}-files`, 'note'])
+      assert.match(stderr, /E_MEMBER_OUTDATED.*upgrade old/is)
+    }
+  })
+})

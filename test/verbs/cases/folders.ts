@@ -64,6 +64,19 @@ export const CASES: Cases = {
   'folder key add': { args: added, says: /^AGE-SECRET-KEY-1/m, has: 'recoveryKey' },
   'folder key ls': { args: added, says: /first/, has: 'keys' },
   'folder key revoke': { args: keyed, says: /is revoked/, has: 'key' },
+  'folder link': {
+    args: async (s) => [...(await added(s)), 'note'],
+    says: /no reachable node of this cell serves HTTPS/,
+    has: false,
+    codes: [4],
+  },
+  'folder links': { args: added, says: /has no links/, has: 'links' },
+  'folder unlink': {
+    args: async (s) => [...(await added(s)), 'k3j5x7q2ma'],
+    says: /no such link/,
+    has: false,
+    codes: [3],
+  },
   'folder settle': { args: conflicted, says: /now note \(two\)/, has: 'copy' },
   'folder trash ls': { args: trashed, says: /yes +note/, has: 'files' },
   'folder trash restore': {

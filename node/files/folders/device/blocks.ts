@@ -35,7 +35,7 @@ function storedFile({ pieces, hash, size, mtimeMs, executable, isPrivate }: File
   return file
 }
 
-const noPut: Put = () => Promise.reject(new Error('a reader stores no blocks'))
+export const noPut: Put = () => Promise.reject(new Error('a reader stores no blocks'))
 
 export function readerOf(
   getting: (signal: AbortSignal) => Get,

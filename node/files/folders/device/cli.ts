@@ -8,6 +8,7 @@ import { printable } from '../../../base/cli/text.ts'
 import { EXIT, type ExitCode } from '../../../base/host/error-kinds.ts'
 import { historyVerb } from './cli-history.ts'
 import { addVerb, keyVerbs, recoverVerb } from './cli-keys.ts'
+import { linkVerbs } from './cli-links.ts'
 import { pruningVerbs } from './cli-pruning.ts'
 import { onlyVerb } from './cli-selection.ts'
 import { trashVerbs } from './cli-trash.ts'
@@ -165,4 +166,5 @@ export const register: Register = (program, io) => {
   readVerbs(folder, io)
   pruningVerbs(folder, io)
   shareVerbs(folder, io)
+  linkVerbs(folder, io)
 }

@@ -12,6 +12,7 @@ import { only } from './selection-routes.ts'
 export { listFolderChanges } from './change-routes.ts'
 export { keepFolder, pruneFolder } from './history-routes.ts'
 export { addFolderKey, listFolderKeys, revokeFolderKey } from './key-routes.ts'
+export { addFolderLink, listFolderLinks, revokeFolderLink } from './link-routes.ts'
 export { selectInFolder } from './selection-routes.ts'
 
 const name = z.string().min(1).max(64).describe('The name or id of the folder')

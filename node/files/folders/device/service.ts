@@ -11,6 +11,7 @@ import type { FolderContents } from './contents.ts'
 import { Folders } from './folders.ts'
 import { checkFolder, checkTrash, measureFolders } from './health.ts'
 import { keyHandlers } from './keys.ts'
+import { linkHandlers } from './links.ts'
 import { pathInFolder } from './paths.ts'
 import { inSeconds, pruningHandlers } from './pruning.ts'
 import { recover, restore, timeOf } from './recovery.ts'
@@ -159,9 +160,16 @@ export async function create(node: NodeContext): Promise<RunningFeature<FolderSh
       share: async (id, peerId, role, signal) =>
         void (await setRole(folders.device, (await folders.find(id, signal)).vault, { peerId, role }, signal)),
     },
-    handlers: [reading, changeHandlers, browsing, trashHandlers, changing, keyHandlers, pruningHandlers].flatMap(
-      (handlersOf) => handlersOf(folders),
-    ),
+    handlers: [
+      reading,
+      changeHandlers,
+      browsing,
+      trashHandlers,
+      changing,
+      keyHandlers,
+      linkHandlers,
+      pruningHandlers,
+    ].flatMap((handlersOf) => handlersOf(folders)),
     checks: async () => [
       ...[...folders.joined].flatMap((folder) => [checkFolder(folder), ...checkTrash(folder)]),
       ...(await checkAccess(folders)),

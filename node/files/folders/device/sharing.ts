@@ -37,9 +37,9 @@ export function peerIdFor({ membership }: NodeContext, given: string): string {
   })
 }
 
-export function requireOwner({ membership }: NodeContext, access: Access): void {
+export function requireOwner({ membership }: NodeContext, access: Access, deed = 'change who has a folder'): void {
   if (roleOf(access, membership.self.peerId) !== 'owner')
-    throw new CodedError('E_FOLDER_DENIED', 'only an owner can change who has a folder', {
+    throw new CodedError('E_FOLDER_DENIED', `only an owner can ${deed}`, {
       hint: '"kairos folder status" lists the owners; run the command on one of them',
     })
 }

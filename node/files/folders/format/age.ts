@@ -2,15 +2,13 @@
 import * as crypto from 'node:crypto'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { sharedSecret, type Identity } from './age-keys.ts'
+import { CHUNK_BYTES, chunkNonce, damaged, openChunks, TAG_BYTES } from './age-stream.ts'
 
 const INTRO = 'age-encryption.org/v1'
-const CHUNK_BYTES = 65_536
-const TAG_BYTES = 16
 const MAX_HEADER_BYTES = 16_384
 const CIPHER = 'chacha20-poly1305'
 const ZERO_NONCE = Buffer.alloc(12)
 
-const damaged = (what: string): CodedError => new CodedError('E_FOLDER_INVALID', `an encrypted file ${what}`)
 const base64 = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64').replace(/=+$/, '')
 
 /** Node tries each raw key as a key object first, and pays for an exception. */
@@ -52,11 +50,12 @@ function open(key: crypto.KeyObject, nonce: Uint8Array, sealed: Uint8Array): Buf
   }
 }
 
-function chunkNonce(index: number, isLast: boolean): Buffer {
-  const nonce = Buffer.alloc(12)
-  nonce.writeUInt32BE(index, 7)
-  nonce[11] = isLast ? 1 : 0
-  return nonce
+/** Encrypts a payload. A key must be used for only one. */
+export function sealChunks(payloadKey: Uint8Array, plain: Uint8Array): Buffer[] {
+  const [key, chunks] = [keyOf(payloadKey), Math.max(1, Math.ceil(plain.length / CHUNK_BYTES))]
+  return Array.from({ length: chunks }, (_, index) =>
+    seal(key, chunkNonce(index, index === chunks - 1), plain.subarray(index * CHUNK_BYTES, (index + 1) * CHUNK_BYTES)),
+  ).flat()
 }
 
 /** @param mark - the arguments of a first stanza that has no body */
@@ -71,14 +70,8 @@ export function encrypt(plain: Uint8Array, recipients: readonly Uint8Array[], ma
   if (mark !== undefined) stanzas.unshift(`-> ${mark}\n\n`)
   const header = `${INTRO}\n${stanzas.join('')}---`
   const nonce = crypto.randomBytes(16)
-  const key = keyOf(derive(fileKey, nonce, 'payload'))
-  const parts: Uint8Array[] = [Buffer.from(`${header} ${base64(macOf(fileKey, header))}\n`), nonce]
-  const chunks = Math.max(1, Math.ceil(plain.length / CHUNK_BYTES))
-  for (let index = 0; index < chunks; index++) {
-    const chunk = plain.subarray(index * CHUNK_BYTES, (index + 1) * CHUNK_BYTES)
-    parts.push(...seal(key, chunkNonce(index, index === chunks - 1), chunk))
-  }
-  return Buffer.concat(parts)
+  const head = Buffer.from(`${header} ${base64(macOf(fileKey, header))}\n`)
+  return Buffer.concat([head, nonce, ...sealChunks(derive(fileKey, nonce, 'payload'), plain)])
 }
 
 interface Stanza {
@@ -122,8 +115,8 @@ function unwrap(stanzas: Stanza[], identities: readonly Identity[]): Buffer {
   throw new CodedError('E_FOLDER_KEY', 'the key does not open this folder')
 }
 
-/** @throws {CodedError} E_FOLDER_KEY if no identity fits, and E_FOLDER_INVALID if the file is damaged */
-export function decrypt(bytes: Uint8Array, identities: readonly Identity[]): Buffer {
+/** Reads only a file's header. @returns the key that opens this file alone, and the offset of its payload */
+export function payloadOf(bytes: Uint8Array, identities: readonly Identity[]): { key: Buffer; start: number } {
   const file = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
   const end = file.subarray(0, MAX_HEADER_BYTES).indexOf('\n--- ')
   const nonceAt = end + 49
@@ -132,13 +125,12 @@ export function decrypt(bytes: Uint8Array, identities: readonly Identity[]): Buf
   const mac = fromBase64(file.toString('latin1', end + 5, nonceAt - 1))
   const fileKey = unwrap(parseStanzas(header.split('\n')), identities)
   if (!crypto.timingSafeEqual(mac, macOf(fileKey, `${header}\n---`))) throw damaged('has an altered header')
-  const key = keyOf(derive(fileKey, file.subarray(nonceAt, nonceAt + 16), 'payload'))
-  const parts: Buffer[] = []
-  for (let at = nonceAt + 16; at < file.length; at += CHUNK_BYTES + TAG_BYTES) {
-    const next = at + CHUNK_BYTES + TAG_BYTES
-    const plain = open(key, chunkNonce(parts.length, next >= file.length), file.subarray(at, next))
-    if (plain === undefined || (plain.length === 0 && parts.length > 0)) throw damaged('was altered or cut short')
-    parts.push(plain)
-  }
-  return Buffer.concat(parts)
+  return { key: derive(fileKey, file.subarray(nonceAt, nonceAt + 16), 'payload'), start: nonceAt + 16 }
+}
+
+/** @throws {CodedError} E_FOLDER_KEY if no identity fits, and E_FOLDER_INVALID if the file is damaged */
+export function decrypt(bytes: Uint8Array, identities: readonly Identity[]): Buffer {
+  const payload = payloadOf(bytes, identities)
+  const key = keyOf(payload.key)
+  return Buffer.concat(openChunks(bytes.subarray(payload.start), (nonce, sealed) => open(key, nonce, sealed)))
 }

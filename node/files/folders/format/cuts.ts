@@ -5,7 +5,7 @@ import { MAX_PIECE_BYTES, type Piece } from './listing.ts'
 
 const MIB = 1_048_576
 /** The links to a file's pieces must fit in one block. */
-const MAX_PIECES = 16_384
+export const MAX_PIECES = 16_384
 /** A larger file gets larger pieces, because each edit rewrites the list of all its pieces. */
 const USUAL_PIECES = 4096
 /** The rolling hash depends on this many bytes. */

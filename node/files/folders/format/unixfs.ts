@@ -32,7 +32,7 @@ function parseCid(text: string): CID {
   }
 }
 
-async function putBlock(put: Put, codec: number, bytes: Uint8Array): Promise<CID> {
+export async function putBlock(put: Put, codec: number, bytes: Uint8Array): Promise<CID> {
   const cid = cidOf(codec, bytes)
   await put(cid, bytes)
   return cid
@@ -58,14 +58,17 @@ export async function putFile(put: Put, bytes: Uint8Array): Promise<string> {
   return String(await putBlock(put, dagPb.code, dagPb.encode({ Data, Links })))
 }
 
-export async function getLeaves(get: Get, file: string): Promise<Uint8Array[]> {
+export async function leavesOf(get: Get, file: string): Promise<CID[]> {
   const cid = parseCid(file)
-  const bytes = await get(cid)
-  if (cid.code === RAW) return [bytes]
-  const links = linksIn(bytes)
+  if (cid.code === RAW) return [cid]
+  const links = linksIn(await get(cid))
   if (links.length > MAX_LEAVES || links.some(({ Hash }) => Hash.code !== RAW))
     throw invalid('the folder has a piece that is too large')
-  return Promise.all(links.map(({ Hash }) => get(Hash)))
+  return links.map(({ Hash }) => Hash)
+}
+
+export async function getLeaves(get: Get, file: string): Promise<Uint8Array[]> {
+  return Promise.all((await leavesOf(get, file)).map((leaf) => get(leaf)))
 }
 
 export async function getFile(get: Get, file: string): Promise<Uint8Array> {

@@ -37,7 +37,8 @@ class HomeCalls {
     signal: AbortSignal,
   ): Promise<{ answer: FolderAnswers[Op]; peerId: string }> {
     const { self } = this.#node.membership
-    const isForVoter = request.op === 'commit' && this.#server && sleeps(this.#node.cellState!.tree, self.peerId)
+    const isChange = request.op === 'commit' || request.op === 'link'
+    const isForVoter = isChange && this.#server && sleeps(this.#node.cellState!.tree, self.peerId)
     if (this.#server !== undefined && cell === self.cell && !isForVoter) {
       const checked = FOLDERS.requests.decode(FOLDERS.requests.encode(request))
       return {
@@ -135,6 +136,12 @@ export function createClient(
     },
     async remove({ id, cell }, signal) {
       await home.ask(cell, { op: 'remove', id }, signal)
+    },
+    link: async ({ id, cell }, link, signal) =>
+      (await home.ask<'link'>(cell, { op: 'link', id, ...link }, signal)).answer,
+    listLinks: async ({ id, cell }, signal) => (await home.ask<'links'>(cell, { op: 'links', id }, signal)).answer,
+    async unlink({ id, cell }, cid, signal) {
+      await home.ask(cell, { op: 'unlink', id, cid }, signal)
     },
     async list(cell, signal) {
       const { answer, peerId } = await home.ask<'list'>(cell, { op: 'list' }, signal)

@@ -11,6 +11,7 @@ import {
   requireVersion,
   type Result,
 } from '../../../../consensus/cell-state/index.ts'
+import { bytes } from '../../../../protocols/shared/fields.ts'
 
 const whole = z.int().min(0)
 const peers = z.array(peerIdSchema).max(64)
@@ -119,4 +120,50 @@ export const folderKeep = defineCommand({
   },
 })
 
-export const COMMANDS = [folderChange, folderKeep]
+const linkSchema = z.strictObject({
+  folder: folderId,
+  /** The pin that holds the manifest and the pieces. */
+  root: pinCidSchema,
+  /** The file's path and size, encrypted to the folder's key. */
+  label: bytes(0, 1280),
+  /** The owner that made the link, and its cell. */
+  by: peerIdSchema,
+  cell: z.string().max(64),
+  created: whole,
+  expires: whole,
+})
+const agreedLink = linkSchema.extend({ index: whole })
+export type Link = z.output<typeof agreedLink>
+
+export const MAX_FOLDER_LINKS = 100
+export const MAX_CELL_LINKS = 1024
+/** The links to files, by the CID of their manifests. */
+export const folderLinks = defineFeatureMap('folder-links', agreedLink, {
+  maxKeys: MAX_CELL_LINKS,
+  maxBytes: 2_097_152,
+})
+
+/** Adds a link together with the claim on its root, or removes both. */
+export const folderLink = defineCommand({
+  type: 'folder-link',
+  since: 7,
+  schema: { cid: pinCidSchema, link: linkSchema.nullable(), pins: z.array(pinChangeSchema).max(1) },
+  grows: ({ link }) => (link === null ? 0 : MAX_GROWTH),
+  apply(draft, { cid, link, pins }): Result {
+    if (link !== null) {
+      if (folders.get(draft.tree, link.folder)?.isRemoved !== false) return { ok: false, code: 'E_FOLDER_UNKNOWN' }
+      if (folderLinks.get(draft.tree, cid) !== undefined) return { ok: false, code: 'E_PIN_CHANGED' }
+      const others = [...folderLinks.entries(draft.tree)].filter(([, { folder }]) => folder === link.folder)
+      if (others.length >= MAX_FOLDER_LINKS) return { ok: false, code: 'E_FEATURE_FULL' }
+    }
+    const writePins = preparePinChanges(draft, pins)
+    if (typeof writePins !== 'function') return writePins
+    const result =
+      link === null ? folderLinks.delete(draft, cid) : folderLinks.set(draft, cid, { ...link, index: draft.index })
+    if (!result.ok) return result
+    requireVersion(draft, 7)
+    return writePins()
+  },
+})
+
+export const COMMANDS = [folderChange, folderKeep, folderLink]

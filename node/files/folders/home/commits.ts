@@ -1,5 +1,5 @@
 import { CID } from 'multiformats/cid'
-import { pinOf, sleeps } from '../../../../consensus/cell-state/index.ts'
+import { pinOf, sleeps, type Tree } from '../../../../consensus/cell-state/index.ts'
 import type { FolderAnswers, FolderRequest } from '../../../../protocols/folders/index.ts'
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import { Pause } from '../../../../protocols/shared/pause.ts'
@@ -35,10 +35,18 @@ interface Running {
   timer: NodeJS.Timeout
 }
 
+export const holdersOfHead = (tree: Tree, id: string): string[] =>
+  rootsOfHead(rootsOf(tree, id)).flatMap(({ cid }) => pinOf(tree, cid)?.allocations ?? [])
+
+/** A node that sleeps would have the only copy of a change, which would stop the other devices when it goes to sleep. */
+export function requireAwake({ cellState, membership }: NodeContext): void {
+  if (sleeps(cellState!.tree, membership.self.peerId))
+    throw new CodedError('E_PEER_UNREACHABLE', 'only a full node of the home cell that is always on takes changes')
+}
+
 /** Returns a getter for a folder's blocks that first asks this peer and the holders of the head. */
 export function getterOf(node: NodeContext, id: string, signal: AbortSignal, peerId?: string): Get {
-  const { tree } = node.cellState!
-  const holders = rootsOfHead(rootsOf(tree, id)).flatMap(({ cid }) => pinOf(tree, cid)?.allocations ?? [])
+  const holders = holdersOfHead(node.cellState!.tree, id)
   const fetch = node.content.fetch([], {
     members: [...new Set([...(peerId === undefined ? [] : [peerId]), ...holders])],
   })
@@ -60,10 +68,7 @@ export class Commits {
   }
 
   async answer(request: Request, peerId: string, signal: AbortSignal): Promise<FolderAnswers['commit']> {
-    const { cellState, membership } = this.#home.node
-    // It would have the only copy of the new head, which would stop the other devices when it goes to sleep.
-    if (sleeps(cellState!.tree, membership.self.peerId))
-      throw new CodedError('E_PEER_UNREACHABLE', 'only a full node of the home cell that is always on takes changes')
+    requireAwake(this.#home.node)
     const key = `${request.id}/${peerId}`
     if (this.#running.get(key)?.version !== request.version) this.#end(key)
     const running = this.#running.get(key) ?? this.#begin(key, request, peerId)

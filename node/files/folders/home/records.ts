@@ -17,7 +17,7 @@ import {
 export const DAY_MS = 86_400_000
 export const RETENTION_MS = 30 * DAY_MS
 /** One of several concurrent changes of a folder wins each round. */
-const MAX_ROUNDS = 64
+export const MAX_ROUNDS = 64
 
 export interface NumberedRoot extends Root {
   number: number

@@ -11,6 +11,7 @@ import { folders, type Folder } from './commands.ts'
 import { ANSWER_WITHIN_MS, Commits, getterOf, type Home } from './commits.ts'
 import { versionsOf } from './deltas.ts'
 import { HistorySizes } from './history-size.ts'
+import type { Links } from './links.ts'
 import { roomOf } from './room.ts'
 import {
   changeFolder,
@@ -26,6 +27,8 @@ import { holdersOf } from './upkeep.ts'
 
 type RequestOf<Op> = Extract<FolderRequest, { op: Op }>
 
+const FOR_OWNERS: readonly FolderRequest['op'][] = ['hosts', 'remove', 'link', 'unlink']
+
 /** Answers the requests of devices on a full node of the home cell. */
 export class HomeServer {
   readonly #node: NodeContext
@@ -33,12 +36,14 @@ export class HomeServer {
   readonly #proposer: Proposer
   readonly #commits: Commits
   readonly #sizes: HistorySizes
+  readonly #links: Links
 
-  constructor(home: Home, stopped: AbortSignal) {
+  constructor(home: Home, stopped: AbortSignal, links: Links) {
     const { node } = home
     this.#node = node
     this.#cell = node.cellState!
     this.#proposer = { cell: this.#cell, self: node.membership.self.peerId }
+    this.#links = links
     this.#commits = new Commits(home, stopped)
     this.#sizes = new HistorySizes(node, stopped)
   }
@@ -59,6 +64,9 @@ export class HomeServer {
     if (request.op === 'history') return { history: await this.#history(request, signal) }
     if (request.op === 'copies') return { copies: await this.#copies(request.id, folder, signal) }
     if (request.op === 'hosts') return { hosts: await this.#setHosts(request, folder, signal) }
+    if (request.op === 'links') return { links: this.#links.list(request.id) }
+    if (request.op === 'link') return { link: await this.#links.add(request, peerId, signal) }
+    if (request.op === 'unlink') return this.#links.revoke(request.id, request.cid).then(() => ({ unlink: null }))
     await changeFolder(this.#proposer, request.id, (now) => now && { folder: { ...now, isRemoved: true } })
     return { remove: null }
   }
@@ -68,7 +76,7 @@ export class HomeServer {
     const folder = folders.get(this.#cell.tree, id)
     if (folder === undefined || folder.isRemoved) return undefined
     const role = roleOf(this.#cell.tree, id, peerId)
-    const needed = op === 'hosts' || op === 'remove' ? 'owner' : op === 'commit' ? 'writer' : 'reader'
+    const needed = FOR_OWNERS.includes(op) ? 'owner' : op === 'commit' ? 'writer' : 'reader'
     if (role === 'owner' || role === needed || (role === 'writer' && needed === 'reader')) return folder
     const message =
       role === undefined ? 'the folder is not shared with this node' : `this node is only a ${role} of the folder`

@@ -10,6 +10,7 @@ import type { CellState } from '../../../mesh/cell/index.ts'
 import { createClient } from './client.ts'
 import { folderRoles, folders } from './commands.ts'
 import { HostedVersions } from './hosted.ts'
+import { Links } from './links.ts'
 import { Pruning } from './pruning.ts'
 import { foldersOf } from './records.ts'
 import { Releases } from './releases.ts'
@@ -45,8 +46,9 @@ function onFullNode(node: NodeContext, cell: CellState, releases: Releases): Run
   const stopped = new AbortController()
   const shared = new SharedBlocks(node, stopped.signal)
   const isSharedWith = shared.isSharedWith.bind(shared)
-  const server = new HomeServer({ node, isShared: isSharedWith }, stopped.signal)
-  const upkeep = new Upkeep(node)
+  const links = new Links(node, shared)
+  const server = new HomeServer({ node, isShared: isSharedWith }, stopped.signal, links)
+  const [upkeep, pruning] = [new Upkeep(node, (id) => links.sweep(id)), new Pruning(node)]
   let [tasks, unsubscribe]: [ScheduledTasks | undefined, () => void] = [undefined, () => undefined]
   const scheduleUpkeep = (): void => {
     const task = { name: 'maintain folders', everyMs: UPKEEP_EVERY_MS, run: () => upkeep.begin(stopped.signal) }
@@ -57,7 +59,7 @@ function onFullNode(node: NodeContext, cell: CellState, releases: Releases): Run
     }
   }
   return {
-    provides: { ...createClient(node, server), releases, hosted, isSharedWith, pruning: new Pruning(node) },
+    provides: { ...createClient(node, server), releases, hosted, isSharedWith, pruning, links },
     async start() {
       await serveCalls(
         network.libp2p,

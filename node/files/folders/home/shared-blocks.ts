@@ -34,11 +34,15 @@ export class SharedBlocks {
   async isSharedWith(peerId: string, cid: CID): Promise<boolean> {
     const limit = this.#node.membership.limitOf(peerId)
     for (const { id } of foldersOf(this.#node.cellState!.tree, peerId)) {
-      if (!holds(limit, ['folder.sync'], id)) continue
-      const index = await this.#lock.run(id, this.#stopped, (signal) => this.#update(id, signal))
-      if (index.multihashes.has(keyOf(cid.multihash.bytes))) return true
+      if (holds(limit, ['folder.sync'], id) && (await this.blocksOf(id))(cid)) return true
     }
     return false
+  }
+
+  /** Returns a test for whether a block belongs to a version of a folder. */
+  async blocksOf(id: string): Promise<(cid: CID) => boolean> {
+    const { multihashes } = await this.#lock.run(id, this.#stopped, (signal) => this.#update(id, signal))
+    return ({ multihash }) => multihashes.has(keyOf(multihash.bytes))
   }
 
   async #update(id: string, signal: AbortSignal): Promise<Index> {

@@ -1,6 +1,7 @@
 import type { CID } from 'multiformats/cid'
 import type { FolderAnswers } from '../../../../protocols/folders/index.ts'
 import type { HostedRow } from './hosted.ts'
+import type { Links } from './links.ts'
 import type { Pruning } from './pruning.ts'
 import type { Releases } from './releases.ts'
 
@@ -48,6 +49,16 @@ export interface FolderHome {
   setHosts(folder: FolderAddress, hosts: readonly string[], signal: AbortSignal): Promise<void>
   /** Ends the folder for all devices. The cell and the hosts keep its blocks for 30 days. */
   remove(folder: FolderAddress, signal: AbortSignal): Promise<void>
+  /** Has the cell hold and serve a link. The caller keeps the root and the manifest in its store until this has ended. */
+  link(
+    folder: FolderAddress,
+    link: { root: string; label: Uint8Array; lifetimeMs: number },
+    signal: AbortSignal,
+  ): Promise<FolderAnswers['link']>
+  listLinks(folder: FolderAddress, signal: AbortSignal): Promise<FolderAnswers['links']>
+  unlink(folder: FolderAddress, cid: string, signal: AbortSignal): Promise<void>
+  /** Only a full node has it, for the links of its own cell. */
+  links?: Pick<Links, 'read'>
   /** Returns the folders of a cell that list this node. */
   list(cell: string, signal: AbortSignal): Promise<(FolderAddress & { version: string; peerId: string })[]>
   releases: Releases

@@ -39,13 +39,15 @@ interface Round {
   problem?: string | undefined
 }
 
-/** The leader's work for each folder: checkpoints, retention and the copies at hosts. */
+/** The leader's work for each folder: checkpoints, retention, ended links and the copies at hosts. */
 export class Upkeep {
   readonly #node: NodeContext
   readonly #proposer: Proposer
   readonly #rounds = new Map<string, Round>()
+  readonly #sweepLinks: (id: string) => Promise<void>
 
-  constructor(node: NodeContext) {
+  constructor(node: NodeContext, sweepLinks: (id: string) => Promise<void>) {
+    this.#sweepLinks = sweepLinks
     this.#node = node
     this.#proposer = { cell: node.cellState!, self: node.membership.self.peerId }
   }
@@ -88,10 +90,15 @@ export class Upkeep {
   /** @returns false if a host or a member is still fetching */
   async #tend(id: string, signal: AbortSignal): Promise<boolean> {
     if (folders.get(this.#proposer.cell.tree, id)?.isRemoved === true) return this.#finishRemoval(id)
-    // Neither of the two may keep the other from running.
-    const [sent, retained] = await Promise.allSettled([this.#send(id, signal), this.#retain(id, signal)])
+    // None of these may keep the others from running.
+    const [sent, retained, swept] = await Promise.allSettled([
+      this.#send(id, signal),
+      this.#retain(id, signal),
+      this.#sweepLinks(id),
+    ])
     if (retained.status === 'rejected') throw retained.reason
     if (sent.status === 'rejected') throw sent.reason
+    if (swept.status === 'rejected') throw swept.reason
     return sent.value && retained.value
   }
 
@@ -173,6 +180,7 @@ export class Upkeep {
   }
 
   async #finishRemoval(id: string): Promise<true> {
+    await this.#sweepLinks(id)
     await this.#releaseHosts(id, [], AbortSignal.timeout(SETTLED_PAUSE_MS))
     const period = beginPeriod(this.#node.clock)
     const keepUntil = period.start + RETENTION_MS

@@ -9,18 +9,27 @@ import {
   initialState,
   pins,
 } from '../../../../consensus/cell-state/index.ts'
+import { Draft } from '../../../../consensus/cell-state/draft.ts'
 import { linksOf } from '../../../../node/files/content/pins/links.ts'
-import { identityOf, signingKeyOf, writeAccess, writeVersion } from '../../../../node/files/folders/format/index.ts'
-import { putDirectory, putFile } from '../../../../node/files/folders/format/unixfs.ts'
+import {
+  identityOf,
+  linkRootCodec,
+  signingKeyOf,
+  writeAccess,
+  writeVersion,
+} from '../../../../node/files/folders/format/index.ts'
+import { putBlock, putDirectory, putFile } from '../../../../node/files/folders/format/unixfs.ts'
 import { createClient } from '../../../../node/files/folders/home/client.ts'
-import { COMMANDS, folderRetention, folders } from '../../../../node/files/folders/home/commands.ts'
+import { COMMANDS, folderLinks, folderRetention, folders } from '../../../../node/files/folders/home/commands.ts'
 import { buildDeltas } from '../../../../node/files/folders/home/deltas.ts'
+import { Links } from '../../../../node/files/folders/home/links.ts'
 import { Pruning } from '../../../../node/files/folders/home/pruning.ts'
 import { DAY_MS } from '../../../../node/files/folders/home/records.ts'
 import { HomeServer } from '../../../../node/files/folders/home/server.ts'
 import { SharedBlocks } from '../../../../node/files/folders/home/shared-blocks.ts'
 import { Upkeep } from '../../../../node/files/folders/home/upkeep.ts'
 import { serveGuest } from '../../../../node/files/pins/serve-guests.ts'
+import { folderAnswerCodec } from '../../../../protocols/folders/index.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { NEVER } from '../../../helpers/content/pin-fixtures.ts'
 import { steadyClock } from '../../../../node/base/host/wall-clock.ts'
@@ -45,6 +54,7 @@ class Home {
   isLeader = true
   readonly blocks = new Map()
   readonly limits = new Map()
+  readonly revoked = new Set()
   readonly unsent = new Set()
   readonly sent = []
   readonly listeners = new Set<any>()
@@ -57,6 +67,7 @@ class Home {
       self: { peerId: OWNER.peerId, cell: 'alpha' },
       member: () => ({ cell: 'beta' }),
       limitOf: (peerId) => this.limits.get(peerId),
+      isRevoked: (peerId) => this.revoked.has(peerId),
     },
     content: {
       put: this.put,
@@ -77,6 +88,7 @@ class Home {
       },
     },
     load: async () => ({
+      own: () => ({ origin: 'https://home.example' }),
       allowance: async () => undefined,
       keep: async (host, wanted) => {
         this.sent.push(wanted)
@@ -87,9 +99,14 @@ class Home {
     }),
   }
   readonly shared = new SharedBlocks(this.node, NEVER)
-  readonly server = new HomeServer({ node: this.node, isShared: this.shared.isSharedWith.bind(this.shared) }, NEVER)
+  readonly links = new Links(this.node, this.shared)
+  readonly server = new HomeServer(
+    { node: this.node, isShared: this.shared.isSharedWith.bind(this.shared) },
+    NEVER,
+    this.links,
+  )
   readonly client = createClient(this.node, this.server)
-  readonly upkeep = new Upkeep(this.node)
+  readonly upkeep = new Upkeep(this.node, (id) => this.links.sweep(id))
   readonly pruning = new Pruning(this.node)
   head
   folder
@@ -394,5 +411,134 @@ describe('the home cell of a folder', () => {
     home.limits.set(WRITER.peerId, [`folder.sync:${'a'.repeat(64)}`])
     expect(await mayFetch(home.head.cid)).to.equal(false)
     expect(await failureOf(home.save('more'))).to.equal('E_FORBIDDEN')
+  })
+})
+
+describe('the links of a home cell', () => {
+  let home: Home
+  let made = 0
+  const ask = (request, { peerId } = OWNER) => home.server.answer({ id: home.folder.id, ...request }, peerId, NEVER)
+  const listed = async () => (await ask({ op: 'links' }, READER)).links!.map(({ cid }) => cid)
+  const read = async (cid, part) => {
+    const bytes = await home.links.read(cid, part, NEVER)
+    return bytes && Buffer.concat(await Array.fromAsync(bytes)).toString()
+  }
+  async function draft(piece?: string, lifetimeMs = 3 * DAY_MS) {
+    const cid = await home.file(`manifest ${++made}`)
+    const pieces = [CID.parse(piece ?? (await home.file('first')))]
+    const root = String(await putBlock(home.put, 0x71, linkRootCodec.encode({ manifest: CID.parse(cid), pieces })))
+    return { cid, request: { op: 'link', root, label: new Uint8Array(1280), lifetimeMs } }
+  }
+  async function link(...given: Parameters<typeof draft>) {
+    const { cid, request } = await draft(...given)
+    await ask(request)
+    return cid
+  }
+  beforeEach(async () => {
+    home = await Home.withFolder()
+  })
+
+  it('hold a deleted and pruned file until they expire, and are then forgotten with it', async () => {
+    const [piece, cid] = [await home.file('first'), await link()]
+    await home.save('second')
+    await home.pruning.prune(home.folder.id, undefined, NEVER)
+    await home.pass(2)
+    expect(await read(cid, 0)).to.equal('first')
+    expect([await read(cid, 1), await read(piece, 'manifest')]).to.deep.equal([undefined, undefined])
+    home.now += DAY_MS
+    expect([await read(cid, 'manifest'), await listed()]).to.deep.equal([undefined, []])
+    await home.pass(0)
+    expect([folderLinks.use(home.tree).keys, home.isWhole(piece)]).to.deep.equal([0, false])
+  })
+
+  it('are made and revoked only by owners, and a repeated request changes nothing', async () => {
+    const { cid, request } = await draft()
+    for (const node of [WRITER, READER, STRANGER])
+      expect(await failureOf(ask(request, node))).to.equal('E_FOLDER_DENIED')
+    const first = await ask(request)
+    home.now += 1000
+    expect(await ask(request)).to.deep.equal(first)
+    expect(await failureOf(ask({ op: 'unlink', cid }, WRITER))).to.equal('E_FOLDER_DENIED')
+    expect(await failureOf(ask({ op: 'links' }, STRANGER))).to.equal('E_FOLDER_DENIED')
+    await home.links.revoke('f'.repeat(64), cid)
+    expect(await listed()).to.deep.equal([cid])
+    for (const _ of [1, 2]) await ask({ op: 'unlink', cid })
+    expect([await read(cid, 0), pins(home.tree).some((pin) => pin.cid === request.root)]).to.deep.equal([
+      undefined,
+      false,
+    ])
+  })
+
+  it('publish no block that the folder lacks, nor a manifest that a limited member did not send', async () => {
+    const foreign = await home.file('of somebody else')
+    expect(await failureOf(link(foreign))).to.equal('E_FOLDER_INVALID')
+    // The folder has the bytes of this directory as a plain file, and so not what the directory links to.
+    const pointer = await putDirectory(home.put, [['', foreign]])
+    await home.save(Object.assign(Buffer.from(home.blocks.get(nameOf(CID.parse(pointer)))), { toString: () => 'name' }))
+    expect(await failureOf(link(pointer))).to.equal('E_FOLDER_INVALID')
+    const { cid, request } = await draft()
+    home.limits.set(OWNER.peerId, [`folder.sync:${home.folder.id}`])
+    home.unsent.add(cid)
+    expect(await failureOf(ask(request))).to.equal('E_FOLDER_INVALID')
+    home.unsent.clear()
+    await ask(request)
+  })
+
+  for (const [event, happen] of Object.entries({
+    'their maker is removed from the mesh': async () => home.revoked.add(OWNER.peerId),
+    'their maker is no longer an owner': async () => {
+      const members = [
+        { peerId: WRITER.peerId, role: 'owner' },
+        { peerId: OWNER.peerId, role: 'writer' },
+      ]
+      await home.send(
+        OWNER,
+        await home.version(OWNER, ['first'], await home.list(OWNER.key, home.head.access, members)),
+      )
+    },
+    'the folder is removed': () => ask({ op: 'remove' }),
+    'the operator removes their pin': (root) => home.submit({ type: 'pin-unset', cid: root }),
+  }))
+    it(`end when ${event}`, async () => {
+      const { cid, request } = await draft()
+      await ask(request)
+      await happen(request.root)
+      expect(await read(cid, 0)).to.equal(undefined)
+      await home.pass(0)
+      expect(folderLinks.use(home.tree).keys).to.equal(0)
+    })
+
+  /** Makes a link, and writes copies of its record into the state. */
+  async function fill(copies: number, changed = {}) {
+    const cid = await link(undefined, 1000)
+    const [known, filled] = [folderLinks.get(home.tree, cid)!, new Draft(home.tree, 0, 0)]
+    filled.room = copies
+    for (let count = 0; count < copies; count++)
+      folderLinks.set(filled, await home.file(`copy ${count}`), { ...known, expires: home.now + DAY_MS, ...changed })
+    home.state = { ...home.state, tree: filled.tree }
+  }
+
+  it('are limited to 100 in a folder, where an expired link makes room', async () => {
+    await fill(98)
+    await link()
+    expect(folderAnswerCodec.decode(folderAnswerCodec.encode(await ask({ op: 'links' }))).links).to.have.length(100)
+    expect(await failureOf(link())).to.equal('E_FOLDER_LIMIT')
+    home.now += 1000
+    await link()
+  })
+
+  it('are limited to 1024 in a cell', async () => {
+    await fill(1022, { folder: 'f'.repeat(64) })
+    // These links have no folder, and would be swept away.
+    home.links.sweep = async () => undefined
+    await link()
+    expect(await failureOf(link())).to.equal('E_FOLDER_LIMIT')
+  })
+
+  it('are refused for over 90 days, and while the time is in doubt', async () => {
+    const { request } = await draft(undefined, 90 * DAY_MS + 1)
+    expect(await failureOf(home.client.link(home.folder, request, NEVER))).to.equal('E_FRAME_SCHEMA')
+    home.node.clock = { ...home.node.clock, isInDoubt: true }
+    expect(await failureOf(link())).to.equal('E_CLOCK_UNTRUSTED')
   })
 })

@@ -78,6 +78,7 @@ class ContentPlace extends Room {
       ${download && html`<a class="button main" href=${download.href} download=${download.name}>${t('Download')}</a>`}
       ${'clipboard' in navigator ? html`<button @click=${this.#copy}>${this.#isCopied ? t('Copied') : t('Copy the link')}</button>` : nothing}
       ${opened !== undefined && this.place.source === 'folder' ? this.#changesButton(isDirectory(opened.self)) : nothing}
+      ${opened !== undefined && this.place.source === 'folder' && this.canChange ? this.#linksButton(isDirectory(opened.self)) : nothing}
       ${opened?.location === undefined ? nothing : revealButton(opened.location, this.#doing)}
       ${pin !== undefined && this.place.path.length === 0 ? html`<button @click=${copies}>${t('Copies and settings')}</button>` : nothing}
       ${
@@ -99,6 +100,16 @@ class ContentPlace extends Room {
     }
     return html`<button @click=${() => this.#doing.run(show)}>
       ${deleted ? t('Deleted files') : t('Earlier versions')}
+    </button>`
+  }
+
+  #linksButton(isList: boolean): TemplateResult {
+    const show = async (): Promise<void> => {
+      const { LinksDialog } = await import('./links.ts')
+      await present(new LinksDialog(this.place.root, isList ? undefined : this.place.path.join('/')))
+    }
+    return html`<button @click=${() => this.#doing.run(show)}>
+      ${isList ? t('Links to files') : t('Send to somebody…')}
     </button>`
   }
 

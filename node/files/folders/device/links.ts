@@ -1,0 +1,138 @@
+/** Makes, lists and revokes the links to files. */
+import { createHash } from 'node:crypto'
+import { join } from 'node:path'
+import type { FolderAnswers } from '../../../../protocols/folders/index.ts'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { demand } from '../../../base/http/rights.ts'
+import { serve, type Handler } from '../../../base/http/serve.ts'
+import { fullNodesOf } from '../../../mesh/membership/index.ts'
+import { linkIdOf, openLabel, sealLabel, Tree, writeLink, type Entry, type FileEntry } from '../format/index.ts'
+import { namesOf } from '../home/releases.ts'
+import { realDisk } from '../sync/disk.ts'
+import { noPut, putUnder } from './blocks.ts'
+import type { Folders, Found } from './folders.ts'
+import { addFolderLink, listFolderLinks, revokeFolderLink, type LinkRow } from './link-routes.ts'
+import { pathInFolder } from './paths.ts'
+import { requireOwner } from './sharing.ts'
+import type { Device, Vault } from './vault.ts'
+
+/** How long a new link waits for the sync of a file that has just been saved. */
+const SYNC_MS = 20_000
+
+function rowOf({ node }: Device, vault: Vault, link: FolderAnswers['links'][number]): LinkRow {
+  return {
+    link: linkIdOf(link.cid),
+    cid: link.cid,
+    ...openLabel(vault.opened!.keyring, link.label),
+    maker: link.by,
+    makerName: namesOf(node, [link.by]),
+    created: new Date(link.created).toISOString(),
+    expires: new Date(link.expires).toISOString(),
+  }
+}
+
+/** A full node of an earlier release cannot decode a request about links, and so cannot say what is wrong. */
+function orOutdated<T>({ node, home }: Device, { address }: Vault, answer: Promise<T>): Promise<T> {
+  return answer.catch((cause: unknown) => {
+    const older = namesOf(node, home.releases.older(fullNodesOf(node, address.cell).map(String)))
+    if (older === '') throw cause
+    throw new CodedError('E_MEMBER_OUTDATED', `links need release 0.5.0 on every full node of ${address.cell}`, {
+      hint: `upgrade ${older}`,
+      cause,
+    })
+  })
+}
+
+async function rowsOf(device: Device, vault: Vault, signal: AbortSignal): Promise<LinkRow[]> {
+  await vault.open(signal)
+  const links = await orOutdated(device, vault, device.home.listLinks(vault.address, signal))
+  return links.toSorted((a, b) => b.created - a.created).map((link) => rowOf(device, vault, link))
+}
+
+async function storedAt(vault: Vault, names: readonly string[], signal: AbortSignal): Promise<Entry | undefined> {
+  const { version, keyring } = await vault.open(signal)
+  const tree = new Tree({ get: vault.get(signal), put: noPut }, keyring)
+  let entry: Entry | undefined = { kind: 'directory', cid: version.tree, files: 0 }
+  for (const name of names)
+    entry = entry?.kind === 'directory' ? new Map(await tree.list(entry.cid)).get(name) : undefined
+  return entry
+}
+
+/** Tells whether this device has a file at a path that is not the stored one. */
+async function differs(path: string, stored: Entry | undefined): Promise<boolean> {
+  const own = await realDisk.stat(path).catch(() => undefined)
+  if (own?.kind !== 'file') return false
+  if (stored?.kind !== 'file' || stored.size !== own.size) return true
+  if (Math.round(own.mtimeMs) === stored.mtimeMs) return false
+  const hash = createHash('sha256')
+  for await (const chunk of realDisk.read(path, own.size)) hash.update(chunk)
+  return hash.digest('hex') !== stored.hash
+}
+
+/** A person means the file that they see, so an earlier version is never linked in its place. */
+async function fileMeant(folders: Folders, { name, id, vault }: Found, given: string, signal: AbortSignal) {
+  const joined = folders.local(id)
+  const directory = joined?.record.directory
+  const names = (await pathInFolder(directory, given)).split('/').filter((one) => one !== '' && one !== '.')
+  const path = names.join('/')
+  const isUnsynced = async (stored: Entry | undefined) =>
+    directory !== undefined && !names.includes('..') && differs(join(directory, path), stored)
+  let entry = await storedAt(vault, names, signal)
+  if (await isUnsynced(entry)) {
+    await joined!.scanned(AbortSignal.any([signal, AbortSignal.timeout(SYNC_MS)]))
+    entry = await storedAt(vault, names, signal)
+    if (await isUnsynced(entry))
+      throw new CodedError('E_FOLDER_UNSYNCED', `"${path}" is not stored as it is on this device`, {
+        hint: `"kairos folder status ${name} --wait" waits for the sync, and names skipped files; .kairosignore may also exclude it`,
+      })
+  }
+  if (entry?.kind === 'file') return { path, fileName: names.at(-1)!, file: entry satisfies FileEntry }
+  if (entry === undefined)
+    throw new CodedError('E_FOLDER_UNKNOWN', `the folder ${name} has no file "${given}"`, {
+      hint: 'give a path relative to the folder',
+    })
+  throw new CodedError('E_INVALID_INPUT', `"${given}" is a directory, and a link shows one file`, {
+    hint: 'pack the directory into an archive, or share the folder',
+  })
+}
+
+export function linkHandlers(folders: Folders): Handler[] {
+  const { device } = folders
+  const { node, home } = device
+  return [
+    serve(listFolderLinks, async ({ params, caller, signal }) => {
+      const { name, id, vault } = await folders.find(params.name, signal)
+      demand(caller, 'folder.read', name)
+      return { name, id, links: await rowsOf(device, vault, signal) }
+    }),
+    serve(addFolderLink, async ({ params, signal }) => {
+      const found = await folders.find(params.name, signal)
+      const { name, id, vault } = found
+      requireOwner(node, (await vault.open(signal)).version.access, 'make a link to a file of a folder')
+      const { path, fileName, file } = await fileMeant(folders, found, params.path, signal)
+      const { keyring } = vault.opened!
+      const lease = node.content.local.hold()
+      try {
+        const blocks = { get: vault.get(signal), put: putUnder(node, lease) }
+        const { root, cid, key } = await writeLink(blocks, keyring, fileName, file)
+        const label = sealLabel(keyring, path, file.size)
+        const wanted = { root, label, lifetimeMs: Math.round(params.expiresInSeconds * 1000) }
+        const { origin, ...times } = await orOutdated(device, vault, home.link(vault.address, wanted, signal))
+        const row = rowOf(device, vault, { cid, label, by: node.membership.self.peerId, ...times })
+        return { name, id, ...row, url: `${origin}/s/${cid}#${key}` }
+      } finally {
+        lease.release()
+      }
+    }),
+    serve(revokeFolderLink, async ({ params, signal }) => {
+      const { name, id, vault } = await folders.find(params.name, signal)
+      const row = (await rowsOf(device, vault, signal)).find(({ link, cid }) => [link, cid].includes(params.link))
+      if (row === undefined)
+        throw new CodedError('E_FOLDER_UNKNOWN', `the folder ${name} has no such link, or it has ended already`, {
+          hint: `"kairos folder links ${name}" lists those that work`,
+        })
+      await home.unlink(vault.address, row.cid, signal)
+      return { name, id, ...row }
+    }),
+  ]
+}
