@@ -92,8 +92,11 @@ async function install(io: Io, place: Place, shouldStart: boolean): Promise<void
     advise(io, 'The node runs already. To restart it as this service, run `kairos stop` and `kairos service install`.')
   else if (shouldStart) {
     await manager.start()
-    const client = createClient(io)
-    const isUp = () => client.ask(showVersion).then(Boolean, () => false)
+    // A client reads the node's address and token only once, and the node has not written them yet.
+    const isUp = () =>
+      createClient(io)
+        .ask(showVersion)
+        .then(Boolean, () => false)
     await waitFor(io, manager, 'the service is installed, but its node has not started', isUp)
   }
   const advice = await manager.advice?.()
