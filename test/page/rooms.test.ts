@@ -111,7 +111,7 @@ describe('the page, on a mesh of two nodes', function () {
   it('asks whether a full node is always on', async () => {
     const { page } = looking
     async function invited(answer: RegExp): Promise<string> {
-      await page.getByRole('button', { name: 'Invite a machine' }).click()
+      await page.getByRole('button', { name: 'Invite a machine' }).last().click()
       await page.getByRole('radio', { name: /keeps copies/ }).check()
       await page.getByRole('radio', { name: answer }).check()
       await looking.inspect('invite-full')
