@@ -1,3 +1,4 @@
+import { TLSSocket } from 'node:tls'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { preview } from '../../base/http/preview.ts'
@@ -35,9 +36,9 @@ export function create({
       }),
       serve(route.showPageFile, ({ params: { rest }, header }) => pageFile(rest, header)),
       serve(route.showPreview, (call) => previewContent(operations.content, call)),
-      serve(route.makeCode, ({ params: { right, expiresInSeconds }, header }) => {
+      serve(route.makeCode, ({ params: { right, expiresInSeconds }, header, outgoing }) => {
         const until = clock.latest() + expiresInSeconds * 1000
-        const origin = `${isSecure ? 'https' : 'http'}://${header('host')}`
+        const origin = `${isSecure || outgoing?.socket instanceof TLSSocket ? 'https' : 'http'}://${header('host')}`
         return { url: `${origin}/#code=${sessions.code(right, until)}`, expires: new Date(until).toISOString() }
       }),
       serve(route.signIn, ({ caller, header }) => {

@@ -1,7 +1,9 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import { createSecureContext } from 'node:tls'
-import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
+import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
+import { EXIT } from '../host/error-kinds.ts'
+import { exitCodeOf } from '../host/errors.ts'
 
 /** Polling also notices a replaced link or folder, which is how most tools install a certificate. */
 const POLL_MS = 5000
@@ -16,7 +18,7 @@ export interface Identity {
 export function checkIdentity({ cert, key }: Identity): void {
   if (!cert.includes('CERTIFICATE-----')) throw new Error('the certificate is not in the PEM format')
   if (!key.includes('PRIVATE KEY-----')) throw new Error('the key is not in the PEM format')
-  if (/ENCRYPTED/.test(key)) throw new Error('the key is protected by a passphrase')
+  if (/ENCRYPTED PRIVATE KEY|4,ENCRYPTED/.test(key)) throw new Error('the key is protected by a passphrase')
   if (!new X509Certificate(cert).checkPrivateKey(createPrivateKey(key)))
     throw new Error('the key does not belong to the first certificate of the chain')
   createSecureContext({ cert, key })
@@ -37,7 +39,7 @@ export class CertificateFiles {
     this.#paths = paths
   }
 
-  /** @throws {CodedError} E_LISTEN */
+  /** @throws {CodedError} E_IO, E_LISTEN */
   async read(): Promise<Identity> {
     const paths = this.#paths
     try {
@@ -46,7 +48,8 @@ export class CertificateFiles {
       checkIdentity({ cert, key })
       return (this.#identity = { cert, key })
     } catch (cause) {
-      throw new CodedError('E_LISTEN', `the files of ${this.#section} cannot be used: ${messageOf(cause)}`, {
+      const code = exitCodeOf(codeOf(cause)) === EXIT.io ? 'E_IO' : 'E_LISTEN'
+      throw new CodedError(code, `the files of ${this.#section} cannot be used: ${messageOf(cause)}`, {
         hint: `check ${paths.cert} and ${paths.key}`,
         cause,
       })

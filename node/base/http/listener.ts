@@ -1,12 +1,12 @@
-import { readFile } from 'node:fs/promises'
 import { createServer, ServerResponse, type IncomingMessage, type Server, type ServerOptions } from 'node:http'
-import { createServer as createTlsServer } from 'node:https'
+import { createServer as createTlsServer, type Server as TlsServer } from 'node:https'
 import { isIPv6, type AddressInfo, type Socket } from 'node:net'
 import type { TLSSocket } from 'node:tls'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import type { Service } from '../host/service.ts'
 import type { Log } from '../telemetry/log.ts'
 import { App, type AppOptions } from './app.ts'
+import { CertificateFiles, type Identity } from './certificate-files.ts'
 import { Connections } from './connections.ts'
 import type { Dispatcher } from './dispatcher.ts'
 import { readProtocol, type RawProtocol, type Secure, type Takeovers } from './first-bytes.ts'
@@ -26,7 +26,7 @@ export interface ListenerOptions extends AppOptions {
   host: string
   /** 0 takes a free port. */
   port: number
-  /** The paths of two PEM files. */
+  /** The paths of two PEM files, which may be replaced while the listener runs. */
   tls?: { cert: string; key: string }
   maxConnections?: number
   /** Upgraded connections have their own limit and do not count towards `maxConnections`. */
@@ -51,6 +51,7 @@ export class Listener implements Service {
   /** The connections whose first bytes have not arrived. */
   readonly #undecided = new Set<Socket>()
   readonly #log: Log
+  readonly #files: CertificateFiles | undefined
   #server: Server | undefined
   #serveHttp: ((socket: Socket) => void) | undefined
 
@@ -58,6 +59,7 @@ export class Listener implements Service {
     this.name = options.name
     this.#options = options
     this.#log = log
+    this.#files = options.tls && new CertificateFiles('api.tls', options.tls)
     this.#connections = new Connections(options.maxConnections ?? MAX_CONNECTIONS, options.maxUpgraded ?? MAX_UPGRADED)
     const expectUpload = ({ socket }: IncomingMessage) => void this.#uploads.add(socket)
     this.#app = new App(options, dispatcher, { log, signal: this.#stopping.signal, expectUpload })
@@ -66,7 +68,7 @@ export class Listener implements Service {
   /** @throws {CodedError} E_PORT_TAKEN, E_LISTEN */
   async start(): Promise<void> {
     const options = this.#options
-    const server = await createHttpServer(options, (request) => this.#app.isUpgrade(request))
+    const server = createHttpServer(options, await this.#files?.read(), (request) => this.#app.isUpgrade(request))
     const onRequest = ({ socket }: IncomingMessage, outgoing: ServerResponse): void => {
       this.#connections.markActive(socket)
       void this.#app.handle(outgoing)
@@ -81,12 +83,14 @@ export class Listener implements Service {
     server.on('upgrade', this.#onUpgrade)
     await listen(server, options)
     this.#server = server
+    this.#files?.watch((identity) => (server as TlsServer).setSecureContext({ ...identity, minVersion: 'TLSv1.2' }))
     this.url = urlOf(options, server.address() as AddressInfo)
   }
 
   async stop(): Promise<void> {
     const server = this.#server
     this.#server = undefined
+    this.#files?.stop()
     this.#stopping.abort(new CodedError('E_STOPPING', 'the node is stopping'))
     if (server === undefined) return
     const closed = Promise.all([new Promise((resolve) => server.close(resolve)), this.#connections.closed()])
@@ -104,6 +108,12 @@ export class Listener implements Service {
   acceptLocal(socket: Socket): void {
     if (this.#server === undefined) socket.destroy()
     else if (this.#connections.add(socket)) this.#choose(socket, ['http2', 'lines'])
+  }
+
+  /** Serves a connection on which another port has already spoken TLS. */
+  accept(socket: Socket): void {
+    if (this.#server === undefined) socket.destroy()
+    else if (this.#connections.add(socket)) this.#serveHttp!(socket)
   }
 
   readonly #onConnection = (socket: Socket): void => {
@@ -197,19 +207,18 @@ function destroy(this: Socket): void {
   this.destroy()
 }
 
-async function createHttpServer(
-  { tls, takeovers }: ListenerOptions,
+function createHttpServer(
+  { takeovers }: ListenerOptions,
+  identity: Identity | undefined,
   shouldUpgradeCallback: (request: IncomingMessage) => boolean,
-): Promise<Server> {
+): Server {
   const options = { ...LIMITS, connectionsCheckingInterval: TIMEOUT_CHECK_MS, shouldUpgradeCallback }
-  if (tls === undefined) return createServer(options satisfies ServerOptions)
-  const [cert, key] = await Promise.all([readFile(tls.cert), readFile(tls.key)])
+  if (identity === undefined) return createServer(options satisfies ServerOptions)
   // The order is the server's preference. Browsers and curl offer both and must get HTTP/1.1; gRPC offers only h2.
   const ALPNProtocols = takeovers?.http2 === undefined ? ['http/1.1'] : ['http/1.1', 'h2']
   return createTlsServer({
     ...options,
-    cert,
-    key,
+    ...identity,
     ALPNProtocols,
     minVersion: 'TLSv1.2',
     handshakeTimeout: TLS_HANDSHAKE_MS,

@@ -44,6 +44,8 @@ export interface FeatureApi {
    * while the API is, because the journal and other features' authorisers may not be running before and after.
    */
   createListener(options: ListenerOptions): Listener
+  /** Serves the API on a connection that has arrived at another port. */
+  accept(socket: Socket): void
   /** Aborts when the API begins to stop. A feature then has a second to close the connections that it has taken over. */
   readonly stopping: AbortSignal
   /** Says why the node has no Unix socket although it should have one. */
@@ -94,6 +96,7 @@ export class ApiHost {
         url: () => this.#listener?.url ?? '',
         authorize: (authorizer) => void dispatcher.authorizers.push(authorizer),
         recognizeOwners: (ownership) => void dispatcher.ownerships.push(ownership),
+        accept: (socket) => (this.#listener === undefined ? void socket.destroy() : this.#listener.accept(socket)),
         stopping: this.#stopping.signal,
         socketProblem: () => this.#socket?.problem,
         createListener: (options) =>

@@ -12,6 +12,12 @@ export const section = z
       .default('public')
       .describe('Serve only public pins, or all content of the mesh; `all` is accepted on loopback only.'),
     domain: hostName.exactOptional().describe('Sites are served at CID.ipfs.DOMAIN, in addition to localhost.'),
+    https: z
+      .boolean()
+      .default(false)
+      .describe(
+        'Serve `domain`, its sites and its functions on the public port of `https.url`, with that port’s certificates.',
+      ),
     allow_hosts: z.array(hostName).default([]).describe('Further host names under which /ipfs/CID is served.'),
     url: z
       .string()
@@ -29,6 +35,10 @@ export const section = z
   .refine(({ serve, host }) => serve === 'public' || /^(127(\.\d+){3}|::1|localhost)$/.test(host), {
     path: ['serve'],
     error: '`all` serves private content without a token, so gateway.host must be a loopback address',
+  })
+  .refine(({ serve, https }) => serve === 'public' || !https, {
+    path: ['serve'],
+    error: '`all` serves private content without a token, so it does not go with gateway.https',
   })
   .prefault({})
   .describe('The IPFS gateway.')

@@ -10,5 +10,5 @@ export const gateway = defineFeature<FunctionPort>({
   routes: () => import('./routes.ts'),
   config: () => import('./config.ts'),
   service: () => import('./service.ts'),
-  onDemand: { paths: ['/api/v1/gateway'], isNeeded: (_, config) => config.port !== undefined },
+  onDemand: { paths: ['/api/v1/gateway'], isNeeded: (_, config) => config.port !== undefined || config.https },
 })

@@ -38,7 +38,7 @@ export class FunctionHosts implements FunctionPort {
 
   async urlOf(name: string): Promise<{ url: string; isLasting: boolean }> {
     const { port, domain = 'localhost' } = this.#config
-    if (port === undefined)
+    if (port === undefined && !this.#config.https)
       return {
         url: `http://${name}.fn.localhost:${(await (this.#local ??= this.#openLocal())).port}/`,
         isLasting: false,
@@ -73,7 +73,7 @@ export class FunctionHosts implements FunctionPort {
 
   async #openLocal(): Promise<GatewayServer> {
     const app = { answer: async () => NOT_FOUND, refusal: () => NOT_FOUND }
-    const server = new GatewayServer({ host: '127.0.0.1', port: 0, tls: {}, app, divert: this.divert, onAnswered() {} })
+    const server = new GatewayServer({ host: '127.0.0.1', port: 0, app, divert: this.divert, onAnswered() {} })
     await server.start()
     return server
   }

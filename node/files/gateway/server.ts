@@ -1,9 +1,9 @@
 import { once } from 'node:events'
-import { readFile } from 'node:fs/promises'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import { createSecureServer, Http2ServerResponse } from 'node:http2'
 import type { AddressInfo, Server, Socket } from 'node:net'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
+import { CertificateFiles } from '../../base/http/certificate-files.ts'
 import { Shares } from '../../mesh/network/index.ts'
 import { HttpError, type Answer, type Request } from './answer.ts'
 import type { GatewayApp } from './app.ts'
@@ -13,8 +13,9 @@ import type { RequestAddress } from './hosts.ts'
 const LIMITS = { answers: 256, answersPerAddress: 32, connections: 2048, connectionsPerAddress: 256, stallMs: 30_000 }
 const HEADER_LIMITS = { maxHeaderSize: 16_384, headersTimeout: 10_000, connectionsCheckingInterval: 1000 }
 
-export interface ServerInit extends Pick<GatewayConfig, 'host' | 'tls'> {
-  port: number
+export interface ServerInit extends Pick<GatewayConfig, 'host'>, Partial<Pick<GatewayConfig, 'tls'>> {
+  /** Without one, requests come only through `handle`. */
+  port: number | undefined
   app: Pick<GatewayApp, 'answer' | 'refusal'>
   /** Takes a request away from the app, and returns true if it has. */
   divert?(incoming: IncomingMessage, outgoing: ServerResponse): boolean
@@ -36,6 +37,7 @@ export class GatewayServer {
   readonly #connections = new Shares()
   readonly #sockets = new Set<Socket>()
   #server: Server | undefined
+  #files: CertificateFiles | undefined
 
   constructor(init: ServerInit) {
     this.#init = init
@@ -49,9 +51,10 @@ export class GatewayServer {
   /** @throws {CodedError} E_PORT_TAKEN, E_LISTEN */
   async start(): Promise<void> {
     const { host, port } = this.#init
+    if (port === undefined) return
     try {
       const server = await this.#create()
-      server.on('request', (incoming, outgoing) => void this.#handle(incoming, outgoing))
+      server.on('request', (incoming, outgoing) => void this.handle(incoming, outgoing))
       server.on('connection', (socket: Socket) => this.#admit(socket))
       await once(server.listen({ host, port, exclusive: true }), 'listening')
       this.#server = server
@@ -71,19 +74,20 @@ export class GatewayServer {
   async stop(): Promise<void> {
     const server = this.#server
     this.#server = undefined
+    this.#files?.stop()
     for (const socket of this.#sockets) socket.destroy()
     if (server !== undefined) await new Promise((resolve) => server.close(resolve))
   }
 
   async #create(): Promise<Server> {
-    const { cert, key } = this.#init.tls
+    const { cert, key } = this.#init.tls ?? {}
     // The timeout of an answer comes first, so that the client gets its 504.
     const idleMs = this.#limits.stallMs + 5000
     if (cert === undefined && key === undefined) return createServer(HEADER_LIMITS).setTimeout(idleMs)
     if (cert === undefined || key === undefined) throw new Error('TLS needs both a certificate and a key')
+    this.#files = new CertificateFiles('gateway.tls', { cert, key })
     const server = createSecureServer({
-      cert: await readFile(cert),
-      key: await readFile(key),
+      ...(await this.#files.read()),
       allowHTTP1: true,
       minVersion: 'TLSv1.2',
       handshakeTimeout: HEADER_LIMITS.headersTimeout,
@@ -95,6 +99,7 @@ export class GatewayServer {
       maxSessionMemory: 3 * this.#limits.answersPerAddress,
     })
     server.setTimeout(idleMs)
+    this.#files.watch((identity) => server.setSecureContext({ ...identity, minVersion: 'TLSv1.2' }))
     return server
   }
 
@@ -108,7 +113,8 @@ export class GatewayServer {
     })
   }
 
-  async #handle(incoming: IncomingMessage, outgoing: ServerResponse): Promise<void> {
+  /** It never rejects. */
+  async handle(incoming: IncomingMessage, outgoing: ServerResponse): Promise<void> {
     const { app, onAnswered, divert } = this.#init
     if (divert?.(incoming, outgoing)) return
     const release = this.#answers.take(incoming.socket, this.#limits.answers, this.#limits.answersPerAddress)

@@ -6,6 +6,7 @@ import type { RunningFeature } from '../../base/host/feature.ts'
 import { good, warning, type Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { serve } from '../../base/http/serve.ts'
+import { https, publicUrlOf } from '../../mesh/https/index.ts'
 import { names } from '../names/index.ts'
 import { changesMarks, publicRoots, type PublicRoot } from '../pins/index.ts'
 import { Access } from './access.ts'
@@ -18,11 +19,12 @@ import { listPublic, showGatewayUrl } from './routes.ts'
 import { GatewayServer } from './server.ts'
 import { baseUrlOf, urlsOf } from './urls.ts'
 
-export function create(node: NodeContext, config: GatewayConfig): RunningFeature<FunctionPort> {
+export function create(node: NodeContext, given: GatewayConfig): RunningFeature<FunctionPort> {
+  const config = withPublicUrl(node, given)
   const { port } = config
   const cell = node.cellState
   const provides = new FunctionHosts(config, () => cell !== undefined && featureMapHasEntries(cell.tree, 'functions'))
-  if (port === undefined) {
+  if (port === undefined && !config.https) {
     const handlers = [serve(showGatewayUrl, refuseOff), serve(listPublic, async function* () {})]
     return { provides, handlers, stop: () => provides.stop() }
   }
@@ -43,6 +45,7 @@ export function create(node: NodeContext, config: GatewayConfig): RunningFeature
     async start() {
       start()
       await server.start()
+      await joinHttps(node, config, server)
     },
     async stop() {
       await server.stop()
@@ -58,6 +61,33 @@ export function create(node: NodeContext, config: GatewayConfig): RunningFeature
     status: () => [{ label: 'gateway', text: `${baseUrlOf(config).origin}, ${summary()}` }],
     checks: () => check(node, config, index(), summary()),
   }
+}
+
+/** @throws {CodedError} E_CONFIG_INVALID */
+function withPublicUrl(node: NodeContext, config: GatewayConfig): GatewayConfig {
+  if (!config.https) return config
+  const url = publicUrlOf(node)
+  if (url === undefined || config.domain === undefined)
+    throw new CodedError('E_CONFIG_INVALID', 'gateway.https needs the public port and a domain', {
+      hint: 'set https.url and gateway.domain',
+    })
+  url.hostname = config.domain
+  return { url: url.origin, ...config }
+}
+
+async function joinHttps(node: NodeContext, config: GatewayConfig, server: GatewayServer): Promise<void> {
+  const {
+    domain,
+    port,
+    tls: { cert, key },
+  } = config
+  if (port !== undefined && cert !== undefined && key !== undefined)
+    await (await node.load(https)).follow('gateway.tls', { cert, key })
+  if (!config.https) return
+  const hosts = [domain!, ...['ipfs', 'ipns', 'fn'].map((label) => `*.${label}.${domain}`)]
+  await (
+    await node.load(https)
+  ).addSite({ hosts, handle: (incoming, outgoing) => void server.handle(incoming, outgoing) })
 }
 
 function refuseOff(): never {

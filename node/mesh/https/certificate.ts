@@ -26,3 +26,18 @@ export class Certificate {
     return this.#leaf.checkHost(host.replace('*', 'any-label'), { subject: 'never' }) !== undefined
   }
 }
+
+/** A certificate that the node looks after. */
+export interface Kept {
+  /** The key of the configuration that names its files, or the first of its hosts. */
+  readonly name: string
+  readonly source: 'files' | 'acme'
+  /** The hosts of the public port that it is meant for. */
+  readonly hosts: readonly string[]
+  readonly certificate: Certificate | undefined
+  /** Why it could not be replaced. */
+  readonly problem: { message: string; hint: string } | undefined
+  /** The orders that have failed since the last success. */
+  readonly failures?: number
+  readonly nextOrderAt?: number
+}

@@ -2,10 +2,15 @@ import { defineFeature } from '../../base/host/feature.ts'
 import { ERRORS } from './errors.ts'
 import type { Https } from './types.ts'
 
+export const isSecureAddress = (address: string): boolean => /\/(wss|tls(\/sni\/[^/]+)?\/ws)(\/|$)/.test(address)
+
 /** The public port, which serves phones, file links and the mesh's WebSocket, and the certificates of all ports. */
 export const https = defineFeature<Https>({
   name: 'https',
+  secretStores: ['https'],
+  verbs: { https: () => import('./cli.ts') },
   errors: ERRORS,
+  routes: () => import('./routes.ts'),
   config: () => import('./config.ts'),
   queries: {
     https: {
@@ -16,5 +21,9 @@ export const https = defineFeature<Https>({
     },
   },
   service: () => import('./service.ts'),
-  onDemand: { paths: [], isNeeded: (_, config) => config.url !== undefined },
+  onDemand: {
+    paths: ['/api/v1/https'],
+    isNeeded: ({ config: { api, network } }, { url }) =>
+      (url ?? api.tls) !== undefined || network.listen.some(isSecureAddress),
+  },
 })

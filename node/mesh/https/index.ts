@@ -1,3 +1,4 @@
 // What other features may import from this one.
-export { findOrigins, requireOrigin } from './origins.ts'
+export { https } from './feature.ts'
+export { findOrigins, publicUrlOf, requireOrigin } from './origins.ts'
 export type { PublicOrigin } from './types.ts'

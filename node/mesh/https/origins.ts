@@ -4,13 +4,19 @@ import { query } from '../../../protocols/query/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { fullNodesOf } from '../membership/index.ts'
-import { originSchema } from './config.ts'
+import { originSchema, type HttpsConfig } from './config.ts'
 import { https } from './feature.ts'
 import { hostOf, originOf } from './hosts.ts'
 import type { PublicOrigin } from './types.ts'
 
 const ASK_MS = 5000
 const answer = z.object({ origin: originSchema })
+
+/** Returns `https.url`, whether or not it has a certificate. */
+export function publicUrlOf({ config }: Pick<NodeContext, 'config'>): URL | undefined {
+  const { url } = Reflect.get(config, 'https') as HttpsConfig
+  return url === undefined ? undefined : new URL(url)
+}
 
 /**
  * Lists the public origins of this node and of the full nodes of its cell that answer, this node's first. Other cells are
@@ -29,9 +35,9 @@ export async function findOrigins(node: NodeContext, signal: AbortSignal): Promi
 export async function requireOrigin(node: NodeContext, signal: AbortSignal): Promise<PublicOrigin> {
   const first = (await node.load(https)).own() ?? (await findOrigins(node, signal))[0]
   if (first !== undefined) return first
-  const { url } = Reflect.get(node.config, 'https') as { url?: string }
+  const url = publicUrlOf(node)
   if (url !== undefined)
-    throw new CodedError('E_NO_HTTPS', `this node has no valid certificate for ${hostOf(new URL(url))}`, {
+    throw new CodedError('E_NO_HTTPS', `this node has no valid certificate for ${hostOf(url)}`, {
       hint: '`kairos doctor` says why',
     })
   throw new CodedError('E_NO_HTTPS', 'no reachable node of this cell serves HTTPS, which browsers need', {

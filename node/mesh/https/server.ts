@@ -16,6 +16,8 @@ const LIMITS = { connections: 2048, connectionsPerAddress: 256, answers: 256, an
 const HTTP1 = { maxHeaderSize: 16_384, headersTimeout: 10_000, connectionsCheckingInterval: 1000 }
 /** It is longer than the gateway's timeout, so that its clients get their 504. */
 const IDLE_MS = 35_000
+/** The protocol with which an authority asks for a proof (RFC 8737). */
+const ACME = 'acme-tls/1'
 const MISDIRECTED = textReply(421, 'This server does not answer for that host name.')
 const CROWDED = textReply(429, 'There are too many requests at once. Try again in a moment.', { 'retry-after': '1' })
 
@@ -26,6 +28,10 @@ export interface ServerInit {
   port: number
   /** Without a certificate for the name, the handshake uses the default one. */
   contextFor(servername: string): SecureContext | undefined
+  /** The answers to open TLS-ALPN-01 challenges, by server name. */
+  proofs: ReadonlyMap<string, SecureContext>
+  /** The API takes whole connections, by the name in their handshake. */
+  api: { host: string | undefined; accept(socket: Socket): void }
   pages(incoming: IncomingMessage, outgoing: ServerResponse): Promise<void>
   webSocket(incoming: IncomingMessage, socket: Socket, head: Buffer): void
 }
@@ -46,22 +52,35 @@ export class PublicServer {
 
   constructor(init: ServerInit) {
     const choose = this.#chooseProtocol
+    const proving = new WeakSet<TLSSocket>()
     this.#init = init
     const server = createServer({
       ...HTTP1,
       minVersion: 'TLSv1.2',
       handshakeTimeout: HTTP1.headersTimeout,
-      SNICallback: (name, done) => done(null, init.contextFor(name.toLowerCase())),
+      // This runs after the choice of the protocol, and must not replace a proof.
+      SNICallback(this: TLSSocket, name, done) {
+        done(null, proving.has(this) ? undefined : init.contextFor(name.toLowerCase()))
+      },
       ALPNCallback(this: TLSSocket, { servername, protocols }) {
-        return choose(String(servername).toLowerCase(), protocols)
+        const name = String(servername).toLowerCase()
+        const proof = protocols.includes(ACME) ? init.proofs.get(name) : undefined
+        if (proof === undefined) return choose(name, protocols)
+        proving.add(this)
+        this.setKeyCert(proof)
+        return ACME
       },
       shouldUpgradeCallback: (incoming) => this.#isOwn(incoming) && /^websocket$/i.test(incoming.headers.upgrade ?? ''),
     })
     const [serveHttp1] = server.listeners('secureConnection')
-    server.removeAllListeners('secureConnection').on('secureConnection', (socket: TLSSocket) => {
-      if (socket.alpnProtocol === 'h2') this.#http2.emit('connection', socket)
-      else serveHttp1!.call(server, socket)
-    })
+    server
+      .removeAllListeners('secureConnection')
+      .on('secureConnection', (socket: TLSSocket & { servername?: string | false }) => {
+        if (socket.alpnProtocol === ACME) socket.on('error', () => undefined).destroySoon()
+        else if (socket.servername && socket.servername.toLowerCase() === init.api.host) init.api.accept(socket)
+        else if (socket.alpnProtocol === 'h2') this.#http2.emit('connection', socket)
+        else serveHttp1!.call(server, socket)
+      })
     server.on('connection', this.#admit).on('upgrade', init.webSocket)
     server.setTimeout(IDLE_MS).on('request', this.#handle)
     this.#http2.on('request', this.#handle as () => void).setTimeout(IDLE_MS)

@@ -1,4 +1,5 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { Identity } from '../../base/http/certificate-files.ts'
 
 /** Where browsers reach a node. */
 export interface PublicOrigin {
@@ -20,4 +21,8 @@ export interface Site {
 export interface Https {
   /** Undefined unless this node has a public port and a valid certificate for it. */
   own(): PublicOrigin | undefined
+  /** Reports on the certificate of another port in `doctor`, alerts and metrics. @param section - its key in the configuration */
+  follow(section: string, paths: Identity): Promise<void>
+  /** The node must have a public port. @throws {CodedError} E_CONFIG_INVALID if the port has one of the hosts already */
+  addSite(site: Site): Promise<void>
 }

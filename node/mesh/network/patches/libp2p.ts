@@ -1,4 +1,13 @@
-import type { AbortOptions, ComponentLogger, Connection, Libp2p, PeerId, Transport, Upgrader } from '@libp2p/interface'
+import type {
+  AbortOptions,
+  ComponentLogger,
+  Connection,
+  Libp2p,
+  Listener,
+  PeerId,
+  Transport,
+  Upgrader,
+} from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { Gater } from '../types.ts'
 
@@ -31,6 +40,7 @@ interface Components {
   upgrader: Upgrader
   transportManager: {
     getAddrs(): Multiaddr[]
+    getListeners(): Listener[]
     getTransports(): Transport[]
     dial(address: Multiaddr, options: object): Promise<Connection>
   }

@@ -1,8 +1,10 @@
 import type { EventEmitter } from 'node:events'
 import type { IncomingMessage } from 'node:http'
 import type { Server, Socket } from 'node:net'
+import type { Server as TlsServer } from 'node:tls'
 import type { Libp2p, Listener, Transport } from '@libp2p/interface'
 import { webSockets, type WebSocketsComponents } from '@libp2p/websockets'
+import type { Identity } from '../../../base/http/certificate-files.ts'
 import { ownerOf, type AddressRanges } from '../addresses/address-range.ts'
 import { remoteHostOf } from '../addresses/shares.ts'
 import * as limits from '../limits.ts'
@@ -12,6 +14,9 @@ import { PendingHandshakes } from '../transport/pending-handshakes.ts'
 
 /** A message is one encrypted frame, 64 KiB at most. */
 const MAX_MESSAGE_BYTES = 1_048_576
+
+/** The listeners that have been given a certificate. */
+const secured = new WeakSet<Listener>()
 
 export interface WebSocketOptions {
   maxConnections: number
@@ -37,6 +42,9 @@ type Upgraded = (webSocket: EventEmitter, request: IncomingMessage) => void
 /** The internals of libp2p's listener, which its types do not expose. */
 interface Inner {
   server: Server
+  /** Only an address with TLS has one. */
+  https?: TlsServer
+  safeDispatchEvent(type: 'listening'): void
   onWsServerConnection(webSocket: EventEmitter, request: { socket: Partial<Socket> }): void
   /** The server of the `ws` package. */
   wsServer: {
@@ -49,7 +57,9 @@ interface Inner {
 function bounded(listener: Listener, { maxConnections, trusted }: WebSocketOptions): Listener {
   const { server, wsServer } = listener as unknown as Inner
   const pending = new PendingHandshakes()
-  const settle = new WeakMap<Socket, () => void>()
+  const settle = new Map<string, () => void>()
+  // Under TLS, a request has another socket than the connection had.
+  const keyOf = (socket: Socket): string => `${socket.localAddress} ${socket.remoteAddress} ${socket.remotePort}`
   server.maxConnections = maxConnections
   wsServer.options.maxPayload = MAX_MESSAGE_BYTES
   server.on('connection', (socket: Socket) => {
@@ -60,14 +70,16 @@ function bounded(listener: Listener, { maxConnections, trusted }: WebSocketOptio
     const host = socket.remoteAddress ?? ''
     pending.add(ownerOf(host), knock, trusted.has(host) ? limits.TRUSTED_PENDING : limits.STRANGER_PENDING)
     const late = setTimeout(knock.abort, limits.UPGRADE_TIMEOUT_MS)
-    socket.once('close', () => clearTimeout(late))
-    settle.set(socket, () => {
+    const key = keyOf(socket)
+    socket.once('close', () => settle.get(key)?.())
+    settle.set(key, () => {
+      settle.delete(key)
       clearTimeout(late)
       pending.remove(knock)
     })
   })
   // The headers are written when a request is accepted as a WebSocket.
-  wsServer.on('headers', (_, { socket }) => settle.get(socket)?.())
+  wsServer.on('headers', (_, { socket }) => settle.get(keyOf(socket))?.())
   // `ws` closes a socket that breaks the protocol and also emits an error, which ends the process if nobody listens.
   const handleUpgrade = wsServer.handleUpgrade.bind(wsServer)
   wsServer.handleUpgrade = (request, socket, head, done) =>
@@ -77,7 +89,23 @@ function bounded(listener: Listener, { maxConnections, trusted }: WebSocketOptio
         request,
       ),
     )
+  // Nobody can use an address with TLS until it has a certificate.
+  const getAddrs = listener.getAddrs.bind(listener)
+  listener.getAddrs = () =>
+    (listener as unknown as Inner).https === undefined || secured.has(listener) ? getAddrs() : []
   return listener
+}
+
+/** Gives a certificate to the listen addresses that end in `/tls/ws`. Open connections stay. */
+export function secureWebSockets(libp2p: Libp2p, identity: Identity): void {
+  for (const listener of componentsOf(libp2p).transportManager.getListeners()) {
+    const inner = listener as unknown as Inner
+    if (inner.https === undefined) continue
+    inner.https.setSecureContext({ ...identity, minVersion: 'TLSv1.2' })
+    if (secured.has(listener)) continue
+    secured.add(listener)
+    inner.safeDispatchEvent('listening')
+  }
 }
 
 /** Returns a function that makes an upgrade request on another server a connection of the mesh, as if it had come to `/ws`. */

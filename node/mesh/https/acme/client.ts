@@ -1,0 +1,140 @@
+// The requests of ACME (RFC 8555), with profiles and renewal information (RFC 9773).
+import { createPublicKey, hash, sign, type KeyObject } from 'node:crypto'
+import { z } from 'zod'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { readUpTo, reasonOf, retryAfterMs, sendRequest } from '../../../base/http/outgoing.ts'
+import { outage, problemSchema, Refusal } from './problems.ts'
+
+const REQUEST_MS = 30_000
+const MAX_ANSWER_BYTES = 262_144
+/** An authority may refuse any nonce, and sends a new one when it does. */
+const NONCE_ATTEMPTS = 10
+
+const directorySchema = z.object({
+  newNonce: z.string(),
+  newAccount: z.string(),
+  newOrder: z.string(),
+  renewalInfo: z.string().optional(),
+  meta: z.object({ profiles: z.record(z.string(), z.unknown()).optional() }).optional(),
+})
+const time = z.iso.datetime({ offset: true }).transform(Date.parse)
+const renewalSchema = z.object({
+  suggestedWindow: z.object({ start: time, end: time }).refine(({ start, end }) => start < end),
+})
+
+export interface Answer {
+  text: string
+  location: string | undefined
+  retryAfterMs: number | undefined
+}
+
+const encode = (value: object): string => Buffer.from(JSON.stringify(value)).toString('base64url')
+
+function parseJson(text: string): unknown {
+  try {
+    return JSON.parse(text)
+  } catch {
+    return undefined
+  }
+}
+
+/** One conversation with an authority. Its methods throw E_ACME_UNREACHABLE or a `Refusal`. */
+export class AcmeClient {
+  readonly signal: AbortSignal
+  readonly #url: URL
+  readonly #key: KeyObject
+  readonly #jwk: object
+  #directory: z.output<typeof directorySchema> | undefined
+  #account: string | undefined
+  #nonce: string | undefined
+
+  /** @param key - the account's key, on the curve P-256 */
+  constructor(directory: string, key: KeyObject, signal: AbortSignal) {
+    const { crv, kty, x, y } = createPublicKey(key).export({ format: 'jwk' })
+    this.signal = signal
+    this.#url = new URL(directory)
+    this.#key = key
+    // A thumbprint needs this order (RFC 7638).
+    this.#jwk = { crv, kty, x, y }
+  }
+
+  keyAuthorization(token: string): string {
+    return `${token}.${hash('sha256', JSON.stringify(this.#jwk), 'base64url')}`
+  }
+
+  async directory(): Promise<z.output<typeof directorySchema>> {
+    return (this.#directory ??= this.read(directorySchema, await this.#send('GET', this.#url.href)))
+  }
+
+  /** Creates the account of the key, or finds it. */
+  async signIn(email: string | undefined): Promise<void> {
+    const contact = email === undefined ? [] : [`mailto:${email}`]
+    const { location } = await this.post((await this.directory()).newAccount, { termsOfServiceAgreed: true, contact })
+    if (location === undefined) throw outage(this.#url, 'it names no account')
+    this.#account = location
+  }
+
+  /** @param payload - undefined reads the resource */
+  async post(url: string, payload?: object): Promise<Answer> {
+    for (let attempt = 1; ; attempt++) {
+      if (this.#nonce === undefined) await this.#send('HEAD', (await this.directory()).newNonce)
+      const signer = this.#account === undefined ? { jwk: this.#jwk } : { kid: this.#account }
+      const parts = {
+        protected: encode({ alg: 'ES256', nonce: this.#nonce, url, ...signer }),
+        payload: payload === undefined ? '' : encode(payload),
+      }
+      this.#nonce = undefined
+      const signed = Buffer.from(`${parts.protected}.${parts.payload}`)
+      const signature = sign('sha256', signed, { key: this.#key, dsaEncoding: 'ieee-p1363' }).toString('base64url')
+      try {
+        return await this.#send('POST', url, JSON.stringify({ ...parts, signature }))
+      } catch (error) {
+        if (!(error instanceof Refusal && error.kind === 'badNonce') || attempt === NONCE_ATTEMPTS) throw error
+      }
+    }
+  }
+
+  /** Asks when to renew a certificate. @returns undefined if the authority gives no such advice */
+  async renewalWindow(
+    id: string,
+  ): Promise<{ start: number; end: number; retryAfterMs: number | undefined } | undefined> {
+    const { renewalInfo } = await this.directory()
+    if (renewalInfo === undefined) return undefined
+    const answer = await this.#send('GET', `${renewalInfo.replace(/\/$/, '')}/${id}`)
+    return { ...this.read(renewalSchema, answer).suggestedWindow, retryAfterMs: answer.retryAfterMs }
+  }
+
+  read<T>(schema: z.ZodType<T>, { text }: Answer): T {
+    const { data } = schema.safeParse(parseJson(text))
+    if (data === undefined) throw outage(this.#url, 'what it sends is not ACME')
+    return data
+  }
+
+  async #send(method: string, address: string, body?: string): Promise<Answer> {
+    const { response, text } = await this.#exchange(method, address, body).catch((cause: unknown) => {
+      this.signal.throwIfAborted()
+      throw outage(this.#url, reasonOf(cause), cause)
+    })
+    const { statusCode = 0, headers } = response
+    this.#nonce = headers['replay-nonce']?.toString() ?? this.#nonce
+    const answer = { text, location: headers.location, retryAfterMs: retryAfterMs(response) }
+    if (statusCode < 300) return answer
+    const problem = problemSchema.safeParse(parseJson(text)).data
+    const error: CodedError =
+      problem === undefined || statusCode >= 500
+        ? outage(this.#url, `its status is ${statusCode}`)
+        : new Refusal('refuses', problem)
+    throw Object.assign(error, { retryAfterMs: answer.retryAfterMs })
+  }
+
+  async #exchange(method: string, address: string, body: string | undefined) {
+    const url = new URL(address)
+    if (url.protocol !== 'https:' && url.origin !== this.#url.origin) throw new Error('it names an address without TLS')
+    const signal = AbortSignal.any([this.signal, AbortSignal.timeout(REQUEST_MS)])
+    const headers = body === undefined ? {} : { 'content-type': 'application/jose+json' }
+    const response = await sendRequest(url, { method, headers, body, signal })
+    const bytes = await readUpTo(response, MAX_ANSWER_BYTES)
+    if (bytes.length > MAX_ANSWER_BYTES) throw new Error('its answer is too long')
+    return { response, text: bytes.toString() }
+  }
+}

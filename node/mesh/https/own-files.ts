@@ -1,0 +1,36 @@
+import { CertificateFiles, type Identity } from '../../base/http/certificate-files.ts'
+import { Certificate, type Kept } from './certificate.ts'
+
+/** A certificate that the operator renews. */
+export class OwnFiles implements Kept {
+  readonly source = 'files'
+  readonly name: string
+  readonly hosts: string[] = []
+  certificate: Certificate | undefined
+  readonly #files: CertificateFiles
+  readonly #paths: Identity
+
+  constructor(section: string, paths: Identity) {
+    this.name = section
+    this.#paths = paths
+    this.#files = new CertificateFiles(section, paths)
+  }
+
+  get problem(): Kept['problem'] {
+    const message = this.#files.problem
+    return message === undefined ? undefined : { message, hint: `repair ${this.#paths.cert} and ${this.#paths.key}` }
+  }
+
+  async start(onChange: () => void): Promise<void> {
+    const use = (identity: Identity): void => {
+      this.certificate = new Certificate(identity)
+      onChange()
+    }
+    use(await this.#files.read())
+    this.#files.watch(use)
+  }
+
+  stop(): void {
+    this.#files.stop()
+  }
+}
