@@ -5,9 +5,19 @@ import { expect } from 'chai'
 import { writeTree } from '../helpers/content/gateway.ts'
 import { eventually } from '../helpers/processes.ts'
 import { installAuthority, startAuthority } from './harness/authority.ts'
-import { withInternet, type Host } from './harness/index.ts'
+import { linkOf, withInternet, type Host } from './harness/index.ts'
 
 const DAYS_90 = { default: 7_776_000 }
+
+/** Joins a node that knows only the addresses that `server` announces. @returns a function that names its connections to a port */
+async function joinOverTls(internet, authority, server: Host, port: number) {
+  const guest = await internet.home('guest')
+  const env = { NODE_EXTRA_CA_CERTS: authority.roots }
+  await guest.did(['join', await server.did(['invite', '-q']), '--name', 'guest'], { env })
+  await guest.start({ env })
+  await eventually('the guest is connected', () => linkOf(server, guest))
+  return async () => (await guest.sh(`ss -Htn state established dport = :${port}`)).match(/[\d.]+:\d+/g) ?? []
+}
 
 async function startNode(host: Host, env: object): Promise<void> {
   await host.did(['init', '--name', host.name, '--profile', 'server'])
@@ -113,8 +123,11 @@ describe('automatic certificates from Pebble', () => {
       expect(await visit(authority, `https://[${six.ipv6}]/`, `[${six.ipv6}]`)).to.include({ code: 0 })
       await six.stop()
 
-      await startNode(four, { ...authority.env, KAIROS_HTTPS_URL: `https://${four.address}` })
+      const announce = { KAIROS_NETWORK_ANNOUNCE: `/ip4/${four.address}/tcp/443/tls/ws` }
+      await startNode(four, { ...authority.env, ...announce, KAIROS_HTTPS_URL: `https://${four.address}` })
       await issued(four, 1)
+      const connections = await joinOverTls(internet, authority, four, 443)
+      const before = await connections()
       const look = () => visit(authority, `https://${four.address}/`, four.address)
       const first = await look()
       const { validFromDate, validToDate } = new X509Certificate(first.pem)
@@ -125,27 +138,41 @@ describe('automatic certificates from Pebble', () => {
       // Without the advice, the renewal could come at any time of Pebble's own window, which is the whole life.
       await eventually('the certificate is replaced', async () => (await look()).serial !== first.serial)
       expect(authority.log()).to.match(/is a replacement of/)
+      expect(await connections())
+        .to.eql(before)
+        .and.not.to.eql([])
     }))
 
   it('keeps serving through an outage of the authority, raises an alert, and renews afterwards', () =>
     withInternet(async (internet) => {
       const server = await internet.publicHost('server')
-      const authority = await startAuthority(internet, [`home.example. A ${server.address}`], { default: 90 })
-      await startNode(server, { ...authority.env, KAIROS_HTTPS_URL: 'https://home.example', KAIROS_WATCH_FOR_S: '1' })
+      const authority = await startAuthority(internet, [], { default: 120 })
+      const [url, address] = [`https://${server.address}`, `/ip4/${server.address}/tcp/8443/tls/ws`]
+      await startNode(server, {
+        ...authority.env,
+        KAIROS_HTTPS_URL: url,
+        KAIROS_NETWORK_LISTEN: address,
+        KAIROS_WATCH_FOR_S: '1',
+      })
       await issued(server, 1)
       await authority.goAway()
-      const look = () => visit(authority, 'https://home.example/', server.address)
+      const look = () => visit(authority, url, server.address)
       const { serial } = await look()
+      const connections = await joinOverTls(internet, authority, server, 8443)
+      const before = await connections()
       const alert = await eventually('an alert fires', async () => {
         const { stdout } = await server.curl('alerts')
-        return /"id":"certificate-home[^}]*"firing"|"firing"[^}]*"id":"certificate-home/.test(stdout) && stdout
+        return /"id":"certificate-[^}]*"firing"|"firing"[^}]*"id":"certificate-/.test(stdout) && stdout
       })
       expect(alert).to.match(/it expires in .*the certificate authority at [\d.:]+ does not answer/)
       expect(await look()).to.include({ code: 0, serial })
 
       await authority.comeBack()
       await eventually('a new certificate is served', async () => ![serial, undefined].includes((await look()).serial))
-      expect(await findingOf(server, 'certificate home.example')).not.to.have.property('remedy')
+      expect(await findingOf(server, `certificate ${server.address}`)).not.to.have.property('remedy')
+      expect(await connections())
+        .to.eql(before)
+        .and.not.to.eql([])
     }))
 
   it('says what to do about a closed port, a missing record and a refused name, and waits even after a restart', () =>
@@ -169,7 +196,8 @@ describe('automatic certificates from Pebble', () => {
       await home.did(['init', '--name', 'home'])
       expect(await failure('blocked.example')).to.match(/authority refuses: .*forbidden.*\nuse a public name/)
       expect(await failure('nowhere.example')).to.match(/\npoint nowhere.example at this machine/)
-      const closed = /cannot reach port 443 of home.example.*the next attempt is in.*\n.*forward it to port 8443/
+      const closed =
+        /not reached this node at port 443 of home.example.*the next attempt is in.*\n.*forward it to port 8443/
       expect(await failure('home.example')).to.match(closed)
       const orders = () => authority.log().match(/Added order/g).length
       const before = orders()

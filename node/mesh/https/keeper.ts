@@ -1,4 +1,3 @@
-import type { SecureContext } from 'node:tls'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Identity } from '../../base/http/certificate-files.ts'
 import type { Authority } from './acme/authority.ts'
@@ -6,6 +5,7 @@ import type { Certificate, Kept } from './certificate.ts'
 import { portOf, type HttpsConfig } from './config.ts'
 import { isAmong } from './hosts.ts'
 import { OwnFiles } from './own-files.ts'
+import type { Proof } from './types.ts'
 
 /** All certificates of a node, whether they come from files or from an authority. */
 export class Keeper {
@@ -13,7 +13,7 @@ export class Keeper {
   /** The hosts of the public port. */
   readonly hosts: string[] = []
   /** What the public port shows to an authority that checks a host, by server name. */
-  readonly proofs = new Map<string, SecureContext>()
+  readonly proofs = new Map<string, Proof>()
   authority: Authority | undefined
   readonly #onChange: () => void
   #publicFiles: OwnFiles | undefined

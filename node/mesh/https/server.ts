@@ -10,7 +10,7 @@ import { send } from '../../base/http/reply.ts'
 import { Shares } from '../network/index.ts'
 import { hostOf, isAmong } from './hosts.ts'
 import { textReply } from './pages.ts'
-import type { Site } from './types.ts'
+import type { Proof, Site } from './types.ts'
 
 const LIMITS = { connections: 2048, connectionsPerAddress: 256, answers: 256, answersPerAddress: 32 }
 const HTTP1 = { maxHeaderSize: 16_384, headersTimeout: 10_000, connectionsCheckingInterval: 1000 }
@@ -29,7 +29,7 @@ export interface ServerInit {
   /** Without a certificate for the name, the handshake uses the default one. */
   contextFor(servername: string): SecureContext | undefined
   /** The answers to open TLS-ALPN-01 challenges, by server name. */
-  proofs: ReadonlyMap<string, SecureContext>
+  proofs: ReadonlyMap<string, Proof>
   /** The API takes whole connections, by the name in their handshake. */
   api: { host: string | undefined; accept(socket: Socket): void }
   pages(incoming: IncomingMessage, outgoing: ServerResponse): Promise<void>
@@ -67,7 +67,8 @@ export class PublicServer {
         const proof = protocols.includes(ACME) ? init.proofs.get(name) : undefined
         if (proof === undefined) return choose(name, protocols)
         proving.add(this)
-        this.setKeyCert(proof)
+        proof.wasAsked = true
+        this.setKeyCert(proof.context)
         return ACME
       },
       shouldUpgradeCallback: (incoming) => this.#isOwn(incoming) && /^websocket$/i.test(incoming.headers.upgrade ?? ''),

@@ -1,4 +1,5 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { SecureContext } from 'node:tls'
 import type { Identity } from '../../base/http/certificate-files.ts'
 
 /** Where browsers reach a node. */
@@ -16,6 +17,12 @@ export interface Site {
   hosts: readonly string[]
   /** It gets HTTP/2 requests too, and must not throw. */
   handle(incoming: IncomingMessage, outgoing: ServerResponse): void
+}
+
+/** The certificate that answers a TLS-ALPN-01 challenge. */
+export interface Proof {
+  context: SecureContext
+  wasAsked: boolean
 }
 
 export interface Https {

@@ -1,5 +1,4 @@
 import { createPrivateKey, generateKeyPairSync, type KeyObject } from 'node:crypto'
-import type { SecureContext } from 'node:tls'
 import { messageOf } from '../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
@@ -7,6 +6,7 @@ import type { Sublevel } from '../../../base/storage/sublevel.ts'
 import type { Log } from '../../../base/telemetry/log.ts'
 import type { Certificate } from '../certificate.ts'
 import type { AcmeConfig } from '../config.ts'
+import type { Proof } from '../types.ts'
 import { byHandshake, byHook, byResponder, recordNameOf, type Solver } from './challenges.ts'
 import { AcmeClient } from './client.ts'
 import { orderCertificate } from './order.ts'
@@ -18,7 +18,7 @@ export interface AuthorityInit {
   config: AcmeConfig
   /** The public port, and the proofs that it shows to the authority. */
   port: number
-  proofs: Map<string, SecureContext>
+  proofs: Map<string, Proof>
   onChange(): void
 }
 

@@ -1,10 +1,11 @@
 import { execFile } from 'node:child_process'
 import { hash } from 'node:crypto'
 import { isIP } from 'node:net'
-import { createSecureContext, type SecureContext } from 'node:tls'
+import { createSecureContext } from 'node:tls'
 import { promisify } from 'node:util'
 import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
 import { printable } from '../../../base/cli/text.ts'
+import type { Proof } from '../types.ts'
 import { Refusal, type Problem } from './problems.ts'
 import { createProof } from './signing.ts'
 
@@ -35,25 +36,29 @@ export function serverNameOf(host: string): string {
 }
 
 /** @param proofs - what the public port shows to an authority, by server name */
-export function byHandshake(proofs: Map<string, SecureContext>, port: number): Solver {
+export function byHandshake(proofs: Map<string, Proof>, port: number): Solver {
   return {
     type: 'tls-alpn-01',
     async present(host, keyAuthorization) {
-      proofs.set(serverNameOf(host), createSecureContext(await createProof(host, keyAuthorization)))
+      const context = createSecureContext(await createProof(host, keyAuthorization))
+      proofs.set(serverNameOf(host), { context, wasAsked: false })
       return () => proofs.delete(serverNameOf(host))
     },
+    // Authorities word a closed port differently, but the node knows whether one of them has come.
     explain(host, problem) {
-      if (problem.type.endsWith(':dns'))
+      if (proofs.get(serverNameOf(host))?.wasAsked === true)
         return new Refusal(
-          `cannot find ${host}`,
+          `could not check ${host}`,
           problem,
-          `point the A or AAAA record of ${host} at this machine, ${THEN}`,
+          `it checks from several countries, so let all of them reach port 443, ${THEN}`,
         )
-      const open = `open port 443 in the firewall, let the router forward it to port ${port} of this machine`
-      if (problem.type.endsWith(':connection'))
-        return new Refusal(`cannot reach port 443 of ${host}`, problem, `${open}, ${THEN}`)
-      const hint = `point ${host} at this machine, let its port 443 lead to this node without a proxy that ends TLS, ${THEN}`
-      return new Refusal(`could not check ${host}`, problem, hint)
+      const point = isIP(host) === 0 ? `point ${host} at this machine, ` : ''
+      const open = `open port 443 in the firewall, and forward it to port ${port} of this machine without a proxy that ends TLS`
+      return new Refusal(
+        `has not reached this node at port 443 of ${host}`,
+        problem,
+        `${point}${open}; then run \`kairos https renew\``,
+      )
     },
   }
 }
