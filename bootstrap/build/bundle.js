@@ -27,6 +27,7 @@ const ON_DEMAND = [
   '@cedar-policy/cedar-wasm',
   '@modelcontextprotocol/server',
   '@orama/stemmers',
+  '@phala/dcap-qvl',
   '@tufjs/models',
   'ajv',
   'croner',

@@ -86,10 +86,11 @@ function textOf({ name, verdict, pcrs }: Attestation): string {
 function registerVerify(parent: Command, io: Io): void {
   const command = parent
     .command('verify')
-    .description('verify a report of SEV-SNP or TDX against --roots; no node is needed')
+    .description('verify a report of SEV-SNP, SGX or TDX against --roots; no node is needed')
     .argument('<file>', 'what `kairos attest NODE -o FILE` wrote, or a bare report')
     .option('--certificate <file>', 'a certificate that the report lacks, such as AMD’s VCEK', repeatedArgument)
     .option('--measurement <hex>', 'the launch measurement that the report must have')
+    .option('--collateral <file>', 'Intel’s revocations and firmware levels in JSON; refuses an outdated platform')
     .action(async (file: string, flags: Omit<VerifyFlags, 'roots'>) => {
       const { roots } = parent.opts<Flags>()
       if (roots === undefined)
@@ -98,5 +99,9 @@ function registerVerify(parent: Command, io: Io): void {
         })
       await (await import('./cli-verify.ts')).runVerify(io, file, { ...flags, roots })
     })
-  examples(command, 'kairos attest verify two.json --roots intel.pem')
+  examples(
+    command,
+    'kairos attest verify two.json --roots intel.pem',
+    'kairos attest verify enclave.quote --roots intel.pem --collateral collateral.json',
+  )
 }

@@ -1,17 +1,18 @@
-// Verifies the attestation reports of AMD SEV-SNP and the quotes of Intel TDX, versions 4 and 5.
+// Verifies the attestation reports of AMD SEV-SNP, and the quotes of Intel SGX (version 3) and TDX (versions 4 and 5).
 import { createPublicKey, hash, verify, X509Certificate, type KeyObject } from 'node:crypto'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { certificatesIn } from './certificates.ts'
 
 const SNP = { bytes: 1184, policy: 0x08, debugBit: 1 << 19, data: 0x50, measurement: 0x90, signature: 0x2a0 }
-const TDX = { type: 0x81, header: 48, bodyBytes: 584, attributes: 120, measurement: 136, registers: 328, data: 520 }
+const [QUOTE_HEADER_BYTES, SGX_TYPE] = [48, 0]
+const TDX = { type: 0x81, bodyBytes: 584, attributes: 120, measurement: 136, registers: 328, data: 520 }
 /** The host chooses whether a machine can migrate, and with it an agent that gets the machine's memory. */
 const MIGRATION_BITS = { snp: 1 << 18, tdx: 1 << 29 }
-const ENCLAVE = { bytes: 384, attributes: 48, debugBit: 2, signer: 128, product: 256, data: 320 }
+const ENCLAVE = { bytes: 384, attributes: 48, debugBit: 2, measurement: 64, signer: 128, product: 256, data: 320 }
 /** Other enclaves can get a signature of the processor too, so a quote counts only if Intel's own has made it. */
-export const QUOTING_ENCLAVE = {
-  signer: 'dc9e2a7c6f948f17474e34a7fc43ed030f7c1563f1babddf6340c82e0e54a8c5',
-  product: 2,
+export const QUOTING_ENCLAVES = {
+  SGX: { signer: '8c4f5775d796503e96137f77c68a829a0056ac8ded70140b081b094490c57bff', product: 1 },
+  TDX: { signer: 'dc9e2a7c6f948f17474e34a7fc43ed030f7c1563f1babddf6340c82e0e54a8c5', product: 2 },
 }
 const TABLE_ROW_BYTES = 24
 const MAX_CERTIFICATES = 8
@@ -27,8 +28,10 @@ export interface Trust {
 
 /** The values are in hex. */
 export interface Report {
-  kind: 'SEV-SNP' | 'TDX'
+  kind: 'SEV-SNP' | 'SGX' | 'TDX'
   measurement: string
+  /** The hash of the key with which an SGX enclave's author has signed it. */
+  signer?: string
   /** What a TDX machine has measured since its launch. */
   registers: string[]
   /** The 64 bytes that the machine asked to have signed. */
@@ -40,11 +43,12 @@ export function verifyReport(bytes: Buffer, trust: Trust): Report {
   try {
     if (bytes.length === SNP.bytes) return verifySnp(bytes, trust)
     if ([4, 5].includes(bytes.readUInt16LE(0)) && bytes.readUInt32LE(4) === TDX.type) return verifyTdx(bytes, trust)
+    if (bytes.readUInt16LE(0) === 3 && bytes.readUInt32LE(4) === SGX_TYPE) return verifySgx(bytes, trust)
   } catch (error) {
     if (error instanceof CodedError && error.code === 'E_ATTEST_INVALID') throw error
     throw invalidReport('is cut short or damaged')
   }
-  throw invalidReport('is neither of SEV-SNP nor of TDX')
+  throw invalidReport('is neither of SEV-SNP, nor of TDX, nor an SGX quote of version 3')
 }
 
 export function invalidReport(what: string, hint = 'do not trust the machine on this report'): CodedError {
@@ -61,35 +65,50 @@ function verifySnp(report: Buffer, trust: Trust): Report {
   return { kind: 'SEV-SNP', measurement, registers: [], data }
 }
 
+function verifySgx(quote: Buffer, trust: Trust): Report {
+  const body = signedBody(quote, 'SGX', trust)
+  if ((body[ENCLAVE.attributes]! & ENCLAVE.debugBit) !== 0) throw debuggable()
+  const [measurement, signer] = [hexAt(body, ENCLAVE.measurement, 32), hexAt(body, ENCLAVE.signer, 32)]
+  return { kind: 'SGX', measurement, signer, registers: [], data: hexAt(body, ENCLAVE.data, 64) }
+}
+
 function verifyTdx(quote: Buffer, trust: Trust): Report {
-  let at = TDX.header
+  const body = signedBody(quote, 'TDX', trust)
+  // Each of these eight bits lets the host look inside.
+  if (body[TDX.attributes] !== 0) throw debuggable()
+  if ((body.readUInt32LE(TDX.attributes) & MIGRATION_BITS.tdx) !== 0) throw migratable()
+  const registers = [0, 1, 2, 3].map((number) => hexAt(body, TDX.registers + 48 * number, 48))
+  return { kind: 'TDX', measurement: hexAt(body, TDX.measurement, 48), registers, data: hexAt(body, TDX.data, 64) }
+}
+
+/** Returns the body of one of Intel's quotes, after checking the signatures from it up to the roots. */
+function signedBody(quote: Buffer, kind: keyof typeof QUOTING_ENCLAVES, trust: Trust): Buffer {
+  let at = QUOTE_HEADER_BYTES
   const take = (length: number): Buffer => {
     if (at + length > quote.length) throw new RangeError('the quote ends early')
     return quote.subarray(at, (at += length))
   }
   // Version 5 puts the type and the size of the body before it. Each part after the body has such a prefix too.
-  const body = take(quote.readUInt16LE(0) === 4 ? TDX.bodyBytes : take(6).readUInt32LE(2))
+  const body = take(
+    kind === 'SGX' ? ENCLAVE.bytes : quote.readUInt16LE(0) === 4 ? TDX.bodyBytes : take(6).readUInt32LE(2),
+  )
   const signed = quote.subarray(0, at)
-  const [, signature, point] = [take(4), take(64), take(64), take(6)]
+  const [, signature, point] = [take(4), take(64), take(64), take(kind === 'SGX' ? 0 : 6)]
   const [enclave, enclaveSignature] = [take(ENCLAVE.bytes), take(64)]
   const extra = take(take(2).readUInt16LE())
   const chain = certificatesIn(take(take(6).readUInt32LE(2)), 'the quote')
 
   requireSigned('sha256', enclave, enclaveSignature, chain, trust)
   const isIntels =
-    hexAt(enclave, ENCLAVE.signer, 32) === QUOTING_ENCLAVE.signer &&
-    enclave.readUInt16LE(ENCLAVE.product) === QUOTING_ENCLAVE.product &&
+    hexAt(enclave, ENCLAVE.signer, 32) === QUOTING_ENCLAVES[kind].signer &&
+    enclave.readUInt16LE(ENCLAVE.product) === QUOTING_ENCLAVES[kind].product &&
     (enclave[ENCLAVE.attributes]! & ENCLAVE.debugBit) === 0
   if (!isIntels || hexAt(enclave, ENCLAVE.data, 32) !== hash('sha256', Buffer.concat([point, extra])))
     throw invalidReport('has a key that Intel’s quoting enclave does not vouch for')
   const [x, y] = [point.toString('base64url', 0, 32), point.toString('base64url', 32)]
   const key = createPublicKey({ format: 'jwk', key: { kty: 'EC', crv: 'P-256', x, y } })
   if (!isSigned('sha256', signed, signature, key)) throw invalidReport('has a wrong signature')
-  // Each of these eight bits lets the host look inside.
-  if (body[TDX.attributes] !== 0) throw debuggable()
-  if ((body.readUInt32LE(TDX.attributes) & MIGRATION_BITS.tdx) !== 0) throw migratable()
-  const registers = [0, 1, 2, 3].map((number) => hexAt(body, TDX.registers + 48 * number, 48))
-  return { kind: 'TDX', measurement: hexAt(body, TDX.measurement, 48), registers, data: hexAt(body, TDX.data, 64) }
+  return body
 }
 
 function requireSigned(digest: string, signed: Buffer, signature: Buffer, own: X509Certificate[], trust: Trust): void {

@@ -1,15 +1,15 @@
 import { X509Certificate } from 'node:crypto'
 import { expect } from 'chai'
 import { verifyReport, type Trust } from '../../../node/mesh/attest/reports.ts'
-import { makeSnp, makeTdx, MEASUREMENT } from '../../helpers/confidential.ts'
+import { makeSnp, makeIntel, MEASUREMENT } from '../../helpers/confidential.ts'
 
 describe('the report of a confidential machine', () => {
   const data = Buffer.alloc(64, 7)
   let snp: Awaited<ReturnType<typeof makeSnp>>
-  let tdx: Awaited<ReturnType<typeof makeTdx>>
+  let tdx: Awaited<ReturnType<typeof makeIntel>>
   before(async () => {
     snp = await makeSnp()
-    tdx = await makeTdx()
+    tdx = await makeIntel()
   })
   const checking = (bytes: Buffer, roots: string, more: Partial<Trust> = {}) => {
     const trust = { roots: [new X509Certificate(roots)], others: [], table: snp.table, nowMs: Date.now(), ...more }
@@ -27,6 +27,15 @@ describe('the report of a confidential machine', () => {
   it('of TDX is verified in both versions', () => {
     for (const version of [4, 5] as const)
       expect(checking(tdx.quote(version), tdx.roots)()).to.include({ kind: 'TDX', measurement: MEASUREMENT })
+  })
+
+  it('of SGX is verified, unless it is altered, open to debugging or quoted by the enclave of TDX', () => {
+    const quote = tdx.quote(3, { body: (body) => body.fill(7, 320).fill(9, 128, 160) })
+    const expected = { measurement: MEASUREMENT.slice(0, 64), signer: '09'.repeat(32), data: data.toString('hex') }
+    expect(checking(quote, tdx.roots)()).to.include({ kind: 'SGX', ...expected })
+    for (const at of [10, 120, 440, 510, 600, 1020]) expect(checking(flipped(quote, at), tdx.roots)).to.throw()
+    expect(checking(tdx.quote(3, { body: (body) => body.writeUInt8(2, 48) }), tdx.roots)).to.throw('may debug')
+    expect(checking(tdx.quote(3, { enclave: (it) => it.writeUInt8(2, 256) }), tdx.roots)).to.throw('does not vouch')
   })
 
   it('is refused if it is altered or cut short', () => {
