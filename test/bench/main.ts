@@ -47,6 +47,7 @@ const GROUPS: Record<string, () => Promise<Bench>> = {
   learn: async () => (await import('./compute/learn.ts')).benchLearn,
   search: async () => (await import('./compute/search.ts')).benchSearch,
   page: async () => (await import('./page.ts')).benchPage,
+  phone: async () => (await import('./internet/phone.ts')).benchPhone,
   soak: async () => (await import('./soak.ts')).benchSoak,
 }
 /** This group runs only if it is named. It takes as long as its user chooses, and prints its samples meanwhile. */
@@ -56,7 +57,7 @@ const COMPANIONS: Record<string, string> = { content: 'pins', state: 'disk' }
 const RESULTS = new URL('./RESULTS.md', import.meta.url)
 /** The time limit of one group. Writing gigabytes, watching idle nodes and running a hundred can take longer than the others need. */
 const longestMs = (name: string) =>
-  ['disk', 'folders', 'idle', 'pins', 'scale', 'search'].includes(name) ? 3_600_000 : 900_000
+  ['disk', 'folders', 'idle', 'phone', 'pins', 'scale', 'search'].includes(name) ? 3_600_000 : 900_000
 
 const USAGE = `usage: npm run bench -- [${Object.keys(GROUPS).join('|')}]… [--json] [--write] ${PEERS.map((peer) => `[--${peer}]`).join(' ')}`
 const { values, positionals } = argumentsGiven()

@@ -268,4 +268,11 @@ export const SECTIONS: Record<string, Section> = {
     method: 'The sizes are those after gzip, with all rooms.',
     remarks: NONE,
   },
+  phone: {
+    rows: [
+      ['from opening the code’s address to the list of files', ['from the code’s address to the list of files']],
+      ['a file of 500 MB: more memory while it goes up; down', ['upload: more memory', 'download: more memory']],
+      ['the same file: time up; down', ['upload: time', 'download: time']],
+    ],
+  },
 }

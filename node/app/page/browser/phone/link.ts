@@ -1,4 +1,5 @@
 import type { ReactiveControllerHost } from 'lit'
+import { serveWebRtc } from '../light/webrtc-page.ts'
 import type { PhoneCalls, PhoneMessage, PhoneState } from './messages.ts'
 import { explained } from './problems.ts'
 
@@ -64,6 +65,7 @@ class Phone extends EventTarget {
   #run(name: string): void {
     this.#running?.worker.terminate()
     const [worker, channel] = [new Worker(SCRIPT, { type: 'module', name }), new BroadcastChannel(name)]
+    serveWebRtc(worker)
     worker.addEventListener('error', () => this.state === undefined && this.#end('not loaded'))
     channel.addEventListener('message', ({ data }: MessageEvent<PhoneMessage>) => this.#hear(data))
     ;[this.#running, this.trouble] = [{ worker, channel }, undefined]

@@ -49,7 +49,8 @@ class KairosPhone extends Room {
       </header>
       <main>
         ${problem(state.problem === null ? undefined : explained(state.problem))} ${problem(this.#adding.error)}
-        ${uploadList(state.uploads, state.isConnected)} ${isOffline ? keptFiles(state) : contents(state, folder, spot)}
+        ${state.outdated.map(outdated)} ${uploadList(state.uploads, state.isConnected)}
+        ${isOffline ? keptFiles(state) : contents(state, folder, spot)}
       </main>
       <nav class="bottom">
         <button aria-current=${!isOffline} @click=${() => go(null)}>${icon('folder')} ${t('Files')}</button>
@@ -116,6 +117,11 @@ function contents(state: PhoneState, folder: PhoneFolder | undefined, spot: Spot
   return html`<ul class="entries">
     ${state.folders.map(({ id, name, canWrite }) => entry('private', name, canWrite ? '' : t('Read only'), () => go({ folder: id, path: '' })))}
   </ul>`
+}
+
+function outdated(path: string): unknown {
+  const message = t('The offline copy of {0} is outdated, because this phone is full.', nameOf(path))
+  return problem(new ApiError('E_DISK_FULL', message, t('Make room, and open this page again.')))
 }
 
 function keptFiles({ kept }: PhoneState): TemplateResult {

@@ -1,4 +1,5 @@
 /** What the phone's page and its worker say to each other. */
+import type { PushAnswer, PushRequest } from '../../../../../protocols/push/index.ts'
 import type { FileEntry } from '../../../../files/folders/format/listing.ts'
 import type { LightError } from '../light/messages.ts'
 
@@ -52,6 +53,8 @@ export interface PhoneState {
   folders: PhoneFolder[]
   uploads: UploadRow[]
   kept: Kept[]
+  /** The paths of the kept files whose new content has not found room. */
+  outdated: string[]
   /** The progress of each file that is being fetched, by its hash. */
   fetching: Record<string, number>
 }
@@ -76,6 +79,7 @@ export interface PhoneCalls {
   retry(id: string): Promise<void>
   /** Takes uploads off the list, and gives up those that are not done. */
   discard(ids: string[]): Promise<void>
+  push(request: PushRequest): Promise<PushAnswer>
 }
 
 export type PhoneMessage =

@@ -1,12 +1,16 @@
 import { html, nothing, type TemplateResult } from 'lit'
+import type { PushRequest } from '../../../../../protocols/push/index.ts'
 import { Dialog } from '../dialog.ts'
 import { Action } from '../live.ts'
+import '../push/switch.ts'
 import { problem, withCommands } from '../room.ts'
 import { t } from '../words.ts'
 import { installation } from './door.ts'
 import { phone } from './link.ts'
 
-/** The phone's name, and the way to erase its key. */
+const push = (request: PushRequest) => phone.call('push', request)
+
+/** The phone's name, its notifications, and the way to erase its key. */
 export class SettingsDialog extends Dialog {
   readonly #leaving = new Action(this)
   #isAsking = false
@@ -22,6 +26,7 @@ export class SettingsDialog extends Dialog {
         ${withCommands(t('Its name is `{0}`. If it is lost, run `kairos folder unshare FOLDER {0}` and `kairos member rm {0}` at home.', name))}
       </p>
       ${installation()}
+      <push-switch .call=${push}></push-switch>
       ${
         this.#isAsking
           ? html`<p role="alert">

@@ -91,4 +91,11 @@ export const dePhone = {
   'Hide finished': 'Fertige ausblenden',
   'Uploads run only while this page is open, and continue when you return.':
     'Uploads laufen nur, solange diese Seite offen ist, und gehen bei der Rückkehr weiter.',
+  'The offline copy of {0} is outdated, because this phone is full.':
+    'Die Offline-Kopie von {0} ist veraltet, weil dieses Telefon voll ist.',
+  'Make room, and open this page again.': 'Platz schaffen und diese Seite noch einmal öffnen.',
+  'It is a phone': 'Es ist ein Telefon',
+  'Scan this code with the phone’s camera.': 'Diesen Code mit der Kamera des Telefons scannen.',
+  'Whoever controls {0}, its DNS or a certificate for it can replace the page’s script, and so take the phone’s key and open its folders.':
+    'Wer {0}, dessen DNS oder ein Zertifikat dafür kontrolliert, kann das Skript der Seite ersetzen und so den Schlüssel des Telefons an sich nehmen und seine Ordner öffnen.',
 }

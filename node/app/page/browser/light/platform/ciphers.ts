@@ -4,7 +4,7 @@ import { x25519 } from '@noble/curves/ed25519.js'
 import { hkdf } from '@noble/hashes/hkdf.js'
 import { hmac } from '@noble/hashes/hmac.js'
 import { sha256 } from '@noble/hashes/sha2.js'
-import { Buffer } from './buffer.ts'
+import { Buffer } from 'buffer'
 
 export { equalBytes as timingSafeEqual } from '@noble/ciphers/utils.js'
 

@@ -1,6 +1,6 @@
 import { sha256 } from '@noble/hashes/sha2.js'
+import { Buffer } from 'buffer'
 import { verifyStrict } from '../../../../../../consensus/light/strict.ts'
-import { Buffer } from './buffer.ts'
 
 export * from './ciphers.ts'
 

@@ -8,7 +8,7 @@ import { nameOf, parentOf } from '../../../../../files/folders/sync/tree.ts'
 import type { Kept, Spot } from '../messages.ts'
 import { Records } from '../records.ts'
 import { Chore } from './chore.ts'
-import { fetched, writeAll } from './disk.ts'
+import { fetched, told, writeAll } from './disk.ts'
 import type { Home } from './home.ts'
 import { descend } from './placing.ts'
 
@@ -28,6 +28,8 @@ export class Downloads {
   /** Brings the kept files up to date. */
   readonly chore = new Chore()
   kept: Kept[] = []
+  /** The paths of changed files that did not fit, by their new hashes. They are tried again when the page starts. */
+  readonly outdated = new Map<string, string>()
   readonly #running = new Map<string, { file: Promise<Blob>; cancel: AbortController }>()
   readonly #tidying = new Semaphore(1)
   readonly #onChange: () => void
@@ -69,6 +71,7 @@ export class Downloads {
   async release(file: Spot): Promise<void> {
     const { entry } = (await keptRecords.get(keyOf(file))) ?? {}
     await keptRecords.delete(keyOf(file))
+    this.outdated.clear()
     if (entry !== undefined) await uses.delete(entry.hash)
     await this.load()
     await this.tidy()
@@ -86,9 +89,8 @@ export class Downloads {
       const byName = new Map(rest.length === 0 ? entries : [])
       for (const file of files) {
         const entry = byName.get(nameOf(file.path))
-        if (entry?.kind !== 'file' || entry.hash === file.entry.hash) continue
-        await this.fetch(home, { ...file, entry }, signal)
-        if ((await keptRecords.get(keyOf(file))) !== undefined) await this.keep(home, { ...file, entry }, signal)
+        if (entry?.kind !== 'file' || entry.hash === file.entry.hash || this.outdated.has(entry.hash)) continue
+        await this.#replace(home, { ...file, entry }, signal)
       }
     }
   }
@@ -104,6 +106,18 @@ export class Downloads {
         await fetched.remove(hash)
       }
     })
+  }
+
+  async #replace(home: Home, file: Kept, signal: AbortSignal): Promise<void> {
+    try {
+      await this.fetch(home, file, signal)
+      if ((await keptRecords.get(keyOf(file))) !== undefined) await this.keep(home, file, signal)
+    } catch (error) {
+      // Another attempt would use mobile data for nothing.
+      if (told(error).code !== 'E_DISK_FULL') throw error
+      this.outdated.set(file.entry.hash, file.path)
+      this.#onChange()
+    }
   }
 
   async #get(home: Home, wanted: Kept, signal: AbortSignal): Promise<Blob> {

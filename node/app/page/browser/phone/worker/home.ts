@@ -4,6 +4,7 @@ import type { CID } from 'multiformats/cid'
 import { sha256 } from 'multiformats/hashes/sha2'
 import { BLOCKS_PROTOCOL, BlocksClient, createBlocksHandler } from '../../../../../../protocols/blocks/index.ts'
 import { CodedError } from '../../../../../../protocols/shared/errors.ts'
+import { KeyedLock } from '../../../../../../protocols/shared/keyed-lock.ts'
 import { openStream } from '../../../../../../protocols/shared/open-stream.ts'
 import { memberId } from '../../../../../../protocols/shared/peer-id.ts'
 import { peerOf } from '../../../../../../protocols/shared/peer-of-key.ts'
@@ -49,6 +50,8 @@ export class Home {
   readonly #opened = new Map<string, Opened>()
   /** An older answer must not replace a newer one. */
   readonly #opening = new Semaphore(1)
+  /** The protocol forbids wanting a block twice at once. */
+  readonly #wants = new KeyedLock()
   #offer: Offer | undefined
 
   /** @param host - the address of the node that serves the page, through which the other nodes are reached */
@@ -103,6 +106,11 @@ export class Home {
     })
   }
 
+  /** The full node that serves the page. */
+  get host(): PeerId {
+    return peerOf(this.#hostKey)
+  }
+
   hangUp(isDead: (peer: PeerId) => boolean): void {
     for (const connection of this.#node.parts.network.libp2p.getConnections())
       if (isDead(connection.remotePeer)) connection.abort(new CodedError('E_STREAM_CLOSED', 'the connection is dead'))
@@ -128,7 +136,9 @@ export class Home {
   }
 
   getter({ peer }: Pick<Opened, 'peer'>, signal: AbortSignal): Get {
-    const ask = (asked: PeerId, cid: CID) => this.#blocks.want(asked, cid, { take: async () => undefined, signal })
+    const options = { take: async () => undefined, signal }
+    const ask = (asked: PeerId, cid: CID) =>
+      this.#wants.run(cid.toString(), signal, () => this.#blocks.want(asked, cid, options))
     return async (cid) => {
       let bytes = await ask(peer, cid)
       // A large cell keeps each block on only some of its nodes.

@@ -7,6 +7,7 @@ import { checkpointOf, parseTicket, routesOf } from '../../../../../../protocols
 import { CodedError } from '../../../../../../protocols/shared/errors.ts'
 import { firstHopOf } from '../../../../../mesh/membership/join-attempt.ts'
 import { redeemTicket } from '../../../../../mesh/membership/join.ts'
+import { askPush } from '../../../../../ops/channels/index.ts'
 import type { LightError } from '../../light/messages.ts'
 import { forgetAll, readPlace, writePlace } from '../../light/store.ts'
 import type { PhoneCalls, PhoneFolder, PhoneMessage } from '../messages.ts'
@@ -21,7 +22,7 @@ import { Uploads } from './uploads.ts'
 declare const VERSION: string
 
 const TELL_MS = 100
-const JOIN_MS = 45_000
+const ASK_MS = 45_000
 
 /** The page names its worker, so that the workers of two pages do not hear each other. */
 const channel = new BroadcastChannel(self.name)
@@ -44,7 +45,12 @@ function say(message: PhoneMessage): void {
 function tell(): void {
   isTelling = false
   const link = { isConnected: member?.isConnected ?? false, problem: failure ?? member?.problem ?? null }
-  const files = { uploads: uploads.rows, kept: downloads.kept, fetching: downloads.progress }
+  const files = {
+    uploads: uploads.rows,
+    kept: downloads.kept,
+    outdated: [...downloads.outdated.values()],
+    fetching: downloads.progress,
+  }
   say({ type: 'state', state: { ...joined, ...link, folders, ...files } })
 }
 
@@ -82,7 +88,7 @@ async function join(ticket: string): Promise<void> {
   await tickets.set('joining', { ticket, key })
   const privateKey = privateKeyFromRaw(key) as Ed25519PrivateKey
   const name = `phone-${privateKey.publicKey.toString().slice(-6)}`
-  const [at, signal] = [bootstrap.toReversed().map((address) => multiaddr(address)), AbortSignal.timeout(JOIN_MS)]
+  const [at, signal] = [bootstrap.toReversed().map((address) => multiaddr(address)), AbortSignal.timeout(ASK_MS)]
   const { genesis, chain } = await redeemTicket({ privateKey, name, ticket, transport: 'noise', at, signal })
   await stop()
   await forgetAll()
@@ -121,6 +127,8 @@ const calls: PhoneCalls = {
     uploads.retry(id)
     member?.sending.wake()
   },
+  push: async (request) =>
+    askPush(running().node.parts.network, running().home.host, request, AbortSignal.timeout(ASK_MS)),
   async discard(ids) {
     for (const id of ids) await uploads.discard(id)
   },

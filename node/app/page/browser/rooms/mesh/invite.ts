@@ -39,7 +39,10 @@ export default class InviteDialog extends Dialog {
   heading = (): string => t('Invite a machine')
 
   content(): TemplateResult {
-    return this.#ticket === undefined ? this.#form() : this.#shown(this.#ticket)
+    if (this.#ticket === undefined) return this.#form()
+    return this.#ticket.phoneUrl === undefined
+      ? this.#shown(this.#ticket)
+      : forPhone(this.#ticket.phoneUrl, this.#ticket)
   }
 
   get #hasFolder(): boolean {
@@ -82,6 +85,7 @@ export default class InviteDialog extends Dialog {
         </label>
         ${this.#hasFolder ? folderRoleField() : nothing}
       </div>
+      ${this.#hasFolder ? html`<label class="choice"><input type="checkbox" name="phone" /> ${t('It is a phone')}</label>` : nothing}
       ${this.#hasFolder ? html`<p class="quiet">${t('The machine gets only the folders that are shared with it. This node must be running when it joins.')}</p>` : nothing}`
   }
 
@@ -125,12 +129,25 @@ export default class InviteDialog extends Dialog {
     const role = this.#role as InviteDocument['role']
     // The right folder.sync lets the machine also sync the folders that are shared with it later.
     const offer = this.#hasFolder
-      ? { folder: this.#folder, as: form.get('as') as 'writer', allow: ['folder.sync'] }
+      ? { folder: this.#folder, as: form.get('as') as 'writer', allow: ['folder.sync'], phone: form.has('phone') }
       : { uses: Number(form.get('uses')) }
     const sleeps = form.get('always-on') === 'no' && { sleeps: true }
     const params = { role, expiresInSeconds: Number(form.get('expires')), ...offer, ...sleeps }
     void this.#asking.run(async () => (this.#ticket = await post<typeof inviteMember>('/api/v1/invite', params)))
   }
+}
+
+function forPhone(url: string, { expires, warning }: InviteDocument): TemplateResult {
+  return html`${advice(warning)}
+    <p>${t('Scan this code with the phone’s camera.')}</p>
+    ${code(url)}
+    <p class="watch">
+      ${t('Whoever controls {0}, its DNS or a certificate for it can replace the page’s script, and so take the phone’s key and open its folders.', new URL(url).hostname)}
+    </p>
+    <ticket-text .text=${url}></ticket-text>
+    <p class="quiet">
+      ${t('Valid {0} until {1}. Anyone who has the link can join.', t('for one node'), date(expires))}
+    </p>`
 }
 
 function advice(given: InviteDocument['warning']): TemplateResult | typeof nothing {

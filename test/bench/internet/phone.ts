@@ -1,0 +1,139 @@
+import { execFileSync } from 'node:child_process'
+import { createHash, randomBytes } from 'node:crypto'
+import { createReadStream, readFileSync } from 'node:fs'
+import { appendFile, readFile, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
+import type { Page } from 'playwright-core'
+import { household, type Household } from '../../internet/harness/household.ts'
+import { withInternet, type Host, type Internet } from '../../internet/harness/index.ts'
+import { throttle } from '../../internet/harness/paths.ts'
+import { quantile, type Figure, type Report } from '../figure.ts'
+
+const FILES = 100
+const VISITS = Number(process.env.BENCH_VISITS ?? 3)
+const MEGABYTES = Number(process.env.BENCH_MB ?? 500)
+const MEGABITS = 10
+const SLOWER = 4
+const RUN_MS = 10
+const SAMPLE_MS = 250
+
+/** Chromium with a phone's screen, behind a router: how soon it lists a folder, and what a large file costs. */
+export function benchPhone(): Promise<Report> {
+  return withInternet(async (internet) => {
+    const home = await household(internet, async (directory) => {
+      for (let index = 0; index < FILES; index++) await writeFile(join(directory, `${index}.jpg`), randomBytes(1000))
+    })
+    const seconds: number[] = []
+    for (let visit = 0; visit < VISITS; visit++) seconds.push(await firstList(home, await internet.home(`new${visit}`)))
+    const name = 'from the code’s address to the list of files'
+    return {
+      figures: [
+        { name, value: quantile(seconds, 0.5), unit: 's', target: '≤ 10' },
+        ...(await largeFile(internet, home)),
+      ],
+      remarks: [
+        `Chromium on Linux runs behind one router, and the inviting node behind another. The time is the median of ${VISITS} new browsers that join a folder of ${FILES} files, at ${MEGABITS} Mbit/s each way. All of the browser's processes are stopped for ${SLOWER - 1} of every ${SLOWER} parts of the time, because Chromium's own throttle spares workers. The file of ${MEGABYTES} MB moves without these limits. Memory is the peak of the anonymous and shared memory of all the browser's processes (PSS), above its level with the list shown.`,
+      ],
+    }
+  })
+}
+
+const pidsOn = (host: Host): number[] =>
+  execFileSync('ip', ['netns', 'pids', host.id], { encoding: 'utf8' }).split('\n').filter(Boolean).map(Number)
+
+async function joinWith(page: Page, url: string): Promise<void> {
+  page.setDefaultTimeout(900_000)
+  await page.goto(url, { waitUntil: 'commit' })
+  await page.getByRole('button', { name: 'Join', exact: true }).dispatchEvent('click')
+  await page.getByText('0.jpg', { exact: true }).waitFor()
+}
+
+/** Runs `work`, and repeats `step` until the work has ended. @returns the seconds that the work took */
+async function during(work: () => Promise<unknown>, step: () => Promise<unknown>): Promise<number> {
+  const ended = new AbortController()
+  const stepping = (async () => {
+    while (!ended.signal.aborted) await step()
+  })()
+  const from = performance.now()
+  try {
+    await work()
+    return (performance.now() - from) / 1000
+  } finally {
+    ended.abort()
+    await stepping
+  }
+}
+
+async function firstList(home: Household, phone: Awaited<ReturnType<Internet['home']>>): Promise<number> {
+  const [url, browser] = [await home.invite(), await home.browserOn(phone)]
+  try {
+    const page = await browser.newPage()
+    await throttle(phone, MEGABITS)
+    await phone.router.sh(`tc qdisc replace dev switch root tbf rate ${MEGABITS}mbit burst 32k latency 2s`)
+    // The browser leads a process group of its own.
+    const group = Number(/\) \S \d+ (\d+)/.exec(readFileSync(`/proc/${pidsOn(phone)[0]}/stat`, 'latin1'))![1])
+    if (!pidsOn(phone).includes(group)) throw new Error('the browser shares its process group')
+    return await during(
+      () => joinWith(page, url),
+      async () => {
+        process.kill(-group, 'SIGSTOP')
+        await delay(RUN_MS * (SLOWER - 1))
+        process.kill(-group, 'SIGCONT')
+        await delay(RUN_MS)
+      },
+    )
+  } finally {
+    await browser.close()
+  }
+}
+
+async function memoryMb(host: Host): Promise<number> {
+  const read = (pid: number) => readFile(`/proc/${pid}/smaps_rollup`, 'latin1').catch(() => '')
+  const text = (await Promise.all(pidsOn(host).map(read))).join('')
+  return [...text.matchAll(/^Pss_(?:Anon|Shmem):\s+(\d+)/gm)].reduce((sum, [, kib]) => sum + Number(kib) * 1024e-6, 0)
+}
+
+async function hashOf(path: string): Promise<string> {
+  const hash = createHash('sha256')
+  for await (const chunk of createReadStream(path)) hash.update(chunk)
+  return hash.digest('hex')
+}
+
+async function largeFile(internet: Internet, home: Household): Promise<Figure[]> {
+  const [phone, path] = [await internet.home('phone'), join(internet.directory, '00.bin')]
+  for (let count = 0; count < MEGABYTES; count++) await appendFile(path, randomBytes(1_000_000))
+  const browser = await home.browserOn(phone)
+  try {
+    const page = await browser.newPage()
+    await joinWith(page, await home.invite())
+    await page.evaluate('navigator.serviceWorker.ready.then(() => true)')
+    await home.desk.did(['folder', 'pause', 'photos'])
+    const before = await memoryMb(phone)
+    const measure = async (name: string, work: () => Promise<unknown>): Promise<Figure[]> => {
+      let peak = 0
+      const seconds = await during(work, async () => {
+        peak = Math.max(peak, await memoryMb(phone))
+        await delay(SAMPLE_MS)
+      })
+      return [
+        { name: `${name}: more memory`, value: peak - before, unit: 'MB', target: '≤ 200' },
+        { name: `${name}: time`, value: seconds, unit: 's' },
+      ]
+    }
+    const up = await measure('upload', async () => {
+      await page.locator('input[type=file]').setInputFiles(path)
+      await page.getByText('Saved at home').waitFor()
+    })
+    let saved = ''
+    const down = await measure('download', async () => {
+      await page.locator('button.entry', { hasText: '00.bin' }).click()
+      const press = page.getByRole('button', { name: 'Download' }).click()
+      saved = await (await Promise.all([page.waitForEvent('download'), press]))[0].path()
+    })
+    if ((await hashOf(saved)) !== (await hashOf(path))) throw new Error('the download differs from the upload')
+    return [...up, ...down]
+  } finally {
+    await browser.close()
+  }
+}
