@@ -106,6 +106,7 @@ function createCoherence(node: EarlyContext, onAttached: () => void): CoherenceS
     config,
     role: membership.self.role,
     peerId: membership.self.peerId,
+    root: node.paths.root,
     meshTime: node.meshTime,
     log: node.log.forComponent('kairos:coherence'),
     onEvent: (event) => events.publish('signal', { ...event }),

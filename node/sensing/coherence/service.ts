@@ -14,6 +14,7 @@ import { createEngine, restarting, SILENT, type Engine } from './engine.ts'
 import { createIngest, type IngestDeps, type IngestEvent } from './ingest/index.ts'
 import { kernelSource } from './kernels.ts'
 import { keyedReference } from './keyed.ts'
+import { pipeHeader } from './pipe-header.ts'
 import { engineInit, sampleShapeOf, signalConfig, type SampleShape } from './settings.ts'
 import type { Sample } from './transducer.ts'
 
@@ -50,6 +51,8 @@ export interface CoherenceInit {
   onKernelFault: (fault: KernelFault) => void
   /** Called when a signal is attached to the running node. */
   onAttached: () => void
+  /** The node's directory. */
+  root?: string
   stdin?: AsyncIterable<Uint8Array>
   meshTime?: MeshTime
 }
@@ -173,7 +176,7 @@ export class CoherenceService implements Service {
     }
     signal.state = 'running'
     try {
-      const deps = { signal: this.#abort.signal, onEvent, ...depsOf(init) }
+      const deps = { signal: this.#abort.signal, onEvent, header: headerOf(init), ...depsOf(init) }
       for await (const batch of createIngest(signalConfig(init.config), deps)) this.advance(batch)
       signal.state = 'ended'
     } catch (error) {
@@ -190,6 +193,13 @@ function depsOf(init: CoherenceInit): Pick<IngestDeps, 'kernels' | 'stdin' | 'me
   // A keyed reference is numbered by the sensor's own times, so they must stay as they are.
   const meshTime = init.config.signal.reference === 'keyed' ? undefined : init.meshTime
   return { kernels: kernelsOf(init), meshTime, ...(init.stdin === undefined ? {} : { stdin: init.stdin }) }
+}
+
+function headerOf({ config, root, log }: CoherenceInit): IngestDeps['header'] {
+  if (config.signal.source !== 'stdin' || root === undefined) return undefined
+  return pipeHeader(root, signalConfig(config), (error) =>
+    log.warn('the header of the signal was not saved for a restart', { reason: messageOf(error) }),
+  )
 }
 
 function kernelsOf({ log, onKernelFault }: CoherenceInit): ReturnType<typeof kernelSource> {

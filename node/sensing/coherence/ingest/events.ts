@@ -24,6 +24,13 @@ export interface Clock {
   sleep(ms: number, signal: AbortSignal): Promise<void>
 }
 
+/** The header of a stream, for a reader that joins the stream after it. */
+export interface HeaderMemory {
+  note(header: string): void
+  /** @param rows - the first whole rows, among which there is no header */
+  recall(rows: readonly string[]): string | undefined
+}
+
 /** What an ingest needs from outside. */
 export interface IngestDeps {
   /** ends the stream, quietly */
@@ -34,6 +41,7 @@ export interface IngestDeps {
   readonly meshTime?: MeshTime | undefined
   /** bytes of the live stream, for source `stdin`; default the process's own */
   readonly stdin?: AsyncIterable<Uint8Array>
+  readonly header?: HeaderMemory | undefined
   /**
    * How many characters of stdin to read ahead to detect the format. The default is 0, because a stream may be slow.
    */

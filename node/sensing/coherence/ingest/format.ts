@@ -29,6 +29,8 @@ export interface Format {
   /** the columns to read */
   readonly values: readonly number[]
   readonly time: TimeColumns | undefined
+  /** the line with the names, if there is one */
+  readonly header?: string | undefined
   /** the first row that holds data */
   readonly from: number
   /** A description of the format for users. */
@@ -293,6 +295,7 @@ function csvFormat({ lines, wanted, numbers }: Search, header: Header, isAll: bo
     names,
     values,
     time,
+    header: line === undefined ? undefined : lines[header.from - 1]!.text,
     from: start,
     text,
   }

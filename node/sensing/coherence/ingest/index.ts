@@ -33,10 +33,10 @@ export function createIngest(config: SignalConfig, deps: IngestDeps): AsyncItera
   const { kernels = kernelSource() } = deps
   let count = 0
   const counted = tap((length) => void (count += length))
-  const { ahead, onElapsed } = deps
+  const { ahead, onElapsed, header } = deps
   const meshTime = config.source === 'stdin' ? deps.meshTime : undefined
   const drops = meshTime && wrongTimes(config, meshTime, (text) => onEvent({ type: 'dropped', text }))
-  const read = until(readSource(config, { onEvent, clock, stdin, ahead, onElapsed, drops }), signal)
+  const read = until(readSource(config, { onEvent, clock, stdin, ahead, onElapsed, drops, header }), signal)
   const source = meshTime === undefined ? read : liveTimes(config, meshTime, clock)(read)
   const speed = config.source === 'stdin' ? 'max' : (config.speed ?? 1)
   const paced = speed === 'max' ? source : pace(speed, clock, signal)(source)

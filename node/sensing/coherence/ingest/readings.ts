@@ -17,6 +17,7 @@ export interface ReadingsOptions {
   readonly ahead?: number | undefined
   readonly onElapsed?: ((elapsed: number) => void) | undefined
   readonly drops?: TableOptions['drops']
+  readonly header?: TableOptions['header']
 }
 
 /**
@@ -54,7 +55,7 @@ export function readings(options: ReadingsOptions): (source: AsyncIterable<LineB
   }
 }
 
-function tableOptions({ config, clock, ahead = 0, onElapsed, drops }: ReadingsOptions): TableOptions {
+function tableOptions({ config, clock, ahead = 0, onElapsed, drops, header }: ReadingsOptions): TableOptions {
   const { block, reference_column: reference, rate_hz: rateHz } = config
   const value = block === undefined ? (config.phase_column ?? 'phase') : (config.column ?? 'value')
   const started = clock.now()
@@ -77,5 +78,6 @@ function tableOptions({ config, clock, ahead = 0, onElapsed, drops }: ReadingsOp
     ahead,
     onElapsed,
     drops,
+    header,
   }
 }

@@ -15,7 +15,7 @@ const CYCLE_TOLERANCE = 1e-9
 export const FILE_AHEAD = 2 ** 22
 
 type Deps = Required<Pick<IngestDeps, 'clock' | 'onEvent' | 'stdin'>> &
-  Pick<ReadingsOptions, 'ahead' | 'onElapsed' | 'drops'>
+  Pick<ReadingsOptions, 'ahead' | 'onElapsed' | 'drops' | 'header'>
 
 /** Readings of the configured source, in batches. */
 export function readSource(config: SignalConfig, deps: Deps): AsyncIterable<Reading[]> {

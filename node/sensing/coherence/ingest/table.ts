@@ -1,6 +1,7 @@
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { decoded, type Encoding } from './encoding.ts'
 import type { Cells } from './cells.ts'
+import type { HeaderMemory } from './events.ts'
 import { findFormat, isFilled, isPart, type Format, type Wanted } from './format.ts'
 import { type LineBytes, CR, LF, MAX_LINE_CHARS } from './lines.ts'
 import { MarkerRows } from './markers.ts'
@@ -36,6 +37,7 @@ export interface TableOptions extends Wanted {
   readonly keepsTimes?: true
   /** Whether 01/02/2026 is the first of February. By default the dates themselves must show it. */
   readonly isDayFirst?: boolean | undefined
+  readonly header?: HeaderMemory | undefined
 }
 
 /** Receives the rows one by one. The reader does not keep them. */
@@ -211,13 +213,14 @@ export class TableReader {
     const { ahead = 0, time: timeName, findsTime, where } = this.#options
     const isTimed = timeName !== undefined || findsTime === true
     if (!isAll && isTimed && rows.length < TELLING_ROWS && this.#waitingChars < ahead) return
-    const format = findFormat(rows, this.#options, this.#numbers, isAll)
+    const format = this.#findFormat(isAll)
     if (format === undefined) return
     this.#series = new SeriesRows(format, where, this.#options.keepsTimes)
     this.#timeName = format.time?.columns.map((at) => format.names[at]).join(' and ') ?? ''
     if (!this.#knowsTimes(format, isAll)) return
     if (this.#isDescending && !isAll) return void (this.#openAt = Infinity)
     this.#format = format
+    if (format.header !== undefined) this.#options.header?.note(format.header)
     this.#markers = new MarkerRows(format, this.#numbers, rows)
     const { names, values, time } = format
     this.#values = new Float64Array(values.length)
@@ -229,6 +232,20 @@ export class TableReader {
     this.#waiting = []
     if (this.#isDescending) rows.reverse()
     for (const row of rows) if (row.line >= format.from) this.#single(format, row)
+  }
+
+  /** A header that is recalled takes the place of the first row, which may lack its beginning. */
+  #findFormat(isAll: boolean): Format | undefined {
+    const rows = this.#waiting
+    try {
+      return findFormat(rows, this.#options, this.#numbers, isAll)
+    } catch (error) {
+      const whole = rows.slice(1).flatMap(({ text }) => text ?? [])
+      const text = whole.length > 0 ? this.#options.header?.recall(whole) : undefined
+      if (text === undefined) throw error
+      rows[0] = { line: rows[0]!.line, text }
+      return findFormat(rows, this.#options, this.#numbers, isAll)
+    }
   }
 
   /** @throws CodedError E_INPUT_TIME when it must be known, and dates can be read in two ways */

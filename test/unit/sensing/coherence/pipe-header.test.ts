@@ -1,0 +1,59 @@
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect } from 'chai'
+import { beginTrial, endTrial } from '../../../../node/base/host/trial.ts'
+import { createIngest, type SignalConfig } from '../../../../node/sensing/coherence/index.ts'
+import { pipeHeader } from '../../../../node/sensing/coherence/pipe-header.ts'
+import { until } from '../../../helpers/until.ts'
+import { bytesOf } from './feeds.ts'
+
+const CONFIG: SignalConfig = { source: 'stdin', period_s: 1, phase_column: 'angle', time_column: 'time' }
+const NOW_S = 1_800_000_000
+
+describe('a node that restarts inside the pipe from its sensor', () => {
+  let root: string
+  beforeEach(() => void (root = mkdtempSync(join(tmpdir(), 'kairos-header-'))))
+  afterEach(async () => {
+    await endTrial()
+    rmSync(root, { recursive: true, force: true })
+  })
+
+  const rows = (row: (time: number) => string) => Array.from({ length: 20 }, (_, k) => `${row(NOW_S + k)}\n`).join('')
+  const isNoted = () => until(() => readdirSync(root).includes('stdin-header'))
+  /** @returns the phases that were read, or the code of the failure */
+  async function read(text: string): Promise<string> {
+    const header = pipeHeader(root, CONFIG, expect.fail as () => void)
+    const phases: string[] = []
+    try {
+      for await (const batch of createIngest(CONFIG, {
+        signal: new AbortController().signal,
+        stdin: bytesOf(text),
+        header,
+      }))
+        phases.push(...batch.map(({ re, im }) => Math.atan2(im, re).toFixed(1)))
+    } catch (error) {
+      return error.code
+    }
+    await isNoted()
+    return `${phases.length} of ${[...new Set(phases)]}`
+  }
+
+  it('reads on with the header that it saw before, also from the middle of a line', async () => {
+    const wide = rows((time) => `0.7;0.5;${time}`)
+    expect(await read(`other;angle;time\n${wide}`)).to.equal('20 of 0.5')
+    expect(await read(wide.slice(9))).to.equal('19 of 0.5')
+  })
+
+  it('does not use the header of another pipe', async () => {
+    writeFileSync(join(root, 'stdin-header'), '0:0\ntime,angle')
+    expect(await read(rows((time) => `${time},0.5`))).to.equal('E_INPUT_COLUMN')
+  })
+
+  it('reads on after a release that kept no header only if the columns are evident', async () => {
+    beginTrial({})
+    expect(await read(rows((time) => `${time},0.5,0.7`))).to.equal('E_INPUT_COLUMN')
+    expect(await read(rows((time) => `${time - NOW_S},0.5`))).to.equal('E_INPUT_COLUMN')
+    expect(await read(rows((time) => `0.5,${time}`))).to.equal('19 of 0.5')
+  })
+})
