@@ -1,5 +1,5 @@
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
-import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
+import { asRisk, bad, good, warning, type Finding } from '../../base/host/findings.ts'
 import type { ReadingsConfig } from './config.ts'
 import type { KeptSignal } from './site/kept-signal.ts'
 import type { Site } from './site/site.ts'
@@ -15,7 +15,13 @@ export function findingsOf(site: Site, config: ReadingsConfig): Finding[] {
   if (all.length === 0) return []
   const waiting = all.reduce((sum, { readings }) => sum + readings, 0)
   const findings = [...all.flatMap(findingsOfSignal), ...findingsOfRoom(site, config)]
-  return findings.length > 0 ? findings : [good(CHECK, `${waiting} readings wait to be handed in`)]
+  if (findings.length === 0) findings.push(good(CHECK, `${waiting} readings wait to be handed in`))
+  return waiting === 0 ? findings : [...findings, riskOf(waiting, config)]
+}
+
+function riskOf(waiting: number, { hand_in_s: handInS }: ReadingsConfig): Finding {
+  const remedy = `The node hands them in within ${handInS} s. Lower readings.hand_in_s to lose fewer.`
+  return asRisk(warning('backlog', `the readings that wait to be handed in would be lost: ${waiting}`, remedy))
 }
 
 function findingsOfSignal({ terms: { signal }, failure, refusal, readings }: KeptSignal): Finding[] {

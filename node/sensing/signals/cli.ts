@@ -255,7 +255,10 @@ function comparisonText(signal: SignalComparison, width: number | undefined): st
   const name = printable(reference)
   const middle = isRhythm ? [`BEHIND ${name}`, 'IN STEP', 'AMPLITUDE'] : [`IN STEP WITH ${name}`, 'MEAN']
   const table = narrowTable(['SITE', ...middle, 'STATE'], rows, width, { drop: ['AMPLITUDE'] })
-  const head = `together: ${togetherText(signal)}\n${table}${chainText(sites)}`
+  const together = signal.isLimited
+    ? 'unknown here, because this node lacks the right signal.read; ask a full node'
+    : togetherText(signal)
+  const head = `together: ${together}\n${table}${chainText(sites)}`
   if (input === null) return head
   const { source, times, readings, dropped, bad, skipped = 0, problem } = input
   const others = skipped === 0 ? '' : `; ${skipped} messages without the field`

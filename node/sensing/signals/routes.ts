@@ -114,6 +114,10 @@ const comparison = z
     compared: count.describe('Sites that count in `together`'),
     reference: z.string().describe('The name of the site that lags are measured against'),
     sites: z.array(site).describe('The reference comes first'),
+    isLimited: z
+      .literal(true)
+      .exactOptional()
+      .describe('Present if this node’s ticket does not let it hear other sites'),
     input: ownInput.nullable().describe('Null if this node is not a site'),
   })
   .meta({ id: 'SignalComparison' })

@@ -2,6 +2,7 @@ import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { unlessAborted } from '../../../protocols/shared/unless-aborted.ts'
 import { DEFAULT_SIGNAL } from '../../../protocols/signals/index.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
+import { holds } from '../../base/host/member-limit.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { demand, mayAccess } from '../../base/http/rights.ts'
 import { OWNER } from '../../base/http/caller.ts'
@@ -130,7 +131,9 @@ function handlersOf(node: NodeContext, signals: Signals, registry: Registry): Ha
     serve(showSignal, ({ params: { name, reference } }) => {
       const comparison = signals.compare(name, reference)
       if (comparison === undefined) throw noSignal(`no node that this one hears has a signal ${name}`)
-      return comparison
+      return holds(node.membership.self.allow, ['signal.read'])
+        ? comparison
+        : { ...comparison, isLimited: true as const }
     }),
     serve(addSignal, async ({ params, caller }) => {
       // The node opens the port with its own rights, and a terminal looks like any other port.

@@ -112,6 +112,7 @@ describe('kept readings of a full and two light sites', function () {
     await pushed('light', 'away', readings.slice(0, 2200))
     expect((await pushLines(stage, 'light', 'away', readings.slice(2200))).status).to.equal(507)
     expect(await doctor('light')).to.match(/readings of away: new readings are not kept[^]*the backlog is 8\d % full/)
+    expect(await doctor('light')).to.match(/If this machine died now:[^]*WARN +backlog: .* would be lost: [1-9]/)
     await light.stop()
     full = await stage.run('full', { ...QUICK_HAND_IN, KAIROS_READINGS_ALLOWANCE_BYTES: '60000' })
     light = await stage.run('light', SMALL_BACKLOG)
