@@ -23,7 +23,7 @@ const MAX_SLOW_FLUSHES = 20
  * @param links - the links that the voters report
  */
 export async function checkCell(
-  parts: Pick<Parts, 'cell' | 'membership'>,
+  parts: Pick<Parts, 'cell' | 'membership'> & Partial<Pick<Parts, 'refusals'>>,
   links?: LinkMap,
   now = machineTime(),
 ): Promise<Finding[]> {
@@ -37,7 +37,30 @@ export async function checkCell(
   const ofVoters = (links && checkTolerance(voters, links)) ?? tolerance(cell, members)
   const ofMembers = [ofVoters, ...ofLinks, learners(members, now), silent(members)]
   const ofDisk = [lag(cell), log(cell), flushes(cell), stores(cell)]
-  return [leadership(parts, cell, nameOf), ...ofMembers, ...ofDisk, engine(cell), messages(cell)]
+  return [
+    removal(parts, cell, nameOf) ?? leadership(parts, cell, nameOf),
+    ...ofMembers,
+    ...ofDisk,
+    engine(cell),
+    messages(cell),
+  ]
+}
+
+/** A member that was removed while it was away sees no leader either, and must not be advised to recover the cell. */
+function removal(
+  { refusals }: Partial<Pick<Parts, 'refusals'>>,
+  { status: { leader, voters } }: CellService,
+  nameOf: (id: string) => string,
+): Finding | undefined {
+  const by = refusals
+    ?.ofThisNode()
+    .find(({ code, peerId = '' }) => code === 'E_CERT_REVOKED' && voters.includes(peerId))
+  if (leader !== null || by === undefined) return undefined
+  return bad(
+    'cell',
+    `${nameOf(by.peerId!)} says that this node was removed from the cell`,
+    'stop this node; to use the machine again, join with a new ticket in an empty directory',
+  )
 }
 
 function leadership(parts: Pick<Parts, 'cell'>, { status }: CellService, nameOf: (id: string) => string): Finding {

@@ -9,6 +9,7 @@ import { publishCellEvents } from './events.ts'
 import { checkGeneration } from './recovery/generation-checks.ts'
 import { createCellLinks } from './links/index.ts'
 import { observeCell } from './metrics.ts'
+import { isAway } from './operations.ts'
 import * as route from './routes.ts'
 import { secretsOf } from './secrets.ts'
 import { allFeatures } from '../../base/host/catalog.ts'
@@ -34,7 +35,11 @@ export function create(node: NodeContext): RunningFeature {
     },
     stop: async () => links?.stop(),
     handlers: [
-      serve(route.listMembers, async ({ params }) => ({ members: await cell.members(params) })),
+      serve(route.listMembers, async ({ params }) => ({
+        members: (await cell.members(params)).map((row) =>
+          isAway(node, row.peerId) ? { ...row, isAway: true as const } : row,
+        ),
+      })),
       serve(route.removeMember, ({ params }) => remove(node, params)),
       serve(route.removePeer, ({ params }) => remove(node, params)),
       serve(route.grantRight, ({ params }) => cell.grant(params.peer)),

@@ -109,6 +109,11 @@ export function cellReasons({ cell }: Pick<Parts, 'cell'>): string[] {
   return [role === 'none' ? `this node has not joined cell ${name} yet` : `cell ${name} has no leader`]
 }
 
+/** Whether this node has no connection to another one. */
+export function isAway({ membership, network }: Pick<Parts, 'membership' | 'network'>, peerId: string): boolean {
+  return peerId !== membership.self.peerId && network.libp2p.getConnections(peerIdFromString(peerId)).length === 0
+}
+
 /** @returns a function that gives a peer's name, or its peer id if the name is unknown */
 export function namesOf(parts: Pick<Parts, 'membership'> & Partial<Pick<Parts, 'cellState'>>): Names {
   return (peerId) => parts.membership.member(peerId)?.name ?? (agreedName(parts.cellState, peerId) || peerId)

@@ -32,6 +32,7 @@ export const cellMemberRow = z
       .boolean()
       .nullable()
       .describe('Whether the member responds to the leader; null unless this node is the leader'),
+    isAway: z.literal(true).exactOptional().describe('Present while this node has no connection to the member'),
     since: isoTime,
     mayInvite: z.boolean().describe('Has the right `issue`, as a founder, by its certificate or by a grant'),
     draining: z

@@ -89,7 +89,7 @@ function columns({ counts, isLeader, isSelf, behind, isActive, ...member }: Cell
     counts,
     isLeader ? 'leader' : '',
     behind === null ? '-' : String(behind),
-    isActive === null ? '-' : isActive ? 'yes' : 'no',
+    member.isAway === true || isActive === false ? 'no' : isActive === true ? 'yes' : '-',
     String(member.copies),
     member.since,
     member.mayInvite ? 'yes' : 'no',

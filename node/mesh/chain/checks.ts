@@ -28,9 +28,12 @@ export async function checkMesh(parts: Pick<Parts, 'mesh' | 'membership'>, now: 
   const { mesh, membership } = parts
   const chain = mesh.summary()
   const who = await mesh.validators().catch(() => undefined)
+  const isWaiting = chain.role === 'follower' && chain.problem?.code === 'E_MESH_NO_QUORUM'
   return [
     growth(chain),
-    ...(who === undefined ? [] : [quorum(chain, who), own(membership.self.peerId, who)]),
+    // The first finding names the validators for which a follower waits.
+    ...(who === undefined || isWaiting ? [] : [quorum(chain, who)]),
+    ...(who === undefined ? [] : [own(membership.self.peerId, who)]),
     operators(chain),
     clock(chain, mesh, now),
     trust(chain, await mesh.trust.confidence()),

@@ -1,6 +1,6 @@
 import type { RunningFeature } from '../../base/host/feature.ts'
 import { version, PROTOCOL_VERSION } from '../../base/host/version.ts'
-import { cellReasons, cellSummaries } from '../../mesh/cell/index.ts'
+import { cellReasons, cellSummaries, namesOf } from '../../mesh/cell/index.ts'
 import { recordReasons } from '../../mesh/chain/index.ts'
 import type { CoherenceValue } from '../../sensing/coherence/index.ts'
 import type { Parts } from '../../base/host/node-context.ts'
@@ -65,8 +65,8 @@ function valueOf({ t, magnitudeSquared, collapsed, nEff, falseAlarm }: Coherence
   return { t, magnitudeSquared, collapsed, nEff, falseAlarm }
 }
 
-function warningsOf({ refusals }: Parts, operators: number): string[] {
-  const warnings = refusals.ofThisNode().map(refused)
+function warningsOf(parts: Parts, operators: number): string[] {
+  const warnings = parts.refusals.ofThisNode().map((refusal) => refused(parts, refusal))
   if (operators < OPERATORS_FOR_ONE_FAULT) {
     warnings.push(
       `a mesh of ${operators} operator${operators === 1 ? '' : 's'} tolerates no Byzantine operator; four tolerate one`,
@@ -75,8 +75,9 @@ function warningsOf({ refusals }: Parts, operators: number): string[] {
   return warnings
 }
 
-function refused({ peerId, code, message }: Refusal): string {
-  return `${peerId ?? 'a peer'} refused this node: ${message} (${code})`
+function refused(parts: Parts, { peerId, code, message }: Refusal): string {
+  const reason = message.replace(`[${code}] the peer refused this node: `, '')
+  return `${peerId === undefined ? 'a peer' : namesOf(parts)(peerId)} refused this node: ${reason} (${code})`
 }
 
 /** A node is ready when it is connected, its cell and chain are current, and no feature objects. */
@@ -87,7 +88,7 @@ export function readinessOf(parts: Parts, features: Features): ReadinessDocument
   const alone = network.libp2p.getPeers().length === 0
   const refusal = refusals.ofThisNode().at(-1)
   if (alone && expectsPeers(parts))
-    reasons.push(`no peer is connected${refusal === undefined ? '' : `: ${refused(refusal)}`}`)
+    reasons.push(`no peer is connected${refusal === undefined ? '' : `: ${refused(parts, refusal)}`}`)
   reasons.push(...features.flatMap((feature) => feature.notReady?.() ?? []))
   return { ready: reasons.length === 0, reasons }
 }

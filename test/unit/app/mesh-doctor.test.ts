@@ -88,6 +88,11 @@ describe('doctor on the chain', () => {
     expect((await found('record quorum', { role: 'follower' }, set('alpha-2', 'alpha-3'))).ok).to.equal(true)
   })
 
+  it('does not say that no validator is offline while a follower waits for them', async () => {
+    const waiting = { role: 'follower', problem: { ...problem, code: 'E_MESH_NO_QUORUM' } } as const
+    expect(await found('record quorum', waiting, set('alpha-2', 'alpha-3'))).to.equal(undefined)
+  })
+
   it('warns of fewer operators than tolerate a liar, of a silent validator, of what was refused, and of evidence', async () => {
     const four = { ...set('alpha-2'), total: 24 }
     const warnings = [

@@ -1,20 +1,39 @@
 import type { ValidatorsDocument } from '../../../mesh/chain/index.ts'
+import { someOf } from '../../../base/cli/text.ts'
 import { good, warning, type Finding } from '../../../base/host/findings.ts'
 
-/** @param others - the names of the other members that may invite */
-export function invitations(mayInvite: boolean, others: readonly string[], hasOtherMembers: boolean): Finding {
+const BRING_BACK = 'Start the members that are away, or replace them.'
+
+/** @param others - the other members that may invite */
+export function invitations(
+  mayInvite: boolean,
+  others: readonly { name: string; isAway: boolean }[],
+  hasOtherMembers: boolean,
+): Finding {
   const check = 'right to invite'
-  if (others.length > 0) return good(check, `${others.join(', ')} can still invite`)
+  const names = (some: typeof others): string => some.map(({ name }) => name).join(', ')
+  const present = others.filter(({ isAway }) => !isAway)
+  if (present.length > 0) return good(check, `${names(present)} can still invite`)
   const remedy = hasOtherMembers
     ? 'Let another member invite too: `kairos member grant NAME issue`.'
     : 'Invite the next full node with that right: `kairos invite --role full --rights issue`.'
+  if (others.length > 0) return warning(check, `the other members that may invite are away: ${names(others)}`, remedy)
   const who = mayInvite ? 'only this node may invite' : 'no member of the cell is known to have the right to invite'
   return warning(check, `${who}, so nobody could join until the cell grants the right`, remedy)
 }
 
-/** @param voters - how many the cell has, this node included if `isVoter` */
-export function quorum(voters: number, isVoter: boolean, hasSleeper = false): Finding {
+/**
+ * @param voters - how many the cell has, this node included if `isVoter`
+ * @param away - the names of the voters that are not connected
+ */
+export function quorum(voters: number, isVoter: boolean, hasSleeper = false, away: readonly string[] = []): Finding {
   const check = 'cell quorum'
+  if (isVoter && voters >= 3 && 2 * (voters - 1 - away.length) <= voters)
+    return warning(
+      check,
+      `the cell would have no quorum, because these voters are away: ${away.join(', ')}`,
+      BRING_BACK,
+    )
   if (!isVoter || voters >= 3)
     return good(
       check,
@@ -36,10 +55,20 @@ export function quorum(voters: number, isVoter: boolean, hasSleeper = false): Fi
   return warning(check, 'this is the only voter, so pins and names could only come back from a backup', remedy)
 }
 
-export function chain({ operators, total }: Pick<ValidatorsDocument, 'operators' | 'total'>): Finding {
+/** @param cell - this node's cell. A follower need not be connected to the validators of other cells. */
+export function chain({ operators, total }: Pick<ValidatorsDocument, 'operators' | 'total'>, cell?: string): Finding {
   const check = 'chain quorum'
-  const self = operators.flatMap(({ members }) => members).find(({ isSelf }) => isSelf)
-  if (self?.isValidator !== true || 3 * self.power < total) return good(check, 'the chain would go on')
+  const self = operators.flatMap(({ members }) => members).find(({ isSelf, isValidator }) => isSelf && isValidator)
+  if (self === undefined || 3 * self.power < total) {
+    const away = operators
+      .filter((operator) => self !== undefined || operator.cell === cell)
+      .flatMap(({ members }) => members)
+      .filter(({ isValidator, isSelf, isConnected }) => isValidator && !isSelf && !isConnected)
+    const lost = away.reduce((sum, { power }) => sum + power, self?.power ?? 0)
+    if (away.length === 0 || 3 * lost < total) return good(check, 'the chain would go on')
+    const names = someOf(away.map(({ name, peerId }) => name || peerId))
+    return warning(check, `the chain would not go on, because these validators are away: ${names}`, BRING_BACK)
+  }
   const share = self.power === total ? 'is the only validator' : 'has a third or more of the voting power'
   const [until, remedy] =
     operators.length === 1

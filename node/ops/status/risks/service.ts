@@ -3,6 +3,7 @@ import { isGranted, pins, seats, type Tree } from '../../../../consensus/cell-st
 import type { RunningFeature } from '../../../base/host/feature.ts'
 import { asRisk, type Finding } from '../../../base/host/findings.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
+import { isAway, namesOf } from '../../../mesh/cell/index.ts'
 import * as loss from './losses.ts'
 
 /** One check reads at most this many pins, and lets other work run after each batch. */
@@ -25,22 +26,26 @@ async function findings(node: NodeContext): Promise<Finding[]> {
   // Other checks report a node that has not joined its cell or has no chain yet.
   if (voters.length === 0) return []
   const validators = await mesh.validators().catch(() => undefined)
+  const away = voters.filter((peerId) => isAway(node, peerId)).map(namesOf(node))
   return [
     invitations(node, cellState.tree),
-    loss.quorum(voters.length, voters.includes(self), sleepers !== undefined),
-    ...(validators === undefined ? [] : [loss.chain(validators)]),
+    loss.quorum(voters.length, voters.includes(self), sleepers !== undefined, away),
+    ...(validators === undefined ? [] : [loss.chain(validators, membership.self.cell)]),
     loss.content(await singleCopies(cellState.tree, self)),
   ]
 }
 
-function invitations({ membership }: NodeContext, tree: Tree): Finding {
+function invitations(node: NodeContext, tree: Tree): Finding {
+  const { membership } = node
   const { self } = membership
   const mayInvite = (peerId: string): boolean =>
     isGranted(tree, peerId) ||
     (peerId === self.peerId ? self : membership.member(peerId))?.rights.includes('issue') === true
   const others = seats(tree).flatMap(({ peerId }) => (peerId === self.peerId ? [] : [peerId]))
-  const names = others.filter(mayInvite).map((peerId) => membership.member(peerId)?.name || peerId)
-  return loss.invitations(mayInvite(self.peerId), names, others.length > 0)
+  const issuers = others
+    .filter(mayInvite)
+    .map((peerId) => ({ name: namesOf(node)(peerId), isAway: isAway(node, peerId) }))
+  return loss.invitations(mayInvite(self.peerId), issuers, others.length > 0)
 }
 
 async function singleCopies(tree: Tree, self: string): Promise<loss.SingleCopies> {

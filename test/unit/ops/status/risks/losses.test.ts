@@ -1,7 +1,9 @@
 import { expect } from 'chai'
 import { chain, quorum } from '../../../../../node/ops/status/risks/losses.ts'
 
-const operator = (...powers) => ({ members: powers.map((power) => ({ isValidator: true, power, isSelf: false })) })
+const operator = (...powers) => ({
+  members: powers.map((power) => ({ isValidator: true, power, isSelf: false, isConnected: true })),
+})
 const withSelf = (...operators) => {
   operators[0].members[0].isSelf = true
   const total = operators.flatMap(({ members }) => members).reduce((sum, { power }) => sum + power, 0)
@@ -18,5 +20,16 @@ describe('what the loss of this machine would cost', () => {
     expect(chain(withSelf(operator(4))).message).to.include('only validator')
     expect(chain(withSelf(operator(1), operator(1), operator(1))).message).to.include('kairos chain recover')
     expect(chain(withSelf(operator(1, 1, 1, 1))).remedy).to.equal(undefined)
+  })
+
+  it('is the chain when this node and those that are away have a third of the power', () => {
+    const four = withSelf(operator(1, 1, 1, 1))
+    Object.assign(four.operators[0].members[1], { name: 'two', isConnected: false })
+    expect(chain(four).message).to.include('away: two')
+  })
+
+  it('is the cell when the voters that are left are no majority', () => {
+    expect(quorum(5, true, false, ['two']).remedy).to.equal(undefined)
+    expect(quorum(5, true, false, ['two', 'three']).message).to.include('away: two, three')
   })
 })
