@@ -96,10 +96,10 @@ describe('the page, on a mesh of two nodes', function () {
   it('invites a node with the keyboard alone', async () => {
     const { page } = looking
     await enter('Mesh')
-    await page.getByRole('button', { name: 'Invite a machine' }).waitFor()
+    await page.getByRole('button', { name: 'Invite a machine' }).last().waitFor()
     for (let k = 0; k < 40 && !(await looking.hasFocus('Invite a machine')); k++) await page.keyboard.press('Tab')
     await page.keyboard.press('Enter')
-    await page.getByRole('dialog', { name: 'Invite a machine' }).waitFor()
+    await page.getByRole('dialog', { name: 'Invite a machine' }).last().waitFor()
     await page.getByRole('spinbutton').focus()
     await page.keyboard.press('Enter')
     await sees(/^kairos:\/\/join\/kairos1/)
