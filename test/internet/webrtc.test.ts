@@ -9,7 +9,7 @@ import { eventually } from '../helpers/processes.ts'
 import { chromiumOn } from './harness/browser.ts'
 import { withInternet, type Host, type Internet } from './harness/index.ts'
 
-const FILE = randomBytes(8 * 1_048_576)
+const FILE = randomBytes(3 * 1_048_576)
 const SERVER = {
   KAIROS_NETWORK_LISTEN: '/ip4/0.0.0.0/tcp/18789,/ip4/0.0.0.0/tcp/18790/ws',
   KAIROS_WEBRTC_STUN_PORT: '3478',

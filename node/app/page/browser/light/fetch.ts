@@ -12,7 +12,7 @@ import { resolvePath } from '../../../../files/content/tree.ts'
 
 /** A file is held in memory until it is saved. */
 const MAX_FILE_BYTES = 134_217_728
-/** The timeout for one block, which is requested from every connected member. */
+/** A fetch fails when no block arrives for this long. Several blocks are under way at once, and share a slow link. */
 const BLOCK_MS = 30_000
 
 /**
@@ -31,12 +31,16 @@ export async function fetchFile(libp2p: Libp2p, log: ComponentLogger, path: stri
     log,
   })
   const cancels = new Cancels(libp2p, log.forComponent('kairos:content'))
+  const late = new AbortController()
+  let timer = setTimeout(() => late.abort(), BLOCK_MS)
   const get = async (cid: typeof parsed.root, signal: AbortSignal): Promise<Uint8Array> => {
-    const late = AbortSignal.timeout(BLOCK_MS)
     try {
-      return (await searchBlock(cid, { helia, cancels, signal: AbortSignal.any([signal, late]) })).bytes
+      const { bytes } = await searchBlock(cid, { helia, cancels, signal: AbortSignal.any([signal, late.signal]) })
+      clearTimeout(timer)
+      timer = setTimeout(() => late.abort(), BLOCK_MS)
+      return bytes
     } catch (error) {
-      if (!late.aborted) throw error
+      if (!late.signal.aborted) throw error
       throw new CodedError('E_CONTENT_NOT_FOUND', `nobody sent ${cid} within ${BLOCK_MS / 1000} s`, { cause: error })
     }
   }
@@ -55,6 +59,7 @@ export async function fetchFile(libp2p: Libp2p, log: ComponentLogger, path: stri
     }
     return new Blob(parts)
   } finally {
+    clearTimeout(timer)
     await helia.stop()
   }
 }
