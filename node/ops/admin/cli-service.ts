@@ -19,7 +19,7 @@ import type { Manager, Service } from '../../base/system/services/manager.ts'
 import { keepInBackground } from '../../base/system/services/task-scheduler.ts'
 import { keep, keeperLock } from './keeper.ts'
 
-const LONGEST_WAIT_S = 60
+const LONGEST_WAIT_S = 180
 const POLL_MS = 200
 
 interface Place {

@@ -1,13 +1,17 @@
 import { expect } from 'chai'
 import { Stage } from '../../helpers/processes.ts'
 import { readTour, runAsTyped } from '../../helpers/shell-pages.ts'
+import { needs } from '../../helpers/systems.ts'
 
 describe('the tour in README.md', () => {
+  before(function () {
+    needs(this, 'POSIX')
+  })
   let stage: Stage
   before(async () => {
     stage = await Stage.open()
   })
-  after(() => stage.close())
+  after(() => stage?.close())
 
   it('runs as it stands there, in a fresh checkout, and stops what it started', async () => {
     const { code, stdout, stderr } = await runAsTyped(stage, await readTour())

@@ -1,6 +1,8 @@
 import { expect } from 'chai'
 import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
-import { Stage } from '../../helpers/processes.ts'
+import { BIN } from '../../helpers/kairos.ts'
+import { eventually, pidOf, Stage } from '../../helpers/processes.ts'
+import { standInManagers } from '../../helpers/service-managers.ts'
 import { needs } from '../../helpers/systems.ts'
 
 /** Hides /proc, and makes the program take itself for Windows. Native modules must still be those for Linux. */
@@ -33,6 +35,21 @@ describe('a node that takes itself for another system', () => {
     await writeFile(lock, (await readFile(lock, 'utf8')).replace(/^\d+/, `${process.pid}`))
     await (await run('darwin')).stop()
     expect((await readdir(stage.path('one'))).filter((name) => name.endsWith('.sock'))).to.deep.equal([])
+  })
+
+  it('is started by launchd through its keeper, and stops when the service is removed', async () => {
+    const { env, calls } = await standInManagers(stage.path('home'))
+    const NODE_OPTIONS = `--require ${JSON.stringify(stage.path('pretence.cjs'))}`
+    const options = { bin: BIN, env: { ...env, NODE_OPTIONS, PRETEND: 'darwin', npm_config_platform: 'linux' } }
+    const installing = stage.json('one', ['service', 'install'], options)
+    await eventually('the agent is loaded', async () => (await calls().catch(() => [])).join().includes('bootstrap'))
+    // This is what launchd does with the agent.
+    const keeping = stage.kairos('one', ['service', 'keep'], options)
+    expect(await installing).to.include({ installed: true, running: true, manager: 'launchd' })
+    expect(await stage.json('one', ['service', 'rm'], options)).to.deep.equal({ removed: true })
+    expect((await keeping).code).to.equal(0)
+    expect(await pidOf(stage.path('one'))).to.equal(undefined)
+    expect(await readFile(stage.path('one', 'kairos.log'), 'utf8')).to.contain('ready: one')
   })
 
   it('restores a name with a tilde on Windows, leaves out litter, and takes a root of trust without a socket', async () => {

@@ -5,6 +5,7 @@ import { modelCell } from '../../helpers/compute/model-cell.ts'
 import { safetensors, tinyLlama } from '../../helpers/compute/model-files.ts'
 import { COMMIT, installFakeLlama } from '../../helpers/compute/model-servers.ts'
 import { connect } from '../../../node/app/library/client-node.ts'
+import { needs } from '../../helpers/systems.ts'
 
 describe('models in a cell', () => {
   const { cell, hub, path, model, json, refused, folder, http, chat } = modelCell()
@@ -31,7 +32,8 @@ describe('models in a cell', () => {
     expect((await json('show', 'small')).holders).to.include('a')
   })
 
-  it('refuses wrong hashes, pickles, escaping paths, gated models and what exceeds the quota', async () => {
+  it('refuses wrong hashes, pickles, escaping paths, gated models and what exceeds the quota', async function () {
+    needs(this, 'POSIX')
     const files = { 'model.safetensors': safetensors(['e']), 'config.json': Buffer.from('{"a":1}') }
     const huge = { siblings: [{ rfilename: 'model.safetensors', size: 10 ** 9 }] }
     const cases = [

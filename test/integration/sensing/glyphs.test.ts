@@ -5,6 +5,7 @@ import type { GlyphDocument } from '../../../node/sensing/glyphs/routes.ts'
 import type { PinDocument, PinListDocument } from '../../../node/app/start/operations.ts'
 import { ROOT } from '../../helpers/kairos.ts'
 import { LONGEST_START_MS, Stage } from '../../helpers/processes.ts'
+import { needs } from '../../helpers/systems.ts'
 
 const GLYPHS = join(ROOT, 'bootstrap/glyphs')
 
@@ -108,7 +109,8 @@ describe('glyphs on a node', () => {
     expect(pins[0]!.metadata).to.include({ team: 'sea', version: '2', breath: '5.5-5.5' })
   })
 
-  it('of a folder are added but for those that have a fault, which is named with its line', async () => {
+  it('of a folder are added but for those that have a fault, which is named with its line', async function () {
+    needs(this, 'POSIX')
     const folder = stage.path('many')
     await mkdir(join(folder, 'below'), { recursive: true })
     const write = (name: string, text: string) => writeFile(join(folder, name), text)

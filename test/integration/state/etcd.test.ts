@@ -4,6 +4,7 @@ import { METHODS } from '../../../node/state/etcd-api/messages.ts'
 import { endpointOf, EtcdClient, linesOf, openRequest, requestJson } from '../../helpers/keys/etcd-client.ts'
 import { Operators } from '../../helpers/chain/operators.ts'
 import { eventually } from '../../helpers/processes.ts'
+import { needs } from '../../helpers/systems.ts'
 
 const b = (text) => Buffer.from(text)
 const under = (prefix) => ({ key: b(`${prefix}/`), rangeEnd: b(`${prefix}0`) })
@@ -36,7 +37,8 @@ describe('etcd’s gRPC protocol', () => {
     await mesh.close()
   })
 
-  it('shares its keys with the command line, on the port and on the socket', async () => {
+  it('shares its keys with the command line, on the port and on the socket', async function () {
+    needs(this, 'POSIX')
     const { header } = await put('app/mode', 'fast')
     expect(header.revision).to.equal(2)
     expect(await mesh.stage.did('alpha', ['kv', 'get', 'app/mode'])).to.equal('fast\n')

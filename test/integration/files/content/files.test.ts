@@ -9,6 +9,7 @@ import { chmod, lstat, mkdir, readdir, readFile, readlink, symlink, writeFile } 
 import { RealCell } from '../../../helpers/cell/cell.ts'
 import { ended, startKairos } from '../../../helpers/kairos.ts'
 import { eventually } from '../../../helpers/processes.ts'
+import { needs } from '../../../helpers/systems.ts'
 
 const LATIN1 = Buffer.from('men\xfc', 'latin1')
 const within = (folder: string, name: Buffer): Buffer => Buffer.concat([Buffer.from(`${folder}/`), name])
@@ -30,7 +31,8 @@ describe('files that are added and written back', () => {
   before(async () => void (cell = await RealCell.of(1)))
   after(() => cell.close())
 
-  it('keep backslashes, a byte order mark and line breaks in names and link targets', async () => {
+  it('keep backslashes, a byte order mark and line breaks in names and link targets', async function () {
+    needs(this, 'POSIX')
     const names = ['mnt-my\\x2ddisk.mount', '\uFEFFmarked', 'two\nlines', '\uFFFD']
     await mkdir(path('odd', 'ends\\'), { recursive: true })
     for (const name of names) await writeFile(path('odd', 'ends\\', name), name)
@@ -42,7 +44,8 @@ describe('files that are added and written back', () => {
     expect(await did('cat', `${cid}/ends\\/${names[0]}`)).to.equal(names[0])
   })
 
-  it('are refused with the cause when a name or a link target is not UTF-8', async () => {
+  it('are refused with the cause when a name or a link target is not UTF-8', async function () {
+    needs(this, 'Linux')
     for (const folder of ['name', 'target']) await mkdir(path(folder))
     await writeFile(within(path('name'), LATIN1), 'x')
     await symlink(LATIN1, path('target', 'link'))
@@ -53,7 +56,8 @@ describe('files that are added and written back', () => {
     }
   })
 
-  it('get the mode, the mtime and the bytes of the name that another program stored', async () => {
+  it('get the mode, the mtime and the bytes of the name that another program stored', async function () {
+    needs(this, 'POSIX')
     const mtime = { secs: 1_500_000_000n, nsecs: 500_000_000 }
     const file = await blockOf(encoded({ type: 'file', data: Buffer.from('#!'), mode: 0o4750, mtime }))
     const link = await blockOf(encoded({ type: 'symlink', data: LATIN1, mode: 0o600, mtime }))
@@ -72,7 +76,8 @@ describe('files that are added and written back', () => {
     expect(await readlink(path('kept', 'link'), 'buffer')).to.deep.equal(LATIN1)
   })
 
-  it('may come through a named pipe, alone or beside a file', async () => {
+  it('may come through a named pipe, alone or beside a file', async function () {
+    needs(this, 'POSIX')
     execFileSync('mkfifo', [path('pipe')])
     await writeFile(path('plain'), 'piped')
     const [alone] = await Promise.all([did('add', '-Q', path('pipe')), writeFile(path('pipe'), 'piped')])
@@ -80,7 +85,8 @@ describe('files that are added and written back', () => {
     expect(both.split('\n')).to.deep.equal([alone, alone])
   })
 
-  it('leave nothing behind when a signal ends a get that waits for a block', async () => {
+  it('leave nothing behind when a signal ends a get that waits for a block', async function () {
+    needs(this, 'POSIX')
     const absent = await blockOf(encoded({ type: 'file', data: Buffer.from('nobody has this') }))
     const root = await blockOf(encoded({ type: 'directory' }, { absent }))
     await writeFile(

@@ -11,6 +11,7 @@ import { readProtocol } from '../../../../node/base/http/first-bytes.ts'
 import { UnixSocket } from '../../../../node/base/http/unix-socket.ts'
 import { temporaryDirectory } from '../../../helpers/node-directory.ts'
 import { startScene, TOKEN } from './scene.ts'
+import { needs } from '../../../helpers/systems.ts'
 
 const ECHO = `GET /api/v1/echo?text=one HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer ${TOKEN}\r\nConnection: close\r\n\r\n`
 const http2 = async () => (connection) =>
@@ -28,7 +29,8 @@ describe('the listener of the API', () => {
   beforeEach(async () => (directory = await temporaryDirectory()))
   afterEach(() => directory.remove())
 
-  it('tells HTTP/1.1 from HTTP/2 by the first bytes, on the port and on the socket', async () => {
+  it('tells HTTP/1.1 from HTTP/2 by the first bytes, on the port and on the socket', async function () {
+    needs(this, 'POSIX')
     const scene = await startScene({ takeovers: { http2 } })
     try {
       for (const dial of [() => connect(new URL(scene.url).port, '127.0.0.1'), () => connect(scene.socket)]) {
@@ -48,7 +50,8 @@ describe('the listener of the API', () => {
     }
   })
 
-  it('gives HTTP/2 over TLS only to clients that offer nothing else', async () => {
+  it('gives HTTP/2 over TLS only to clients that offer nothing else', async function () {
+    needs(this, 'POSIX')
     const [cert, key] = [join(directory.path, 'cert'), join(directory.path, 'key')]
     const subject = ['-subj', '/CN=localhost', '-nodes', '-out', cert, '-keyout', key]
     execFileSync('openssl', ['req', '-x509', '-newkey', 'ed25519', ...subject], { stdio: 'ignore' })
@@ -74,7 +77,7 @@ describe('the listener of the API', () => {
   })
 
   it('has its socket in a directory with a long path, and leaves nothing behind', async function () {
-    if (process.platform !== 'linux') this.skip()
+    needs(this, 'Linux')
     const deep = join(directory.path, 'd'.repeat(150))
     await mkdir(deep)
     const socket = new UnixSocket(deep, 'api.sock', () => undefined)
@@ -84,7 +87,8 @@ describe('the listener of the API', () => {
     expect(await readdir(directory.path, { recursive: true })).to.have.length(1)
   })
 
-  it('links to a configured socket, and removes neither a live socket nor a file', async () => {
+  it('links to a configured socket, and removes neither a live socket nor a file', async function () {
+    needs(this, 'POSIX')
     const [elsewhere, other] = [join(directory.path, 'elsewhere'), join(directory.path, 'other')]
     await mkdir(other)
     const first = new UnixSocket(directory.path, elsewhere, (socket) => socket.destroy())

@@ -11,6 +11,7 @@ import { collect } from '../../../helpers/collect.ts'
 import { FAKE_CID, FAKE_TEXT, fakeOperations } from '../../../helpers/api/fake-operations.ts'
 import { runVerb } from '../../../helpers/run-verb.ts'
 import { startApi } from '../../../helpers/api/start-api.ts'
+import { needs } from '../../../helpers/systems.ts'
 
 describe('kairos add', () => {
   it('tells why the node refused a file that is still being sent', async () => {
@@ -55,7 +56,8 @@ describe('kairos add', () => {
       expect(notes).to.deep.equal([`left out: 1 hidden in ${folder}: .well-known; -H adds them`])
     })
 
-    it('keeps links, or adds what they lead to, and never walks in a circle', async () => {
+    it('keeps links, or adds what they lead to, and never walks in a circle', async function () {
+      needs(this, 'POSIX')
       await writeFile(join(folder, 'a'), 'x')
       await symlink('a', join(folder, 'b'))
       await symlink('nowhere', join(folder, 'c'))
@@ -77,7 +79,7 @@ describe('kairos add', () => {
     })
 
     it('reads a file that states a size of 0 but has content', async function () {
-      if (process.platform !== 'linux') this.skip()
+      needs(this, 'Linux')
       await writeFile(join(folder, 'empty'), '')
       await symlink('/proc/version', join(folder, 'version'))
       const options = { recursive: true, hidden: false, dereference: true, wrap: false, note: () => undefined }

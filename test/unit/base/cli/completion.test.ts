@@ -4,10 +4,14 @@ import type { Command } from 'commander'
 import { completionScript, SHELLS } from '../../../../node/base/cli/completion.ts'
 import { createWholeProgram } from '../../../helpers/whole-program.ts'
 import { memoryIo } from '../../../helpers/memory-io.ts'
+import { needs } from '../../../helpers/systems.ts'
 
 const has = (shell: string) => spawnSync(shell, ['--version']).status === 0
 
 describe('completion', () => {
+  before(function () {
+    needs(this, 'POSIX')
+  })
   let program: Command
   before(async () => {
     program = await createWholeProgram(memoryIo())

@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { expect } from 'chai'
 import { createWhole, writeOutput } from '../../../../node/base/cli/output.ts'
 import { codeOf } from '../../../../protocols/shared/errors.ts'
+import { needs } from '../../../helpers/systems.ts'
 
 const DATA = [Buffer.from('par'), Buffer.from('cel')]
 
@@ -32,7 +33,8 @@ describe('cli: the output that -o names', () => {
     expect(await createWhole('-', async () => undefined).catch(codeOf)).to.equal('E_USAGE')
   })
 
-  it('is a new file with the given mode, and replaces another only when told', async () => {
+  it('is a new file with the given mode, and replaces another only when told', async function () {
+    needs(this, 'POSIX')
     const file = join(directory, 'out')
     await writeOutput(terminal(), file, DATA, { mode: 0o600 })
     expect((await stat(file)).mode & 0o777).to.equal(0o600)
@@ -43,7 +45,8 @@ describe('cli: the output that -o names', () => {
     expect(await readdir(directory)).to.deep.equal(['out'])
   })
 
-  it('may be a named pipe', async () => {
+  it('may be a named pipe', async function () {
+    needs(this, 'POSIX')
     const pipe = join(directory, 'pipe')
     execFileSync('mkfifo', [pipe])
     const [text] = await Promise.all([readFile(pipe, 'utf8'), writeOutput(terminal(), pipe, DATA)])

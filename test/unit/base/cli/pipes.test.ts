@@ -7,8 +7,12 @@ import { readBytes } from '../../../../node/base/cli/read-text.ts'
 import { readBounded } from '../../../../node/mesh/chain/proofs/flags.ts'
 import { kairosHere } from '../../../helpers/here.ts'
 import { temporaryDirectory } from '../../../helpers/node-directory.ts'
+import { needs } from '../../../helpers/systems.ts'
 
 describe('a pipe in place of an input file', () => {
+  before(function () {
+    needs(this, 'POSIX')
+  })
   let directory, pipe
   beforeEach(async () => {
     directory = await temporaryDirectory()

@@ -3,6 +3,7 @@ import { closeSync, openSync } from 'node:fs'
 import { expect } from 'chai'
 import { kairosHere } from '../../../helpers/here.ts'
 import { BIN, cleanEnv } from '../../../helpers/kairos.ts'
+import { needs } from '../../../helpers/systems.ts'
 
 describe('cli: input and output are never dropped silently', () => {
   it('adds up a list whose flag is given twice', async () => {
@@ -24,7 +25,7 @@ describe('cli: input and output are never dropped silently', () => {
   })
 
   it('reports that stdout is on a full disk', function () {
-    if (process.platform !== 'linux') this.skip()
+    needs(this, 'Linux')
     const full = openSync('/dev/full', 'w')
     const { status, stderr } = spawnSync(process.execPath, [BIN, 'version'], {
       env: cleanEnv(),

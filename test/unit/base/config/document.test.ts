@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { bootstrapAddresses } from '../../../../node/mesh/network/addresses/bootstrap-addresses.ts'
 import { parseConfigFile, readConfigFile } from '../../../../node/app/start/configuration.ts'
 import { caught } from './caught.ts'
+import { needs } from '../../../helpers/systems.ts'
 
 const appendixD = join(import.meta.dirname, '../../../fixtures/config/becomingone.yaml')
 
@@ -124,7 +125,8 @@ describe('config document', () => {
     beforeEach(async () => (directory = await mkdtemp(join(tmpdir(), 'kairos-config-'))))
     afterEach(() => rm(directory, { recursive: true }))
 
-    it('writes through a link and reads back', async () => {
+    it('writes through a link and reads back', async function () {
+      needs(this, 'POSIX')
       const [file, alias] = [join(directory, 'real.yaml'), join(directory, 'config.yaml')]
       await writeFile(file, 'name: a # me\n')
       await symlink(file, alias)

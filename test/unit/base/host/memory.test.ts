@@ -4,6 +4,7 @@ import { setImmediate as turn } from 'node:timers/promises'
 import { Engine } from '../../../../node/compute/agents/engine.ts'
 import { ProgramMemory, programMemory } from '../../../../node/base/host/memory.ts'
 import { beside, Runner } from '../../../../node/compute/sandbox/runner.ts'
+import { needs } from '../../../helpers/systems.ts'
 
 const MIB = 2 ** 20
 const { signal } = new AbortController()
@@ -66,7 +67,7 @@ describe('the memory for programs', () => {
   })
 
   it('is taken from a runner before the node when the kernel runs out', async function () {
-    if (process.platform !== 'linux') return this.skip()
+    needs(this, 'Linux')
     const runner = new Runner('low')
     const script = beside(import.meta.resolve('../../../../node/compute/sandbox/runner.ts'), 'job-worker')
     runner.open({ script, onMessage() {}, onEnd() {} })

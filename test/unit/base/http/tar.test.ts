@@ -9,6 +9,7 @@ import { encodeHeader, pad } from '../../../../node/files/content/tar/header.ts'
 import { readTar } from '../../../../node/files/content/tar/read.ts'
 import { writeTar, type TarEntry } from '../../../../node/files/content/tar/write.ts'
 import { collect } from '../../../helpers/collect.ts'
+import { needs } from '../../../helpers/systems.ts'
 
 const run = promisify(execFile)
 
@@ -67,7 +68,8 @@ describe('tar', () => {
     const long = 'a-long-name-'.repeat(12)
 
     for (const format of ['ustar', 'gnu', 'pax'])
-      it(`reads its ${format} format`, async () => {
+      it(`reads its ${format} format`, async function () {
+        needs(this, 'POSIX')
         const nested = format === 'ustar' ? 'docs' : long
         await mkdir(join(directory, format, nested), { recursive: true })
         await writeFile(join(directory, format, nested, 'grüße.txt'), 'hello')
@@ -83,7 +85,8 @@ describe('tar', () => {
         expect(found[2]?.bytes.toString()).to.equal('hello')
       })
 
-    it('reads links, and passes over extended attributes that are no text', async () => {
+    it('reads links, and passes over extended attributes that are no text', async function () {
+      needs(this, 'POSIX')
       const link = `${'up/'.repeat(50)}there`
       await mkdir(join(directory, 'own'))
       await symlink(link, join(directory, 'own', 'link'))
@@ -100,7 +103,8 @@ describe('tar', () => {
       ])
     })
 
-    it('is read by it', async () => {
+    it('is read by it', async function () {
+      needs(this, 'POSIX')
       const archive = await pack([
         { path: 'out', type: 'directory', bytes: Buffer.alloc(0) },
         file(`out/${long}`, 'x'),

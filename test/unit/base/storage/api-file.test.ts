@@ -5,13 +5,15 @@ import { join } from 'node:path'
 import { resolvePaths, type Paths } from '../../../../node/base/config/paths.ts'
 import { createToken, readApiFiles, removeApiFiles, writeApiFiles } from '../../../../node/base/storage/api-file.ts'
 import { refused } from './refused.ts'
+import { needs } from '../../../helpers/systems.ts'
 
 describe('api files', () => {
   let paths: Paths
   beforeEach(async () => (paths = resolvePaths({ path: await mkdtemp(join(tmpdir(), 'kairos-api-')) })))
   afterEach(() => rm(paths.root, { recursive: true }))
 
-  it('give a client the address and the token while the node runs', async () => {
+  it('give a client the address and the token while the node runs', async function () {
+    needs(this, 'POSIX')
     const access = { url: 'http://127.0.0.1:3333', token: createToken() }
     await writeApiFiles(paths, access)
     expect(await readApiFiles(paths)).to.deep.equal(access)
@@ -21,7 +23,8 @@ describe('api files', () => {
     expect((await refused(readApiFiles(paths))).code).to.equal('E_NODE_NOT_RUNNING')
   })
 
-  it('refuse a token that others can read', async () => {
+  it('refuse a token that others can read', async function () {
+    needs(this, 'POSIX')
     await writeApiFiles(paths, { url: 'http://127.0.0.1:1', token: createToken() })
     await chmod(paths.apiToken, 0o644)
     expect(await refused(readApiFiles(paths))).to.include({ code: 'E_MODE_TOO_WIDE' })

@@ -9,6 +9,7 @@ import type { Range, Sublevel } from '../../../../node/base/storage/sublevel.ts'
 import { collect } from './collect.ts'
 import { refused } from './refused.ts'
 import { eventually } from '../../../helpers/processes.ts'
+import { needs } from '../../../helpers/systems.ts'
 
 const bytes = (text: string) => Buffer.from(text)
 const keysOf = async (store: Sublevel, range?: Range) =>
@@ -44,7 +45,8 @@ describe('database', () => {
     })
   })
 
-  it('keeps what was written, in sublevels apart', async () => {
+  it('keeps what was written, in sublevels apart', async function () {
+    needs(this, 'POSIX')
     await using(async (database) => {
       await database.sublevel('a').put('k', bytes('1'))
       await database.sublevel('b').put('k', bytes('2'))

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { ensureDirectory, readSecretFile, writeFileDurable } from '../../../../node/base/storage/files.ts'
 import { isMissing, storageError } from '../../../../node/base/storage/storage-error.ts'
 import { refused } from './refused.ts'
+import { needs } from '../../../helpers/systems.ts'
 
 const modeOf = async (path: string) => ((await stat(path)).mode & 0o777).toString(8)
 
@@ -14,7 +15,8 @@ describe('files', () => {
   afterEach(() => rm(directory, { recursive: true }))
 
   describe('writeFileDurable', () => {
-    it('replaces the whole file, private unless told, and leaves nothing beside it', async () => {
+    it('replaces the whole file, private unless told, and leaves nothing beside it', async function () {
+      needs(this, 'POSIX')
       const file = join(directory, 'f')
       await writeFileDurable(file, 'one')
       expect(await modeOf(file)).to.equal('600')
@@ -49,7 +51,8 @@ describe('files', () => {
     })
 
     for (const mode of [0o640, 0o604, 0o620, 0o601]) {
-      it(`refuses mode ${mode.toString(8)} with the command that helps`, async () => {
+      it(`refuses mode ${mode.toString(8)} with the command that helps`, async function () {
+        needs(this, 'POSIX')
         const file = join(directory, 'f')
         await writeFile(file, 'secret')
         await chmod(file, mode)
@@ -66,14 +69,16 @@ describe('files', () => {
   })
 
   describe('ensureDirectory', () => {
-    it('makes a private directory and its parents', async () => {
+    it('makes a private directory and its parents', async function () {
+      needs(this, 'POSIX')
       const path = join(directory, 'a/b')
       await ensureDirectory(path)
       expect(await modeOf(path)).to.equal('700')
       await ensureDirectory(path)
     })
 
-    it('refuses one that others can enter', async () => {
+    it('refuses one that others can enter', async function () {
+      needs(this, 'POSIX')
       const path = join(directory, 'wide')
       await mkdir(path)
       await chmod(path, 0o755)

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { inspect } from 'node:util'
 import { createNodeKey, formatNodeKey, loadNodeKey, parseNodeKey } from '../../../../node/base/storage/key-file.ts'
 import { refused } from './refused.ts'
+import { needs } from '../../../helpers/systems.ts'
 
 describe('node key', () => {
   let file: string
@@ -15,7 +16,8 @@ describe('node key', () => {
   })
   afterEach(() => rm(directory, { recursive: true }))
 
-  it('is made once, private, and read back', async () => {
+  it('is made once, private, and read back', async function () {
+    needs(this, 'POSIX')
     const key = await createNodeKey(file)
     expect((await stat(file)).mode & 0o777).to.equal(0o600)
     const again = await loadNodeKey(file)
@@ -60,7 +62,8 @@ describe('node key', () => {
     expect(await refused(loadNodeKey(file))).to.include({ code: 'E_KEY_MISSING', hint: 'kairos init makes one' })
   })
 
-  it('readable by others: refused', async () => {
+  it('readable by others: refused', async function () {
+    needs(this, 'POSIX')
     await createNodeKey(file)
     await chmod(file, 0o644)
     expect((await refused(loadNodeKey(file))).code).to.equal('E_MODE_TOO_WIDE')

@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { acquireLock, lockHolder } from '../../../../node/base/storage/lock.ts'
 import { refused } from './refused.ts'
+import { needs } from '../../../helpers/systems.ts'
 
 const lockModule = new URL('../../../../node/base/storage/lock.ts', import.meta.url).href
 const holder = `const { acquireLock } = await import(${JSON.stringify(lockModule)})
@@ -53,7 +54,7 @@ describe('lock', () => {
   })
 
   it('is taken when the pid is another process by now', async function () {
-    if (process.platform !== 'linux') this.skip()
+    needs(this, 'Linux')
     await writeFile(file, `${process.pid} some-other-boot 1`)
     const lock = await acquireLock(file)
     expect(await readFile(file, 'utf8')).not.to.contain('some-other-boot')

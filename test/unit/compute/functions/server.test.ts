@@ -75,7 +75,7 @@ describe('the server of functions', () => {
 
   before(async () => {
     root = await mkdtemp(join(tmpdir(), 'kairos-functions-'))
-    await symlink(resolve('node_modules'), join(root, 'node_modules'))
+    await symlink(resolve('node_modules'), join(root, 'node_modules'), 'junction')
     await load('own', OWN)
     ;({ functions, url: base } = await start({ stallMs: 200_000 }))
   })

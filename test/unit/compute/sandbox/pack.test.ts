@@ -18,7 +18,7 @@ describe('the packing of a script', () => {
       'tsconfig.json': JSON.stringify({ compilerOptions: OPTIONS }),
       'errors.ts': 'export class Refusal extends Error {}\nexport interface Shape {}\nexport { Hono } from "hono"',
     })
-    await symlink(resolve('node_modules/hono'), join(root, 'node_modules/hono'))
+    await symlink(resolve('node_modules/hono'), join(root, 'node_modules/hono'), 'junction')
   })
   after(() => Promise.all([sandbox.stop(), rm(root, { recursive: true })]))
 

@@ -9,6 +9,7 @@ import { listFiles, sendFiles, settle } from '../../../../node/files/folders/dev
 import { startSync } from '../../../../node/files/folders/sync/loop.ts'
 import { markFolder } from '../../../../node/files/folders/sync/marker.ts'
 import { MemoryVersions } from '../../../helpers/content/folder-devices.ts'
+import { needs } from '../../../helpers/systems.ts'
 
 const COPY = 'a/note.conflict-laptop-1a2b3c4d.txt'
 
@@ -64,7 +65,8 @@ describe('the files of a folder on a device', function () {
     assert.deepEqual(found.sort(), [`${COPY} copy`, 'a/note.txt original'])
   })
 
-  it('do not include what lies outside, is ignored, or has become a link since the scan', async () => {
+  it('do not include what lies outside, is ignored, or has become a link since the scan', async function () {
+    needs(this, 'POSIX')
     await folder.sync.stop()
     fs.renameSync(at('a'), join(root, 'moved'))
     fs.symlinkSync(join(root, 'moved'), at('a'))

@@ -9,6 +9,7 @@ import { markFolder } from '../../../../node/files/folders/sync/marker.ts'
 import { StaleContent, type FolderSync } from '../../../../node/files/folders/sync/ports.ts'
 import { MemoryVersions } from '../../../helpers/content/folder-devices.ts'
 import { until } from '../../../helpers/until.ts'
+import { needs } from '../../../helpers/systems.ts'
 
 describe('the sync loop on a real disk', function () {
   this.timeout(120_000)
@@ -70,7 +71,8 @@ describe('the sync loop on a real disk', function () {
     expect(seen).to.include('syncing').and.not.include('failed')
   })
 
-  it('carries the executable bit and the time, and keeps a private file private', async () => {
+  it('carries the executable bit and the time, and keeps a private file private', async function () {
+    needs(this, 'POSIX')
     write('a/run', 'one', 0o755)
     write('a/key', 'one')
     write('b/key', 'one', 0o600)
@@ -84,7 +86,8 @@ describe('the sync loop on a real disk', function () {
     expect([read('b/key'), fs.statSync(at('b/key')).mode & 0o777]).to.deep.equal(['two', 0o600])
   })
 
-  it('keeps modes, owners and groups when another device renames and edits, and delivers private entries as such', async () => {
+  it('keeps modes, owners and groups when another device renames and edits, and delivers private entries as such', async function () {
+    needs(this, 'POSIX')
     const modes = {
       'keys/id': 0o600,
       keys: 0o700,
@@ -114,7 +117,8 @@ describe('the sync loop on a real disk', function () {
     }
   })
 
-  it('stores that a synced file has become private', async () => {
+  it('stores that a synced file has become private', async function () {
+    needs(this, 'POSIX')
     write('a/f', 'one')
     const a = await start('a')
     await a.syncNow()
@@ -124,7 +128,8 @@ describe('the sync loop on a real disk', function () {
     expect(fs.statSync(at('to/f')).mode & 0o777).to.equal(0o600)
   })
 
-  it('reports a symbolic link, and writes nothing through it', async () => {
+  it('reports a symbolic link, and writes nothing through it', async function () {
+    needs(this, 'POSIX')
     write('a/d/f', 'one')
     await (await start('a')).syncNow()
     for (const name of ['b', 'outside']) fs.mkdirSync(at(name))

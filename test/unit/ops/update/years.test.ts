@@ -6,6 +6,7 @@ import { enginePlaces, setInstalledProgram } from '../../../../node/base/host/op
 import { findingFacts } from '../../../../node/ops/alerts/node-facts.ts'
 import { expiryFindings } from '../../../../node/ops/update/expiry.ts'
 import { viewOf } from '../../../../node/ops/update/view.ts'
+import { needs } from '../../../helpers/systems.ts'
 
 const DAY_MS = 86_400_000
 
@@ -23,7 +24,8 @@ describe('updates over the years', () => {
     expect([alerts(61, '1.0.0'), alerts(62, '1.0.0'), alerts(62, '2.0.0')]).to.deep.equal([[], ['update-release'], []])
   })
 
-  it('look for engines beside the installed program, to which the command is a link', async () => {
+  it('look for engines beside the installed program, to which the command is a link', async function () {
+    needs(this, 'POSIX')
     const folder = await realpath(await mkdtemp(join(tmpdir(), 'kairos-engines-')))
     try {
       const modules = join(folder, 'lib/node_modules')

@@ -19,6 +19,7 @@ import {
   type Block,
 } from '../../../../helpers/content/blocks.ts'
 import { collectAll, codeThrown } from '../../../../helpers/content/content-node.ts'
+import { needs } from '../../../../helpers/systems.ts'
 
 const DAG_PB = 0x70
 
@@ -254,6 +255,7 @@ describe('BlockStore', () => {
   })
 
   it('says that its directory cannot be written', async function () {
+    needs(this, 'POSIX')
     if (process.getuid?.() === 0) {
       await writeFile(join(path, 'file'), '')
       expect(await codeThrown(() => openBlockStore(join(path, 'file', 'blocks')))).to.equal('E_STORAGE_UNWRITABLE')

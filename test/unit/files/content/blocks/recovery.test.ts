@@ -16,6 +16,7 @@ import {
   type Block,
 } from '../../../../helpers/content/blocks.ts'
 import { codeThrown } from '../../../../helpers/content/content-node.ts'
+import { needs } from '../../../../helpers/systems.ts'
 
 async function putAll(store: BlockStore, blocks: Block[]): Promise<void> {
   await Promise.all(blocks.map(({ cid, bytes }) => store.put(cid, bytes)))
@@ -186,7 +187,8 @@ describe('BlockStore after what can happen to it', () => {
     }
   })
 
-  it('keeps its files and directories to its user', async () => {
+  it('keeps its files and directories to its user', async function () {
+    needs(this, 'POSIX')
     const store = await openStore(path)
     await putAll(store, await randomBlocks(2, LARGE))
     for (const entry of await readdir(path, { recursive: true, withFileTypes: true })) {
