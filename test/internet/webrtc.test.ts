@@ -7,7 +7,8 @@ import { buildPage } from '../../bootstrap/build/page.js'
 import { installWebRtc } from '../helpers/network/webrtc.ts'
 import { eventually } from '../helpers/processes.ts'
 import { chromiumOn } from './harness/browser.ts'
-import { withInternet, type Host, type Internet } from './harness/index.ts'
+import { household } from './harness/household.ts'
+import { hasQuorum, join, untilVoters, withInternet, type Host, type Internet } from './harness/index.ts'
 
 const FILE = randomBytes(3 * 1_048_576)
 const SERVER = {
@@ -122,5 +123,42 @@ describe('a browser and a hidden node', () => {
       await expectFile()
       expect((await browserAt(home)).link).to.equal('relayed')
       expect((await finding(home)).message).to.match(/npm install --prefix .*engines .*node-datachannel@/)
+    }))
+})
+
+describe('a phone and a hidden node', () => {
+  it('move files in both directions by WebRTC while the server is down, until the phone is removed', () =>
+    withInternet(async (internet) => {
+      const home = await household(internet, (directory) => writeFile(`${directory}/film.bin`, FILE), {
+        hasWebRtc: true,
+      })
+      const { server, desk } = home
+      // The phone asks the server first. A third voter lets the cell go on without it.
+      await join(await desk.router.host('shelf'), server)
+      await untilVoters(desk, 3)
+      const page = await (await home.browserOn(await internet.home('phone'))).newPage()
+      page.setDefaultTimeout(120_000)
+      const press = (name: string) => page.getByRole('button', { name, exact: true }).click()
+      await page.goto(await home.invite())
+      await press('Join')
+      await page.locator('button.entry', { hasText: 'film.bin' }).click()
+      await eventually('the phone is connected', async () => (await metric(desk, 'connections_entries')) === 1)
+      await server.stop()
+      await eventually('the desk has a quorum', () => hasQuorum(desk))
+
+      const [saved] = await Promise.all([page.waitForEvent('download'), press('Download')])
+      expect(FILE.equals(await readFile(await saved.path())), 'the file arrives whole').to.equal(true)
+      await press('Close')
+      const buffer = randomBytes(FILE.length)
+      await page.locator('input[type=file]').setInputFiles({ name: 'walk.bin', buffer, mimeType: 'video/mp4' })
+      const atHome = () => readFile(`${home.directory}/walk.bin`).catch(() => undefined)
+      expect(buffer.equals(await eventually('the upload is at home', atHome))).to.equal(true)
+      for (const direction of ['sent', 'received'])
+        expect(await metric(desk, `bytes_total{direction="${direction}"}`), direction).to.be.above(FILE.length)
+
+      const { name, link } = (await desk.api('peers')).peers.find(({ role }) => role === 'light')
+      expect(link).to.equal('punched')
+      await desk.did(['peer', 'rm', name])
+      await eventually('it is cut off', async () => (await metric(desk, 'connections_entries')) === 0)
     }))
 })

@@ -6,6 +6,6 @@ const LIBRARY = fileURLToPath(new URL('../../../node_modules/node-datachannel', 
 
 /** Puts the library where the command of `kairos doctor` installs it. */
 export async function installWebRtc(root: string): Promise<void> {
-  await mkdir(join(root, 'engines/node_modules'), { recursive: true })
+  await mkdir(join(root, 'engines/node_modules'), { recursive: true, mode: 0o700 })
   await symlink(LIBRARY, join(root, 'engines/node_modules/node-datachannel'), 'junction')
 }

@@ -3,6 +3,7 @@ import { join as joinPath } from 'node:path'
 import type { BrowserContext } from 'playwright-core'
 import { buildPage } from '../../../bootstrap/build/page.js'
 import { selfMadeHttps } from '../../helpers/network/https.ts'
+import { installWebRtc } from '../../helpers/network/webrtc.ts'
 import { chromiumOn } from './browser.ts'
 import type { Host } from './host.ts'
 import type { Internet } from './internet.ts'
@@ -11,12 +12,17 @@ import { join, untilVoters } from './mesh.ts'
 export type Household = Awaited<ReturnType<typeof household>>
 
 /** A server with a public port, and a desk behind a router that owns the folder `photos`. */
-export async function household(internet: Internet, fill: (directory: string) => Promise<unknown>) {
+export async function household(
+  internet: Internet,
+  fill: (directory: string) => Promise<unknown>,
+  { hasWebRtc = false } = {},
+) {
   await buildPage()
   const [server, desk] = [await internet.publicHost('server'), await internet.home('desk')]
   const site = await selfMadeHttps(joinPath(internet.directory, 'site'), server.address, 443)
   await server.did(['init', '--name', 'server', '--profile', 'server'])
-  await server.start({ env: site.env })
+  await server.start({ env: { ...site.env, ...(hasWebRtc && { KAIROS_WEBRTC_STUN_PORT: '3478' }) } })
+  if (hasWebRtc) await installWebRtc(desk.path)
   await join(desk, server, { invite: ['--rights', 'issue'] })
   await untilVoters(server, 2)
   const directory = joinPath(internet.directory, 'photos')
