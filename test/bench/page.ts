@@ -9,6 +9,7 @@ import { hourOfEvents } from '../helpers/sensing/hour-of-events.ts'
 import { manyPeers, OVERVIEW, overviewAt } from '../helpers/network/many-peers.ts'
 import { Stage } from '../helpers/processes.ts'
 import { quantile, type Figure, type Report } from './figure.ts'
+import { linkMemory } from './file-link.ts'
 
 const BUILT = fileURLToPath(new URL('../../dist/page/', import.meta.url))
 const VISITS = 15
@@ -45,7 +46,13 @@ export async function benchPage(): Promise<Report> {
     await page.locator('.says h1').waitFor()
     const debug = await browser.newCDPSession(page)
     return {
-      figures: [...(await sizes()), ...(await paint(page, debug)), await smoothness(page), ...(await growth(page))],
+      figures: [
+        ...(await sizes()),
+        ...(await paint(page, debug)),
+        await smoothness(page),
+        ...(await growth(page)),
+        await linkMemory(chromium),
+      ],
       remarks: [
         `Size: all rooms, gzip, as the node sends them; the light node is loaded only by who joins with the browser. First useful paint: the median of ${VISITS} visits of a headless Chromium without a cache, from the beginning of the navigation until the first room says whether all is well. Frames: the room Mesh with ${NODES} nodes whose hands turn, for ${WATCHED_MS / 1000} s, without a GPU. Memory: the JavaScript heap after a collection, with the same nodes, before and after an hour of a virtual clock with an event a second.`,
       ],

@@ -263,7 +263,10 @@ export const SECTIONS: Record<string, Section> = {
   page: {
     rows: [
       ['size of the page; of the light node for browsers', ['the page, compressed', 'the light node, compressed']],
-      ['size of the viewer of a link to a file', ['the viewer of a link, compressed']],
+      [
+        'the viewer of a link: size; more memory for a file of 500 MB',
+        ['the viewer of a link, compressed', 'more memory in the browser for a link*'],
+      ],
     ],
     method: 'The sizes are those after gzip, with all rooms.',
     remarks: NONE,

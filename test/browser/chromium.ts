@@ -19,24 +19,26 @@ function isExecutable(path: string): boolean {
   }
 }
 
+export const FLAGS = [
+  // It looks for updates all the same: whatever it asks for outside loopback goes to a port where nobody listens.
+  '--proxy-server=http://127.0.0.1:9',
+  '--disable-gpu',
+  '--disable-quic',
+  '--disable-sync',
+  '--disable-background-networking',
+  '--disable-component-update',
+  '--no-first-run',
+  // Off on Linux, where tests run, and on elsewhere.
+  '--enable-blink-features=WebBluetooth',
+]
+
 /** A headless browser with a fresh profile in a temporary folder, which goes with it. */
 export function startChromium(executablePath: string, locale = 'en-US'): Promise<BrowserContext> {
   return chromium.launchPersistentContext('', {
     executablePath,
     locale,
     chromiumSandbox: process.getuid?.() !== 0,
-    args: [
-      // It looks for updates all the same: whatever it asks for outside loopback goes to a port where nobody listens.
-      '--proxy-server=http://127.0.0.1:9',
-      '--disable-gpu',
-      '--disable-quic',
-      '--disable-sync',
-      '--disable-background-networking',
-      '--disable-component-update',
-      '--no-first-run',
-      // Off on Linux, where tests run, and on elsewhere.
-      '--enable-blink-features=WebBluetooth',
-    ],
+    args: FLAGS,
   })
 }
 

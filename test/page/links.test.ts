@@ -7,7 +7,7 @@ import { askHttps, selfMadeHttps } from '../helpers/network/https.ts'
 import { eventually, Stage } from '../helpers/processes.ts'
 import { Looking } from './browser.ts'
 
-const FILM = randomBytes(8_000_000)
+const FILM = randomBytes(21_000_000)
 const HOSTILE = '<img src=x onerror=alert(1)>\u202Efdp.html'
 
 describe('a link to one file, in a browser', () => {
@@ -58,7 +58,7 @@ describe('a link to one file, in a browser', () => {
     const sent: Promise<string>[] = []
     visitor.page.on('request', (request) => sent.push(request.allHeaders().then((all) => JSON.stringify(all))))
     await visit(url)
-    await visitor.page.getByText('8 MB').waitFor()
+    await visitor.page.getByText('21 MB').waitFor()
     await visitor.inspect('link-viewer')
     assert.deepEqual(await saved(), { name: 'film.mp4', hash: hash('sha256', FILM) })
     await visitor.inspect('link-saved')
@@ -111,6 +111,24 @@ describe('a link to one file, in a browser', () => {
     visitor.page.on('request', (request) => asked.push(request.url().split('/').at(-1)!))
     assert.equal((await saved('Try again')).hash, hash('sha256', FILM))
     assert.equal(asked.filter((part) => part === '0').length, 1)
+  })
+
+  it('says that the browser is full, and continues when there is room', async () => {
+    await visit(await link('film.mp4'))
+    const debug = await visitor.page.context().newCDPSession(visitor.page)
+    await debug.send('Storage.clearDataForOrigin', { origin: site.origin, storageTypes: 'all' })
+    await debug.send('Storage.overrideQuotaForOrigin', { origin: site.origin, quotaSize: 1000 })
+    await press('Download')
+    await says(/has no room for the file/)
+    await debug.send('Storage.overrideQuotaForOrigin', { origin: site.origin })
+    assert.equal((await saved('Try again')).hash, hash('sha256', FILM))
+  })
+
+  it('has a viewer of at most 20 kB', async () => {
+    const files = ['cut', 'viewer.js', 'viewer.css', 'icon.svg']
+    const answers = await Promise.all(files.map((name) => askHttps(site, `/s/${name}`, { 'accept-encoding': 'gzip' })))
+    assert.deepEqual(new Set(answers.map(({ status }) => status)), new Set([200]))
+    assert.ok(Buffer.concat(answers.map(({ body }) => body)).length <= 20_000)
   })
 
   it('refuses a manifest or a piece that somebody with the key has replaced', async () => {

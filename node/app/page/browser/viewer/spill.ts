@@ -29,11 +29,14 @@ export async function spill(bytes: Uint8Array<ArrayBuffer>): Promise<Blob> {
   if (opened === undefined) return blob
   try {
     await transact(opened, (store) => store.put(blob, key))
-    return await transact<Blob>(opened, (store) => {
+    const stored = await transact<Blob>(opened, (store) => {
       const request = store.get(key)
       store.delete(key)
       return request
     })
+    // This throws if a browser deletes the file together with its record.
+    await stored.slice(-1).arrayBuffer()
+    return stored
   } catch (error) {
     if ((error as DOMException | null)?.name === 'QuotaExceededError') throw new Trouble('full')
     return blob

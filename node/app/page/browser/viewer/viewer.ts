@@ -8,6 +8,7 @@ import { fetchManifest, fetchPiece, linkIn, type Link } from './fetch.ts'
 import { spill } from './spill.ts'
 import { language, Trouble, WORDS, type Word } from './words.ts'
 
+const IN_MEMORY_BYTES = 20_000_000
 const UNITS = ['byte', 'kilobyte', 'megabyte', 'gigabyte']
 const WORTH_REPEATING: readonly Word[] = ['offline', 'unavailable', 'full']
 
@@ -54,7 +55,7 @@ async function download(link: Link, manifest: Manifest, name: string, parts: Blo
   Object.assign(progress, { hidden: false, max: length, value: parts.length })
   for (let due = ask(parts.length); due !== undefined; progress.value = parts.length) {
     const next = ask(parts.length + 1)
-    parts.push(await spill(await due))
+    parts.push(manifest.size > IN_MEMORY_BYTES ? await spill(await due) : new Blob([await due]))
     due = next
   }
   save(name, new Blob(parts, { type: 'application/octet-stream' }))
