@@ -9,6 +9,7 @@ import { SyncIndex } from './sync-index.ts'
 import { Trash } from './trash.ts'
 import { childOf, parentOf, Tree } from './tree.ts'
 import type { AnyEntry, LocalEntry, Privacy, RemoteEntry } from './tree.ts'
+import { IS_MAC } from '../../../base/system/system.ts'
 
 /** What the scanner, the writer and the merger share about one folder. */
 export class Folder {
@@ -24,6 +25,8 @@ export class Folder {
   /** The device number of the folder's disk. */
   dev: number | undefined
   keepsModes = true
+  /** Whether the disk rewrites names to Unicode's decomposed form, as HFS+ does. A full disk cannot be probed. */
+  decomposes = IS_MAC
   #root: string
 
   constructor(options: SyncOptions, disk: Disk, onNoDirectory: (path: string) => void) {

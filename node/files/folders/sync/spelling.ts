@@ -20,7 +20,8 @@ export class Spelling {
 
   /** Puts the known names into a directory's listing, in place of those that the disk has changed. */
   async restore(directory: string, listing: Map<string, boolean>): Promise<void> {
-    const { disk, index, local } = this.#folder
+    const { disk, index, local, decomposes } = this.#folder
+    if (!decomposes) return
     const [synced, seen] = [index.base.children(directory), local.children(directory)]
     const known = [...synced.keys(), ...seen.keys(), ...(this.#incoming.get(directory) ?? []).map(nameOf)]
     const missing = known.filter((name) => !listing.has(name) && !isAscii(name))
@@ -39,7 +40,7 @@ export class Spelling {
   /** A watch reports the disk's form of a name. @returns these names, and the other forms of them that the folder knows */
   formsOf(directory: string, names: string[]): string[] {
     const forms = new Set(names.filter((name) => !isAscii(name)).map((name) => name.normalize('NFD')))
-    if (forms.size === 0) return names
+    if (forms.size === 0 || !this.#folder.decomposes) return names
     const known = this.#folder.local.children(directory).keys()
     return [...names, ...known.filter((name) => forms.has(name.normalize('NFD')))]
   }

@@ -194,11 +194,14 @@ export class Writer {
   }
 
   async #checkFree(path: string): Promise<undefined> {
-    const { disk } = this.#folder
+    const { disk, decomposes, local } = this.#folder
     const name = nameOf(path)
     if ((await disk.stat(this.#folder.at(path))) === undefined) return undefined
     await this.#folder.checkDirectories(parentOf(path))
-    if ((await disk.list(this.#folder.at(parentOf(path)))).has(name)) throw new Changed()
+    // The listed file may be one that the folder knows under another form of this name.
+    const isTwin = (other: string): boolean => other !== name && other.normalize('NFD') === name
+    const isTaken = decomposes && local.children(parentOf(path)).keys().some(isTwin)
+    if (!isTaken && (await disk.list(this.#folder.at(parentOf(path)))).has(name)) throw new Changed()
     throw new Error('this disk cannot tell the name from another one in its directory')
   }
 
@@ -279,7 +282,7 @@ export class Writer {
 
   async #probe(): Promise<void> {
     const { disk } = this.#folder
-    const name = `${NEW}probe`
+    const name = `${NEW}\u00E9`
     try {
       // The trash is made early, because a full disk could not take it.
       await ensureDirectory(disk, this.#folder.own(TRASH_DIRECTORY), 0o700)
@@ -290,6 +293,7 @@ export class Writer {
     }
     const [probe, marker] = await Promise.all([disk.stat(this.#folder.own(name)), disk.stat(this.#folder.own('id'))])
     this.#folder.keepsModes = (((probe?.mode ?? 0) ^ (marker?.mode ?? 0)) & 0o100) !== 0
+    this.#folder.decomposes = !(await disk.list(this.#folder.own())).has(name)
     await disk.unlink(this.#folder.own(name))
   }
 }

@@ -7,6 +7,7 @@ import { realDisk, type Disk } from '../../../../node/files/folders/sync/disk.ts
 import { markFolder } from '../../../../node/files/folders/sync/marker.ts'
 import { Merger } from '../../../../node/files/folders/sync/merger.ts'
 import { MemoryVersions } from '../../../helpers/content/folder-devices.ts'
+import { needs } from '../../../helpers/systems.ts'
 
 type OnHint = Parameters<Disk['watch']>[1]
 
@@ -101,6 +102,21 @@ describe('a folder on the disks of Windows and macOS', () => {
     b.report(`${nfd(CAFE)}`, false)
     await b.settle()
     expect(stored()).to.deep.equal([])
+  })
+
+  it('reports the second of two names that such a disk cannot tell apart, and deletes neither', async function () {
+    needs(this, 'Linux')
+    write(`a/${CAFE}`, 'composed')
+    const a = await device('a')
+    await a.settle()
+    const b = await device('b', { disk: HFS })
+    await b.settle()
+    write(`a/${nfd(CAFE)}`, 'decomposed')
+    await a.sync()
+    await b.merger.round(new AbortController().signal)
+    expect(await b.merger.round(new AbortController().signal)).to.equal('later')
+    expect(b.merger.skipped.map(({ path }) => path)).to.deep.equal([nfd(CAFE)])
+    expect(versions.contents()).to.deep.equal({ [CAFE]: 'composed', [`${nfd(CAFE)}`]: 'decomposed' })
   })
 
   it('sends no new litter, unless the ignore file takes a name back', async () => {
