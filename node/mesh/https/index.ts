@@ -1,4 +1,4 @@
 // What other features may import from this one.
+export { checkHttps } from './check-config.ts'
 export { https } from './feature.ts'
-export { findOrigins, publicUrlOf, requireOrigin } from './origins.ts'
-export type { PublicOrigin } from './types.ts'
+export { publicUrlOf, requireOrigin } from './origins.ts'

@@ -22,7 +22,7 @@ export function publicUrlOf({ config }: Pick<NodeContext, 'config'>): URL | unde
  * Lists the public origins of this node and of the full nodes of its cell that answer, this node's first. Other cells are
  * never asked, because whoever serves a page can take the keys that it holds.
  */
-export async function findOrigins(node: NodeContext, signal: AbortSignal): Promise<PublicOrigin[]> {
+async function findOrigins(node: NodeContext, signal: AbortSignal): Promise<PublicOrigin[]> {
   const own = (await node.load(https)).own()
   const { peerId, cell } = node.membership.self
   const others = fullNodesOf(node, cell).filter((peer) => peer.toString() !== peerId)

@@ -5,7 +5,6 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import { serve, type Handler } from '../../base/http/serve.ts'
 import { adoptWebSockets, secureWebSockets } from '../network/index.ts'
 import type { Kept } from './certificate.ts'
-import { checkConfig } from './check-config.ts'
 import { checkCertificate, checkHosts } from './checks.ts'
 import { portOf, type HttpsConfig } from './config.ts'
 import { isSecureAddress } from './feature.ts'
@@ -19,7 +18,6 @@ import type { Https, Site } from './types.ts'
 const TEND_MS = 5000
 
 export function create(node: NodeContext, config: HttpsConfig): RunningFeature<Https> {
-  checkConfig(config, node.config.api.allow_hosts)
   const url = config.url === undefined ? undefined : new URL(config.url)
   const ownCertificate = () => url && keeper.certificateFor(hostOf(url))
   const keeper: Keeper = new Keeper(() => {

@@ -1,4 +1,5 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { checkHttps } from '../../mesh/https/index.ts'
 import { scopeOfHost } from '../../mesh/network/index.ts'
 import { checkSignal, type SignalConfig } from './ingest/config.ts'
 import { engineInit, sampleShapeOf, signalConfig } from './settings.ts'
@@ -11,12 +12,13 @@ import type { Config } from '../../base/config/schema.ts'
  * Checks the rules that involve several keys. The node does not start on a configuration that fails here.
  *
  * @throws {CodedError} E_API_EXPOSED: the API on a public address without TLS
- * @throws {CodedError} E_SIGNAL_CONFIG: keys of `signal` that do not go together
+ * @throws {CodedError} E_CONFIG_INVALID, E_SIGNAL_CONFIG: keys of `https` or of `signal` that do not go together
  * @throws {CodedError} E_WINDOW_UNDER_CYCLE, E_WINDOW_TOO_SHORT: a window that this signal cannot fill
  *   (docs/coherence.md §6, §8)
  */
 export function checkConfig(config: Config): void {
   checkApi(config.api)
+  checkHttps(config)
   checkPower(config)
   const { role } = config.node
   if (config.signal.source === 'none' || !ROLES[role].emissary) return

@@ -147,5 +147,7 @@ describe('HTTPS with the operator’s files', function () {
       [{ ...env, KAIROS_GATEWAY_HTTPS: 'true', KAIROS_GATEWAY_DOMAIN: 'home.example' }, /cannot share the host/],
     ])
       expect((await stage.refusal('e', {}, given)).stderr).to.match(says)
+    await stage.did('e', ['config', 'set', 'https.url', KAIROS_HTTPS_URL])
+    expect((await stage.kairos('e', ['config', 'validate'])).stderr).to.match(/needs a certificate/)
   })
 })
