@@ -112,11 +112,12 @@ describe('notifications in browsers', function () {
     expect((await stage.kairos('home', ['alert', 'to', 'push.bob'])).stderr).to.include('is a browser')
   })
 
-  it('keeps its key and its subscriptions through a restart', async () => {
+  it('keeps its key and its subscriptions through a restart, also for a member that is away', async () => {
+    await running.bob.stop()
     await running.home.stop()
     await run('home')
-    await did('channel test push.home')
-    await shows(page, 'a test of the channel push.home')
+    await did('channel test push.bob')
+    await shows(bob, 'a test of the channel push.bob')
     expect((await onPage('show', page.subscription)).key).to.equal(key)
   })
 
@@ -160,7 +161,7 @@ describe('notifications in browsers', function () {
       /has ended|no channel|was removed/,
     )
     await eventually('the subscription is dropped', async () => !(await names()).includes('push.bob'))
-    expect(bob.shown).to.have.length(2)
+    expect(bob.shown).to.have.length(3)
   })
 
   it('bounds the number of browsers, and signs those of the page out', async () => {
