@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { expect } from 'chai'
 import { buildPage } from '../../bootstrap/build/page.js'
-import { writeCertificate } from '../helpers/network/https.ts'
+import { selfMadeHttps, writeCertificate } from '../helpers/network/https.ts'
 import { eventually } from '../helpers/processes.ts'
 import { PUSH_HOST } from '../helpers/servers/push-service.ts'
 import { Internet, type Host } from './harness/index.ts'
@@ -28,9 +28,9 @@ describe('notifications in Firefox', () => {
   const until = (expression: string, words: string) =>
     eventually(`Firefox shows "${words}"`, async () => (await firefox('evaluate', expression))?.includes(words))
   const says = (words: string) => until(`document.querySelector('push-switch')?.textContent`, words)
-  async function click(): Promise<void> {
-    const button = `document.querySelector('push-switch button:enabled')`
-    await until(`${button}?.textContent`, 'Turn')
+  async function click(label = 'Turn notifications'): Promise<void> {
+    const button = `[...document.querySelectorAll('button:enabled')].find((one) => (one.ariaLabel ?? one.textContent).includes('${label}'))`
+    await until(`${button}?.outerHTML`, label)
     await firefox('evaluate', `${button}.click()`)
   }
   /** `ip netns exec` shows this file in place of /etc/hosts. */
@@ -47,7 +47,8 @@ describe('notifications in Firefox', () => {
     await resolveTo('127.0.0.1')
     const { certFile, keyFile, caFile } = await writeCertificate(join(internet.directory, 'tls'), [PUSH_HOST])
     await home.did(['init', '--name', 'home', '--profile', 'test'])
-    await home.start({ env: { NODE_EXTRA_CA_CERTS: caFile } })
+    const site = await selfMadeHttps(join(internet.directory, 'site'), home.address, 8443)
+    await home.start({ env: { ...site.env, NODE_EXTRA_CA_CERTS: caFile } })
     const line = [process.execPath, FIREFOX, certFile, keyFile, join(internet.directory, 'firefox')]
     child = spawn('ip', ['netns', 'exec', home.id, ...line], { stdio: ['ignore', 'inherit', 'inherit', 'ipc'] })
     await once(child, 'message')
@@ -99,6 +100,23 @@ describe('notifications in Firefox', () => {
   it('turns them off', async () => {
     await click()
     await says('Notifications are off')
+    await eventually('the channel is gone', async () => (await home.api('channels')).channels.length === 0)
+  })
+
+  it('turns them on for a phone, until the phone is removed', async () => {
+    await firefox('alter', false)
+    await mkdir(join(internet.directory, 'photos'))
+    await home.did(['folder', 'add', join(internet.directory, 'photos')])
+    await firefox('open', await home.did(['invite', '-q', '--folder', 'photos', '--phone', '--allow', 'alert.read']))
+    await click('Join')
+    await click('This phone')
+    await click()
+    await says('So do alerts.')
+    const [{ name }] = (await home.api('channels')).channels
+    await home.did(['channel', 'send', name, 'Dinner is ready.'])
+    await until(SHOWN, 'Dinner is ready.')
+    await writeFile(join(PICTURES, 'push-firefox-phone.png'), await firefox('picture'), 'base64')
+    await home.did(['peer', 'rm', await firefox('evaluate', `document.querySelector('dialog code').textContent`)])
     await eventually('the channel is gone', async () => (await home.api('channels')).channels.length === 0)
   })
 })

@@ -67,7 +67,7 @@ async function call(method: string, params: object) {
     if (answer.id === id) return answer.result ?? Promise.reject(new Error(answer.message))
   }
 }
-await call('session.new', { capabilities: {} })
+await call('session.new', { capabilities: { alwaysMatch: { acceptInsecureCerts: true } } })
 const [{ context }] = (await call('browsingContext.getTree', {})).contexts
 
 const COMMANDS = {
