@@ -42,10 +42,14 @@ export class Pull {
     const fetched = steps.flatMap((step) => (step.do === 'download' && !this.#moves.has(step) ? step.file : []))
     this.#twins = twinsIn(folder.local, fetched)
     const done = new Set<object>([...early, ...this.#moves.values()])
-    for (const batch of [...batches(early), ...batches(steps.filter((step) => !done.has(step)))])
+    for (const batch of [...batches(early), ...batches(steps.filter((step) => !done.has(step)))]) {
       await this.#carryOut(batch)
-    for (const [{ path: to }, { path: from }] of this.#moves)
-      if (this.#transfer.isHeldBack(to)) this.#transfer.holdBack(from, `it keeps its old name until ${to} can be made`)
+      // A later step may want the old name, and would take the file that is still there for a change.
+      if (this.#transfer.failures.size === 0) continue
+      for (const [{ path: to }, { path: from }] of this.#moves)
+        if (this.#transfer.isHeldBack(to))
+          this.#transfer.holdBack(from, `it keeps its old name until ${to} can be made`)
+    }
     for (const path of writer.origins.keys()) if (!this.#transfer.isHeldBack(path)) writer.origins.delete(path)
   }
 

@@ -6,7 +6,7 @@ import { steadyClock } from '../../../../node/base/host/wall-clock.ts'
 import { realDisk, type Disk } from '../../../../node/files/folders/sync/disk.ts'
 import { markFolder } from '../../../../node/files/folders/sync/marker.ts'
 import { Merger } from '../../../../node/files/folders/sync/merger.ts'
-import { MemoryVersions } from '../../../helpers/content/folder-devices.ts'
+import { Device, MemoryVersions } from '../../../helpers/content/folder-devices.ts'
 import { needs } from '../../../helpers/systems.ts'
 
 type OnHint = Parameters<Disk['watch']>[1]
@@ -117,6 +117,18 @@ describe('a folder on the disks of Windows and macOS', () => {
     expect(await b.merger.round(new AbortController().signal)).to.equal('later')
     expect(b.merger.skipped.map(({ path }) => path)).to.deep.equal([nfd(CAFE)])
     expect(versions.contents()).to.deep.equal({ [CAFE]: 'composed', [`${nfd(CAFE)}`]: 'decomposed' })
+  })
+
+  it('comes to rest when a file cannot be renamed to a name in another case, and a directory wants its place', async () => {
+    const [a, b] = [new Device('a', versions), new Device('b', versions, { folds: true })]
+    a.write({ NAME: 'one', old: 'two' })
+    await a.sync()
+    await b.sync()
+    a.remove('old')
+    a.write({ name: 'two', 'old/inner': 'three' })
+    await a.sync()
+    expect(await b.sync()).to.equal('later')
+    expect(b.files).to.deep.equal({ NAME: 'one', old: 'two' })
   })
 
   it('sends no new litter, unless the ignore file takes a name back', async () => {
