@@ -47,7 +47,7 @@ export const SUITES: Suite[] = [
     command: mocha('test:internet'),
     folders: ['internet'],
     needsRoot: true,
-    debian: 'iproute2 nftables conntrack gcc libc6-dev curl miniupnpd-nftables firefox-esr unbound',
+    debian: 'iproute2 nftables conntrack gcc libc6-dev curl miniupnpd-nftables chromium firefox-esr unbound',
     conda: { go: 'go' },
   },
   {
