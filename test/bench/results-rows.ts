@@ -274,7 +274,7 @@ export const SECTIONS: Record<string, Section> = {
   phone: {
     rows: [
       ['from opening the code’s address to the list of files', ['from the code’s address to the list of files']],
-      ['a file of 500 MB: more memory while it goes up; down', ['upload: more memory', 'download: more memory']],
+      ['a large file: more memory while it goes up; down', ['upload: more memory', 'download: more memory']],
       ['the same file: time up; down', ['upload: time', 'download: time']],
     ],
   },

@@ -186,6 +186,18 @@ describe('a phone behind a router', function () {
     await see('This folder is no longer shared with this phone.', other.page)
   })
 
+  it('continues an upload after a reload, without sending everything again', async () => {
+    const sent = async () => Number(await phone.sh('cat /sys/class/net/eth0/statistics/tx_bytes'))
+    const [content, before] = [randomBytes(12_000_000), await sent()]
+    await throttle(phone, 10)
+    await choose('long.mp4', content)
+    await eventually('two thirds have been sent', async () => (await sent()) - before > 8_000_000)
+    await page.reload()
+    expect((await atHome('long.mp4')).equals(content)).to.equal(true)
+    expect((await sent()) - before).to.be.below(19_000_000)
+    await press('Hide finished')
+  })
+
   it('says what to do about a code that is used, expired or cut off, and about a closed port', async () => {
     const { page: other } = await otherPhone('late', code)
     const tryCode = async (url: string, sentence: string) => {

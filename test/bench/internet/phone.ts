@@ -1,14 +1,15 @@
 import { execFileSync } from 'node:child_process'
 import { createHash, randomBytes } from 'node:crypto'
-import { createReadStream, readFileSync } from 'node:fs'
+import { createReadStream, existsSync } from 'node:fs'
 import { appendFile, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import type { Page } from 'playwright-core'
+import { eventually } from '../../helpers/processes.ts'
 import { household, type Household } from '../../internet/harness/household.ts'
 import { withInternet, type Host, type Internet } from '../../internet/harness/index.ts'
 import { throttle } from '../../internet/harness/paths.ts'
 import { quantile, type Figure, type Report } from '../figure.ts'
+import { bareBrowserOn, type BareBrowser } from './bare-browser.ts'
 
 const FILES = 100
 const VISITS = Number(process.env.BENCH_VISITS ?? 3)
@@ -42,11 +43,10 @@ export function benchPhone(): Promise<Report> {
 const pidsOn = (host: Host): number[] =>
   execFileSync('ip', ['netns', 'pids', host.id], { encoding: 'utf8' }).split('\n').filter(Boolean).map(Number)
 
-async function joinWith(page: Page, url: string): Promise<void> {
-  page.setDefaultTimeout(900_000)
-  await page.goto(url, { waitUntil: 'commit' })
-  await page.getByRole('button', { name: 'Join', exact: true }).dispatchEvent('click')
-  await page.getByText('0.jpg', { exact: true }).waitFor()
+async function joinWith(browser: BareBrowser, url: string): Promise<void> {
+  await browser.send('Page.navigate', { url })
+  await browser.find('button.main', 'Join', '.click()')
+  await browser.find('button.entry', '0.jpg')
 }
 
 /** Runs `work`, and repeats `step` until the work has ended. @returns the seconds that the work took */
@@ -66,20 +66,16 @@ async function during(work: () => Promise<unknown>, step: () => Promise<unknown>
 }
 
 async function firstList(home: Household, phone: Awaited<ReturnType<Internet['home']>>): Promise<number> {
-  const [url, browser] = [await home.invite(), await home.browserOn(phone)]
+  const [url, browser] = [await home.invite(), await bareBrowserOn(phone, home.spki)]
   try {
-    const page = await browser.newPage()
     await throttle(phone, MEGABITS)
     await phone.router.sh(`tc qdisc replace dev switch root tbf rate ${MEGABITS}mbit burst 32k latency 2s`)
-    // The browser leads a process group of its own.
-    const group = Number(/\) \S \d+ (\d+)/.exec(readFileSync(`/proc/${pidsOn(phone)[0]}/stat`, 'latin1'))![1])
-    if (!pidsOn(phone).includes(group)) throw new Error('the browser shares its process group')
     return await during(
-      () => joinWith(page, url),
+      () => joinWith(browser, url),
       async () => {
-        process.kill(-group, 'SIGSTOP')
+        process.kill(-browser.group, 'SIGSTOP')
         await delay(RUN_MS * (SLOWER - 1))
-        process.kill(-group, 'SIGCONT')
+        process.kill(-browser.group, 'SIGCONT')
         await delay(RUN_MS)
       },
     )
@@ -103,11 +99,10 @@ async function hashOf(path: string): Promise<string> {
 async function largeFile(internet: Internet, home: Household): Promise<Figure[]> {
   const [phone, path] = [await internet.home('phone'), join(internet.directory, '00.bin')]
   for (let count = 0; count < MEGABYTES; count++) await appendFile(path, randomBytes(1_000_000))
-  const browser = await home.browserOn(phone)
+  const browser = await bareBrowserOn(phone, home.spki)
   try {
-    const page = await browser.newPage()
-    await joinWith(page, await home.invite())
-    await page.evaluate('navigator.serviceWorker.ready.then(() => true)')
+    await joinWith(browser, await home.invite())
+    await browser.send('Runtime.evaluate', { expression: 'navigator.serviceWorker.ready', awaitPromise: true })
     await home.desk.did(['folder', 'pause', 'photos'])
     const before = await memoryMb(phone)
     const measure = async (name: string, work: () => Promise<unknown>): Promise<Figure[]> => {
@@ -122,14 +117,17 @@ async function largeFile(internet: Internet, home: Household): Promise<Figure[]>
       ]
     }
     const up = await measure('upload', async () => {
-      await page.locator('input[type=file]').setInputFiles(path)
-      await page.getByText('Saved at home').waitFor()
+      await browser.send('DOM.setFileInputFiles', {
+        objectId: await browser.find('input[type=file]', ''),
+        files: [path],
+      })
+      await browser.find('small', 'Saved at home')
     })
-    let saved = ''
+    const saved = join(phone.path, '00.bin')
     const down = await measure('download', async () => {
-      await page.locator('button.entry', { hasText: '00.bin' }).click()
-      const press = page.getByRole('button', { name: 'Download' }).click()
-      saved = await (await Promise.all([page.waitForEvent('download'), press]))[0].path()
+      await browser.find('button.entry', '00.bin', '.click()')
+      await browser.find('dialog button', 'Download', '.click()')
+      await eventually('the file is saved', () => existsSync(saved), 1_800_000)
     })
     if ((await hashOf(saved)) !== (await hashOf(path))) throw new Error('the download differs from the upload')
     return [...up, ...down]

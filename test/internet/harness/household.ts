@@ -34,6 +34,7 @@ export async function household(
     desk,
     directory,
     origin: site.origin,
+    spki: site.spki,
     invite: (...flags: string[]): Promise<string> => desk.did(['invite', '--folder', 'photos', '--phone', ...flags]),
     /** Starts a Chromium with a phone's screen that trusts the server's certificate. */
     browserOn: (host: Host): Promise<BrowserContext> =>

@@ -17,6 +17,13 @@ export const ticketIn = (address: string): string | undefined => /kairos1[a-z2-7
 /** Asks the browser to keep the key and the queue even when the phone runs short of room. */
 export const askToPersist = (): void => void navigator.storage.persist?.().catch(() => undefined)
 
+/** A subscription belongs to the key that made it, so it ends with that key. */
+export async function endNotifications(): Promise<void> {
+  const registration = await navigator.serviceWorker?.getRegistration()
+  const subscription = await registration?.pushManager?.getSubscription().catch(() => null)
+  await subscription?.unsubscribe().catch(() => undefined)
+}
+
 /** Explains how to install the page, unless it is installed. */
 export function installation(): TemplateResult | typeof nothing {
   if (matchMedia('(display-mode: standalone)').matches) return nothing
@@ -75,6 +82,7 @@ class PhoneDoor extends Room {
     void this.#joining.run(async () => {
       await phone.call('join', ticketIn(String(address)) ?? '')
       askToPersist()
+      void endNotifications()
       this.#close()
     })
   }

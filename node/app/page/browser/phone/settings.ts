@@ -5,7 +5,7 @@ import { Action } from '../live.ts'
 import '../push/switch.ts'
 import { problem, withCommands } from '../room.ts'
 import { t } from '../words.ts'
-import { installation } from './door.ts'
+import { endNotifications, installation } from './door.ts'
 import { phone } from './link.ts'
 
 const push = (request: PushRequest) => phone.call('push', request)
@@ -44,7 +44,8 @@ export class SettingsDialog extends Dialog {
   }
 
   #leave(): void {
-    if (this.#isAsking) void this.#leaving.run(() => phone.call('leave').then(() => this.close()))
+    if (this.#isAsking)
+      void this.#leaving.run(() => Promise.all([endNotifications(), phone.call('leave')]).then(() => this.close()))
     this.#isAsking = true
     this.requestUpdate()
   }
