@@ -9,7 +9,7 @@ export const ROOT = resolve(import.meta.dirname, '../..')
 export const OUT = join(ROOT, '.kairos/desktop')
 export const RESOURCES = join(OUT, 'resources')
 export const NODE = join(ROOT, 'node_modules/node/bin', process.platform === 'win32' ? 'node.exe' : 'node')
-export const PACKAGE: { version: string; files: string[] } = JSON.parse(
+export const PACKAGE: { version: string; files: string[]; optionalDependencies: { node: string } } = JSON.parse(
   readFileSync(join(ROOT, 'package.json'), 'utf8'),
 )
 
@@ -17,12 +17,33 @@ export const PACKAGE: { version: string; files: string[] } = JSON.parse(
 const UNUSED = /(\.map|\.d\.[cm]?ts|\.min\.js|^(readme|changelog).*\.md)$/i
 const ICON_SIZE = 256
 
-export async function stageResources(): Promise<void> {
-  const app = join(RESOURCES, 'app')
-  rmSync(RESOURCES, { recursive: true, force: true })
-  cpSync(NODE, join(RESOURCES, basename(NODE)))
+export interface Target {
+  directory: string
+  /** The Node to carry. */
+  node: string
+  /** Native modules are carried if the name of their directory begins with this, such as `win32-x64`. */
+  platform: string
+  /** The source of `controller.js`. */
+  controller: string
+  /** `kairos update` shows this line instead of replacing files that a package manager owns. */
+  updateAdvice: string
+}
+
+const THIS_MACHINE: Target = {
+  directory: RESOURCES,
+  node: NODE,
+  platform: process.platform,
+  controller: join(import.meta.dirname, 'controller/main.ts'),
+  updateAdvice: 'install a newer package of the desktop application over this one',
+}
+
+export async function stageResources(target = THIS_MACHINE): Promise<void> {
+  const { directory, node, platform, controller, updateAdvice } = target
+  const app = join(directory, 'app')
+  rmSync(directory, { recursive: true, force: true })
+  cpSync(node, join(directory, basename(node)))
   const [licence] = globSync('node_modules/node/node_modules/*/LICENSE', { cwd: ROOT })
-  if (licence !== undefined) cpSync(join(ROOT, licence), join(RESOURCES, 'LICENSE-NODE'))
+  if (licence !== undefined) cpSync(join(ROOT, licence), join(directory, 'LICENSE-NODE'))
   const matching = (patterns: string[]): string[] => globSync(patterns, { cwd: ROOT })
   const left = new Set(matching(PACKAGE.files.filter((one) => one.startsWith('!')).map((one) => one.slice(1))))
   for (const path of matching(['package.json', ...PACKAGE.files.filter((one) => !one.startsWith('!'))]))
@@ -32,14 +53,13 @@ export async function stageResources(): Promise<void> {
     cpSync(from, join(app, path), {
       recursive: true,
       dereference: true,
-      filter: (file) => isUsed(relative(from, file)),
+      filter: (file) => isUsed(relative(from, file), platform),
     })
   }
-  // `kairos update` shows this line instead of replacing files that a package manager owns.
-  writeFileSync(join(app, 'installed-by'), 'install a newer package of the desktop application over this one\n')
-  writeFileSync(join(RESOURCES, 'package.json'), '{ "type": "module" }\n')
-  const entryPoints = [join(import.meta.dirname, 'controller/main.ts')]
-  await build({ entryPoints, outfile: join(RESOURCES, 'controller.js'), bundle: true, platform: 'node', format: 'esm' })
+  writeFileSync(join(app, 'installed-by'), `${updateAdvice}\n`)
+  writeFileSync(join(directory, 'package.json'), '{ "type": "module" }\n')
+  const outfile = join(directory, 'controller.js')
+  await build({ entryPoints: [controller], outfile, bundle: true, platform: 'node', format: 'esm' })
 }
 
 /** @returns the directories of the installed packages that the lock file marks neither as optional nor as for development */
@@ -54,24 +74,28 @@ function libraries(): string[] {
 }
 
 /** @param path - within a package. The packages inside it have their own entries in the lock file. */
-function isUsed(path: string): boolean {
+function isUsed(path: string, platform: string): boolean {
   const [first, second] = path.split(sep)
-  if (first === 'prebuilds') return second?.startsWith(process.platform) ?? true
+  if (first === 'prebuilds') return second?.startsWith(platform) ?? true
   return first !== 'node_modules' && !UNUSED.test(basename(path))
 }
 
 /** The shell is compiled with these files, so they are rewritten only when they change. */
 export function stageScreen(): void {
-  const png = iconAsPng()
   const own = globSync(join(import.meta.dirname, 'screen/*'))
   const files = [...own, join(ROOT, 'dist/page/page.css'), join(ROOT, 'dist/page/icon.svg')]
   mkdirSync(join(OUT, 'screen'), { recursive: true })
   for (const file of files) update(join(OUT, 'screen', basename(file)), readFileSync(file))
-  update(join(OUT, 'icon.png'), png)
-  // An icon for Windows is a header of 22 bytes, and then the picture.
+  update(join(OUT, 'icon.png'), iconAsPng())
+  update(join(OUT, 'icon.ico'), iconAsIco())
+}
+
+/** An icon for Windows is a header of 22 bytes, and then the picture. */
+export function iconAsIco(): Buffer {
+  const png = iconAsPng()
   const header = Buffer.from('00000100010000000000010020000000000016000000', 'hex')
   header.writeUInt32LE(png.length, 14)
-  update(join(OUT, 'icon.ico'), Buffer.concat([header, png]))
+  return Buffer.concat([header, png])
 }
 
 function update(file: string, bytes: Buffer): void {

@@ -4,9 +4,9 @@ import { basename, join } from 'node:path'
 import { ROOT } from '../helpers/kairos.ts'
 import type { Report } from './figure.ts'
 
-/** Measures the size of the example firmware, and of the appliance's images if they have been built. */
+/** Measures the size of the example firmware, and of the appliance's images and the Windows installer if they have been built. */
 export async function benchDevices(): Promise<Report> {
-  const parts = [firmware(), images()]
+  const parts = [firmware(), images(), installer()]
   return { figures: parts.flatMap(({ figures }) => figures), remarks: parts.flatMap(({ remarks }) => remarks) }
 }
 
@@ -31,4 +31,17 @@ function images(): Report {
     target: '≤ 300',
   }))
   return { figures, remarks: figures.length > 0 ? [] : ['No image was measured: run `npm run build:image` first.'] }
+}
+
+function installer(): Report {
+  const figures = globSync(join(ROOT, '.kairos/windows/kairos-*-setup.exe')).map((file) => ({
+    name: `the Windows installer ${basename(file)}`,
+    value: statSync(file).size / 1e6,
+    unit: 'MB',
+    target: '≤ 70',
+  }))
+  return {
+    figures,
+    remarks: figures.length > 0 ? [] : ['No installer was measured: run `npm run build:windows` first.'],
+  }
 }

@@ -64,6 +64,11 @@ export const SECTIONS: Record<string, Section> = {
   update: {
     rows: [['update three nodes; longest pause in writes', ['updating three nodes', 'longest pause in writes*']]],
   },
+  devices: {
+    rows: [['size of the Windows installer', ['the Windows installer*']]],
+    method: 'This is the file that `npm run build:windows` makes. It holds Node and Kairos, compressed with LZMA.',
+    remarks: NONE,
+  },
   cell: {
     rows: [
       ['write with one client', `cell, ${ONE}`, 'etcd over HTTP', `etcd, ${ONE}`],

@@ -34,6 +34,8 @@ export interface RunningProcess {
  * and removes the directory.
  */
 export class Stage {
+  /** The nodes that run another program than the others, with all their commands. */
+  readonly programs = new Map<string, Pick<RunOptions, 'node' | 'bin'>>()
   readonly #root: string
   readonly #bin: string | undefined
   readonly #children = new Set<ChildProcess>()
@@ -57,7 +59,8 @@ export class Stage {
   }
 
   /** One command on the directory of one node; in a process of its own where it is another program than this checkout's. */
-  kairos(node: string, args: string[], options: RunOptions = {}): Promise<Ended> {
+  kairos(node: string, args: string[], given: RunOptions = {}): Promise<Ended> {
+    const options = { ...given, ...this.programs.get(node) }
     const line = ['--path', this.path(node), ...args]
     const { bin, timeoutMs = LONGEST_COMMAND_MS } = { bin: this.#bin, ...options }
     if (bin === undefined) return kairosHere(line, options, AbortSignal.timeout(timeoutMs))
@@ -101,7 +104,8 @@ export class Stage {
   }
 
   /** Runs a node in a process of its own, and waits until it says that it is ready. */
-  async runApart(node: string, args: string[] = [], options: RunOptions & { keepStdin?: true } = {}) {
+  async runApart(node: string, args: string[] = [], given: RunOptions & { keepStdin?: true } = {}) {
+    const options = { ...given, ...this.programs.get(node) }
     const { bin = this.#bin } = options
     const child = startKairos(['--path', this.path(node), 'run', ...args], { ...options, bin })
     const process = this.watch(child, node)

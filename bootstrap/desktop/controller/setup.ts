@@ -230,9 +230,10 @@ export class Setup {
   }
 }
 
-/** The sender chooses the folder's name, so it must not lead to another directory or to a hidden one. */
+/** The sender chooses the folder's name, so it must not lead to another directory or to a hidden one, or name a device of Windows. */
 export function directoryName(name: string): string {
-  return name.replace(/[^\p{L}\p{N}\p{M}._-]+/gu, '-').replace(/^[.-]+|\.+$/g, '') || 'folder'
+  const plain = name.replace(/[^\p{L}\p{N}\p{M}._-]+/gu, '-').replace(/^[.-]+|\.+$/g, '') || 'folder'
+  return /^(con|prn|aux|nul|(com|lpt)\p{N})(\.|$)/iu.test(plain) ? `folder-${plain}` : plain
 }
 
 function hasFiles(directory: string): boolean {

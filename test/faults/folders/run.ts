@@ -5,6 +5,7 @@
 import { writeFileSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
 import { Operators } from '../../helpers/chain/operators.ts'
+import type { RunOptions } from '../../helpers/kairos.ts'
 import { Dice } from '../../simulation/dice.ts'
 import { DISTURBING, EXCLUSIVE, HARMLESS } from './actions.ts'
 import { checkHost, checkRound } from './checks.ts'
@@ -53,14 +54,20 @@ async function play(world: World, dice: Dice, rounds: string[][]): Promise<void>
   await checkHost(world)
 }
 
-/**
- * @param options.rounds - the actions of each round, instead of all actions in a random order
- * @param options.bin - an earlier release for the nodes to run. Its failures are expected, and leave nothing behind.
- * @returns the commands that were started
- */
-export async function runSeed(seed: number, options: { rounds?: string[][]; bin?: string } = {}): Promise<string[]> {
+interface Options {
+  /** The actions of each round, instead of all actions in a random order. */
+  rounds?: string[][]
+  /** An earlier release for the nodes to run. Its failures are expected, and leave nothing behind. */
+  bin?: string
+  /** The program of the laptop, if it runs on another system. */
+  laptop?: Pick<RunOptions, 'node' | 'bin'>
+}
+
+/** @returns the commands that were started */
+export async function runSeed(seed: number, options: Options = {}): Promise<string[]> {
   const dice = new Dice(seed)
   const world = new World(await Operators.open(options.bin), options.bin !== undefined)
+  if (options.laptop !== undefined) world.mesh.stage.programs.set('laptop', options.laptop)
   const work = () => play(world, dice.fork(), options.rounds ?? deal(dice))
   try {
     await (world.isReleased ? work() : world.mesh.stage.keeping(work))

@@ -67,6 +67,13 @@ export const SUITES: Suite[] = [
       'build-essential pkg-config libwebkit2gtk-4.1-dev libayatana-appindicator3-dev at-spi2-core dbus dunst imagemagick iproute2 python3-dbus python3-gi trayer xdotool xdg-utils desktop-file-utils xvfb',
   },
   {
+    name: 'windows',
+    command: `npm run build:windows && ${mocha('test:windows')}`,
+    folders: ['windows'],
+    needsRoot: true,
+    debian: 'nsis mmdebstrap debian-archive-keyring iproute2',
+  },
+  {
     name: 'appliance',
     command: mocha('test:image'),
     folders: ['image'],

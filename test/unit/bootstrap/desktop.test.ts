@@ -202,6 +202,10 @@ describe('an invitation in the desktop application', () => {
     expect(joined).to.eql(['kairos1second'])
   })
 
+  it('cannot name a device of Windows', () => {
+    expect(['NUL', 'com1.txt', 'console'].map(directoryName)).to.eql(['folder-NUL', 'folder-com1.txt', 'console'])
+  })
+
   it('cannot name a directory outside the chosen one, or a hidden one', () => {
     expect(['..', '../../.ssh', '.config', 'a\\b', 'Föto'].map(directoryName)).to.eql([
       'folder',
