@@ -14,7 +14,7 @@ export const PACKAGE: { version: string; files: string[]; optionalDependencies: 
 )
 
 /** Only compilers, editors and people read these. */
-const UNUSED = /(\.map|\.d\.[cm]?ts|\.min\.js|^(readme|changelog).*\.md)$/i
+const UNUSED = /(\.map|\.[cm]?ts|\.min\.js|^(readme|changelog).*\.md)$/i
 const ICON_SIZE = 256
 
 export interface Target {

@@ -66,7 +66,7 @@ export const SECTIONS: Record<string, Section> = {
   },
   devices: {
     rows: [['size of the Windows installer', ['the Windows installer*']]],
-    method: 'This is the file that `npm run build:windows` makes. It holds Node and Kairos, compressed with LZMA.',
+    method: 'This is the file that `npm run build:windows` makes. It holds Node and Kairos, compressed with zlib.',
     remarks: NONE,
   },
   cell: {

@@ -30,7 +30,7 @@ export function fetchWine(): boolean {
   if (existsSync(COMPLETE)) return true
   rmSync(WINE_ROOT, { recursive: true, force: true })
   mkdirSync(CACHE, { recursive: true })
-  const args = ['--variant=extract', '--include=wine,wine64,base-files,coreutils', 'trixie', WINE_ROOT]
+  const args = ['--variant=extract', '--include=wine,wine64,dash,coreutils,bash,sed,grep', 'trixie', WINE_ROOT]
   if (spawnSync('mmdebstrap', args, { stdio: 'inherit' }).status !== 0) return false
   // The script of libwine would place this library, with the mark by which Wine knows its own.
   const zlib = readFileSync(join(WINE_ROOT, 'usr/x86_64-w64-mingw32/lib/zlib1.dll'))

@@ -1,4 +1,4 @@
-// `npm run build:windows` makes the Windows installer in `.kairos/windows`. `-- --fast` compresses it less.
+// `npm run build:windows` makes the Windows installer in `.kairos/windows`.
 import { spawnSync } from 'node:child_process'
 import { hash } from 'node:crypto'
 import { existsSync, globSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
@@ -52,9 +52,8 @@ await main('build:windows', async () => {
   await run('npm', ['run', '--silent', 'build'], process.env, ROOT)
   await stage(node)
   say('the installer')
-  const isFast = process.argv.includes('--fast')
-  const file = join(OUT, `kairos-${PACKAGE.version}-setup${isFast ? '-fast' : ''}.exe`)
-  const defines = { VERSION: PACKAGE.version, FILES, OUTPUT: `${file}.part`, ...(isFast && { FAST: 1 }) }
+  const file = join(OUT, `kairos-${PACKAGE.version}-setup.exe`)
+  const defines = { VERSION: PACKAGE.version, FILES, OUTPUT: `${file}.part` }
   const flags = Object.entries(defines).map(([name, value]) => `-D${name}=${value}`)
   await run('makensis', ['-V2', '-WX', '-INPUTCHARSET', 'UTF8', ...flags, join(import.meta.dirname, 'installer.nsi')])
   renameSync(`${file}.part`, file)

@@ -2,12 +2,8 @@
 ; The node's keys and data and the user's folders lie elsewhere, and nothing here deletes them.
 
 Target amd64-unicode
-!ifdef FAST
-  SetCompressor zlib
-!else
-  SetCompressor /SOLID lzma
-  SetCompressorDictSize 64
-!endif
+; Solid LZMA is smaller, but it builds slowly and unpacks everything into a temporary file first.
+SetCompressor zlib
 RequestExecutionLevel user
 ManifestDPIAware true
 Name "Kairos"
