@@ -44,7 +44,8 @@ export class MemoryDisk implements Disk {
 
   find(path: string): Inode | undefined {
     let inode: Inode | undefined = this.#root
-    for (const name of path.split('/').filter(Boolean)) inode = inode?.children.get(this.#spelling(inode, name))
+    for (const name of path.replaceAll(sep, '/').split('/').filter(Boolean))
+      inode = inode?.children.get(this.#spelling(inode, name))
     return inode
   }
 

@@ -2,9 +2,11 @@ import { expect } from 'chai'
 import { isAbsolute, join, resolve } from 'node:path'
 import { applyConfiguredPaths, resolvePaths } from '../../../../node/base/config/paths.ts'
 import { configSchema } from '../../../../node/app/start/configuration.ts'
+import { needs } from '../../../helpers/systems.ts'
 
 describe('paths', () => {
-  it('puts everything under --path, which goes before KAIROS_PATH', () => {
+  it('puts everything under --path, which goes before KAIROS_PATH', function () {
+    needs(this, 'POSIX')
     const paths = resolvePaths({ path: 'some/where', env: { KAIROS_PATH: '/other' } })
     expect(paths.root).to.equal(resolve('some/where'))
     for (const path of Object.values(paths)) expect(path.startsWith(paths.root)).to.equal(true)
@@ -20,7 +22,8 @@ describe('paths', () => {
     expect(new Set(Object.values(places)).size).to.equal(Object.keys(places).length)
   })
 
-  it('follows XDG otherwise', () => {
+  it('follows XDG otherwise', function () {
+    needs(this, 'POSIX')
     const paths = resolvePaths({ env: { XDG_CONFIG_HOME: '/c', XDG_DATA_HOME: '/d', KAIROS_PATH: '' } })
     expect(paths).to.include({ root: '/d/kairos', config: '/c/kairos/config.yaml', key: '/d/kairos/node.key' })
     if (process.platform === 'linux' && process.env['XDG_DATA_HOME'] === undefined) {
@@ -33,7 +36,8 @@ describe('paths', () => {
     expect([root, config].map(isAbsolute)).to.deep.equal([true, true])
   })
 
-  it('moves what the configuration places elsewhere', () => {
+  it('moves what the configuration places elsewhere', function () {
+    needs(this, 'POSIX')
     const paths = resolvePaths({ path: '/k' })
     expect(applyConfiguredPaths(paths, configSchema.parse({}))).to.deep.equal(paths)
     const config = configSchema.parse({ storage: { path: '/big' }, memory: { storage: { path: 'mine' } } })
