@@ -1,3 +1,4 @@
+import { sep } from 'node:path'
 import { basename, dirname } from 'node:path/posix'
 import type { Content, Disk, Facts } from '../../../node/files/folders/sync/disk.ts'
 
