@@ -1,5 +1,4 @@
-import { sep } from 'node:path'
-import { basename, dirname } from 'node:path/posix'
+import { basename, dirname, sep } from 'node:path'
 import type { Content, Disk, Facts } from '../../../node/files/folders/sync/disk.ts'
 
 interface Inode extends Omit<Facts, 'size'> {

@@ -1,9 +1,11 @@
-import { existsSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { isAbsolute, join } from 'node:path'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { runTool } from '../tools.ts'
 import { FINAL_EXIT_CODES, order, type Manager, type Service } from './manager.ts'
 
+const MARK = '# Written by `kairos service install`'
 const HINT = 'log in as the user of the node, not through su or sudo; docs/deploy.md has a unit for the whole machine'
 
 /** A unit of the user's own systemd. */
@@ -18,7 +20,10 @@ export function systemd(service: Service): Manager {
     name,
     file,
     log: `journalctl --user --unit ${name}`,
-    definition: () => unitOf(service),
+    definition() {
+      refuseForeign(file)
+      return unitOf(service)
+    },
     async register() {
       await systemctl('daemon-reload')
       await systemctl('enable', name)
@@ -26,6 +31,7 @@ export function systemd(service: Service): Manager {
     isRegistered: async () => (await runTool('systemctl', ['--user', 'is-enabled', name], env)).isOk,
     start: () => systemctl('start', name),
     async unregister() {
+      refuseForeign(file)
       if (existsSync(file)) await systemctl('disable', '--now', name)
     },
     async advice() {
@@ -36,12 +42,20 @@ export function systemd(service: Service): Manager {
   }
 }
 
+/** A person may have written a unit of the same name. */
+function refuseForeign(file: string): void {
+  if (existsSync(file) && !readFileSync(file, 'utf8').startsWith(MARK))
+    throw new CodedError('E_SERVICE', `${file} was not written by kairos, so it is left as it is`, {
+      hint: 'manage that unit with systemctl --user, or disable it and move its file away',
+    })
+}
+
 const quoted = (text: string): string => `"${text.replaceAll(/["\\]/g, '\\$&').replaceAll('%', '%%')}"`
 
 function unitOf({ command, variables }: Service): string {
   // systemd refuses a program whose path has a quote, but it takes any argument. The shell only passes them on.
   const words = ['/bin/sh', '-c', 'exec "$0" "$@"', ...command, 'run']
-  return `# Written by \`kairos service install\`, which replaces this file. Use \`systemctl --user edit\` for changes.
+  return `${MARK}, which replaces this file. Use \`systemctl --user edit\` for changes.
 [Unit]
 Description=Kairos, a node of a peer-to-peer mesh
 

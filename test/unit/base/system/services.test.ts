@@ -84,6 +84,14 @@ describe('a node as a service', () => {
         .and.not.include(`systemctl --user start ${name}`)
     })
 
+    it('neither replaces nor removes a unit that a person has written', async () => {
+      const { env } = await standInManagers(home)
+      const { file } = JSON.parse((await ask(env, 'install')).stdout)
+      await writeFile(file, '[Service]')
+      for (const verb of ['install', 'rm']) expect((await ask(env, verb)).code, verb).to.equal(1)
+      expect(await readFile(file, 'utf8')).to.equal('[Service]')
+    })
+
     it('leaves no unit behind when systemd refuses, and passes its words on', async () => {
       const { env, refuse } = await standInManagers(home)
       await refuse('Failed to connect to bus')
