@@ -244,10 +244,10 @@ describe('a phone behind a router', function () {
     await press('Offline')
     await open('notes.txt')
     expect(await page.locator('dialog pre').textContent()).to.equal('Buy bread and jam.')
+    await press('Close')
   })
 
   it('erases its key and its files when it is disconnected', async () => {
-    await press('Close')
     await press('This phone')
     await press('Disconnect this phone')
     await picture('settings')

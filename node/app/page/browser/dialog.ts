@@ -30,7 +30,7 @@ export abstract class Dialog extends LitElement {
       aria-labelledby="heading-${this.localName}"
       @close=${() => (this.mustStay ? this.querySelector('dialog')!.showModal() : this.dispatchEvent(new Event('closed')))}
     >
-      <header>
+      <header role="none">
         <h2 id="heading-${this.localName}">${this.heading()}</h2>
         <button class="link" ?hidden=${this.mustStay} @click=${this.close}>${t('Close')}</button>
       </header>
