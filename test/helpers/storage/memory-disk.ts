@@ -1,6 +1,9 @@
 import { basename, dirname, sep } from 'node:path'
 import type { Content, Disk, Facts } from '../../../node/files/folders/sync/disk.ts'
 
+/** The product joins paths with the separator of the system. */
+const slashed = (path: string): string => path.replaceAll(sep, '/')
+
 interface Inode extends Omit<Facts, 'size'> {
   data: Buffer
   children: Map<string, Inode>
@@ -44,7 +47,7 @@ export class MemoryDisk implements Disk {
 
   find(path: string): Inode | undefined {
     let inode: Inode | undefined = this.#root
-    for (const name of path.replaceAll(sep, '/').split('/').filter(Boolean))
+    for (const name of slashed(path).split('/').filter(Boolean))
       inode = inode?.children.get(this.#spelling(inode, name))
     return inode
   }
@@ -116,7 +119,7 @@ export class MemoryDisk implements Disk {
   }
 
   async stat(path: string) {
-    this.before('stat', path)
+    this.before('stat', slashed(path))
     const inode = this.find(path)
     if (inode === undefined) return undefined
     const { kind, dev, ino, mode, mtimeMs, ctimeMs, data } = inode
@@ -124,7 +127,7 @@ export class MemoryDisk implements Disk {
   }
 
   async list(path: string) {
-    this.before('list', path)
+    this.before('list', slashed(path))
     return new Map(
       this.#need(path, 'directory')
         .children.keys()
@@ -133,7 +136,7 @@ export class MemoryDisk implements Disk {
   }
 
   async *read(path: string) {
-    this.before('read', path)
+    this.before('read', slashed(path))
     yield this.#need(path, 'file').data
   }
 
@@ -142,7 +145,7 @@ export class MemoryDisk implements Disk {
   }
 
   async create(path: string, content: Content, options: { mode: number; mtimeMs?: number }) {
-    this.before('create', path)
+    this.before('create', slashed(path))
     const inode = this.add(path, 'file', options.mode)
     for await (const chunk of content) this.#extend(path, inode, chunk)
     inode.mtimeMs = options.mtimeMs ?? this.now
@@ -155,42 +158,42 @@ export class MemoryDisk implements Disk {
   /** Writes in two halves, so that a fault can tear the data. */
   #extend(path: string, inode: Inode, bytes: Uint8Array): void {
     for (const half of [bytes.subarray(0, bytes.length >> 1), bytes.subarray(bytes.length >> 1)]) {
-      this.before('write', path)
+      this.before('write', slashed(path))
       inode.data = Buffer.concat([inode.data, half])
     }
   }
 
   async rename(from: string, to: string) {
-    this.before('rename', from)
+    this.before('rename', slashed(from))
     this.move(from, to)
   }
 
   async link(from: string, to: string) {
-    this.before('link', to)
+    this.before('link', slashed(to))
     if (this.find(to) !== undefined) throw diskError('EEXIST')
     if (this.#need(from).kind === 'directory') throw diskError('EPERM')
     this.put(to, this.#need(from))
   }
 
   async unlink(path: string) {
-    this.before('unlink', path)
+    this.before('unlink', slashed(path))
     this.#need(path, 'file')
     this.put(path, undefined)
   }
 
   async mkdir(path: string) {
-    this.before('mkdir', path)
+    this.before('mkdir', slashed(path))
     this.add(path, 'directory')
   }
 
   async rmdir(path: string) {
-    this.before('rmdir', path)
+    this.before('rmdir', slashed(path))
     if (this.#need(path, 'directory').children.size > 0) throw diskError('ENOTEMPTY')
     this.put(path, undefined)
   }
 
   async flushDirectory(path: string) {
-    this.before('flush', path)
+    this.before('flush', slashed(path))
   }
 
   watch(path: string, onHint: (name: string, contentOnly: boolean) => void) {
