@@ -59,7 +59,7 @@ type Header = (name: string) => string | undefined
 /** @throws {CodedError} E_NO_ROUTE, E_PAGE_MISSING */
 export async function pageFile(name: string, header: Header, page: Page = 'page'): Promise<Reply> {
   const type = TYPES[extname(name)]
-  if (type === undefined || !/^\w[\w.-]*$/.test(name)) throw noRoute()
+  if (type === undefined || !/^\w[\w.-]{0,99}$/.test(name)) throw noRoute()
   const isPacked = isAccepted(header('accept-encoding'), 'gzip')
   const path = fileURLToPath(new URL(`${page}/${name}${isPacked ? '.gz' : ''}`, DIST))
   try {

@@ -16,6 +16,9 @@ const discard = (rows: UploadRow[]): Promise<void> =>
     'discard',
     rows.map(({ id }) => id),
   )
+/** A photo that was taken for the upload exists nowhere else. */
+const giveUp = (rows: UploadRow[]): unknown =>
+  confirm(t('Give up the upload? The copy in the queue is deleted.')) && discard(rows)
 const isRenamed = ({ name, savedAs = name }: UploadRow): boolean => nameOf(savedAs) !== name
 
 function wordsFor(row: UploadRow, isConnected: boolean): string {
@@ -38,7 +41,7 @@ function rowOf(row: UploadRow, isConnected: boolean): TemplateResult {
         ><bdi>${name}</bdi><small class=${step === 'done' ? 'good' : 'quiet'}>${bytes(size)} · ${words}</small></span
       >
       ${step === 'failed' ? html`<button class="link" @click=${() => phone.call('retry', id)}>${t('Try again')}</button>` : nothing}
-      ${step === 'done' ? nothing : html`<button class="link" @click=${() => discard([row])}>${t('Give up')}</button>`}
+      ${step === 'done' ? nothing : html`<button class="link" @click=${() => giveUp([row])}>${t('Give up')}</button>`}
     </div>
     ${isRunning ? html`<progress aria-label=${words} value=${progress}></progress>` : nothing}
     ${row.problem !== undefined && (step === 'failed' || isConnected) ? problem(explained(row.problem)) : nothing}
@@ -54,7 +57,7 @@ export function uploadList(rows: UploadRow[], isConnected: boolean): TemplateRes
   return html`<section aria-label=${t('Uploads')}>
     <div class="head">
       <h2 aria-live="polite">${t('{0} of {1} uploaded', done.length, rows.length)}</h2>
-      ${shared.length > 1 ? html`<button class="link" @click=${() => discard(shared)}>${t('Give up the shared files')}</button>` : nothing}
+      ${shared.length > 1 ? html`<button class="link" @click=${() => giveUp(shared)}>${t('Give up the shared files')}</button>` : nothing}
       ${done.length === 0 ? nothing : html`<button class="link" @click=${() => discard(done)}>${t('Hide finished')}</button>`}
     </div>
     <ul class="entries">

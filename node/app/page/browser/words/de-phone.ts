@@ -98,4 +98,6 @@ export const dePhone = {
   'Scan this code with the phone’s camera.': 'Diesen Code mit der Kamera des Telefons scannen.',
   'Whoever controls {0}, its DNS or a certificate for it can replace the page’s script, and so take the phone’s key and open its folders.':
     'Wer {0}, dessen DNS oder ein Zertifikat dafür kontrolliert, kann das Skript der Seite ersetzen und so den Schlüssel des Telefons an sich nehmen und seine Ordner öffnen.',
+  'Give up the upload? The copy in the queue is deleted.':
+    'Den Upload verwerfen? Die Kopie in der Warteschlange wird gelöscht.',
 }

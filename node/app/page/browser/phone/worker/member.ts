@@ -34,6 +34,8 @@ export class Member {
   readonly #init: MemberInit
   readonly #following = new Chore()
   readonly #stop = new AbortController()
+  /** The access lists that the last round has seen. */
+  #access = ''
   #chores: Promise<void>[] = []
 
   private constructor(node: LightNode, place: Place, init: MemberInit) {
@@ -93,7 +95,10 @@ export class Member {
         for (const id of ids) await home.open(id, signal)
         for (const folder of await folderRecords.all())
           if (!ids.includes(folder.id)) await folderRecords.set(folder.id, { ...folder, isWithdrawn: true })
-        if (!this.isConnected) this.sending.wake()
+        const access = ids.map((id) => home.last(id)?.version.access.cid).join()
+        if (access !== this.#access) this.#init.uploads.retryDenied()
+        if (access !== this.#access || !this.isConnected) this.sending.wake()
+        this.#access = access
         ;[this.isConnected, this.#problem] = [true, null]
         this.#init.downloads.chore.wake()
         await this.#init.onChange()

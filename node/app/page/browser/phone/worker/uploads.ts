@@ -53,6 +53,12 @@ export class Uploads {
     if (upload?.row.step === 'failed') this.#list(upload.queued)
   }
 
+  /** Queues the uploads again that were refused before a folder was shared with this phone. */
+  retryDenied(): void {
+    for (const { id, problem } of this.rows)
+      if (/^E_(FOLDER_DENIED|FORBIDDEN)$/.test(problem?.code ?? '')) this.retry(id)
+  }
+
   async discard(id: string): Promise<void> {
     this.#all.get(id)?.cancel.abort()
     await queue.delete(id)
