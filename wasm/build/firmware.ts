@@ -2,7 +2,7 @@ import { existsSync, readFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { condaPrefix } from './conda.ts'
 import { WASM } from './engines.ts'
-import { ask, BuildError, main, pinnedRust, rust } from './run.ts'
+import { ask, BuildError, main, pinnedRust, run, rust } from './run.ts'
 
 const FIRMWARE = join(WASM, '../bootstrap/firmware')
 const TARGET = 'thumbv7em-none-eabihf'
@@ -10,7 +10,7 @@ const PT_LOAD = 1
 const RAM_START = 0x2000_0000
 
 await main('build:firmware', async () => {
-  const fromSource = libraryFlags()
+  const fromSource = await libraryFlags()
   const environment = fromSource.length === 0 ? {} : { RUSTC_BOOTSTRAP: '1' }
   await rust('cargo', ['build', '--quiet', '--release', '--locked', ...fromSource], environment, FIRMWARE)
   const file = join(FIRMWARE, 'target', TARGET, 'release', 'kairos-firmware')
@@ -19,16 +19,26 @@ await main('build:firmware', async () => {
 })
 
 /** @returns cargo's flags to build the standard library from its source, if Rust has no compiled one for the target */
-function libraryFlags(): string[] {
+async function libraryFlags(): Promise<string[]> {
   const release = pinnedRust()
   const root = ask('rustc', ['--print', 'sysroot'])
   if (root === undefined)
     throw new BuildError(`Rust ${release} is missing; \`npm run build:wasm -- --tools\` says how to install it`)
   if (existsSync(join(root, 'lib/rustlib', TARGET))) return []
-  if (existsSync(join(root, 'lib/rustlib/src/rust/library'))) return ['-Zbuild-std=core,alloc']
-  const withConda = `micromamba install --prefix ${condaPrefix(release)} --channel conda-forge rust-src=${release}`
+  const withConda = [
+    'install',
+    '--yes',
+    '--prefix',
+    condaPrefix(release),
+    '--channel',
+    'conda-forge',
+    `rust-src=${release}`,
+  ]
+  const hasSource = (): boolean => existsSync(join(root, 'lib/rustlib/src/rust/library'))
+  if (!hasSource() && process.argv.includes('--install')) await run('micromamba', withConda)
+  if (hasSource()) return ['-Zbuild-std=core,alloc']
   throw new BuildError(
-    `Rust has no library for ${TARGET}; run \`rustup target add --toolchain ${release} ${TARGET}\`, or \`${withConda}\``,
+    `Rust has no library for ${TARGET}; run \`rustup target add --toolchain ${release} ${TARGET}\`, or add --install for the Rust of conda-forge`,
   )
 }
 
