@@ -1,4 +1,4 @@
-import type { ChildProcess } from 'node:child_process'
+import type { ChildProcess, ChildProcessWithoutNullStreams } from 'node:child_process'
 import { existsSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -10,6 +10,19 @@ import { eventually, LONGEST_START_MS, type Stage } from './processes.ts'
 
 const WRITE_PATIENCE_MS = 2000
 
+export interface UpdateCellOptions {
+  /** The installed program, where it is not that of this checkout. */
+  bin?: string
+  /** Further options of the founder's `kairos init`. */
+  founding?: string[]
+  /** Runs when the cell has grown, before its nodes restart with their variables. */
+  prepare?(stage: Stage): Promise<void>
+  /** Variables of single nodes. */
+  envOf?: Record<string, NodeJS.ProcessEnv>
+  /** Called with each `kairos run`, for example to feed its standard input. */
+  onStart?(name: string, child: ChildProcessWithoutNullStreams): void
+}
+
 /** A cell whose nodes restart by themselves. Like a service manager, it starts every `kairos run` again that has ended. */
 export class UpdateCell extends CellApi {
   readonly stage: Stage
@@ -17,28 +30,32 @@ export class UpdateCell extends CellApi {
   readonly starts: Record<string, number> = {}
   readonly #grown: RealCell
   readonly #env: NodeJS.ProcessEnv
+  readonly #options: UpdateCellOptions
   readonly #children = new Map<string, ChildProcess>()
   #isClosed = false
 
-  private constructor(grown: RealCell, env: NodeJS.ProcessEnv) {
+  private constructor(grown: RealCell, env: NodeJS.ProcessEnv, options: UpdateCellOptions) {
     super()
+    this.#options = options
     this.#grown = grown
     this.stage = grown.stage
     this.#env = { KAIROS_UPDATE_METHOD: 'launcher', ...env }
   }
 
   /** The members are `a`, `b` and `c`. The last one is the founder, whose turn takes longest because it hands its vote over. */
-  static async open(env: NodeJS.ProcessEnv = {}): Promise<UpdateCell> {
-    const grown = await RealCell.open()
-    const cell = new UpdateCell(grown, env)
+  static async open(env: NodeJS.ProcessEnv = {}, options: UpdateCellOptions = {}): Promise<UpdateCell> {
+    const { bin, founding = [] } = options
+    const grown = await RealCell.open({ bin, apart: bin !== undefined })
+    const cell = new UpdateCell(grown, env, options)
     try {
-      await grown.found('c')
+      await grown.found('c', {}, ...founding)
       for (const name of ['a', 'b']) await grown.join(name, 'c')
       await grown.voters(3)
       await grown.acquainted()
+      await options.prepare?.(grown.stage)
       await Promise.all(grown.names.map((name) => grown.end(name)))
       for (const name of cell.names) cell.#start(name)
-      await cell.whole()
+      await cell.stage.keeping(() => cell.whole())
       return cell
     } catch (error) {
       await cell.close()
@@ -120,7 +137,12 @@ export class UpdateCell extends CellApi {
   }
 
   #start(name: string): void {
-    const child = startKairos(['--path', this.stage.path(name), 'run'], { env: this.#env })
+    const { bin, envOf, onStart } = this.#options
+    const child = startKairos(['--path', this.stage.path(name), 'run'], {
+      bin,
+      env: { ...this.#env, ...envOf?.[name] },
+    })
+    onStart?.(name, child)
     this.stage.watch(child, name)
     this.#children.set(name, child)
     this.starts[name] = (this.starts[name] ?? 0) + 1
