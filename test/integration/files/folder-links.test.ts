@@ -110,7 +110,7 @@ describe('a link to one file', function () {
     await cell.end('a')
     await cell.leader()
     assert.equal(String(await download(url)), 'unsent')
-    const brief = await link('note', '--expires', '1s')
+    const brief = await link('note', '--for', '1s')
     await eventually('the link has expired', async () => (await ask(brief, 'manifest')).status === 410)
     await cell.end('c')
     await eventually('the link is not served', async () => (await ask(url, 'manifest')).status === 503)

@@ -1,10 +1,10 @@
 import type { Command } from 'commander'
 import { createClient } from '../../../base/cli/client.ts'
 import { advise, type Io } from '../../../base/cli/io.ts'
+import { lifetimeFlag } from '../../../base/cli/lifetime.ts'
 import { durationArgument, examples } from '../../../base/cli/program.ts'
 import { routeVerb } from '../../../base/cli/route-verb.ts'
 import { humanSize, printable, table } from '../../../base/cli/text.ts'
-import { spelled } from '../../../base/cli/typed-words.ts'
 import { addFolderLink, listFolderLinks, revokeFolderLink, type LinkRow } from './link-routes.ts'
 
 const rowOf = ({ link, expires, maker, makerName, size, path }: LinkRow): string[] => [
@@ -29,8 +29,8 @@ export function linkVerbs(folder: Command, io: Io): void {
       advise(io, `Anybody who has this link can download the file until ${made.expires}. It is shown only now.`)
       advise(io, printable(`"kairos folder unlink ${made.name} ${made.link}" revokes it.`))
     })
-  spelled(make, { expiresInSeconds: '--expires' })
-  examples(make, 'kairos folder link photos 2025/beach.jpg', 'kairos folder link photos film.mp4 --expires 1d')
+  lifetimeFlag(make, '--expires', { parameter: 'expiresInSeconds' })
+  examples(make, 'kairos folder link photos 2025/beach.jpg', 'kairos folder link photos film.mp4 --for 1d')
   routeVerb(folder, io, listFolderLinks, {
     name: 'links',
     description: 'list the links to files of a folder',
