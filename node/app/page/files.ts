@@ -1,3 +1,4 @@
+import { createReadStream } from 'node:fs'
 import { readFile, stat } from 'node:fs/promises'
 import { extname } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -54,6 +55,9 @@ const headersOf = (name: string, page: Page) => ({
 const WORKER = 'service-worker.js'
 const FOR_ALL = { 'service-worker-allowed': '../' }
 
+/** A stranger who does not read an answer must not keep a larger file in memory. */
+const MAX_WHOLE_BYTES = 65_536
+
 type Header = (name: string) => string | undefined
 
 /** @throws {CodedError} E_NO_ROUTE, E_PAGE_MISSING */
@@ -67,7 +71,7 @@ export async function pageFile(name: string, header: Header, page: Page = 'page'
     const etag = `"${size}-${Math.round(mtimeMs)}"`
     const headers = { ...headersOf(name, page), ...(name === WORKER ? FOR_ALL : {}), etag, 'content-type': type }
     if (header('if-none-match') === etag) return new Reply(304, headers)
-    const body = await readFile(path)
+    const body = page === 'phone' && size > MAX_WHOLE_BYTES ? createReadStream(path) : await readFile(path)
     return new Reply(200, isPacked ? { ...headers, 'content-encoding': 'gzip' } : headers, body)
   } catch (error) {
     if (codeOf(error) !== 'ENOENT') throw error

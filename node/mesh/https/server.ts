@@ -44,6 +44,8 @@ export class PublicServer {
   readonly #connections = new Shares()
   readonly #answers = new Shares()
   readonly #sockets = new Set<Socket>()
+  /** The connections on which a request waits for the end of the answer before it. */
+  readonly #waiting = new WeakSet<Socket>()
   /** Kubo fetches from a gateway only over HTTP/2. */
   readonly #http2 = createHttp2Server({
     settings: { maxConcurrentStreams: LIMITS.answersPerAddress, maxHeaderListSize: HTTP1.maxHeaderSize },
@@ -141,9 +143,21 @@ export class PublicServer {
     if (site !== undefined) return site.handle(incoming, outgoing)
     // A browser that has reused a site's HTTP/2 connection opens a new one when it gets this status.
     if (!this.#isOwn(incoming) || incoming.httpVersionMajor !== 1) return void send(MISDIRECTED, outgoing)
+    if (outgoing.socket === null) return this.#postpone(incoming, outgoing)
     const release = this.#answers.take(incoming.socket, LIMITS.answers, LIMITS.answersPerAddress)
     if (release === undefined) void send(CROWDED, outgoing)
     else void this.#init.pages(incoming, outgoing).finally(release)
+  }
+
+  /** An answer that is made before its turn stays in memory, and older versions of Node never end it if the client goes. */
+  #postpone(incoming: IncomingMessage, outgoing: ServerResponse): void {
+    const { socket } = incoming
+    if (this.#waiting.has(socket)) return void send(CROWDED, outgoing)
+    this.#waiting.add(socket)
+    outgoing.once('socket', () => {
+      this.#waiting.delete(socket)
+      this.#handle(incoming, outgoing)
+    })
   }
 
   #isOwn(incoming: IncomingMessage): boolean {

@@ -1,5 +1,5 @@
 import { once } from 'node:events'
-import { writeFile } from 'node:fs/promises'
+import { readFile, writeFile } from 'node:fs/promises'
 import { connect as connectHttp2 } from 'node:http2'
 import { connect } from 'node:tls'
 import { expect } from 'chai'
@@ -83,6 +83,13 @@ describe('HTTPS with the operator’s files', function () {
     )
     session.destroy()
     expect(headers[':status']).to.equal(421)
+  })
+
+  it('sends a large file of the page in parts, and has no file with an overlong name', async () => {
+    const { headers, body } = await askHttps(site, '/page/light.js')
+    expect(headers['transfer-encoding']).to.equal('chunked')
+    expect(body.equals(await readFile(new URL('../../../dist/phone/light.js', import.meta.url)))).to.equal(true)
+    expect(await askHttps(site, `/page/${'a'.repeat(300)}.js`)).to.include({ status: 404 })
   })
 
   it('speaks the protocol of the mesh on its own origin and on a listen address with TLS', async () => {
