@@ -78,6 +78,7 @@ describe('a phone behind a router', function () {
     await see('notes.txt')
     expect(page.url()).to.equal(`${home.origin}/`)
     await picture('files')
+    expect(await home.desk.did(['folder', 'status', 'photos'])).not.to.include('upgrade phone-')
     await page.evaluate('navigator.serviceWorker.ready.then(() => true)')
     const debug = await page.context().newCDPSession(page)
     expect((await debug.send('Page.getInstallabilityErrors')).installabilityErrors).to.deep.equal([])

@@ -8,6 +8,7 @@ import { summariesIn } from '../../../../../consensus/chain/summary.ts'
 import type { MeshState } from '../../../../../consensus/chain/types.ts'
 import { parseCheckpoint } from '../../../../../consensus/light/index.ts'
 import { peerIdFromKey, type Member } from '../../../../../protocols/admission/index.ts'
+import { FOLDER_HEADS } from '../../../../../protocols/status/index.ts'
 import { keepers } from '../../../../mesh/chain/keepers.ts'
 import { SILENT } from '../../../../sensing/coherence/engine.ts'
 import { ReportPublisher } from '../../../../sensing/coherence/report-publisher.ts'
@@ -132,6 +133,8 @@ export class LightNode {
       logger: this.#log,
       userAgent: `kairos/${version}`,
       version,
+      // Without this, nodes would take a phone for a device of an earlier release.
+      heads: () => FOLDER_HEADS,
     })
   }
 
