@@ -62,7 +62,7 @@ class PhoneDirectory extends Room {
       return html`<p class="empty">${t('This directory can be opened when the phone has a connection.')}</p>`
     if (!entries) return html`${missing(this.#error)} ${this.#error ? this.#again() : nothing}`
     if (entries.length === 0) return html`<p class="empty">${t('No files are here yet.')}</p>`
-    const found = entries.filter(([name]) => name.toLowerCase().includes(this.#filter))
+    const found = entries.filter(([name]) => name.normalize().toLowerCase().includes(this.#filter))
     const kept = new Set(phone.state?.kept.flatMap(({ folder, path }) => (folder === this.spot.folder ? path : [])))
     return html`${this.#error ? html`${missing(this.#error)} ${this.#again()}` : nothing}
       ${entries.length > 20 ? html`<input type="search" aria-label=${t('Filter by name')} placeholder=${t('Filter by name')} @input=${this.#search} />` : nothing}
@@ -81,7 +81,7 @@ class PhoneDirectory extends Room {
   }
 
   #search({ target }: InputEvent): void {
-    this.#filter = (target as HTMLInputElement).value.trim().toLowerCase()
+    this.#filter = (target as HTMLInputElement).value.trim().normalize().toLowerCase()
     this.requestUpdate()
   }
 

@@ -6,6 +6,7 @@ import { icon } from '../icons.ts'
 import { Action } from '../live.ts'
 import { problem } from '../room.ts'
 import { save } from '../save.ts'
+import { textOf } from '../text.ts'
 import { t } from '../words.ts'
 import { askToPersist } from './door.ts'
 import { phone } from './link.ts'
@@ -91,8 +92,11 @@ export class FileDialog extends Dialog {
     const content = await this.#content(this.#type!)
     const [kind] = content.type.split('/')
     if (kind === 'text') {
-      this.#preview = html`<pre tabindex="0" dir="auto">${await content.slice(0, TEXT_BYTES).text()}</pre>
-        ${content.size > TEXT_BYTES ? html`<p class="quiet">${t('Only the beginning is shown.')}</p>` : nothing}`
+      const isCut = content.size > TEXT_BYTES
+      const text = textOf(new Uint8Array(await content.slice(0, TEXT_BYTES).arrayBuffer()), isCut)
+      if (text === undefined) return this.#fail()
+      this.#preview = html`<pre tabindex="0" dir="auto">${text}</pre>
+        ${isCut ? html`<p class="quiet">${t('Only the beginning is shown.')}</p>` : nothing}`
       return
     }
     if (!this.isConnected) return

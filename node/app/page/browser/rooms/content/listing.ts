@@ -7,6 +7,7 @@ import type { PinDocument, PinStatusDocument } from '../../../../../files/pins/s
 import { addressOf } from '../../address.ts'
 import { ApiError, get, list, queryOf, send } from '../../api.ts'
 import { shortCid } from '../../format.ts'
+import { textOf } from '../../text.ts'
 import { kindOf, kindOfFile, type Kind } from './kinds.ts'
 import { below, cidPathOf, type Place } from './places.ts'
 
@@ -221,7 +222,11 @@ export async function previewOf({ place, size }: Entry, signal: AbortSignal): Pr
   const path = bytesPath(place)
   const part = await send(path, { headers: { range: `bytes=0-${MAX_TEXT_BYTES - 1}` }, signal })
   const [kind] = (part.headers.get('content-type') ?? '').split('/')
-  if (kind === 'text') return { kind, text: await part.text(), isCut: (size ?? 0) > MAX_TEXT_BYTES }
+  if (kind === 'text') {
+    const isCut = (size ?? 0) > MAX_TEXT_BYTES
+    const text = textOf(new Uint8Array(await part.arrayBuffer()), isCut)
+    return text === undefined ? { kind: 'other' } : { kind, text, isCut }
+  }
   await part.body?.cancel()
   return kind === 'image' || kind === 'audio' || kind === 'video' ? { kind, url: addressOf(path) } : { kind: 'other' }
 }
