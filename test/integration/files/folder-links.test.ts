@@ -81,6 +81,8 @@ describe('a link to one file', function () {
   it('shows the version that the person sees, or is refused', async () => {
     await writeFile(path('note'), 'second')
     assert.equal(String(await download(await link('note'))), 'second')
+    await writeFile(path('cafe\u0301'), 'from a Mac')
+    assert.equal(String(await download(await link('caf\u00e9'))), 'from a Mac')
     await did('pause', 'photos')
     await writeFile(path('note'), 'unsent')
     assert.match(await refusal('link', 'photos', 'note'), /is not stored as it is on this device/)

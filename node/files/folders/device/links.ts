@@ -1,5 +1,6 @@
 /** Makes, lists and revokes the links to files. */
 import { createHash } from 'node:crypto'
+import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { FolderAnswers } from '../../../../protocols/folders/index.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
@@ -49,13 +50,26 @@ async function rowsOf(device: Device, vault: Vault, signal: AbortSignal): Promis
   return links.toSorted((a, b) => b.created - a.created).map((link) => rowOf(device, vault, link))
 }
 
+/** A Mac may store an accent apart from its letter, and a keyboard types the two as one character. */
+function spelledAs(wanted: string, names: readonly string[]): string {
+  return names.includes(wanted) ? wanted : (names.find((name) => name.normalize() === wanted.normalize()) ?? wanted)
+}
+
 async function storedAt(vault: Vault, names: readonly string[], signal: AbortSignal): Promise<Entry | undefined> {
   const { version, keyring } = await vault.open(signal)
   const tree = new Tree({ get: vault.get(signal), put: noPut }, keyring)
   let entry: Entry | undefined = { kind: 'directory', cid: version.tree, files: 0 }
-  for (const name of names)
-    entry = entry?.kind === 'directory' ? new Map(await tree.list(entry.cid)).get(name) : undefined
+  for (const name of names) {
+    const listing: Map<string, Entry> = new Map(entry?.kind === 'directory' ? await tree.list(entry.cid) : [])
+    entry = listing.get(spelledAs(name, [...listing.keys()]))
+  }
   return entry
+}
+
+async function spelledOnDisk(directory: string, typed: readonly string[]): Promise<string[]> {
+  const names: string[] = []
+  for (const name of typed) names.push(spelledAs(name, await readdir(join(directory, ...names)).catch(() => [])))
+  return names
 }
 
 /** Tells whether this device has a file at a path that is not the stored one. */
@@ -73,10 +87,11 @@ async function differs(path: string, stored: Entry | undefined): Promise<boolean
 async function fileMeant(folders: Folders, { name, id, vault }: Found, given: string, signal: AbortSignal) {
   const joined = folders.local(id)
   const directory = joined?.record.directory
-  const names = (await pathInFolder(directory, given)).split('/').filter((one) => one !== '' && one !== '.')
+  const typed = (await pathInFolder(directory, given)).split('/').filter((one) => one !== '' && one !== '.')
+  const isOnDisk = directory !== undefined && !typed.includes('..')
+  const names = isOnDisk ? await spelledOnDisk(directory, typed) : typed
   const path = names.join('/')
-  const isUnsynced = async (stored: Entry | undefined) =>
-    directory !== undefined && !names.includes('..') && differs(join(directory, path), stored)
+  const isUnsynced = async (stored: Entry | undefined) => isOnDisk && differs(join(directory, path), stored)
   let entry = await storedAt(vault, names, signal)
   if (await isUnsynced(entry)) {
     await joined!.scanned(AbortSignal.any([signal, AbortSignal.timeout(SYNC_MS)]))
