@@ -104,7 +104,8 @@ export class ConfigDocument {
       )
     } catch (error) {
       if (codeOf(error) !== 'E_CONFIG_INVALID') throw error
-      throw new CodedError('E_CONFIG_INVALID', messageOf(error), { hint: `${this.file} is unchanged` })
+      const hint = `${this.file} is unchanged${howToSetTogether(key, messageOf(error))}`
+      throw new CodedError('E_CONFIG_INVALID', messageOf(error), { hint })
     }
   }
 
@@ -167,4 +168,14 @@ function invalid(message: string): CodedError {
   return new CodedError('E_CONFIG_INVALID', message, {
     hint: 'correct the line, then check the file with kairos config validate. If it is beyond repair, move the file away',
   })
+}
+
+/** Keys that need each other, such as a certificate and its key, cannot be set one after the other. */
+function howToSetTogether(key: string, faults: string): string {
+  const section = key.slice(0, key.lastIndexOf('.') + 1)
+  const missing = [...faults.matchAll(/(\S+) is missing;/g)].map((match) => match[1]!)
+  const names = [key, ...missing].filter((one) => one.startsWith(section)).map((one) => one.slice(section.length))
+  if (section === '' || names.length < 2 || names.some((name) => name.includes('['))) return ''
+  const value = names.map((name) => `${name}: VALUE`).join(', ')
+  return `; set these keys together: kairos config set ${section.slice(0, -1)} "{${value}}"`
 }

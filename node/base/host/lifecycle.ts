@@ -95,5 +95,8 @@ export class Lifecycle {
 
 function named(service: string, error: unknown): CodedError {
   const hint = error instanceof CodedError ? error.hint : undefined
-  return new CodedError(codeOf(error), `${service} did not start: ${messageOf(error)}`, { hint, cause: error })
+  const start = `${service} did not start: `
+  // A feature that another one has loaded is named already.
+  const message = messageOf(error).startsWith(start) ? messageOf(error) : start + messageOf(error)
+  return new CodedError(codeOf(error), message, { hint, cause: error })
 }

@@ -21,7 +21,7 @@ export const register: Register = (program, io) => {
 }
 
 function text({ url, certificates }: HttpsDocument): string {
-  const head = url ?? 'This node has no public port; https.url opens it.'
+  const head = url ?? 'This node has no public port; https.url opens it when the node starts.'
   if (certificates.length === 0) return head
   const time = (iso: string | null): string => (iso === null ? '-' : `${iso.slice(0, 16).replace('T', ' ')} UTC`)
   const rows = certificates.map((one) => [one.name, one.source, time(one.expires), time(one.nextOrder)])

@@ -275,7 +275,7 @@ export class Folders {
         hint: `name one by its id: ${choices.join(', ')}`,
       })
     throw new CodedError('E_FOLDER_UNKNOWN', `no cell that answered has a folder "${name}" for this node`, {
-      hint: `run "kairos folder share ${name} ${self.peerId}" on a device that owns it, or name its home cell with --cell`,
+      hint: `check the name with "kairos folder ls"; for a new one, run "kairos folder share ${name} ${self.peerId}" on a device that owns it, or name its home cell with --cell`,
     })
   }
 }

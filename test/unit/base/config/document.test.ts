@@ -118,6 +118,15 @@ describe('config document', () => {
       expect(refusal).to.include({ code: 'E_CONFIG_INVALID', hint: `${document.file} is unchanged` })
       expect(refusal.message).to.match(/^not set: api\.port cannot be 70000; allowed: /)
     })
+
+    it('says how to set keys that need each other', () => {
+      const document = parseConfigFile('', 'config.yaml')
+      expect(caught(() => document.set('api.tls.cert', 'c.pem')).hint).to.equal(
+        'config.yaml is unchanged; set these keys together: kairos config set api.tls "{cert: VALUE, key: VALUE}"',
+      )
+      document.set('api.tls', '{cert: c.pem, key: k.pem}')
+      expect(document.validate().api.tls).to.deep.equal({ cert: 'c.pem', key: 'k.pem' })
+    })
   })
 
   describe('on disk', () => {
