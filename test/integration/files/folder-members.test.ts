@@ -73,7 +73,10 @@ describe('a folder that is shared beyond its owner', function () {
   it('is named when one of its nodes is removed as stolen', async () => {
     const tablet = await peerIdOf('tablet')
     assert.ok((await did('alpha', 'member', 'rm', tablet, '--stolen')).includes(`folder unshare photos ${tablet}`))
+    const advice = RegExp(`still has the folder's key; run .kairos folder unshare \\w+ ${tablet}`)
+    assert.match(await did('alpha', 'folder', 'status', 'photos'), advice)
     await did('alpha', 'folder', 'unshare', 'photos', tablet)
+    assert.doesNotMatch(await did('alpha', 'folder', 'status', 'photos'), advice)
     await writeFile(path('Photos', 'later'), 'under the new key')
     await arrives('Beta', 'later')
   })

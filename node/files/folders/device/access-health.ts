@@ -35,8 +35,13 @@ export async function accessStatus(
     members.map(({ peerId }) => peerId),
     signal,
   )
-  const olderDevices = members.filter(({ peerId }) => home.releases.of(peerId) === 'older')
+  const removed = members.filter(({ peerId }) => node.membership.isRevoked(peerId, undefined))
+  const olderDevices = members.filter((one) => !removed.includes(one) && home.releases.of(one.peerId) === 'older')
   const warnings = [
+    ...removed.map(
+      ({ peerId }) =>
+        `a node that was removed from the mesh still has the folder's key; run \`kairos folder unshare ${vault.address.id.slice(0, 12)} ${peerId}\` on a device that owns it`,
+    ),
     ...olderDevices.map(({ name, peerId }) => `upgrade ${name ?? peerId}: ${WHY_UPGRADE}`),
     ...checkKeys(vault).map(({ message, remedy }) => `${message}; ${remedy}`),
   ]
