@@ -36,5 +36,6 @@ export const renewCertificates = defineRoute({
   policy: 'admin',
   summary: 'Orders the certificates that are missing, due or failing now, and answers when the authority has decided.',
   params: z.strictObject({ force: z.boolean().default(false).describe('Also replace those that are not due') }),
+  subject: [],
   answers: { document },
 })

@@ -7,7 +7,7 @@ import { createWholeProgram } from '../../../helpers/whole-program.ts'
 
 const SYNONYMS = ['put', 'list', 'del', 'delete', 'remove', 'info', 'describe', 'inspect']
 const OTHER_LIFETIMES = /^--(ttl|expir.*|days|lifetime|valid.*|duration)$/
-const SINGULARS_IN_S = ['status', 'genesis', 'chaos', 'witness', 'ls']
+const SINGULARS_IN_S = ['status', 'genesis', 'chaos', 'witness', 'https', 'ls']
 
 function faultsOf(group, path: string): string[] {
   const verbs = shownVerbs(group)
