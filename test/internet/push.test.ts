@@ -105,6 +105,7 @@ describe('notifications in Firefox', () => {
 
   it('turns them on for a phone, until the phone is removed', async () => {
     await firefox('alter', false)
+    await resolveTo(home.address)
     await mkdir(join(internet.directory, 'photos'))
     await home.did(['folder', 'add', join(internet.directory, 'photos')])
     await firefox('open', await home.did(['invite', '-q', '--folder', 'photos', '--phone', '--allow', 'alert.read']))

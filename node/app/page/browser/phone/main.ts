@@ -67,12 +67,21 @@ class KairosPhone extends Room {
       </button>`
     const add = ({ target }: Event): void => {
       const files = [...(target as HTMLInputElement).files!]
-      void this.#adding.run(() => phone.call('upload', files, spot))
+      void this.#adding.run(() => queueAll(files, spot))
     }
     return html`<label class="button main">
       ${icon('upload')} ${t('Upload')} <input type="file" multiple @change=${add} />
     </label>`
   }
+}
+
+/** The files after a failure are not queued either, so the error says where to go on. */
+async function queueAll(files: File[], spot: Spot): Promise<void> {
+  for (const [at, file] of files.entries())
+    await phone.call('upload', [file], spot).catch(({ code, message, hint }: ApiError) => {
+      const left = t('Not queued: {0} of {1}, beginning with {2}.', files.length - at, files.length, file.name)
+      throw new ApiError(code, `${message} ${left}`, hint)
+    })
 }
 
 const onlyOf = (folders: PhoneFolder[]): PhoneFolder | undefined => (folders.length === 1 ? folders[0] : undefined)

@@ -64,6 +64,7 @@ export const dePhone = {
   'This phone has no room for the file.': 'Dieses Telefon hat keinen Platz für die Datei.',
   'Delete offline copies or other data, and try again. An upload needs twice the size of its file.':
     'Offline-Kopien oder andere Daten löschen und noch einmal versuchen. Zum Hochladen ist die doppelte Größe der Datei nötig.',
+  'Not queued: {0} of {1}, beginning with {2}.': 'Nicht eingereiht: {0} von {1}, beginnend mit {2}.',
   'Your node has no room for the file.': 'Der Knoten hat keinen Platz für die Datei.',
   'Make room there, or raise `content.quota_bytes`, and try again.':
     'Dort Platz schaffen oder `content.quota_bytes` erhöhen und noch einmal versuchen.',
