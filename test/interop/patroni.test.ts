@@ -49,7 +49,8 @@ async function startPatroni(directory: string, name: string, etcd3: object) {
     becomes: (role) =>
       server.until(`${name} is the ${role}`, async () => {
         const now = await status()
-        return now.state === 'running' && now.role === role && !now.cluster_unlocked
+        // Before version 4, Patroni calls the primary the master.
+        return now.state === 'running' && now.role?.replace('master', 'primary') === role && !now.cluster_unlocked
       }),
     has: (rows) =>
       server.until(`${name} has ${rows}`, async () => (await sql('table orders').catch(() => '')) === rows),

@@ -51,6 +51,15 @@ async function admit(world: World, name: string, role: string, ...invitation: st
   return (await world.insist(name, 'id')).peerId
 }
 
+/** Somebody may change or delete the file at any time, and then there is no link. */
+async function linkOneFile(world: World): Promise<void> {
+  const [path = 'nothing'] = pathsIn(world.directory('desk'))
+  const refusal = /E_FOLDER_/
+  const made = await world.attempt('desk', ['folder', 'link', world.folder, path], refusal)
+  await world.attempt('desk', `folder links ${world.folder}`)
+  await world.attempt('desk', ['folder', 'unlink', world.folder, made?.link ?? 'none'], made ? undefined : /./)
+}
+
 /** The commands of these actions must succeed, unless the round also has an action of another table. */
 export const HARMLESS: Record<string, Action> = {
   async share(world, dice) {
@@ -80,6 +89,7 @@ export const HARMLESS: Record<string, Action> = {
     await world.attempt(device, ['folder', 'restore', world.folder, '--to', world.path(world.newName('restored'))])
     await world.attempt('desk', 'member ls')
     await world.attempt('friend', 'host ls')
+    await linkOneFile(world)
   },
   async 'collect garbage'(world, dice) {
     await Promise.all(DEVICES.map((device) => during(world, dice.fork(), device, 'repo gc')))

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { KeyedLock } from '../../../protocols/shared/keyed-lock.ts'
 import type { Operators } from '../../helpers/chain/operators.ts'
+import { selfMadeHttps } from '../../helpers/network/https.ts'
 import { eventually } from '../../helpers/processes.ts'
 import type { Dice } from '../../simulation/dice.ts'
 import { Oracle } from './oracle.ts'
@@ -32,6 +33,8 @@ export class World {
   readonly #starting = new Set<string>()
   readonly #locks = new KeyedLock()
   readonly #end = new AbortController()
+  /** File links need a public port on `desk`. */
+  #https: NodeJS.ProcessEnv = {}
   #names = 0
 
   constructor(mesh: Operators, isReleased: boolean) {
@@ -42,6 +45,7 @@ export class World {
   async found(): Promise<void> {
     await this.mesh.found(['desk', 'friend'], 1000, [], '--idle-epoch', '1h')
     await this.mesh.wire(['desk', 'friend'])
+    if (!this.isReleased) this.#https = (await selfMadeHttps(this.path('site'))).env
     await Promise.all([this.start('desk'), this.start('friend')])
     await this.insist('desk', 'members')
     await this.mesh.join('laptop', 'desk', 'light')
@@ -94,7 +98,7 @@ export class World {
   async start(node: string, env: NodeJS.ProcessEnv = {}): Promise<void> {
     this.#end.signal.throwIfAborted()
     this.#starting.add(node)
-    await this.mesh.runApart(node, { KAIROS_SIGNAL_SOURCE: undefined, ...env })
+    await this.mesh.runApart(node, { KAIROS_SIGNAL_SOURCE: undefined, ...(node === 'desk' && this.#https), ...env })
     this.#pids.set(node, this.mesh.pid(node))
     this.#starting.delete(node)
     this.note(`${node} runs ${JSON.stringify(env)}`)
