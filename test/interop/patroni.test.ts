@@ -101,7 +101,7 @@ describe('Patroni', () => {
   })
 
   it('keeps its primary when the leader of the cell is killed', async () => {
-    if ((await cell.leader()) !== 'a') await cell.stage.did('a', ['cell', 'transfer', 'a'])
+    if ((await cell.leader()) !== 'a') await cell.stage.did(await cell.leader(), ['cell', 'transfer', 'a'])
     await cell.kill('a')
     await cell.leader()
     const killedAt = Date.now() / 1000

@@ -5,7 +5,7 @@ import { askPins, createPinsHandler } from '../../../protocols/pins/index.ts'
 import { query } from '../../../protocols/query/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Verdict } from '../../../protocols/shared/verdict.ts'
-import type { CellState } from '../../mesh/cell/index.ts'
+import { certifiedName, standing, type CellState } from '../../mesh/cell/index.ts'
 import type { Config } from '../../base/config/schema.ts'
 import type { Content, GcRow } from '../content/index.ts'
 import type { Scheduler } from '../../base/host/scheduler.ts'
@@ -227,11 +227,12 @@ function serviceOf({ content }: PinsInit, own: OwnPins, how: Pick<PinService, 'o
   }
 }
 
-function meshOf({ libp2p, membership }: PinsInit): PinMesh & Recovering {
+function meshOf(init: PinsInit): PinMesh & Recovering {
+  const { libp2p, membership } = init
   return {
     self: membership.self.peerId,
     nameOf: (peerId) => membership.member(peerId)?.name ?? peerId,
-    peerIdOf: (member) => peerIdOf(membership, member),
+    peerIdOf: (member) => peerIdOf(init, member),
     isConnected: (peerId) => libp2p.getConnections(peerIdFromString(peerId)).length > 0,
     ask: boundedAsk((peer, params, signal) => query(libp2p, peer, { what: 'pins', params }, { signal })),
     async recoverAt(peerId, cid, signal) {
@@ -242,13 +243,16 @@ function meshOf({ libp2p, membership }: PinsInit): PinMesh & Recovering {
   }
 }
 
+/** Includes the members that have been away since this node started. */
+function agreedMembers({ tree }: CellState): { peerId: string; name: string }[] {
+  return standing(tree).map(({ peerId }) => ({ peerId, name: certifiedName(tree, peerId) }))
+}
+
 /** @throws {CodedError} E_MEMBER_UNKNOWN, E_INVALID_INPUT for a name that two have */
-function peerIdOf(membership: PinsInit['membership'], text: string): string {
+function peerIdOf({ membership, cell }: PinsInit, text: string): string {
   const { self } = membership
-  const found = peerIdNamed(
-    [self, ...membership.members()].filter(({ cell }) => cell === self.cell),
-    text,
-  )
+  const met = [self, ...membership.members()].filter((member) => member.cell === self.cell)
+  const found = peerIdNamed(met, text) ?? (cell && peerIdNamed(agreedMembers(cell.state), text))
   if (found !== undefined) return found
   throw new CodedError('E_MEMBER_UNKNOWN', `no member of cell ${self.cell} is named ${text}`, {
     hint: '`kairos members` lists them',

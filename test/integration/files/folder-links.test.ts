@@ -108,7 +108,7 @@ describe('a link to one file', function () {
   it('works and expires when the leader is lost, and is not served without a quorum', async () => {
     const url = await link('note')
     await download(url)
-    if ((await cell.leader()) !== 'a') await cell.stage.did('a', ['cell', 'transfer', 'a'])
+    if ((await cell.leader()) !== 'a') await cell.stage.did(await cell.leader(), ['cell', 'transfer', 'a'])
     await cell.end('a')
     await cell.leader()
     assert.equal(String(await download(url)), 'unsent')

@@ -36,6 +36,11 @@ describe('content that is pinned on a member that is away', function () {
     assert.ok(await isKeptByGc())
   })
 
+  it('can name that member on a node that has not met it since its start', async () => {
+    const pin = await nodes.pin('a', cid, { replicationMin: 1, replicationMax: 1, allocations: ['c'] })
+    assert.equal(pin.cid, cid)
+  })
+
   it('keeps that node from leaving', async () => {
     const { stderr } = await cell.stage.kairos('a', ['leave', '--yes', '--drain-timeout', '1s'])
     assert.match(stderr, /1 copy of this node did not move/)
