@@ -46,8 +46,10 @@ function cpuMs(): number {
   return (user + system) / 1000
 }
 
+/** Counts both halves of the young generation. `space_size` omits the second half after a collection of the whole heap. */
 function youngBytes(): number {
-  return v8.getHeapSpaceStatistics().find((space) => space.space_name === 'new_space')?.space_size ?? 0
+  const half = v8.getHeapSpaceStatistics().find((space) => space.space_name === 'new_space')
+  return half === undefined ? 0 : 2 * (half.space_used_size + half.space_available_size)
 }
 
 /**

@@ -31,9 +31,14 @@ describe('the heap', () => {
           user += microseconds
           check()
         }
-        console.log(v8.getHeapSpaceStatistics().find((space) => space.space_name === 'new_space').space_size / 2 ** 20)
+        // The young generation overflows while V8 marks the whole heap.
+        gc()
+        const half = v8.getHeapSpaceStatistics().find((space) => space.space_name === 'new_space')
+        console.log((half.space_used_size + half.space_available_size) / 2 ** 19)
       }`
-    const sizes = execFileSync(process.execPath, ['--input-type=module', '-e', program], { encoding: 'utf8' })
+    const sizes = execFileSync(process.execPath, ['--expose-gc', '--input-type=module', '-e', program], {
+      encoding: 'utf8',
+    })
     const [calm, busy] = sizes.split('\n').map(Number)
     expect(calm).to.be.at.most(17)
     expect(busy).to.be.above(24)
