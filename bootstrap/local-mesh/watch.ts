@@ -40,7 +40,7 @@ function whatToTry(mesh: LocalMesh, page: string | undefined): string {
   const path = mesh.running[0]?.node.path ?? ''
   const near = relative('', path)
   return [
-    page === undefined ? 'In another terminal:' : `Open ${page}; or in a terminal:`,
+    page === undefined ? 'In another terminal:' : `Open ${page} or, in a terminal:`,
     `  npx kairos --path ${near.startsWith('..') ? path : near} status`,
     '  or members, epoch ls, validators, memory 1m, signal default, time, pin status,',
     '  glyph ls, add package.json --pin --wait. Ctrl-C here stops all nine.',
