@@ -41,7 +41,7 @@ export class Merger {
   readonly #mirror: Mirror
   readonly #massChange = new MassChange()
   readonly #uploaded = new Map<string, StoredFile>()
-  readonly #memory = { isStoreDamaged: false }
+  readonly #memory = { isStoreDamaged: false, unsent: new Set<string>() }
   readonly #oversized = new Oversized()
   readonly #plan: typeof plan
   #waiting: ReadonlySet<string> = new Set()

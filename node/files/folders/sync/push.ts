@@ -172,8 +172,20 @@ export class Push {
     for (const step of stuck === undefined ? [] : steps)
       if (moves.isDeparture(step) && !transfer.isHeldBack(step.path))
         transfer.holdBack(step.path, `it stays in the stored version until the move to ${stuck!.path} can be sent`)
-    const kept = marks.filter((mark) => this.waiting.size === 0 || known.has(mark))
-    if (kept.length !== known.size || kept.some((mark) => !known.has(mark))) await index.save({ unsent: kept })
+    await this.#clearOfSuspicion(marks, known)
+  }
+
+  /**
+   * A failure that came without a deletion holds up no later one. But a scan can see a file at its old place before a move
+   * and at its new place after it, so if the disk has changed meanwhile, a second round must agree.
+   */
+  async #clearOfSuspicion(marks: string[], known: ReadonlySet<string>): Promise<void> {
+    const { folder, scanner, memory } = this.#parts
+    const isScanCurrent = !scanner.hasHints && !scanner.isBlind
+    const isAlone = (mark: string): boolean => this.waiting.size === 0 && (isScanCurrent || memory.unsent.has(mark))
+    const kept = marks.filter((mark) => known.has(mark) || isAlone(mark))
+    memory.unsent = new Set(marks)
+    if (kept.length !== known.size || kept.some((mark) => !known.has(mark))) await folder.index.save({ unsent: kept })
   }
 
   /** A file that only lacks room holds up no deletion, except that of a file of about its own size. */

@@ -40,8 +40,12 @@ export interface Parts {
   writer: Writer
   /** Content that was stored for a commit which lost its race, by path. */
   uploaded: Map<string, StoredFile>
-  /** A commit has failed for a lost block, so copies are sent anew until one succeeds. */
-  memory: { isStoreDamaged: boolean }
+  memory: {
+    /** A commit has failed for a lost block, so copies are sent anew until one succeeds. */
+    isStoreDamaged: boolean
+    /** What the round before could not send. */
+    unsent: ReadonlySet<string>
+  }
   oversized: Oversized
 }
 

@@ -64,6 +64,30 @@ describe('a device that holds a part of a folder', function () {
     expect([filesOf(whole), skippedBy(part)]).to.eql([FILES, ['elsewhere/2', 'p/new/2']])
   })
 
+  it('holds it back wherever the move falls into a scan, also if the scan sees the file at both places', async () => {
+    for (let moment = 1, calls = 0; calls <= 0; moment++) {
+      await start('p/new')
+      part.write({ 'z/other': 'other' })
+      await part.sync()
+      calls = moment
+      part.disk.before = () => void (--calls === 0 && part.disk.move('/f/p/new', '/f/z/moved'))
+      part.merger.scanner.hint()
+      await syncAll()
+      expect(filesOf(whole), `at call ${moment}`).to.eql(FILES)
+    }
+  })
+
+  it('sends a deletion that follows a file outside its paths, although the disk is never quiet', async () => {
+    await start('p/new')
+    part.write({ 'z/other': 'other' })
+    part.disk.before = () => part.merger.scanner.hint('z')
+    for (let round = 0; round < 2; round++) await part.round()
+    part.disk.before = () => {}
+    part.remove('p/new/2')
+    await syncAll()
+    expect(filesOf(whole)).to.not.have.property('p/new/2')
+  })
+
   it('sends the conflict copy of a single file that it holds', async () => {
     await start('p/note.txt')
     whole.write({ 'p/note.txt': 'theirs' })
