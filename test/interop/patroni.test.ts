@@ -9,12 +9,14 @@ import { startEtcdCell } from '../helpers/keys/etcd-cell.ts'
 import { requestJson } from '../helpers/keys/etcd-client.ts'
 import { freePort } from '../helpers/ports.ts'
 import { requireProgram, startServer } from './programs.ts'
+import { makeEnvironment } from './python.ts'
 
 /** PostgreSQL refuses to run as root, so root runs it as the user nobody. */
 const USER = process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : {}
 /** Debian keeps PostgreSQL's servers outside the PATH. */
 const PATH = [process.env['PATH'], ...globSync('/usr/lib/postgresql/*/bin')].join(delimiter)
 const PROCESS = { ...USER, cwd: tmpdir(), env: { PATH } }
+const PATRONI = ['patroni==4.1.5', 'psycopg2-binary==2.9.11', 'python-etcd==0.4.5']
 const RIGHTS = ['--allow', 'kv.read:/service/', '--allow', 'kv.write:/service/']
 
 async function startPatroni(directory: string, name: string, etcd3: object) {
@@ -38,7 +40,7 @@ async function startPatroni(directory: string, name: string, etcd3: object) {
   }
   const file = join(directory, `${name}.yaml`)
   await writeFile(file, JSON.stringify(config), { mode: 0o644 })
-  const server = startServer('patroni', [file], PROCESS)
+  const server = startServer(join(directory, 'python', 'bin', 'patroni'), [file], PROCESS)
   const status = async () => (await requestJson(`http://${rest}/patroni`).catch(() => undefined))?.body ?? {}
   const psql = ['-XAt', '-h', '127.0.0.1', '-p', String(port), '-U', 'postgres', '-c']
   const sql = async (text) => (await promisify(execFile)('psql', [...psql, text], PROCESS)).stdout.trim()
@@ -49,8 +51,7 @@ async function startPatroni(directory: string, name: string, etcd3: object) {
     becomes: (role) =>
       server.until(`${name} is the ${role}`, async () => {
         const now = await status()
-        // Before version 4, Patroni calls the primary the master.
-        return now.state === 'running' && now.role?.replace('master', 'primary') === role && !now.cluster_unlocked
+        return now.state === 'running' && now.role === role && !now.cluster_unlocked
       }),
     has: (rows) =>
       server.until(`${name} has ${rows}`, async () => (await sql('table orders').catch(() => '')) === rows),
@@ -71,13 +72,16 @@ describe('Patroni', () => {
   const leaderKey = async () => (await cell.stage.did(cell.running[0], ['kv', 'get', '/service/shop/leader'])).trim()
 
   before(async () => {
-    requireProgram('patroni', 'install patroni[etcd3,psycopg2-binary] with pip, where every user can read it', PROCESS)
+    requireProgram('python3', 'install Python with its module venv, where every user can read it', PROCESS)
     requireProgram('initdb', 'Debian has it in the package postgresql', PROCESS)
     const started = await startEtcdCell('etcd.port', { apart: true })
     cell = started.cell
     const issued = await started.certify('patroni', ...RIGHTS)
     directory = await mkdtemp(join(tmpdir(), 'patroni-'))
     await cp(issued.directory, directory, { recursive: true })
+    // The cache of the other tests, and the first Python on the PATH, may lie where PostgreSQL's user cannot read.
+    const python = execFileSync('python3', ['-c', 'import sys; print(sys.executable)'], PROCESS)
+    await makeEnvironment(String(python).trim(), join(directory, 'python'), PATRONI)
     if (USER.uid !== undefined) execFileSync('chown', ['-R', `${USER.uid}:${USER.gid}`, directory])
     // Patroni is told only of the member that the test kills, so it must find the others through MemberList.
     const common = { protocol: 'https', hosts: new URL(started.urls.a).host, cacert: join(directory, 'ca.crt') }

@@ -9,6 +9,12 @@ import { requireProgram } from './programs.ts'
 
 const run = promisify(execFile)
 
+/** Makes a virtual environment of the given Python in a folder, and installs packages into it. */
+export async function makeEnvironment(python: string, folder: string, packages: string[]): Promise<void> {
+  await run(python, ['-m', 'venv', '--clear', folder])
+  await run(join(folder, 'bin', 'python'), ['-m', 'pip', 'install', '-q', '--prefer-binary', ...packages])
+}
+
 /**
  * Installs Python packages outside the checkout.
  *
@@ -20,8 +26,7 @@ export async function installPython(...packages: string[]) {
   const folder = join(CACHE, `python-${hash('sha256', packages.join()).slice(0, 16)}`)
   const python = join(folder, 'bin', 'python')
   if (!existsSync(join(folder, 'installed'))) {
-    await run('python3', ['-m', 'venv', '--clear', folder])
-    await run(python, ['-m', 'pip', 'install', '-q', '--only-binary', ':all:', ...packages])
+    await makeEnvironment('python3', folder, packages)
     await writeFile(join(folder, 'installed'), '')
   }
   return async (script: string, ...args: string[]) =>
