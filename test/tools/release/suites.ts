@@ -41,7 +41,13 @@ export const SUITES: Suite[] = [
       'nginx-light prometheus-alertmanager chrony etcd-server etcd-client postgresql openssl openssh-client python3-venv qemu-user qemu-system-arm libstdc++6-arm64-cross',
     conda: { go: 'go', ipfs: 'kubo', 'kube-apiserver': 'kubernetes-server' },
   },
-  { name: 'models', command: mocha('test:models'), folders: ['models'], conda: { 'llama-server': 'llama.cpp' } },
+  {
+    name: 'models',
+    command: mocha('test:models'),
+    folders: ['models'],
+    debian: 'espeak-ng',
+    conda: { 'llama-server': 'llama.cpp' },
+  },
   {
     name: 'internet',
     command: mocha('test:internet'),
