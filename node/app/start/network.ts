@@ -63,6 +63,13 @@ export async function startNetwork(runtime: Runtime, stored: Stored): Promise<Co
   for (const type of ['connected', 'disconnected', 'banned'] as const) {
     network.events.on(type, (data: object) => events.publish(`peer.${type}`, { ...data }))
   }
+  network.events.on('banned', ({ peerId, until, score }) =>
+    log.forComponent('kairos:network').warn('a peer is banned for floods or violations of a protocol', {
+      peerId,
+      until: new Date(until).toISOString(),
+      score: Math.round(score),
+    }),
+  )
   const refusals = new Refusals({ metrics, events, log: log.forComponent('kairos:refusals') })
   membership.addEventListener('refused', ({ detail }) => refusals.add(detail))
   network.events.on('refused', (refusal) => refusals.add(refusal))

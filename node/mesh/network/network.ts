@@ -291,13 +291,11 @@ class MeshNetwork implements Network {
   async #start(): Promise<void> {
     const { replay } = this.#made
     const now = this.#init.latest ?? this.#now
-    const startedMs = now()
     for (const [index, spec] of this.#init.topics.entries()) {
       const validator = topicValidator(spec, {
         self: this.libp2p.peerId,
         replay: spec.beforeJoin === undefined && !spec.isManual ? replay : separateWindow(replay, index),
         now,
-        startedMs,
         onVerdict: this.#init.onVerdict,
         onFlood: (author) => this.penalise(author, -INVALID_MESSAGE_WEIGHT),
       })

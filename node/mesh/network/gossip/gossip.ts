@@ -2,7 +2,7 @@ import type { GossipSub, GossipSubComponents, Message, TopicValidatorFn } from '
 import { gossipsub, StrictSign, TopicValidatorResult } from '@libp2p/gossipsub'
 import type { PeerId } from '@libp2p/interface'
 import { keyOf } from '../../../../protocols/shared/key-of.ts'
-import { ACCEPT, ignore, reject, type Verdict } from '../../../../protocols/shared/verdict.ts'
+import { ACCEPT, ignore, type Verdict } from '../../../../protocols/shared/verdict.ts'
 import { AuthorBudget } from './author-budget.ts'
 import { AddressRangeSet, type AddressRanges } from '../addresses/address-range.ts'
 import { forwardSparingly } from '../patches/gossip-forwarding.ts'
@@ -142,7 +142,6 @@ export interface ValidatorInit {
   self: PeerId
   replay: Pick<ReplayWindow, 'accept'>
   now(): number
-  startedMs: number
   onVerdict?: ((topic: string, verdict: Verdict) => void) | undefined
   /** Called for each message that an author delivers itself while it is far over its budget. */
   onFlood?: (author: string) => void
@@ -163,7 +162,8 @@ export function topicValidator(spec: TopicSpec, init: ValidatorInit): TopicValid
 
   function judge(message: Message & { type: 'signed' }, carrier: PeerId): Verdict {
     const author = message.from.toString()
-    if (message.from.equals(init.self)) return selfOrigin(init)
+    // An honest peer returns our messages once gossipsub has forgotten them: after a restart, a sleep or a jump of the clock.
+    if (message.from.equals(init.self)) return ignore('E_GOSSIP_SELF')
     // A number from a clock that was far ahead would shut its author out until everybody's clock is there.
     const horizon = BigInt(init.now() + MAX_AHEAD_MS) * NS_PER_MS
     if (message.sequenceNumber > horizon) return ignore('E_GOSSIP_FUTURE')
@@ -184,12 +184,4 @@ const RESULTS = {
 
 function gossipMessage(message: Message & { type: 'signed' }, carrier: PeerId): GossipMessage {
   return { topic: message.topic, data: message.data, author: message.from, carrier }
-}
-
-/**
- * Judges a message that has our key but that this process did not send, since gossipsub drops those as duplicates. Just
- * after a restart, peers may still deliver our earlier messages. Later, no honest peer does.
- */
-function selfOrigin(init: ValidatorInit): Verdict {
-  return init.now() - init.startedMs < SEEN_TTL_MS ? ignore('E_GOSSIP_SELF') : reject('E_GOSSIP_SELF')
 }

@@ -88,6 +88,32 @@ describe('network: gossip', () => {
     await until(() => again.delivered.length > 0)
     expect(again.delivered.map(({ data }) => data[0])).to.deep.equal([9])
   })
+
+  it('does not blame a peer that returns its own messages after its clock has jumped', async () => {
+    mesh = await TestMesh.create(['full', 'full'])
+    const verdicts: string[] = []
+    const onVerdict = (_, { kind }) => void verdicts.push(kind)
+    const author = await mesh.start(0, { topics: [openTopic(TOPIC)], onVerdict })
+    const carrier = await mesh.start(1, { topics: [openTopic(TOPIC)] })
+    const recorded: Message[] = []
+    carrier.pubsub.addEventListener('message', ({ detail }) => recorded.push(detail))
+    await author.connect(addressOf(carrier), patience())
+    await until(() => author.pubsub.getSubscribers(TOPIC).length === 1)
+    for (let i = 0; i < 3; i++) await author.publish(TOPIC, Uint8Array.of(i))
+    await until(() => recorded.length === 3)
+    const { now } = Date
+    Date.now = () => now() + 600_000
+    try {
+      await until(() => author.pubsub.seenCache.size === 0)
+      const stream = await carrier.libp2p.dialProtocol(author.libp2p.peerId, '/meshsub/1.2.0')
+      for (const message of recorded) stream.send(rpcOf(message))
+      await until(() => verdicts.length === 3)
+    } finally {
+      Date.now = now
+    }
+    expect(verdicts).to.deep.equal(['ignore', 'ignore', 'ignore'])
+    expect((await author.peers()).map(({ score }) => score >= 0)).to.deep.equal([true])
+  })
 })
 
 describe('network: topic validator', () => {
@@ -117,7 +143,6 @@ describe('network: topic validator', () => {
         self: peerIdFromString(mesh.seat(0).peerId),
         replay: new ReplayWindow(),
         now: () => now,
-        startedMs: 1000,
         onFlood: (author) => floods.push(author),
       },
     )
@@ -134,13 +159,6 @@ describe('network: topic validator', () => {
     now += 60_000
     expect(validate(peerIdFromString(author), signed(author, 2n))).to.equal(TopicValidatorResult.Ignore)
     expect(topic.delivered).to.have.length(3)
-  })
-
-  it('ignores its own voice right after a start and rejects it later', () => {
-    const [self, carrier] = [mesh.seat(0).peerId, peerIdFromString(mesh.seat(1).peerId)]
-    expect(validate(carrier, signed(self, 1n))).to.equal(TopicValidatorResult.Ignore)
-    now += 120_000
-    expect(validate(carrier, signed(self, 2n))).to.equal(TopicValidatorResult.Reject)
   })
 
   it('rejects what nobody signed', () => {
