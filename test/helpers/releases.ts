@@ -36,6 +36,11 @@ export function readExports(release: string): Record<string, string[]> {
   return readFixture(release, 'exports.json') as Record<string, string[]>
 }
 
+/** The routes of the skills that a release did not name by their paths. The first releases had no skills. */
+export function readSkills(release: string): Record<string, string> {
+  return isSince(release, '754b92c') ? (readFixture(release, 'skills.json') as Record<string, string>) : {}
+}
+
 /** Names of types in the place of values. */
 export type Shape = string | Shape[] | { [key: string]: Shape }
 

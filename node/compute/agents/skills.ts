@@ -15,6 +15,11 @@ import type { Skills } from './ports.ts'
 const MAX_RESULT_BYTES = 1_048_576
 /** The routes of these actions take a body but change nothing. */
 const READING_ACTIONS = ['model.use']
+/** Each of these actions named its only route in a release, and still names that one. */
+const RELEASED_NAMES: Record<string, string> = {
+  'collective.scale': '/api/v1/collectives/scale',
+  'glyph.write': '/api/v1/glyphs/add',
+}
 
 /**
  * Finds the routes that can be skills: those with an action. A skill is named like a JSON-RPC method, by its path, or by
@@ -22,7 +27,8 @@ const READING_ACTIONS = ['model.use']
  */
 export function skillsOf(routes: readonly Route[]): Map<string, Route> {
   const granted = routes.filter(({ action, policy, answers }) => action && policy !== 'none' && !answers.upgrade)
-  const byAction = [...Map.groupBy(granted, ({ action }) => action!)].filter(([, some]) => some.length === 1)
+  const nameable = granted.filter(({ action, path }) => (RELEASED_NAMES[action!] ?? path) === path)
+  const byAction = [...Map.groupBy(nameable, ({ action }) => action!)].filter(([, some]) => some.length === 1)
   const foreign = granted.filter(({ path }) => path.startsWith('/v1/'))
   const methods = [...methodsOf(routes).values()].filter(({ route }) => granted.includes(route))
   return new Map([

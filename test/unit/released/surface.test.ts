@@ -2,10 +2,11 @@ import { expect } from 'chai'
 import { Command } from 'commander'
 import { ROUTES } from '../../helpers/api/routes.ts'
 import { createProgram } from '../../../node/base/cli/program.ts'
+import { skillsOf } from '../../../node/compute/agents/index.ts'
 import { ERRORS } from '../../../node/features.ts'
 import { KEYS } from '../../../node/app/start/configuration.ts'
 import { ENTRY_POINTS, pathsOf } from '../../helpers/api/export-shapes.ts'
-import { RELEASES, readExports, readSurface } from '../../helpers/releases.ts'
+import { RELEASES, readExports, readSkills, readSurface } from '../../helpers/releases.ts'
 import { VERBS } from '../../../node/app/start/verb-table.ts'
 
 /** What a program that was written against a release relies on: it may grow, and nothing of it may go. */
@@ -39,6 +40,12 @@ for (const release of RELEASES) {
         const required = Object.keys(shape).filter((param) => shape[param]._zod.optin === undefined)
         for (const param of required) expect(params[param], `${name} ${param}`).to.equal('required')
       }
+    })
+
+    it('has every name of a skill, for the same route', () => {
+      const today = skillsOf(ROUTES)
+      for (const [name, route] of Object.entries(readSkills(release)))
+        expect(`${today.get(name)?.method} ${today.get(name)?.path}`, name).to.equal(route)
     })
 
     it('has every key of the configuration, with its default', () => {
