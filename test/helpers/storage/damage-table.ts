@@ -139,12 +139,17 @@ export class DamagedCell {
     }
   }
 
-  /** Without its whole store of epochs a node looks like one that was away. It runs, and waits for other nodes. */
+  /**
+   * Without its whole store of epochs a node looks like one that was away. It runs, and waits for other nodes. If its cell
+   * was once recovered, it recovers the chain by itself.
+   */
   async #followDoctor(harm: Harm): Promise<void> {
-    const hint = await eventually('doctor names a remedy', async () => {
+    const hint = await eventually('doctor names a remedy, or the chain goes on', async () => {
+      if (((await this.#mesh.chain(this.#victim))?.height ?? 0) > 0) return true
       const { findings } = JSON.parse((await this.#mesh.stage.kairos(this.#victim, ['doctor', '--json'])).stdout)
       return findings.find(({ remedy = '' }) => remedy.includes('move mesh away'))?.remedy
     })
+    if (hint === true) return
     await this.#mesh.end(this.#victim)
     await this.#follow(new CodedError('E_MESH_WAL_AHEAD', 'the chain stands still', { hint }), harm)
     await this.#start(harm)
@@ -160,10 +165,8 @@ export class DamagedCell {
     if (this.#isAlone && hint.includes('`kairos cell recover`')) return this.#did('cell', 'recover', '--yes')
     if (this.#isAlone && hint.includes('`kairos restore`') && harm !== 'deleted')
       return this.#did('restore', this.#backup, '--yes')
-    const name =
-      error.code === 'E_CONFIG_INVALID' && hint.includes('move the file away')
-        ? 'config.yaml'
-        : moved.at(this.#isAlone ? -1 : 0)
+    // A file that is cut within a key is refused like a typing mistake, and the manual gives this remedy for both.
+    const name = error.code === 'E_CONFIG_INVALID' ? 'config.yaml' : moved.at(this.#isAlone ? -1 : 0)
     if (name === undefined) throw new Error(`no remedy that can be followed: ${hint}`, { cause: error })
     return rename(
       name.startsWith('/') ? name : this.#path(name),
@@ -179,8 +182,9 @@ export class DamagedCell {
     await this.#did('repo', 'gc')
     // Nothing reads the file of a large block before somebody asks for it.
     if (kind.endsWith('.data')) await stage.kairos(this.#victim, ['repo', 'verify'])
-    if (this.#isAlone && kind.startsWith('blocks/')) await this.#addLostAgain()
+    // The pins of a lost block are found in the background, and count as held until then.
     await eventually('the node holds every pin', async () => {
+      if (this.#isAlone && kind.startsWith('blocks/')) await this.#addLostAgain()
       const { pins } = await stage.json<{ pins: Record<string, number> }>(this.#victim, ['repo', 'stat'])
       return pins['pinned']! >= this.#pins.size && pins['failed'] === 0 && pins['pinning'] === 0
     })
