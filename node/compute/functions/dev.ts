@@ -13,7 +13,7 @@ import { printable } from '../../base/cli/text.ts'
 import { machineTime } from '../../base/host/wall-clock.ts'
 import { covers, parseRights } from '../../base/http/right-list.ts'
 import { Fetcher } from '../agents/index.ts'
-import { packScript } from '../sandbox/index.ts'
+import { holdEsbuild, packScript } from '../sandbox/index.ts'
 import { Assets } from './assets.ts'
 import type { Reach } from './calls.ts'
 import { readAssets } from './cli-assets.ts'
@@ -86,6 +86,7 @@ export async function develop(io: Io, file: string, options: Options): Promise<v
     loaded = { ...reach, assets: assets && new Assets(assets), program }
   }
   let server: Server | undefined
+  const releaseEsbuild = holdEsbuild()
   try {
     await load()
     server = await listen(functions, port)
@@ -102,6 +103,7 @@ export async function develop(io: Io, file: string, options: Options): Promise<v
     io.signal.throwIfAborted()
   } finally {
     server?.close().closeAllConnections()
+    releaseEsbuild()
     reach.fetcher.stop()
     await functions.stop()
   }

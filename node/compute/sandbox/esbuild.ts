@@ -4,6 +4,8 @@ import type * as Esbuild from 'esbuild-wasm'
 
 const require = createRequire(import.meta.url)
 let started: Promise<typeof Esbuild> | undefined
+let running: typeof Esbuild | undefined
+let holders = 0
 
 /** V8 would spend two seconds of processor time on optimizing a module that has finished by then. */
 const UNOPTIMIZED = `import { setFlagsFromString as set } from 'node:v8'
@@ -30,6 +32,22 @@ async function startNative(): Promise<typeof Esbuild> {
   return esbuild
 }
 
+/**
+ * Keeps esbuild's process between builds. It must end afterwards, because a command may wait for a job that needs the memory.
+ *
+ * @returns the function that lets it end
+ */
+export function holdEsbuild(): () => void {
+  holders += 1
+  return () => {
+    if (--holders > 0) return
+    running?.stop().catch(() => undefined)
+    started = running = undefined
+  }
+}
+
+/** The caller must hold esbuild. */
 export async function build(options: Esbuild.BuildOptions): Promise<Esbuild.BuildResult> {
-  return (await (started ??= startNative().catch(startPortable))).build(options)
+  running = await (started ??= startNative().catch(startPortable))
+  return running.build(options)
 }

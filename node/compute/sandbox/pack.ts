@@ -6,7 +6,7 @@ import { basename, dirname, extname, join, resolve } from 'node:path'
 import { deflateRawSync } from 'node:zlib'
 import type { BuildFailure, BuildOptions, Message, Plugin } from 'esbuild-wasm'
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import { build } from './esbuild.ts'
+import { build, holdEsbuild } from './esbuild.ts'
 import { encodeScript, MAX_SCRIPT_BYTES, SOURCE_MAP, type Script } from './script.ts'
 import { needsHost, needsWeb, WEB_MARK, withRuntime } from './web.ts'
 
@@ -109,7 +109,7 @@ export async function packScript(path: string, onFile: (name: string) => void = 
   const stats = statSync(path, { throwIfNoEntry: false })
   if (!stats?.isFile()) throw refuse(`${path} is not a file`, 'check the path')
   if (stats.size > MAX_SCRIPT_BYTES) throw tooLarge(path)
-  const { outputFiles, metafile } = await bundle(path, onFile)
+  const { outputFiles, metafile } = await bundle(path, onFile).finally(holdEsbuild())
   const inputs = Object.entries(metafile!.inputs).filter(([name]) => !isPackaged(name))
   for (const [name, { with: attributes }] of inputs) {
     onFile(name)

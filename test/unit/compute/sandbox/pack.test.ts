@@ -1,7 +1,9 @@
+import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { mkdtemp, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { expect } from 'chai'
+import { until } from '../../../helpers/until.ts'
 import { startPortable } from '../../../../node/compute/sandbox/esbuild.ts'
 import { packScript, Sandbox } from '../../../../node/compute/sandbox/index.ts'
 import { runScript } from '../../../helpers/compute/scripts.ts'
@@ -67,6 +69,19 @@ describe('the packing of a script', () => {
     expect(await run(source('with { type: "text" }'))).to.deep.equal(['a', ',', 'b'])
     expect(await run(source('with { type: "bytes" }'))).to.deep.equal([97, 44, 98])
     expect(await pack(source('')).catch(({ hint }) => hint)).to.include('with { type: "text" }')
+  })
+
+  it('ends the process of esbuild when it has packed, and starts it again for the next script', async () => {
+    const children = []
+    const onSpawn = ({ process: child }) => children.push(child)
+    subscribe('child_process', onSpawn)
+    try {
+      for (const source of ['export default 1', 'export default (']) await pack(source).catch(() => undefined)
+    } finally {
+      unsubscribe('child_process', onSpawn)
+    }
+    expect(children).to.have.length(2)
+    await until(() => children.every((child) => child.exitCode !== null || child.signalCode !== null))
   })
 
   it('has a build of esbuild that needs neither a native program nor Node on the PATH', async () => {
