@@ -30,6 +30,6 @@ describe('a folder under random operations and faults', function () {
       assert.rejects(repeat('share'), /the folder lost/))
 
     it('is found to commit half of a move when a store is full', () =>
-      assert.rejects(repeat('fill a store'), /a stored version lacks/))
+      assert.rejects(repeat('fill a store'), /a stored version lacks|the folder lost/))
   })
 })

@@ -222,6 +222,7 @@ export const DISTURBING: Record<string, Action> = {
 export const EXCLUSIVE: Record<string, Action> = {
   async 'invite a device'(world, dice) {
     const tablet = world.newName('tablet')
+    world.oracle.newcomers.add(tablet)
     const peerId = await world.alone('desk', async () => {
       await world.insist('desk', `folder history ${world.folder}`)
       return admit(world, tablet, 'light', '--folder', world.folder)

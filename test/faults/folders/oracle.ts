@@ -36,6 +36,8 @@ export class Oracle {
   hasLostHistory = false
   /** A killed device may not know what it had just received, and must then keep both that and what was done to it. */
   readonly killed = new Set<string>()
+  /** These devices joined in this round, and may write before they have received its first files. */
+  readonly newcomers = new Set<string>()
   readonly #discardedPaths = new Set<string>()
   readonly #before: Files
   readonly #written: Set<string>
@@ -132,7 +134,11 @@ export class Oracle {
       overlap(own.path, other.path) &&
       (this.killed.has(own.device) || !this.#follows(own.content, other.content)) &&
       !this.#follows(other.content, own.content)
-    return this.#placements.some((own) => own.content === content && this.#placements.some((one) => isRival(own, one)))
+    const contests = (all: Placement[]): boolean =>
+      all.some((own) => own.content === content && all.some((one) => isRival(own, one)))
+    const first = Array.from(this.#before, ([path, held]) => ({ device: '', path, content: held }))
+    const ofNewcomers = this.#placements.filter(({ device }) => this.newcomers.has(device))
+    return contests(this.#placements) || contests([...first, ...ofNewcomers])
   }
 
   #follows(later: string | undefined, earlier: string): boolean {

@@ -4,7 +4,7 @@ import { readdir, readFile, rm, stat, truncate } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { CID } from 'multiformats/cid'
-import { collect } from '../../../node/files/content/blocks/index.ts'
+import { collect, type BlockStore } from '../../../node/files/content/blocks/index.ts'
 import { openBlockStore } from './blocks.ts'
 import { writtenFiles } from '../cell/cell-power.ts'
 
@@ -89,14 +89,21 @@ export async function losses(path: string, { held, deleted }: Acknowledged): Pro
   const store = await openBlockStore(path, { onDamaged: (cid) => wrong.push(`damaged ${cid}`) })
   for (const cid of held) if (!(await store.has(CID.parse(cid)))) wrong.push(`lost ${cid}`)
   for (const cid of deleted) if (await store.has(CID.parse(cid))) wrong.push(`back again ${cid}`)
-  // What was never acknowledged may be there, but whole; the end of it waits for files without rows.
   await store.close()
   const again = await openBlockStore(path, { onDamaged: (cid) => wrong.push(`damaged ${cid}`) })
-  const all: { cid: CID; bytes: number }[] = []
-  for await (const { cid, bytes } of again.getAll()) all.push({ cid, bytes: (await collect(bytes)).byteLength })
-  const total = all.reduce((sum, { bytes }) => sum + bytes, 0)
-  if (total !== (await again.usedBytes())) wrong.push(`counts ${await again.usedBytes()} of ${total} bytes`)
-  if (all.length !== (await again.count())) wrong.push(`counts ${await again.count()} of ${all.length} blocks`)
+  wrong.push(...(await miscounts(again)))
   await again.close()
   return wrong
+}
+
+/** What was never acknowledged may be there, but whole. Such files are indexed in the background, and then it counts again. */
+async function miscounts(store: BlockStore): Promise<string[]> {
+  const [counted, sizes] = [await store.count(), [] as number[]]
+  for await (const { bytes } of store.getAll()) sizes.push((await collect(bytes)).byteLength)
+  const [total, usedBytes] = [sizes.reduce((sum, size) => sum + size, 0), await store.usedBytes()]
+  if (counted !== (await store.count())) return miscounts(store)
+  return [
+    ...(total === usedBytes ? [] : [`counts ${usedBytes} of ${total} bytes`]),
+    ...(sizes.length === counted ? [] : [`counts ${counted} of ${sizes.length} blocks`]),
+  ]
 }

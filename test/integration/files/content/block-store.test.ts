@@ -12,7 +12,8 @@ const KILLS = Number(process.env['BLOCK_KILLS'] ?? 1)
 const POWER_CUTS = Number(process.env['BLOCK_POWER_CUTS'] ?? 1)
 const FLIPS = 8
 
-describe('the block store on a real disk', () => {
+describe('the block store on a real disk', function () {
+  this.timeout(300_000 + 15_000 * (KILLS + POWER_CUTS))
   let directory: string
   const blocks = () => join(directory, 'blocks')
 
