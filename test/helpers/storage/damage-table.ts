@@ -160,7 +160,11 @@ export class DamagedCell {
     const { hint = '' } = error
     const moved = [...hint.matchAll(/move (\S+) (?:in the directory of this node )?away/g)].map(([, name]) => name!)
     const setting = /kairos config set (\S+) ([\w-]+)/.exec(hint)
-    if (setting !== null) return this.#did('config', 'set', setting[1]!, setting[2]!)
+    if (setting !== null) {
+      // The last line of a cut file can be wrong too, and then no key can be set.
+      const { stderr } = await this.#mesh.stage.kairos(this.#victim, ['config', 'set', setting[1]!, setting[2]!])
+      return stderr.includes('E_CONFIG_INVALID') && this.#moveAway('config.yaml')
+    }
     if (hint.includes('--key-only')) return this.#did('restore', this.#backup, '--key-only')
     if (this.#isAlone && hint.includes('`kairos cell recover`')) return this.#did('cell', 'recover', '--yes')
     if (this.#isAlone && hint.includes('`kairos restore`') && harm !== 'deleted')
@@ -168,6 +172,10 @@ export class DamagedCell {
     // A file that is cut within a key is refused like a typing mistake, and the manual gives this remedy for both.
     const name = error.code === 'E_CONFIG_INVALID' ? 'config.yaml' : moved.at(this.#isAlone ? -1 : 0)
     if (name === undefined) throw new Error(`no remedy that can be followed: ${hint}`, { cause: error })
+    return this.#moveAway(name)
+  }
+
+  #moveAway(name: string): Promise<void> {
     return rename(
       name.startsWith('/') ? name : this.#path(name),
       this.#mesh.stage.path(`away-${randomBytes(4).toString('hex')}`),
