@@ -25,7 +25,7 @@ describe('a real node that dies while it adds, pins, unpins and sweeps, for long
     expect(kills.acknowledged).to.be.greaterThan(KILLS)
   })
 
-  it(`(kill -9 of any of three, ${KILLS_OF_THREE} times) keeps every acknowledged pin whole on all three`, async () => {
+  it(`(kill -9 of any of three, ${KILLS_OF_THREE} times) keeps every acknowledged pin whole on all its holders`, async () => {
     const kills = await open(3)
     for (let kill = 0; kill < KILLS_OF_THREE; kill++) await kills.kill()
     await kills.restart()

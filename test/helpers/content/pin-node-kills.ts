@@ -31,7 +31,7 @@ interface Known {
 
 /**
  * Real nodes of one cell, one of which dies again and again while they add, pin, unpin and sweep. A cell of one is the
- * only holder of its pins; in a larger one each is on all.
+ * only holder of its pins; in a larger one each is on all that were connected when it was added.
  */
 export class PinNodeKills {
   readonly #cell: RealCell
@@ -157,7 +157,10 @@ export class PinNodeKills {
     const { pins, next } = await this.#nodes.list(this.#anyNode(), { limit: 1000 })
     expect(next).to.equal(null)
     const listed = new Set(pins.map(({ cid }) => cid))
-    for (const cid of listed) await this.#nodes.held(this.#anyNode(), cid, names.length)
+    for (const { cid, allocations } of pins) {
+      expect(allocations.length, `the holders of ${cid}`).to.be.at.least(Math.min(2, names.length))
+      await this.#nodes.held(this.#anyNode(), cid, allocations.length)
+    }
     for (const [cid, known] of this.#known) {
       known.isPinned ??= listed.has(cid)
       expect(listed.has(cid), `${cid} is pinned`).to.equal(known.isPinned)
@@ -166,7 +169,8 @@ export class PinNodeKills {
     }
     for (const name of names) {
       expect(await this.#nodes.verify(name)).to.deep.equal([])
-      expect((await this.#nodes.repo(name)).pins).to.deep.equal({ pinned: listed.size, pinning: 0, failed: 0 })
+      const pinned = pins.filter(({ allocations }) => allocations.includes(this.#cell.peerId(name))).length
+      expect((await this.#nodes.repo(name)).pins).to.deep.equal({ pinned, pinning: 0, failed: 0 })
     }
     if (names.length === 1) await this.#checkSwept(names[0]!)
   }
