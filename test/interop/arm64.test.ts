@@ -40,7 +40,7 @@ describe('Kairos on an emulated Cortex-A53, the processor of the Raspberry Pi Ze
     await writeFile(stage.path('emulated'), `#!/bin/sh\n${emulated}\n`, { mode: 0o755 })
     const tour = (await readTour())
       .replace('--profile test', '--profile test,small')
-      .replace('--role full', '--role light')
+      .replace('invite --sleeps', 'invite --role light')
       .replace('--name two', '--name two --profile small')
     const { code, stdout, stderr } = await runAsTyped(stage, tour, stage.path('emulated'))
     expect(code, `${stdout}\n${stderr}`).to.equal(0)
