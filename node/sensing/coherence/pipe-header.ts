@@ -26,7 +26,7 @@ export function pipeHeader(root: string, config: SignalConfig, onError: (error: 
     }
   }
   return {
-    note: (header) => void (async () => writeFileDurable(file, pipe() + header))().catch(onError),
+    note: (header) => (async () => writeFileDurable(file, pipe() + header))().catch(onError),
     recall: (rows) => noted() ?? (isOnTrial() ? evidentHeader(config, rows) : undefined),
   }
 }

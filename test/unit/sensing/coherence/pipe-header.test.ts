@@ -1,11 +1,10 @@
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect } from 'chai'
 import { beginTrial, endTrial } from '../../../../node/base/host/trial.ts'
 import { createIngest, type SignalConfig } from '../../../../node/sensing/coherence/index.ts'
 import { pipeHeader } from '../../../../node/sensing/coherence/pipe-header.ts'
-import { until } from '../../../helpers/until.ts'
 import { bytesOf } from './feeds.ts'
 
 const CONFIG: SignalConfig = { source: 'stdin', period_s: 1, phase_column: 'angle', time_column: 'time' }
@@ -20,10 +19,11 @@ describe('a node that restarts inside the pipe from its sensor', () => {
   })
 
   const rows = (row: (time: number) => string) => Array.from({ length: 20 }, (_, k) => `${row(NOW_S + k)}\n`).join('')
-  const isNoted = () => until(() => readdirSync(root).includes('stdin-header'))
   /** @returns the phases that were read, or the code of the failure */
   async function read(text: string): Promise<string> {
-    const header = pipeHeader(root, CONFIG, expect.fail as () => void)
+    const { note, recall } = pipeHeader(root, CONFIG, expect.fail as () => void)
+    const writes: unknown[] = []
+    const header = { recall, note: (line: string) => void writes.push(note(line)) }
     const phases: string[] = []
     try {
       for await (const batch of createIngest(CONFIG, {
@@ -34,8 +34,9 @@ describe('a node that restarts inside the pipe from its sensor', () => {
         phases.push(...batch.map(({ re, im }) => Math.atan2(im, re).toFixed(1)))
     } catch (error) {
       return error.code
+    } finally {
+      await Promise.all(writes)
     }
-    await isNoted()
     return `${phases.length} of ${[...new Set(phases)]}`
   }
 
