@@ -158,18 +158,18 @@ describe('the appliance', () => {
 
   it('takes a signed release with its cell, and drops the earlier version when that is confirmed', async () => {
     const image = join(IMAGES, 'good/system-x64.tar')
-    const release = await makeRelease(await makeSigners(stage.path('keys')), '0.3.0', PROGRAMS.good, inDays(1), [image])
+    const release = await makeRelease(await makeSigners(stage.path('keys')), '8.0.0', PROGRAMS.good, inDays(1), [image])
     for (const name of ['one', 'two']) await stage.did(name, ['update', 'trust', stage.path('keys/root.json')])
     const added = (await stage.did('one', ['add', '-r', '-Q', release], LONG_WORK)).trim()
     await stage.did('one', ['update', 'apply', added, '--ready-within', '20m'], LONG_WORK)
-    await machine.shows(/Version 0\.3\.0 is marked as good/)
+    await machine.shows(/Version 8\.0\.0 is marked as good/)
     const isKept = async () => {
       const { running } = JSON.parse(await machine.ssh('/usr/lib/appliance/ask /api/v1/update')) as UpdateDocument
-      return running.version === '0.3.0' && !running.isOnTrial
+      return running.version === '8.0.0' && !running.isOnTrial
     }
     await eventually('the end of the trial', isKept, LONGEST_BOOT_MS)
     expect(await ownId()).to.equal(peerId)
     await machine.cutPower()
-    expect((await machine.mtools('mdir', ['-b', '::/EFI/Linux'])).trim()).to.equal('::/EFI/Linux/kairos_0.3.0.efi')
+    expect((await machine.mtools('mdir', ['-b', '::/EFI/Linux'])).trim()).to.equal('::/EFI/Linux/kairos_8.0.0.efi')
   })
 })

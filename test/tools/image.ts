@@ -13,7 +13,8 @@ const MOCHA = createRequire(import.meta.url).resolve('mocha/bin/mocha.js')
 const BUILDS = [
   { name: 'first', variant: 'plain', version: '0.1.0', extras: [] },
   { name: 'bad', variant: 'plain', version: '0.2.0', extras: ['crashing-node'] },
-  { name: 'good', variant: 'plain', version: '0.3.0', extras: [] },
+  // The other nodes of the cell run this checkout, and take only a newer release.
+  { name: 'good', variant: 'plain', version: '8.0.0', extras: [] },
   { name: 'kiosk', variant: 'kiosk', version: '0.1.0', extras: [] },
 ] as const
 
