@@ -7,7 +7,7 @@ import { expect } from 'chai'
 import { CID } from 'multiformats/cid'
 import { kairosHere, runHere } from '../../helpers/here.ts'
 import { ROOT } from '../../helpers/kairos.ts'
-import { document, eventually, LONGEST_START_MS, Stage } from '../../helpers/processes.ts'
+import { eventually, LONGEST_START_MS, Stage } from '../../helpers/processes.ts'
 
 describe('the Helia of an embedded node', function () {
   this.timeout(2 * LONGEST_START_MS)
@@ -89,10 +89,11 @@ describe('the Helia of an embedded node', function () {
     await writeFile(stage.path('heat.csv'), 'time,value\n2020-01-01T00:00Z,21.5\n')
     await kairos('full', 'signal', 'add', 'heat', '--push', '--level', '--keep', '1d')
     await kairos('full', 'signal', 'import', 'heat', stage.path('heat.csv'))
-    await eventually('the cell has agreed on their root', async () =>
-      (await document(stage.path('full'), 'readings'))?.signals.some(({ name }) => name === 'heat'),
-    )
-    const { pins } = JSON.parse(await kairos('full', 'pin', 'ls', '--name', 'readings/heat/', '--json'))
+    // A new signal hands in a root without segments first.
+    const pins = await eventually('the cell has pinned their segment', async () => {
+      const { pins } = JSON.parse(await kairos('full', 'pin', 'ls', '--name', 'readings/heat/', '--json'))
+      return pins.some(({ name }) => name.endsWith('.parquet')) && pins
+    })
     const remote = await light.node.helia()
     const { segment, index } = Object.groupBy(pins, ({ name }) => (name.endsWith('.parquet') ? 'segment' : 'index'))
     const file = await bytesOf(unixfs(remote).cat(CID.parse(segment[0].cid)))
