@@ -8,6 +8,8 @@ this page. The method follows each table. Times and ratios depend strongly on th
 measured on this day and machine:`
 const COLUMNS = ['task', 'Kairos', 'peer', 'Kairos is']
 const TIME_UNITS = ['s', 'ms', 'µs']
+const SPEED = { more: 'faster', less: 'slower', same: 'as fast' }
+const SIZE = { more: 'larger', less: 'smaller', same: 'as large' }
 const MISSING = 'not measured'
 
 export type Measured = Record<string, Report | { error: string }>
@@ -58,15 +60,21 @@ function find(figures: Figure[], name: string): Figure | undefined {
   return figures.find((figure) => !figure.isDetail && Number.isFinite(figure.value) && pattern.test(figure.name))
 }
 
-/** Both figures must be times, or both rates, in the same unit. */
+/** Both figures must be times, rates or sizes, in the same unit. */
 function verdict(own: Figure, other: Figure): string {
-  const speed = TIME_UNITS.includes(own.unit) ? other.value / own.value : own.value / other.value
-  const factor = Math.max(speed, 1 / speed).toFixed(2)
-  return factor === '1.00' ? 'as fast' : `${factor} × ${speed > 1 ? 'faster' : 'slower'}`
+  const ratio = own.value / other.value
+  if (own.unit === 'B') return inWords(ratio, SIZE)
+  return inWords(TIME_UNITS.includes(own.unit) ? 1 / ratio : ratio, SPEED)
+}
+
+function inWords(ratio: number, { more, less, same }: typeof SPEED): string {
+  const factor = Math.max(ratio, 1 / ratio).toFixed(2)
+  return factor === '1.00' ? same : `${factor} × ${ratio > 1 ? more : less}`
 }
 
 function amount(figure: Figure | undefined): string {
-  return figure === undefined ? MISSING : `${shown(figure.value)} ${figure.unit}`
+  if (figure === undefined) return MISSING
+  return figure.unit === '× NumPy' ? inWords(figure.value, SPEED) : `${shown(figure.value)} ${figure.unit}`
 }
 
 export function row(cells: string[]): string {

@@ -199,12 +199,12 @@ export const SECTIONS: Record<string, Section> = {
     rows: [
       ['parse a recording of two columns', 'recording of 2 columns*', 'uDSV', 'uDSV: recording of 2 columns*'],
       [
-        'speed of the phase-locking value; of the matrix of 64 channels',
+        'beside NumPy: the phase-locking value; the matrix of 64 channels',
         ['phase-locking value, f32, 65*NumPy by*', 'phase-locking matrix, f32, 64*NumPy by*'],
       ],
     ],
     method:
-      'The kernels run in WebAssembly on large f32 inputs, and a speed below 1 is slower than NumPy. In f64 and on small inputs they gain less, and can be slower than TypeScript.',
+      'The kernels run in WebAssembly on large f32 inputs. In f64 and on small inputs they gain less, and can be slower than TypeScript.',
     remarks: /^NumPy/,
   },
   signals: {
