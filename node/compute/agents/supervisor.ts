@@ -81,7 +81,7 @@ export class Supervisor {
   }
 
   async supervise(): Promise<void> {
-    if (!this.#cell.isLeader) return void (this.#available = undefined)
+    if (!this.#cell.isLeader) return this.#follow()
     if (!this.#isNoted) {
       this.#isNoted = true
       // The cell refuses this until every member is upgraded.
@@ -161,11 +161,8 @@ export class Supervisor {
   async #spread(): Promise<void> {
     const now = performance.now()
     const placement = this.placement()
-    const { available } = placement
     const newcomers = this.#newcomers
-    for (const peerId of available)
-      if (this.#available?.includes(peerId) === false) newcomers.set(peerId, now + SETTLE_MS)
-    this.#available = available
+    this.#noteNewcomers(placement, now)
     for (const [peerId, dueAt] of newcomers) {
       if (now < dueAt) continue
       const names = placement.spreadTo(peerId, SPREAD_AT_ONCE)
@@ -176,6 +173,19 @@ export class Supervisor {
         return void (await this.#cell.submit(requestOf(agentMove, { moves })))
       }
     }
+  }
+
+  /** A follower remembers a newcomer for a while, because it may be elected before the leader has spread the agents. */
+  #follow(): void {
+    const now = performance.now()
+    this.#noteNewcomers(this.placement(), now)
+    for (const [peerId, dueAt] of this.#newcomers) if (now > dueAt + SETTLE_MS) this.#newcomers.delete(peerId)
+  }
+
+  #noteNewcomers({ available }: Placement, now: number): void {
+    for (const peerId of available)
+      if (this.#available?.includes(peerId) === false) this.#newcomers.set(peerId, now + SETTLE_MS)
+    this.#available = available
   }
 
   async #rescue(present: Placement): Promise<void> {

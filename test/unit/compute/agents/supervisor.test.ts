@@ -22,7 +22,7 @@ describe('the leader that spreads agents', () => {
   afterEach(() => mock.restoreAll())
 
   /** Runs one round for each entry, ten seconds apart. @returns the agents that moved to the second member */
-  async function movedAfter(isConnectedByRound) {
+  async function movedAfter(isConnectedByRound, electedAtMs = 0) {
     let [now, isConnected] = [0, false]
     mock.method(performance, 'now', () => now)
     const moves = []
@@ -33,6 +33,7 @@ describe('the leader that spreads agents', () => {
     const cell = { tree: unevenTree(), isLeader: true, submit: async (request) => moves.push(...(request.moves ?? [])) }
     const supervisor = new Supervisor(node, cell, {}, true)
     for (isConnected of isConnectedByRound) {
+      cell.isLeader = now >= electedAtMs
       await supervisor.supervise()
       now += 10_000
     }
@@ -45,6 +46,11 @@ describe('the leader that spreads agents', () => {
 
   it('still gives the share to a member that loses its connection while it settles', async () => {
     expect(await movedAfter([false, true, false, true, true])).to.deep.equal(['d', 'c'])
+  })
+
+  it('gives a share only to a member that returned shortly before the election', async () => {
+    expect(await movedAfter([false, true, true], 20_000)).to.deep.equal(['d', 'c'])
+    expect(await movedAfter([false, true, true, true, true, true], 50_000)).to.deep.equal([])
   })
 
   it('leaves the agents where they are while no member returns', async () => {
