@@ -79,8 +79,11 @@ describe('kept readings, while a site and its cell are killed and cut off', func
   async function expectAll(node: string): Promise<void> {
     for (const [name, readings] of Object.entries(sent)) {
       const stored = () => storedReadings(cell.stage, node, `${name}/site`).catch(() => [])
-      await eventually(`${node} has the readings of ${name}`, async () => (await stored()).length >= readings.length)
-      expect(await stored()).to.deep.equal(readings)
+      const found = await eventually(`${node} has the readings of ${name}`, async () => {
+        const all = await stored()
+        return all.length >= readings.length && all
+      })
+      expect(found).to.deep.equal(readings)
     }
   }
 

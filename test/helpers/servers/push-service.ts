@@ -45,11 +45,14 @@ export async function startPushService({ certFile, keyFile }, port = 0, host = '
   return { open, paths, port: server.address().port, close: () => server.close() }
 }
 
-/** Subscribes as a browser does. `shown` collects what it has decrypted, and a test may change `status`. */
+/**
+ * Subscribes as a browser does. `shown` collects what it has decrypted. A test may change `status`, the answer to
+ * messages whose text includes `statusFor`.
+ */
 export function subscribeAt(service, key: string) {
   const [pair, auth] = [createECDH('prime256v1'), randomBytes(16)]
   const keys = { p256dh: pair.generateKeys('base64url'), auth: auth.toString('base64url') }
-  const browser = { shown: [], status: 201, subscription: { ...keys, endpoint: '' } }
+  const browser = { shown: [], status: 201, statusFor: '', subscription: { ...keys, endpoint: '' } }
   browser.subscription.endpoint = service.open(key, (body) => {
     const [salt, sender] = [body.subarray(0, 16), body.subarray(21, 86)]
     const info = Buffer.concat([Buffer.from('WebPush: info\0'), pair.getPublicKey(), sender])
@@ -61,8 +64,10 @@ export function subscribeAt(service, key: string) {
       decipher.setAuthTag(body.subarray(-16)).update(body.subarray(86, -16)),
       decipher.final(),
     ])
-    if (browser.status === 201) browser.shown.push(JSON.parse(plain.subarray(0, -1).toString()))
-    return browser.status
+    const message = JSON.parse(plain.subarray(0, -1).toString())
+    const status = message.text.includes(browser.statusFor) ? browser.status : 201
+    if (status === 201) browser.shown.push(message)
+    return status
   })
   return browser
 }

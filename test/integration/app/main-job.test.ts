@@ -63,10 +63,14 @@ describe('the main job of a cell of three', () => {
 
   it('syncs a new file and a rename of a folder in both directions', async () => {
     const [one, other] = await joinFolder(cell, 'photos', ['a', 'c'])
-    await writeFile(join(one, 'first'), film)
+    // The folder must not see half of the file, and the test must not rename that half.
+    await writeFile(cell.stage.path('film'), film)
+    await rename(cell.stage.path('film'), join(one, 'first'))
     await eventually('the file arrives', () => existsSync(join(other, 'first')))
     await rename(join(other, 'first'), join(other, 'second'))
-    await eventually('the rename arrives', () => isDeepStrictEqual(fingerprint(one), fingerprint(other)))
+    // A file may vanish between the listing of a folder and its reading.
+    const isSame = async () => isDeepStrictEqual(fingerprint(one), fingerprint(other))
+    await eventually('the rename arrives', () => isSame().catch(() => false))
     expect((await readFile(join(one, 'second'), 'utf8')) === film).to.equal(true)
   })
 

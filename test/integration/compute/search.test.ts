@@ -26,8 +26,17 @@ describe('search on a node', () => {
   }
   const pin = async (name: string, files: Record<string, string | Buffer>) =>
     (await did('add', '-r', await directory(name, files), '--pin', '--name', name, '-q')).split('\n').at(-1)
+  function holds(file: string, word: string) {
+    try {
+      return statSync(file).isFile() && readFileSync(file).includes(word)
+    } catch (error) {
+      // The running node may have deleted or renamed the file since it was listed.
+      if (error.code !== 'ENOENT') throw error
+      return false
+    }
+  }
   const filesWith = (word: string, ...below: string[]) =>
-    globSync(path('a', ...below, '**')).filter((file) => statSync(file).isFile() && readFileSync(file).includes(word))
+    globSync(path('a', ...below, '**')).filter((file) => holds(file, word))
 
   let manual: string
   before(async () => {

@@ -40,7 +40,7 @@ describe('a collective that scales by itself', () => {
     await did('agent', 'resume', 'pool.0')
     expect(await send(7)).to.include({ isRepeated: true })
     await eventually('nothing waits', async () => (await pool()).scaling.waiting === 0, 90_000)
-    expect(await pool()).to.include({ members: 9 })
+    await eventually('it has nine members', async () => (await pool()).members === 9, 90_000)
     expect(await kept()).to.deep.equal(all)
   })
 

@@ -137,7 +137,8 @@ describe('notifications in browsers', function () {
     for (const status of [503, 404, 410]) {
       const browser = subscribeAt(service, key)
       const { channel } = await onPage('subscribe', browser.subscription)
-      browser.status = status
+      // An alert that fires meanwhile must not end the subscription before the test message does.
+      Object.assign(browser, { status, statusFor: 'a test of the channel' })
       expect((await stage.kairos('home', ['channel', 'test', channel])).stderr).to.include('did not get the test')
       expect((await names()).includes(channel), `${status}`).to.equal(status === 503)
     }
