@@ -56,6 +56,11 @@ async function tour(world: World): Promise<void> {
       .trim()
       .split(' ')
       .map((word) => words[word] ?? word)
+    // If a member stalls, a few epochs count no site of its cell, and `doctor` fails until the next one does.
+    if (args[0] === 'doctor') {
+      await settles('doctor is content after the tour', () => world.did('alpha', ...args))
+      continue
+    }
     const said = await world[args.includes('verify') ? 'typed' : 'did'](path ? two : 'alpha', ...args)
     if (variable) words[`"$${variable}"`] = said
     if (args[0] === 'cat') expect(said).to.equal(text)

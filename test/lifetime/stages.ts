@@ -83,6 +83,12 @@ export async function operatorSleeps(world: World, days: number): Promise<void> 
   })
 }
 
+/** Stops beta and waits for gamma, which would need a checkpoint if it lacked two epochs after a long pause. */
+async function haltChain(world: World): Promise<void> {
+  await world.stop('beta')
+  await world.mesh.reach(await world.height(), ['gamma'])
+}
+
 /** All machines are off. Alpha's founder comes back first, and its owner deletes a file by mistake. */
 export async function blackout(world: World, days: number): Promise<void> {
   const others = [...world.awake].filter((name) => name !== 'alpha')
@@ -95,6 +101,7 @@ export async function blackout(world: World, days: number): Promise<void> {
   // The folder gets its daily checkpoint, and the next one becomes due.
   for (const _ of [1, 2]) await world.pass(2).then(tend)
   const works = await tokenOf(world, 'alpha', 1)
+  await haltChain(world)
   await world.stop(...world.awake)
   world.calendar.pass(days)
   await world.start('alpha')
@@ -119,7 +126,7 @@ export async function hostBootsInThePast(world: World, daysOff: number): Promise
   await world.did('alpha', 'pin', 'add', cid, '--with', 'beta', '--wait')
   const works = await tokenOf(world, 'beta', 1)
   await world.pass(2)
-  await world.stop('beta')
+  await haltChain(world)
   // Without beta, too few operators are left to confirm a leap.
   for (let day = 0; day < daysOff; day += 5) await world.pass(5)
   world.calendar.setError('beta', -400)

@@ -135,10 +135,11 @@ describe('HTTPS with the operator’s files', function () {
       (await stage.did('d', ['https', 'status'])).includes('not in the PEM format'),
     )
     expect(await serialAt(broken.port)).to.equal(broken.serialNumber)
-    const told = await stage.did('a', ['alerts', '--json'])
-    expect(told)
-      .to.match(/certificate https.tls: it expires in/)
-      .and.to.match(/browsers refuse admin.test, sites.example/)
+    // The command may join an examination that began before the files were replaced.
+    await eventually('both alerts are raised', async () => {
+      const told = await stage.did('a', ['alerts', '--json'])
+      return /certificate https.tls: it expires in/.test(told) && /browsers refuse admin.test, sites.example/.test(told)
+    })
   })
 
   it('refuses to start with settings that do not fit together, and says which', async () => {

@@ -101,7 +101,10 @@ describe('the proofs of a mesh that grows old', function () {
   it('are exported from a segment that the owner has kept under another name', async () => {
     await node.stop()
     node = await stage.runApart('one')
-    const pinned = async () => /(baf\w+).*epochs 257-512/.exec(await did('pin', 'ls', '-l'))?.[1]
+    // The node has pruned until now, so only a segment that has not begun is certain to be whole.
+    const from = 256 * Math.ceil((await epoch('latest'))!.height / 256) + 1
+    const to = from + 255
+    const pinned = async () => RegExp(`(baf\\w+).*epochs ${from}-${to}`).exec(await did('pin', 'ls', '-l'))?.[1]
     await did(
       'pin',
       'add',
@@ -110,10 +113,10 @@ describe('the proofs of a mesh that grows old', function () {
       'kept',
       '--wait',
     )
-    const kept = await Promise.all([257, 300, 512].map(epoch))
+    const kept = await Promise.all([from, from + 43, to].map(epoch))
     await node.stop()
     node = await stage.runApart('one', [], { env: { KAIROS_MESH_KEEP_EPOCHS: '16' } })
-    await eventually('the segment is pruned', async () => (await epoch(513)) === undefined, LONGEST_START_MS)
+    await eventually('the segment is pruned', async () => (await epoch(to + 1)) === undefined, LONGEST_START_MS)
     for (const { height, cid } of kept.map((one) => one!)) {
       await make(`epoch-${height}`, 'epoch', 'export', String(height))
       const words = [...made.get(`epoch-${height}`)!.words, '--checkpoint', `${height}:${cid}`]

@@ -8,6 +8,7 @@ describe('a cell that has removed a member whose signature the chain needs', () 
   after(() => mesh.close())
 
   const beta = async () => (await mesh.validators('alpha')).operators.find(({ cell }) => cell === 'beta')!
+  const rounds = async () => (await mesh.chain('beta'))?.counters.rounds ?? 0
   const doctor = async () => (await mesh.stage.kairos('beta', ['doctor', '--json'])).stdout
 
   it('counts again after the motion that doctor prints, without a new generation', async function () {
@@ -18,8 +19,13 @@ describe('a cell that has removed a member whose signature the chain needs', () 
     await mesh.run('second')
     await eventually('the chain has both members', async () => (await beta()).members.length === 2)
 
-    // The departure is signed while the chain is halted, and the signatures are lost in a restart.
+    // The member is removed while the chain is halted, and any signatures of its departure are lost in a restart.
     await mesh.end('alpha')
+    // A block with them would outlast the restart, so beta must propose first. Its count of rounds begins at a start.
+    await mesh.end('beta')
+    await mesh.run('beta')
+    await eventually('beta has begun the halted epoch', async () => (await rounds()) > 0)
+    await eventually('the cell has a quorum', async () => (await mesh.stage.kairos('beta', ['members'])).code === 0)
     const { peerId } = await mesh.stage.json('beta', ['member', 'rm', 'second'])
     await mesh.end('second')
     await mesh.end('beta')

@@ -36,6 +36,7 @@ describe('a laptop that sleeps', function () {
     await cell.enter('laptop', stdout.trim())
     await cell.run('laptop')
     await eventually('it is a learner', async () => /laptop .*sleeps +learner/.test(await did('desk', 'members', '-l')))
+    await eventually('it takes part in the cell', async () => (await tried('laptop', 'members')).code === 0)
     expect(await did('desk', 'status')).to.include('1 voter, 1 member that may sleep')
     expect((await tried('desk', 'member', 'sleeps', 'desk')).stderr).to.include('E_MEMBER_LAST')
   })
