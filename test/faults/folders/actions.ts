@@ -51,9 +51,15 @@ async function admit(world: World, name: string, role: string, ...invitation: st
   return (await world.insist(name, 'id')).peerId
 }
 
+/** The node keeps running, and may remove a directory while it is being listed. */
+const pathsOn = (world: World, device: string): Promise<string[]> =>
+  eventually(`the files of ${device} are listed`, () =>
+    Promise.try(() => pathsIn(world.directory(device))).catch(() => undefined),
+  )
+
 /** Somebody may change or delete the file at any time, and then there is no link. */
 async function linkOneFile(world: World): Promise<void> {
-  const [path = 'nothing'] = pathsIn(world.directory('desk'))
+  const [path = 'nothing'] = await pathsOn(world, 'desk')
   const refusal = /E_FOLDER_/
   const made = await world.attempt('desk', ['folder', 'link', world.folder, path], refusal)
   await world.attempt('desk', `folder links ${world.folder}`)
@@ -125,7 +131,7 @@ export const HARMLESS: Record<string, Action> = {
   async 'hold a part'(world, dice, device) {
     world.oracle.mayRepeatThePast = true
     await transfer(world, dice, device)
-    const [album = '.'] = pathsIn(world.directory(device)).map((path) => path.split('/')[0]!)
+    const [album = '.'] = (await pathsOn(world, device)).map((path) => path.split('/')[0]!)
     await world.attempt(device, ['folder', 'only', world.folder, album], /has no/)
     await transfer(world, dice, dice.pick(DEVICES)!)
     await world.attempt(device, `folder status ${world.folder} --wait`)

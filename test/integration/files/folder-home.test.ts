@@ -73,13 +73,19 @@ describe('the home cell of a folder, with three full nodes and a light device', 
     const films = async () => JSON.parse(await did('desk', 'folder', 'status', 'films', '--wait', '--json'))
     await films()
     await rm(path('Films', 'film'))
-    await eventually('the film is history', async () => (await films()).history?.bytes > 3_000_000)
+    await eventually('the film is history, and every full node has it', async () => {
+      const { history, copies } = await films()
+      return history?.bytes > 3_000_000 && copies.holders === 3
+    })
     for (const verb of ['prune', 'keep'])
       assert.match((await run('desk', 'folder', verb, 'films')).stderr, /only a full node of the home cell/)
     assert.match(await did('a', 'folder', 'keep', id, '--for', '7d'), /keeps every version for 7 days/)
     assert.ok(JSON.parse(await did('a', 'folder', 'prune', id, '--json')).freedBytes > 3_000_000)
     await eventually('the history is empty', async () => (await films()).history?.bytes === 0)
-    assert.match(await did('desk', 'folder', 'status', 'films'), /history: .*every version for 7 days\ntrash: /)
+    // A status leaves the history out if the home cell takes long to answer.
+    await eventually('the status shows the retention', async () =>
+      /history: .*every version for 7 days\ntrash: /.test(await did('desk', 'folder', 'status', 'films')),
+    )
   })
 
   it('does not take a pruned file in the trash for a stored one', async () => {

@@ -199,7 +199,10 @@ describe('a private folder', function () {
     await did('desk', 'folder', 'settle', 'photos', copy, '--keep', 'copy')
     await did('desk', 'folder', 'resume', 'photos')
     assert.match(await did('desk', 'folder', 'trash', 'empty', 'photos', '--stored'), /deleted 0 files/)
-    assert.match((await mesh.stage.kairos('desk', ['alerts', '--json'])).stdout, /folder-trash/)
+    // The verb may get the result of a periodic check that began earlier.
+    await eventually('an alert names the trash', async () =>
+      (await mesh.stage.kairos('desk', ['alerts', '--json'])).stdout.includes('folder-trash'),
+    )
     await did('desk', 'folder', 'trash', 'restore', 'photos')
     assert.equal(await readFile(path('Photos', 'reply (restored)'), 'utf8'), 'never stored')
     ;({ version } = await reaches('desk', 'in sync'))

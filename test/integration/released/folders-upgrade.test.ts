@@ -54,7 +54,9 @@ describe('a folder with a device and a host of release 1d45bbe', function () {
     await allow('1MiB')
     await folder('new', 'hosts', 'photos', '--with', 'beta')
     await copyIs('full')
-    assert.equal((await recover('old', 'part', 'first.key')).files, 1)
+    // A slow host takes the head of its part only at the next visit, although it is reported as full already.
+    const part = await eventually('the host has the part', () => recover('old', 'part', 'first.key').catch(() => false))
+    assert.equal(part.files, 1)
     await allow('10MiB')
   })
 

@@ -2,9 +2,11 @@ import { expect } from 'chai'
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { ask } from '../../helpers/content/gateway.ts'
+import { BIN } from '../../helpers/kairos.ts'
 import { freePort } from '../../helpers/ports.ts'
 import { eventually, Stage } from '../../helpers/processes.ts'
 import { readSurface, storeOf } from '../../helpers/releases.ts'
+import { Calendar, DAY_MS } from '../../helpers/time/calendar.ts'
 
 const release = '754b92c'
 const STAMPED_EPOCH = '60:bafyreicl3jxcgoo5wkactk7dnkabhp3cytztvxpjws4k64wlsfxjjp7ez4'
@@ -23,9 +25,13 @@ for (const source of ['store', 'backup'])
       execFileSync('tar', ['xzf', storeOf(release), '-C', stage.path()])
       const lines = read('contents.txt').split('\n')
       contents = Object.fromEntries(lines.filter((line) => !line.startsWith('#')).map((line) => line.split(/ +/, 2)))
-      if (source === 'backup') await did('restore', stage.path('one.backup'))
+      // The node runs an hour after the archive was made, because the job and its result expire after a week.
+      const calendar = new Calendar(stage)
+      calendar.pass((1000 * Number(contents.made) + 3_600_000 - Date.now()) / DAY_MS)
+      const env = calendar.envOf(node)
+      if (source === 'backup') await stage.did(node, ['restore', stage.path('one.backup')], { bin: BIN, env })
       port = await freePort()
-      await stage.run(node, { KAIROS_GATEWAY_PORT: String(port) })
+      await stage.runApart(node, [], { env: { ...env, KAIROS_GATEWAY_PORT: String(port) } })
     })
     after(() => stage.close())
 
