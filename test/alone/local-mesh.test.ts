@@ -74,7 +74,6 @@ describe('local mesh', () => {
     })
 
     it('is nine nodes of four operators; taken ports are replaced, and what is not its own stays', async () => {
-      const alpha = NODES.filter(({ cell, role }) => cell === 'alpha' && role === 'full')
       const says = (text: RegExp, ...args: string[]) =>
         eventually(args.join(' '), async () => text.test((await stage.kairos('m/alpha-1', args)).stdout))
       await says(/ done /, 'job', 'ls')
@@ -86,16 +85,21 @@ describe('local mesh', () => {
           const { stdout } = await stage.kairos('m/beta-1', ['signal', 'export', name])
           return stdout.trimEnd().split('\n').length === 1 + HOURS
         })
-      const { agreed: hosted } = (await viewOf(join(mesh, 'beta-1')))!.status.pins
-      expect(hosted).to.be.above(0)
-      const { agreed: held } = (await viewOf(join(mesh, 'alpha-1')))!.status.pins
-      expect(held).to.be.above(GLYPHS)
-      for (const { name } of alpha)
-        await eventually(`${name} holds the glyphs and the examples`, async () => {
-          const pins = (await viewOf(join(mesh, name)))?.status.pins
-          return pins?.pinned === held && pins.underWay === 0
+      // The cell releases earlier roots of the folder in the background, so all counts must come from one look.
+      const agreedIn = ({ nodes }: typeof first, cell: string) =>
+        nodes.find(({ name }) => name === `${cell}-1`)?.pins?.agreed
+      first = await eventually('alpha and beta hold the glyphs and the examples', async () => {
+        const now = await seen()
+        const holders = now.nodes.filter(({ role, cell }) => role === 'full' && (cell === 'alpha' || cell === 'beta'))
+        const isHeld = holders.every(({ cell, pins }) => {
+          const agreed = agreedIn(now, cell)
+          return pins?.underWay === 0 && pins.agreed === agreed && pins.pinned === agreed
         })
-      first = await seen()
+        return isHeld && now
+      })
+      const [held, hosted] = [agreedIn(first, 'alpha'), agreedIn(first, 'beta')]
+      expect(hosted).to.be.above(0)
+      expect(held).to.be.above(GLYPHS)
       firstEpoch = await epochOf('alpha-1', 1)
       expect(first.meshId).to.match(/^bafy/)
       expect(first.nodes.map(({ name, role, cell }) => [name, role, cell])).to.deep.equal(

@@ -46,7 +46,7 @@ describe('the Helia of an embedded node', function () {
     const remote = dagCbor(await light.node.helia())
     expect(await codeOf(() => remote.get(glyph, { offline: true }))).to.equal('E_CONTENT_NOT_FOUND')
     expect(await remote.get(glyph)).to.include({ name: 'Four seven eight' })
-    const show = () => kairos('full', 'epoch', 'show', '1').catch(() => '')
+    const show = () => kairos('full', 'epoch', 'show', '1').catch(() => undefined)
     const [epoch] = /bafy\w+/.exec(await eventually('there is an epoch', show))!
     await eventually('the epoch is stored', () => helia.blockstore.has(CID.parse(epoch)))
     expect(await dagCbor(helia).get(CID.parse(epoch))).to.include({ height: 1 })

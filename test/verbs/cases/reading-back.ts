@@ -1,10 +1,16 @@
+import { eventually } from '../../helpers/processes.ts'
 import type { Cases, Scene } from '../scene.ts'
 
 const TABLE = 'time,value\n2025-01-31 12:00,20.5\n2025-01-31 13:00,21\n'
 
-async function kept(scene: Scene): Promise<string> {
+/** A new signal hands in its first root in the background. Until then the cell has no record of it. */
+export async function kept(scene: Scene): Promise<string> {
   const name = scene.name()
   await scene.did('signal', 'add', name, '--push', '--level', '--slot', '1h', '--keep', '1d')
+  await eventually('the cell has a record of the signal', async () => {
+    const { pins } = JSON.parse(await scene.did('pin', 'ls', '--name', `readings/${name}/`, '--json'))
+    return pins.length > 0
+  })
   return name
 }
 

@@ -1,4 +1,5 @@
 import type { Cases, Scene } from '../scene.ts'
+import { kept } from './reading-back.ts'
 
 async function added(scene: Scene): Promise<string[]> {
   const name = scene.name()
@@ -6,16 +7,10 @@ async function added(scene: Scene): Promise<string[]> {
   return [name]
 }
 
-async function kept(scene: Scene): Promise<string[]> {
-  const name = scene.name()
-  await scene.did('signal', 'add', name, '--push', '--level', '--slot', '1h', '--keep', '1d')
-  return [name, scene.node]
-}
-
 export const CASES: Cases = {
   'signal add': { args: (s) => [s.name(), '--push', '--level', '--slot', '1h'], says: /^token: +ksig_/m, has: 'url' },
   'signal show': { args: added, says: /^together: /, has: 'sites' },
   'signal ls': { args: async (s) => (await added(s)).slice(1), says: /TOGETHER/, has: 'signals' },
-  'signal forget': { args: kept, says: /removed the readings/, has: 'blocks' },
+  'signal forget': { args: async (s) => [await kept(s), s.node], says: /removed the readings/, has: 'blocks' },
   'signal rm': { args: added, says: /removed/, has: 'name' },
 }
