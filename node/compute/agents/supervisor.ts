@@ -178,7 +178,10 @@ export class Supervisor {
   /** A follower remembers a newcomer for a while, because it may be elected before the leader has spread the agents. */
   #follow(): void {
     const now = performance.now()
-    this.#noteNewcomers(this.placement(), now)
+    const placement = this.placement()
+    // A node that has just started is a newcomer itself.
+    this.#available ??= placement.available.filter((peerId) => peerId !== this.#node.membership.self.peerId)
+    this.#noteNewcomers(placement, now)
     for (const [peerId, dueAt] of this.#newcomers) if (now > dueAt + SETTLE_MS) this.#newcomers.delete(peerId)
   }
 

@@ -22,12 +22,12 @@ describe('the leader that spreads agents', () => {
   afterEach(() => mock.restoreAll())
 
   /** Runs one round for each entry, ten seconds apart. @returns the agents that moved to the second member */
-  async function movedAfter(isConnectedByRound, electedAtMs = 0) {
+  async function movedAfter(isConnectedByRound, electedAtMs = 0, self = ALPHA_1) {
     let [now, isConnected] = [0, false]
     mock.method(performance, 'now', () => now)
     const moves = []
     const node = {
-      membership: { self: { peerId: ALPHA_1 } },
+      membership: { self: { peerId: self } },
       network: { libp2p: { getConnections: () => (isConnected ? [{}] : []) }, status() {} },
     }
     const cell = { tree: unevenTree(), isLeader: true, submit: async (request) => moves.push(...(request.moves ?? [])) }
@@ -51,6 +51,11 @@ describe('the leader that spreads agents', () => {
   it('gives a share only to a member that returned shortly before the election', async () => {
     expect(await movedAfter([false, true, true], 20_000)).to.deep.equal(['d', 'c'])
     expect(await movedAfter([false, true, true, true, true, true], 50_000)).to.deep.equal([])
+  })
+
+  it('takes its own share if it is elected shortly after its return', async () => {
+    expect(await movedAfter([true, true], 10_000, ALPHA_2)).to.deep.equal(['d', 'c'])
+    expect(await movedAfter([true, true, true, true, true], 40_000, ALPHA_2)).to.deep.equal([])
   })
 
   it('leaves the agents where they are while no member returns', async () => {
