@@ -7,6 +7,7 @@ import { SYSTEM_WIRES } from '../../../node/files/external-ipfs/index.ts'
 import { MAX_BROWSERS } from '../../../node/ops/channels/commands.ts'
 import { askPush, channels } from '../../../node/ops/channels/index.ts'
 import { writeCertificate } from '../../helpers/network/https.ts'
+import { freePort } from '../../helpers/ports.ts'
 import { eventually, LONGEST_START_MS, Stage } from '../../helpers/processes.ts'
 import { PUSH_HOST, startPushService, subscribeAt } from '../../helpers/servers/push-service.ts'
 
@@ -61,7 +62,8 @@ describe('notifications in browsers', function () {
       await once(socket, 'connect')
       return Object.defineProperty(socket, 'remoteAddress', { value: PUBLIC })
     }
-    await did('init --name home --profile test')
+    // The light nodes must find it again after its restart.
+    await did(`init --name home --profile test --listen /ip4/127.0.0.1/tcp/${await freePort()}`)
     await run('home')
     for (const [name, right] of Object.entries({ ann: 'alert.read', bob: 'folder.sync' })) {
       await did(
