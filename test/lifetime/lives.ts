@@ -6,6 +6,7 @@ import {
   found,
   hostBootsInThePast,
   join,
+  leap,
   live,
   operatorSleeps,
   replace,
@@ -26,7 +27,7 @@ export const SHORT_LIFE: Life = [
       sleep(world, world.joined('light'), async () => {
         await join(world, 'full', 'alpha')
         await churn(world)
-        await world.pass(730)
+        await leap(world, 730)
       }),
   ],
 ]

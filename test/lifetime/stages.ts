@@ -1,5 +1,6 @@
 import { expect } from 'chai'
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { HEIGHTS_AHEAD } from '../../protocols/shared/heights-ahead.ts'
 import { eventually } from '../helpers/processes.ts'
 import { handedIn, pushLines, someReadings, storedReadings } from '../helpers/sensing/kept-readings.ts'
 import { complaints } from './inspection.ts'
@@ -77,9 +78,25 @@ export async function operatorSleeps(world: World, days: number): Promise<void> 
   await settles('doctor asks for a checkpoint', async () =>
     expect((await complaints(world, 'gamma')).join('\n')).to.include('chain follow'),
   )
-  await settles('gamma takes the checkpoint', async () => {
-    const { checkpoint } = JSON.parse(await world.did('alpha', 'chain', 'status', '--json'))
-    await world.did('gamma', 'chain', 'follow', checkpoint)
+  await settles('gamma takes the checkpoint', () => vouchToGamma(world))
+}
+
+async function vouchToGamma(world: World): Promise<void> {
+  const { checkpoint } = JSON.parse(await world.did('alpha', 'chain', 'status', '--json'))
+  await world.did('gamma', 'chain', 'follow', checkpoint)
+}
+
+/**
+ * Passes more than the trusting period while the chain runs. If gamma stalls just then for more epochs than consensus
+ * buffers, it has slept through that time, and rightly waits for a checkpoint.
+ */
+export async function leap(world: World, days: number): Promise<void> {
+  await world.pass(days)
+  await settles('gamma has an epoch of the new date', async () => {
+    const { height, time } = (await world.mesh.chain('gamma'))!
+    if (Math.abs(Date.parse(time!) - world.calendar.now) < 600_000) return
+    if ((await world.height()) > height + HEIGHTS_AHEAD) await vouchToGamma(world)
+    expect.fail(`its epoch ${height} is of ${time}`)
   })
 }
 

@@ -135,8 +135,11 @@ describe('copies at another operator, while the chain is halted', () => {
     await save('second')
     await restartHost(() => rm(beta, { recursive: true }).then(() => rename(saved, beta)))
     await save('the third')
-    const { stdout } = await mesh.stage.kairos('alpha', ['folder', 'status', 'photos'])
-    expect(stdout).to.include('beta went back to an older version')
+    // A status leaves the hosts out if the home cell takes long to answer.
+    await eventually('the status names the host', async () => {
+      const { stdout } = await mesh.stage.kairos('alpha', ['folder', 'status', 'photos'])
+      return stdout.includes('beta went back to an older version')
+    })
     await did('beta', 'folder', 'recover', mesh.stage.path('recovered'), '--key', mesh.stage.path('key'))
     expect(await readFile(mesh.stage.path('recovered', 'note'), 'utf8')).to.equal('the third')
   })

@@ -228,8 +228,14 @@ describe('whom a node believes when it catches up', () => {
     await navigator.beforeReplay()
     await trust(LATE).compare(at(28))
     expect([await trust(SOON).confidence(), await trust(SOON).checkpoint()]).to.deep.equal(['unconfirmed', undefined])
-    expect(await trust(SOON, peers.forked).confidence()).to.equal('contradicted')
-    expect(await trust(SOON, peers.pruned).confidence()).to.equal('confirmed')
+    // A fellow whose answer comes late leaves the epochs unconfirmed.
+    const answerOf = (peer: Libp2p) =>
+      until(async () => {
+        const confidence = await trust(SOON, peer).confidence()
+        return confidence !== 'unconfirmed' && confidence
+      })
+    expect(await answerOf(peers.forked)).to.equal('contradicted')
+    expect(await answerOf(peers.pruned)).to.equal('confirmed')
     await navigator.beforeReplay()
     await trust(SOON).compare(at(28))
     expect(await trust(SOON).confidence()).to.equal('confirmed')

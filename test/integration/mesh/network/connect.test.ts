@@ -2,7 +2,7 @@ import { expect } from 'chai'
 import { MemoryDatastore } from 'datastore-core'
 import type { Network } from '../../../../node/mesh/network/types.ts'
 import { freePort, holdPort } from '../../../helpers/ports.ts'
-import { addressOf, openTopic, patience, TestMesh, until } from './mesh.ts'
+import { addressOf, openTopic, patience, TestMesh, until, untilLinked } from './mesh.ts'
 
 describe('network: two members', () => {
   let mesh: TestMesh
@@ -26,7 +26,7 @@ describe('network: two members', () => {
       expect(peerId).to.equal(mesh.seat(first + 1).peerId)
       await until(() => a.status(peerId) !== undefined && b.status(mesh.seat(first).peerId) !== undefined)
       expect(a.status(peerId)).to.include({ role: 'full', cell: 'cell0', name: `node${first + 1}`, version: '0.1.0' })
-      await until(() => a.pubsub.getSubscribers('/t').length === 1)
+      await untilLinked('/t', a, b)
       await a.publish('/t', Uint8Array.of(1, 2, 3))
       await until(() => topic.delivered.length === 1)
       expect(topic.delivered[0]?.author.toString()).to.equal(mesh.seat(first).peerId)

@@ -6,7 +6,7 @@ import { TopicValidatorResult, type Message, type TopicValidatorFn } from '@libp
 import type { Network } from '../../../../node/mesh/network/types.ts'
 import { topicValidator } from '../../../../node/mesh/network/gossip/gossip.ts'
 import { ReplayWindow } from '../../../../node/mesh/network/gossip/replay-window.ts'
-import { addressOf, openTopic, patience, TestMesh, until } from './mesh.ts'
+import { addressOf, openTopic, patience, TestMesh, until, untilLinked } from './mesh.ts'
 
 const TOPIC = '/t'
 
@@ -41,9 +41,7 @@ describe('network: gossip', () => {
     const [author, bridge, far] = [await start(0), await start(1), await start(2, heard)]
     far.penalise(mesh.seat(0).peerId, 1000)
     for (const node of [author, far]) await node.connect(addressOf(bridge), patience())
-    const isSubscriber = (node: Network, of: Network) =>
-      of.pubsub.getSubscribers(TOPIC).some((peer) => peer.equals(node.libp2p.peerId))
-    await until(() => isSubscriber(bridge, author) && isSubscriber(far, bridge))
+    for (const node of [author, far]) await untilLinked(TOPIC, node, bridge)
     await author.publish(TOPIC, Uint8Array.of(1))
     await until(() => heard.delivered.length > 0)
     expect(heard.delivered.map(({ carrier }) => carrier.toString())).to.deep.equal([mesh.seat(1).peerId])
@@ -57,7 +55,7 @@ describe('network: gossip', () => {
     const heard: bigint[] = []
     target.pubsub.addEventListener('message', ({ detail }) => heard.push(detail.sequenceNumber))
     await author.connect(addressOf(target), patience())
-    await until(() => author.pubsub.getSubscribers(TOPIC).length === 1)
+    await untilLinked(TOPIC, author, target)
     for (const byte of [1, 2]) await author.publish(TOPIC, Uint8Array.of(byte))
     await until(() => heard.length === 2)
     expect(heard).to.deep.equal([7n, 5000n])
@@ -73,7 +71,7 @@ describe('network: gossip', () => {
     replayer.pubsub.addEventListener('message', ({ detail }) => recorded.push(detail))
     await author.connect(addressOf(replayer), patience())
     await author.connect(addressOf(target), patience())
-    await until(() => author.pubsub.getSubscribers(TOPIC).length === 2)
+    for (const node of [replayer, target]) await untilLinked(TOPIC, author, node)
     for (let i = 0; i < 3; i++) await author.publish(TOPIC, Uint8Array.of(i))
     await until(() => heard.delivered.length === 3 && recorded.length === 3)
     await mesh.stop(author)
@@ -98,7 +96,7 @@ describe('network: gossip', () => {
     const recorded: Message[] = []
     carrier.pubsub.addEventListener('message', ({ detail }) => recorded.push(detail))
     await author.connect(addressOf(carrier), patience())
-    await until(() => author.pubsub.getSubscribers(TOPIC).length === 1)
+    await untilLinked(TOPIC, author, carrier)
     for (let i = 0; i < 3; i++) await author.publish(TOPIC, Uint8Array.of(i))
     await until(() => recorded.length === 3)
     const { now } = Date

@@ -174,4 +174,11 @@ export function openTopic(topic: string): TopicSpec & { delivered: GossipMessage
   }
 }
 
+/** A node can hear a subscription before its own stream to that peer is open, and what it publishes then is lost. */
+export async function untilLinked(topic: string, one: Network, other: Network): Promise<void> {
+  const knows = (node: Network, peer: Network) =>
+    node.pubsub.getSubscribers(topic).some((id) => id.equals(peer.libp2p.peerId))
+  await until(() => knows(one, other) && knows(other, one))
+}
+
 export { until }

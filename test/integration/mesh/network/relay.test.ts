@@ -3,7 +3,7 @@ import { expect } from 'chai'
 import type { Network } from '../../../../node/mesh/network/types.ts'
 import { readFrames, writeFrame } from '../../../../protocols/shared/frames.ts'
 import { freePort } from '../../../helpers/ports.ts'
-import { addressOf, openTopic, patience, TestMesh, until } from './mesh.ts'
+import { addressOf, openTopic, patience, TestMesh, until, untilLinked } from './mesh.ts'
 
 const ECHO = '/test/echo'
 const MIB = 1_048_576
@@ -49,6 +49,7 @@ describe('network: relay', () => {
     const row = (await node.peers()).find(({ peerId }) => peerId === mesh.seat(2).peerId)
     expect(row).to.include({ relayed: true, connected: true, role: 'light' })
     await until(() => light.pubsub.getSubscribers('/t').length === 2)
+    await untilLinked('/t', light, node)
     await light.publish('/t', Uint8Array.of(1))
     await until(() => topic.delivered.length === 1)
     const stream = await node.libp2p.dialProtocol(light.libp2p.peerId, ECHO)
