@@ -23,6 +23,11 @@ describe('the page of results', () => {
     expect(updatedPage('', { kv: kv(50, 'delay of a watch event', 'ms') }, 'Monday')).to.include('2.00 × faster')
   })
 
+  it('calls fewer bytes smaller', () => {
+    const signals = reportOf('B', { 'stored bytes for a reading': 4, 'InfluxDB: stored bytes for a reading': 6 })
+    expect(updatedPage('', { signals }, 'Monday')).to.include('| 4 B | InfluxDB: 6 B | 1.50 × smaller |')
+  })
+
   it('does not compare a new figure with the peer of an earlier run', () => {
     const page = updatedPage(old, { kv: reportOf('/s', { 'puts, 64 clients': 70 }) }, 'Monday')
     expect(page).to.include('| 70 /s | etcd: not measured |  |')

@@ -24,6 +24,8 @@ describe('the leader that spreads agents', () => {
   /** Runs one round for each entry, ten seconds apart. @returns the agents that moved to the second member */
   async function movedAfter(isConnectedByRound, electedAtMs = 0, self = ALPHA_1) {
     let [now, isConnected] = [0, false]
+    // A mock of a mock would outlast the test.
+    mock.restoreAll()
     mock.method(performance, 'now', () => now)
     const moves = []
     const node = {
