@@ -40,6 +40,7 @@ export function earlyContext(runtime: Runtime, services: Agreeing): EarlyContext
     store: (name) =>
       services.sealing?.stores.get(name) ??
       database.sublevel(UNPREFIXED_STORES.includes(name) ? name : `feature-${name}`),
+    compact: (store, from, to) => database.compact(store, from, to),
     judge,
     fatal,
     stop: () => void runtime.stop(),

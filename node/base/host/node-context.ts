@@ -45,6 +45,8 @@ export interface EarlyContext {
   ifRunning<Provided>(feature: Feature<Provided>): Provided | undefined
   /** Returns a separate part of the node's database. */
   store(name: string): Sublevel
+  /** Returns the space of a store's deleted rows between two keys to the file system. */
+  compact(store: Sublevel, from: Uint8Array, to: Uint8Array): Promise<void>
   /** Records a peer's violation of a protocol. Repeated violations lead to a ban. */
   judge(peer: PeerId, verdict: Verdict): void
   /** Stops the node because its disk can no longer be trusted, so that no further write is acknowledged. */

@@ -1,4 +1,6 @@
 import { expect } from 'chai'
+import { readdirSync, statSync } from 'node:fs'
+import { pairBytes } from '../../../node/sensing/readings/import/pairs.ts'
 import { freePort } from '../../helpers/ports.ts'
 import { eventually, LONGEST_START_MS, Stage } from '../../helpers/processes.ts'
 import { handedIn, pinsOfReadings, pushLines, QUICK_HAND_IN } from '../../helpers/sensing/kept-readings.ts'
@@ -61,6 +63,17 @@ describe('kept readings of a full and two light sites', function () {
     // A root, a year, a month and a day, or two of each at midnight: the replaced blocks are not pinned.
     expect((await pinsOfReadings(stage, 'full', 'own/light/index')).length).to.be.within(4, 7)
     expect((await stage.json('full', ['signal', 'own'])).input).to.include({ dropped: 0 })
+  })
+
+  it('gives the disk space of a large backlog back once the cell has the readings', async () => {
+    await stage.did('full', addArgs('large'))
+    const pairs = Array.from({ length: 600_000 }, (_, k) => [1000 * HOUR_AGO_MS + 1000 * k, Math.sin(k)]).flat()
+    const init = { method: 'POST', headers: { 'content-type': 'application/octet-stream' }, body: pairBytes(pairs) }
+    expect(await (await callApi(stage, 'full', '/api/v1/readings/large/import', init)).text()).to.include('600000')
+    await handedIn(stage, 'full')
+    const bytesOf = (name) => statSync(stage.path('full', 'db', name), { throwIfNoEntry: false })?.size ?? 0
+    const bytes = () => readdirSync(stage.path('full', 'db')).reduce((sum, name) => sum + bytesOf(name), 0)
+    await eventually('the database is smaller than the values', () => bytes() < 8 * 600_000)
   })
 
   it('keeps equal readings without times, and says that it drops those with impossible times', async () => {

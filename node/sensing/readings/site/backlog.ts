@@ -9,6 +9,8 @@ const ROW_BYTES = 64
 const TAKEN_READINGS = 524_288
 const TAKEN_ROWS = 16_384
 const NUMBER_DIGITS = 16
+/** Deleted rows fill the disk and slow every scan, so they are compacted once they have this size. */
+const COMPACT_AFTER_BYTES = 8_388_608
 
 export const KINDS = ['live', 'imported'] as const
 export type Kind = (typeof KINDS)[number]
@@ -37,6 +39,7 @@ export class Backlog {
   readonly #writes = new Set<Promise<void>>()
   readonly #imports = new Semaphore(1)
   #importingFrom: number | undefined
+  #deletedBytes = 0
 
   constructor(store: Sublevel, name: string, room: Room) {
     this.#store = store
@@ -119,6 +122,13 @@ export class Backlog {
     this.readings -= count
   }
 
+  /** Compacts the range of this signal's rows if enough of them were deleted. */
+  async reclaim(compact: (from: Uint8Array, to: Uint8Array) => Promise<void>): Promise<void> {
+    if (this.#deletedBytes < COMPACT_AFTER_BYTES) return
+    this.#deletedBytes = 0
+    await compact(Buffer.from(`row/${this.#name}/`), Buffer.from(`row/${this.#name}/~`))
+  }
+
   get #mark(): string {
     return `importing/${this.#name}`
   }
@@ -151,7 +161,9 @@ export class Backlog {
       { sync: false },
     )
     const count = keys.reduce((sum, key) => sum + parse(key).count, 0)
-    this.bytes -= 16 * count + ROW_BYTES * keys.length
+    const bytes = 16 * count + ROW_BYTES * keys.length
+    this.bytes -= bytes
+    this.#deletedBytes += bytes
     return count
   }
 

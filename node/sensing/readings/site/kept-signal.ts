@@ -22,6 +22,7 @@ export interface KeptSignalInit {
   handInMs: number
   stopped: AbortSignal
   handIn(terms: Terms, kind: Kind, columns: Columns): Promise<Answers['head']>
+  compact: (from: Uint8Array, to: Uint8Array) => Promise<void>
   /** Called whenever the whole backlog has been handed in. */
   onDrained(): void
   onCount(what: 'recorded' | 'refused' | 'handed_in', readings: number): void
@@ -107,7 +108,8 @@ export class KeptSignal implements Recorder {
     const all = [this.#unwritten()]
     const before = this.backlog.next
     await this.backlog.settled()
-    for (const kind of KINDS) for await (const { columns } of this.backlog.portions(kind, before)) all.push(columns)
+    if (!this.backlog.isEmpty)
+      for (const kind of KINDS) for await (const { columns } of this.backlog.portions(kind, before)) all.push(columns)
     const whole = joined(all)
     return filtered(whole, (at) => whole.timesUs[at]! >= fromUs && whole.timesUs[at]! < toUs)
   }
@@ -165,6 +167,7 @@ export class KeptSignal implements Recorder {
         isSent = true
       }
     }
+    await this.backlog.reclaim(this.#init.compact)
     if (!isSent && this.isRecording) this.head = await this.#init.handIn(terms, 'live', NO_READINGS)
   }
 

@@ -89,6 +89,7 @@ export class Site {
           () => handIn(this.#ports, current, { columns, isImported: kind === 'imported' }, stopped),
           stopped,
         ),
+      compact: (from, to) => this.#ports.node.compact(this.#store, from, to),
       onDrained: () => void this.#changes.run(() => this.#forgetIfDone(kept)).catch(() => undefined),
     })
     this.signals.set(terms.signal, kept)
