@@ -57,7 +57,7 @@ describe(`what release ${release} stored`, () => {
   })
 
   it('verifies the epoch that it exported', async () => {
-    expect(await stage.did('one', ['epoch', 'verify', stage.path('epoch.kairos')])).to.match(/genesis/)
+    expect(await stage.did('one', ['epoch', 'verify', stage.path('epoch.kairos')])).to.match(/^valid: +yes/)
   })
 
   it('takes the pinset that it exported', async () => {
