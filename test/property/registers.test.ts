@@ -109,6 +109,14 @@ describe('registers', () => {
     }
   })
 
+  it('end the wait of an entry whose cause arrives under a key that it has lost', () => {
+    const cause = write(new Replica(), 1, 100, { a: 'cause' })
+    const both = write(replicaOf([cause]), 2, 200, { a: 'lost', b: 'kept' })
+    const restored = write(replicaOf([both]), 2, 300, { a: 'new' })
+    const replica = replicaOf([both, restored, cause])
+    expect([valuesOf(replica, 'b'), replica.waitingCount]).to.deep.equal([['kept'], 0])
+  })
+
   it('let no entry overwrite the future, and bound the entries of a writer that contradicts itself', () => {
     const replica = new Replica()
     const body = bodyFor(replica, SPACE, writerOf(2), 1, { values: new Map([['a', 'hostile']]) })

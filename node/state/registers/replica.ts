@@ -213,7 +213,7 @@ export class Replica {
     this.#waiting.add(entry)
     for (const key of keys) this.#slots.set(key, [...(this.#slots.get(key) ?? []), entry].sort(latestFirst))
     const released = keys
-      .flatMap((key) => this.#slots.get(key)!)
+      .flatMap((key) => this.#naming(key))
       .filter((one) => this.#waiting.has(one) && this.#hasCauses(one) && this.#waiting.delete(one))
     const changed = new Set(released.flatMap(({ writes }) => writes.map(({ key }) => key)))
     const touched = [...new Set([...keys, ...changed])]
