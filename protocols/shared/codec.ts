@@ -21,7 +21,17 @@ export interface Codec<T> {
 export const MAX_DEPTH = 16
 
 export function defineCodec<T>(name: string, maxBytes: number, schema: z.ZodType<T>): Codec<T> {
-  const parse = parserOf(schema)
+  const parser = parserOf(schema)
+  function parse(value: unknown): z.ZodSafeParseResult<T> {
+    try {
+      return parser(value)
+    } catch (cause) {
+      // Zod freezes even a wrong value of a `readonly` field, and bytes cannot be frozen.
+      if (cause instanceof TypeError)
+        throw new CodedError('E_FRAME_SCHEMA', `${name}: a field has a wrong type`, { cause })
+      throw cause
+    }
+  }
   return {
     name,
     maxBytes,

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { encode } from '@ipld/dag-cbor'
+import { decode, encode } from '@ipld/dag-cbor'
 import { expect } from 'chai'
 import * as fc from 'fast-check'
 import { CID } from 'multiformats/cid'
@@ -47,6 +47,15 @@ function uncoded(run: () => unknown): unknown {
   } catch (error) {
     return error instanceof CodedError ? undefined : error
   }
+}
+
+/** Yields copies of a value in which one field, at any depth, is the other value. */
+function* withOneField(value: unknown, other: unknown): Iterable<unknown> {
+  yield other
+  if (!Array.isArray(value) && value?.constructor !== Object) return
+  for (const [key, field] of Object.entries(value as object))
+    for (const changed of withOneField(field, other))
+      yield Object.assign(Array.isArray(value) ? [] : {}, value, { [key]: changed })
 }
 
 describe('decoders of what peers send', () => {
@@ -115,6 +124,16 @@ describe('decoders of what peers send', () => {
           .that.matches(code)
       }
     }
+  })
+
+  it('a field of another type gives a value or a coded refusal', () => {
+    for (const decoder of DECODERS.filter(({ name }) => !name.startsWith('blocks ')))
+      for (const other of [null, Uint8Array.of(1), 'text', -1.5, [], {}])
+        for (const value of withOneField(decode(SAMPLES[decoder.name]!), other))
+          expect(
+            uncoded(() => decoder.decode(encode(value))),
+            decoder.name,
+          ).to.equal(undefined)
   })
 
   it(`tickets as text: ${MUTATIONS} mutations give a coded refusal, never another ticket`, () => {
