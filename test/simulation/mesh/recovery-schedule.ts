@@ -150,7 +150,9 @@ class RecoverySchedule {
 
   #checkLogs(): void {
     for (const node of this.#remaining.filter((one) => one !== this.#liar)) {
-      if (node.disk.image.height > heightLimit(node.state, node.now) + MIN_SKIP)
+      // A slow epoch lowers the limit, and the log may have moved before the node had that epoch.
+      const limit = Math.max(...[this.#world.genesis, node.state].map((state) => heightLimit(state, node.now)))
+      if (node.disk.image.height > limit + MIN_SKIP)
         this.#observer.report('no log is further ahead than the elapsed time explains', node.describe())
     }
   }
