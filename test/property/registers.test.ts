@@ -1,3 +1,4 @@
+import { mock } from 'node:test'
 import { expect } from 'chai'
 import { answersTo, missingEntries } from '../../node/state/registers/compare.ts'
 import { decodeEntry, idOf } from '../../node/state/registers/entry.ts'
@@ -115,6 +116,24 @@ describe('registers', () => {
     const restored = write(replicaOf([both]), 2, 300, { a: 'new' })
     const replica = replicaOf([both, restored, cause])
     expect([valuesOf(replica, 'b'), replica.waitingCount]).to.deep.equal([['kept'], 0])
+  })
+
+  it('add an entry without looking at each earlier one that shares a key with it', () => {
+    const lookupsAfter = (count) => {
+      const replica = new Replica()
+      // The writer ignores that its keys are entangled, so each entry stays for its second key.
+      for (let n = 0; n < count; n++)
+        commit(replica, 1, n, { values: new Map(['latest', `item${n}`].map((key) => [key, 'value'])) })
+      const next = entryOf(bodyFor(replica, SPACE, writerOf(1), count, { values: new Map([['latest', 'next']]) }))
+      const has = mock.method(Set.prototype, 'has').mock
+      try {
+        replica.add(next)
+        return has.callCount()
+      } finally {
+        has.restore()
+      }
+    }
+    expect(lookupsAfter(100)).to.equal(lookupsAfter(10))
   })
 
   it('let no entry overwrite the future, and bound the entries of a writer that contradicts itself', () => {

@@ -213,7 +213,7 @@ export class Replica {
     this.#waiting.add(entry)
     for (const key of keys) this.#slots.set(key, [...(this.#slots.get(key) ?? []), entry].sort(latestFirst))
     const released = keys
-      .flatMap((key) => this.#naming(key))
+      .flatMap((key) => this.#waitingUnder(key))
       .filter((one) => this.#waiting.has(one) && this.#hasCauses(one) && this.#waiting.delete(one))
     const changed = new Set(released.flatMap(({ writes }) => writes.map(({ key }) => key)))
     const touched = [...new Set([...keys, ...changed])]
@@ -233,6 +233,12 @@ export class Replica {
 
   #naming(key: string): Entry[] {
     return [...this.#slots.get(key)!, ...(this.#leftovers.get(key) ?? [])]
+  }
+
+  /** A key can have very many leftovers, so this avoids a pass over those that do not wait. */
+  #waitingUnder(key: string): Entry[] {
+    const leftovers = this.#leftovers.get(key)?.intersection(this.#waiting) ?? []
+    return [...this.#slots.get(key)!.filter((entry) => this.#waiting.has(entry)), ...leftovers]
   }
 
   #noteDeletion(key: string): void {
