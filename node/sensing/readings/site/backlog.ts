@@ -27,6 +27,7 @@ export type Room = (bytes: number, write: () => Promise<void>) => Promise<void>
 /**
  * The readings of one signal that the cell has not confirmed, as rows in the node's database. A row's key is
  * `row/SIGNAL/KIND/NUMBER/COUNT`. While `importing/SIGNAL` exists, the imported rows from that number on do not count.
+ * While `compact/SIGNAL` exists, a compaction of the deleted rows is due.
  */
 export class Backlog {
   readings = 0
@@ -59,6 +60,7 @@ export class Backlog {
       this.readings += count
       this.bytes += bytesOfRow(count)
     }
+    if (await this.#store.has(this.#compactionMark)) this.#deletedBytes = COMPACT_AFTER_BYTES
     const mark = await this.#store.get(this.#mark)
     if (mark !== undefined) this.readings -= await this.#undoImport(Number(Buffer.from(mark).toString()))
   }
@@ -127,6 +129,11 @@ export class Backlog {
     if (this.#deletedBytes < COMPACT_AFTER_BYTES) return
     this.#deletedBytes = 0
     await compact(Buffer.from(`row/${this.#name}/`), Buffer.from(`row/${this.#name}/~`))
+    await this.#store.del(this.#compactionMark)
+  }
+
+  get #compactionMark(): string {
+    return `compact/${this.#name}`
   }
 
   get #mark(): string {
@@ -156,12 +163,12 @@ export class Backlog {
 
   /** Rows that return after a power cut are handed in again and add nothing, so this needs no sync. */
   async #delete(keys: readonly string[]): Promise<number> {
-    await this.#store.batch(
-      keys.map((key) => ({ type: 'del', key })),
-      { sync: false },
-    )
     const count = keys.reduce((sum, key) => sum + parse(key).count, 0)
     const bytes = 16 * count + ROW_BYTES * keys.length
+    const writes = keys.map((key): Write => ({ type: 'del', key }))
+    if (this.#deletedBytes + bytes >= COMPACT_AFTER_BYTES)
+      writes.push({ type: 'put', key: this.#compactionMark, value: Uint8Array.of(1) })
+    await this.#store.batch(writes, { sync: false })
     this.bytes -= bytes
     this.#deletedBytes += bytes
     return count

@@ -203,6 +203,17 @@ describe('the backlog of a site', () => {
     assert.deepEqual([...lengths], [9, 18])
   })
 
+  it('compacts its deleted rows once, even if the node dies before or during the compaction', async () => {
+    const rows = new Map()
+    const backlog = await opened(rows)
+    await backlog.append(series(524_288))
+    for await (const { keys } of backlog.portions('live', backlog.next)) await backlog.drop(keys)
+    await assert.rejects((await opened(rows)).reclaim(() => Promise.reject(new Error('died'))))
+    let compactions = 0
+    for (let start = 0; start < 2; start++) await (await opened(rows)).reclaim(async () => void compactions++)
+    assert.deepEqual([compactions, rows.size], [1, 0])
+  })
+
   it('stores nothing of an import with a bad reading', async () => {
     const rows = new Map()
     const backlog = await opened(rows)
