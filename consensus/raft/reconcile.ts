@@ -18,7 +18,7 @@ const CAUGHT_UP = 64
  * learners that have caught up become voters, as far as there is room.
  * A removed voter is demoted to a learner before it is dropped, so that it
  * still learns of its removal: it may stop then, and a cell of two needs both members to commit the change. Several
- * changes are made together by joint consensus.
+ * changes are made together by joint consensus. No voter is demoted while the remaining ones would lack a quorum.
  *
  * @returns no changes if the configuration matches, if a joint change is in progress, or on a follower
  */
@@ -38,7 +38,7 @@ export function nextChanges(
   }
   let staying =
     voters.size - desired.filter(({ id, isRemoved, isLearner }) => (isRemoved || isLearner) && voters.has(id)).length
-  return desired.flatMap(({ id, isRemoved, isLearner, maxVoters = Infinity }): Change[] => {
+  const changes = desired.flatMap(({ id, isRemoved, isLearner, maxVoters = Infinity }): Change[] => {
     if ((isRemoved || isLearner) && voters.has(id)) return [{ kind: 'learner', id }]
     if (isRemoved) return learners.has(id) ? [{ kind: 'remove', id }] : []
     if (!learners.has(id)) return voters.has(id) ? [] : [{ kind: 'learner', id }]
@@ -46,6 +46,14 @@ export function nextChanges(
     staying += 1
     return [{ kind: 'voter', id }]
   })
+  const others = changes.filter(({ id }) => !voters.has(id))
+  if (others.length === changes.length) return changes
+  const remaining = [
+    ...configuration.voters.filter((id) => !changes.some((change) => change.id === id)),
+    ...others.flatMap(({ kind, id }) => (kind === 'voter' ? id : [])),
+  ]
+  const answering = status.progress.filter(({ id, active }) => active && remaining.includes(id))
+  return 2 * answering.length > remaining.length ? changes : others
 }
 
 /** @returns the other active voter with the longest matching log; undefined if there is none */

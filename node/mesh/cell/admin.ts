@@ -27,7 +27,7 @@ import type { CellServiceInit } from './init.ts'
 import type { CellMachine } from './state/machine.ts'
 import { isOutdated } from './members/outdated.ts'
 import type { CellStores } from './open.ts'
-import { certifiedName, certifiedRights, hasVote, standing } from './members/membership-queries.ts'
+import { addressees, certifiedName, certifiedRights, hasVote, standing } from './members/membership-queries.ts'
 import type { CellMemberRow, CellStatusDocument } from './schemas.ts'
 import type { CellService } from './types.ts'
 import type { Addressee } from './transport.ts'
@@ -44,6 +44,8 @@ export interface CellAdminInit {
   cell: () => Cell | undefined
   /** @throws {CodedError} if this node is not taking part in its cell */
   running: () => { cell: Cell; commands: Commands }
+  /** Whether this node is connected to the peer, or is that peer. */
+  reaches: (peerId: string) => boolean
   /** Resolves when the chain no longer needs the member's vote. It must not reject. */
   release: (peerId: string) => Promise<unknown>
   /** As `release`, also for a member that is away. @returns whether the chain can do without the member */
@@ -134,7 +136,8 @@ export class CellAdmin implements Omit<CellService, 'name' | 'start' | 'stop' | 
     const { membership, running } = this.#init
     const { cell, commands } = running()
     await cell.read(READ_TIMEOUT_MS)
-    const isMember = this.#members().some((member) => member.peerId === peerId)
+    const member = memberOf(this.#tree, peerId)
+    const isMember = member !== undefined && (member.status !== 'removed' || hasVote(cell.configuration, member.id))
     // The node may not have connected since this one started, and a removal that was interrupted is repeated.
     const isRecorded = [memberOf, certificateOf, revocationOf].some((read) => read(this.#tree, peerId) !== undefined)
     const isKnown = isRecorded || membership.member(peerId) !== undefined
@@ -169,6 +172,7 @@ export class CellAdmin implements Omit<CellService, 'name' | 'start' | 'stop' | 
       throw new CodedError('E_MEMBER_LAST', `${name} is the only voter, and a cell needs one that is always on`, {
         hint: 'invite a full node that is always on, or run `kairos member always-on NAME` for another member',
       })
+    if (on) await this.#requireQuorumWithout(peerId)
     if (on && !(await this.#init.isSpared(peerId)))
       throw new CodedError('E_TIMEOUT', `the chain still needs the signature or the vote of ${name}`, {
         hint: `start ${name}, check that \`kairos chain status\` shows a running chain, and run the command again`,
@@ -224,21 +228,47 @@ export class CellAdmin implements Omit<CellService, 'name' | 'start' | 'stop' | 
     return memberByRaftId(this.#tree, status.leader)?.peerId ?? ''
   }
 
+  /** Waits a moment for connections, because this node or another voter may have just started. */
+  async #requireQuorumWithout(peerId: string): Promise<void> {
+    const { reaches, running } = this.#init
+    const { cell } = running()
+    let away: string[] = []
+    const isSafe = () => {
+      const voters = addressees(this.#tree, cell.configuration).filter(({ id }) => hasVote(cell.configuration, id))
+      const others = voters.filter((one) => one.peerId !== peerId)
+      away = others.filter((one) => !reaches(one.peerId)).map((one) => this.#nameOf(one.peerId) || one.peerId)
+      const isNeeded = others.length < voters.length && reaches(peerId)
+      return !isNeeded || away.length === 0 || 2 * away.length < others.length
+    }
+    if (await comesTrue(isSafe)) return
+    throw new CodedError(
+      'E_MEMBER_NEEDED',
+      `the cell would have no quorum without the vote of ${this.#nameOf(peerId) || peerId}, because this node does not reach ${away.join(', ')}`,
+      { hint: 'start the voters that are away, or first run `kairos member rm NAME` for one that is lost for good' },
+    )
+  }
+
   async #removeVoter(peerId: string, reason: string): Promise<void> {
     const { cell, commands } = this.#init.running()
+    await this.#requireQuorumWithout(peerId)
     if (this.#members().length > 1) await this.#init.release(peerId)
     const { raftId } = await commands.submit({ type: 'member-remove', peerId, reason })
     await until(() => raftId === undefined || !hasVote(cell.configuration, raftId), 'the vote was not handed over yet')
   }
 }
 
-async function until(holds: () => boolean, otherwise: string): Promise<void> {
+async function comesTrue(holds: () => boolean): Promise<boolean> {
   const deadline = performance.now() + READ_TIMEOUT_MS
   while (!holds()) {
-    if (performance.now() > deadline)
-      throw new CodedError('E_TIMEOUT', otherwise, { hint: '`kairos members` shows which members respond' })
+    if (performance.now() > deadline) return false
     await new Promise<void>((resolve) => void clock.after(50, resolve))
   }
+  return true
+}
+
+async function until(holds: () => boolean, otherwise: string): Promise<void> {
+  if (!(await comesTrue(holds)))
+    throw new CodedError('E_TIMEOUT', otherwise, { hint: '`kairos members` shows which members respond' })
 }
 
 function nobodyElse(): CodedError {

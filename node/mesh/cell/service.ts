@@ -129,6 +129,7 @@ export class NodeCell implements CellService {
       stores: this.#stores,
       cell: () => this.#cell,
       running: () => this.#running(),
+      reaches: (peerId) => this.#reaches(peerId),
       release: (peerId) => this.#release(peerId),
       isSpared: async (peerId) => (await this.beforeRemoval?.(peerId)) !== false,
     })
@@ -411,10 +412,13 @@ export class NodeCell implements CellService {
     if (this.#peers.isRevoked(peer)) this.#init.onRevoked(peer.toString())
   }
 
-  async #release(peerId: string): Promise<void> {
+  #reaches(peerId: string): boolean {
     const { libp2p } = this.#init
-    const isHere = libp2p.peerId.toString() === peerId || libp2p.getPeers().some((peer) => peer.toString() === peerId)
-    await (isHere ? this.beforeRemoval?.(peerId) : undefined)?.catch((error: unknown) => {
+    return [libp2p.peerId, ...libp2p.getPeers()].some((peer) => peer.toString() === peerId)
+  }
+
+  async #release(peerId: string): Promise<void> {
+    await (this.#reaches(peerId) ? this.beforeRemoval?.(peerId) : undefined)?.catch((error: unknown) => {
       this.#log.warn('a member is removed that the chain still needs', {
         peerId,
         reason: messageOf(error),

@@ -33,7 +33,7 @@ export interface CellService extends Service {
   /**
    * Removes a member and revokes its certificate, after which its connections are closed and refused.
    *
-   * @throws CodedError E_NO_QUORUM, E_OUTCOME_UNKNOWN, E_MEMBER_UNKNOWN, E_MEMBER_LAST
+   * @throws CodedError E_NO_QUORUM, E_OUTCOME_UNKNOWN, E_MEMBER_UNKNOWN, E_MEMBER_LAST, E_MEMBER_NEEDED
    */
   remove(peerId: string, reason: string): Promise<void>
   /** Gives a member the right `issue`. @throws CodedError as remove, and E_MEMBER_OUTDATED */
@@ -136,7 +136,7 @@ export interface CellOperations {
    * the node keeps running and stops draining.
    *
    * @returns the number of remaining copies whenever it changes, and finally the name of the cell
-   * @throws {CodedError} E_MEMBER_LAST, E_DRAIN_SHORT, E_DRAIN_STALLED
+   * @throws {CodedError} E_MEMBER_LAST, E_MEMBER_NEEDED, E_DRAIN_SHORT, E_DRAIN_STALLED
    */
   leave(options: LeaveOptions, signal: AbortSignal): AsyncIterable<LeaveRow>
 }

@@ -145,6 +145,22 @@ describe('the cell on the command line, with real nodes', () => {
     expect(await membersOf('one')).to.have.length(3)
   })
 
+  it('keeps a voter without which the cell would have no quorum while another is away', async () => {
+    await running.get('three')!.stop()
+    for (const name of ['one', 'two'])
+      await eventually(`${name} has a quorum`, async () => (await stage.kairos(name, ['members'])).code === 0)
+    const refusals = await Promise.all([
+      refused('one', ['member', 'rm', 'two']),
+      refused('one', ['member', 'sleeps', 'two']),
+      refused('two', ['leave', '--yes', '--no-drain']),
+    ])
+    const message = 'the cell would have no quorum without the vote of two, because this node does not reach three'
+    for (const refusal of refusals) expect(refusal).to.include({ exit: 4, code: 'E_MEMBER_NEEDED', message })
+    expect(await membersOf('one')).to.have.length(3)
+    await start('three')
+    await voting(...FULL)
+  })
+
   it('leaves only when that is meant; the others go on without its vote', async () => {
     expect(await refused('three', ['leave'])).to.include({ exit: 128, code: 'E_USAGE', hint: 'say so with --yes' })
     expect(await stage.did('three', ['leave', '--yes'])).to.equal('left cell home, stopped\n')

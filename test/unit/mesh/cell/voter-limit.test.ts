@@ -9,7 +9,7 @@ import { cellOf } from '../../consensus/cell-state/pins.ts'
 function changes(
   voters: number[],
   learners: number[],
-  { removed = [], behind = [], asleep = [] }: Record<string, number[]> = {},
+  { removed = [], behind = [], asleep = [], away = [] }: Record<string, number[]> = {},
 ) {
   const ids = [...voters, ...learners]
   const desired = ids.map((id) => ({
@@ -18,7 +18,7 @@ function changes(
     isLearner: asleep.includes(id),
     maxVoters: 5,
   }))
-  const progress = ids.map((id) => ({ id, active: true, match: behind.includes(id) ? 1 : 1000 }))
+  const progress = ids.map((id) => ({ id, active: !away.includes(id), match: behind.includes(id) ? 1 : 1000 }))
   const status: any = { role: 'leader', lastIndex: 1000, progress }
   const configuration = { voters, learners, votersOutgoing: [], learnersNext: [] }
   return nextChanges(desired, configuration, status).map(({ kind, id }) => `${kind} ${id}`)
@@ -40,6 +40,13 @@ describe('cell: the limit on voters', () => {
   it('takes the vote of a member that sleeps, and never promotes one', () => {
     expect(changes([1, 2], [3], { asleep: [2, 3] })).to.eql(['learner 2'])
     expect(changes([1, 2, 3, 4, 5], [6, 7], { asleep: [2, 6] })).to.eql(['learner 2', 'voter 7'])
+  })
+
+  it('takes no vote without which the voters that answer would have no quorum', () => {
+    expect(changes([1, 2, 3], [], { removed: [2], away: [3] })).to.eql([])
+    expect(changes([1, 2, 3], [4], { asleep: [2], removed: [4], away: [3] })).to.eql(['remove 4'])
+    expect(changes([1, 2, 3], [], { removed: [2, 3], away: [3] })).to.eql(['learner 2', 'learner 3'])
+    expect(changes([1, 2, 3], [4], { removed: [2], away: [3] })).to.eql(['learner 2', 'voter 4'])
   })
 
   it('does not replace the operator’s limit with the default', async () => {
