@@ -77,9 +77,7 @@ class Schedule {
     const addNode = () => this.#addNode(0, { voters: [], learners: [], votersOutgoing: [], learnersNext: [] })
     const nodes = this.#nodes
     this.#nemesis = new Nemesis({ time, trace, dice: this.#dice.fork(), profile, network, nodes, addNode })
-    // Who has never had a state is no member yet.
-    const doors = () =>
-      [...this.#nodes.values()].filter(({ damaged, machine }) => !damaged && (machine?.applied ?? 0) > 0)
+    const doors = () => this.#doors()
     const answered = (id: string) => observer.answered(id)
     this.#clients = new Clients({ time, dice: this.#dice.fork(), profile, doors, answered })
   }
@@ -96,6 +94,7 @@ class Schedule {
       if (await this.#until(at)) return this.#observer.violation
       if (this.#written && this.#difference() === undefined) return this.#judge(this.#clients.history)
     }
+    if (this.#hasLostQuorum()) return this.#judge(this.#clients.history)
     const detail = this.#written ? this.#difference()! : 'no write succeeded after everything was healed'
     return { invariant: 'a healed cell converges', detail }
   }
@@ -149,10 +148,27 @@ class Schedule {
     return { invariant: 'what is refused never takes effect', detail: `${refused.id} was refused, and applied` }
   }
 
+  /** A node without a state is no member yet. The final write has few tries, so it also avoids the removed members. */
+  #doors(): SimulatedNode[] {
+    const doors = [...this.#nodes.values()].filter(({ damaged, machine }) => !damaged && (machine?.applied ?? 0) > 0)
+    return this.#clients.active ? doors : doors.filter(({ id }) => this.#newest().machine?.members.get(id))
+  }
+
+  #newest(): SimulatedNode {
+    const machines = [...this.#nodes.values()].filter(({ damaged }) => !damaged)
+    return machines.reduce((a, b) => ((a.machine?.applied ?? 0) >= (b.machine?.applied ?? 0) ? a : b))
+  }
+
+  /** Removals can leave two voters while a third member still catches up. Such a cell cannot outlast a damaged disk. */
+  #hasLostQuorum(): boolean {
+    const { voters = [], votersOutgoing = [] } = this.#newest().configuration ?? {}
+    return [voters, votersOutgoing].some((ids) => ids.length < 3 && ids.some((id) => this.#nodes.get(id)!.damaged))
+  }
+
   // Members all: those that the one with the most applied counts as such.
   #difference(): string | undefined {
     const machines = [...this.#nodes.values()].filter(({ damaged }) => !damaged)
-    const most = machines.reduce((a, b) => ((a.machine?.applied ?? 0) >= (b.machine?.applied ?? 0) ? a : b))
+    const most = this.#newest()
     const configuration = most.configuration
     if (configuration === undefined) return `${most.id} is down`
     const members = new Set([...configuration.voters, ...configuration.learners])
