@@ -4,7 +4,7 @@ import { CELL_OPTIONS, type Applied, type CellInit, type CellOptions } from './p
 import { noQuorum, Proposals } from './proposals.ts'
 import { Reads } from './reads.ts'
 import { LostEntries } from './lost-entries.ts'
-import { nextChanges, successor } from './reconcile.ts'
+import { Departures, nextChanges, successor } from './reconcile.ts'
 
 const READ_RETRY_TICKS = 3
 /** Half of the engine's input limit. The other half leaves room for the envelopes of many small messages. */
@@ -14,6 +14,7 @@ const ENVELOPE_BYTES = 96
 
 /** One Raft member. It offers proposals, reads and leadership transfer on top of the driver that runs the engine. */
 export class Cell {
+  readonly #departures = new Departures()
   readonly #init: CellInit
   readonly #options: CellOptions
   readonly #driver: Driver
@@ -218,7 +219,9 @@ export class Cell {
 
   #reconcile(): void {
     if (this.status.role !== 'leader') return
-    const changes = nextChanges(this.#init.desired(), this.configuration, this.status)
+    const desired = this.#init.desired()
+    const since = this.#departures.since(desired, this.configuration, this.status)
+    const changes = nextChanges(desired, this.configuration, this.status, since)
     if (changes.length === 0) return
     const isLeaving = changes.some(({ kind, id }) => kind === 'learner' && id === this.#init.id)
     // A leader transfers leadership before it is demoted, so that the cell need not wait for an election timeout.

@@ -20,12 +20,14 @@ const CAUGHT_UP = 64
  * still learns of its removal: it may stop then, and a cell of two needs both members to commit the change. Several
  * changes are made together by joint consensus. No voter is demoted while the remaining ones would lack a quorum.
  *
+ * @param since - a voter counts towards that quorum only if it has the log up to this index; see {@link Departures}
  * @returns no changes if the configuration matches, if a joint change is in progress, or on a follower
  */
 export function nextChanges(
   desired: readonly DesiredMember[],
   configuration: Configuration,
   status: EngineStatus,
+  since = 0,
 ): Change[] {
   if (status.role !== 'leader' || configuration.votersOutgoing.length > 0) return []
   const voters = new Set(configuration.voters)
@@ -52,8 +54,27 @@ export function nextChanges(
     ...configuration.voters.filter((id) => !changes.some((change) => change.id === id)),
     ...others.flatMap(({ kind, id }) => (kind === 'voter' ? id : [])),
   ]
-  const answering = status.progress.filter(({ id, active }) => active && remaining.includes(id))
+  const answering = status.progress.filter(
+    ({ id, active, match }) => active && match >= since && remaining.includes(id),
+  )
   return 2 * answering.length > remaining.length ? changes : others
+}
+
+/**
+ * Remembers when the leader learnt which voters depart. A voter that has failed still counts as active for up to an
+ * election timeout, so only its acknowledgement of the departure shows that it was there.
+ */
+export class Departures {
+  #key = ''
+  #index = 0
+
+  /** @returns the commit index at which this leader first saw the voters that depart now */
+  since(desired: readonly DesiredMember[], { voters }: Configuration, { term, commit }: EngineStatus): number {
+    const departing = desired.filter(({ id, isRemoved, isLearner }) => (isRemoved || isLearner) && voters.includes(id))
+    const key = [term, ...departing.map(({ id }) => id)].join()
+    if (key !== this.#key) [this.#key, this.#index] = [key, commit]
+    return this.#index
+  }
 }
 
 /** @returns the other active voter with the longest matching log; undefined if there is none */

@@ -253,7 +253,11 @@ export class CellAdmin implements Omit<CellService, 'name' | 'start' | 'stop' | 
     await this.#requireQuorumWithout(peerId)
     if (this.#members().length > 1) await this.#init.release(peerId)
     const { raftId } = await commands.submit({ type: 'member-remove', peerId, reason })
-    await until(() => raftId === undefined || !hasVote(cell.configuration, raftId), 'the vote was not handed over yet')
+    if (await comesTrue(() => raftId === undefined || !hasVote(cell.configuration, raftId))) return
+    const name = this.#nameOf(peerId) || peerId
+    throw new CodedError('E_TIMEOUT', `the vote was not handed over yet, so ${name} still votes and can connect`, {
+      hint: `keep ${name} running, start or remove the voters that do not answer in \`kairos members\`, and run the command again`,
+    })
   }
 }
 

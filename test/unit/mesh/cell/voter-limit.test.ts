@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import { requestOf } from '../../../../consensus/cell-state/index.ts'
-import { nextChanges } from '../../../../consensus/raft/reconcile.ts'
+import { Departures, nextChanges } from '../../../../consensus/raft/reconcile.ts'
 import { COMMANDS } from '../../../../node/app/start/agreed-commands.ts'
 import { Commands } from '../../../../node/mesh/cell/commands.ts'
 import { voterLimitOf, voterLimitSet } from '../../../../node/mesh/cell/members/voter-limit.ts'
@@ -47,6 +47,20 @@ describe('cell: the limit on voters', () => {
     expect(changes([1, 2, 3], [4], { asleep: [2], removed: [4], away: [3] })).to.eql(['remove 4'])
     expect(changes([1, 2, 3], [], { removed: [2, 3], away: [3] })).to.eql(['learner 2', 'learner 3'])
     expect(changes([1, 2, 3], [4], { removed: [2], away: [3] })).to.eql(['learner 2', 'voter 4'])
+  })
+
+  it('counts a voter that seems active only when it has acknowledged the departure', () => {
+    const departures = new Departures()
+    const configuration = { voters: [1, 2, 3], learners: [], votersOutgoing: [], learnersNext: [] }
+    const at = (commit: number, third: number, isRemoved: boolean) => {
+      const desired = [1, 2, 3].map((id) => ({ id, isRemoved: isRemoved && id === 2 }))
+      const progress = [commit, commit, third].map((match, index) => ({ id: index + 1, active: true, match }))
+      const status: any = { role: 'leader', term: 1, commit, lastIndex: commit, progress }
+      return nextChanges(desired, configuration, status, departures.since(desired, configuration, status))
+    }
+    expect(at(10, 10, false)).to.eql([])
+    expect(at(11, 10, true)).to.eql([])
+    expect(at(500, 11, true)).to.eql([{ kind: 'learner', id: 2 }])
   })
 
   it('does not replace the operator’s limit with the default', async () => {
