@@ -4,6 +4,7 @@ import {
   isDraining,
   labelsOf,
   memberByRaftId,
+  members,
   pinsHeldBy,
   quarantines,
   sleeps,
@@ -30,7 +31,9 @@ export function cellDocument(
 ): Omit<CellStatusDocument, 'counters' | 'leftBehind' | 'renewed' | 'stateRoot' | 'wasRestored'> {
   const { cell, tree, self, raftId, connected, problem } = view
   const { voters = [], learners = [] } = cell?.configuration ?? {}
-  const peerOf = (id: number): string => memberByRaftId(tree, id)?.peerId ?? `raft id ${id}`
+  // A removed member has no entry for its Raft id, but it can still have a vote.
+  const peerOf = (id: number): string =>
+    (memberByRaftId(tree, id) ?? members(tree).find((member) => member.id === id))?.peerId ?? `raft id ${id}`
   const leader = cell?.status.leader ?? 0
   const absent = voters.map(peerOf).filter((peerId) => peerId !== self.peerId && !connected.has(peerId))
   const sleepers = learners.map(peerOf).filter((peerId) => sleeps(tree, peerId))

@@ -1,0 +1,29 @@
+import { expect } from 'chai'
+import { RealCell } from '../helpers/cell/cell.ts'
+import { eventually } from '../helpers/processes.ts'
+
+describe('the removal of a voter while another has just frozen', () => {
+  let cell: RealCell
+  afterEach(() => cell.close())
+
+  it('is held back without stopping the cell, and ends when the command is repeated', async function () {
+    this.timeout(300_000)
+    cell = await RealCell.of(3, { apart: true })
+    const leader = await cell.leader()
+    const [healthy, frozen] = cell.names.filter((name) => name !== leader) as [string, string]
+    process.kill(cell.pid(frozen), 'SIGSTOP')
+    try {
+      const { stderr } = await cell.stage.kairos(leader, ['member', 'rm', healthy])
+      expect(stderr).to.include(`${healthy} still votes and can connect`)
+      await cell.stage.did(leader, ['kv', 'put', 'key', 'value'])
+      const { voters, absent } = await cell.status(leader)
+      expect(voters).to.have.members(cell.names.map((name) => cell.peerId(name)))
+      expect(absent).not.to.include(cell.peerId(healthy))
+    } finally {
+      process.kill(cell.pid(frozen), 'SIGCONT')
+    }
+    await eventually('it is back', async () => (await cell.stage.kairos(frozen, ['members'])).code === 0)
+    await cell.stage.did(leader, ['member', 'rm', healthy])
+    expect((await cell.status(leader)).voters).to.have.members([leader, frozen].map((name) => cell.peerId(name)))
+  })
+})
