@@ -95,7 +95,6 @@ export class Observer {
       node.base = effects.snapshot.index
       node.baseTerm = effects.snapshot.term
       node.terms = []
-      this.#applied.set(id, effects.snapshot.index)
     }
     if (effects.entries.length > 0) this.#appended(id, node, effects.entries, effects.status.role === 'leader')
     if (effects.status.role === 'leader') this.#leads(id, node, effects)
