@@ -42,6 +42,8 @@ export class Observer {
   readonly #leaders = new Map<number, number>()
   readonly #seen = new Map<number, Seen>()
   readonly #chosen = new Map<number, Entry>()
+  /** The term in which each entry was first seen to be committed. */
+  readonly #chosenIn = new Map<number, number>()
   readonly #applied = new Map<number, number>()
   readonly #roots = new Map<number, string>()
   readonly #effects = new Map<string, number>()
@@ -101,7 +103,7 @@ export class Observer {
     node.role = effects.status.role
     node.term = effects.status.term
     node.commit = effects.status.commit
-    for (const entry of effects.committed) this.#choose(id, entry)
+    for (const entry of effects.committed) this.#choose(id, entry, node.term)
     for (const { bytes } of effects.persistedMessages) this.#promises.set(bytes, { id, hardState: node.hardState })
   }
 
@@ -196,18 +198,19 @@ export class Observer {
     if (leader === undefined) {
       this.#leaders.set(term, id)
       this.elections.push({ term, id })
-      this.#complete(id, node)
+      this.#complete(id, node, term)
     } else if (leader !== id) this.report('election safety', `${leader} and ${id} lead term ${term}`)
     if (commit > node.commit) this.#durable(id, node, commit)
   }
 
-  #complete(id: number, node: NodeModel): void {
-    const chosen = this.#chosen.get(this.topChosen)
-    if (chosen === undefined || this.topChosen <= node.base) return
-    const held = node.terms[this.topChosen - node.base - 1]
-    if (held !== chosen.term) {
-      this.report('leader completeness', `leader ${id} lacks the committed entry ${this.topChosen}`)
-    }
+  /** Late votes can elect a node in a term that is over. Such a leader need not have what later terms committed. */
+  #complete(id: number, node: NodeModel, term: number): void {
+    let index = this.topChosen
+    while ((this.#chosenIn.get(index) ?? 0) > term) index--
+    const chosen = this.#chosen.get(index)
+    if (chosen === undefined || index <= node.base) return
+    if (node.terms[index - node.base - 1] !== chosen.term)
+      this.report('leader completeness', `leader ${id} lacks the committed entry ${index}`)
   }
 
   // A commit is worth what a majority of disks would still hold if all lost power now.
@@ -222,7 +225,8 @@ export class Observer {
     }
   }
 
-  #choose(id: number, entry: Entry): void {
+  #choose(id: number, entry: Entry, term: number): void {
+    if (!this.#chosenIn.has(entry.index)) this.#chosenIn.set(entry.index, term)
     const chosen = this.#chosen.get(entry.index)
     if (chosen === undefined) this.#chosen.set(entry.index, entry)
     else if (!same(chosen, entry)) this.report('state machine safety', `${id} commits another entry at ${entry.index}`)
