@@ -96,6 +96,7 @@ export class DamagedCell {
     for (const file of kind.includes('|') ? files : files.slice(-1)) await HARMS[harm](file)
     const refusals = await this.#start(harm)
     if (this.#isAlone && kind === 'mesh/chain') await this.#followDoctor(harm)
+    if (!this.#isAlone && kind.startsWith('mesh/chain')) await this.#followIfAhead(harm)
     await writeFile(this.#path('config.yaml'), config)
     await this.#checkWhole(kind, last)
     return refusals
@@ -152,6 +153,21 @@ export class DamagedCell {
     if (hint === true) return
     await this.#mesh.end(this.#victim)
     await this.#follow(new CodedError('E_MESH_WAL_AHEAD', 'the chain stands still', { hint }), harm)
+    await this.#start(harm)
+  }
+
+  /** The only validator can lose an epoch that it had not passed on yet. It then waits, and its status names the remedy. */
+  async #followIfAhead(harm: Harm): Promise<void> {
+    const others = ['one', 'two', 'three'].filter((name) => name !== this.#victim)
+    const { problem } = await eventually('the node has the epochs of the others', async () => {
+      const own = await this.#mesh.chain(this.#victim)
+      if (own?.problem === null) return own
+      const theirs = await Promise.all(others.map((name) => this.#mesh.chain(name)))
+      return theirs.every((chain) => chain!.height <= (own?.height ?? -1)) && own
+    })
+    if (problem?.code !== 'E_MESH_WAL_AHEAD') return
+    await this.#mesh.end(this.#victim)
+    await this.#follow(new CodedError(problem.code, problem.message, { hint: problem.hint }), harm)
     await this.#start(harm)
   }
 
