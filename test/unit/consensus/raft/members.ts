@@ -140,6 +140,19 @@ export class Members {
   readonly #roots = new Map<string, string[]>([['first', []]])
   readonly #options: Partial<CellOptions>
   readonly #founders: number[]
+  /** The timers that became due while time stands still. */
+  #held: Set<() => void> | undefined
+  readonly #clock: Clock = {
+    now: clock.now,
+    after: (ms, run) => {
+      const due = () => run()
+      const cancel = clock.after(ms, () => (ms > 0 && this.#held !== undefined ? this.#held.add(due) : run()))
+      return () => {
+        cancel()
+        this.#held?.delete(due)
+      }
+    },
+  }
 
   constructor(founders: number[], options: Partial<CellOptions> = {}) {
     this.#founders = founders
@@ -172,7 +185,7 @@ export class Members {
       loadEngine: () => loadRaft(),
       log,
       machine,
-      clock,
+      clock: this.#clock,
       transport: {
         send: (to, message, snapshot) => {
           if (snapshot !== undefined) this.offers.push(to)
@@ -195,6 +208,17 @@ export class Members {
 
   async startAll(): Promise<void> {
     for (const id of this.#founders) await this.start(id)
+  }
+
+  /** Holds all ticks back during `work`, so that the leader keeps its place however long the work takes. */
+  async withoutTicks<T>(work: () => Promise<T>): Promise<T> {
+    const held = (this.#held = new Set())
+    try {
+      return await work()
+    } finally {
+      this.#held = undefined
+      for (const run of held) run()
+    }
   }
 
   leader(): Cell | undefined {

@@ -14,6 +14,17 @@ describe('cell: a member whose log was put back from an older copy', () => {
   const idOf = (wanted: unknown) => [...members.cells].find(([, cell]) => cell === wanted)![0]
   const copyOf = ({ entries, ...start }: LogStart): LogStart => ({ ...start, entries: [...entries] })
 
+  /** Only the leader to which a member acknowledged entries knows of them, so no election may come in between. */
+  const restore = (id: number, copy: LogStart) =>
+    members.withoutTicks(async () => {
+      await members.cells.get(id)!.stop()
+      // As the transport says when a connection ends.
+      members.leader()!.unreachable(id)
+      members.logs.get(id)!.start = copy
+      const events = { onFatal: (cause: unknown) => members.fatal.set(id, cause), onLost: () => lost.push(id) }
+      return members.start(id, { events })
+    })
+
   /** Stops a follower, takes it back to what it had before `writes` were acknowledged, and starts it again. */
   async function restoreFollower(writes: string[]): Promise<number> {
     const leader = await until(() => members.leader())
@@ -23,15 +34,9 @@ describe('cell: a member whose log was put back from an older copy', () => {
     const copy = copyOf(members.logs.get(id)!.start)
     for (const write of writes) await put(write)
     await until(() => members.machines.get(id)!.values.length === 1 + writes.length)
-    await members.cells.get(id)!.stop()
-    // As the transport says when a connection ends.
-    leader.unreachable(id)
-    members.logs.get(id)!.start = copy
+    await restore(id, copy)
     return id
   }
-
-  const restart = (id: number) =>
-    members.start(id, { events: { onFatal: (cause) => members.fatal.set(id, cause), onLost: () => lost.push(id) } })
 
   for (const founders of [
     [1, 2],
@@ -41,7 +46,7 @@ describe('cell: a member whose log was put back from an older copy', () => {
       members = new Members(founders)
       await members.startAll()
       const id = await restoreFollower(['a', 'b', 'c'])
-      const cell = await restart(id)
+      const cell = members.cells.get(id)!
       await until(() => cell.status.leader !== 0 && lost.length > 0)
       expect(cell.hasLostEntries).to.equal(true)
       await put('after')
@@ -65,9 +70,7 @@ describe('cell: a member whose log was put back from an older copy', () => {
     const copies = new Map([...members.logs].map(([id, log]) => [id, copyOf(log.start)]))
     await put('two')
     const restored = [1, 2, 3].find((id) => id !== idOf(leader) && id !== behind)!
-    await members.cells.get(restored)!.stop()
-    members.logs.get(restored)!.start = copies.get(restored)!
-    const cell = await restart(restored)
+    const cell = await restore(restored, copies.get(restored)!)
     await until(() => lost.length > 0)
     // Only the leader has the last write now. Without it the two others are a majority, and must not go on.
     members.cut.add(idOf(leader)).delete(behind)
