@@ -148,6 +148,11 @@ export class CellAdmin implements Omit<CellService, 'name' | 'start' | 'stop' | 
     await commands.submit({ type: 'certificate-revoke', peerId, by, reason })
   }
 
+  async requireMayLeave(): Promise<void> {
+    await this.#init.running().cell.read(READ_TIMEOUT_MS)
+    await this.#requireDispensable(this.#init.membership.self.peerId)
+  }
+
   async leave(): Promise<void> {
     await this.#removeVoter(this.#init.membership.self.peerId, 'left')
   }
@@ -168,11 +173,7 @@ export class CellAdmin implements Omit<CellService, 'name' | 'start' | 'stop' | 
     if (member === undefined) throw unknownMember(name)
     if (!on && !sleeps(this.#tree, peerId)) return
     await commands.requireKnown(memberSleeps.type)
-    if (on && !this.#members().some((one) => one.status === 'voter' && one.peerId !== peerId))
-      throw new CodedError('E_MEMBER_LAST', `${name} is the only voter, and a cell needs one that is always on`, {
-        hint: 'invite a full node that is always on, or run `kairos member always-on NAME` for another member',
-      })
-    if (on) await this.#requireQuorumWithout(peerId)
+    if (on) await this.#requireDispensable(peerId)
     if (on && !(await this.#init.isSpared(peerId)))
       throw new CodedError('E_TIMEOUT', `the chain still needs the signature or the vote of ${name}`, {
         hint: `start ${name}, check that \`kairos chain status\` shows a running chain, and run the command again`,
@@ -228,6 +229,18 @@ export class CellAdmin implements Omit<CellService, 'name' | 'start' | 'stop' | 
     return memberByRaftId(this.#tree, status.leader)?.peerId ?? ''
   }
 
+  /** @throws {CodedError} E_MEMBER_LAST or E_MEMBER_NEEDED, if the cell cannot go on without the member's vote */
+  async #requireDispensable(peerId: string): Promise<void> {
+    const voters = this.#members().filter(({ status }) => status === 'voter')
+    if (voters.length === 1 && voters[0]?.peerId === peerId) {
+      const name = this.#nameOf(peerId) || peerId
+      throw new CodedError('E_MEMBER_LAST', `${name} is the only voter, and a cell needs one that is always on`, {
+        hint: 'first add a voter with `kairos invite --role full`, or run `kairos member always-on NAME` for a member that sleeps',
+      })
+    }
+    await this.#requireQuorumWithout(peerId)
+  }
+
   /** Waits a moment for connections, because this node or another voter may have just started. */
   async #requireQuorumWithout(peerId: string): Promise<void> {
     const { reaches, running } = this.#init
@@ -250,7 +263,7 @@ export class CellAdmin implements Omit<CellService, 'name' | 'start' | 'stop' | 
 
   async #removeVoter(peerId: string, reason: string): Promise<void> {
     const { cell, commands } = this.#init.running()
-    await this.#requireQuorumWithout(peerId)
+    await this.#requireDispensable(peerId)
     if (this.#members().length > 1) await this.#init.release(peerId)
     const { raftId } = await commands.submit({ type: 'member-remove', peerId, reason })
     if (await comesTrue(() => raftId === undefined || !hasVote(cell.configuration, raftId))) return

@@ -229,6 +229,7 @@ export class NodeCell implements CellService {
   readonly defragment: CellService['defragment'] = () => this.#admin.defragment()
   readonly remove: CellService['remove'] = (peerId, reason) => this.#admin.remove(peerId, reason)
   readonly grant: CellService['grant'] = (peerId) => this.#admin.grant(peerId)
+  readonly requireMayLeave: CellService['requireMayLeave'] = () => this.#admin.requireMayLeave()
   readonly leave: CellService['leave'] = () => this.#admin.leave()
   readonly setLabel: CellService['setLabel'] = (peerId, key, value) => this.#admin.setLabel(peerId, key, value)
   readonly setSleeps: CellService['setSleeps'] = (peerId, on) => this.#admin.setSleeps(peerId, on)

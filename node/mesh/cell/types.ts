@@ -36,8 +36,10 @@ export interface CellService extends Service {
    * @throws CodedError E_NO_QUORUM, E_OUTCOME_UNKNOWN, E_MEMBER_UNKNOWN, E_MEMBER_LAST, E_MEMBER_NEEDED
    */
   remove(peerId: string, reason: string): Promise<void>
-  /** Gives a member the right `issue`. @throws CodedError as remove, and E_MEMBER_OUTDATED */
+  /** Gives a member the right `issue`. @throws CodedError E_NO_QUORUM, E_OUTCOME_UNKNOWN, E_MEMBER_UNKNOWN, E_MEMBER_OUTDATED */
   grant(peerId: string): Promise<void>
+  /** Checks that the cell can do without this node's vote now. @throws CodedError E_NO_QUORUM, E_MEMBER_LAST, E_MEMBER_NEEDED */
+  requireMayLeave(): Promise<void>
   /**
    * Removes this node from the voters, after transferring leadership if it is the leader.
    *
@@ -52,7 +54,7 @@ export interface CellService extends Service {
    * @throws CodedError as setLabel
    */
   drain(peerId: string, on: boolean): Promise<void>
-  /** Marks a member as one that sleeps, or as always on. @throws CodedError as grant, and E_TIMEOUT */
+  /** Marks a member as one that sleeps, or as always on. @throws CodedError as remove, E_MEMBER_OUTDATED and E_TIMEOUT */
   setSleeps(peerId: string, on: boolean): Promise<void>
   /** Hooks for changes of leader, configuration or members, and for each flush of the log. */
   readonly observe: {

@@ -153,6 +153,7 @@ describe('the cell on the command line, with real nodes', () => {
       refused('one', ['member', 'rm', 'two']),
       refused('one', ['member', 'sleeps', 'two']),
       refused('two', ['leave', '--yes', '--no-drain']),
+      refused('two', ['leave', '--yes']),
     ])
     const message = 'the cell would have no quorum without the vote of two, because this node does not reach three'
     for (const refusal of refusals) expect(refusal).to.include({ exit: 4, code: 'E_MEMBER_NEEDED', message })
@@ -175,7 +176,11 @@ describe('the cell on the command line, with real nodes', () => {
     expect(lines).to.match(/^removed two \(12D3KooW\w+\); its key can no longer connect\n$/)
     await voting('one')
     expect((await membersOf('one')).map(({ name }) => name)).to.deep.equal(['one'])
-    expect(await refused('one', ['leave', '--yes'])).to.include({ exit: 4, code: 'E_MEMBER_LAST' })
+    for (const flags of [[], ['--no-drain']]) {
+      const refusal = await refused('one', ['leave', '--yes', ...flags])
+      expect(refusal).to.include({ exit: 4, code: 'E_MEMBER_LAST' })
+      expect(refusal.hint).to.include('kairos invite --role full')
+    }
     expect((await stage.kairos('one', ['status'])).code).to.equal(0)
   })
 

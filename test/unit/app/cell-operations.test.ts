@@ -116,6 +116,20 @@ describe('the cell as the handlers see it', () => {
     expect([cell.calls, stopped.count]).to.deep.equal([[['drain', false], ['leave'], ['leave']], 2])
   })
 
+  it('moves no copies if the cell cannot do without its vote', async () => {
+    const cell = fakeCell({ requireMayLeave: () => Promise.reject(new CodedError('E_MEMBER_NEEDED', 'no quorum')) })
+    const { parts, stopped } = fakeParts(cell)
+    const pins = {
+      async *drain() {
+        cell.calls.push(['drain'])
+        yield 2
+      },
+    }
+    Object.assign(parts, { pins })
+    expect((await refusal(leaving(parts))).code).to.equal('E_MEMBER_NEEDED')
+    expect([cell.calls, stopped.count]).to.deep.equal([[], 0])
+  })
+
   it('drains a member by name, says how much there is to move, and takes it back', async () => {
     const cell = fakeCell({ rows: [memberRow(ALPHA_2, 'alpha-2', { copies: 7 })] })
     const operations = operationsOf(cell)

@@ -17,6 +17,8 @@ export async function* leaveCell(
 ): AsyncGenerator<LeaveRow> {
   const leave = (): Promise<void> => cell.leave()
   if (drain && parts.pins?.drain !== undefined) {
+    // A drain moves copies for good, so a refusal must come before it.
+    await cell.requireMayLeave()
     const isRepairing = (): Promise<boolean> => leaderRepairs(parts, cell)
     const stall = drainTimeoutMs === undefined ? {} : { stallMs: drainTimeoutMs }
     for await (const copiesLeft of parts.pins.drain({ isRepairing, leave, ...stall }, signal)) yield { copiesLeft }
