@@ -17,8 +17,10 @@ const BASELINE = 'e8906e12'
 const EPOCHS = Number(process.env['BENCH_EPOCHS'] ?? 100)
 const BEFORE_SUMMARIES = '754b92c'
 const SETTLE_MS = 3000
-const SETTLED_MS = 110_000
+const SETTLED_MS = 80_000
 const CPU_MS = 8000
+/** Shorter windows of one settled mesh differ by a quarter. */
+const SETTLED_CPU_MS = 80_000
 const READY_MS = 280_000
 const SITES = NODES.filter(({ column }) => column !== null).length
 /** The unit of the CPU times in /proc. */
@@ -47,7 +49,7 @@ export async function settledMeshFigures(): Promise<Figure[]> {
   const folder = await mkdtemp(join(tmpdir(), 'kairos-epochs-'))
   const settled = async (mesh: string): Promise<Figure> => {
     await delay(SETTLED_MS)
-    return { ...(await cpuOf(mesh)), name: 'local mesh: CPU two minutes after its start' }
+    return { ...(await cpuOf(mesh, SETTLED_CPU_MS)), name: 'local mesh: CPU two minutes after its start' }
   }
   try {
     const sources = await baselineIn(join(folder, 'sources'), BEFORE_SUMMARIES)
@@ -83,7 +85,7 @@ async function withMesh<T>(sources: string, mesh: string, measure: (mesh: string
   }
 }
 
-async function cpuOf(mesh: string): Promise<Figure> {
+async function cpuOf(mesh: string, windowMs = CPU_MS): Promise<Figure> {
   const usedMs = async (): Promise<number> => {
     let ticks = 0
     for (const { name } of NODES) {
@@ -94,10 +96,10 @@ async function cpuOf(mesh: string): Promise<Figure> {
     return ticks * TICK_MS
   }
   const first = await usedMs()
-  await delay(CPU_MS)
+  await delay(windowMs)
   return {
     name: 'local mesh: CPU in steady state',
-    value: (100 * ((await usedMs()) - first)) / CPU_MS,
+    value: (100 * ((await usedMs()) - first)) / windowMs,
     unit: '% of a core',
   }
 }
