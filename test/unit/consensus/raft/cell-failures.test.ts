@@ -82,6 +82,7 @@ describe('cell: what fails, and starts again', () => {
     await members.stop()
     await members.startAll()
     await put(await until(() => members.leader()), 'l')
+    await members.cells.get(1)!.read(5000)
     expect(members.machines.get(1)!.values.length).to.be.greaterThanOrEqual(20)
   })
 

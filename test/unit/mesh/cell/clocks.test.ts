@@ -35,7 +35,7 @@ describe('cell: the clocks of its members', () => {
       for (const { bytes } of messages) if (isForwarded(bytes)) found.resolve(bytes)
       return receive(messages)
     }
-    await Promise.all(commands.map((command, at) => follower.propose(String(at), command, 300).catch(() => undefined)))
+    for (const [at, command] of commands.entries()) follower.propose(String(at), command, 60_000).catch(() => undefined)
     return found.promise
   }
 
