@@ -130,10 +130,15 @@ export class Cell {
     this.#driver.snapshotSent(id, ok)
   }
 
-  /** Transfers leadership, by default to the most up-to-date voter. It does nothing on a follower. */
-  transfer(to?: number): void {
+  /**
+   * Transfers leadership, by default to the most up-to-date voter. It does nothing on a follower.
+   *
+   * @returns false if no other voter is known to answer. This is so for one round trip after each check of the quorum.
+   */
+  transfer(to?: number): boolean {
     const target = to ?? successor(this.status, this.configuration, this.#init.id)
     if (target !== undefined) this.#driver.give({ type: 'transfer', to: target })
+    return target !== undefined
   }
 
   /**
@@ -225,7 +230,7 @@ export class Cell {
     if (changes.length === 0) return
     const isLeaving = changes.some(({ kind, id }) => kind === 'learner' && id === this.#init.id)
     // A leader transfers leadership before it is demoted, so that the cell need not wait for an election timeout.
-    if (isLeaving && successor(this.status, this.configuration, this.#init.id) !== undefined) return this.transfer()
+    if (isLeaving && this.transfer()) return
     this.#driver.give({ type: 'change', changes, context: new Uint8Array() })
   }
 

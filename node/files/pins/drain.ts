@@ -38,7 +38,7 @@ export interface Drain {
 export async function* drainAndLeave(init: DrainInit, drain: Drain, signal: AbortSignal): AsyncGenerator<number> {
   const { cell, mesh } = init
   await cell.read()
-  // A lone member has nobody to drain to; `leave` refuses with a better reason.
+  // With fewer than two seats, copies have nowhere to go, and `leave` decides.
   if (copiesLeft(init) === 0 || seats(cell.tree).length < 2) return drain.leave()
   const wasDraining = isDraining(cell.tree, mesh.self)
   let hasLeft = false

@@ -105,7 +105,7 @@ export class CellAdmin implements Omit<CellService, 'name' | 'start' | 'stop' | 
         hint: 'name a voter; `kairos members` lists them',
       })
     if (member?.id === before || cell.configuration.voters.length === 1) throw nobodyElse()
-    cell.transfer(member?.id)
+    await until(() => cell.status.leader !== before || cell.transfer(member?.id), 'no other voter answers')
     await until(() => cell.status.leader !== 0 && cell.status.leader !== before, 'nobody took the leadership over')
     return { leader: this.#leaderOf(cell) }
   }
@@ -231,11 +231,20 @@ export class CellAdmin implements Omit<CellService, 'name' | 'start' | 'stop' | 
 
   /** @throws {CodedError} E_MEMBER_LAST or E_MEMBER_NEEDED, if the cell cannot go on without the member's vote */
   async #requireDispensable(peerId: string): Promise<void> {
-    const voters = this.#members().filter(({ status }) => status === 'voter')
-    if (voters.length === 1 && voters[0]?.peerId === peerId) {
+    const isLast = () => {
+      const voters = this.#members().filter(({ status }) => status === 'voter')
+      return voters.length === 1 && voters[0]?.peerId === peerId
+    }
+    const joiner = this.#members().find((one) => one.status === 'joining' && !sleeps(this.#tree, one.peerId))?.peerId
+    // A member that has just joined is about to get its vote.
+    if (joiner !== undefined) await comesTrue(() => !isLast())
+    if (isLast()) {
       const name = this.#nameOf(peerId) || peerId
       throw new CodedError('E_MEMBER_LAST', `${name} is the only voter, and a cell needs one that is always on`, {
-        hint: 'first add a voter with `kairos invite --role full`, or run `kairos member always-on NAME` for a member that sleeps',
+        hint:
+          joiner === undefined
+            ? 'first add a voter with `kairos invite --role full`, or run `kairos member always-on NAME` for a member that sleeps'
+            : `keep ${this.#nameOf(joiner) || joiner} running until \`kairos members\` shows it as a voter`,
       })
     }
     await this.#requireQuorumWithout(peerId)

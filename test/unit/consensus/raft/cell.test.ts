@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import { setTimeout as delay } from 'node:timers/promises'
+import { setTimeout as delay, setImmediate as turn } from 'node:timers/promises'
 import type { Cell } from '../../../../consensus/raft/index.ts'
 import { codeOf } from '../../../../protocols/shared/errors.ts'
 import { Members, until } from './members.ts'
@@ -78,7 +78,10 @@ describe('cell: one member after the other, in memory', () => {
     await members.startAll()
     const leader = await until(() => members.leader())
     for (const [id, cell] of members.cells) if (cell !== leader) members.cut.add(id)
-    expect(await codeFrom(leader.propose('d', bytes('d:x'), 100))).to.equal('E_OUTCOME_UNKNOWN')
+    const outcome = codeFrom(leader.propose('d', bytes('d:x'), 100))
+    // The command must be sent before a tick can expire it.
+    await members.withoutTicks(turn)
+    expect(await outcome).to.equal('E_OUTCOME_UNKNOWN')
     await until(() => leader.status.role !== 'leader')
     expect(await codeFrom(leader.propose('e', bytes('e:x'), 100))).to.equal('E_NO_QUORUM')
     expect(await codeFrom(leader.read(100))).to.equal('E_NO_QUORUM')
@@ -106,7 +109,11 @@ describe('cell: one member after the other, in memory', () => {
     await members.startAll()
     const leader = await until(() => members.leader())
     await put(leader, 'a')
-    await leader.handOver(5000)
+    await members.withoutTicks(async () => {
+      // The answers to a read show the leader which voters are active, and no check of the quorum forgets them.
+      await leader.read(5000)
+      await leader.handOver(5000)
+    })
     const next = await until(() => members.leader())
     expect(next).to.not.equal(leader)
     expect(leader.status.leader).to.equal(next.status.leader)
@@ -118,6 +125,18 @@ describe('cell: one member after the other, in memory', () => {
     await until(() => members.leader())
     await alone.handOver(1_000_000)
     expect(alone.status.role).to.equal('leader')
+  })
+
+  it('a leader says whether it knows of a voter that can take over', async () => {
+    members = new Members([1, 2, 3])
+    await members.startAll()
+    const leader = await until(() => members.leader())
+    const self = leader.status.leader
+    members.cut.add(self)
+    await until(() => leader.status.progress.every(({ id, active }) => id === self || !active))
+    expect(leader.transfer()).to.equal(false)
+    members.cut.clear()
+    await until(() => members.leader()?.transfer())
   })
 
   it('a cell of one grows to three by learners that catch up, also from a snapshot, and shrinks back', async () => {
