@@ -12,6 +12,8 @@ import type { Stored } from './storage.ts'
 
 /** How long the removal of a member waits for the chain to stop counting on it. After that it is removed anyway. */
 const RELEASE_TIMEOUT_MS = 10_000
+/** How long this node waits for the same before its own departure. After that it stays. */
+const OWN_RELEASE_TIMEOUT_MS = 30_000
 
 /** Both are undefined in roles that take no part in a cell. */
 interface InCell {
@@ -84,7 +86,10 @@ export async function startChain(runtime: Runtime, services: Stored & Connected 
   })
   runtime.late.chain = chain
   if (cell !== undefined)
-    cell.beforeRemoval = (peerId) => chain.release(peerId, AbortSignal.timeout(RELEASE_TIMEOUT_MS))
+    cell.beforeRemoval = (peerId) => {
+      const ms = peerId === membership.self.peerId ? OWN_RELEASE_TIMEOUT_MS : RELEASE_TIMEOUT_MS
+      return chain.release(peerId, AbortSignal.timeout(ms))
+    }
   cell?.recorded(chain.state)
   chain.onFinal((_final, state) => cell?.recorded(state))
   network.events.on('status', ({ peerId, status }) => {

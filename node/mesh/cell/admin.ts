@@ -46,7 +46,7 @@ export interface CellAdminInit {
   running: () => { cell: Cell; commands: Commands }
   /** Whether this node is connected to the peer, or is that peer. */
   reaches: (peerId: string) => boolean
-  /** Resolves when the chain no longer needs the member's vote. It must not reject. */
+  /** Waits for the chain to do without the member's vote. @throws {CodedError} E_TIMEOUT, only for this node */
   release: (peerId: string) => Promise<unknown>
   /** As `release`, also for a member that is away. @returns whether the chain can do without the member */
   isSpared: (peerId: string) => Promise<boolean>
@@ -243,8 +243,8 @@ export class CellAdmin implements Omit<CellService, 'name' | 'start' | 'stop' | 
       throw new CodedError('E_MEMBER_LAST', `${name} is the only voter, and a cell needs one that is always on`, {
         hint:
           joiner === undefined
-            ? 'first add a voter with `kairos invite --role full`, or run `kairos member always-on NAME` for a member that sleeps'
-            : `keep ${this.#nameOf(joiner) || joiner} running until \`kairos members\` shows it as a voter`,
+            ? 'first invite a full node (`kairos invite --role full`) and start it, or run `kairos member always-on NAME` for a member that sleeps'
+            : `start ${this.#nameOf(joiner) || joiner} if it is stopped, and wait until \`kairos members\` shows it as a voter`,
       })
     }
     await this.#requireQuorumWithout(peerId)

@@ -420,6 +420,7 @@ export class NodeCell implements CellService {
 
   async #release(peerId: string): Promise<void> {
     await (this.#reaches(peerId) ? this.beforeRemoval?.(peerId) : undefined)?.catch((error: unknown) => {
+      if (codeOf(error) === 'E_TIMEOUT') throw error
       this.#log.warn('a member is removed that the chain still needs', {
         peerId,
         reason: messageOf(error),

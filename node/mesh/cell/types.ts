@@ -43,7 +43,7 @@ export interface CellService extends Service {
   /**
    * Removes this node from the voters, after transferring leadership if it is the leader.
    *
-   * @throws CodedError as remove
+   * @throws CodedError as remove, and E_TIMEOUT
    */
   leave(): Promise<void>
   /** Sets or (null) drops a label of a member. @throws CodedError E_NO_QUORUM, E_OUTCOME_UNKNOWN, E_MEMBER_UNKNOWN, E_LABELS_FULL */
@@ -138,7 +138,7 @@ export interface CellOperations {
    * the node keeps running and stops draining.
    *
    * @returns the number of remaining copies whenever it changes, and finally the name of the cell
-   * @throws {CodedError} E_MEMBER_LAST, E_MEMBER_NEEDED, E_DRAIN_SHORT, E_DRAIN_STALLED
+   * @throws {CodedError} E_MEMBER_LAST, E_MEMBER_NEEDED, E_DRAIN_SHORT, E_DRAIN_STALLED, E_TIMEOUT
    */
   leave(options: LeaveOptions, signal: AbortSignal): AsyncIterable<LeaveRow>
 }

@@ -1,7 +1,8 @@
 import { isQuorum, powerOf, totalPower, type MeshState } from '../../../consensus/chain/index.ts'
 import { equalBytes } from '../../../consensus/light/bytes.ts'
 import { strictKeyFrom } from '../../../protocols/admission/index.ts'
-import type { CellState } from '../cell/index.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import { standing, type CellState } from '../cell/index.ts'
 import { operatorOf } from './attestation-proposer.ts'
 import type { MeshService } from './types.ts'
 
@@ -13,7 +14,7 @@ export const LEAVING_EPOCHS = 60
 export interface ReleaseInit {
   /** name of the cell */
   name: string
-  cell: Pick<CellState, 'submit'>
+  cell: Pick<CellState, 'tree' | 'submit'>
   mesh: Pick<MeshService, 'state' | 'onFinal'>
 }
 
@@ -27,11 +28,24 @@ export interface ReleaseInit {
 export async function release(init: ReleaseInit, peerId: string, signal: AbortSignal): Promise<boolean> {
   const { name, cell, mesh } = init
   const key = strictKeyFrom(peerId)
+  // A voter that has just joined, or is still catching up, is not on the chain yet. Only this member can put it there.
+  const hasHeir = standing(cell.tree).some((one) => one.status === 'voter' && one.peerId !== peerId)
+  if (hasHeir && !(await reaches(mesh, (state) => !isOnlyMember(name, state, key), signal))) return false
   if (!isNeeded(name, mesh.state, key)) return true
   await cell.submit({ type: 'member-leaving', peerId, until: mesh.state.height + LEAVING_EPOCHS })
+  return reaches(mesh, (state) => !isNeeded(name, state, key), signal)
+}
+
+/** @returns true when the chain's state is as wanted; false if the signal aborts first */
+async function reaches(
+  mesh: ReleaseInit['mesh'],
+  isWanted: (state: MeshState) => boolean,
+  signal: AbortSignal,
+): Promise<boolean> {
+  if (isWanted(mesh.state)) return true
   const { promise, resolve } = Promise.withResolvers<boolean>()
   const end = mesh.onFinal((_, state) => {
-    if (!isNeeded(name, state, key)) resolve(true)
+    if (isWanted(state)) resolve(true)
   })
   const onAbort = (): void => resolve(false)
   signal.addEventListener('abort', onAbort)
@@ -44,6 +58,11 @@ export async function release(init: ReleaseInit, peerId: string, signal: AbortSi
   }
 }
 
+function isOnlyMember(cell: string, state: MeshState, key: Uint8Array): boolean {
+  const { members = [] } = operatorOf(cell, state) ?? {}
+  return members.length === 1 && members.every((member) => equalBytes(member, key))
+}
+
 /** The last member of a cell is not needed: nobody is left to attest anything, and the chain keeps naming it. */
 function isNeeded(cell: string, state: MeshState, key: Uint8Array): boolean {
   const { members = [] } = operatorOf(cell, state) ?? {}
@@ -51,6 +70,12 @@ function isNeeded(cell: string, state: MeshState, key: Uint8Array): boolean {
   if (others === 0) return false
   const isSigner = others < members.length && others * 2 <= members.length
   return isSigner || [state.validators, state.nextValidators].some((set) => hasVeto(set, key))
+}
+
+export function stillNeeded(): CodedError {
+  return new CodedError('E_TIMEOUT', 'the chain still needs the signature or the vote of this node', {
+    hint: 'keep this node running until the other voters have caught up with the chain, and run the command again',
+  })
 }
 
 export function hasVeto(validators: MeshState['validators'], key: Uint8Array): boolean {

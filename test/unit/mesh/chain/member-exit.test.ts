@@ -43,6 +43,18 @@ describe('mesh: before a member of a cell goes', () => {
     expect(cell.state.validators.map(({ key }) => key)).to.deep.equal([second.person.raw])
   })
 
+  it('the only member on the chain stays until a voter that has just joined has taken its place', async () => {
+    cell = await AttestingCell.of(2, 1, {}, true)
+    const [founder, heir] = cell.members as [Member, Member]
+    let isReleased = false
+    void leave(founder).then((is) => (isReleased = is))
+    await settled()
+    for (let epochs = 0; epochs < 10 && !isReleased; epochs++) await cell.next()
+    expect(isReleased).to.equal(true)
+    expect(cell.operator.members).to.deep.equal([heir.person.raw])
+    expect(cell.state.validators.map(({ key }) => key)).to.deep.equal([heir.person.raw])
+  })
+
   it('of four members that are alone all vote: one of them may be lost', async () => {
     cell = await AttestingCell.of(4, 4, {}, true)
     await cell.next()
