@@ -1,8 +1,9 @@
 import type { Parts } from '../../base/host/node-context.ts'
 
 /**
- * Tells whether this node should have a peer. The only member of a recovered or restored cell should not: its
- * `network.bootstrap` still names the lost nodes through which it once joined. Nor should a member whose fellows all sleep.
+ * Tells whether this node should have a peer. The last member of a cell that was recovered, restored or left by the
+ * others should not: its `network.bootstrap` still names the nodes through which it once joined. Nor should a member whose
+ * fellows all sleep.
  */
 export function expectsPeers({ membership, config, cell }: Pick<Parts, 'membership' | 'config' | 'cell'>): boolean {
   if (membership.genesis.operators.length > 1) return true
@@ -11,5 +12,7 @@ export function expectsPeers({ membership, config, cell }: Pick<Parts, 'membersh
   const { generation, role, voters, learners, sleepers } = cell.status
   if (sleepers !== undefined && role === 'leader' && voters.length + learners.length === 1 + sleepers.length)
     return false
-  return !(generation > 0 && role === 'leader' && voters.length + learners.length === 1)
+  const isFounder = membership.genesis.operators[0]?.founders.some(({ peerId }) => peerId === membership.self.peerId)
+  const isSurvivor = generation > 0 || !isFounder
+  return !(isSurvivor && role === 'leader' && voters.length + learners.length === 1)
 }

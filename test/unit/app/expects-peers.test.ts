@@ -3,9 +3,13 @@ import { expectsPeers } from '../../../node/ops/status/expects-peers.ts'
 
 const SURVIVOR = { generation: 1, role: 'leader', voters: ['two'], learners: [] }
 
-function expects({ operators = 1, bootstrap = ['/ip4/127.0.0.1/tcp/1'], status }) {
+function expects({ operators = 1, bootstrap = ['/ip4/127.0.0.1/tcp/1'], status, founder = 'two' }) {
+  const operator = { cell: 'home', founders: [{ role: 'full', peerId: founder }] }
   return expectsPeers({
-    membership: { genesis: { operators: Array.from({ length: operators }) } },
+    membership: {
+      self: { cell: 'home', peerId: 'two' },
+      genesis: { operators: Array.from({ length: operators }, () => operator) },
+    },
     config: { network: { bootstrap } },
     cell: status && { status },
   })
@@ -15,6 +19,11 @@ describe('whether a node expects peers', () => {
   it('expects none on a founder or on the only member of a recovered cell', () => {
     expect(expects({ bootstrap: [], status: { ...SURVIVOR, generation: 0 } })).to.equal(false)
     expect(expects({ status: SURVIVOR })).to.equal(false)
+  })
+
+  it('expects none on the member that is left when the founder has gone', () => {
+    expect(expects({ founder: 'one', status: { ...SURVIVOR, generation: 0 } })).to.equal(false)
+    expect(expects({ founder: 'one', status: { ...SURVIVOR, generation: 0, role: 'none' } })).to.equal(true)
   })
 
   it('expects them again when the recovered cell has grown, or when the mesh has other operators', () => {
