@@ -27,3 +27,22 @@ describe('the removal of a voter while another has just frozen', () => {
     expect((await cell.status(leader)).voters).to.have.members([leader, frozen].map((name) => cell.peerId(name)))
   })
 })
+
+describe('a departure that the chain cannot follow in time', () => {
+  let cell: RealCell
+  afterEach(() => cell.close())
+
+  it('is refused, and the node stays a voter', async function () {
+    this.timeout(300_000)
+    cell = await RealCell.open()
+    await cell.found('old')
+    await cell.stage.did('old', ['validator', 'move', 'policy', 'epochMs=60000', 'idleEpochMs=60000'])
+    await cell.join('new', 'old')
+    await cell.voters(2)
+    const { code, stderr } = await cell.stage.kairos('old', ['leave', '--yes'])
+    expect(stderr).to.include('the chain still needs the signature or the vote of this node')
+    expect(code).to.equal(7)
+    await cell.stage.did('old', ['kv', 'put', 'key', 'value'])
+    expect((await cell.status('new')).voters).to.have.length(2)
+  })
+})

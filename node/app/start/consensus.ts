@@ -10,7 +10,7 @@ import type { Connected } from './network.ts'
 import type { Runtime } from './runtime.ts'
 import type { Stored } from './storage.ts'
 
-/** How long the removal of a member waits for the chain to stop counting on it. After that it is removed anyway. */
+/** How long a command waits for the chain to stop counting on another member. A removal then goes on anyway. */
 const RELEASE_TIMEOUT_MS = 10_000
 /** How long this node waits for the same before its own departure. After that it stays. */
 const OWN_RELEASE_TIMEOUT_MS = 30_000

@@ -46,7 +46,7 @@ export interface CellAdminInit {
   running: () => { cell: Cell; commands: Commands }
   /** Whether this node is connected to the peer, or is that peer. */
   reaches: (peerId: string) => boolean
-  /** Waits for the chain to do without the member's vote. @throws {CodedError} E_TIMEOUT, only for this node */
+  /** Waits for the chain to do without the member's vote. It rejects only for this node. */
   release: (peerId: string) => Promise<unknown>
   /** As `release`, also for a member that is away. @returns whether the chain can do without the member */
   isSpared: (peerId: string) => Promise<boolean>

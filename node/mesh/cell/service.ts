@@ -418,14 +418,15 @@ export class NodeCell implements CellService {
     return [libp2p.peerId, ...libp2p.getPeers()].some((peer) => peer.toString() === peerId)
   }
 
+  /** Another member is removed in any case, because its key may be stolen. This node stays if the chain needs it. */
   async #release(peerId: string): Promise<void> {
-    await (this.#reaches(peerId) ? this.beforeRemoval?.(peerId) : undefined)?.catch((error: unknown) => {
-      if (codeOf(error) === 'E_TIMEOUT') throw error
-      this.#log.warn('a member is removed that the chain still needs', {
-        peerId,
-        reason: messageOf(error),
-      })
+    if (!this.#reaches(peerId)) return
+    const isReleased = await this.beforeRemoval?.(peerId).catch((error: unknown) => {
+      // A node that repeats an interrupted departure is no member any more.
+      if (peerId === this.#init.membership.self.peerId && codeOf(error) !== 'E_MEMBER_UNKNOWN') throw error
+      return false
     })
+    if (isReleased === false) this.#log.warn('a member is removed that the chain may still need', { peerId })
   }
 
   /** @throws {CodedError} E_NO_QUORUM, with the reason why this node is not taking part */

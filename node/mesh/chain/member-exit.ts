@@ -63,7 +63,7 @@ function isOnlyMember(cell: string, state: MeshState, key: Uint8Array): boolean 
   return members.length === 1 && members.every((member) => equalBytes(member, key))
 }
 
-/** The last member of a cell is not needed: nobody is left to attest anything, and the chain keeps naming it. */
+/** A cell's only member on the chain does not count, because no attestation can leave it out. */
 function isNeeded(cell: string, state: MeshState, key: Uint8Array): boolean {
   const { members = [] } = operatorOf(cell, state) ?? {}
   const others = members.filter((member) => !equalBytes(member, key)).length
@@ -72,9 +72,14 @@ function isNeeded(cell: string, state: MeshState, key: Uint8Array): boolean {
   return isSigner || [state.validators, state.nextValidators].some((set) => hasVeto(set, key))
 }
 
-export function stillNeeded(): CodedError {
-  return new CodedError('E_TIMEOUT', 'the chain still needs the signature or the vote of this node', {
-    hint: 'keep this node running until the other voters have caught up with the chain, and run the command again',
+/** @throws {CodedError} E_TIMEOUT if the chain or the cell's attestations would stop without this node */
+export function requireReleased(cell: string, state: MeshState, self: string): void {
+  const key = strictKeyFrom(self)
+  if (!isOnlyMember(cell, state, key) && !isNeeded(cell, state, key)) return
+  throw new CodedError('E_TIMEOUT', 'the chain still needs the signature or the vote of this node', {
+    hint:
+      'keep this node running until the chain advances and the other voters have caught up with it, and run the command ' +
+      'again; `kairos doctor` shows what holds the chain up, and `member rm` on another member removes this node regardless',
   })
 }
 

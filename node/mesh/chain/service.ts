@@ -5,7 +5,7 @@ import { asReport } from '../../../consensus/chain/summary.ts'
 import type { BftTransport } from '../../../protocols/bft/index.ts'
 import type { PhaseReport } from '../../../protocols/phase/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import { stillNeeded } from './member-exit.ts'
+import { requireReleased } from './member-exit.ts'
 import type { Handler } from '../../../protocols/shared/serve.ts'
 import { clock } from '../../base/host/monotonic-clock.ts'
 import { machineTime } from '../../base/host/wall-clock.ts'
@@ -352,16 +352,16 @@ export class NodeMesh implements MeshService {
    * Called before a member of this node's cell leaves.
    *
    * @returns whether the chain stopped depending on the member in time
-   * @throws {CodedError} E_TIMEOUT if the member is this node, and its departure would halt a running chain
+   * @throws {CodedError} E_TIMEOUT if the member is this node, and the chain still depends on it
    */
   readonly release = async (peerId: string, signal: AbortSignal): Promise<boolean> => {
-    // If the chain is not advancing, waiting would not help.
-    if (this.#problem !== undefined) return false
+    const { self } = this.#init.membership
     // The members of a single cell all connect to each other, so a missing quorum shows before the chain stalls.
-    if (this.state.operators.length === 1 && missingQuorum(this.state, this.#naming) !== undefined) return false
-    const isReleased = (await this.#attester?.release(peerId, signal)) ?? true
-    const isSelf = peerId === this.#init.membership.self.peerId
-    if (!isReleased && isSelf && this.#problem === undefined) throw stillNeeded()
+    const lacksQuorum = this.state.operators.length === 1 && missingQuorum(this.state, this.#naming) !== undefined
+    // If the chain is not advancing, waiting would not help.
+    const isAdvancing = this.#problem === undefined && !lacksQuorum
+    const isReleased = isAdvancing && ((await this.#attester?.release(peerId, signal)) ?? true)
+    if (!isReleased && peerId === self.peerId) requireReleased(self.cell, this.state, peerId)
     return isReleased
   }
 

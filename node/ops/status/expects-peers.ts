@@ -5,14 +5,19 @@ import type { Parts } from '../../base/host/node-context.ts'
  * others should not: its `network.bootstrap` still names the nodes through which it once joined. Nor should a member whose
  * fellows all sleep.
  */
-export function expectsPeers({ membership, config, cell }: Pick<Parts, 'membership' | 'config' | 'cell'>): boolean {
-  if (membership.genesis.operators.length > 1) return true
+export function expectsPeers({
+  membership,
+  config,
+  cell,
+  mesh,
+}: Pick<Parts, 'membership' | 'config' | 'cell' | 'mesh'>): boolean {
+  if (membership.genesis.operators.length > 1 || mesh.state.operators.length > 1) return true
   if (config.network.bootstrap.length === 0) return false
   if (cell === undefined) return true
   const { generation, role, voters, learners, sleepers } = cell.status
   if (sleepers !== undefined && role === 'leader' && voters.length + learners.length === 1 + sleepers.length)
     return false
-  const isFounder = membership.genesis.operators[0]?.founders.some(({ peerId }) => peerId === membership.self.peerId)
-  const isSurvivor = generation > 0 || !isFounder
+  const first = membership.genesis.operators[0]?.founders.find((founder) => founder.role === 'full')
+  const isSurvivor = generation > 0 || first?.peerId !== membership.self.peerId
   return !(isSurvivor && role === 'leader' && voters.length + learners.length === 1)
 }

@@ -3,13 +3,14 @@ import { expectsPeers } from '../../../node/ops/status/expects-peers.ts'
 
 const SURVIVOR = { generation: 1, role: 'leader', voters: ['two'], learners: [] }
 
-function expects({ operators = 1, bootstrap = ['/ip4/127.0.0.1/tcp/1'], status, founder = 'two' }) {
+function expects({ operators = 1, bootstrap = ['/ip4/127.0.0.1/tcp/1'], status, founder = 'two', added = 0 }) {
   const operator = { cell: 'home', founders: [{ role: 'full', peerId: founder }] }
   return expectsPeers({
     membership: {
       self: { cell: 'home', peerId: 'two' },
       genesis: { operators: Array.from({ length: operators }, () => operator) },
     },
+    mesh: { state: { operators: Array.from({ length: operators + added }) } },
     config: { network: { bootstrap } },
     cell: status && { status },
   })
@@ -30,6 +31,7 @@ describe('whether a node expects peers', () => {
     expect(expects({ status: { ...SURVIVOR, learners: ['four'] } })).to.equal(true)
     expect(expects({ status: { ...SURVIVOR, voters: ['two', 'four'] } })).to.equal(true)
     expect(expects({ operators: 2, status: SURVIVOR })).to.equal(true)
+    expect(expects({ added: 1, founder: 'one', status: { ...SURVIVOR, generation: 0 } })).to.equal(true)
   })
 
   it('expects them on any other node that has bootstrap addresses', () => {
