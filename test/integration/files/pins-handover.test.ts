@@ -18,7 +18,8 @@ describe('content that is pinned on a member that is away', function () {
   }
 
   before(async () => {
-    cell = await RealCell.of(3)
+    // With three members, a departure would be refused for its lack of a quorum alone.
+    cell = await RealCell.of(4)
     nodes = new PinNodes(cell.stage)
     await cell.end('c')
     cid = await nodes.add('a', bytes)
