@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto'
 import type { PeerId } from '@libp2p/interface'
 import { expect } from 'chai'
 import { CID } from 'multiformats/cid'
+import { IDLE_HEDGE_MS, SILENT_HEDGE_MS } from '../../../../node/files/content/constants.ts'
 import type { FetchOptions, FetchProblem, MemberPorts } from '../../../../node/files/content/index.ts'
 import { BLOCKS_PROTOCOL } from '../../../../protocols/blocks/index.ts'
 import {
@@ -89,10 +90,14 @@ describe('fetching blocks from members', () => {
     const blocks = await randomBlocks(40, MIB / 4)
     const servers = await Promise.all([serve(blocks), serve(blocks), serve(blocks)])
     const holders = servers.map(({ peer }) => peer)
+    const started = performance.now()
     const got = await fetchAll(blocks, { holders })
+    // On a busy machine a block is late, and a second holder is rightly asked for it.
+    const mayHaveAskedAgain = performance.now() - started >= Math.min(IDLE_HEDGE_MS, SILENT_HEDGE_MS)
     expect(areSame(got, blocks)).to.equal(true)
     expect(servers.every((server) => server.loaded() > 2 * MIB)).to.equal(true)
-    expect(servers.reduce((sum, server) => sum + server.loaded(), 0)).to.equal(10 * MIB)
+    const loaded = servers.reduce((sum, server) => sum + server.loaded(), 0)
+    expect(loaded).to.be.within(10 * MIB, (mayHaveAskedAgain ? 30 : 10) * MIB)
     expect(fetched).to.deep.equal({ blocks: 40, bytes: 10 * MIB })
     expect((await reader.content.usage()).usedBytes).to.equal(10 * MIB)
   })
