@@ -9,6 +9,11 @@ import type { Refusal, Result } from './records.ts'
 /** Commands from version 6 on may be this large. Earlier ones keep `MAX_COMMAND_BYTES`, as on released members. */
 const MAX_LARGE_COMMAND_BYTES = 262_144
 const LARGE_SINCE = 6
+/**
+ * How many commands each of the versions 1 to 7 has. Released members skip an unknown type of these versions, so every
+ * member must know exactly the same types. An unknown type of a later version halts the member instead.
+ */
+const FROZEN_COUNTS: readonly number[] = [15, 2, 4, 5, 48, 27, 18]
 
 /**
  * One command that a cell can agree on.
@@ -171,9 +176,23 @@ export function createCommandTable<const Definition extends AnyDefinition>(
         const command: AnyCommand = codec.decode(data)
         return { command, definition: byType.get(command.type)! }
       } catch {
-        return { refused: versionIn(data) > version ? 'E_COMMAND_VERSION' : 'E_COMMAND_MALFORMED' }
+        const { v, type } = headOf(data)
+        const isUnknown = v > version || (v > FROZEN_COUNTS.length && byType.get(type as string)?.since !== v)
+        return { refused: isUnknown ? 'E_COMMAND_VERSION' : 'E_COMMAND_MALFORMED' }
       }
     },
+  }
+}
+
+/** @throws {CodedError} E_COMMAND_VERSION unless the versions 1 to 7 have as many commands as were released */
+export function checkComplete(definitions: readonly AnyDefinition[]): void {
+  for (const [index, released] of FROZEN_COUNTS.entries()) {
+    const found = definitions.filter(({ since }) => since === index + 1).length
+    if (found === released) continue
+    const counts = `this program has ${found} agreed commands of version ${index + 1}, but ${released} were released`
+    throw new CodedError('E_COMMAND_VERSION', `${counts}, so its state would differ from that of its cell`, {
+      hint: `install a complete release. In a build of your own, keep the commands of every feature, and give new commands version ${FROZEN_COUNTS.length + 1} or later`,
+    })
   }
 }
 
@@ -222,12 +241,12 @@ export function isCommand<Definition extends AnyDefinition>(
 const anyVersion = defineCodec('command of any version', MAX_LARGE_COMMAND_BYTES, z.looseObject({ v: whole }))
 const timed = defineCodec('time of a command', MAX_LARGE_COMMAND_BYTES, z.looseObject({ time: whole }))
 
-/** Returns 0 if the data has no version. */
-function versionIn(data: Uint8Array): number {
+/** The version is 0 if the data has none. */
+function headOf(data: Uint8Array): { v: number; type?: unknown } {
   try {
-    return anyVersion.decode(data).v
+    return anyVersion.decode(data)
   } catch {
-    return 0
+    return { v: 0 }
   }
 }
 

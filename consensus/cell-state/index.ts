@@ -1,6 +1,7 @@
 export { allocate, defaultReplication, replicationOf } from './allocation.ts'
 export { limitRaise } from './capacity.ts'
 export {
+  checkComplete,
   createCommandTable,
   defineCommand,
   execute,

@@ -7,7 +7,7 @@ import { baselineIn } from './baseline.ts'
 import { heldAgainst, inTurns, quantile, type Figure, type Report } from './figure.ts'
 import { residentMb } from './resident.ts'
 
-const RELEASE = '1d45bbe'
+const RELEASE = '0d9f658'
 const ALLOWED_RATIO = 1.05
 const STARTS = 21
 const IDLE_MS = 20_000
