@@ -177,8 +177,17 @@ export class MemoryDisk implements Disk {
 
   async unlink(path: string) {
     this.before('unlink', slashed(path))
-    this.#need(path, 'file')
+    if (this.#need(path).kind === 'directory') throw diskError('ENOENT')
     this.put(path, undefined)
+  }
+
+  async readLink(path: string) {
+    return this.#need(path, 'link').data
+  }
+
+  async symlink(target: Uint8Array, path: string) {
+    this.before('symlink', slashed(path))
+    this.add(path, 'link', 0o777).data = Buffer.from(target)
   }
 
   async mkdir(path: string) {

@@ -29,9 +29,10 @@ export function piecesOf({ ref }: StoredFile): Piece[] {
 const copyOf = (text: string): string => Buffer.from(text).toString()
 
 /** A device keeps one of these for each file. A literal gives them all one compact shape. */
-function storedFile({ pieces, hash, size, mtimeMs, executable, isPrivate }: FileEntry): StoredFile {
+function storedFile({ pieces, hash, size, mtimeMs, executable, isPrivate, isLink }: FileEntry): StoredFile {
   const file: StoredFile = { kind: 'file', ref: copyOf(refOf(pieces)), hash: copyOf(hash), size, mtimeMs, executable }
   if (isPrivate) file.isPrivate = true
+  if (isLink) file.isLink = true
   return file
 }
 

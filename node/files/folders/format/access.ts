@@ -17,6 +17,7 @@ import { getFile, invalid, putFile, type Get, type Put } from './unixfs.ts'
 
 const DOMAIN = 'kairos/folder-access/1'
 const NAME_COMMENT = '# folder: '
+const LINKS_COMMENT = '# symbolic links: on'
 const MAX_NODES = 64
 /** A host takes the hashes of this many lists. */
 export const MAX_LISTS = 4096
@@ -45,6 +46,8 @@ export interface Keyring {
   name: string
   /** All of the folder's identities. The first is the one for new writes. */
   identities: readonly Identity[]
+  /** Symbolic links are synced. Only an owner can change this, because an access list names the keyring. */
+  syncsLinks?: boolean
 }
 
 /** The newest list of a chain that has been verified. */
@@ -124,7 +127,7 @@ export async function writeAccess(
   signer: Ed25519PrivateKey,
   before: Pick<Access, 'lists' | 'hashes' | 'recovery'> & Partial<Pick<Access, 'keys'>>,
   members: readonly Member[],
-  { name, identities }: Keyring,
+  { name, identities, syncsLinks }: Keyring,
 ): Promise<Access> {
   if (members.length > MAX_NODES || before.lists.length >= MAX_LISTS)
     throw new CodedError(
@@ -132,7 +135,8 @@ export async function writeAccess(
       `a folder has at most ${MAX_NODES} nodes and further keys, and ${MAX_LISTS} access lists`,
     )
   const { secret, recipient } = identities[0]!
-  const text = Buffer.from([`${NAME_COMMENT}${name}`, ...identities.map(formatIdentity), ''].join('\n'))
+  const comments = [`${NAME_COMMENT}${name}`, ...(syncsLinks ? [LINKS_COMMENT] : [])]
+  const text = Buffer.from([...comments, ...identities.map(formatIdentity), ''].join('\n'))
   const further = members
     .filter(({ peerId, mark }) => mark !== undefined || before.keys?.some((key) => key.peerId === peerId))
     .map(({ peerId }) => recipientOf(peerId))
@@ -153,7 +157,9 @@ export async function writeAccess(
 /** Opens the keyring with the recovery key or with the folder's current identity. */
 async function openKeyring(get: Get, access: Access, key: Identity): Promise<Keyring> {
   const text = decrypt(await getFile(get, access.keyring), [key]).toString()
-  return { name: text.slice(NAME_COMMENT.length, text.indexOf('\n')), identities: parseIdentities(text) }
+  const name = text.slice(NAME_COMMENT.length, text.indexOf('\n'))
+  const syncsLinks = text.includes(`\n${LINKS_COMMENT}\n`)
+  return { name, identities: parseIdentities(text), ...(syncsLinks && { syncsLinks }) }
 }
 
 /** Opens the keyring with any recovery key. An older owner encrypts only the sealed identity to a further key. */

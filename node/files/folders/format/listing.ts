@@ -22,6 +22,8 @@ export interface FileEntry {
   executable: boolean
   /** Only its owner could read it. */
   isPrivate?: true
+  /** It is a symbolic link, and the pieces hold its target. Releases before 0.6.0 refuse a listing that has one. */
+  isLink?: true
   hash: string
 }
 
@@ -41,7 +43,7 @@ export interface Listing {
   parts: Map<string, Part>
 }
 
-const FILE = /^file\/(\w+(?: \w+)*)\/([^/]+)\/(\d{1,15})\/(-?\d{1,16})\/([x-])\/([0-9a-f]{64})\/([\w -]+)$/
+const FILE = /^(file|link)\/(\w+(?: \w+)*)\/([^/]+)\/(\d{1,15})\/(-?\d{1,16})\/([x-])\/([0-9a-f]{64})\/([\w -]+)$/
 const DIRECTORY = /^directory\/(\w+)\/([^/]+)\/(\d{1,9})$/
 const PART = /^part\/(\w+)\/([0-9a-f])\/(\d{1,9})\/(\d{1,9})$/
 
@@ -66,7 +68,7 @@ function lineOf(name: string, entry: Entry): string {
     .map((piece) => (piece.size === undefined ? piece.hash : `${piece.hash}_${piece.size}`))
     .join(' ')
   const mark = entry.isPrivate ? '-private' : ''
-  return `file/${cids}/${escaped(name)}/${size}/${Math.round(mtimeMs)}/${executable ? 'x' : '-'}/${hash}/${hashes}${mark}\n`
+  return `${entry.isLink ? 'link' : 'file'}/${cids}/${escaped(name)}/${size}/${Math.round(mtimeMs)}/${executable ? 'x' : '-'}/${hash}/${hashes}${mark}\n`
 }
 
 export function encodeListing({ entries, parts }: Listing): Buffer {
@@ -86,15 +88,15 @@ function entryOf(line: string): [name: string, entry: Entry] {
     const privacy = PRIVATE_DIRECTORY.test(files) && ({ isPrivate: true } as const)
     return [unescaped(name), { kind: 'directory', cid, files: Number(files), ...privacy }]
   }
-  const [, cids, name, size, mtimeMs, mode, hash, pieceHashes] = FILE.exec(line) ?? []
+  const [, kind, cids, name, size, mtimeMs, mode, hash, pieceHashes] = FILE.exec(line) ?? []
   if (cids === undefined) throw invalid('a listing has a malformed line')
   const hashes = pieceHashes!.replace(PRIVATE_FILE, '').split(' ')
   const pieces = cids.split(' ').map((cid, index) => pieceOf(cid, hashes[index]))
   const facts = { size: Number(size), mtimeMs: Number(mtimeMs), executable: mode === 'x', hash: hash! }
-  return [
-    unescaped(name!),
-    { kind: 'file', pieces, ...facts, ...(PRIVATE_FILE.test(pieceHashes!) && { isPrivate: true }) },
-  ]
+  const file: FileEntry = { kind: 'file', pieces, ...facts }
+  if (kind === 'link') Object.assign(file, { isLink: true, executable: false })
+  else if (PRIVATE_FILE.test(pieceHashes!)) file.isPrivate = true
+  return [unescaped(name!), file]
 }
 
 /** The errors name no file, because they may be logged. */

@@ -21,7 +21,7 @@ export const stampOf = (facts: Facts): string => [facts.size, facts.ino, facts.m
 export const trustedStamp = (facts: Facts, now: number): string =>
   Math.abs(now - facts.mtimeMs) <= RACY_MS ? '' : stampOf(facts)
 
-/** Reads a file, and throws `Changed` at the end unless it still has the given facts. */
+/** Reads a file or the target of a link, and throws `Changed` at the end unless it still has the given facts. */
 export async function* readUnchanged(
   disk: Disk,
   path: string,
@@ -29,7 +29,7 @@ export async function* readUnchanged(
   signal?: AbortSignal,
 ): AsyncGenerator<Uint8Array> {
   let size = 0
-  for await (const chunk of disk.read(path, facts.size)) {
+  for await (const chunk of facts.kind === 'link' ? [await disk.readLink(path)] : disk.read(path, facts.size)) {
     signal?.throwIfAborted()
     size += chunk.length
     if (size > facts.size) throw new Changed()

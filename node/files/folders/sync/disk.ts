@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer'
-import { constants, watch } from 'node:fs'
+import { constants, watch, type Stats } from 'node:fs'
 import {
   link,
   lstat,
@@ -7,16 +7,18 @@ import {
   open,
   readdir,
   readFile,
+  readlink,
   realpath,
   rmdir,
   statfs,
+  symlink,
   unlink,
   type FileHandle,
 } from 'node:fs/promises'
-import { sep } from 'node:path'
+import { join, sep } from 'node:path'
 import { syncDirectory } from '../../../base/storage/files.ts'
 import { rename, WATCHES_TREES } from '../../../base/system/files.ts'
-import { IS_WINDOWS } from '../../../base/system/system.ts'
+import { IS_MAC, IS_WINDOWS } from '../../../base/system/system.ts'
 
 export interface Facts {
   kind: 'file' | 'directory' | 'link' | 'special'
@@ -28,6 +30,8 @@ export interface Facts {
   size: number
   mtimeMs: number
   ctimeMs: number
+  /** It is 0 or absent if the disk does not know when the inode was made. */
+  birthtimeMs?: number
 }
 
 export interface Permissions {
@@ -46,6 +50,8 @@ export interface Disk {
   stat(path: string): Promise<Facts | undefined>
   /** Maps each name to whether it is valid UTF-8. */
   list(path: string): Promise<Map<string, boolean>>
+  /** Describes the entries whose names are not valid UTF-8, which no other call can reach. */
+  misnamed?(directory: string): Promise<Facts[]>
   /** Follows no link. `size` is the expected size, which only chooses the size of the buffer. */
   read(path: string, size?: number): AsyncIterable<Uint8Array>
   /** Follows no link. It returns fewer bytes if the file ends before. */
@@ -54,7 +60,10 @@ export interface Disk {
   create(path: string, content: Content, options: Permissions & { mtimeMs?: number }): Promise<void>
   append(path: string, text: string): Promise<void>
   rename(from: string, to: string): Promise<void>
+  /** Follows no link. */
   link(from: string, to: string): Promise<void>
+  readLink(path: string): Promise<Uint8Array>
+  symlink(target: Uint8Array, path: string): Promise<void>
   unlink(path: string): Promise<void>
   mkdir(path: string, permissions?: Permissions): Promise<void>
   rmdir(path: string): Promise<void>
@@ -90,10 +99,28 @@ async function permit(handle: FileHandle, { mode, exact, owner }: Permissions): 
   if (exact === true) await handle.chmod(mode).catch(() => undefined)
 }
 
+function factsOf(stats: Stats): Facts {
+  const other = stats.isSymbolicLink() ? 'link' : 'special'
+  const kind = stats.isFile() ? 'file' : stats.isDirectory() ? 'directory' : other
+  const { dev, ino, mode, uid, gid, size, mtimeMs, ctimeMs, birthtimeMs } = stats
+  return { kind, dev, ino, mode, uid, gid, size, mtimeMs, ctimeMs, birthtimeMs }
+}
+
 export const realDisk: Disk = {
   realpath,
   rename,
-  link,
+  async link(from, to) {
+    // On a Mac, a hard link to a symbolic link would name its target.
+    if (IS_MAC && (await lstat(from)).isSymbolicLink()) await symlink(await readlink(from, 'buffer'), to)
+    else await link(from, to)
+  },
+  readLink: (path) => readlink(path, 'buffer'),
+  symlink: (target, path) => symlink(Buffer.from(target), path),
+  async misnamed(directory) {
+    const names = (await readdir(directory, 'buffer')).filter((name) => !isUtf8(name))
+    const prefix = Buffer.from(join(directory, sep))
+    return Promise.all(names.map((name) => lstat(Buffer.concat([prefix, name])).then(factsOf)))
+  },
   unlink,
   rmdir,
   flushDirectory: syncDirectory,
@@ -114,20 +141,7 @@ export const realDisk: Disk = {
   },
   async stat(path) {
     try {
-      const stats = await lstat(path)
-      const other = stats.isSymbolicLink() ? 'link' : 'special'
-      const { dev, ino, mode, uid, gid, size, mtimeMs, ctimeMs } = stats
-      return {
-        kind: stats.isFile() ? 'file' : stats.isDirectory() ? 'directory' : other,
-        dev,
-        ino,
-        mode,
-        uid,
-        gid,
-        size,
-        mtimeMs,
-        ctimeMs,
-      }
+      return factsOf(await lstat(path))
     } catch (error) {
       if (isAbsence(error)) return undefined
       throw error

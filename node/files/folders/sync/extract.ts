@@ -1,13 +1,14 @@
 import { randomBytes } from 'node:crypto'
 import { mkdir, realpath } from 'node:fs/promises'
 import { join } from 'node:path'
-import { hashOf, inParallel, TransferBudget, verified } from './content.ts'
+import { hashOf, inParallel, readUnchanged, TransferBudget, verified } from './content.ts'
 import { ensureDirectory, moveUnlessTaken, realDisk as disk, reasonOf } from './disk.ts'
 import { MAX_ENTRIES, OWN_DIRECTORY, restoredName, TOO_MANY_FILES } from './names.ts'
 import { permissionsFor } from './permissions.ts'
 import type { Skipped, StoredEntry, StoredFile, VersionReader } from './ports.ts'
 import { faultOfPath, listChecked } from './remote.ts'
 import { holdsOf, type Holds } from './selection.ts'
+import { createLink, kindOnDisk } from './symlinks.ts'
 import { childOf } from './tree.ts'
 
 export interface Extracted {
@@ -130,15 +131,17 @@ class Extraction {
     this.#signal.throwIfAborted()
     const there = await disk.stat(path)
     if (there === undefined) return this.#budget.run(file.size, () => this.#create(path, file))
-    return there.kind === 'file' && there.size === file.size && (await hashOf(disk.read(path, file.size))) === file.hash
+    if (there.kind !== kindOnDisk(file) || there.size !== file.size) return false
+    return (await hashOf(readUnchanged(disk, path, there))) === file.hash
   }
 
   async #create(path: string, file: StoredFile): Promise<boolean> {
     const temporary = join(this.#scratch, SCRATCH + randomBytes(8).toString('hex'))
     writing.add(temporary)
     try {
-      const content = verified(this.#reader.read(file, this.#signal), file)
-      await disk.create(temporary, content, { ...permissionsFor(file), mtimeMs: file.mtimeMs })
+      const content = this.#reader.read(file, this.#signal)
+      if (file.isLink) await createLink(disk, temporary, file, content)
+      else await disk.create(temporary, verified(content, file), { ...permissionsFor(file), mtimeMs: file.mtimeMs })
       return await moveUnlessTaken(disk, temporary, path)
     } finally {
       await disk.unlink(temporary).catch(() => undefined)

@@ -53,7 +53,7 @@ export class Folder {
   }
 
   privacyOf(facts: Facts | undefined): Privacy {
-    return privacy(this.keepsModes && facts !== undefined && (facts.mode & 0o077) === 0)
+    return privacy(this.keepsModes && facts !== undefined && facts.kind !== 'link' && (facts.mode & 0o077) === 0)
   }
 
   /** Finds the folder's disk. @returns whether it was mounted anew, or a copy has taken the folder's place */

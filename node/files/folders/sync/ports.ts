@@ -2,9 +2,9 @@
 
 import type { WallClock } from '../../../base/host/wall-clock.ts'
 import type { SimilarFile } from '../format/index.ts'
-import type { LocalDirectory, LocalEntry, Privacy, Tree } from './tree.ts'
+import type { Linkage, LocalDirectory, LocalEntry, Privacy, Tree } from './tree.ts'
 
-export interface StoredFile extends Privacy {
+export interface StoredFile extends Privacy, Linkage {
   kind: 'file'
   /** Whatever the store needs to read the content again. The loop never looks into it. */
   ref: string
@@ -29,6 +29,8 @@ export interface Version {
   root: string | undefined
   /** How many commits each writer has made. A counter that falls reveals a rollback. */
   counters: Record<string, number>
+  /** An owner has turned on the sync of symbolic links. */
+  syncsLinks?: boolean
 }
 
 /**

@@ -5,6 +5,7 @@ import { isPrivate } from './permissions.ts'
 import type { LocalStep } from './plan.ts'
 import { renamesIn } from './renames.ts'
 import { twinsIn } from './reuse.ts'
+import { linkageOf } from './symlinks.ts'
 import type { Entries } from './sync-index.ts'
 import { batches, bytesOf, type Transfer } from './transfer.ts'
 import { directoryOf, parentOf, same, upFrom, type BaseEntry, type LocalFile } from './tree.ts'
@@ -19,7 +20,8 @@ const folded = (path: string): string => path.normalize('NFC').toUpperCase()
 function outcomeOf(step: LocalStep): BaseEntry | null {
   if (step.do === 'make directory') return directoryOf({})
   if (step.do !== 'download') return null
-  return { kind: 'file', hash: step.file.hash, size: step.file.size, executable: step.file.executable, stamp: '' }
+  const { hash, size, executable } = step.file
+  return { kind: 'file', hash, size, executable, stamp: '', ...linkageOf(step.file) }
 }
 
 /** Carries out the steps that change the disk. */

@@ -2,7 +2,7 @@ import { inParallel } from './content.ts'
 import { reasonOf } from './disk.ts'
 import { faultOfListing, faultOfName, isTooDeep, MAX_ENTRIES, TOO_DEEP, TOO_MANY_FILES } from './names.ts'
 import type { StoredEntry, VersionReader } from './ports.ts'
-import { childOf, parentOf } from './tree.ts'
+import { childOf, parentOf, same } from './tree.ts'
 import type { RemoteEntry, Tree } from './tree.ts'
 
 /** Lists a stored directory. @throws if it cannot be read or has a name that could leave it */
@@ -79,7 +79,7 @@ export class Mirror {
       const old = known.get(name)
       const hasSamePrivacy = old?.kind !== 'blocked' && old?.isPrivate === entry.isPrivate
       if (hasSamePrivacy && old?.kind === 'file' && entry.kind === 'file') {
-        if (old.ref === entry.ref && old.hash === entry.hash && old.executable === entry.executable) continue
+        if (old.ref === entry.ref && same(old, entry)) continue
       }
       if (hasSamePrivacy && old?.kind === 'directory' && entry.kind === 'directory' && whole.get(path) === entry.ref)
         continue

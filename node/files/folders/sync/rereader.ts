@@ -87,7 +87,7 @@ export class Rereader {
   async #hasChanged(path: string, signal: AbortSignal): Promise<boolean> {
     const { disk, local } = this.#folder
     const known = local.get(path)
-    if (known?.kind !== 'file') return false
+    if (known?.kind !== 'file' || known.isLink) return false
     const facts = await disk.stat(this.#folder.at(path))
     if (facts?.kind !== 'file' || (known.stamp !== '' && known.stamp !== stampOf(facts))) return true
     return (await hashOf(readUnchanged(disk, this.#folder.at(path), facts, signal))) !== known.hash

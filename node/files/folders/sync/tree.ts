@@ -5,11 +5,16 @@ export interface Privacy {
   isPrivate?: true
 }
 
+export interface Linkage {
+  /** The file is a symbolic link, and its content is the link's target. */
+  isLink?: true
+}
+
 export interface LocalDirectory extends Privacy {
   kind: 'directory'
 }
 
-export interface LocalFile extends Privacy {
+export interface LocalFile extends Privacy, Linkage {
   kind: 'file'
   hash: string
   size: number
@@ -45,9 +50,12 @@ export function* upFrom(path: string): Generator<string> {
   for (; path !== ''; path = parentOf(path)) yield path
 }
 
-/** Compares content and the executable bit. Times never count. */
+export const isLink = (entry: AnyEntry): boolean => entry?.kind === 'file' && entry.isLink === true
+
+/** Compares content and the executable bit, and tells a link from a file. Times never count. */
 export function same(a: AnyEntry, b: AnyEntry): boolean {
-  if (a?.kind === 'file' && b?.kind === 'file') return a.hash === b.hash && a.executable === b.executable
+  if (a?.kind === 'file' && b?.kind === 'file')
+    return a.hash === b.hash && a.executable === b.executable && a.isLink === b.isLink
   return a?.kind === b?.kind
 }
 
@@ -95,6 +103,13 @@ export class Tree<Entry extends NonNullable<AnyEntry>> {
     for (const [parent, children] of this.#directories) {
       for (const [name, entry] of children) yield [childOf(parent, name), entry]
     }
+  }
+
+  /** Yields the file at a path, or the files below it. */
+  *filesAt(path: string): Generator<[string, Extract<Entry, { kind: 'file' }>]> {
+    const entry = this.get(path)
+    if (entry?.kind === 'file') yield [path, entry as Extract<Entry, { kind: 'file' }>]
+    for (const name of this.children(path).keys()) yield* this.filesAt(childOf(path, name))
   }
 
   clear(): void {

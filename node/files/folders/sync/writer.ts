@@ -6,6 +6,7 @@ import type { Folder } from './folder.ts'
 import { conflictPath, TRASH_DIRECTORY } from './names.ts'
 import { isPrivate, permissionsFor, privacy } from './permissions.ts'
 import type { StoredFile } from './ports.ts'
+import { createLink, kindOnDisk, linkageOf } from './symlinks.ts'
 import { childOf, directoryOf, nameOf, parentOf, same } from './tree.ts'
 import type { LocalDirectory, LocalFile } from './tree.ts'
 
@@ -64,7 +65,7 @@ export class Writer {
     const { disk, options } = this.#folder
     const temporary = this.#folder.own(NEW + keyOf(path))
     const before = old === undefined ? await this.#checkFree(path) : await this.#checkUnchanged(path, old)
-    const permissions = permissionsFor(file, before ?? this.origins.get(path))
+    const permissions = permissionsFor(file, before?.kind === 'link' ? undefined : (before ?? this.origins.get(path)))
     try {
       await this.#fill(file, how, { temporary, permissions }, signal)
       const written = await disk.stat(temporary)
@@ -82,6 +83,7 @@ export class Writer {
         size: file.size,
         executable: file.executable,
         stamp,
+        ...linkageOf(file),
         ...this.#folder.privacyOf(written),
       }
     } catch (error) {
@@ -159,10 +161,11 @@ export class Writer {
     signal: AbortSignal,
   ): Promise<void> {
     const { disk, local, options } = this.#folder
+    if (file.isLink) return createLink(disk, temporary, file, options.store.read(file, signal))
     const create = (content: AsyncIterable<Uint8Array>): Promise<void> =>
       disk.create(temporary, counted(verified(content, file), onBytes), { ...permissions, mtimeMs: file.mtimeMs })
     const own = model === undefined ? undefined : local.get(model)
-    if (own?.kind !== 'file') return create(options.store.read(file, signal))
+    if (own?.kind !== 'file' || own.isLink) return create(options.store.read(file, signal))
     const place = this.#folder.at(model!)
     async function* content(): AsyncGenerator<Uint8Array> {
       for await (const chunk of disk.read(place, file.size)) yield (signal.throwIfAborted(), chunk)
@@ -209,7 +212,7 @@ export class Writer {
     const { disk } = this.#folder
     await this.#folder.checkDirectories(parentOf(path))
     const facts = await disk.stat(this.#folder.at(path))
-    if (facts?.kind !== 'file') throw new Changed()
+    if (facts?.kind !== kindOnDisk(old)) throw new Changed()
     if (stampOf(facts) === old.stamp) return facts
     if (old.stamp !== '' || (await hashOf(readUnchanged(disk, this.#folder.at(path), facts))) !== old.hash)
       throw new Changed()
@@ -249,8 +252,8 @@ export class Writer {
   ): Promise<boolean> {
     const { disk, options } = this.#folder
     const facts = await disk.stat(aside)
-    const hash =
-      facts?.kind === 'file' ? await hashOf(readUnchanged(disk, aside, facts)).catch(() => undefined) : undefined
+    const hasContent = facts?.kind === 'file' || facts?.kind === 'link'
+    const hash = hasContent ? await hashOf(readUnchanged(disk, aside, facts)).catch(() => undefined) : undefined
     const isReachable =
       path !== undefined &&
       (await this.#folder.checkDirectories(parentOf(path)).then(
