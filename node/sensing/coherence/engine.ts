@@ -23,7 +23,8 @@ interface Own {
 
 /** The transducers that a role runs, on one stream of samples. Synchronous and without a clock. */
 export interface Engine {
-  advance(batch: readonly Sample[]): void
+  /** @param onLatch - is called after each sample that changes `own.collapsed`, with the sample's time */
+  advance(batch: readonly Sample[], onLatch?: (timeS: number) => void): void
   /** T_P of this node: T_sync, or the T of the one transducer that runs. */
   readonly own: Own
   document(): Pick<CoherenceDocument, 'emissary' | 'master' | 'sync'>
@@ -47,8 +48,8 @@ export function createEngine(init: EngineInit): Engine {
       : single(emissary === undefined ? 'master' : 'emissary', only)
   const watch = new StandingWatch()
   return {
-    advance(batch) {
-      inner.advance(batch)
+    advance(batch, onLatch) {
+      inner.advance(batch, onLatch)
       watch.note(batch, inner.states, inner.own.collapsed)
     },
     get own() {
@@ -62,8 +63,12 @@ export function createEngine(init: EngineInit): Engine {
 function both(init: EngineInit, master: TransducerConfig, emissary: TransducerConfig): Transducers {
   let state = createSync(createTransducer(master), createTransducer(emissary), init)
   return {
-    advance(batch) {
-      for (const sample of batch) state = syncStep(state, sample)
+    advance(batch, onLatch) {
+      for (const sample of batch) {
+        const { collapsed } = state
+        state = syncStep(state, sample)
+        if (state.collapsed !== collapsed) onLatch?.(sample.time)
+      }
     },
     get states() {
       return [state.emissary, state.master]
@@ -90,8 +95,12 @@ function both(init: EngineInit, master: TransducerConfig, emissary: TransducerCo
 function single(name: 'emissary' | 'master', config: TransducerConfig): Transducers {
   let state = createTransducer(config)
   return {
-    advance(batch) {
-      for (const sample of batch) state = step(state, sample)
+    advance(batch, onLatch) {
+      for (const sample of batch) {
+        const { collapsed } = state
+        state = step(state, sample)
+        if (state.collapsed !== collapsed) onLatch?.(sample.time)
+      }
     },
     get states() {
       return [state]
@@ -111,10 +120,10 @@ export function restarting(create: () => Engine, toleranceS: number): Engine {
   let engine = create()
   let newest = -Infinity
   return {
-    advance(batch) {
+    advance(batch, onLatch) {
       if ((batch[0]?.time ?? Infinity) < newest - toleranceS) [engine, newest] = [create(), -Infinity]
       newest = Math.max(newest, batch.at(-1)?.time ?? newest)
-      engine.advance(batch)
+      engine.advance(batch, onLatch)
     },
     get own() {
       return engine.own

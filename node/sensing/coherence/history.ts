@@ -2,6 +2,7 @@ import type { Config } from '../../base/config/schema.ts'
 import type { EventLog } from '../../base/host/events.ts'
 import type { CoherencePoint } from './schemas.ts'
 import type { PeriodicTask } from '../../base/host/scheduler.ts'
+import { LockChanges } from './lock-changes.ts'
 import type { ReportPool } from './reports.ts'
 import type { CoherenceService } from './service.ts'
 
@@ -10,7 +11,23 @@ export const MAX_POINTS = 3600
 
 const UNKNOWN: CoherencePoint['global'] = { t: [0, 0], magnitudeSquared: 0, collapsed: false, isUnknown: true }
 
+/** The lock of the signal that feeds the chain has begun or ended. */
+export interface OwnLockChange {
+  collapsed: boolean
+  /** Null if the signal has fallen silent. */
+  magnitudeSquared: number | null
+  /** The angle of T. */
+  degrees: number | null
+  signal: string | null
+  /** The time of the sample that caused the change, in ms of the signal's own time. Null if no sample did. */
+  sampleTime: number | null
+  /** How many changes before this one came too quickly to be published. */
+  skipped?: number
+}
+
 export interface History {
+  /** Calls `listener` at the moment of each change. */
+  onLock(listener: (change: OwnLockChange) => void): void
   /** Records one point per report period. */
   readonly task: PeriodicTask
   /** Oldest first, later than `since` (ms), the last `limit` of them. */
@@ -25,11 +42,17 @@ export interface HistoryInit {
   now: () => number
 }
 
-/** Samples this node's and the mesh's coherence once per report period, stores it, and publishes changes as events. */
+/** Stores this node's and the mesh's coherence once per report period, and publishes the changes of their locks as events. */
 export function createHistory({ config, coherence, pool, events, now }: HistoryInit): History {
   const kept: CoherencePoint[] = []
   const everyMs = config.phase.rate_s * 1000
   let wasMeshCollapsed = false
+  const changes = new LockChanges()
+  const listeners = [(change: OwnLockChange): void => events.publish('collapse', { scope: 'node', ...change })]
+  coherence.noteLock = (timeS) => {
+    const change = changeOf(coherence, changes, timeS)
+    if (change !== undefined) for (const listener of listeners) listener(change)
+  }
 
   function look(): void {
     const { t, collapsed } = coherence.engine.own
@@ -44,18 +67,15 @@ export function createHistory({ config, coherence, pool, events, now }: HistoryI
         ? UNKNOWN
         : { t: global.t, magnitudeSquared: global.magnitudeSquared, collapsed: global.collapsed },
     }
-    tell(kept.at(-1), point)
+    tell(point)
     kept.push(point)
     if (kept.length > MAX_POINTS) kept.shift()
   }
 
-  function tell(before: CoherencePoint | undefined, now: CoherencePoint): void {
+  function tell(now: CoherencePoint): void {
     events.publish('coherence', { ...now })
-    // A signal that falls silent is no longer collapsed.
-    const collapsed = now.collapsed ?? false
-    if ((before?.collapsed ?? false) !== collapsed) {
-      events.publish('collapse', { scope: 'node', collapsed, magnitudeSquared: now.magnitudeSquared })
-    }
+    // No sample announces that the signal has fallen silent.
+    coherence.noteLock()
     // A node that is cut off has not seen the mesh's collapse end.
     if (!now.global.isUnknown && wasMeshCollapsed !== now.global.collapsed) {
       wasMeshCollapsed = now.global.collapsed
@@ -64,7 +84,23 @@ export function createHistory({ config, coherence, pool, events, now }: HistoryI
   }
 
   return {
+    onLock: (listener) => void listeners.push(listener),
     task: { name: 'coherence history', everyMs, delayMs: everyMs, run: look },
     points: ({ since = 0, limit }) => kept.filter(({ time }) => time > since).slice(-limit),
+  }
+}
+
+function changeOf(coherence: CoherenceService, changes: LockChanges, timeS?: number): OwnLockChange | undefined {
+  const { isLive } = coherence
+  const { t, collapsed } = coherence.engine.own
+  const change = changes.note(isLive && collapsed, performance.now())
+  if (change === undefined) return undefined
+  return {
+    collapsed: isLive && collapsed,
+    magnitudeSquared: isLive ? t.re ** 2 + t.im ** 2 : null,
+    degrees: isLive ? (180 / Math.PI) * Math.atan2(t.im, t.re) : null,
+    signal: coherence.feed?.name ?? null,
+    sampleTime: timeS === undefined ? null : 1000 * timeS,
+    ...change,
   }
 }

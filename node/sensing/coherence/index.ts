@@ -24,6 +24,7 @@ export {
 export { boxcarZero, leak, LEAKY_ZERO, slide } from './integrator.ts'
 export { keyedReference } from './keyed.ts'
 export { latch, latchParams } from './latch.ts'
+export { LockChanges } from './lock-changes.ts'
 export { phasorFromComplex, phasorFromPhase } from './phasor.ts'
 export { showCoherence } from './routes.ts'
 export { coherenceValue, globalCoherence, standing, type CoherenceValue, type Standing } from './schemas.ts'

@@ -69,6 +69,8 @@ export class CoherenceService implements Service {
   readonly dropped = new DroppedReadings()
   /** Makes the signal seem stalled, for `kairos chaos`. The transducers still get every sample. */
   isMuted = false
+  /** Is called whenever the lock may have changed, with the time of the sample if one is the cause. The history sets it. */
+  noteLock: (timeS?: number) => void = () => undefined
   readonly #init: CoherenceInit
   readonly #abort = new AbortController()
   readonly #listeners: ((samples: readonly Sample[]) => void)[] = []
@@ -116,18 +118,20 @@ export class CoherenceService implements Service {
   }
 
   detach(): void {
-    this.feed = undefined
     this.engine = SILENT
     this.#lastSample = NEVER
+    this.noteLock()
+    this.feed = undefined
     this.signal.state = 'none'
   }
 
   advance(batch: readonly Sample[]): void {
-    this.engine.advance(batch)
-    if (this.isMuted) return
+    if (this.isMuted) return this.engine.advance(batch)
+    this.#lastSample = { at: performance.now(), time: machineTime() }
+    this.engine.advance(batch, this.noteLock)
+    this.noteLock(batch.at(-1)?.time)
     for (const listener of this.#listeners) listener(batch)
     this.signal.samples += batch.length
-    this.#lastSample = { at: performance.now(), time: machineTime() }
   }
 
   /** Calls `listener` with each batch of samples that the transducers get. */
