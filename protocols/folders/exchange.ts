@@ -45,9 +45,17 @@ const past = z.object({ bytes: z.int().min(0).nullable(), keepMs: time, thinAfte
 const date = time.max(8.64e15)
 const period = { created: date, expires: date }
 
-/** Nodes before 0.5.0 neither send nor read the optional fields. */
+/** Earlier releases neither send nor read the optional fields. */
 const answers = {
-  head: z.object({ version, hosts, freeBytes: z.int().min(0).optional() }).nullable(),
+  head: z
+    .object({
+      version,
+      hosts,
+      freeBytes: z.int().min(0).optional(),
+      restoredAt: time.optional(),
+      isBehindHost: z.boolean().optional(),
+    })
+    .nullable(),
   watch: z.boolean(),
   commit: z.enum(['committed', 'lost', 'pending']),
   history: z.array(z.object({ version, at: time })).max(MAX_HISTORY_ROWS),

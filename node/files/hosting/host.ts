@@ -86,15 +86,15 @@ export class Host {
     const { cell } = asker
     const { subject, roots } = request
     requireValid(request)
-    this.#requireNewer(cell, request)
     const waited = AbortSignal.any([signal, AbortSignal.timeout(HOLD_WAIT_MS)])
     const isWhole = (holding: Holding): boolean => holding.holds.filter((hold) => hold.isWhole).length === roots.length
     try {
+      this.#requireNewer(cell, request)
       await this.#fetch(asker, request, waited)
       for (let round = 0; !isWhole(await this.status(cell, request, signal)); round++)
         await sleep(backoffMs(round, 20, 1000), waited)
     } catch (error) {
-      if (codeOf(error) === 'E_HOST_FULL') await this.#outline(asker, request)
+      if (/^E_HOST_(FULL|STALE)$/.test(codeOf(error))) await this.#outline(asker, request)
       if (signal.aborted || !waited.aborted || codeOf(error).startsWith('E_HOST_')) throw error
       return this.status(cell, request, signal)
     }
@@ -168,7 +168,7 @@ export class Host {
     return others.map(({ cid }) => cid).toArray()
   }
 
-  /** Outlines a head that did not fit. The work goes on after the wait, and its failure leaves the answer as it is. */
+  /** Outlines a head that was not taken, so that a recovery knows of it. The work goes on after the wait, and its failure leaves the answer as it is. */
   async #outline({ cell, peerId }: Asker, { subject, roots, head }: RequestOf<'hold'>): Promise<void> {
     const key = `${cell}/${subject}`
     if (head === null || this.#jobs.has(key) || this.#isBusy(cell)) return

@@ -11,6 +11,8 @@ export class MemoryVersions {
   readonly blobs = new Map<string, Buffer>()
   /** What the home cell says about its room. */
   freeBytes = Infinity
+  restoredAt: number | undefined
+  readonly #writers = new Map<string, string>()
   #commits = 0
 
   get head(): Version {
@@ -21,11 +23,15 @@ export class MemoryVersions {
   storeFor(writer: string, before: (call: string) => void = () => {}): VersionStore {
     const { blobs, history } = this
     return {
-      head: async () => (before('head'), this.head),
+      head: async () => (before('head'), { ...this.head, restoredAt: this.restoredAt }),
       async *history() {
         yield* history.map(({ id }) => id).reverse()
       },
       rootOf: async (wanted) => history.find(({ id }) => id === wanted)!.root,
+      version: async (wanted) => {
+        const version = history.find(({ id }) => id === wanted)!
+        return { ...version, isOwn: this.#writers.get(wanted) === writer }
+      },
       list: async (ref) => (before('listing'), this.listings.get(ref)!),
       async *read({ ref }) {
         before('fetch')
@@ -60,6 +66,7 @@ export class MemoryVersions {
     this.history.push({
       id,
       root,
+      at: this.#writers.set(id, writer).size,
       counters: { ...counters, [writer]: (counters[writer] ?? 0) + 1 },
     })
     return this.head

@@ -4,11 +4,22 @@ import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import type { ParamsOf } from '../../../base/http/route.ts'
 import { hosting } from '../../hosting/index.ts'
-import { formatIdentity, identityOf, signingKeyOf, Tree, writeAccess, type Blocks } from '../format/index.ts'
+import {
+  formatIdentity,
+  identityOf,
+  openAsNode,
+  readVersion,
+  signingKeyOf,
+  Tree,
+  writeAccess,
+  type Blocks,
+} from '../format/index.ts'
 import { namesOf } from '../home/releases.ts'
+import { adviceOnOrphan, orphansOf } from '../home/restored.ts'
 import type { FolderAddress } from '../home/types.ts'
 import { markFolder, unmarkFolder } from '../sync/marker.ts'
 import { getFrom } from './blocks.ts'
+import { hostBlocks } from './host-search.ts'
 import { Joined, readRecords, type FolderRecord } from './joined.ts'
 import { overlaps, usableDirectory } from './paths.ts'
 import type { joinFolder } from './routes.ts'
@@ -23,6 +34,8 @@ export interface Found {
   name: string
   id: string
   vault: Vault
+  /** The cell lacks the blocks of the head, so the id stands for the name. */
+  isUnreadable?: true
 }
 
 export const isIdOf = ({ id }: { id: string }, given: string): boolean =>
@@ -94,7 +107,7 @@ export class Folders {
     const { cell } = this.device.node.membership.self
     const silent: string[] = []
     const found = await this.#sharedIn([cell, ...(everywhere ? this.#otherCells() : [])], silent, signal)
-    const offers = found.filter(({ id }) => this.local(id) === undefined)
+    const offers = found.filter(({ id, isUnreadable }) => isUnreadable !== true && this.local(id) === undefined)
     return { offers: offers.map(({ name, id, vault }) => ({ name, id, cell: vault.address.cell })), silent }
   }
 
@@ -154,7 +167,7 @@ export class Folders {
       refuseGuess(found, given.name, found.silent)
       const { name, id, vault } = found
       this.#refuseTaken(id)
-      const lists = vault.opened!.version.access.hashes
+      const lists = (vault.opened ?? (await vault.open(signal))).version.access.hashes
       // Two operators may have chosen the same name.
       const ownName = this.local(name) === undefined && NAME.test(name) ? name : id.slice(0, 12)
       const only = await selectionOf({ directory, vault }, given.only ?? [], signal)
@@ -194,7 +207,10 @@ export class Folders {
     return [{ name, freeBytes: head.freeBytes, remedy }]
   }
 
-  async #removeAtHome(name: string, signal: AbortSignal): Promise<Found> {
+  async #removeAtHome(name: string, signal: AbortSignal): Promise<{ name: string; id: string }> {
+    const { node, home } = this.device
+    const { id } = orphansOf(node).find((orphan) => isIdOf(orphan, name)) ?? {}
+    if (id !== undefined) return home.remove({ id, cell: node.membership.self.cell }, signal).then(() => ({ name, id }))
     const found = await this.find(name, signal)
     await this.device.home.remove(found.vault.address, signal)
     return found
@@ -232,11 +248,16 @@ export class Folders {
 
   /** Opens the folders of a cell that list this node, because only their keyrings hold their names. */
   async #shared(cell: string, signal: AbortSignal): Promise<Found[]> {
-    const open = async ({ id }: { id: string }): Promise<Found[]> => {
+    const { node } = this.device
+    const open = async ({ id, version }: { id: string; version: string }): Promise<Found[]> => {
       const vault = new Vault(this.device, { id, cell })
       try {
+        // This getter soon gives up on blocks that are lost, so such a folder does not hold up the others.
+        const get = hostBlocks(node, [cell], signal)
+        await openAsNode(get, (await readVersion(get, version, id)).access, node.privateKey)
         return [{ id, vault, name: (await vault.open(signal)).keyring.name }]
       } catch (error) {
+        if (codeOf(error) === 'E_CONTENT_NOT_FOUND') return [{ id, vault, name: id.slice(0, 12), isUnreadable: true }]
         if (codeOf(error).startsWith('E_FOLDER_')) return []
         throw error
       }
@@ -264,18 +285,34 @@ export class Folders {
   async #discover(name: string, cell: string | undefined, signal: AbortSignal): Promise<Found & { silent: string[] }> {
     const { self } = this.device.node.membership
     const matches = (folder: Found): boolean => isCalled(folder, name)
-    let found = (await this.#shared(cell ?? self.cell, signal)).filter(matches)
+    const all = await this.#shared(cell ?? self.cell, signal)
     const silent: string[] = []
-    if (found.length === 0 && cell === undefined)
-      found = (await this.#sharedIn(this.#otherCells(), silent, signal)).filter(matches)
+    if (!all.some(matches) && cell === undefined)
+      all.push(...(await this.#sharedIn(this.#otherCells(), silent, signal)))
+    const found = all.filter(matches)
     if (found.length === 1) return { ...found[0]!, silent }
     const choices = found.map(({ id, vault }) => `${id.slice(0, 12)} (cell ${vault.address.cell})`)
     if (found.length > 1)
       throw new CodedError('E_FOLDER_UNKNOWN', `several folders are called "${name}"`, {
         hint: `name one by its id: ${choices.join(', ')}`,
       })
+    const advice = `check the name with "kairos folder ls"; for a new one, run "kairos folder share ${name} ${self.peerId}" on a device that owns it, or name its home cell with --cell`
     throw new CodedError('E_FOLDER_UNKNOWN', `no cell that answered has a folder "${name}" for this node`, {
-      hint: `check the name with "kairos folder ls"; for a new one, run "kairos folder share ${name} ${self.peerId}" on a device that owns it, or name its home cell with --cell`,
+      hint: [advice, ...this.#adviceOnNameless(all)].join('. '),
     })
+  }
+
+  /** The folder that was asked for may be one whose name this node cannot read. */
+  #adviceOnNameless(shared: readonly Found[]): string[] {
+    const lost = shared.filter(({ isUnreadable }) => isUnreadable).slice(0, 4)
+    return [
+      ...lost.map(
+        ({ name, vault }) =>
+          `The cell ${vault.address.cell} lacks the content of the folder ${name}; if no host has it, run "kairos folder rm ${name} --everywhere", and add the directory again with "kairos folder add"`,
+      ),
+      ...orphansOf(this.device.node)
+        .slice(0, 4)
+        .map(({ id }) => `The folder ${id.slice(0, 12)} has had no owner since the restore; ${adviceOnOrphan(id)}`),
+    ]
   }
 }

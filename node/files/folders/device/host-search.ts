@@ -18,6 +18,7 @@ import {
   type Version,
 } from '../format/index.ts'
 import { hostedRow, type HostedRow } from '../home/hosted.ts'
+import { orphansOf } from '../home/restored.ts'
 import type { Device } from './vault.ts'
 
 const CONNECTING_MS = 15_000
@@ -87,6 +88,21 @@ async function askCell({ node, home }: Device, host: string, keys: string[], sig
   return answers.length === 0 ? undefined : answers.flatMap(({ value }) => value)
 }
 
+/** A cell that was restored without the key of an owner keeps its own folders as a host does, for the recovery key alone. */
+async function orphansFor(node: NodeContext, locator: Uint8Array, further: string): Promise<Offer[]> {
+  const { cell } = node.membership.self
+  const get: Get = async (cid) => (await node.content.stored(cid)) ?? Promise.reject(new Error('it is not here'))
+  const offers: Offer[] = []
+  for (const { version, at } of orphansOf(node)) {
+    const read = await readVersion(get, version).catch(() => undefined)
+    if (read === undefined) continue
+    const { recoveryKey, issued } = read.access
+    if (Buffer.compare(recoveryKey, locator) === 0 || issued.some(({ peerId }) => peerId === further))
+      offers.push({ state: 'head', host: cell, cell, version, sequence: read.sequence, at })
+  }
+  return offers
+}
+
 /** A new machine may not have reached the host yet, so the question is repeated while some cell is silent. */
 async function offersFor(
   device: Device,
@@ -100,6 +116,7 @@ async function offersFor(
   for (; ; await sleep(1500, signal)) {
     const { heads, silent } = await service.find(locator, signal)
     const offers = heads.map((head): Offer => ({ ...head, state: 'head' }))
+    offers.push(...(await orphansFor(device.node, locator, further)))
     const older: string[] = []
     const ask = async (host: string): Promise<void> => {
       const rows = await askCell(device, host, [Buffer.from(locator).toString('hex'), further], signal)

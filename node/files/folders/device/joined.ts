@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { z } from 'zod'
 import { backoffMs, jittered } from '../../../../protocols/shared/backoff.ts'
 import { defineCodec } from '../../../../protocols/shared/codec.ts'
-import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
+import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import { rest } from '../../../../protocols/shared/pause.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
@@ -13,6 +13,7 @@ import { roleOf, type Version } from '../format/index.ts'
 import { startSync, type RunningSync } from '../sync/loop.ts'
 import { unmarkFolder } from '../sync/marker.ts'
 import type { FolderSync, SyncStatus } from '../sync/ports.ts'
+import { catchUpWithHosts } from './catch-up.ts'
 import { FolderContents } from './contents.ts'
 import type { FolderRow, FolderStatus } from './routes.ts'
 import { Vault, type Device } from './vault.ts'
@@ -54,6 +55,7 @@ export class Joined {
   readonly #saving = new Semaphore(1)
   #sync: RunningSync | undefined
   #watching: Promise<void> | undefined
+  #catchingUp: Promise<void> | undefined
   #failure = 'the folder has not started'
 
   constructor(device: Device, given: FolderRecord) {
@@ -107,7 +109,7 @@ export class Joined {
     const { contents } = this
     this.contents = undefined
     this.#stop.abort()
-    await Promise.all([contents?.stop(), this.#sync?.stop(), this.#watching])
+    await Promise.all([contents?.stop(), this.#sync?.stop(), this.#watching, this.#catchingUp])
     this.vault.release()
   }
 
@@ -193,13 +195,22 @@ export class Joined {
     this.record.lists = hashes
   }
 
+  async #catchUp(signal: AbortSignal): Promise<void> {
+    await catchUpWithHosts(this.#device, this.vault.address, signal).catch((error: unknown) => {
+      const log = this.#device.node.log.forComponent('kairos:folders')
+      if (!signal.aborted) log.warn("a host's version was not merged", { id: this.record.id, reason: messageOf(error) })
+    })
+    this.#catchingUp = undefined
+  }
+
   async #watch(sync: FolderSync): Promise<void> {
     const { signal } = this.#stop
     const { home } = this.#device
     const { address } = this.vault
     for (let failures = 0; !signal.aborted;) {
       try {
-        const version = (await home.head(address, signal))?.version ?? null
+        const { version = null, isBehindHost } = (await home.head(address, signal)) ?? {}
+        if (isBehindHost === true && !signal.aborted) this.#catchingUp ??= this.#catchUp(signal)
         // Other verbs open the head too, so only the loop knows which version it has merged.
         if (failures > 0 || version !== sync.status().version) sync.wake()
         failures = 0

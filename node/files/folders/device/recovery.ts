@@ -6,6 +6,7 @@ import type { Identity } from '../format/age-keys.ts'
 import {
   continuesAccess,
   findKeys,
+  newestFirst,
   openWithKey,
   peerIdOfKey,
   readVersion,
@@ -19,7 +20,7 @@ import type { VersionReader } from '../sync/ports.ts'
 import { holdsOf } from '../sync/selection.ts'
 import { readerOf } from './blocks.ts'
 import type { Folders } from './folders.ts'
-import { hostBlocks, searchHosts, type Search, type Verified } from './host-search.ts'
+import { hostBlocks, searchHosts, type Offer, type Search, type Verified } from './host-search.ts'
 import { missingFrom } from './missing.ts'
 import { pathInFolder, usableDirectory } from './paths.ts'
 import type { Extracted, Recovered } from './routes.ts'
@@ -196,6 +197,26 @@ async function gapAfter(chosen: Verified, { valid, lacking }: Search, reader: Ve
   return { missing: [], gaps: isConfirmed ? [] : [gap] }
 }
 
+/**
+ * A restored home cell counts its versions again from an earlier one, so a later version can rank below the chosen one. A
+ * writer's clock alone does not show that, so a host must also have received or refused it later.
+ */
+function gapAfterRestore(chosen: Verified, { valid, lacking }: Search): string[] {
+  const isLater = ({ state, at, verified }: Verified): boolean =>
+    verified.at > chosen.verified.at &&
+    newestFirst(verified, chosen.verified) > 0 &&
+    (state === 'lacking' || (state === 'head' && at > chosen.at))
+  const later = valid.filter(isLater).sort((a, b) => b.verified.at - a.verified.at)
+  const whole = later.find(({ state }) => state === 'head')
+  const isUnread = ({ state, version, sequence }: Offer): boolean =>
+    state === 'lacking' && sequence <= chosen.sequence && !valid.some((one) => one.version === version)
+  const refused = later[0] ?? lacking.find(isUnread)
+  if (refused === undefined) return []
+  const restored = `The cell ${refused.cell} was restored to an earlier state, and its later changes are missing here.`
+  if (whole !== undefined) return [`${restored} Get them into another directory with --at ${whole.version}.`]
+  return [`${restored} The host ${refused.host} has refused them; "kairos folder status" on a device says what helps.`]
+}
+
 function hostWarnings({ valid, older, warnings }: Search, chosen: Verified): string[] {
   const whole = valid.filter(({ state }) => state !== 'lacking')
   const behind = [...Map.groupBy(whole, ({ host }) => host)].filter(([, [best]]) => best!.version !== whole[0]!.version)
@@ -232,6 +253,7 @@ export async function recover(
     const lenient = reader((files) => (unlisted += files))
     const written = await extractVersion(lenient, chosen.verified, { subpath: '', directory }, signal)
     const { missing = [], gaps = [] } = given.at === undefined ? await gapAfter(chosen, found, reader(), signal) : {}
+    if (given.at === undefined) gaps.push(...gapAfterRestore(chosen, found))
     if (unlisted > 0) gaps.push(`A listing is missing at the hosts, and with it ${counted(unlisted, 'file')}.`)
     const warnings = [...hostWarnings(found, chosen), ...gaps]
     const isComplete = gaps.length + written.skipped.length === 0

@@ -4,6 +4,7 @@ import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { memberId } from '../../../../protocols/shared/peer-id.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { identityOf, roleOf, writeAccess, type Access, type Blocks, type Member } from '../format/index.ts'
+import { catchUpWithHosts } from './catch-up.ts'
 import { requireRoom, type NextList } from './list-room.ts'
 import type { FolderStatus } from './routes.ts'
 import type { Device, Vault } from './vault.ts'
@@ -58,6 +59,9 @@ export async function changeAccess(
   signal: AbortSignal,
 ): Promise<string[]> {
   const { node } = device
+  // A list that does not follow those at the hosts would end the copies for good. But a removal must not wait for a host.
+  await vault.open(signal)
+  if (vault.mayBeBehindHosts) await catchUpWithHosts(device, vault.address, signal).catch(() => undefined)
   for (let warnings: string[] | undefined; ;) {
     signal.throwIfAborted()
     const { version, keyring } = await vault.open(signal)

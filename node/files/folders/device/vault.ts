@@ -1,7 +1,7 @@
 /** One folder as a listed node sees it: the verified head, the opened keyring, and commits to the home cell. */
 import type { CID } from 'multiformats/cid'
 import { MAX_HISTORY_ROWS } from '../../../../protocols/folders/index.ts'
-import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import type { Lease } from '../../content/index.ts'
@@ -30,6 +30,7 @@ import {
   type VersionStore,
 } from '../sync/ports.ts'
 import { getFrom, piecesOf, putUnder, readerOf, refOf } from './blocks.ts'
+import { hostBlocks } from './host-search.ts'
 
 export interface Device {
   node: NodeContext
@@ -68,8 +69,6 @@ export async function commitVersion(
     lease.release()
   }
 }
-
-const syncVersionOf = ({ cid, tree, counters }: Version): SyncVersion => ({ id: cid, root: tree, counters })
 
 /** The loop shows only the message of an error as the reason for a failure, so the hint joins the message. */
 function withRemedy(error: unknown): never {
@@ -110,7 +109,29 @@ export class Vault implements VersionStore {
   }
 
   get(signal: AbortSignal): Get {
-    return getFrom(this.#device.node, this.#source, signal)
+    const get = getFrom(this.#device.node, this.#source, signal)
+    return this.#head?.restoredAt === undefined ? get : (cid) => get(cid).catch(this.#explainLoss)
+  }
+
+  /** Whether the home cell was restored at some time, and so may be behind the folder's hosts. */
+  get mayBeBehindHosts(): boolean {
+    return this.#head?.restoredAt !== undefined && this.#head.hosts.length > 0
+  }
+
+  readonly #explainLoss = (error: unknown): never => {
+    if (codeOf(error) !== 'E_CONTENT_NOT_FOUND' || this.#head?.restoredAt === undefined) throw error
+    const { id, cell } = this.address
+    throw new CodedError(
+      'E_CONTENT_NOT_FOUND',
+      `the restored cell ${cell} lacks stored content of this folder; it comes back when a host or a node that has it is connected. ` +
+        `If there is none, the stored versions are gone, but your files are untouched: run "kairos folder rm ${id.slice(0, 12)} --everywhere" ` +
+        'and "kairos folder add" on the device with the newest files, and share the new folder with the others',
+      { cause: error },
+    )
+  }
+
+  #syncVersionOf({ cid, tree, counters, at, writer }: Version): SyncVersion {
+    return { id: cid, root: tree, counters, at, isOwn: writer === this.#device.node.membership.self.peerId }
   }
 
   /** Asks the home cell for the head, verifies it, and opens its keyring. */
@@ -127,18 +148,25 @@ export class Vault implements VersionStore {
     this.#source = [head.peerId]
     this.#head = head
     if (this.opened?.version.cid === head.version) return this.opened
-    return this.#adopt(await readVersion(this.get(signal), head.version, this.address.id), signal)
+    // A restore may have cost the head, and the mesh would be searched long for it.
+    const get =
+      head.restoredAt === undefined ? this.get(signal) : hostBlocks(this.#device.node, [this.address.cell], signal)
+    return this.#adopt(await readVersion(get, head.version, this.address.id).catch(this.#explainLoss), signal)
   }
 
   async head(signal: AbortSignal): Promise<SyncVersion> {
-    return syncVersionOf((await this.open(signal).catch(withRemedy)).version)
+    const { version } = await this.open(signal).catch(withRemedy)
+    return { ...this.#syncVersionOf(version), restoredAt: this.#head?.restoredAt }
   }
 
   async *history(signal: AbortSignal): AsyncGenerator<string> {
     let last: { version: string; at: number } | undefined
     for (let limit = FIRST_PAGE_ROWS; ; limit = MAX_HISTORY_ROWS) {
       const page = { limit, ...(last && { until: last.at }) }
-      const rows = await this.#device.home.history(this.address, signal, page).catch(withRemedy)
+      const rows = await this.#device.home
+        .history(this.address, signal, page)
+        .catch(this.#explainLoss)
+        .catch(withRemedy)
       // A page begins with the versions that have the time of the last one.
       const from = rows.map(({ version }) => version).indexOf(last?.version ?? '') + 1
       if (last !== undefined && from === 0) return
@@ -149,8 +177,12 @@ export class Vault implements VersionStore {
   }
 
   async rootOf(id: string, signal: AbortSignal): Promise<string> {
+    return (await this.version(id, signal)).root!
+  }
+
+  async version(id: string, signal: AbortSignal): Promise<SyncVersion> {
     if (this.opened === undefined) await this.open(signal)
-    return (await readVersion(this.get(signal), id, this.address.id)).tree
+    return this.#syncVersionOf(await readVersion(this.get(signal), id, this.address.id))
   }
 
   async room(): Promise<Room> {
@@ -211,7 +243,7 @@ export class Vault implements VersionStore {
     // After a lost race the loop commits the same pieces again.
     if (version === undefined) return undefined
     this.release()
-    return syncVersionOf(version)
+    return this.#syncVersionOf(version)
   }
 
   /** Commits a successor of `parent`, or returns undefined if another device committed first. */

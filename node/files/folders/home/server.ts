@@ -1,4 +1,4 @@
-import { featureMapKeys } from '../../../../consensus/cell-state/index.ts'
+import { generationOf } from '../../../../consensus/cell-state/index.ts'
 import type { FolderAnswers, FolderRequest } from '../../../../protocols/folders/index.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { Pause } from '../../../../protocols/shared/pause.ts'
@@ -12,6 +12,7 @@ import { ANSWER_WITHIN_MS, Commits, getterOf, type Home } from './commits.ts'
 import { versionsOf } from './deltas.ts'
 import { HistorySizes } from './history-size.ts'
 import type { Links } from './links.ts'
+import { adviceWhenBehind, isBehindHost, isStale, orphansOf } from './restored.ts'
 import { roomOf } from './room.ts'
 import {
   changeFolder,
@@ -55,7 +56,7 @@ export class HomeServer {
     if (request.op === 'list') return { list: await this.#list(peerId, limit, signal) }
     const folder = this.#authorize(request, peerId)
     if (request.op === 'watch') return { watch: await this.#watch(request, signal) }
-    if (request.op === 'head') return { head: folder === undefined ? null : await this.#head(folder) }
+    if (request.op === 'head') return { head: folder === undefined ? null : await this.#head(request.id, folder) }
     if (request.op === 'commit' && (folder !== undefined || request.base === null)) {
       if (folder === undefined) await this.#checkNew(request, peerId, signal)
       return { commit: await this.#commits.answer(request, peerId, signal) }
@@ -78,6 +79,8 @@ export class HomeServer {
     const role = roleOf(this.#cell.tree, id, peerId)
     const needed = FOR_OWNERS.includes(op) ? 'owner' : op === 'commit' ? 'writer' : 'reader'
     if (role === 'owner' || role === needed || (role === 'writer' && needed === 'reader')) return folder
+    const isSelf = peerId === this.#proposer.self
+    if (op === 'remove' && isSelf && orphansOf(this.#node).some((orphan) => orphan.id === id)) return folder
     const message =
       role === undefined ? 'the folder is not shared with this node' : `this node is only a ${role} of the folder`
     throw new CodedError('E_FOLDER_DENIED', message, {
@@ -85,8 +88,15 @@ export class HomeServer {
     })
   }
 
-  async #head({ version, hosts }: Folder): Promise<FolderAnswers['head']> {
-    return { version, hosts: hosts.map(({ host }) => host), freeBytes: await roomOf(this.#node) }
+  async #head(id: string, { version, hosts }: Folder): Promise<FolderAnswers['head']> {
+    const restoredAt = generationOf(this.#cell.tree)?.time
+    return {
+      version,
+      hosts: hosts.map(({ host }) => host),
+      freeBytes: await roomOf(this.#node),
+      ...(restoredAt !== undefined && { restoredAt }),
+      ...(isBehindHost(this.#cell.tree, id) && { isBehindHost: true }),
+    }
   }
 
   #unknown(id: string): CodedError {
@@ -124,20 +134,23 @@ export class HomeServer {
     return listed()
   }
 
-  #watch({ id, known }: RequestOf<'watch'>, signal: AbortSignal): Promise<boolean> {
+  /** A host's refusal ends the watch when it begins, and then at the usual time, so that an owner keeps trying to mend it. */
+  async #watch({ id, known }: RequestOf<'watch'>, signal: AbortSignal): Promise<boolean> {
     const differs = (): boolean => {
       const folder = folders.get(this.#cell.tree, id)
       return (folder === undefined || folder.isRemoved ? null : folder.version) !== known
     }
-    return this.#until(id, differs, signal)
+    const isBehind = (): boolean => isBehindHost(this.#cell.tree, id)
+    const wasBehind = isBehind()
+    return (await this.#until(id, () => differs() || (!wasBehind && isBehind()), signal)) || isBehind()
   }
 
-  /** Waits until a change of the folder makes the condition true, or until the call must be answered. */
+  /** Waits until a change of the folder or its copies makes the condition true, or until the call must be answered. */
   async #until(id: string, isMet: () => boolean, signal: AbortSignal): Promise<boolean> {
     if (isMet()) return true
-    const [pause, key] = [new Pause(), `${featureMapKeys('folders')}${id}`]
+    const pause = new Pause()
     const look = (): void => void (isMet() && pause.end())
-    const unsubscribe = this.#cell.subscribe((keys) => keys.includes(key) && look(), look)
+    const unsubscribe = this.#cell.subscribe((keys) => keys.some((key) => key.includes(id)) && look(), look)
     try {
       await unlessAborted(pause.for(ANSWER_WITHIN_MS), signal)
       return isMet()
@@ -165,7 +178,8 @@ export class HomeServer {
     const copies = folder.hosts.length === 0 ? {} : await (await this.#node.load(hosting)).copies([subject], signal)
     const hosts = folder.hosts.map(({ host, version }) => {
       const { state = 'fetching', message: own, fault } = copies[subject]?.find((copy) => copy.host === host) ?? {}
-      const message = own || (fault ? `at ${fault.at}, ${fault.message}` : '')
+      const said = own || (fault ? `at ${fault.at}, ${fault.message}` : '')
+      const message = isStale({ state, message: said }) ? `${said}; ${adviceWhenBehind(id)}` : said
       const isBehind = state === 'held' && version !== folder.version
       return { host, state: isBehind ? ('fetching' as const) : state, message: message.slice(0, 2048), version }
     })

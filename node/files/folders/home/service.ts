@@ -14,6 +14,7 @@ import { Links } from './links.ts'
 import { Pruning } from './pruning.ts'
 import { foldersOf } from './records.ts'
 import { Releases } from './releases.ts'
+import { checkOrphans } from './restored.ts'
 import { HomeServer } from './server.ts'
 import { SharedBlocks } from './shared-blocks.ts'
 import type { FolderHome } from './types.ts'
@@ -90,6 +91,6 @@ function onFullNode(node: NodeContext, cell: CellState, releases: Releases): Run
         yield* foldersOf(cell.tree, peer?.toString() ?? membership.self.peerId)
       },
     },
-    checks: () => [...upkeep.checks(), ...checkDevices(cell, releases)],
+    checks: () => [...upkeep.checks(), ...checkDevices(cell, releases), ...checkOrphans(node)],
   }
 }

@@ -33,10 +33,10 @@ export class SharedBlocks {
 
   async isSharedWith(peerId: string, cid: CID): Promise<boolean> {
     const limit = this.#node.membership.limitOf(peerId)
-    for (const { id } of foldersOf(this.#node.cellState!.tree, peerId)) {
-      if (holds(limit, ['folder.sync'], id) && (await this.blocksOf(id))(cid)) return true
-    }
-    return false
+    const listed = foldersOf(this.#node.cellState!.tree, peerId).filter(({ id }) => holds(limit, ['folder.sync'], id))
+    // A folder whose blocks are lost must not hold up the others.
+    const answers = listed.map(async ({ id }) => (await this.blocksOf(id))(cid) || Promise.reject())
+    return Promise.any(answers).catch(() => false)
   }
 
   /** Returns a test for whether a block belongs to a version of a folder. */

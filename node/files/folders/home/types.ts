@@ -16,6 +16,10 @@ export interface HomeHead {
   hosts: string[]
   /** The room for files on the node that answered. A node before 0.5.0 does not tell it. */
   freeBytes?: number | undefined
+  /** When the cell was last restored or recovered, in Unix milliseconds. A node before 0.6.0 does not tell it. */
+  restoredAt?: number | undefined
+  /** Whether a host refuses the head, because it has a later one. */
+  isBehindHost?: boolean | undefined
   /** The full node that answered, from which the version's blocks can be fetched. */
   peerId: string
 }
@@ -33,7 +37,7 @@ export interface Commit {
 export interface FolderHome {
   /** @returns null if the cell has no such folder */
   head(folder: FolderAddress, signal: AbortSignal): Promise<HomeHead | null>
-  /** Resolves when the head differs from `known`. It throws when the cell cannot be asked. */
+  /** Resolves when the head differs from `known`, and now and then while it is behind a host. It throws when the cell cannot be asked. */
   watch(folder: FolderAddress, known: string | null, signal: AbortSignal): Promise<void>
   /** @returns false if the head is no longer the base */
   commit(folder: FolderAddress, commit: Commit, signal: AbortSignal): Promise<boolean>

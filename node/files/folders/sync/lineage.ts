@@ -1,25 +1,26 @@
 /** Finds out from the home cell's history what has happened since the version that this device last saw. */
 import type { Folder } from './folder.ts'
+import { countOf } from './past.ts'
 import type { Version } from './ports.ts'
+import { baseAfterRollback } from './rewind.ts'
 import type { Entries, Offer } from './sync-index.ts'
 import { same } from './tree.ts'
 
 /** `successor` followed the version that was last seen. It is undefined if the history no longer reaches that far. */
 type Lineage = 'rolled back' | { successor: string | undefined }
 
-const countOf = (counters: Version['counters']): number => Object.values(counters).reduce((a, b) => a + b, 0)
-
 /** Brings the base up to date with what the head reveals: a rollback, or the fate of a commit that got no answer. */
 export async function meetHead(folder: Folder, head: Version, signal: AbortSignal): Promise<void> {
   const { index } = folder
   const { version, offers } = index.notes
   if (version === head.id) return
-  const seen = { counters: head.counters, version: head.id, offers: [] }
+  const seen = { counters: head.counters, version: head.id, at: head.at, offers: [] }
   if (version === null) return index.save(seen)
   const lineage = await lineageOf(folder, head, signal)
   if (lineage === 'rolled back') {
+    const entries = await baseAfterRollback(folder, signal)
     folder.unsettleAll()
-    return index.save({ reset: true, ...seen })
+    return index.save({ reset: true, entries, rewoundMs: folder.options.now(), ...seen })
   }
   const entries = offers.flatMap((offer) => {
     if (offer.id === undefined || lineage.successor === undefined) return entriesInDoubt(folder, offer)

@@ -10,6 +10,7 @@ import type { Skipped, StoredFile, SyncOptions, Version } from './ports.ts'
 import { Pull } from './pull.ts'
 import { Push } from './push.ts'
 import { Mirror } from './remote.ts'
+import { preferNewer } from './rewind.ts'
 import { Scanner } from './scanner.ts'
 import { forgetAdded, holdsOf, type Holds } from './selection.ts'
 import type { Entries } from './sync-index.ts'
@@ -90,12 +91,13 @@ export class Merger {
       folder.trash.likely = [...new Set([version, ...folder.trash.likely])].slice(0, 4)
     await meetHead(folder, head, signal)
     const trees = { base: folder.index.base, local: folder.local, remote: folder.remote }
-    const steps = this.#plan(trees, {
+    const planned = this.#plan(trees, {
       paths: folder.unsettled,
       ignores: this.scanner.ignores,
       holds: this.#holds,
       readOnly: folder.options.readOnly(),
     })
+    const steps = await preferNewer(folder, head, planned, signal)
     folder.unsettled = new Set(steps.map((step) => step.path))
     if (this.#mustLookAgain(steps)) return 'again'
     if (this.acceptsMassChange) this.#massChange.forget()

@@ -29,6 +29,12 @@ export interface Version {
   root: string | undefined
   /** How many commits each writer has made. A counter that falls reveals a rollback. */
   counters: Record<string, number>
+  /** The writer's time in Unix milliseconds. */
+  at?: number | undefined
+  /** Whether this device wrote it. */
+  isOwn?: boolean
+  /** When the home cell was last restored or recovered, in Unix milliseconds. Only the head tells it. */
+  restoredAt?: number | undefined
   /** An owner has turned on the sync of symbolic links. */
   syncsLinks?: boolean
 }
@@ -59,6 +65,7 @@ export interface VersionStore extends VersionReader {
   history(signal: AbortSignal): AsyncIterable<string>
   /** Returns the reference of a version's top directory. */
   rootOf(id: string, signal: AbortSignal): Promise<string | undefined>
+  version(id: string, signal: AbortSignal): Promise<Version>
   room(): Promise<Room>
   /** Counts the bytes that the node has sent. It is undefined if a commit sends nothing, because this node takes it. */
   sentBytes?(): number | undefined

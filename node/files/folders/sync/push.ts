@@ -141,7 +141,7 @@ export class Push {
     memory.isStoreDamaged = false
     oversized.committed()
     for (const { entry } of changes) if (entry?.kind === 'file') this.#twins.set(entry.hash, entry.ref)
-    await folder.index.save({ entries, counters: version.counters, version: version.id, offers: [] })
+    await folder.index.save({ entries, counters: version.counters, version: version.id, at: version.at, offers: [] })
     return version
   }
 

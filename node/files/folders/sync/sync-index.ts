@@ -20,6 +20,10 @@ interface Notes {
   counters: Record<string, number>
   /** The version that has these counters. */
   version: string | null
+  /** That version's time. Releases before 0.6.0 do not note it. */
+  at?: number | undefined
+  /** When this device last noticed that the home cell had gone back. */
+  rewoundMs?: number
   paused: 'by hand' | 'mass change' | null
   /** What is about to be written to the disk. */
   incoming: Entries

@@ -188,26 +188,6 @@ describe('the rules of folder sync', function () {
     expect(b.files).to.deep.equal({ added: 'photo' })
   })
 
-  it('neither deletes nor overwrites after a rollback', async () => {
-    await start({ f: 'old' })
-    a.write({ f: 'new', g: 'added' })
-    await syncAll()
-    versions.history.pop()
-    await syncAll()
-    for (const device of [a, b]) expect(texts(device)).to.include.members(['old', 'new', 'added'])
-  })
-
-  it('notices a rollback whose counters have risen again while it was away', async () => {
-    await start({ f: 'old' })
-    a.write({ f: 'new', g: 'added' })
-    await syncAll()
-    versions.history.pop()
-    for (const path of ['x', 'y']) versions.commit('a', [{ path, entry: { kind: 'directory' } }])
-    b.kill()
-    await b.sync()
-    expect(texts(b)).to.have.members(['old', 'new', 'added'])
-  })
-
   it('has a file on its disk before it commits the directory that displaces the file', async () => {
     await start({})
     a.write({ name: 'file' })

@@ -1,0 +1,100 @@
+/**
+ * A restored home cell is behind its hosts, which then refuse its versions. An owner mends that with one commit. It takes
+ * over the files and the access lists that only a host has, and adds a list, which outranks every earlier version.
+ */
+import { hosting } from '../../hosting/index.ts'
+import {
+  continuesAccess,
+  newestFirst,
+  openAsNode,
+  readVersion,
+  roleOf,
+  Tree,
+  writeAccess,
+  type Blocks,
+  type TreeChange,
+  type Version,
+} from '../format/index.ts'
+import type { FolderAddress } from '../home/types.ts'
+import { conflictPath } from '../sync/names.ts'
+import { precedes, tracesOf } from '../sync/past.ts'
+import type { StoredFile, VersionReader } from '../sync/ports.ts'
+import { Mirror } from '../sync/remote.ts'
+import { Tree as Paths, upFrom, type RemoteEntry } from '../sync/tree.ts'
+import { piecesOf, readerOf } from './blocks.ts'
+import { hostBlocks } from './host-search.ts'
+import { Vault, type Device } from './vault.ts'
+
+const SEARCH_MS = 10_000
+
+/** Returns the best version at a host that outranks the head, and whose access lists continue those of the head. */
+async function aheadOf({ node }: Device, { cell }: FolderAddress, head: Version, signal: AbortSignal) {
+  const search = AbortSignal.any([signal, AbortSignal.timeout(SEARCH_MS)])
+  const { heads } = await (await node.load(hosting)).find(head.access.recoveryKey, search)
+  for (const { host, version, list, sequence, ...kept } of heads) {
+    if (kept.cell !== cell || (list - head.access.hashes.length || sequence - head.sequence) <= 0) continue
+    const get = hostBlocks(node, [host], signal)
+    const newer = await readVersion(get, version, head.id).catch(() => undefined)
+    if (newer !== undefined && continuesAccess(head, newer) && newestFirst(newer, head) < 0) return { host, get, newer }
+  }
+  return undefined
+}
+
+async function pathsOf(reader: VersionReader, { tree }: Version, signal: AbortSignal): Promise<Paths<RemoteEntry>> {
+  const paths = new Paths<RemoteEntry>()
+  if (await new Mirror(paths, reader).follow(tree, signal)) return paths
+  throw new Error('a directory of the folder cannot be listed')
+}
+
+/** Returns the changes that add to the head what only the host's version has. They delete nothing. */
+async function lostChanges(
+  vault: Vault,
+  { host, newer, ours, theirs }: { host: string; newer: Version } & Record<'ours' | 'theirs', Paths<RemoteEntry>>,
+  signal: AbortSignal,
+): Promise<TreeChange[]> {
+  const differing = theirs
+    .entries()
+    .flatMap(([path, file]) => {
+      const own = ours.get(path)
+      return file.kind !== 'file' || (own?.kind === 'file' && own.hash === file.hash) ? [] : [{ path, file, own }]
+    })
+    .toArray()
+  const paths = differing.map(({ path }) => path)
+  const { traces } = await tracesOf(vault, paths, signal)
+  const put = (path: string, file: StoredFile): TreeChange => ({ path, entry: { ...file, pieces: piecesOf(file) } })
+  return differing.flatMap(({ path, file, own }) => {
+    const { hashes, since } = traces.get(path)!
+    if (own?.kind === 'file' && precedes(since, newer)) return put(path, file)
+    if (hashes.has(file.hash)) return []
+    if (own?.kind === 'file' && own.mtimeMs < file.mtimeMs)
+      return [put(conflictPath(path, host, own.hash, 0), own), put(path, file)]
+    const taken = own === undefined ? upFrom(path).find((above) => ours.get(above)?.kind === 'file') : path
+    return put(taken === undefined ? path : conflictPath(taken, host, file.hash, 0) + path.slice(taken.length), file)
+  })
+}
+
+/** Does nothing unless a host is ahead, and this node is an owner both in the head and in the host's version. */
+export async function catchUpWithHosts(device: Device, address: FolderAddress, signal: AbortSignal): Promise<void> {
+  const { privateKey, membership } = device.node
+  const isOwner = ({ access }: Version): boolean => roleOf(access, membership.self.peerId) === 'owner'
+  // The device's own vault refuses the head if the device has seen the later access lists.
+  const vault = new Vault(device, address)
+  for (;;) {
+    const { version: head } = await vault.open(signal)
+    const ahead = isOwner(head) ? await aheadOf(device, address, head, signal) : undefined
+    if (ahead === undefined || !isOwner(ahead.newer)) return
+    const { host, get, newer } = ahead
+    const keyring = await openAsNode(get, newer.access, privateKey)
+    const reader = readerOf(
+      () => get,
+      () => keyring,
+    )
+    const [ours, theirs] = [await pathsOf(vault, head, signal), await pathsOf(reader, newer, signal)]
+    const changes = await lostChanges(vault, { host, newer, ours, theirs }, signal)
+    const draft = async (blocks: Blocks) => ({
+      access: await writeAccess(blocks.put, privateKey, newer.access, newer.access.members, keyring),
+      tree: await new Tree(blocks, keyring).change(head.tree, changes),
+    })
+    if ((await vault.amend(head, draft, signal)) !== undefined) return
+  }
+}

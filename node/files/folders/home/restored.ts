@@ -1,0 +1,40 @@
+/** What a restore of the cell can leave behind: folders that are behind their hosts, and folders without an owner. */
+import { generationOf, isLeftBehind, type Tree } from '../../../../consensus/cell-state/index.ts'
+import { warning, type Finding } from '../../../base/host/findings.ts'
+import type { NodeContext } from '../../../base/host/node-context.ts'
+import { copiesOf } from '../../hosting/index.ts'
+import { folderRoles, folders } from './commands.ts'
+import { subjectOf } from './records.ts'
+
+/** The agreed report has no error code, and hosts of every release use these words. */
+export const isStale = ({ state, message }: { state: string; message: string }): boolean =>
+  state === 'refused' && message.includes('refuses the head')
+
+export const isBehindHost = (tree: Tree, id: string): boolean => copiesOf(tree, subjectOf(id)).some(isStale)
+
+export const adviceWhenBehind = (id: string): string =>
+  `this cell was restored from an older state, and a device that owns and syncs the folder now merges the host's version. ` +
+  `If this lasts, access was also changed after the restore: get the host's files with "kairos folder recover", run ` +
+  `"kairos folder rm ${id.slice(0, 12)} --everywhere", and add the directory again with "kairos folder add"`
+
+/** Returns the folders of a restored cell whose owners are all gone. */
+export function orphansOf({ cellState, membership }: NodeContext): { id: string; version: string; at: number }[] {
+  if (cellState === undefined || generationOf(cellState.tree) === undefined) return []
+  const { tree } = cellState
+  const isGone = (peerId: string): boolean =>
+    peerId !== membership.self.peerId && (membership.member(peerId) === undefined || isLeftBehind(tree, peerId))
+  return folders
+    .entries(tree)
+    .filter(([id, { isRemoved }]) => !isRemoved && folderRoles.get(tree, id)?.owner.every(isGone) === true)
+    .map(([id, { version, at }]) => ({ id, version, at }))
+    .toArray()
+}
+
+export const adviceOnOrphan = (id: string): string =>
+  `get its files with "kairos folder recover DIRECTORY --key-file FILE" unless you still have them, add the directory ` +
+  `with "kairos folder add", and free the old folder with "kairos folder rm ${id.slice(0, 12)} --everywhere"`
+
+export const checkOrphans = (node: NodeContext): Finding[] =>
+  orphansOf(node).map(({ id }) =>
+    warning('folder owners', `no owner of folder ${id.slice(0, 12)} is a member since the restore`, adviceOnOrphan(id)),
+  )

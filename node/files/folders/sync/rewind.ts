@@ -1,0 +1,69 @@
+/** Keeps the older content that a restored home cell brings back from taking the names of newer files. */
+import type { Folder } from './folder.ts'
+import { precedes, tracesOf } from './past.ts'
+import type { Step } from './plan.ts'
+import type { StoredFile, Version } from './ports.ts'
+import type { Entries } from './sync-index.ts'
+
+async function isLater(folder: Folder, path: string, stored: StoredFile): Promise<boolean> {
+  const facts = await folder.disk.stat(folder.at(path)).catch(() => undefined)
+  return facts !== undefined && Math.round(facts.mtimeMs) > stored.mtimeMs
+}
+
+/**
+ * Returns the base that replaces that of a device whose home cell went back. It has only the stored files that this device
+ * has seen replaced, so nothing is deleted, and the newer files are sent as ordinary edits.
+ */
+export async function baseAfterRollback(folder: Folder, signal: AbortSignal): Promise<Entries> {
+  const { index, local, remote, options } = folder
+  const differing = index.base
+    .entries()
+    .flatMap(([path, synced]) => {
+      const [here, stored] = [local.get(path), remote.get(path)]
+      const isFile = synced.kind === 'file' && here?.kind === 'file' && stored?.kind === 'file'
+      return isFile && here.hash !== stored.hash ? [{ path, synced, here, stored }] : []
+    })
+    .toArray()
+  const paths = differing.map(({ path }) => path)
+  const { traces, isWhole } = await tracesOf(options.store, paths, signal)
+  const entries: Entries = []
+  for (const { path, synced, here, stored } of differing) {
+    const { hashes, since } = traces.get(path)!
+    if (!precedes(since, index.notes)) continue
+    // A device can see a version without receiving its files. It then has content that the history knows as older.
+    const isUnknown = !hashes.has(here.hash) && (synced.hash === stored.hash || !hashes.has(synced.hash))
+    const mayBeNewer = isUnknown || here.hash === synced.hash
+    if ((isUnknown && isWhole) || (mayBeNewer && (await isLater(folder, path, stored))))
+      entries.push([path, { ...synced, hash: stored.hash, size: stored.size, stamp: '' }])
+  }
+  return entries
+}
+
+/**
+ * Decides the conflicts with stored files from before a restore. As a rule the stored file keeps the name. Here the later
+ * file does, unless the history knows it as older, because a copy of a directory gives old files new times.
+ */
+export async function preferNewer(folder: Folder, head: Version, steps: Step[], signal: AbortSignal): Promise<Step[]> {
+  const { index, remote, options } = folder
+  const rewoundMs = Math.max(index.notes.rewoundMs ?? -Infinity, head.restoredAt ?? -Infinity)
+  const conflicts = steps.flatMap((step) => {
+    if (step.do !== 'set aside') return []
+    const stored = remote.get(step.path)
+    return stored?.kind === 'file' && stored.mtimeMs <= rewoundMs ? [{ path: step.path, here: step.file, stored }] : []
+  })
+  if (conflicts.length === 0) return steps
+  const paths = conflicts.map(({ path }) => path)
+  const { traces } = await tracesOf(options.store, paths, signal)
+  const decided = new Map<string, Step[]>()
+  for (const { path, here, stored } of conflicts) {
+    const [{ hashes, since, isChange }, later] = [traces.get(path)!, await isLater(folder, path, stored)]
+    if (hashes.has(here.hash) && !later) decided.set(path, [{ do: 'download', path, file: stored }])
+    if (hashes.has(here.hash) || !later || options.readOnly()) continue
+    // What this device had sent itself was on its disk, so the later file is an edit of it.
+    const copy: Step[] = isChange && since?.isOwn === true ? [] : [{ do: 'copy aside', path, file: stored }]
+    decided.set(path, [...copy, { do: 'upload', path, file: here }])
+  }
+  return steps.flatMap((step) =>
+    decided.has(step.path) ? (step.do === 'download' ? decided.get(step.path)! : []) : step,
+  )
+}
