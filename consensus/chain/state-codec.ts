@@ -81,7 +81,7 @@ const recovery = record<RecoveryRecord>({
   abandoned: listOf(cidBytes, MAX_VALIDATORS * MAX_PRECOMMITTED),
 })
 
-const readRequired = record<Omit<MeshState, 'recovery' | 'summarised' | 'resolutions' | 'version'>>({
+const readRequired = record<Omit<MeshState, 'recovery' | 'summarised' | 'reference' | 'resolutions' | 'version'>>({
   mesh: cidBytes,
   height: whole(),
   time: whole(),

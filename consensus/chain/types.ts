@@ -54,6 +54,15 @@ export interface Policy {
   readonly summaries?: true
 }
 
+/** What a site compares its signal with: a fixed oscillator, or the other sites. */
+export type Reference = 'oscillator' | 'mesh'
+
+/** The reference of the reports that are counted now, and the one that the sites are to use from now on. */
+export interface References {
+  readonly used: Reference
+  readonly next: Reference
+}
+
 /** One change of the set or the policy. */
 export type Change =
   /** Adds an operator with the keys of its first members, or changes the weight or name of an existing one. */
@@ -136,6 +145,8 @@ export interface MeshState {
   readonly reporters: readonly Reporter[]
   /** Present if the reports of epoch `height` come as summaries. The reporters are then the members who sign them. */
   readonly summarised?: true
+  /** `used` holds for the reports of epoch `height`, and `next` for those of the next. Without it, both are `oscillator`. */
+  readonly reference?: References
   readonly policy: Policy
   readonly motions: readonly Motion[]
   readonly revoked: readonly Revocation[]

@@ -1,5 +1,6 @@
 import { hasMoved, isQuiet } from '../../../consensus/chain/pace.ts'
 import { countsSites, hasSummaries, knowsSites } from '../../../consensus/chain/sites.ts'
+import type { Reference } from '../../../consensus/chain/types.ts'
 import { roundedOmega } from '../../../protocols/phase/index.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { EarlyContext } from '../../base/host/node-context.ts'
@@ -8,6 +9,7 @@ import { ReportProofs } from '../../mesh/chain/index.ts'
 import { createAuthorLookup, type AuthorLookup } from '../../mesh/network/index.ts'
 import type { Contact } from './cut-off.ts'
 import { createHistory, type History } from './history.ts'
+import type { MeshComparison } from './mesh-reading.ts'
 import { outlookOf, type HeardSites } from './outlook.ts'
 import { ReportPublisher } from './report-publisher.ts'
 import { reportTime } from './report-time.ts'
@@ -32,6 +34,10 @@ export interface Reporting {
   coherenceNow(): CoherenceDocument
   /** Lets `coherenceNow` say why other sites have not collapsed. */
   hearSites(sites: HeardSites): void
+  /** Gives the reports their values for the time in which the mesh is the reference. */
+  compareWithMesh(comparison: MeshComparison): void
+  /** The reference that the chain asks the sites to use now. */
+  reference(): Reference
   /** The peer ids of the sites that this node knows to have a signal. */
   sitesOfSignal(name: string): string[]
   /** Proves that a report is in a cell's summary. */
@@ -71,6 +77,8 @@ export async function create(node: EarlyContext): Promise<RunningFeature<Reporti
       history,
       coherenceNow: () => documentOf(node, coherence, pool, sites),
       hearSites: (heard) => void (sites = heard),
+      compareWithMesh: () => undefined,
+      reference: () => mesh.state.reference?.next ?? 'oscillator',
       sitesOfSignal: (name) => sites?.sitesOf(name) ?? [],
       proofs,
       firstReportedEpoch: () => summaries.firstReportedEpoch,

@@ -1,0 +1,32 @@
+/** A site's own frequency, as the mean over the slots between two instants of mesh time. */
+export interface MeasuredFrequency {
+  readonly hz: number
+  /** Unix milliseconds of the first and the last slot. */
+  readonly fromMs: number
+  readonly toMs: number
+}
+
+/** What a site reports while the mesh is the reference. T is real, because the lag between sites never decides. */
+export interface MeshReading {
+  /** T against the other sites over the short and over the long window, from 0 to 1. */
+  readonly emissary: number
+  readonly master: number
+  /** The effective samples behind the shorter window. */
+  readonly nEff: number
+  /** The least time in seconds until the site has enough slots for a verdict; 0 once it has them. */
+  readonly warmUpS: number
+  /** Null while the site's own signal is no rhythm, or has too few slots. */
+  readonly frequency: MeasuredFrequency | null
+}
+
+/** The feature `signals` compares this site with the others. */
+export interface MeshComparison {
+  /**
+   * It is called several times a second, so it must be cheap between two slots.
+   *
+   * @returns undefined unless a rhythm of `signal add --chain` feeds the chain at this node
+   */
+  reading(): MeshReading | undefined
+  /** The number of sites that this node hears feeding the chain with such a rhythm, itself included. */
+  rhythmSites(): number
+}
