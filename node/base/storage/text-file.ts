@@ -1,10 +1,6 @@
 import { readFile } from 'node:fs/promises'
 import { CodedError } from '../../../protocols/shared/errors.ts'
-
-const BYTE_ORDER_MARKS: readonly [mark: readonly [number, number], encoding: string][] = [
-  [[0xff, 0xfe], 'utf-16le'],
-  [[0xfe, 0xff], 'utf-16be'],
-]
+import { encodingOf } from './encoding.ts'
 
 /**
  * Decodes text from any editor: UTF-8, or UTF-16 as PowerShell writes it. Old Mac line endings are converted, or the
@@ -28,17 +24,6 @@ export function textOf(bytes: Uint8Array, file: string, code = 'E_INVALID_INPUT'
 /** Reads a file and decodes it with `textOf`. */
 export async function readText(file: string, code?: string): Promise<string> {
   return textOf(await readFile(file), file, code)
-}
-
-/**
- * Detects the encoding by its byte order mark. Without one, UTF-16 shows as a 0 in every other one of the first bytes.
- */
-export function encodingOf(bytes: Uint8Array): string {
-  const [first, second] = bytes
-  const marked = BYTE_ORDER_MARKS.find(([mark]) => mark[0] === first && mark[1] === second)
-  if (marked !== undefined) return marked[1]
-  if (bytes.length < 2 || first === second) return 'utf-8'
-  return second === 0 ? 'utf-16le' : first === 0 ? 'utf-16be' : 'utf-8'
 }
 
 /** Finds the first byte that is not UTF-8. Everything before it decodes, except perhaps a partial character. */

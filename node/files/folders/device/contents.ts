@@ -35,7 +35,7 @@ export class FolderContents {
   }
 
   async scan(): Promise<void> {
-    await this.#sync.syncNow()
+    await this.#sync.syncNow({ mayDelay: true })
     this.#changes += 1
   }
 

@@ -1,3 +1,10 @@
+/** The rules of `.kairosignore`. A phone reads them too, so this file imports nothing of Node. */
+import { encodingOf } from '../../../base/storage/encoding.ts'
+
+export const IGNORE_FILE = '.kairosignore'
+export const MAX_RULE_COPIES = 16
+export const MAX_IGNORE_BYTES = 64 * 1024
+
 export type Ignores = (path: string, isDirectory: boolean) => boolean
 
 /** A token fits one character, a part of a name, any text, or any number of directories. */
@@ -30,6 +37,25 @@ const CLASSES = new Map(
 
 const NOTHING = (): boolean => false
 const asBytes = (text: string): string => Buffer.from(text).toString('latin1')
+
+export const isRuleCopy = (name: string): boolean => name.startsWith(`${IGNORE_FILE}.conflict-`)
+
+/** Decodes the ignore file, or one of its conflict copies. */
+export function rulesIn(bytes: Uint8Array, name: string): string {
+  const text = new TextDecoder(encodingOf(bytes)).decode(bytes)
+  // PowerShell appends UTF-16 to any file, which leaves zero bytes.
+  const bad = text
+    .split('\n')
+    .findIndex((line) => !line.startsWith('#') && (line.includes('\uFFFD') || line.includes('\0')))
+  if (bad >= 0) throw new Error(`line ${bad + 1} of ${name} is not valid UTF-8; save the file as UTF-8`)
+  return text.includes('\n') ? text : text.replaceAll('\r', '\n')
+}
+
+/** A path is ignored if the rules of any of these files say so. */
+export function ignoresOfAll(texts: readonly string[]): Ignores {
+  const files = texts.map(parseIgnores)
+  return (path, isDirectory) => files.some((ignores) => ignores(path, isDirectory))
+}
 
 /**
  * Reads rules in the syntax of `.gitignore`. Callers do not enter ignored directories. Git compares bytes, so it misses a

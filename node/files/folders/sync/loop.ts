@@ -3,8 +3,9 @@ import { backoffMs } from '../../../../protocols/shared/backoff.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { shrinkHeap } from '../../../base/host/heap.ts'
 import { isOwnProcess } from '../../../base/host/own-process.ts'
+import { BusyFiles } from './busy-files.ts'
 import { Chores } from './chores.ts'
-import { realDisk, reasonOf } from './disk.ts'
+import { codeOf, realDisk, reasonOf } from './disk.ts'
 import { Merger } from './merger.ts'
 import type { Outcome } from './merger.ts'
 import {
@@ -50,6 +51,7 @@ class Loop implements RunningSync {
   readonly #chores: Chores
   readonly #options: SyncOptions
   readonly #merger: Merger
+  readonly #busy: BusyFiles
   readonly #queue = new Semaphore(1)
   #abort = new AbortController()
   #timer: NodeJS.Timeout | undefined
@@ -57,7 +59,7 @@ class Loop implements RunningSync {
   #isRunning = false
   /** Whether something has happened that no finished round has seen. */
   #isDue = true
-  #failure: string | undefined
+  #failure: { reason: string; code: string } | undefined
   #retries = 0
   #filesAtShrink = 0
   #firstHintMs: number | undefined
@@ -66,6 +68,7 @@ class Loop implements RunningSync {
 
   constructor(options: SyncOptions) {
     this.#options = options
+    this.#busy = new BusyFiles(options.now)
     this.#merger = new Merger(options, realDisk, () => this.#onHint())
     const { folder, scanner } = this.#merger
     const onChanged = (path: string): void => {
@@ -86,17 +89,19 @@ class Loop implements RunningSync {
   status(): SyncStatus {
     const { folder, skipped, transfer, version } = this.#merger
     const { paused } = folder.index.notes
-    const reason = paused === null ? this.#failure : PAUSES[paused]
+    const { delayed } = this.#busy
+    const delayedBytes = delayed.values().reduce((sum, size) => sum + size, 0)
     const known = this.known()
     return {
       state: this.#state(),
-      ...(reason === undefined ? {} : { reason }),
+      ...(paused === null ? this.#failure : { reason: PAUSES[paused] }),
       ...(version === undefined ? {} : { version }),
       files: known.files,
       bytes: known.bytes,
-      pending: transfer?.progress.read() ?? { files: 0, bytes: 0 },
+      pending: transfer?.progress.read() ?? { files: delayed.size, bytes: delayedBytes },
       conflicts: [...folder.conflicts].sort(),
       skipped,
+      ...(delayed.size > 0 && { delayed: [...delayed.keys()].sort() }),
     }
   }
 
@@ -115,7 +120,7 @@ class Loop implements RunningSync {
     // The local tree is partial during the first scan, and empty if the folder has been paused since the start.
     for (const tree of [index.base, local])
       for (const [path, entry] of tree.entries()) {
-        if (entry.kind === 'file') known.set(path, entry)
+        if (entry.kind === 'file' && !entry.isLink) known.set(path, entry)
         else if (entry.kind === 'directory') known.set(path, null)
         else this.#forget(known, path)
       }
@@ -138,9 +143,9 @@ class Loop implements RunningSync {
     this.#report()
   }
 
-  async syncNow(): Promise<SyncStatus> {
+  async syncNow({ mayDelay = false } = {}): Promise<SyncStatus> {
     this.#merger.scanner.hint()
-    for (let round = 0; round < MAX_ROUNDS; round++) if ((await this.#run()) !== 'again') break
+    for (let round = 0; round < MAX_ROUNDS; round++) if ((await this.#run(mayDelay)) !== 'again') break
     return this.status()
   }
 
@@ -196,7 +201,7 @@ class Loop implements RunningSync {
   #state(): SyncStatus['state'] {
     if (this.#merger.folder.index.notes.paused !== null) return 'paused'
     if (this.#failure !== undefined && this.#merger.transfer === undefined) return 'failed'
-    if (this.#isRunning || this.#isDue) return 'syncing'
+    if (this.#isRunning || this.#isDue || this.#busy.delayed.size > 0) return 'syncing'
     return this.#merger.skipped.length > 0 ? 'incomplete' : 'in sync'
   }
 
@@ -218,14 +223,14 @@ class Loop implements RunningSync {
   #schedule(ms: number): void {
     if (this.#isRunning || this.#isIdle()) return
     clearTimeout(this.#timer)
-    this.#timer = setTimeout(() => void this.#run(), Math.max(0, ms)).unref()
+    this.#timer = setTimeout(() => void this.#run(), Math.max(0, Math.min(ms, this.#busy.dueInMs))).unref()
   }
 
   #untilRescanMs(): number {
     return this.#scannedMs + (this.#merger.scanner.isBlind ? BLIND_RESCAN_MS : RESCAN_MS) - performance.now()
   }
 
-  #run(): Promise<Outcome | undefined> {
+  #run(mayDelay = true): Promise<Outcome | undefined> {
     return this.#queue.run(async () => {
       if (this.#isIdle()) return undefined
       clearTimeout(this.#timer)
@@ -237,6 +242,8 @@ class Loop implements RunningSync {
         this.#scannedMs = performance.now()
         this.#merger.scanner.hint()
       }
+      this.#busy.begin()
+      if (!mayDelay) this.#busy.forget()
       const outcome = await this.#round(this.#abort.signal)
       this.#isRunning = false
       if (!this.#isIdle()) this.#chores.plan()
@@ -247,6 +254,7 @@ class Loop implements RunningSync {
       else if (outcome === 'later') this.#schedule(backoffMs(this.#retries++, BUSY_MS, LAST_RETRY_MS))
       else this.#schedule(this.#untilRescanMs())
       this.#report()
+      if (!this.#isStopped) this.#options.onRound?.()
       return this.#isDue && outcome === 'settled' ? 'again' : outcome
     })
   }
@@ -260,13 +268,13 @@ class Loop implements RunningSync {
 
   async #round(signal: AbortSignal): Promise<Outcome> {
     try {
-      const outcome = await this.#merger.round(signal)
+      const outcome = await this.#merger.round(signal, this.#busy)
       if (outcome === 'mass change') await this.#merger.folder.index.save({ paused: outcome })
       this.#failure = undefined
       return outcome
     } catch (error) {
       if (signal.aborted || error instanceof StaleContent) return 'again'
-      this.#failure = reasonOf(error)
+      this.#failure = { reason: reasonOf(error), code: codeOf(error) }
       return 'later'
     }
   }

@@ -1,3 +1,5 @@
+import { IS_WINDOWS } from '../../../base/system/system.ts'
+import type { BusyFiles } from './busy-files.ts'
 import type { Disk } from './disk.ts'
 import { Folder } from './folder.ts'
 import { meetHead } from './lineage.ts'
@@ -13,7 +15,7 @@ import { Mirror } from './remote.ts'
 import { preferNewer } from './rewind.ts'
 import { Scanner } from './scanner.ts'
 import { forgetAdded, holdsOf, type Holds } from './selection.ts'
-import type { Entries } from './sync-index.ts'
+import type { Ancestors, Entries } from './sync-index.ts'
 import { Transfer } from './transfer.ts'
 import { same } from './tree.ts'
 import { Writer } from './writer.ts'
@@ -75,36 +77,46 @@ export class Merger {
   /** Call this between rounds. @param save - stores the selection for the next start */
   async select(only: readonly string[], save: () => Promise<void>): Promise<void> {
     const holds = holdsOf(only)
-    await forgetAdded(this.folder.index, this.#holds, holds)
+    await forgetAdded(this.folder, this.#holds, holds)
     await save()
     this.#holds = holds
     this.folder.unsettleAll()
   }
 
-  async round(signal: AbortSignal): Promise<Outcome> {
+  /** @param busy - delays the files that keep changing */
+  async round(signal: AbortSignal, busy?: BusyFiles): Promise<Outcome> {
     const { folder } = this
     await this.#scan(signal)
     const head = await folder.options.store.head(signal)
+    if (await this.#switchLinks(head)) return 'again'
     const isListed = await this.#mirror.follow(head.root, signal)
     const { version } = folder.index.notes
     if (version !== null && version !== head.id)
       folder.trash.likely = [...new Set([version, ...folder.trash.likely])].slice(0, 4)
     await meetHead(folder, head, signal)
-    const trees = { base: folder.index.base, local: folder.local, remote: folder.remote }
+    const { base, ancestors } = folder.index
+    const trees = { base, ancestors, local: folder.local, remote: folder.remote }
     const planned = this.#plan(trees, {
       paths: folder.unsettled,
       ignores: this.scanner.ignores,
       holds: this.#holds,
       readOnly: folder.options.readOnly(),
+      syncsLinks: folder.index.notes.syncsLinks,
     })
     const steps = await preferNewer(folder, head, planned, signal)
     folder.unsettled = new Set(steps.map((step) => step.path))
     if (this.#mustLookAgain(steps)) return 'again'
     if (this.acceptsMassChange) this.#massChange.forget()
     else if (this.#massChange.isSeenIn(steps, trees, folder.options.now())) return 'mass change'
-    const entries: Entries = steps.filter((step) => step.do === 'record').map((step) => [step.path, step.entry ?? null])
-    if (entries.length > 0) await folder.index.save({ entries })
-    const { hasMore, failures } = await this.#carryOut(steps, head, signal)
+    await this.#record(steps)
+    const pushes = steps.filter(isRemote)
+    const { hasMore, failures } = await this.#carryOut(
+      steps,
+      busy?.withoutDelayed(pushes, trees) ?? pushes,
+      head,
+      signal,
+    )
+    busy?.noteSent(trees)
     const skips = steps.filter((step) => step.do === 'skip').map(({ path, reason }) => ({ path, reason }))
     this.skipped = [...skips, ...Array.from(failures, ([path, reason]) => ({ path, reason }))]
     this.version = head.id
@@ -113,6 +125,28 @@ export class Merger {
     this.#accepted = this.#accepted.intersection(this.#waiting)
     if (this.scanner.hasHints) return 'again'
     return isListed && failures.size === 0 && this.scanner.unreadable.size === 0 ? 'settled' : 'later'
+  }
+
+  /** @returns whether an owner has turned symbolic links on or off, so that the disk must be scanned again */
+  async #switchLinks(head: Version): Promise<boolean> {
+    const syncsLinks = head.syncsLinks === true && !IS_WINDOWS
+    if (syncsLinks === this.folder.index.notes.syncsLinks) return false
+    this.scanner.hint()
+    this.folder.unsettleAll()
+    await this.folder.index.save({ syncsLinks })
+    return true
+  }
+
+  async #record(steps: Step[]): Promise<void> {
+    const { index, remote } = this.folder
+    const entries: Entries = steps.filter((step) => step.do === 'record').map((step) => [step.path, step.entry ?? null])
+    const ancestors: Ancestors = steps
+      .filter((step) => step.do === 'note ancestor')
+      .map(({ path, file }) => [path, file])
+    // The ancestors of deleted files go whenever new ones come, which bounds their number.
+    if (ancestors.length > 0)
+      for (const path of index.ancestors.keys()) if (remote.get(path) === undefined) ancestors.push([path, null])
+    if (entries.length + ancestors.length > 0) await index.save({ entries, ...(ancestors.length > 0 && { ancestors }) })
   }
 
   async #scan(signal: AbortSignal): Promise<void> {
@@ -152,6 +186,7 @@ export class Merger {
 
   async #carryOut(
     steps: Step[],
+    pushes: RemoteStep[],
     head: Version,
     signal: AbortSignal,
   ): Promise<{ hasMore: boolean; failures: Map<string, string> }> {
@@ -164,7 +199,6 @@ export class Merger {
       oversized: this.#oversized,
     }
     const pulls = steps.filter(isLocal)
-    const pushes = steps.filter(isRemote)
     // New rules come first, so that a device that joins does not send what they exclude.
     const rules = pulls.filter((step) => step.path === IGNORE_FILE)
     const hasRules = rules.some((step) => step.do === 'download')
@@ -180,7 +214,7 @@ export class Merger {
         .filter((step) => step.do === 'skip' && this.#mayHoldFiles(step.path))
         .map(({ path }) => path)
       const hasMore = await push.run(head, { skipped, accepted: this.#accepted })
-      this.#waiting = push.waiting
+      this.#waiting = new Set(push.waiting.keys())
       return { hasMore, failures: transfer.failures }
     } finally {
       this.transfer = undefined

@@ -11,6 +11,8 @@ export class Moves {
   readonly #steps: RemoteStep[]
   readonly #remote: Trees['remote']
   readonly #sources = new Map<string, { path: string; file: StoredFile }>()
+  /** The paths that content leaves, by its hash. */
+  readonly #departures = new Map<string, string[]>()
   /** The largest stored files that leave without arriving anywhere. */
   readonly #leaving: StoredFile[] = []
 
@@ -20,8 +22,11 @@ export class Moves {
     const arriving = new Set(steps.flatMap((step) => (step.do === 'upload' ? step.file.hash : [])))
     for (const step of steps) {
       const file = this.#displacedBy(step)
-      if (file !== undefined && arriving.has(file.hash)) this.#sources.set(file.hash, { path: step.path, file })
-      else if (file !== undefined && step.do === 'erase') this.#leaving.push(file)
+      if (file !== undefined && arriving.has(file.hash)) {
+        if (!this.#sources.has(file.hash)) this.#departures.set(file.hash, [])
+        this.#sources.set(file.hash, { path: step.path, file })
+        this.#departures.get(file.hash)!.push(step.path)
+      } else if (file !== undefined && step.do === 'erase') this.#leaving.push(file)
     }
     this.#leaving.sort((a, b) => b.size - a.size).splice(MAX_CANDIDATES)
   }
@@ -29,6 +34,11 @@ export class Moves {
   /** Returns where the content of an upload is stored now, if the upload is the second half of a move. */
   sourceOf(step: RemoteStep): { path: string; file: StoredFile } | undefined {
     return step.do === 'upload' ? this.#sources.get(step.file.hash) : undefined
+  }
+
+  /** Returns every path that the content of an upload leaves. */
+  departuresFor(step: RemoteStep): readonly string[] {
+    return (step.do === 'upload' && this.#departures.get(step.file.hash)) || []
   }
 
   /** Guesses by its size which stored file a new one was before it was moved and edited. */

@@ -1,8 +1,9 @@
 import type { Ignores } from './ignore.ts'
+import { IGNORE_FILE } from './names.ts'
 import { hasNewPrivacy } from './permissions.ts'
 import type { StoredFile } from './ports.ts'
 import { NOT_HELD, type Holds } from './selection.ts'
-import { childOf, nameOf, parentOf, same } from './tree.ts'
+import { childOf, isLink, nameOf, parentOf, same } from './tree.ts'
 import type { BaseEntry, LocalDirectory, LocalEntry, LocalFile, RemoteEntry, Tree } from './tree.ts'
 
 export interface Trees {
@@ -10,6 +11,8 @@ export interface Trees {
   base: Tree<BaseEntry>
   local: Tree<LocalEntry>
   remote: Tree<RemoteEntry>
+  /** What the files that have left the base last had in common with the stored version. */
+  ancestors?: ReadonlyMap<string, LocalFile>
 }
 
 interface PlanOptions {
@@ -19,6 +22,7 @@ interface PlanOptions {
   /** Whether this device holds a path. The default is every path. */
   holds?: Holds
   readOnly: boolean
+  syncsLinks?: boolean
 }
 
 /** These steps change the disk. `set aside` renames a file to a conflict copy. */
@@ -38,9 +42,14 @@ export type Step =
   | LocalStep
   | RemoteStep
   | { do: 'record'; path: string; entry: BaseEntry | undefined }
+  | { do: 'note ancestor'; path: string; file: LocalFile }
   | { do: 'skip'; path: string; reason: string }
 
 const READ_ONLY = 'it was changed here, but this device may only read the folder'
+const HIDES_DIRECTORY =
+  'it is a symbolic link in place of a synced directory, whose files stay on the other devices; remove the link, or delete the directory on another device'
+const NAME_IN_USE =
+  'the folder has a file of this name, but here it is a directory with ignored or skipped files; move or delete the directory'
 
 const isLitter = (entry: LocalEntry | undefined): boolean => entry?.kind === 'ignored' && entry.isLitter === true
 
@@ -57,6 +66,8 @@ class Planner {
   readonly #options: PlanOptions
   /** The names to look at in each directory. */
   readonly #focus = new Map<string, Set<string>>()
+  /** How many entries each side has for the other. Only such an entry brings a deleted directory back. */
+  readonly #news = { local: 0, remote: 0 }
 
   constructor(trees: Trees, options: PlanOptions) {
     this.#trees = trees
@@ -83,15 +94,20 @@ class Planner {
     const local = this.#trees.local.get(path)
     const remote = this.#trees.remote.get(path)
     if (local?.kind === 'ignored' || (remote !== undefined && this.#options.ignores(path, remote.kind !== 'file'))) {
-      // Without a base, nothing that happens while the path is ignored can later pass for a deletion.
-      this.#record(path, undefined)
+      this.#dropBase(path)
       if (local !== undefined && local.kind !== 'ignored') this.#skip(path, 'an ignored entry has the same name')
       return remote !== undefined || !isLitter(local)
     }
-    if (local?.kind === 'blocked' && local.isForeign) this.#record(path, undefined)
+    if (local?.kind === 'blocked' && local.isForeign) this.#dropBase(path)
     if (local?.kind === 'blocked') return this.#skip(path, local.reason)
     if (this.#options.holds?.(path) === false) return this.#leaveOut(path, base, local) || remote !== undefined
+    if (isLink(local) && remote !== undefined && remote.kind !== 'file' && !same(local, base)) {
+      this.#dropBase(path)
+      return this.#skip(path, HIDES_DIRECTORY)
+    }
     if (remote?.kind === 'blocked') return this.#skip(path, remote.reason)
+    if (isLink(remote) && (this.#options.syncsLinks !== true || path.startsWith(IGNORE_FILE)))
+      return this.#skip(path, 'it is a symbolic link, which this device does not create')
     if (local?.kind === 'directory') {
       if (remote?.kind !== 'directory') return this.#mergeLocalDirectory(path, base, local, remote)
       this.#agree(path, local)
@@ -99,7 +115,15 @@ class Planner {
       return true
     }
     if (remote?.kind === 'directory') return this.#mergeRemoteDirectory(path, base, local)
-    return this.#mergeFile(path, base?.kind === 'file' ? base : undefined, local, remote)
+    const ancestor = base === undefined && local && remote ? this.#trees.ancestors?.get(path) : undefined
+    if (ancestor !== undefined) this.#record(path, ancestor)
+    return this.#mergeFile(path, base?.kind === 'file' ? base : ancestor, local, remote)
+  }
+
+  /** Without a base, nothing that happens while the path is ignored or hidden can later pass for a deletion. */
+  #dropBase(path: string): void {
+    for (const [at, file] of this.#trees.base.filesAt(path)) this.steps.push({ do: 'note ancestor', path: at, file })
+    this.#record(path, undefined)
   }
 
   /**
@@ -110,6 +134,9 @@ class Planner {
   #leaveOut(path: string, base: BaseEntry | undefined, local: LocalEntry | undefined): boolean {
     if (local?.kind === 'blocked') return this.#skip(path, local.reason)
     if (local?.kind === 'file') {
+      const { remote, ancestors } = this.#trees
+      if (base === undefined && same(local, remote.get(path)) && !same(local, ancestors?.get(path)))
+        this.steps.push({ do: 'note ancestor', path, file: local })
       if (!same(local, base)) return this.#skip(path, NOT_HELD)
       this.steps.push({ do: 'remove', path, file: local })
       return false
@@ -149,6 +176,7 @@ class Planner {
       }
       if (editedHere) this.steps.push({ do: 'set aside', path, file: local })
     }
+    this.#news.remote++
     this.steps.push({ do: 'download', path, file: remote })
     return true
   }
@@ -159,13 +187,17 @@ class Planner {
     directory: LocalDirectory,
     remote: StoredFile | undefined,
   ): boolean {
-    const start = this.steps.length
+    const [start, news] = [this.steps.length, this.#news.local]
     const left = this.#mergeAll(path, this.#trees.local)
     if (!left && base?.kind === 'directory') {
       this.steps.push({ do: 'remove directory', path })
       if (remote !== undefined) this.steps.push({ do: 'download', path, file: remote })
       return remote !== undefined
     }
+    // The directory stays on this disk for its ignored and skipped files. Its base keeps it from being sent again.
+    if (base?.kind === 'directory' && news === this.#news.local)
+      return remote === undefined || this.#skip(path, NAME_IN_USE)
+    this.#news.local++
     if (this.#options.readOnly) return this.#skip(path, READ_ONLY)
     this.steps.splice(start, 0, { do: 'add directory', path, directory })
     if (remote !== undefined && !same(remote, base))
@@ -174,12 +206,16 @@ class Planner {
   }
 
   #mergeRemoteDirectory(path: string, base: BaseEntry | undefined, local: LocalFile | undefined): boolean {
-    const start = this.steps.length
+    const [start, news] = [this.steps.length, this.#news.remote]
     const left = this.#mergeAll(path, this.#trees.remote)
-    if (!left && base?.kind === 'directory' && !this.#options.readOnly) {
+    const isDeletedHere = base?.kind === 'directory' && !this.#options.readOnly
+    if (isDeletedHere && !left) {
       this.steps.push({ do: 'erase', path })
       return local !== undefined && this.#send({ do: 'upload', path, file: local })
     }
+    // The directory stays in the stored version for the files that this device ignores or does not hold.
+    if (isDeletedHere && local === undefined && news === this.#news.remote) return true
+    this.#news.remote++
     this.steps.splice(start, 0, { do: 'make directory', path })
     if (local !== undefined)
       this.steps.splice(start, 0, { do: same(local, base) ? 'remove' : 'set aside', path, file: local })
@@ -207,6 +243,7 @@ class Planner {
   }
 
   #send(step: RemoteStep): true {
+    this.#news.local++
     if (this.#options.readOnly) return this.#skip(step.path, READ_ONLY)
     this.steps.push(step)
     return true

@@ -111,6 +111,8 @@ export interface SyncOptions {
   clock: Pick<WallClock, 'now' | 'cutoff'>
   /** Called when `state` changes. */
   onState?: (status: SyncStatus) => void
+  /** Called after each round. */
+  onRound?: () => void
 }
 
 export interface Skipped {
@@ -131,6 +133,8 @@ export interface SyncStatus {
   state: 'syncing' | 'in sync' | 'incomplete' | 'paused' | 'failed'
   /** Why the folder is paused or has failed. It names no file of the folder. */
   reason?: string
+  /** The code of the error with which the last round failed. */
+  code?: string
   /** The id of the version that was last merged. */
   version?: string
   files: number
@@ -140,6 +144,8 @@ export interface SyncStatus {
   /** The paths of the conflict copies in the folder. Like `skipped`, they must not leave the device. */
   conflicts: string[]
   skipped: Skipped[]
+  /** The files that keep changing, and are therefore sent later. */
+  delayed?: string[]
 }
 
 export type KnownFiles = Pick<Tree<LocalEntry>, 'get' | 'children' | 'files' | 'bytes'>
@@ -161,8 +167,8 @@ export interface FolderSync {
   lastSeen(): string | undefined
   /** Tells the loop that the head may have changed, or that the home cell can be reached again. */
   wake(): void
-  /** Scans the whole folder, merges, and returns the status after that. */
-  syncNow(): Promise<SyncStatus>
+  /** Scans the whole folder, merges, and returns the status after that. Only `mayDelay` lets busy files wait. */
+  syncNow(options?: { mayDelay?: boolean }): Promise<SyncStatus>
   /** Reads every file again. The next round syncs those that have changed without getting a new time. */
   verify(signal: AbortSignal): Promise<void>
   /** A pause lasts across restarts. */

@@ -1,5 +1,7 @@
+import { isDeepStrictEqual } from 'node:util'
 import { Changed, counted, inParallel, readUnchanged, verified } from './content.ts'
 import { codeOf, reasonOf } from './disk.ts'
+import { HalfMoves } from './half-moves.ts'
 import { Moves } from './moves.ts'
 import { conflictPath } from './names.ts'
 import { LARGE_BYTES } from './oversized.ts'
@@ -7,6 +9,7 @@ import { privacyToStore } from './permissions.ts'
 import type { RemoteStep } from './plan.ts'
 import type { Change, Room, StoredFile, Version } from './ports.ts'
 import { twinsIn } from './reuse.ts'
+import { kindOnDisk, linkageOf } from './symlinks.ts'
 import type { Entries } from './sync-index.ts'
 import type { Parts, Transfer } from './transfer.ts'
 import { directoryOf, nameOf, parentOf, same, type BaseEntry } from './tree.ts'
@@ -30,8 +33,8 @@ interface Obstacles {
 
 /** Carries out the steps that change the stored version. */
 export class Push {
-  /** The deletions that may be one half of a move whose other half cannot be sent. */
-  readonly waiting = new Set<string>()
+  /** The deletions that may be one half of a move, each with the other half, which cannot be sent. */
+  readonly waiting = new Map<string, string>()
   readonly #transfer: Transfer
   readonly #parts: Parts
   readonly #signal: AbortSignal
@@ -39,8 +42,6 @@ export class Push {
   readonly #moves: Moves
   /** The references of the stored files that have the content of an upload, by its hash. */
   readonly #twins: Map<string, string>
-  /** The sizes of the files that wait for room, by their paths. */
-  readonly #roomless = new Map<string, number>()
   /** The uploads whose content this push has stored. */
   readonly #written = new Set<string>()
   #room: Room | undefined
@@ -96,15 +97,11 @@ export class Push {
     if (uploads.length === 0) return
     this.#room = await folder.options.store.room()
     const waiting = oversized.among(uploads, this.#room, folder.options.now())
-    for (const { path, size } of uploads.filter((upload) => waiting.has(upload.path))) {
-      this.#transfer.holdBack(path, waiting.get(path)!)
-      this.#roomless.set(path, size)
-    }
+    for (const [path, reason] of waiting) this.#transfer.holdBack(path, reason)
     for (const step of this.#steps) if (waiting.has(step.path)) this.#transfer.progress.end(step)
   }
 
   #noteRefusal({ path, file: { hash, size } }: Upload, error: unknown, room: Room, by: keyof Room): void {
-    this.#roomless.set(path, size)
     this.#parts.oversized.refused({ path, hash, size }, room, {
       by,
       reason: reasonOf(error),
@@ -145,55 +142,66 @@ export class Push {
     return version
   }
 
-  /** A file that was moved and edited looks like a deletion beside a new file, so deletions wait for any new failure. */
   async #holdBackHalfMoves({ skipped, accepted }: Obstacles): Promise<void> {
-    const { index, remote } = this.#parts.folder
+    const { folder } = this.#parts
     const [transfer, moves, steps] = [this.#transfer, this.#moves, this.#steps]
-    const unsent = [
-      ...skipped,
-      ...steps.flatMap((step) => (step.do === 'upload' && transfer.isHeldBack(step.path) ? step.path : [])),
-    ]
-    const known = new Set(index.notes.unsent)
-    const marks = await Promise.all(unsent.slice(0, MAX_UNSENT).map((path) => this.#markOf(path)))
-    const suspects = unsent.filter((path, at) => !known.has(marks[at] ?? path))
-    const suspectFor = this.#suspectAmong(suspects)
-    for (const step of suspects.length === 0 ? [] : steps) {
-      const stored = step.do === 'erase' || step.do === 'add directory' ? remote.get(step.path) : undefined
-      if (stored?.kind !== 'file' || moves.isDeparture(step) || accepted.has(step.path)) continue
-      const suspect = suspectFor(stored.size)
-      if (suspect === undefined || transfer.isHeldBack(step.path)) continue
-      this.waiting.add(step.path)
+    const failed = steps.flatMap((step) => (step.do === 'upload' && transfer.isHeldBack(step.path) ? step.path : []))
+    const paths = [...failed, ...skipped]
+    const known = new Set(folder.index.notes.unsent)
+    const marks = await Promise.all(paths.slice(0, MAX_UNSENT).map((path) => this.#markOf(path)))
+    const deletions = steps.flatMap((step) => {
+      const stored = step.do === 'erase' || step.do === 'add directory' ? folder.remote.get(step.path) : undefined
+      const isOpen = stored?.kind === 'file' && !moves.isDeparture(step) && !accepted.has(step.path)
+      return isOpen && !transfer.isHeldBack(step.path) ? { path: step.path, stored } : []
+    })
+    const unsent = paths.map((path, at) => ({
+      path,
+      isNew: at < MAX_UNSENT && !known.has(marks[at]!),
+      isUpload: at < failed.length,
+    }))
+    const halves = await HalfMoves.among(folder, deletions.length === 0 ? [] : unsent)
+    for (const { path, stored } of deletions) {
+      const to = halves.destinationOf(path, stored)
+      if (to === undefined) continue
+      this.waiting.set(path, to)
       transfer.holdBack(
-        step.path,
-        `its deletion waits, because it may have moved to ${suspect}; if it has not, run "kairos folder resume"`,
+        path,
+        `its deletion waits, because it may have moved to ${to}; if it has not, run "kairos folder resume"`,
       )
     }
-    const stuck = steps.find((step) => moves.sourceOf(step) !== undefined && !this.#mayCommit(step))
-    for (const step of stuck === undefined ? [] : steps)
-      if (moves.isDeparture(step) && !transfer.isHeldBack(step.path))
-        transfer.holdBack(step.path, `it stays in the stored version until the move to ${stuck!.path} can be sent`)
-    await this.#clearOfSuspicion(marks, known)
+    this.#holdBackDepartures()
+    await this.#noteUnsent(marks, known)
+  }
+
+  /** A file stays at its old path until it can arrive at the new one. That may keep another file from arriving there. */
+  #holdBackDepartures(): void {
+    const arrivals = this.#steps.filter((step) => this.#moves.sourceOf(step) !== undefined)
+    const byPath = new Map(arrivals.map((step) => [step.path, step]))
+    const stuck = new Set(arrivals.filter((step) => !this.#mayCommit(step)))
+    // The loop also visits the steps that it adds.
+    for (const step of stuck)
+      for (const path of this.#moves.departuresFor(step)) {
+        if (this.#transfer.isHeldBack(path)) continue
+        this.#transfer.holdBack(path, `it stays in the stored version until the move to ${step.path} can be sent`)
+        if (byPath.has(path)) stuck.add(byPath.get(path)!)
+      }
+    // What is held back also blocks the paths above and below it.
+    if (arrivals.some((step) => !stuck.has(step) && !this.#mayCommit(step))) this.#holdBackDepartures()
   }
 
   /**
-   * A failure that came without a deletion holds up no later one. But a scan can see a file at its old place before a move
+   * A failure is new only for the deletions that are found with it. But a scan can see a file at its old place before a move
    * and at its new place after it, so if the disk has changed meanwhile, a second round must agree.
    */
-  async #clearOfSuspicion(marks: string[], known: ReadonlySet<string>): Promise<void> {
+  async #noteUnsent(marks: string[], known: ReadonlySet<string>): Promise<void> {
     const { folder, scanner, memory } = this.#parts
     const isScanCurrent = !scanner.hasHints && !scanner.isBlind
-    const isAlone = (mark: string): boolean => this.waiting.size === 0 && (isScanCurrent || memory.unsent.has(mark))
-    const kept = marks.filter((mark) => known.has(mark) || isAlone(mark))
+    const unsent = marks.filter((mark) => known.has(mark) || isScanCurrent || memory.unsent.has(mark))
     memory.unsent = new Set(marks)
-    if (kept.length !== known.size || kept.some((mark) => !known.has(mark))) await folder.index.save({ unsent: kept })
-  }
-
-  /** A file that only lacks room holds up no deletion, except that of a file of about its own size. */
-  #suspectAmong(suspects: string[]): (size: number) => string | undefined {
-    const classOf = (size: number): number => Math.floor(Math.log2(size + 1))
-    const other = suspects.find((path) => !this.#roomless.has(path))
-    const bySize = new Map(suspects.map((path) => [classOf(this.#roomless.get(path) ?? 0), path]))
-    return (size) => other ?? [0, 1, -1].map((near) => bySize.get(classOf(size) + near)).find(Boolean)
+    const halfMoves = [...this.waiting]
+    const isNoted = new Set(unsent).symmetricDifference(known).size === 0
+    if (!isNoted || !isDeepStrictEqual(this.waiting, new Map(folder.index.notes.halfMoves)))
+      await folder.index.save({ unsent, halfMoves })
   }
 
   /** A move into a skipped directory changes the directory's time, which makes it count as a new failure. */
@@ -282,7 +290,7 @@ export class Push {
     const { path, file } = step
     const { folder, uploaded } = this.#parts
     const facts = await folder.disk.stat(folder.at(path))
-    if (facts?.kind !== 'file' || facts.size !== file.size) throw new Changed()
+    if (facts?.kind !== kindOnDisk(file) || facts.size !== file.size) throw new Changed()
     const { hash, size, executable } = file
     const content = verified(
       readUnchanged(folder.disk, folder.at(path), facts, this.#signal),
@@ -291,7 +299,7 @@ export class Push {
     )
     const source = this.#moves.sourceOf(step)
     const before = source?.path ?? path
-    const privacy = privacyToStore(file, folder.index.base.get(before), folder.remote.get(before))
+    const privacy = file.isLink ? {} : privacyToStore(file, folder.index.base.get(before), folder.remote.get(before))
     const ref = this.#knownRef(step) ?? (await this.#write(step, content))
     const stored: StoredFile = {
       kind: 'file',
@@ -301,6 +309,7 @@ export class Push {
       executable,
       mtimeMs: Math.round(facts.mtimeMs),
       ...privacy,
+      ...linkageOf(file),
     }
     uploaded.set(path, stored)
     return stored

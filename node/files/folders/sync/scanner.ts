@@ -1,9 +1,8 @@
-import { encodingOf } from '../../../base/storage/text-file.ts'
 import { Changed, hashOf, inParallel, readUnchanged, stampOf, trustedStamp } from './content.ts'
 import { isAbsence, readBytes, reasonOf } from './disk.ts'
 import type { Facts } from './disk.ts'
 import type { Folder } from './folder.ts'
-import { parseIgnores } from './ignore.ts'
+import { ignoresOfAll, isRuleCopy, MAX_IGNORE_BYTES, MAX_RULE_COPIES, parseIgnores, rulesIn } from './ignore.ts'
 import type { Ignores } from './ignore.ts'
 import { IGNORE_FILE, isOwnName, isTooDeep, MAX_DIRECTORY_ENTRIES, MAX_ENTRIES, OWN_DIRECTORY } from './names.ts'
 import { TOO_DEEP, TOO_MANY_FILES, TOO_WIDE } from './names.ts'
@@ -11,22 +10,19 @@ import type { Entries } from './sync-index.ts'
 import { childOf, directoryOf, nameOf, parentOf } from './tree.ts'
 import type { Blocked, LocalEntry } from './tree.ts'
 import { LITTER } from '../../../base/system/names.ts'
+import { IS_WINDOWS } from '../../../base/system/system.ts'
 import { Spelling } from './spelling.ts'
 
 /** After so many hints the system may have dropped some, so everything is scanned. */
 const MAX_HINTS = 4000
-const MAX_RULE_COPIES = 16
-const MAX_IGNORE_BYTES = 64 * 1024
 
 const blocked = (reason: string): Blocked => ({ kind: 'blocked', reason })
 const foreign = (reason: string): Blocked => ({ ...blocked(reason), isForeign: true })
+const UNSYNCED_LINK = `it is a symbolic link${IS_WINDOWS ? '' : '; see "kairos folder symlinks"'}`
 const MOUNTED = 'another disk is mounted there'
 
 /** @param rules - the texts of several ignore files, with a zero byte between them */
-function ignoresOf(rules: string): Ignores {
-  const files = rules.split('\0').map(parseIgnores)
-  return (path, isDirectory) => files.some((ignores) => ignores(path, isDirectory))
-}
+const ignoresOf = (rules: string): Ignores => ignoresOfAll(rules.split('\0'))
 
 const litterOf = (rules: string): Ignores =>
   parseIgnores(
@@ -141,7 +137,8 @@ export class Scanner {
     const { index } = this.#folder
     const mounts = await this.#folder.mounts()
     const hidden = [...mounts].filter((path) => index.base.get(path) !== undefined)
-    if (hidden.length > 0) await index.save({ entries: hidden.map((path) => [path, null]) })
+    const ancestors = hidden.flatMap((path) => [...index.base.filesAt(path)])
+    if (hidden.length > 0) await index.save({ entries: hidden.map((path) => [path, null]), ancestors })
     const changed = mounts.symmetricDifference(this.#mounts)
     for (const path of changed) this.hint(path)
     this.#mounts = mounts
@@ -164,7 +161,7 @@ export class Scanner {
   async #readRules(mayHaveNewCopies: boolean): Promise<string> {
     if (mayHaveNewCopies) {
       const names = [...(await this.#folder.disk.list(this.#folder.at(''))).keys()]
-      this.#ruleCopies = names.filter((name) => name.startsWith(`${IGNORE_FILE}.conflict-`)).sort()
+      this.#ruleCopies = names.filter(isRuleCopy).sort()
     }
     if (this.#ruleCopies.length > MAX_RULE_COPIES)
       throw new Error(`${IGNORE_FILE} has more than ${MAX_RULE_COPIES} conflict copies; merge and delete them`)
@@ -180,14 +177,7 @@ export class Scanner {
     if (facts !== undefined && (facts.kind !== 'file' || facts.size > MAX_IGNORE_BYTES)) {
       throw new Error(`${name} must be a regular file of at most 64 KiB`)
     }
-    const bytes = (await readBytes(this.#folder.disk, file)) ?? Buffer.alloc(0)
-    const text = new TextDecoder(encodingOf(bytes)).decode(bytes)
-    // PowerShell appends UTF-16 to any file, which leaves zero bytes.
-    const bad = text
-      .split('\n')
-      .findIndex((line) => !line.startsWith('#') && (line.includes('\uFFFD') || line.includes('\0')))
-    if (bad >= 0) throw new Error(`line ${bad + 1} of ${name} is not valid UTF-8; save the file as UTF-8`)
-    return text.includes('\n') ? text : text.replaceAll('\r', '\n')
+    return rulesIn((await readBytes(this.#folder.disk, file)) ?? Buffer.alloc(0), name)
   }
 
   /** Scans the given names of a directory, or all of them. */
@@ -233,9 +223,9 @@ export class Scanner {
       if (this.ignores(path, facts.kind === 'directory')) return { kind: 'ignored' }
       if (facts.kind === 'file' && this.#isNewLitter(path)) return { kind: 'ignored', isLitter: true }
       if (isTooDeep(path)) return blocked(TOO_DEEP)
-      if (facts.kind === 'link') return foreign('it is a symbolic link')
+      if (facts.kind === 'link' && !this.#folder.index.notes.syncsLinks) return foreign(UNSYNCED_LINK)
       if (facts.kind === 'special') return foreign('it is not a regular file')
-      if (facts.kind === 'file') return await this.#lookAtFile(path, facts, signal)
+      if (facts.kind !== 'directory') return await this.#lookAtFile(path, facts, signal)
       return facts.dev === this.#folder.dev ? directoryOf(this.#folder.privacyOf(facts)) : foreign(MOUNTED)
     } catch (error) {
       signal.throwIfAborted()
@@ -263,6 +253,7 @@ export class Scanner {
     this.onFile(path, facts, true)
     const stamp = trustedStamp(facts, options.now())
     const hash = await hashOf(readUnchanged(disk, this.#folder.at(path), facts, signal))
+    if (facts.kind === 'link') return { kind: 'file', hash, size: facts.size, executable: false, stamp, isLink: true }
     const executable = keepsModes ? (facts.mode & 0o100) !== 0 : base?.kind === 'file' && base.executable
     return { kind: 'file', hash, size: facts.size, executable, stamp, ...closed }
   }

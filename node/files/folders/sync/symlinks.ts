@@ -15,8 +15,9 @@ export async function createLink(
   link: StoredFile,
   content: AsyncIterable<Uint8Array>,
 ): Promise<void> {
-  const isTooLong = link.size > MAX_TARGET_BYTES
-  const target = Buffer.concat(isTooLong ? [] : await Array.fromAsync(verified(content, link)))
+  const chunks: Uint8Array[] = []
+  if (link.size <= MAX_TARGET_BYTES) for await (const chunk of verified(content, link)) chunks.push(chunk)
+  const target = Buffer.concat(chunks)
   if (target.length === 0 || target.includes(0)) throw new Error('the stored link has an invalid target')
   await disk.symlink(target, path)
 }

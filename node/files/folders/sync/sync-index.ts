@@ -4,9 +4,11 @@ import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { readText } from './disk.ts'
 import type { Disk } from './disk.ts'
 import { Tree } from './tree.ts'
-import type { BaseEntry } from './tree.ts'
+import type { BaseEntry, LocalFile } from './tree.ts'
 
 export type Entries = Array<[path: string, entry: BaseEntry | null]>
+
+export type Ancestors = Array<[path: string, file: LocalFile | null]>
 
 /** A commit that was sent. Release 1d45bbe did not note its id. */
 export interface Offer {
@@ -29,15 +31,19 @@ interface Notes {
   incoming: Entries
   /** The commits whose outcome is not known yet. They have the same parent, so at most one of them lands. */
   offers: Offer[]
-  /** The paths that could not be sent while no deletion waited, directories with their time. They hold up no deletion. */
+  /** The paths that could not be sent before, directories with their time. A mere likeness to them holds up no deletion. */
   unsent: string[]
+  /** The deletions that wait, each with the unsent path to which its file may have moved. */
+  halfMoves: Array<[deleted: string, unsent: string]>
+  /** Whether the last head had the sync of symbolic links turned on. */
+  syncsLinks: boolean
   /** The marker's file. A copy of the folder has the same marker in another file. */
   markerFile: { ino: number; ctimeMs: number } | null
   /** How far the slow rereading of all files has come, from 0 to 1. */
   swept: number
 }
 
-type Update = Partial<Notes> & { entries?: Entries; reset?: true }
+type Update = Partial<Notes> & { entries?: Entries; ancestors?: Ancestors; reset?: true }
 
 const FORMAT = 1
 const LINE_ENTRIES = 2000
@@ -55,6 +61,11 @@ function lineOf(value: object): string {
  */
 export class SyncIndex {
   readonly base = new Tree<BaseEntry>()
+  /**
+   * What files had when they left the base, because they were ignored, left out or hidden. It tells an edit from a conflict
+   * when they return, and never justifies a deletion.
+   */
+  readonly ancestors = new Map<string, LocalFile>()
   readonly notes: Notes = {
     counters: {},
     version: null,
@@ -62,6 +73,8 @@ export class SyncIndex {
     incoming: [],
     offers: [],
     unsent: [],
+    halfMoves: [],
+    syncsLinks: false,
     markerFile: null,
     swept: 0,
   }
@@ -91,7 +104,7 @@ export class SyncIndex {
   /** Makes an update durable, and only then applies it. */
   save(update: Update): Promise<void> {
     return this.#queue.run(async () => {
-      if (this.#logged > 3 * this.base.size + LINE_ENTRIES) await this.#rewrite()
+      if (this.#logged > 3 * (this.base.size + this.ancestors.size) + LINE_ENTRIES) await this.#rewrite()
       const logged = this.#logged
       this.#logged = Infinity
       await this.#disk.append(join(this.#directory, 'index'), lineOf(update))
@@ -100,11 +113,18 @@ export class SyncIndex {
     })
   }
 
-  #apply({ entries = [], reset, outgoing, ...notes }: Update & { outgoing?: Offer | null }): void {
-    if (reset === true) this.base.clear()
-    for (const [path, entry] of entries) this.base.set(path, entry ?? undefined)
+  #apply({ entries = [], ancestors = [], reset, outgoing, ...notes }: Update & { outgoing?: Offer | null }): void {
+    if (reset === true) for (const known of [this.base, this.ancestors]) known.clear()
+    for (const [path, entry] of entries) {
+      this.base.set(path, entry ?? undefined)
+      if (entry !== null) this.ancestors.delete(path)
+    }
+    for (const [path, file] of ancestors) {
+      if (file === null) this.ancestors.delete(path)
+      else this.ancestors.set(path, { ...file, stamp: '' })
+    }
     Object.assign(this.notes, notes)
-    this.#logged += 1 + entries.length + (notes.incoming?.length ?? 0)
+    this.#logged += 1 + entries.length + ancestors.length + (notes.incoming?.length ?? 0)
     for (const offer of notes.offers ?? []) this.#logged += offer.entries.length
     if (outgoing === undefined) return
     // Release 1d45bbe wrote this line. The log is written anew, so that a downgrade does not find the commit again.
@@ -118,7 +138,7 @@ export class SyncIndex {
     await this.#disk.create(temporary, this.#lines(), { mode: 0o600 })
     await this.#disk.rename(temporary, join(this.#directory, 'index'))
     await this.#disk.flushDirectory(this.#directory)
-    this.#logged = this.base.size
+    this.#logged = this.base.size + this.ancestors.size
   }
 
   *#lines(): Generator<Uint8Array> {
@@ -128,5 +148,7 @@ export class SyncIndex {
       if (entries.push(entry) === LINE_ENTRIES) yield Buffer.from(lineOf({ entries: entries.splice(0) }))
     }
     yield Buffer.from(lineOf({ entries }))
+    for (const all = [...this.ancestors]; all.length > 0;)
+      yield Buffer.from(lineOf({ ancestors: all.splice(-LINE_ENTRIES) }))
   }
 }

@@ -1,6 +1,6 @@
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import { parserOf } from '../../../../protocols/shared/schema-parser.ts'
-import { encodingOf } from '../../../base/storage/text-file.ts'
+import { encodingOf } from '../../../base/storage/encoding.ts'
 import { importedRows } from './import-formats.ts'
 import { pinExportRow, type PinRefusedRow } from '../schemas.ts'
 import type { PinImportLine } from '../types.ts'

@@ -1,5 +1,5 @@
 import { CodedError } from '../../../../protocols/shared/errors.ts'
-import { encodingOf } from '../../../base/storage/text-file.ts'
+import { encodingOf } from '../../../base/storage/encoding.ts'
 
 export type Encoding = 'UTF-8' | 'UTF-16' | 'Windows-1252'
 

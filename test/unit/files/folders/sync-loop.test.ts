@@ -136,7 +136,9 @@ describe('the sync loop on a real disk', function () {
     fs.symlinkSync(at('outside'), at('b/d'))
     const b = await start('b')
     await until(() => b.status().state === 'incomplete')
-    expect(b.status().skipped).to.deep.equal([{ path: 'd', reason: 'it is a symbolic link' }])
+    expect(b.status().skipped).to.deep.equal([
+      { path: 'd', reason: 'it is a symbolic link; see "kairos folder symlinks"' },
+    ])
     expect(fs.readdirSync(at('outside'))).to.deep.equal([])
   })
 

@@ -44,7 +44,7 @@ describe('a device that holds a part of a folder', function () {
     expect([skippedBy(part), Object.keys(part.files).filter((path) => path.startsWith('p/old'))]).to.eql([['top'], []])
     await select(part)
     await syncAll()
-    expect(Object.values(filesOf(whole))).to.have.members([...Object.values(FILES), 'edited'])
+    expect(filesOf(whole)).to.eql({ ...FILES, top: 'edited' })
   })
 
   it('takes nothing for a deletion that was removed while it was left out', async () => {
