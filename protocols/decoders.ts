@@ -3,6 +3,7 @@ import { agentsCodecs } from './agents/index.ts'
 import { auditCodecs } from './audit/index.ts'
 import { bftCodecs } from './bft/index.ts'
 import { blocksCodecs } from './blocks/index.ts'
+import { COPIES, copiesAnswerCodec } from './copies/index.ts'
 import { foldersCodecs } from './folders/index.ts'
 import { hostCodecs } from './host/index.ts'
 import { journalCodecs } from './journal/index.ts'
@@ -44,6 +45,8 @@ export const DECODERS: readonly Decoder[] = [
   ...auditCodecs,
   ...bftCodecs,
   ...blocksCodecs,
+  COPIES.requests,
+  copiesAnswerCodec,
   ...foldersCodecs,
   ...hostCodecs,
   ...journalCodecs,

@@ -23,6 +23,7 @@ export const NO_CONTENT: Content = {
   servedBytes: 0,
   sizeOf: refuse,
   isHeldBy: refuse,
+  isSentBy: refuse,
   built: { add: refuse, find: async () => 'none', sweep: async () => undefined },
   put: refuse,
   resolve: refuse,

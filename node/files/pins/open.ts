@@ -1,9 +1,11 @@
 import type { Libp2p, PeerId } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { z } from 'zod'
+import { sleeps } from '../../../consensus/cell-state/index.ts'
 import { askPins, createPinsHandler } from '../../../protocols/pins/index.ts'
 import { query } from '../../../protocols/query/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import type { Handler } from '../../../protocols/shared/serve.ts'
 import type { Verdict } from '../../../protocols/shared/verdict.ts'
 import { certifiedName, standing, type CellState } from '../../mesh/cell/index.ts'
 import type { Config } from '../../base/config/schema.ts'
@@ -19,6 +21,7 @@ import type { WallClock } from '../../base/host/wall-clock.ts'
 import { OwnPins } from './standalone-pins.ts'
 import { createAudit, type AuditResult } from './audit/index.ts'
 import { boundedAsk } from './bounded-ask.ts'
+import { createCopiesHandler } from './copies/copy-check.ts'
 import type { Drain } from './drain.ts'
 import { Handovers } from './handovers.ts'
 import { GuestPins, noHost, type GuestInit } from './remote-pins.ts'
@@ -83,6 +86,7 @@ function cellPins(init: PinsInit, { state: cell, pinsetIndex }: NonNullable<Pins
   const { self } = membership
   const log = init.log.forComponent('kairos:pins')
   const mesh = meshOf(init)
+  const copyCheck = { libp2p, content, sleeps: (peerId: string) => sleeps(cell.tree, peerId) }
   const audit = createAudit({
     libp2p,
     cell,
@@ -125,16 +129,16 @@ function cellPins(init: PinsInit, { state: cell, pinsetIndex }: NonNullable<Pins
     judge: init.judge,
     log,
   })
-  return cellPinService(init, { pins, audit, handler })
+  return cellPinService(init, { pins, audit, handlers: [handler, createCopiesHandler(copyCheck)] })
 }
 
 interface CellPins {
   pins: NodePins
   audit: ReturnType<typeof createAudit>
-  handler: ReturnType<typeof createPinsHandler>
+  handlers: readonly Handler[]
 }
 
-function cellPinService({ content, membership }: PinsInit, { pins, audit, handler }: CellPins): PinService {
+function cellPinService({ content, membership }: PinsInit, { pins, audit, handlers }: CellPins): PinService {
   return {
     name: 'pins',
     operations: pins,
@@ -158,10 +162,10 @@ function cellPinService({ content, membership }: PinsInit, { pins, audit, handle
       content.local.guardGc(() => pins.caughtUp())
       await audit.start()
       await pins.start()
-      await handler.start()
+      for (const handler of handlers) await handler.start()
     },
     async stop() {
-      await handler.stop()
+      for (const handler of handlers) await handler.stop()
       await pins.stop()
       await audit.stop()
     },

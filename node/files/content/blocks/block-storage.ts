@@ -44,7 +44,7 @@ type Check = 'hash' | 'checksum'
 
 interface Keeping {
   isDeferred: boolean
-  /** A row whose file is gone. */
+  /** The row of a block that is damaged, or whose file is gone. */
   known: Row | undefined
   /** Ends the claim on the quota. */
   release: () => void
@@ -66,9 +66,9 @@ export class BlockStorage {
   #state: State = 'closed'
   #adopting: Promise<void> | undefined
   #isAdopted = false
-  /** Bytes of blocks that are being written and not yet counted by the index. */
   /** Counts the blocks that were put without a sync, and how many of them are known to be synced. */
   readonly #deferred = { written: 0, synced: 0 }
+  /** Bytes of blocks that are being written and not yet counted by the index. */
   #claimed = 0
   #failed: CodedError | undefined
 
@@ -187,19 +187,23 @@ export class BlockStorage {
   }
 
   async #store(cid: CID, bytes: Uint8Array, isDeferred: boolean): Promise<void> {
-    const recent = this.#recent.get(textOf(cid.multihash))
-    if (recent !== undefined) return this.#reuse(cid, recent, isDeferred)
-    const known = await this.#row(cid.multihash)
-    if (known !== undefined && (known.packed || (await this.#files.sizeOf(cid.multihash)) === known.bytes)) {
-      return this.#reuse(cid, known, isDeferred)
-    }
-    const release = this.#claim(bytes.byteLength)
+    const known = this.#recent.get(textOf(cid.multihash)) ?? (await this.#row(cid.multihash))
+    if (known !== undefined && (await this.#isStoredAs(cid, known, bytes))) return this.#reuse(cid, known, isDeferred)
+    const release = this.#claim(Math.max(0, bytes.byteLength - (known?.bytes ?? 0)))
     try {
       await this.#room.write(bytes.byteLength, () => this.#keep(cid, bytes, { known, release, isDeferred }))
     } finally {
       release()
     }
     this.#init.onStored(cid)
+  }
+
+  /** A writer may delete its own copy next, so a damaged block is replaced instead of being taken for the new one. */
+  async #isStoredAs({ multihash }: CID, row: Row, bytes: Uint8Array): Promise<boolean> {
+    if (row.bytes !== bytes.byteLength) return false
+    const reading = row.packed ? this.#opened().packed(multihash.bytes) : this.#files.read(multihash, row.bytes)
+    const stored = await reading.catch(() => undefined)
+    return stored != null && Buffer.compare(stored, bytes) === 0
   }
 
   async #keep({ multihash, code }: CID, bytes: Uint8Array, { known, release, isDeferred }: Keeping): Promise<void> {
@@ -242,7 +246,7 @@ export class BlockStorage {
   /** Checked and counted in one step before the write, so that many at once cannot pass the quota together. */
   #claim(bytes: number): () => void {
     const used = this.#opened().totals.bytes + this.#claimed
-    if (used + bytes > this.#init.quotaBytes) throw overQuota(used, this.#init.quotaBytes)
+    if (bytes > 0 && used + bytes > this.#init.quotaBytes) throw overQuota(used, this.#init.quotaBytes)
     this.#claimed += bytes
     let claimed = bytes
     return () => {

@@ -50,11 +50,16 @@ export async function expectationOf(
   return blocks.length === 0 ? undefined : { blocks, bytes: hash.bytes, digest: hash.digest() }
 }
 
+/** The store knows a block by its multihash alone. */
+export function blockOf(multihash: Uint8Array): CID {
+  return CID.createV1(raw.code, Digest.decode(multihash))
+}
+
 /** By multihash; a damaged block is not here either. */
 export function readerOf(readBlock: ReadBlock) {
   return async (multihash: Uint8Array): Promise<Uint8Array | undefined> => {
     try {
-      return await readBlock(CID.createV1(raw.code, Digest.decode(multihash)))
+      return await readBlock(blockOf(multihash))
     } catch (error) {
       if (/^E_(CONTENT_NOT_FOUND|BLOCK_CORRUPT)$/.test(codeOf(error))) return undefined
       throw error

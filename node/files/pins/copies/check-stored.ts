@@ -1,0 +1,93 @@
+import { CID } from 'multiformats/cid'
+import { sleeps } from '../../../../consensus/cell-state/index.ts'
+import { MAX_CHECKED_BLOCKS } from '../../../../protocols/copies/index.ts'
+import { messageOf } from '../../../../protocols/shared/errors.ts'
+import type { NodeContext } from '../../../base/host/node-context.ts'
+import { fullNodesOf } from '../../../mesh/membership/index.ts'
+import { isInline, isLeaf, linksOf } from '../../content/index.ts'
+import { hashAt, type CopyCheckInit } from './copy-check.ts'
+
+type Node = Pick<NodeContext, 'mesh' | 'network' | 'membership' | 'content' | 'cellState'>
+
+/**
+ * Only `readable` permits a deletion. `unreadable` means that a block is damaged or missing at every full node that
+ * answered. `unconfirmed` means that none answered, or that a block is whole but not pinned yet.
+ */
+export type StoredState = { state: 'readable' } | { state: 'unreadable' | 'unconfirmed'; block: string; reason: string }
+
+export interface StoredContent {
+  /** The cell that is said to store the content. It need not be this node's. */
+  cell: string
+  /** All blocks below these are checked too. They may be parts of pins, and lie on different full nodes. */
+  roots: readonly (CID | string)[]
+}
+
+/**
+ * Checks that each block is pinned by a connected full node of a cell, and has that node hash it now. If this node is
+ * one of them, its block store counts, so the caller must be about to delete something else, such as a file.
+ */
+export async function checkStored(
+  node: Node,
+  { cell, roots }: StoredContent,
+  signal: AbortSignal,
+): Promise<StoredState> {
+  const holders = new Holders(node, cell)
+  const seen = new Set<string>()
+  const isNew = (cid: CID): boolean => !seen.has(`${cid}`) && Boolean(seen.add(`${cid}`))
+  const below = (cid: CID): CID[] => (isInline(cid) ? linksOf(cid, cid.multihash.digest) : [cid])
+  const waiting = roots.flatMap((root) => below(CID.parse(`${root}`))).filter(isNew)
+  const get = node.content.fetch([], { members: holders.peerIds })
+  while (waiting.length > 0) {
+    const blocks = waiting.splice(-MAX_CHECKED_BLOCKS)
+    const found = await holders.check(blocks, signal)
+    if (found.state !== 'readable') return found
+    for (const cid of blocks.filter((block) => !isLeaf(block))) {
+      try {
+        for (const link of linksOf(cid, await get(cid, signal))) if (isNew(link)) waiting.push(link)
+      } catch (error) {
+        signal.throwIfAborted()
+        return { state: 'unconfirmed', block: `${cid}`, reason: messageOf(error) }
+      }
+    }
+  }
+  return { state: 'readable' }
+}
+
+/** The full nodes of a cell that can be asked. One that fails is not asked again. */
+class Holders {
+  peerIds: string[]
+  readonly #init: CopyCheckInit
+  #failure: string
+
+  constructor(node: Node, cell: string) {
+    const { membership, content, cellState, network } = node
+    const { libp2p } = network
+    const here = cellState !== undefined && cell === membership.self.cell ? [membership.self.peerId] : []
+    const connected = fullNodesOf(node, cell).filter((peer) => libp2p.getConnections(peer).length > 0)
+    this.peerIds = [...here, ...connected.map(String)]
+    this.#init = { libp2p, content, sleeps: (peerId) => cellState !== undefined && sleeps(cellState.tree, peerId) }
+    this.#failure = `no full node of the cell ${cell} that stays awake is connected`
+  }
+
+  async check(blocks: readonly CID[], signal: AbortSignal): Promise<StoredState> {
+    let left = blocks
+    const whole = new Set<CID>()
+    for (const peerId of this.peerIds) {
+      const answer = await hashAt(this.#init, peerId, left, signal).catch((error: unknown) => {
+        signal.throwIfAborted()
+        this.#failure = messageOf(error)
+      })
+      if (answer === undefined || answer.sleeps) this.peerIds = this.peerIds.filter((one) => one !== peerId)
+      if (answer === undefined) continue
+      for (const [at, cid] of left.entries()) if (answer.blocks[at] !== 'missing') whole.add(cid)
+      left = left.filter((_, at) => answer.sleeps || answer.blocks[at] !== 'pinned')
+      if (left.length === 0) return { state: 'readable' }
+    }
+    const lost = left.find((cid) => !whole.has(cid))
+    const block = `${lost ?? left[0]}`
+    if (this.peerIds.length === 0) return { state: 'unconfirmed', block, reason: this.#failure }
+    return lost === undefined
+      ? { state: 'unconfirmed', block, reason: `the block ${block} is not pinned yet` }
+      : { state: 'unreadable', block, reason: `the block ${block} is damaged or missing in the cell` }
+  }
+}

@@ -1,0 +1,97 @@
+/**
+ * The one check before content is deleted because another copy exists: the holder of that copy hashes each block from
+ * its own store (protocols/copies/spec.md). A status of `pinned` is only a record, and says nothing about the disk.
+ */
+import type { Libp2p } from '@libp2p/interface'
+import type { CID } from 'multiformats/cid'
+import { COPIES, copiesAnswerCodec, type BlockState, type CopiesAnswer } from '../../../../protocols/copies/index.ts'
+import { callPeer, serveCalls } from '../../../../protocols/shared/call.ts'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { isUnsupported, openStream } from '../../../../protocols/shared/open-stream.ts'
+import { memberId } from '../../../../protocols/shared/peer-id.ts'
+import { Semaphore, Semaphores } from '../../../../protocols/shared/semaphore.ts'
+import type { Handler } from '../../../../protocols/shared/serve.ts'
+import type { Content } from '../../content/index.ts'
+import { blockOf, readerOf } from '../audit/sample.ts'
+
+const READERS = 4
+/** An earlier release sends the blocks, which may take long on a slow link. */
+const SENT_BLOCK_MS = 120_000
+
+export interface CopyCheckInit {
+  libp2p: Libp2p
+  content: Pick<Content, 'stored' | 'isSentBy' | 'local'>
+  /** Whether a full node of this node's cell is a member that sleeps. */
+  sleeps(peerId: string): boolean
+}
+
+/**
+ * Has a full node, which may be this one, hash at most MAX_CHECKED_BLOCKS blocks.
+ *
+ * @throws {CodedError} as `callPeer`
+ */
+export async function hashAt(
+  init: CopyCheckInit,
+  peerId: string,
+  blocks: readonly CID[],
+  signal: AbortSignal,
+): Promise<CopiesAnswer> {
+  const { libp2p } = init
+  const request = { blocks: blocks.map(({ multihash }) => multihash.bytes) }
+  if (peerId === libp2p.peerId.toString()) return hashHere(init, request.blocks, signal)
+  try {
+    const open = (opening: AbortSignal) => openStream(libp2p, memberId(peerId), COPIES.id, { signal: opening })
+    const limits = { signal, maxBytes: copiesAnswerCodec.maxBytes }
+    const answer = copiesAnswerCodec.decode(await callPeer(open, COPIES, request, limits))
+    if (answer.blocks.length === blocks.length) return answer
+    throw new CodedError(COPIES.brokenCode, 'the holder answered for other blocks')
+  } catch (error) {
+    if (!(error instanceof CodedError && isUnsupported(error.cause))) throw error
+    return { blocks: await sentBy(init, peerId, blocks, signal), sleeps: init.sleeps(peerId) }
+  }
+}
+
+/** An earlier release cannot be asked to hash, but it sends blocks only from its own store. */
+function sentBy({ content }: CopyCheckInit, peerId: string, blocks: readonly CID[], ended: AbortSignal) {
+  const sending = new Semaphore(READERS)
+  const stateOf = async (cid: CID): Promise<BlockState> => {
+    const signal = AbortSignal.any([ended, AbortSignal.timeout(SENT_BLOCK_MS)])
+    return (await content.isSentBy(peerId, cid, signal)) ? 'pinned' : 'missing'
+  }
+  return Promise.all(blocks.map((cid) => sending.run(() => stateOf(cid), ended)))
+}
+
+async function hashHere(init: CopyCheckInit, asked: readonly Uint8Array[], signal: AbortSignal): Promise<CopiesAnswer> {
+  const { content, libp2p } = init
+  const read = readerOf((cid) => content.stored(cid))
+  const blocks: BlockState[] = []
+  for (const multihash of asked) {
+    signal.throwIfAborted()
+    const cid = blockOf(multihash)
+    const [isWhole, isPinned] = [(await read(multihash)) !== undefined, await content.local.isPinned(cid)]
+    // The store reports a damaged block by itself, but not one that it has no record of.
+    if (isPinned && !isWhole) content.local.damaged(cid)
+    blocks.push(isWhole ? (isPinned ? 'pinned' : 'unpinned') : 'missing')
+  }
+  return { blocks, sleeps: init.sleeps(libp2p.peerId.toString()) }
+}
+
+/** Answers the checks of other nodes. */
+export function createCopiesHandler(init: CopyCheckInit): Handler {
+  const [each, all] = [new Semaphores(1), new Semaphore(READERS)]
+  let stopped = new AbortController()
+  async function answer(blocks: readonly Uint8Array[], peerId: string, signal: AbortSignal): Promise<Uint8Array> {
+    const leave = await each.take(peerId, signal)
+    return copiesAnswerCodec.encode(await all.run(() => hashHere(init, blocks, signal), signal).finally(leave))
+  }
+  return {
+    start() {
+      stopped = new AbortController()
+      return serveCalls(init.libp2p, COPIES, ({ blocks }, peer, at) => answer(blocks, `${peer}`, at), stopped.signal)
+    },
+    stop() {
+      stopped.abort(new CodedError('E_STOPPING', 'the node is stopping'))
+      return init.libp2p.unhandle(COPIES.id)
+    },
+  }
+}
