@@ -3,7 +3,7 @@ import { agentsCodecs } from './agents/index.ts'
 import { auditCodecs } from './audit/index.ts'
 import { bftCodecs } from './bft/index.ts'
 import { blocksCodecs } from './blocks/index.ts'
-import { COPIES, copiesAnswerCodec } from './copies/index.ts'
+import { COPIES, copiesAnswerCodec, drainedAnswerCodec } from './copies/index.ts'
 import { foldersCodecs } from './folders/index.ts'
 import { hostCodecs } from './host/index.ts'
 import { journalCodecs } from './journal/index.ts'
@@ -47,6 +47,7 @@ export const DECODERS: readonly Decoder[] = [
   ...blocksCodecs,
   COPIES.requests,
   copiesAnswerCodec,
+  drainedAnswerCodec,
   ...foldersCodecs,
   ...hostCodecs,
   ...journalCodecs,

@@ -7,16 +7,21 @@ import { bytes } from '../shared/fields.ts'
 /** At most 64 MiB, which a slow disk reads long before the asker gives up. */
 export const MAX_CHECKED_BLOCKS = 32
 
-const request = z.strictObject({ blocks: z.array(bytes(3, 80)).min(1).max(MAX_CHECKED_BLOCKS) })
+const request = z.union([
+  z.strictObject({ blocks: z.array(bytes(3, 80)).min(1).max(MAX_CHECKED_BLOCKS) }),
+  z.strictObject({ drained: z.string().min(1).max(256) }),
+])
 const blockState = z.enum(['pinned', 'unpinned', 'missing'])
 const answer = z.strictObject({ blocks: z.array(blockState).max(MAX_CHECKED_BLOCKS), sleeps: z.boolean() })
 
+export type CopiesRequest = z.infer<typeof request>
 export type BlockState = z.infer<typeof blockState>
 export type CopiesAnswer = z.infer<typeof answer>
 
-export const COPIES: Protocol<z.infer<typeof request>> = {
+export const COPIES: Protocol<CopiesRequest> = {
   id: '/kairos/copies/1.0.0',
   requests: defineCodec('copies request', 4096, request),
   brokenCode: 'E_PINS_PROTOCOL',
 }
+export const drainedAnswerCodec = defineCodec('copies answer of a drained member', 16, z.boolean())
 export const copiesAnswerCodec = defineCodec('copies answer', 1024, answer)

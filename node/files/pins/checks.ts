@@ -9,7 +9,7 @@ const LONGEST_IDLE_MS = 300_000
 export async function checkPins({ pins }: Pick<Parts, 'pins'>): Promise<Finding[]> {
   if (pins === undefined) return []
   const health = await pins.health()
-  const own = [failed(health), queue(health)]
+  const own = [failed(health), queue(health), ...handover(health)]
   const { cell } = health
   return cell === undefined ? own : [...own, copies(cell), repair(cell), proofs(cell), space(cell)]
 }
@@ -34,6 +34,14 @@ function queue({ underWay: { count, idleMs = 0 } }: PinHealth): Finding {
     `${counted(count)} under way, and nothing has moved for ${Math.round(idleMs / 60_000)} minutes`,
     'kairos pin status --local --filter pinning,pin_queued tells what each waits for; start a node that has the content',
   )
+}
+
+function handover({ withheld = [] }: PinHealth): Finding[] {
+  const [first] = withheld
+  if (first === undefined) return []
+  const message = `this node keeps its copy of ${counted(withheld.length)}, because another copy cannot be read`
+  const remedy = `keep this node running, so that the holder repairs its copy from it; kairos pin status ${first.cid} shows the repair`
+  return [warning('pin handover', `${message}: ${first.reason}`, remedy)]
 }
 
 function copies({ agreed, short: { count, looked, first }, away }: CellPinHealth): Finding {

@@ -1,6 +1,7 @@
 import { isDraining, pinOf, pinsHeldBy, seats, type AgreedPin } from '../../../consensus/cell-state/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { sleep } from '../../../protocols/shared/pause.ts'
+import type { CopyGuard } from './copies/guard.ts'
 import type { PinsetIndex } from './pinset-index.ts'
 import type { PinCell, PinMesh } from './ports.ts'
 import { findShort } from './health.ts'
@@ -12,8 +13,9 @@ export interface DrainInit {
   cell: PinCell
   mesh: Pick<PinMesh, 'self' | 'isConnected'>
   pinsetIndex: Pick<PinsetIndex, 'find'>
-  /** Counts the copies that are not allocated here, but that their holders have not fetched yet. */
+  /** Counts the copies that are not allocated here, but that their holders have not fetched and checked yet. */
   countLeaving: () => number
+  guard?: Pick<CopyGuard, 'progress' | 'withheld'> | undefined
 }
 
 const copiesLeft = ({ cell, mesh, countLeaving }: DrainInit): number =>
@@ -59,14 +61,17 @@ export async function* drainAndLeave(init: DrainInit, drain: Drain, signal: Abor
 
 async function* untilNone(init: DrainInit, stallMs: number, signal: AbortSignal): AsyncGenerator<number> {
   let last: number | undefined
+  let checked = init.guard?.progress
   for (let since = performance.now(); ; await sleep(LOOK_MS, signal)) {
     const left = copiesLeft(init)
     if (left === 0) return
     if (left !== last) {
       since = performance.now()
       yield (last = left)
+    } else if (checked !== init.guard?.progress) {
+      ;[checked, since] = [init.guard?.progress, performance.now()]
     } else if (performance.now() - since > stallMs) {
-      throw stalled(left, `none has moved for ${Math.round(stallMs / 1000)} s`)
+      throw stalled(left, init.guard?.withheld[0]?.reason ?? `none has moved for ${Math.round(stallMs / 1000)} s`)
     }
   }
 }

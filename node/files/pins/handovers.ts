@@ -2,28 +2,36 @@ import { CID } from 'multiformats/cid'
 import { codeOf } from '../../../protocols/shared/errors.ts'
 import type { Sublevel } from '../../base/storage/sublevel.ts'
 import type { LocalPins } from '../content/index.ts'
-import type { PinStatusDocument } from './schemas.ts'
+import type { CopyGuard } from './copies/guard.ts'
+import { pinnedCopies } from './copies/release.ts'
+import type { PinDocument, PinStatusDocument } from './schemas.ts'
 
 const ASK_MS = 10_000
 
 export interface HandoversInit {
   local: Pick<LocalPins, 'isStored' | 'expectListed'>
   store: Sublevel
+  guard: Pick<CopyGuard, 'unreadableAt' | 'forget'>
   /** Asks the cell. @throws {CodedError} E_PIN_UNKNOWN */
-  statusOf: (cid: string, signal: AbortSignal) => Promise<Pick<PinStatusDocument, 'pinned'>>
+  lookAt: (cid: string, signal: AbortSignal) => Promise<[PinDocument, PinStatusDocument]>
 }
 
 /**
  * The pins that a light node has asked its cell for. The node may have the only copy of their blocks, so these are not
- * garbage until the cell says that it has a whole copy, or that the pin is gone.
+ * garbage until a holder has hashed all of them, or the pin is gone.
  */
 export class Handovers {
   readonly #init: HandoversInit
   /** The pins that the cell is being asked about. An answer does not count if its pin was added again meanwhile. */
   readonly #asked = new Set<string>()
+  readonly #stopped = new AbortController()
 
   constructor(init: HandoversInit) {
     this.#init = init
+  }
+
+  stop(): void {
+    this.#stopped.abort()
   }
 
   async note(cid: string): Promise<void> {
@@ -50,10 +58,16 @@ export class Handovers {
 
   /** @returns undefined if the cell does not answer */
   async #isOver(cid: string): Promise<boolean | undefined> {
+    const { lookAt, guard } = this.#init
     try {
-      return (await this.#init.statusOf(cid, AbortSignal.timeout(ASK_MS))).pinned > 0
+      const [pin, status] = await lookAt(cid, AbortSignal.timeout(ASK_MS))
+      const holders = pinnedCopies(status).filter(({ sleeps }) => !sleeps)
+      if (holders.length === 0) return false
+      if ((await guard.unreadableAt(pin, holders, this.#stopped.signal)).length === holders.length) return false
     } catch (error) {
-      return codeOf(error) === 'E_PIN_UNKNOWN' ? true : undefined
+      if (codeOf(error) !== 'E_PIN_UNKNOWN') return undefined
     }
+    guard.forget(cid)
+    return true
   }
 }

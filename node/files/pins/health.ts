@@ -11,6 +11,7 @@ import {
 } from '../../../consensus/cell-state/index.ts'
 import type { LocalPins } from '../content/index.ts'
 import { machineTime } from '../../base/host/wall-clock.ts'
+import type { Withheld } from './copies/guard.ts'
 import type { PinReason, PinSummary } from './schemas.ts'
 import type { PinCell, PinMesh, Proofs } from './ports.ts'
 import type { Tracked, Tracker } from './tracker/index.ts'
@@ -47,6 +48,7 @@ export interface CellPinHealth {
 export interface PinHealth extends TrackedHealth {
   /** undefined on a node that is in no cell */
   cell: CellPinHealth | undefined
+  withheld?: readonly Withheld[]
 }
 
 export function trackedHealth(tracker: Pick<Tracker, 'cids' | 'statusOf'>, now: number = machineTime()): TrackedHealth {

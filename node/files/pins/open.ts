@@ -13,7 +13,7 @@ import type { Content, GcRow } from '../content/index.ts'
 import type { Scheduler } from '../../base/host/scheduler.ts'
 import { type Membership, peerIdNamed, isOfCell } from '../../mesh/membership/index.ts'
 import type { PinOperations } from './types.ts'
-import type { PinOptions, PinSummary } from './schemas.ts'
+import type { PinDocument, PinOptions, PinStatusDocument, PinSummary } from './schemas.ts'
 import type { Service } from '../../base/host/service.ts'
 import type { Database } from '../../base/storage/database.ts'
 import type { NodeLog } from '../../base/telemetry/log.ts'
@@ -21,7 +21,8 @@ import type { WallClock } from '../../base/host/wall-clock.ts'
 import { OwnPins } from './standalone-pins.ts'
 import { createAudit, type AuditResult } from './audit/index.ts'
 import { boundedAsk } from './bounded-ask.ts'
-import { createCopiesHandler } from './copies/copy-check.ts'
+import { askDrained, createCopiesHandler, hashAt, type CopyCheckInit } from './copies/copy-check.ts'
+import { CopyGuard } from './copies/guard.ts'
 import type { Drain } from './drain.ts'
 import { Handovers } from './handovers.ts'
 import { GuestPins, noHost, type GuestInit } from './remote-pins.ts'
@@ -35,7 +36,6 @@ import { NodePins, type PinEvent } from './service.ts'
 import type { Tracked } from './tracker/index.ts'
 
 const recovered = z.object({ recovered: z.int().min(0) })
-const copies = z.object({ pinned: z.int().min(0) })
 
 export interface PinsInit {
   libp2p: Libp2p
@@ -112,6 +112,8 @@ function cellPins(init: PinsInit, { state: cell, pinsetIndex }: NonNullable<Pins
     local: content.local,
     pinsetIndex,
     proofs: audit,
+    guard: guardOf(init, copyCheck),
+    askDrained: (...asked) => askDrained(libp2p, ...asked),
     policy: {
       enabled: config.pins.repair,
       rebalance: config.pins.rebalance,
@@ -122,14 +124,29 @@ function cellPins(init: PinsInit, { state: cell, pinsetIndex }: NonNullable<Pins
     log,
     onEvent: init.onEvent,
   })
+  return cellPinService(init, { pins, audit, handlers: handlersOf(init, pins, copyCheck) })
+}
+
+function handlersOf(init: PinsInit, pins: NodePins, copyCheck: CopyCheckInit): Handler[] {
+  const { libp2p, membership } = init
   const handler = createPinsHandler({
     libp2p,
     isGuest: (peer) => isOfCell(membership, peer, ['light', 'full']),
     serve: (op, args, signal, peer) => serveGuest(pins, op, args, signal, membership.limitOf(peer)),
     judge: init.judge,
-    log,
+    log: init.log.forComponent('kairos:pins'),
   })
-  return cellPinService(init, { pins, audit, handlers: [handler, createCopiesHandler(copyCheck)] })
+  const isDrained = async (cid: string, peer: PeerId, signal: AbortSignal): Promise<boolean> =>
+    isOfCell(membership, peer, ['full']) && pins.isDrained(cid, signal)
+  return [handler, createCopiesHandler(copyCheck, isDrained)]
+}
+
+function guardOf({ content, log }: PinsInit, copyCheck: CopyCheckInit): CopyGuard {
+  return new CopyGuard({
+    local: content.local,
+    hashAt: (...asked) => hashAt(copyCheck, ...asked),
+    log: log.forComponent('kairos:pins'),
+  })
 }
 
 interface CellPins {
@@ -182,10 +199,14 @@ function guestPins(init: PinsInit): PinService {
   }
   const ask: GuestInit['ask'] = async (op, args, signal) => askPins(libp2p, host(), { op, args: jsonOf(args) }, signal)
   const { local } = init.content
+  // The status tells which holders sleep.
+  const guard = guardOf(init, { libp2p, content: init.content, sleeps: () => false })
   const handovers = new Handovers({
     local,
     store: init.database.sublevel('pin-handovers'),
-    statusOf: async (cid, signal) => copies.parse(await ask('status', [cid], signal)),
+    guard,
+    lookAt: async (cid, signal) =>
+      [await ask('get', [cid], signal), await ask('status', [cid], signal)] as [PinDocument, PinStatusDocument],
   })
   local.listExpected(() => handovers.awaited())
   const operations = new GuestPins({ own, ask, onAsked: (cid) => handovers.note(cid) })
@@ -193,7 +214,14 @@ function guestPins(init: PinsInit): PinService {
     const full = libp2p.getPeers().filter((peer) => isOfCell(membership, peer, ['full']))
     return full.slice(0, replicationMax < 0 ? full.length : replicationMax).map(String)
   }
-  return serviceOf(init, own, { operations, placement })
+  const service = serviceOf(init, own, { operations, placement })
+  return Object.assign(service, {
+    health: async () => ({ ...(await own.health()), withheld: guard.withheld }),
+    stop() {
+      handovers.stop()
+      return own.stop()
+    },
+  })
 }
 
 function ownPins(init: PinsInit): PinService {

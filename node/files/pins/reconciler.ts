@@ -1,9 +1,10 @@
 import { CID } from 'multiformats/cid'
-import { EVERYWHERE, pinOf, pinsHeldBy, seats, type AgreedPin } from '../../../consensus/cell-state/index.ts'
+import { pinOf, pinsHeldBy, seats, type AgreedPin } from '../../../consensus/cell-state/index.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
-import { isPinnedWhereAwake } from './wait.ts'
 import type { LocalPins } from '../content/index.ts'
 import { machineTime } from '../../base/host/wall-clock.ts'
+import { isWorthKeeping, type CopyGuard } from './copies/guard.ts'
+import { isHeldEnough, isHeldWithout, pinnedCopies } from './copies/release.ts'
 import type { PinStatusDocument } from './schemas.ts'
 import type { PinsetIndex } from './pinset-index.ts'
 import type { Observer } from './status.ts'
@@ -35,6 +36,8 @@ export interface HoldingInit {
   pinsetIndex: Pick<PinsetIndex, 'find' | 'setBacklog' | 'isBacklogWhole' | 'refillBacklog' | 'isReplaying'>
   /** Whether the store has this block, pinned or not. */
   isStored?: (cid: CID) => Promise<boolean>
+  /** Without it, as in a simulation that has no blocks, the status of the other copies decides alone. */
+  guard?: Pick<CopyGuard, 'poll' | 'forget'> | undefined
   maxQueued?: number | undefined
   /** The index here could not be read. */
   onFailed?: (cid: string, error: unknown) => void
@@ -46,7 +49,7 @@ export interface HoldingInit {
  * Tells the tracker what this node is to hold. A pin stays in the backlog on disk until its copy here is as agreed, so a
  * start looks only at the backlog, and pins for which the tracker has no room wait there.
  *
- * A whole copy that is no longer allocated here is kept until its new holders are seen to have it, and so is content
+ * A whole copy that is no longer allocated here is kept until its new holders have hashed theirs, and so is content
  * that was added here for other holders. So the last copy of a pin is deleted only when the pin is removed.
  */
 export class Reconciler {
@@ -77,6 +80,12 @@ export class Reconciler {
   /** Copies that are kept though they are not allocated here, until others have them. */
   get leaving(): readonly string[] {
     return this.#leaving.cids
+  }
+
+  /** Counts these, and the pins that have just changed and may become such copies. */
+  countLeaving(): number {
+    const undecided = [...this.#looking.keys()].filter((cid) => this.#pin(cid) && !this.#mine(cid))
+    return new Set([...this.#leaving.cids, ...undecided]).size
   }
 
   /** Whether the backlog may have pins that the tracker does not know. */
@@ -236,11 +245,12 @@ export class Reconciler {
     const held = await local.get(CID.parse(cid))
     // It may have become ours while that was read.
     if (this.#keep(cid)) return false
-    if ((held?.state === 'pinned' || isAwaited) && this.#pin(cid) !== undefined) {
+    if ((isWorthKeeping(held) || isAwaited) && this.#pin(cid) !== undefined) {
       this.#leaving.add(cid)
       return false
     }
     this.#leaving.delete(cid)
+    this.#init.guard?.forget(cid)
     if (held === undefined && tracker.statusOf(cid) === undefined) return true
     // During a replay the state is older than the copy, which may be the last one of a pin that a later entry adds.
     if (pinsetIndex.isReplaying) this.#putOff(cid)
@@ -253,17 +263,24 @@ export class Reconciler {
     if (this.#isMoving(cid)) this.#outdated.add(cid)
   }
 
-  /** Drops what the others are now seen to have; the rest is looked at again, less and less often. */
+  /** Drops what the others can now read; the rest is looked at again, less and less often. */
   async release(signal: AbortSignal): Promise<void> {
     if (this.#init.pinsetIndex.isReplaying) return
     const pins = this.#leaving.due(ASKED_AT_ONCE).flatMap((cid) => this.#pin(cid) ?? [])
     const seen = await this.#init.observer.statuses(pins, { local: false }, signal)
-    for (const [at, { cid, revision }] of pins.entries()) {
-      const isAsItWas = this.#pin(cid)?.revision === revision && this.#leaving.has(cid)
-      if (!isAsItWas || this.#mine(cid) !== undefined || !isHeldEnough(seen[at]!)) continue
-      this.#leaving.delete(cid)
-      this.#init.tracker.drop(cid)
-    }
+    await Promise.all(pins.map((pin, at) => this.#release(pin, seen[at]!, signal)))
+  }
+
+  async #release(pin: AgreedPin, seen: PinStatusDocument, signal: AbortSignal): Promise<void> {
+    const [{ cid, revision }, { guard, tracker }] = [pin, this.#init]
+    if (!isHeldEnough(seen)) return
+    const onLate = (): void => void (this.#leaving.has(cid) && this.#leaving.add(cid))
+    const unreadable = guard === undefined ? [] : await guard.poll(pin, pinnedCopies(seen), { signal, onLate })
+    const isAsItWas = this.#pin(cid)?.revision === revision && this.#leaving.has(cid) && this.#mine(cid) === undefined
+    if (!isAsItWas || unreadable === undefined || !isHeldWithout(seen, unreadable)) return
+    this.#leaving.delete(cid)
+    guard?.forget(cid)
+    tracker.drop(cid)
   }
 
   /** @returns whether it is to be held here */
@@ -271,6 +288,7 @@ export class Reconciler {
     const pin = this.#mine(cid)
     if (pin === undefined) return false
     this.#leaving.delete(cid)
+    this.#init.guard?.forget(cid)
     if (this.#admits(cid, pin.priority)) this.#init.tracker.want(wantedOf(pin, this.#init.self))
     else this.#init.local.expectListed(cid)
     return true
@@ -302,14 +320,6 @@ export class Reconciler {
   #pin(cid: string): AgreedPin | undefined {
     return pinOf(this.#init.cell.tree, cid)
   }
-}
-
-/** In at least `min` failure domains, or at all of its holders where these are fewer. */
-function isHeldEnough(status: PinStatusDocument): boolean {
-  const { copies, pinned, replicationMin } = status
-  if (pinned === 0) return false
-  if (replicationMin !== EVERYWHERE && pinned >= replicationMin) return true
-  return replicationMin === EVERYWHERE ? isPinnedWhereAwake(status) : copies.every((copy) => copy.status === 'pinned')
 }
 
 function wantedOf({ cid, mode, priority, origins, owner, allocations, metadata }: AgreedPin, self: string): Wanted {

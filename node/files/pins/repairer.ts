@@ -1,5 +1,6 @@
 import { setImmediate } from 'node:timers/promises'
 import {
+  isDraining,
   pinCount,
   pinHolders,
   pinOf,
@@ -7,9 +8,11 @@ import {
   planRepair,
   seats,
   type AgreedPin,
+  type PinMove,
   type RepairPlan,
 } from '../../../consensus/cell-state/index.ts'
 import { messageOf } from '../../../protocols/shared/errors.ts'
+import { Semaphore } from '../../../protocols/shared/semaphore.ts'
 import { machineTime } from '../../base/host/wall-clock.ts'
 import type { RepairPlanDocument } from './schemas.ts'
 import type { Log } from '../../base/telemetry/log.ts'
@@ -21,6 +24,8 @@ import type { PinCell, PinMesh, Proofs } from './ports.ts'
 const PAGE = 512
 /** For each allowed move, the holders of this many pins are asked in one step, because not every pin needs a move. */
 const ASKED_PER_MOVE = 2
+/** The limit on questions to members that are being drained. */
+const DRAINED_AT_ONCE = 16
 /** Moves that a plan shows. */
 const MAX_SHOWN = 1_000
 /** The walk through all pins. */
@@ -46,6 +51,8 @@ export interface RepairerInit {
   log: Log
   /** Unix milliseconds */
   now?: () => number
+  /** Whether a member that is being drained has seen the other holders read its blocks of a pin. */
+  isDrained?: (peerId: string, cid: string, signal: AbortSignal) => Promise<boolean>
   /** A move was agreed on. */
   onMoved?: (reason: string) => void
 }
@@ -117,7 +124,7 @@ export class Repairer {
     const start = this.#after.get(walk)
     const found = await this.#read(walk, start)
     const page = this.#affordable(found.slice(0, PAGE).map(({ pin }) => pin))
-    const { moves } = await this.#plan(page, signal)
+    const moves = await this.#withoutEarlyDrops((await this.#plan(page, signal)).moves, signal)
     let [tried, made] = [0, 0]
     for (const { cid, revision, add, drop, reason } of moves) {
       if (this.#allowance < 1 || signal.aborted || !cell.isLeader) break
@@ -132,6 +139,22 @@ export class Repairer {
     const lastTried = found.find(({ pin }) => pin.cid === moves[tried - 1]?.cid)
     this.#after.set(walk, tried < moves.length ? (lastTried?.cursor ?? start) : end)
     return made
+  }
+
+  /** Any other member keeps a dropped copy until it has checked the rest, but a drained one may be switched off. */
+  async #withoutEarlyDrops(moves: readonly PinMove[], signal: AbortSignal): Promise<readonly PinMove[]> {
+    const { cell, mesh, isDrained } = this.#init
+    if (isDrained === undefined) return moves
+    const turns = new Semaphore(DRAINED_AT_ONCE)
+    const mayDrop = async (peerId: string, cid: string): Promise<boolean> =>
+      !isDraining(cell.tree, peerId) ||
+      !(peerId === mesh.self || mesh.isConnected(peerId)) ||
+      turns.run(() => isDrained(peerId, cid, signal))
+    const checked = moves.map(async (move) => {
+      const allowed = await Promise.all(move.drop.map((peerId) => mayDrop(peerId, move.cid)))
+      return { ...move, drop: move.drop.filter((_, at) => allowed[at]) }
+    })
+    return (await Promise.all(checked)).filter(({ add, drop }) => add.length + drop.length > 0)
   }
 
   /** Reads one pin more than a page, which shows whether the walk goes on. */

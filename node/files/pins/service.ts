@@ -1,5 +1,6 @@
 import { CID } from 'multiformats/cid'
 import {
+  isDraining,
   isQuarantined,
   pinCount,
   pinOf,
@@ -29,6 +30,8 @@ import type {
 import type { Service } from '../../base/host/service.ts'
 import type { Log } from '../../base/telemetry/log.ts'
 import { expireClaims } from './claims/agreed-claims.ts'
+import type { CopyGuard } from './copies/guard.ts'
+import { isHeldWithout, pinnedCopies } from './copies/release.ts'
 import { AgreedPins } from './pinset.ts'
 import type { PinsetIndex } from './pinset-index.ts'
 import { namesOf } from './documents.ts'
@@ -60,6 +63,10 @@ export interface NodePinsInit {
   /** Follows the cell already. */
   pinsetIndex: PinsetIndex
   proofs: Proofs
+  /** Absent only where there are no blocks to check. */
+  guard?: CopyGuard
+  /** Asks another member, as `isDrained` of this class answers. */
+  askDrained?: (peerId: string, cid: string, signal: AbortSignal) => Promise<boolean>
   policy: RepairPolicy
   /** Bytes for blocks on this node. */
   measure: () => Promise<{ freeBytes: number; totalBytes: number }>
@@ -123,6 +130,7 @@ export class NodePins implements PinOperations, Service {
       observer: this.#observer,
       pinsetIndex,
       isStored: (cid) => local.isStored(cid),
+      guard: init.guard,
       maxQueued: init.maxQueued,
       onFailed: (cid, error) => log.error('a changed pin was not looked at', { cid, reason: messageOf(error) }),
     })
@@ -131,7 +139,9 @@ export class NodePins implements PinOperations, Service {
     const countParked = (): Promise<number> => this.#countWaiting().then(() => this.#waiting.failed)
     this.#recovery = new Recovery({ cell, mesh, agreed, applied, local, tracker, reconciler, countParked })
     const onMoved = (reason: string): void => init.onEvent?.({ change: 'moved', reason })
-    this.#repairer = new Repairer({ ...init, observer: this.#observer, onMoved, now: clock.now })
+    const isDrained = async (peerId: string, cid: string, signal: AbortSignal): Promise<boolean> =>
+      peerId === mesh.self ? this.isDrained(cid, signal) : (init.askDrained?.(peerId, cid, signal) ?? true)
+    this.#repairer = new Repairer({ ...init, observer: this.#observer, onMoved, isDrained, now: clock.now })
     this.#tasks = [
       { name: 'space', everyMs: SPACE_MS, run: () => reportSpace(cell, mesh.self, measure) },
       { name: 'expiry', everyMs: EXPIRY_MS, run: () => this.#expire() },
@@ -158,6 +168,7 @@ export class NodePins implements PinOperations, Service {
     this.#unsubscribe()
     this.#init.pinsetIndex.stopComparing()
     await this.#scheduled?.stop()
+    await this.#init.guard?.settled()
     await this.#reconciler.settled()
     await this.#tracker.stop()
     await this.#comparing
@@ -187,7 +198,10 @@ export class NodePins implements PinOperations, Service {
     const { failed, underWay } = trackedHealth(this.#tracker, this.#init.clock?.now())
     failed.count += this.#waiting.failed
     underWay.count += this.#waiting.queued
-    return { failed, underWay, cell }
+    const leaving = new Set(this.#reconciler.leaving)
+    const isDrained = isDraining(this.#init.cell.tree, this.#init.mesh.self)
+    const withheld = this.#init.guard?.withheld.filter(({ cid }) => isDrained || leaving.has(cid)) ?? []
+    return { failed, underWay, cell, withheld }
   }
 
   /** The peer ids of the members that are likely to get a copy of new content. The cell decides. */
@@ -198,7 +212,18 @@ export class NodePins implements PinOperations, Service {
   /** @see drainAndLeave */
   async *drain(how: Drain, signal: AbortSignal): AsyncGenerator<number> {
     await this.caughtUp()
-    yield* drainAndLeave({ ...this.#init, countLeaving: () => this.#reconciler.leaving.length }, how, signal)
+    yield* drainAndLeave({ ...this.#init, countLeaving: () => this.#reconciler.countLeaving() }, how, signal)
+  }
+
+  /** Whether the other holders have just read this node's blocks of a pin, so that the leader may take the copy away. */
+  async isDrained(cid: string, signal: AbortSignal): Promise<boolean> {
+    const { cell, guard, mesh } = this.#init
+    const pin = pinOf(cell.tree, cid)
+    if (pin === undefined || guard === undefined) return guard === undefined
+    const seen = await this.#statusOf(pin, signal)
+    const others = pinnedCopies(seen).filter(({ peerId }) => peerId !== mesh.self)
+    const unreadable = others.length === 0 ? undefined : await guard.poll(pin, others, { signal: this.#stopped.signal })
+    return unreadable !== undefined && (unreadable.length === 0 || isHeldWithout(seen, [mesh.self, ...unreadable]))
   }
 
   add(path: string, options: PinOptions, signal: AbortSignal) {

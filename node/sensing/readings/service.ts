@@ -1,10 +1,13 @@
 import { answerCodec, READINGS } from '../../../protocols/readings/index.ts'
 import type { Member } from '../../../protocols/admission/index.ts'
+import { backoffMs } from '../../../protocols/shared/backoff.ts'
 import { serveCalls } from '../../../protocols/shared/call.ts'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
+import { sleep } from '../../../protocols/shared/pause.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import { holds, requireRight } from '../../base/host/member-limit.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import { checkStored } from '../../files/pins/index.ts'
 import { Calls, type Answerer } from './calls.ts'
 import type { CellPorts } from './cell/commit.ts'
 import { forget } from './cell/forget.ts'
@@ -17,6 +20,8 @@ import { Reader } from './reader.ts'
 import { Site } from './site/site.ts'
 import type { Readings } from './types.ts'
 
+const CHECK_RETRIES = 6
+
 export function create(node: NodeContext, config: ReadingsConfig): RunningFeature<Readings> {
   const { network, metrics, membership, cellState } = node
   const stopping = new AbortController()
@@ -26,7 +31,10 @@ export function create(node: NodeContext, config: ReadingsConfig): RunningFeatur
     'outcome',
   ])
   const onCount = (outcome: string, count: number): void => counter.inc({ outcome }, count)
-  const site = new Site({ node, calls, reader }, config, { stopped: stopping.signal, onCount })
+  const site = new Site({ node, calls, reader, isStored: isStored.bind(undefined, node) }, config, {
+    stopped: stopping.signal,
+    onCount,
+  })
   const backlog = metrics.gauge('kairos_readings_backlog_bytes', 'Readings that this node has not handed in yet')
   metrics.beforeScrape(() => backlog.set(site.backlogBytes))
   const allowanceOf = ({ role }: Member): number | null => (role === 'full' ? null : config.allowance_bytes)
@@ -61,6 +69,15 @@ export function create(node: NodeContext, config: ReadingsConfig): RunningFeatur
       },
     },
     checks: () => findingsOf(site, config),
+  }
+}
+
+/** A holder pins a segment a moment after the cell has agreed on it, so an unconfirmed block is checked again. */
+async function isStored(node: NodeContext, roots: readonly string[], signal: AbortSignal): Promise<boolean> {
+  for (let attempt = 0; ; attempt++) {
+    const { state } = await checkStored(node, { cell: node.membership.self.cell, roots }, signal)
+    if (state !== 'unconfirmed' || attempt === CHECK_RETRIES) return state === 'readable'
+    await sleep(backoffMs(attempt, 50, 1000), signal)
   }
 }
 

@@ -40,6 +40,13 @@ export interface BlockStoreInit {
   onIndexDamaged?: (error: unknown) => void
 }
 
+export interface StoreOptions {
+  /** A small block is synced only with the next ordinary put. The caller must put it again after a crash. */
+  isDeferred?: boolean
+  /** The caller has just read or stored the block, so a stored one need not be compared with these bytes. */
+  isJustRead?: boolean
+}
+
 type Check = 'hash' | 'checksum'
 
 interface Keeping {
@@ -137,8 +144,8 @@ export class BlockStorage {
     return this.#opened().list(after, limit)
   }
 
-  async put(cid: CID, bytes: Uint8Array, isDeferred = false): Promise<void> {
-    await this.#write([cid], () => this.#store(cid, bytes, isDeferred))
+  async put(cid: CID, bytes: Uint8Array, options: StoreOptions = {}): Promise<void> {
+    await this.#write([cid], () => this.#store(cid, bytes, options))
   }
 
   /** @param check - with `checksum`, a file that matches its stored checksum is not hashed */
@@ -186,9 +193,10 @@ export class BlockStorage {
     this.#init.onFatal?.(error)
   }
 
-  async #store(cid: CID, bytes: Uint8Array, isDeferred: boolean): Promise<void> {
+  async #store(cid: CID, bytes: Uint8Array, { isDeferred = false, isJustRead }: StoreOptions): Promise<void> {
     const known = this.#recent.get(textOf(cid.multihash)) ?? (await this.#row(cid.multihash))
-    if (known !== undefined && (await this.#isStoredAs(cid, known, bytes))) return this.#reuse(cid, known, isDeferred)
+    if (known !== undefined && (isJustRead === true || (await this.#isStoredAs(cid, known, bytes))))
+      return this.#reuse(cid, known, isDeferred)
     const release = this.#claim(Math.max(0, bytes.byteLength - (known?.bytes ?? 0)))
     try {
       await this.#room.write(bytes.byteLength, () => this.#keep(cid, bytes, { known, release, isDeferred }))

@@ -10,7 +10,7 @@ import { pipelined } from './pipelined.ts'
 import { tooLarge } from './refusals.ts'
 import { withRoom } from './with-room.ts'
 import type { Row } from './row.ts'
-import { BlockStorage, type BlockStoreInit } from './block-storage.ts'
+import { BlockStorage, type BlockStoreInit, type StoreOptions } from './block-storage.ts'
 
 export interface ListedBlock {
   /** With the codec under which it was first put; `raw` when only its file was found. */
@@ -18,11 +18,9 @@ export interface ListedBlock {
   bytes: number
 }
 
-export interface PutOptions {
+export interface PutOptions extends StoreOptions {
   /** A full store first makes room, unless this is false. */
   makeRoom?: boolean
-  /** A small block is synced only with the next ordinary put. The caller must put it again after a crash. */
-  isDeferred?: boolean
 }
 
 type Bytes = Uint8Array | Iterable<Uint8Array> | AsyncIterable<Uint8Array>
@@ -122,7 +120,7 @@ export class BlockStore implements Blockstore {
     let deletions = 0
     const put = (): Promise<void> => {
       deletions = this.#deletions
-      return this.#shelf.put(cid, bytes, options?.isDeferred)
+      return this.#shelf.put(cid, bytes, options)
     }
     const makeRoom = options?.makeRoom === false ? undefined : (): Promise<boolean> => this.#makeRoom(deletions)
     await withRoom(() => this.#inOrder(bytes.byteLength, put), makeRoom, options?.signal)

@@ -6,7 +6,7 @@ import type { GcRow, VerifyRow } from '../schemas.ts'
 import type { Sublevel } from '../../../base/storage/sublevel.ts'
 import { MAX_DAG_DEPTH, MAX_DAG_LINKS } from './constants.ts'
 import { discard } from './discard.ts'
-import { ExpectedRoots, Sparing } from './gc-roots.ts'
+import { ExpectedRoots, Sparing, storedBlocks } from './gc-roots.ts'
 import { collectGarbage } from './gc.ts'
 import { Leases } from './leases.ts'
 import { Ledger, type Transaction } from './ledger.ts'
@@ -154,6 +154,10 @@ class PinIndex implements LocalPins {
       blocks.push(rows.cidOf(multihash.slice(), rows.decodeVarints(codecs)[0] ?? cid.code))
     }
     return blocks
+  }
+
+  storedBelow(root: CID, signal: AbortSignal): AsyncIterable<CID> {
+    return storedBlocks(root, { store: this.#store, signal })
   }
 
   async isHeld(cid: CID): Promise<boolean> {

@@ -10,7 +10,7 @@ export interface PinStore {
   /** Checks the hash. @throws {CodedError} E_CONTENT_NOT_FOUND, E_BLOCK_CORRUPT */
   get(cid: CID): AsyncIterable<Uint8Array>
   /** Resolves when the block is durable, also when it was there. */
-  put(cid: CID, bytes: Uint8Array): Promise<unknown>
+  put(cid: CID, bytes: Uint8Array, options?: { isJustRead: boolean }): Promise<unknown>
   delete(cid: CID): Promise<void>
   /** The total size of all blocks. Without this method, no room is made for a pin. */
   usedBytes?(): Promise<number>
@@ -110,6 +110,8 @@ export interface LocalPins {
    * @param page.after - multihash of the last one, or any bytes
    */
   blocksOf(cid: CID, page: { after?: Uint8Array; limit: number }): Promise<CID[]>
+  /** Yields the blocks of a DAG that are in the store and can be reached from its root. Nothing is fetched. */
+  storedBelow(root: CID, signal: AbortSignal): AsyncIterable<CID>
   /** Whether a pin holds the block. */
   isPinned(cid: CID): Promise<boolean>
   /** Whether a pin or a lease holds the block. */

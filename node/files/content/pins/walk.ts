@@ -89,7 +89,7 @@ async function storedBlock(cid: CID, place: Place, init: WalkInit): Promise<Uint
   const bytes = await init.get(cid, init.signal)
   place.resize(bytes.byteLength)
   // This is needed even if `get` found the block here, because only `put` guarantees that it is durable.
-  await init.store.put(cid, bytes)
+  await init.store.put(cid, bytes, { isJustRead: true })
   return bytes
 }
 

@@ -1,11 +1,14 @@
 import { CID } from 'multiformats/cid'
 import { sleeps } from '../../../../consensus/cell-state/index.ts'
-import { MAX_CHECKED_BLOCKS } from '../../../../protocols/copies/index.ts'
+import { MAX_CHECKED_BLOCKS, type CopiesAnswer } from '../../../../protocols/copies/index.ts'
 import { messageOf } from '../../../../protocols/shared/errors.ts'
+import { memberId } from '../../../../protocols/shared/peer-id.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { fullNodesOf } from '../../../mesh/membership/index.ts'
 import { isInline, isLeaf, linksOf } from '../../content/index.ts'
 import { hashAt, type CopyCheckInit } from './copy-check.ts'
+
+const DIAL_MS = 5000
 
 type Node = Pick<NodeContext, 'mesh' | 'network' | 'membership' | 'content' | 'cellState'>
 
@@ -13,9 +16,9 @@ type Node = Pick<NodeContext, 'mesh' | 'network' | 'membership' | 'content' | 'c
  * Only `readable` permits a deletion. `unreadable` means that a block is damaged or missing at every full node that
  * answered. `unconfirmed` means that none answered, or that a block is whole but not pinned yet.
  */
-export type StoredState = { state: 'readable' } | { state: 'unreadable' | 'unconfirmed'; block: string; reason: string }
+type StoredState = { state: 'readable' } | { state: 'unreadable' | 'unconfirmed'; block: string; reason: string }
 
-export interface StoredContent {
+interface StoredContent {
   /** The cell that is said to store the content. It need not be this node's. */
   cell: string
   /** All blocks below these are checked too. They may be parts of pins, and lie on different full nodes. */
@@ -23,7 +26,7 @@ export interface StoredContent {
 }
 
 /**
- * Checks that each block is pinned by a connected full node of a cell, and has that node hash it now. If this node is
+ * Checks that each block is pinned by a full node of a cell, and has that node hash it now. If this node is
  * one of them, its block store counts, so the caller must be about to delete something else, such as a file.
  */
 export async function checkStored(
@@ -53,27 +56,28 @@ export async function checkStored(
   return { state: 'readable' }
 }
 
-/** The full nodes of a cell that can be asked. One that fails is not asked again. */
+/** The full nodes of a cell, those that are connected first. One that fails is not asked again. */
 class Holders {
   peerIds: string[]
   readonly #init: CopyCheckInit
+  readonly #network: Node['network']
   #failure: string
 
   constructor(node: Node, cell: string) {
     const { membership, content, cellState, network } = node
     const { libp2p } = network
     const here = cellState !== undefined && cell === membership.self.cell ? [membership.self.peerId] : []
-    const connected = fullNodesOf(node, cell).filter((peer) => libp2p.getConnections(peer).length > 0)
-    this.peerIds = [...here, ...connected.map(String)]
+    this.peerIds = [...new Set([...here, ...fullNodesOf(node, cell).map(String)])]
+    this.#network = network
     this.#init = { libp2p, content, sleeps: (peerId) => cellState !== undefined && sleeps(cellState.tree, peerId) }
-    this.#failure = `no full node of the cell ${cell} that stays awake is connected`
+    this.#failure = `no full node of the cell ${cell} that stays awake is known`
   }
 
   async check(blocks: readonly CID[], signal: AbortSignal): Promise<StoredState> {
     let left = blocks
     const whole = new Set<CID>()
     for (const peerId of this.peerIds) {
-      const answer = await hashAt(this.#init, peerId, left, signal).catch((error: unknown) => {
+      const answer = await this.#ask(peerId, left, signal).catch((error: unknown) => {
         signal.throwIfAborted()
         this.#failure = messageOf(error)
       })
@@ -89,5 +93,12 @@ class Holders {
     return lost === undefined
       ? { state: 'unconfirmed', block, reason: `the block ${block} is not pinned yet` }
       : { state: 'unreadable', block, reason: `the block ${block} is damaged or missing in the cell` }
+  }
+
+  async #ask(peerId: string, blocks: readonly CID[], signal: AbortSignal): Promise<CopiesAnswer> {
+    const { libp2p } = this.#init
+    if (!libp2p.peerId.equals(peerId) && libp2p.getConnections(memberId(peerId)).length === 0)
+      await this.#network.connect(peerId, AbortSignal.any([signal, AbortSignal.timeout(DIAL_MS)]))
+    return hashAt(this.#init, peerId, blocks, signal)
   }
 }

@@ -2,9 +2,16 @@
  * The one check before content is deleted because another copy exists: the holder of that copy hashes each block from
  * its own store (protocols/copies/spec.md). A status of `pinned` is only a record, and says nothing about the disk.
  */
-import type { Libp2p } from '@libp2p/interface'
+import type { Libp2p, PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
-import { COPIES, copiesAnswerCodec, type BlockState, type CopiesAnswer } from '../../../../protocols/copies/index.ts'
+import {
+  COPIES,
+  copiesAnswerCodec,
+  drainedAnswerCodec,
+  type BlockState,
+  type CopiesAnswer,
+  type CopiesRequest,
+} from '../../../../protocols/copies/index.ts'
 import { callPeer, serveCalls } from '../../../../protocols/shared/call.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { isUnsupported, openStream } from '../../../../protocols/shared/open-stream.ts'
@@ -40,15 +47,27 @@ export async function hashAt(
   const request = { blocks: blocks.map(({ multihash }) => multihash.bytes) }
   if (peerId === libp2p.peerId.toString()) return hashHere(init, request.blocks, signal)
   try {
-    const open = (opening: AbortSignal) => openStream(libp2p, memberId(peerId), COPIES.id, { signal: opening })
-    const limits = { signal, maxBytes: copiesAnswerCodec.maxBytes }
-    const answer = copiesAnswerCodec.decode(await callPeer(open, COPIES, request, limits))
+    const answer = copiesAnswerCodec.decode(await call(libp2p, peerId, request, signal))
     if (answer.blocks.length === blocks.length) return answer
     throw new CodedError(COPIES.brokenCode, 'the holder answered for other blocks')
   } catch (error) {
-    if (!(error instanceof CodedError && isUnsupported(error.cause))) throw error
+    if (!isOfEarlierRelease(error)) throw error
     return { blocks: await sentBy(init, peerId, blocks, signal), sleeps: init.sleeps(peerId) }
   }
+}
+
+/** Asks a member that is being drained whether the other holders can read its blocks of a pin. */
+export function askDrained(libp2p: Libp2p, peerId: string, cid: string, signal: AbortSignal): Promise<boolean> {
+  return call(libp2p, peerId, { drained: cid }, signal).then(drainedAnswerCodec.decode, isOfEarlierRelease)
+}
+
+function call(libp2p: Libp2p, peerId: string, request: CopiesRequest, signal: AbortSignal): Promise<Uint8Array> {
+  const open = (opening: AbortSignal) => openStream(libp2p, memberId(peerId), COPIES.id, { signal: opening })
+  return callPeer(open, COPIES, request, { signal, maxBytes: copiesAnswerCodec.maxBytes })
+}
+
+function isOfEarlierRelease(error: unknown): boolean {
+  return error instanceof CodedError && isUnsupported(error.cause)
 }
 
 /** An earlier release cannot be asked to hash, but it sends blocks only from its own store. */
@@ -77,17 +96,22 @@ async function hashHere(init: CopyCheckInit, asked: readonly Uint8Array[], signa
 }
 
 /** Answers the checks of other nodes. */
-export function createCopiesHandler(init: CopyCheckInit): Handler {
+export function createCopiesHandler(
+  init: CopyCheckInit,
+  answerDrained: (cid: string, peer: PeerId, signal: AbortSignal) => Promise<boolean>,
+): Handler {
   const [each, all] = [new Semaphores(1), new Semaphore(READERS)]
   let stopped = new AbortController()
-  async function answer(blocks: readonly Uint8Array[], peerId: string, signal: AbortSignal): Promise<Uint8Array> {
-    const leave = await each.take(peerId, signal)
+  async function answer(request: CopiesRequest, peer: PeerId, signal: AbortSignal): Promise<Uint8Array> {
+    if ('drained' in request) return drainedAnswerCodec.encode(await answerDrained(request.drained, peer, signal))
+    const { blocks } = request
+    const leave = await each.take(peer.toString(), signal)
     return copiesAnswerCodec.encode(await all.run(() => hashHere(init, blocks, signal), signal).finally(leave))
   }
   return {
     start() {
       stopped = new AbortController()
-      return serveCalls(init.libp2p, COPIES, ({ blocks }, peer, at) => answer(blocks, `${peer}`, at), stopped.signal)
+      return serveCalls(init.libp2p, COPIES, answer, stopped.signal)
     },
     stop() {
       stopped.abort(new CodedError('E_STOPPING', 'the node is stopping'))

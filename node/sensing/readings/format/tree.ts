@@ -38,7 +38,7 @@ const segmentEntry = z.strictObject({
   ...common,
   bytes: whole,
   isImported: z.boolean(),
-  /** The readings lie within an expired segment, which may have held them too. They add nothing to counts and sums. */
+  /** The readings lie within an expired or unreadable segment, which may have held them too. They add nothing to counts and sums. */
   isRepeat: z.boolean(),
   parts: z.array(z.tuple([timeUs, timeUs, whole, z.number(), z.number(), z.number()])).max(31),
 })

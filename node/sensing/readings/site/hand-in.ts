@@ -4,10 +4,10 @@ import { MAX_COMMIT_BYTES, MAX_COMMIT_SEGMENTS, type Answers } from '../../../..
 import { sign } from '../../../../protocols/shared/signature.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import type { Calls } from '../calls.ts'
-import { countBefore, filtered, ordered, type Columns } from '../format/columns.ts'
+import { countBefore, filtered, ordered, within, without, type Columns } from '../format/columns.ts'
 import { bodyOf, expiryOf, recordKey, ROOT_DOMAIN, rootCodec } from '../format/root.ts'
-import type { Root, RootBody, Terms } from '../format/root.ts'
-import { cidOfBlock, entryOfSegment, extended } from '../format/tree.ts'
+import type { RootBody, Terms } from '../format/root.ts'
+import { cidOfBlock, entriesIn, entryOfSegment, extended, isSegment, type SegmentEntry } from '../format/tree.ts'
 import { spanOf, type Reader } from '../reader.ts'
 import { cutIntoSegments, writeSegment } from '../segments.ts'
 import type { SiteRecord } from '../types.ts'
@@ -16,6 +16,8 @@ export interface SitePorts {
   node: NodeContext
   calls: Calls
   reader: Reader
+  /** Whether the holders of some blocks have just hashed them. */
+  isStored(cids: readonly string[], signal: AbortSignal): Promise<boolean>
 }
 
 interface Closed {
@@ -41,7 +43,7 @@ export async function handIn(
   const { cell, peerId } = node.membership.self
   const head = await calls.cell(cell, { op: 'head', signal: terms.signal }, signal)
   let record = head.root === null ? undefined : { cid: head.root, root: await reader.root(cell, head.root, signal) }
-  const parts = await sortOut(reader, record?.root, ordered(columns), head.nowMs, signal)
+  const parts = await sortOut(ports, record, ordered(columns), head.nowMs, signal)
   let group: Closed[] = []
   for (const { isRepeat, columns: part } of parts) {
     for (const piece of cutIntoSegments(part)) {
@@ -60,13 +62,33 @@ export async function handIn(
   return head
 }
 
-/** Leaves out the readings that the record has, and sets apart those that an expired segment may have had. */
-async function sortOut(reader: Reader, root: Root | undefined, given: Columns, nowMs: number, signal: AbortSignal) {
-  const columns = root === undefined ? given : await reader.unknownTo(root, given, nowMs, signal)
-  if (root === undefined || columns.values.length === 0) return [{ columns, isRepeat: false }]
+/**
+ * Leaves out the readings that the cell has just shown that it can read. It sets apart as repeats those that an expired
+ * or unreadable segment may have had. The same readings make the same segment, so they also repair a damaged one.
+ */
+async function sortOut(
+  ports: SitePorts,
+  record: SiteRecord | undefined,
+  given: Columns,
+  nowMs: number,
+  signal: AbortSignal,
+) {
+  if (record === undefined || given.values.length === 0) return [{ columns: given, isRepeat: false }]
+  const [{ reader }, { root }] = [ports, record]
+  const index = [record.cid]
+  const get = (cid: string) => (index.push(cid), reader.entries(root.cell, cid, signal))
+  const doubtful: SegmentEntry[] = []
+  let columns = given
+  for await (const segment of entriesIn(root.entries, spanOf(given), get)) {
+    if (!isSegment(segment)) continue
+    if (within(columns, { fromUs: segment.firstUs, toUs: segment.lastUs + 1 }).values.length === 0) continue
+    if (segment.expiresMs > nowMs && (await ports.isStored([segment.cid, ...index], signal)))
+      columns = without(columns, await reader.segment(root.cell, segment.cid, signal))
+    else doubtful.push(segment)
+  }
   const repeats = new Uint8Array(columns.values.length)
-  for await (const { firstUs, lastUs, expiresMs } of reader.segmentsIn(root, spanOf(columns), signal))
-    if (expiresMs <= nowMs) repeats.fill(1, countBefore(columns, firstUs), countBefore(columns, lastUs + 1))
+  for (const { firstUs, lastUs } of doubtful)
+    repeats.fill(1, countBefore(columns, firstUs), countBefore(columns, lastUs + 1))
   return [false, true].map((isRepeat) => ({
     columns: filtered(columns, (at) => repeats[at] === Number(isRepeat)),
     isRepeat,

@@ -56,14 +56,16 @@ function siteAndCell() {
   }
   const reader = new Reader(node, calls)
   const server = new CellServer({ node, reader, allowanceOf: () => null }, cellState)
+  const isStored = async (cids) => cids.every((cid) => blocks.has(cid))
   const root = async () => reader.root('alpha', (await server.head(TERMS, self)).root, NEVER)
   return {
+    blocks,
     clock,
     hooks,
     root,
     missing: async (span) =>
       (await select({ node, store: reader, signal: NEVER }, { name: TERMS.signal, ...span })).missing,
-    handIn: (columns) => handIn({ node, calls, reader }, TERMS, { columns, isImported: false }, NEVER),
+    handIn: (columns) => handIn({ node, calls, reader, isStored }, TERMS, { columns, isImported: false }, NEVER),
     read: async () => joined(await Array.fromAsync(reader.read({ root: await root() }, ALL, NEVER))),
     count: async () => (await root()).entries.reduce((sum, { count }) => sum + count, 0),
   }
@@ -128,6 +130,18 @@ describe('handing in readings', () => {
     await handIn(readings)
     assert.deepEqual([await read(), await count()], [readings, 100])
   })
+
+  for (const [what, start] of Object.entries({ segment: 'bafk', index: 'bafy' })) {
+    it(`hands the readings in again if the cell has lost their ${what}, and counts them once`, async () => {
+      const { handIn, blocks, read, count } = siteAndCell()
+      await handIn(series(100))
+      const lost = [...blocks.keys()].filter((cid) => cid.startsWith(start))
+      for (const cid of lost) blocks.delete(cid)
+      await handIn(series(100))
+      assert.equal([...blocks.keys()].filter((cid) => cid.startsWith(start)).length, lost.length)
+      assert.deepEqual([await read(), await count()], [series(100), 100])
+    })
+  }
 
   it('waits while the time of the cell is in doubt', async () => {
     const { handIn, clock } = siteAndCell()
