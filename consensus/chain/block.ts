@@ -2,6 +2,7 @@ import { CodedError, codeOf } from '../../protocols/shared/errors.ts'
 import { equalBytes } from '../light/bytes.ts'
 import { encodeLists, linksOf, LISTS, partsCodec, readLists, type BlockLists, type BlockParts } from './block-codec.ts'
 import { headerCodec, valueOf } from './header-codec.ts'
+import type { Recomputed } from './reports.ts'
 import { cidOfSet } from './set-codec.ts'
 import { TRUSTED } from './signed-bytes.ts'
 import { cidOfState } from './state-codec.ts'
@@ -71,7 +72,7 @@ function isLinked(header: EpochHeader, parts: BlockParts, names: readonly (typeo
 /** Builds a block from the fields that its builder chooses. All other fields follow from the state. */
 export function sealBlock(
   state: MeshState,
-  own: Pick<EpochHeader, 'round' | 'time' | 'proposer' | 't' | 'median' | 'decision'>,
+  own: Pick<EpochHeader, 'round' | 'time' | 'proposer'> & Recomputed,
   lists: BlockLists,
 ): { bytes: Uint8Array; block: OpenedBlock } {
   const parts = encodeLists(lists)
@@ -129,7 +130,7 @@ export function stateAfter(state: MeshState, block: OpenedBlock): MeshState | st
   if (known?.before === state) return known.after
   const draft = transition(state, block, TRUSTED)
   if (typeof draft === 'string') return draft
-  const after = settled(draft, { time: block.header.time, value: block.value })
+  const after = settled(draft, { ...block.header, value: block.value })
   states.set(block, { before: state, after })
   return after
 }

@@ -8,7 +8,7 @@ import {
   record,
   refuse,
   whole,
-  withOptional,
+  withOptionals,
   type Read,
 } from './fields.ts'
 import { MAX_CELL_VALIDATORS, MAX_FIRST_MEMBERS, MAX_OMEGA, MAX_TOTAL_WEIGHT } from './limits.ts'
@@ -27,16 +27,18 @@ const requiredFields = {
 const omega: Read<number> = (value) =>
   typeof value === 'number' && value > 0 && value <= MAX_OMEGA ? value : refuse('not an angular frequency')
 
-const policyFields = { ...requiredFields, arithmetic: oneOf('sites'), rhythm: orNull(omega), summaries: onlyTrue }
+const optionalFields = {
+  arithmetic: oneOf('sites'),
+  rhythm: orNull(omega),
+  summaries: onlyTrue,
+  reference: oneOf('oscillator', 'mesh', 'auto'),
+  frequencyBandPpm: whole(1, 1_000_000),
+}
+const policyFields = { ...requiredFields, ...optionalFields }
 
-export const readPolicy: Read<Policy> = withOptional(
-  'arithmetic',
-  policyFields.arithmetic,
-  withOptional(
-    'rhythm',
-    policyFields.rhythm,
-    withOptional('summaries', onlyTrue, record<Omit<Policy, 'arithmetic' | 'rhythm' | 'summaries'>>(requiredFields)),
-  ),
+export const readPolicy: Read<Policy> = withOptionals(
+  optionalFields,
+  record<Omit<Policy, keyof typeof optionalFields>>(requiredFields),
 )
 
 const readSomePolicy: Read<Partial<Policy>> = (value) => {

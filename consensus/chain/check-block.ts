@@ -1,8 +1,17 @@
+import { encode } from '../../protocols/shared/dag-cbor.ts'
 import type { CommitCertificate } from '../../wasm/bft/types.ts'
 import { equalBytes } from '../light/bytes.ts'
 import { checkChain, type OpenedBlock } from './block.ts'
 import { checkCertificate, isExtended, medianTime, witnessesOf, type Witness } from './certificate.ts'
-import { checkReports, namedBy, recompute, type Agree, type IncludedReport, type OpenReport } from './reports.ts'
+import {
+  checkReports,
+  namedBy,
+  recompute,
+  type Agree,
+  type IncludedReport,
+  type OpenReport,
+  type Recomputed,
+} from './reports.ts'
 import type { Signatures, Verify } from './signed-bytes.ts'
 import { transition } from './transition.ts'
 import type { ComplexQ30, EpochHeader, MeshState } from './types.ts'
@@ -93,13 +102,13 @@ function readReports(
   return checkReports(reports, named, state, openReport)
 }
 
-function differing(
-  header: EpochHeader,
-  { t, median, decision }: Pick<EpochHeader, 't' | 'median' | 'decision'>,
-): string | undefined {
+function differing(header: EpochHeader, { t, median, decision, ...verdict }: Recomputed): string | undefined {
   const isSame = (a: ComplexQ30, b: ComplexQ30): boolean => a[0] === b[0] && a[1] === b[1]
   if (!isSame(header.t, t)) return 'E_EPOCH_T'
   if (!isSame(header.median, median)) return 'E_EPOCH_MEDIAN'
   const fields = ['collapsed', 'agreeingWeight', 'reportingWeight', 'totalWeight'] as const
-  return fields.every((field) => header.decision[field] === decision[field]) ? undefined : 'E_EPOCH_DECISION'
+  if (!fields.every((field) => header.decision[field] === decision[field])) return 'E_EPOCH_DECISION'
+  const bytesOf = ({ reference, frequency, dissent }: typeof verdict): Uint8Array =>
+    encode([reference ?? null, frequency ?? null, dissent ?? null])
+  return equalBytes(bytesOf(header), bytesOf(verdict)) ? undefined : 'E_EPOCH_DECISION'
 }

@@ -5,6 +5,7 @@ import { CodedError } from '../../protocols/shared/errors.ts'
 import { isObject } from '../../protocols/shared/is-object.ts'
 import { compareBytes } from '../light/bytes.ts'
 import { CID_BYTES } from './cid.ts'
+import type { References } from './types.ts'
 
 /** Validates a decoded value and gives it its type. @throws {CodedError} E_FRAME_SCHEMA */
 export type Read<T> = (value: unknown) => T
@@ -128,6 +129,14 @@ export function withOptional<T extends object, K extends string, V>(
   }
 }
 
+/** As `withOptional`, for several fields. */
+export function withOptionals<T extends object, Fields extends Record<string, Read<unknown>>>(
+  fields: Fields,
+  readRest: Read<T>,
+): Read<T & { readonly [K in keyof Fields]?: ReturnType<Fields[K]> }> {
+  return Object.entries(fields).reduce<Read<T>>((rest, [name, read]) => withOptional(name, read, rest), readRest)
+}
+
 export const tuple =
   <T extends readonly unknown[]>(...reads: { readonly [K in keyof T]: Read<T[K]> }): Read<T> =>
   (value) =>
@@ -144,4 +153,6 @@ export const cellName = text(/^[a-z0-9][a-z0-9-]{0,31}$/)
 // oxlint-disable-next-line no-control-regex
 export const personName = text(/^[^\u0000-\u001f\u007f-\u009f]{1,64}$/)
 const part = whole(-(2 ** 30), 2 ** 30)
+export const reference = oneOf('oscillator', 'mesh')
+export const references = record<References>({ used: reference, next: reference })
 export const complex = tuple<readonly [number, number]>(part, part)

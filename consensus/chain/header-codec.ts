@@ -1,13 +1,28 @@
 import { CID } from 'multiformats/cid'
 import type { Codec } from '../../protocols/shared/codec.ts'
 import { cidOf } from './cid.ts'
-import { cidBytes, complex, defineCanonical, flag, key, link, record, refuse, whole, withOptional } from './fields.ts'
-import { MAX_HEADER_BYTES, MAX_ROUND, MAX_TOTAL_WEIGHT } from './limits.ts'
-import type { Break, EpochDecision, EpochHeader } from './types.ts'
+import {
+  cellName,
+  cidBytes,
+  complex,
+  defineCanonical,
+  flag,
+  key,
+  link,
+  listOf,
+  record,
+  references,
+  refuse,
+  whole,
+  withOptionals,
+  type Read,
+} from './fields.ts'
+import { MAX_HEADER_BYTES, MAX_HEADER_DISSENTERS, MAX_ROUND, MAX_TOTAL_WEIGHT } from './limits.ts'
+import type { AgreedFrequency, Break, Dissent, EpochDecision, EpochHeader } from './types.ts'
 
 const power = whole(0, MAX_TOTAL_WEIGHT - 1)
 
-const readRequired = record<Omit<EpochHeader, 'recovery'>>({
+const readRequired = record<Omit<EpochHeader, 'recovery' | 'reference' | 'frequency' | 'dissent'>>({
   v: (value) => (value === 1 ? 1 : refuse('of another version')),
   mesh: cidBytes,
   height: whole(1),
@@ -33,7 +48,18 @@ const readRequired = record<Omit<EpochHeader, 'recovery'>>({
   }),
 })
 
-const read = withOptional('recovery', record<Break>({ height: whole(1), after: whole() }), readRequired)
+const hertz: Read<number> = (value) => (Number.isFinite(value) ? (value as number) : refuse('not a frequency'))
+const dissenter = record<Dissent['named'][number]>({ key, cell: cellName, isIsland: flag })
+
+const read = withOptionals(
+  {
+    recovery: record<Break>({ height: whole(1), after: whole() }),
+    reference: references,
+    frequency: record<AgreedFrequency>({ hz: hertz, nominalHz: hertz, fromMs: whole(), toMs: whole() }),
+    dissent: record<Dissent>({ sites: whole(1), islands: whole(), named: listOf(dissenter, MAX_HEADER_DISSENTERS) }),
+  },
+  readRequired,
+)
 
 /** The lists are links, so that pinning a header pins its whole epoch and no other. */
 function write(header: EpochHeader): unknown {

@@ -29,6 +29,9 @@ export const MAX_SUMMARISED_SITES = 32_768
 export const MAX_RHYTHMS = 32
 /** The summaries of an epoch fit into a block, because their reports and their signers are limited in total. */
 export const MAX_SUMMARY_BYTES = 4096 + 8 * MAX_CELL_SITES
+/** A header names this many dissenters. A summary that is too large to name all its sites names this many of them. */
+export const MAX_HEADER_DISSENTERS = 12
+export const MAX_SUMMARY_DISSENTERS = 64
 /** The highest rhythm of a policy, in rad/s. */
 export const MAX_OMEGA = 1e15
 /** Attestations, governance and evidence of one block together: what the reports leave. */

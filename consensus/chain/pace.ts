@@ -1,5 +1,6 @@
+import { bandPpm, isLocked } from './reference.ts'
 import { hasSummaries } from './sites.ts'
-import type { ComplexQ30, Policy } from './types.ts'
+import type { ComplexQ30, Policy, Reference, SiteValue } from './types.ts'
 
 /** Until a mesh is quiet, its idle epochs come after this many times `epochMs`. */
 export const IDLE_FACTOR = 10
@@ -11,6 +12,8 @@ const MIN_MOVE = 0.01 * ONE
 const TURN_FACTOR = 5
 /** A site has left the common turn when it is this far from it. Sites sign at slightly different times. */
 const MIN_SLIP = 0.05 * ONE
+/** Outside its band, the frequency has changed when it has moved by this share of the band. */
+const MIN_DRIFT = 0.1
 
 type Pace = Pick<Policy, 'epochMs' | 'idleEpochMs'>
 
@@ -47,9 +50,23 @@ export function moveJudge(policy: Policy, restedMs: number): (from: ComplexQ30, 
   }
 }
 
-/** Whether the change of one site's T is worth an epoch. */
-export function hasMoved(from: ComplexQ30, to: ComplexQ30, policy: Policy, restedMs = Infinity): boolean {
-  return moveJudge(policy, restedMs)(from, to)
+/**
+ * Extends a judge of T against the oscillator to both references. While the mesh is the reference, a steady lock needs no
+ * epoch, and neither does a site that does not count.
+ */
+export function valueJudge(
+  policy: Policy,
+  inForce: Reference,
+  hasTurned: (from: ComplexQ30, to: ComplexQ30) => boolean,
+): (from: SiteValue, to: SiteValue) => boolean {
+  return (from, to) => {
+    if (from.reference !== to.reference) return true
+    if (to.reference !== 'mesh') return inForce !== 'mesh' && hasTurned(from.t, to.t)
+    if (from.isWarming !== to.isWarming || (from.frequency === undefined) !== (to.frequency === undefined)) return true
+    if (!isLocked(from, policy) || !isLocked(to, policy)) return isDistinct(from.t, to.t, policy)
+    const [before, now, band] = [from.frequency?.offsetPpb ?? 0, to.frequency?.offsetPpb ?? 0, 1000 * bandPpm(policy)]
+    return Math.abs(before) > band ? Math.abs(now - before) >= MIN_DRIFT * band : Math.abs(now) > band
+  }
 }
 
 /** Whether two values of T are too far apart for one to stand for the other. */

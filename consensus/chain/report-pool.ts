@@ -5,11 +5,13 @@ import { extensionCodec } from './certificate-codec.ts'
 import { hex } from './cid.ts'
 import { isRepeated, maxAgeMs, type Heard } from './freshness.ts'
 import { MAX_REPORT_BYTES, MAX_TIME } from './limits.ts'
-import { reportersAfter, type Named, type OpenedReport, type OpenReport } from './reports.ts'
+import { moveJudge, valueJudge } from './pace.ts'
+import { nextReference, siteValueOf } from './reference.ts'
+import { isReadable, reportersAfter, type Named, type OpenedReport, type OpenReport } from './reports.ts'
 import { countsSites, hasSummaries, knowsSites } from './sites.ts'
 import { SummaryPool } from './summary-pool.ts'
 import { isSummary } from './summary.ts'
-import type { ComplexQ30, Extension, MeshState, Reporter } from './types.ts'
+import type { Extension, MeshState, Reporter, SiteValue } from './types.ts'
 
 /**
  * The epochs kept before and after the last final one. Peers request old reports, and peers that are ahead send early
@@ -52,7 +54,7 @@ export class ReportPool {
   /** keys in hex; made for the first report of an epoch, which a node that catches up never sees */
   #members: ReadonlySet<string> | undefined
   /** what the reports in the last block said, by author */
-  #counted = new Map<string, ComplexQ30>()
+  #counted = new Map<string, SiteValue>()
   /** The highest epoch of each member's reports, by key in hex. Reports that were too late for their block count too. */
   readonly #latest = new Map<string, number>()
 
@@ -72,7 +74,7 @@ export class ReportPool {
       this.#epochs.size + this.#summaries.size === 0
         ? []
         : block.flatMap((bytes) => this.find(hex(sha256(bytes))) ?? [])
-    this.#counted = new Map(included.map(({ author, t }) => [hex(author), t]))
+    this.#counted = new Map(included.map((report) => [hex(report.author), siteValueOf(report)]))
     this.#state = state
     this.#enteredAt = this.#now()
     const summaries = included.flatMap(({ summary }) => summary ?? [])
@@ -104,7 +106,7 @@ export class ReportPool {
     }
     const report = checked ?? this.#open(bytes, name)
     if (report === undefined) return 'E_REPORT_MALFORMED'
-    if (!this.#isTimely(report.epoch)) return 'E_REPORT_EPOCH'
+    if (!this.#isTimely(report.epoch) || !isReadable(report, this.#state)) return 'E_REPORT_EPOCH'
     const { summary } = report
     if (summary !== undefined)
       return this.#summaries.put({ ...report, summary, bytes, digest, heardAt }, this.#wanted.has(name))
@@ -202,10 +204,12 @@ export class ReportPool {
 
   /** Whether a report for the current epoch has a different T from its author's last counted report. */
   get isMoving(): boolean {
-    if (hasSummaries(this.#state.policy)) return this.#summaries.isMoving(Math.abs(this.#now() - this.#enteredAt))
-    const isNews = ({ author, t }: Held): boolean => {
-      const last = this.#counted.get(hex(author))
-      return last === undefined || last[0] !== t[0] || last[1] !== t[1]
+    const { policy } = this.#state
+    if (hasSummaries(policy)) return this.#summaries.isMoving(Math.abs(this.#now() - this.#enteredAt))
+    const hasMoved = valueJudge(policy, nextReference(this.#state), moveJudge(policy, 0))
+    const isNews = (report: Held): boolean => {
+      const last = this.#counted.get(hex(report.author))
+      return last === undefined || hasMoved(last, report)
     }
     return [this.#state.height, this.#state.height + 1].some((epoch) => {
       const byAuthor = this.#epochs.get(epoch)?.byAuthor

@@ -4,18 +4,17 @@ import { partsOf } from '../light/powers.ts'
 import { maxNames, type Witness } from './certificate.ts'
 import { hex } from './cid.ts'
 import { MAX_MEMBERS, MAX_REPORTS } from './limits.ts'
-import { agreementOf, countsSites, hasSummaries, rhythmOf, sitesOf, type WeightedT } from './sites.ts'
+import { countedAmong, knowsReferences, usedReference, siteValueOf, verdictOf } from './reference.ts'
+import { agreementOf, countsSites, hasSummaries, sitesOf, type WeightedT } from './sites.ts'
 import { countSites, sweptAgreement } from './summary-count.ts'
-import { isCertified, type SignedSummary } from './summary.ts'
-import type { ComplexQ30, EpochDecision, EpochHeader, MeshState, Operator, Reporter } from './types.ts'
+import { isCertified, namesReferences, type SignedSummary } from './summary.ts'
+import type { ComplexQ30, EpochDecision, EpochHeader, MeshState, Operator, Reporter, SiteValue } from './types.ts'
 import { includesKey, isOneHonest, totalPower } from './validators.ts'
 
 /** A report whose signature and numbers hold (`/kairos/phase/1`), by its bytes alone. */
-export interface OpenedReport {
+export interface OpenedReport extends SiteValue {
   readonly author: Uint8Array
   readonly epoch: number
-  /** T_sync */
-  readonly t: ComplexQ30
   /** ω in rad/s. A report of version 1 has none. */
   readonly omega?: number
   /** How often the author repeats the report while its epoch lasts. */
@@ -130,8 +129,21 @@ export interface IncludedReport extends OpenedReport {
   readonly bytes: Uint8Array
 }
 
-export function includedOf({ author, epoch, t, omega, summary }: OpenedReport, bytes: Uint8Array): IncludedReport {
-  return { author, epoch, t, bytes, ...(omega !== undefined && { omega }), ...(summary && { summary }) }
+export function includedOf(report: OpenedReport, bytes: Uint8Array): IncludedReport {
+  const { author, epoch, omega, summary } = report
+  return {
+    ...siteValueOf(report),
+    author,
+    epoch,
+    bytes,
+    ...(omega !== undefined && { omega }),
+    ...(summary && { summary }),
+  }
+}
+
+/** Validators of earlier releases cannot read a report or summary that names a reference, so their chain must have none. */
+export function isReadable({ reference, summary }: OpenedReport, state: Pick<MeshState, 'version'>): boolean {
+  return knowsReferences(state) || (reference === undefined && (summary === undefined || !namesReferences(summary)))
 }
 
 /** In the order that a block has them: by author, then by bytes. */
@@ -143,7 +155,7 @@ export function compareReports(a: IncludedReport, b: IncludedReport): number {
 export function checkReports(
   reports: readonly Uint8Array[],
   named: readonly Named[],
-  state: Pick<MeshState, 'height' | 'reporters' | 'summarised'>,
+  state: Pick<MeshState, 'height' | 'reporters' | 'summarised' | 'version'>,
   open: OpenReport,
 ): IncludedReport[] | string {
   const wanted = new Map(named.map(({ reporter, digest }) => [hex(digest), reporter]))
@@ -156,6 +168,7 @@ export function checkReports(
     const bytes = reports[at]!
     const opened = open(bytes, digest)
     if (opened?.epoch !== state.height || !isBy(wanted.get(digest)!, opened, state)) return 'E_EPOCH_REPORT'
+    if (!isReadable(opened, state)) return 'E_EPOCH_REPORT'
     included.push(includedOf(opened, bytes))
   }
   const isOrdered = included.every((each, at) => at === 0 || compareReports(included[at - 1]!, each) < 0)
@@ -171,19 +184,16 @@ function isBy(
   return summarised === true && summary.cell === cell && isCertified(summary, reporters)
 }
 
-type Weighing = Pick<MeshState, 'operators' | 'policy' | 'reporters' | 'validators' | 'summarised'>
+type Weighing = Pick<MeshState, 'operators' | 'policy' | 'reporters' | 'validators' | 'summarised' | 'reference'>
+
+export type Recomputed = Pick<EpochHeader, 't' | 'median' | 'decision' | 'reference' | 'frequency' | 'dissent'>
 
 /** Aggregates an epoch's reports, with the weights of the state before the block that carries them. */
-export function recompute(
-  state: Weighing,
-  included: readonly OpenedReport[],
-  agree: Agree,
-): Pick<EpochHeader, 't' | 'median' | 'decision'> {
-  const { policy } = state
+export function recompute(state: Weighing, included: readonly OpenedReport[], agree: Agree): Recomputed {
+  const { policy, operators } = state
   const summaries = included.flatMap(({ summary }) => summary ?? [])
-  const weighted = state.summarised
-    ? countSites(state, summaries).counted
-    : countedReports(state, included).map(({ weight, t }) => ({ weight, re: t[0], im: t[1] }))
+  const { all, counted } = state.summarised ? countSites(state, summaries) : countReports(state, included)
+  const weighted = counted.map(({ weight, t }) => ({ weight, re: t[0], im: t[1] }))
   const weight = totalWeightOf(state)
   const totalWeight = weight * partsOf(weight)
   const { t, median, ...aroundMedian } = agree(weighted, policy.collapseThreshold, totalWeight)
@@ -192,11 +202,14 @@ export function recompute(
     : aroundMedian
   const reportingWeight = weighted.reduce((sum, { weight }) => sum + weight, 0)
   const decision: EpochDecision = { collapsed, agreeingWeight, reportingWeight, totalWeight }
-  return { t, median, decision }
+  const isLone =
+    operators.length === 1 && (state.summarised ? summaries[0]?.sites : sitesOf(operators[0]!).length) === 1
+  return { t, median, decision, ...verdictOf(state, { all, counted, totalWeight, collapsed, isLone }) }
 }
 
 interface CountedReport extends OpenedReport {
   readonly operator: Operator
+  readonly cell: string
   /** The number of nodes that share the operator's weight. */
   readonly sharers: number
   /** in parts */
@@ -205,18 +218,21 @@ interface CountedReport extends OpenedReport {
 
 /** @param included - the reports of one block, in its order */
 export function countedReports(state: Weighing, included: readonly OpenedReport[]): CountedReport[] {
+  return countReports(state, included).counted
+}
+
+function countReports(state: Weighing, included: readonly OpenedReport[]): Record<'all' | 'counted', CountedReport[]> {
   const parts = partsOf(totalWeightOf(state))
   const single = singleReports(state, included)
   const isBySites = countsSites(state.policy)
   const sharing = isBySites ? reportingSites(state) : Map.groupBy(single, ({ operator }) => operator)
-  const weighted = single.flatMap((report) => {
+  const all = single.flatMap((report) => {
+    const { cell, weight } = report.operator
     const sharers: readonly { author: Uint8Array }[] = sharing.get(report.operator) ?? []
     if (isBySites && !sharers.some(({ author }) => equalBytes(author, report.author))) return []
-    return { ...report, sharers: sharers.length, weight: Math.floor((report.operator.weight * parts) / sharers.length) }
+    return { ...report, cell, sharers: sharers.length, weight: Math.floor((weight * parts) / sharers.length) }
   })
-  if (!isBySites) return weighted
-  const rhythm = rhythmOf(state.policy, weighted)
-  return weighted.filter(({ omega }) => omega === rhythm)
+  return { all, counted: isBySites ? countedAmong(all, state.policy, usedReference(state)).counted : all }
 }
 
 function totalWeightOf({ operators }: Weighing): number {

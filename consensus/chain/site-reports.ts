@@ -3,7 +3,7 @@ import { compareBytes } from '../light/bytes.ts'
 import { hex } from './cid.ts'
 import { STALE_PERIODS } from './freshness.ts'
 import { MAX_RHYTHMS } from './limits.ts'
-import { compareSiteReports, merkleRoot, type Roster, type SiteReport } from './summary.ts'
+import { compareSiteReports, groupsOf, merkleRoot, type Roster, type SiteReport } from './summary.ts'
 
 /** A site that signs many reports for one epoch fills no more than this. Two already keep it out of a proposal. */
 const MAX_OF_SITE = 2
@@ -77,10 +77,9 @@ export class SiteReports {
       limits.now - report.heardAt <= STALE_PERIODS * report.periodMs && !this.#isTooOld(report)
     const single = [...(this.#epochs.get(epoch)?.values() ?? [])].flatMap((all) => (all.length === 1 ? all : []))
     const usable = single.filter((report) => roster.keys.has(report.site) && isFresh(report)).sort(compareSiteReports)
-    const rank = ([omega, group]: [number, HeldReport[]]): number =>
-      omega === limits.rhythm ? usable.length + 1 : group.length
-    const groups = [...Map.groupBy(usable, ({ omega }) => omega)].sort((a, b) => rank(b) - rank(a))
-    const kept = groups.slice(0, MAX_RHYTHMS).flatMap(([, group]) => group)
+    const rank = (group: HeldReport[]): number => (group[0]!.omega === limits.rhythm ? usable.length + 1 : group.length)
+    const groups = groupsOf(usable).sort((a, b) => rank(b) - rank(a))
+    const kept = groups.slice(0, MAX_RHYTHMS).flat()
     return kept.slice(0, limits.most).sort(compareSiteReports)
   }
 }

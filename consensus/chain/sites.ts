@@ -37,6 +37,13 @@ export function knowsSummaries({ policy, motions }: Pick<MeshState, 'policy' | '
 export const RESOLUTIONS_VERSION = 3
 /** The version of the chain that has the motion `cell-members`. */
 export const MEMBERS_VERSION = 4
+/** The version of the chain that has the policy keys `reference` and `frequencyBandPpm`. */
+export const REFERENCE_VERSION = 5
+
+/** Whether a policy, or a change of it, needs version 5 of the chain. */
+export function namesReference(policy: Pick<Policy, 'reference' | 'frequencyBandPpm'>): boolean {
+  return policy.reference !== undefined || policy.frequencyBandPpm !== undefined
+}
 
 /** The version of the chain that a node must know to follow it from this state on. */
 export function versionToFollow({ policy = {}, resolutions, version = 1 }: ChainFeatures): number {

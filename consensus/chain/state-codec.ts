@@ -17,9 +17,11 @@ import {
   orUndefined,
   personName,
   record,
+  references,
   tuple,
   whole,
   withOptional,
+  withOptionals,
 } from './fields.ts'
 import {
   MAX_CELL_MEMBERS,
@@ -97,14 +99,9 @@ const readRequired = record<Omit<MeshState, 'recovery' | 'summarised' | 'referen
   out: listOf(key, MAX_OUT),
 })
 
-const read = withOptional(
-  'recovery',
-  recovery,
-  withOptional(
-    'summarised',
-    onlyTrue,
-    withOptional('resolutions', readResolutions, withOptional('version', whole(4), readRequired)),
-  ),
+const read = withOptionals(
+  { recovery, summarised: onlyTrue, reference: references, resolutions: readResolutions, version: whole(4) },
+  readRequired,
 )
 
 function write(state: MeshState): unknown {

@@ -6,13 +6,14 @@ import { BuiltSummaries } from './built-summaries.ts'
 import { hex } from './cid.ts'
 import { maxAgeMs } from './freshness.ts'
 import { MAX_RHYTHMS } from './limits.ts'
-import { reportersAfter } from './reports.ts'
+import { isReadable, reportersAfter } from './reports.ts'
 import { DOMAIN, type Verify } from './signed-bytes.ts'
 import { SiteReports, type HeldReport } from './site-reports.ts'
 import { hasSummaries } from './sites.ts'
 import { MAX_RELAYED_REPORTS, type CellMessage, type SummaryProposal } from './summary-messages.ts'
 import {
   compareSiteReports,
+  groupsOf,
   maxReports,
   sealSummary,
   summarise,
@@ -108,8 +109,8 @@ export class Summariser {
 
   /** Takes a verified report of a node of this cell. */
   report(report: SiteReport, isProposed = false): void {
-    const { height } = this.#init.state()
-    if (report.epoch < height || report.epoch > height + EPOCHS_AHEAD) return
+    const state = this.#init.state()
+    if (report.epoch < state.height || report.epoch > state.height + EPOCHS_AHEAD || !isReadable(report, state)) return
     this.#reports.put(report, this.#init.clock.now(), isProposed)
     // A look costs time for each site, so a large cell handles its reports in batches.
     this.#lookIn((this.#init.roster()?.keys.size ?? 0) >> 4)
@@ -265,7 +266,7 @@ export class Summariser {
     )
     if (sites.size === 0 || sites.size !== digests.length) return false
     if (reports.some((report) => this.#isTooOld(report))) return false
-    if (new Set(reports.map(({ omega }) => omega)).size > MAX_RHYTHMS) return false
+    if (groupsOf(reports).length > MAX_RHYTHMS) return false
     const built = this.#build(reports, roster)
     if (!equalBytes(built.hash, hash)) {
       this.#refused.set(proposal, roster)
@@ -279,7 +280,8 @@ export class Summariser {
   }
 
   #build(reports: readonly SiteReport[], roster: Roster): Built {
-    const summary = summarise({ mesh: this.#init.state().mesh, cell: this.#init.cell, roster }, reports)
+    const { mesh, policy } = this.#init.state()
+    const summary = summarise({ mesh, cell: this.#init.cell, roster }, reports, policy)
     const body = summaryCodec.encode(summary)
     return { summary, body, hash: sha256(body) }
   }

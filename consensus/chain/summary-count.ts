@@ -1,7 +1,8 @@
 import { partsOf } from '../light/powers.ts'
-import { dot, rhythmOf, type WeightedT } from './sites.ts'
+import { countedAmong, usedReference } from './reference.ts'
+import { dot, type WeightedT } from './sites.ts'
 import { sitesIn, type SummarisedSite, type Summary } from './summary.ts'
-import type { MeshState } from './types.ts'
+import type { MeshState, Reference } from './types.ts'
 
 // All nodes must compute the same bits, so this file uses only the operations + − · / of IEEE 754, in a fixed order.
 
@@ -9,12 +10,13 @@ const ONE = 2 ** 30
 
 export interface WeightedSite extends SummarisedSite, WeightedT {
   readonly summary: Summary
+  readonly cell: string
 }
 
 export interface SiteCount {
   /** Every report of an operator's cell, in the order of the summaries. */
   readonly all: readonly WeightedSite[]
-  /** The reports that have the rhythm. */
+  /** The reports that have the reference and the rhythm. */
   readonly counted: readonly WeightedSite[]
   readonly rhythm: number | undefined
   /** The number of parts in one unit of an operator's weight. */
@@ -29,19 +31,27 @@ export interface SiteCount {
  * @param summaries - at most one of each cell
  */
 export function countSites(
-  { operators, policy }: Pick<MeshState, 'operators' | 'policy'>,
+  state: Pick<MeshState, 'operators' | 'policy' | 'reference'>,
   summaries: readonly Summary[],
+  reference: Reference = usedReference(state),
 ): SiteCount {
+  const { operators, policy } = state
   const total = operators.reduce((sum, { weight }) => sum + weight, 0)
   const parts = partsOf(total)
   const all = summaries.flatMap((summary) => {
     const operator = operators.find(({ cell }) => cell === summary.cell)
     if (operator === undefined) return []
     const weight = Math.floor((operator.weight * parts) / summary.sites)
-    return sitesIn(summary).map(({ t, omega, name }) => ({ t, omega, name, summary, weight, re: t[0], im: t[1] }))
+    return sitesIn(summary).map((site) => ({
+      ...site,
+      summary,
+      cell: summary.cell,
+      weight,
+      re: site.t[0],
+      im: site.t[1],
+    }))
   })
-  const rhythm = rhythmOf(policy, all)
-  return { all, counted: all.filter(({ omega }) => omega === rhythm), rhythm, parts, totalWeight: total * parts }
+  return { all, ...countedAmong(all, policy, reference), parts, totalWeight: total * parts }
 }
 
 /**

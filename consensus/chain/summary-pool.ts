@@ -1,7 +1,8 @@
 import { compareBytes } from '../light/bytes.ts'
 import { hex } from './cid.ts'
 import { isRepeated, STALE_PERIODS, type Heard } from './freshness.ts'
-import { moveJudge } from './pace.ts'
+import { moveJudge, valueJudge } from './pace.ts'
+import { nextReference } from './reference.ts'
 import { reportersAfter, type OpenedReport } from './reports.ts'
 import { isCertified, sitesIn, type SignedSummary } from './summary.ts'
 import type { Extension, MeshState } from './types.ts'
@@ -102,7 +103,7 @@ export class SummaryPool {
   isMoving(restedMs: number): boolean {
     const { height, policy } = this.#state
     return [height, height + 1].some((epoch) => {
-      const hasMoved = moveJudge(policy, restedMs)
+      const hasMoved = valueJudge(policy, nextReference(this.#state), moveJudge(policy, restedMs))
       return this.#bestOf(epoch).some(({ summary }) => differs(summary, this.#counted.get(summary.cell), hasMoved))
     })
   }
@@ -133,9 +134,9 @@ function displaces(held: HeldSummary, former: HeldSummary): boolean {
 function differs(
   summary: SignedSummary,
   counted: SignedSummary | undefined,
-  hasMoved: ReturnType<typeof moveJudge>,
+  hasMoved: ReturnType<typeof valueJudge>,
 ): boolean {
   if (counted?.sites !== summary.sites || counted.size !== summary.size) return true
   const before = sitesIn(counted)
-  return sitesIn(summary).some(({ t, omega }, at) => omega !== before[at]!.omega || hasMoved(before[at]!.t, t))
+  return sitesIn(summary).some((site, at) => site.omega !== before[at]!.omega || hasMoved(before[at]!, site))
 }

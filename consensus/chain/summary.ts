@@ -12,32 +12,43 @@ import {
   key,
   listOf,
   record,
+  reference,
   refuse,
   signature,
   tuple,
   whole,
+  withOptionals,
   type Read,
 } from './fields.ts'
-import { MAX_CELL_MEMBERS, MAX_CELL_SITES, MAX_RHYTHMS, MAX_SUMMARISED_SITES, MAX_SUMMARY_BYTES } from './limits.ts'
+import {
+  MAX_CELL_MEMBERS,
+  MAX_CELL_SITES,
+  MAX_RHYTHMS,
+  MAX_SUMMARISED_SITES,
+  MAX_SUMMARY_BYTES,
+  MAX_SUMMARY_DISSENTERS,
+} from './limits.ts'
+import { isLocked } from './reference.ts'
 import type { OpenedReport } from './reports.ts'
 import { DOMAIN, type Verify } from './signed-bytes.ts'
-import type { ComplexQ30, Reporter } from './types.ts'
+import { pack, REAL_T_STEP, unpack, VALUE_BYTES, windowOf, type Window } from './summary-values.ts'
+import type { Policy, Reference, Reporter, SiteValue } from './types.ts'
 
 /** A summary of at most this many reports names their authors. */
 const MAX_NAMED_SITES = 32
-/** The bytes of one T: two big-endian 32-bit integers. */
-const T_BYTES = 8
+/** The order of the reports of one ω. */
+const REFERENCES = [undefined, 'oscillator', 'mesh']
+/** A time that is still a date when a report's shift is added. */
+const MAX_WINDOW_MS = 8e15
 const ONE = 2 ** 30
 
-/** A site's report whose signature and numbers are valid. */
-export interface SiteReport {
+/** A site's report whose signature and numbers are valid. A light node's T is that of its Emissary. */
+export interface SiteReport extends SiteValue {
   readonly bytes: Uint8Array
   readonly author: Uint8Array
   readonly epoch: number
   /** When the site made the report, in Unix milliseconds. */
   readonly time: number
-  /** T_sync of a full node, or the Emissary's T of a light node. */
-  readonly t: ComplexQ30
   readonly omega: number
   readonly nEffMilli: number
   readonly periodMs: number
@@ -47,7 +58,10 @@ export interface SiteReport {
 
 export type SiteName = Pick<SiteReport, 'author' | 'nEffMilli' | 'isCollapsed' | 'isLight'>
 
-/** What a cell's sites reported for one epoch (protocols/summary/spec.md). Reports are ordered by ω, then by author. */
+type Group = readonly [omega: number, packed: Uint8Array, reference?: Reference]
+type Dissenter = readonly [index: number, author: Uint8Array]
+
+/** What a cell's sites reported for one epoch (protocols/summary/spec.md). Reports are ordered by ω, reference and author. */
 export interface Summary {
   readonly mesh: Uint8Array
   readonly cell: string
@@ -58,13 +72,17 @@ export interface Summary {
   readonly roster: Uint8Array
   /** The Merkle root of the reports. */
   readonly root: Uint8Array
-  readonly rhythms: readonly (readonly [omega: number, packed: Uint8Array])[]
+  readonly rhythms: readonly Group[]
   /** The N_eff at the lowest third of the reports, in thousandths. */
   readonly nEffMilli: number
   /** The shortest period of the reports. The summary is repeated this often while its epoch lasts. */
   readonly periodMs: number
   /** One entry for each report, or none if there are more than 32 reports. */
   readonly names: readonly SiteName[]
+  /** It is present if a report has a frequency. */
+  readonly window?: Window
+  /** The sites of a summary without names that are not locked to the mesh, at most 64. */
+  readonly dissenters?: readonly Dissenter[]
 }
 
 /** A summary whose signatures are valid. `isCertified` says whether they are the right ones. */
@@ -84,25 +102,29 @@ export interface Roster {
 const omega: Read<number> = (value) =>
   typeof value === 'number' && value >= 0 && value < Infinity ? value : refuse('not an angular frequency')
 
+const packedValues = bytes(VALUE_BYTES, MAX_CELL_SITES * VALUE_BYTES)
+const plainGroup = tuple<readonly [number, Uint8Array]>(omega, packedValues)
+const referencedGroup = tuple<readonly [number, Uint8Array, Reference]>(omega, packedValues, reference)
+
 /** The kernels throw on a T outside the unit disc, so a summary that has one must never be named. */
-const packedT: Read<Uint8Array> = (value) => {
-  const packed = bytes(T_BYTES, MAX_CELL_SITES * T_BYTES)(value)
-  if (packed.length % T_BYTES !== 0) refuse('not a whole number of values')
-  const isInDisc = ([re, im]: ComplexQ30): boolean =>
+const group: Read<Group> = (value) => {
+  const read: Group = Array.isArray(value) && value.length === 3 ? referencedGroup(value) : plainGroup(value)
+  if (read[1].length % VALUE_BYTES !== 0) refuse('not a whole number of values')
+  const isInDisc = ({ t: [re, im] }: SiteValue): boolean =>
     Math.abs(re) <= ONE && Math.abs(im) <= ONE && re * re + im * im <= (ONE + 1) ** 2
-  return unpack(packed).every(isInDisc) ? packed : refuse('a T lies outside the unit disc')
+  return unpack(read[1], read[2], undefined).every(isInDisc) ? read : refuse('a T lies outside the unit disc')
 }
 
 const nameFields = tuple<readonly [Uint8Array, number, boolean, boolean]>(key, whole(), flag, flag)
 
-const fields = record<Summary>({
+const required = record<Omit<Summary, 'window' | 'dissenters'>>({
   mesh: cidBytes,
   cell: cellName,
   epoch: whole(1),
   sites: whole(1, MAX_CELL_SITES),
   roster: bytes(32),
   root: bytes(32),
-  rhythms: ascending(listOf(tuple<Summary['rhythms'][number]>(omega, packedT), MAX_RHYTHMS), (a, b) => a[0] - b[0]),
+  rhythms: ascending(listOf(group, MAX_RHYTHMS), (a, b) => a[0] - b[0] || compareReferences(a[2], b[2])),
   nEffMilli: whole(),
   periodMs: whole(1, 60_000),
   names: listOf((value) => {
@@ -110,6 +132,15 @@ const fields = record<Summary>({
     return { author, nEffMilli, isCollapsed, isLight }
   }, MAX_NAMED_SITES),
 })
+
+const dissenter = tuple<Dissenter>(whole(0, MAX_CELL_SITES - 1), key)
+const fields = withOptionals(
+  {
+    window: tuple<Window>(whole(0, MAX_WINDOW_MS), whole(1, MAX_WINDOW_MS)),
+    dissenters: ascending(listOf(dissenter, MAX_SUMMARY_DISSENTERS), (a, b) => a[0] - b[0]),
+  },
+  required,
+)
 
 /** The bytes that the members of a cell sign. */
 export const summaryCodec: Codec<Summary> = defineCanonical(
@@ -119,6 +150,7 @@ export const summaryCodec: Codec<Summary> = defineCanonical(
     const summary = fields(value)
     const size = sizeOf(summary)
     if (size === 0 || size > summary.sites) refuse('no report, or more reports than sites')
+    if (summary.dissenters !== undefined && size <= MAX_NAMED_SITES) refuse('names beside dissenters')
     return summary.names.length === (size > MAX_NAMED_SITES ? 0 : size) ? summary : refuse('not one name per report')
   },
   (summary) => ({
@@ -185,7 +217,11 @@ export function isCertified({ cell, size, signers }: SignedSummary, reporters: r
 }
 
 export function compareSiteReports(a: SiteReport, b: SiteReport): number {
-  return a.omega - b.omega || compareBytes(a.author, b.author)
+  return a.omega - b.omega || compareReferences(a.reference, b.reference) || compareBytes(a.author, b.author)
+}
+
+function compareReferences(a: Reference | undefined, b: Reference | undefined): number {
+  return REFERENCES.indexOf(a) - REFERENCES.indexOf(b)
 }
 
 /** @param entries - at least one */
@@ -193,12 +229,19 @@ export function merkleRoot(entries: readonly Uint8Array[]): Uint8Array {
   return foldHashes(entries.map(leafHash))
 }
 
-/** @param reports - one or more reports of one epoch, in the order of `compareSiteReports` */
+/**
+ * @param reports - one or more reports of one epoch, in the order of `compareSiteReports`
+ * @param policy - it decides which sites a large summary names as dissenters
+ */
 export function summarise(
   { mesh, cell, roster }: { mesh: Uint8Array; cell: string; roster: Roster },
   reports: readonly SiteReport[],
+  policy: Pick<Policy, 'collapseThreshold'> = { collapseThreshold: 0 },
 ): Summary {
   const windows = reports.map(({ nEffMilli }) => nEffMilli).sort((a, b) => a - b)
+  const window = windowOf(reports)
+  const isLarge = reports.length > MAX_NAMED_SITES
+  const dissenters = isLarge ? dissentersIn(reports, policy) : []
   return {
     mesh,
     cell,
@@ -206,42 +249,61 @@ export function summarise(
     sites: roster.keys.size,
     roster: roster.root,
     root: merkleRoot(reports.map(({ bytes }) => bytes)),
-    rhythms: [...Map.groupBy(reports, ({ omega }) => omega)].map(([omega, group]) => [omega, pack(group)]),
+    rhythms: groupsOf(reports).map((group): Group => {
+      const [{ omega, reference }, packed] = [group[0]!, pack(group, window)]
+      return reference === undefined ? [omega, packed] : [omega, packed, reference]
+    }),
     nEffMilli: windows[Math.ceil(windows.length / 3) - 1]!,
     periodMs: Math.min(...reports.map(({ periodMs }) => periodMs)),
-    names: reports.length > MAX_NAMED_SITES ? [] : reports,
+    names: isLarge ? [] : reports,
+    ...(window && { window }),
+    ...(dissenters.length > 0 && { dissenters }),
   }
 }
 
+/** Groups reports by their ω and their reference. */
+export function groupsOf<Report extends SiteReport>(reports: readonly Report[]): Report[][] {
+  return [...Map.groupBy(reports, ({ omega, reference }) => `${omega} ${reference}`).values()]
+}
+
+/** Sites that have a frequency may be islands, so they are named first. T is judged as the summary keeps it. */
+function dissentersIn(reports: readonly SiteReport[], policy: Pick<Policy, 'collapseThreshold'>): Dissenter[] {
+  const dissents = ({ t: [re], reference, isWarming }: SiteReport): boolean =>
+    reference === 'mesh' && !isWarming && !isLocked({ t: [re - (re % REAL_T_STEP), 0] }, policy)
+  const rank = (index: number): number => (reports[index]!.frequency === undefined ? 1 : 0)
+  return reports
+    .flatMap((report, index) => (dissents(report) ? index : []))
+    .sort((a, b) => rank(a) - rank(b))
+    .slice(0, MAX_SUMMARY_DISSENTERS)
+    .sort((a, b) => a - b)
+    .map((index) => [index, reports[index]!.author])
+}
+
 /** One report of a summary. */
-export interface SummarisedSite {
-  readonly t: ComplexQ30
+export interface SummarisedSite extends SiteValue {
   readonly omega: number
   readonly name: SiteName | undefined
+  /** A large summary has no names, but it has the authors of its dissenters. */
+  readonly author: Uint8Array | undefined
 }
 
 /** @returns the summary's reports, in the order of the leaves of its Merkle tree */
-export function sitesIn({ rhythms, names }: Summary): SummarisedSite[] {
-  let at = 0
-  return rhythms.flatMap(([omega, packed]) => unpack(packed).map((t) => ({ t, omega, name: names[at++] })))
+export function sitesIn({ rhythms, names, window, dissenters }: Summary): SummarisedSite[] {
+  const authors = new Map(dissenters)
+  let at = -1
+  return rhythms.flatMap(([omega, packed, reference]) =>
+    unpack(packed, reference, window).map((value) => {
+      const name = names[++at]
+      return { ...value, omega, name, author: name?.author ?? authors.get(at) }
+    }),
+  )
+}
+
+/** Whether the summary has something that only version 5 of the chain knows. */
+export function namesReferences({ rhythms, window, dissenters }: Summary): boolean {
+  return window !== undefined || dissenters !== undefined || rhythms.some((group) => group.length > 2)
 }
 
 function sizeOf({ rhythms }: Summary): number {
-  return rhythms.reduce((sum, [, packed]) => sum + packed.length / T_BYTES, 0)
-}
-
-function pack(reports: readonly SiteReport[]): Uint8Array {
-  const view = new DataView(new ArrayBuffer(reports.length * T_BYTES))
-  reports.forEach(({ t: [re, im] }, at) => {
-    view.setInt32(at * T_BYTES, re)
-    view.setInt32(at * T_BYTES + 4, im)
-  })
-  return new Uint8Array(view.buffer)
-}
-
-function unpack(packed: Uint8Array): ComplexQ30[] {
-  const view = new DataView(packed.buffer, packed.byteOffset, packed.byteLength)
-  const values: ComplexQ30[] = []
-  for (let at = 0; at < packed.length; at += T_BYTES) values.push([view.getInt32(at), view.getInt32(at + 4)])
-  return values
+  return rhythms.reduce((sum, [, packed]) => sum + packed.length / VALUE_BYTES, 0)
 }

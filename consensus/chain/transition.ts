@@ -6,11 +6,12 @@ import { Draft } from './draft.ts'
 import { applyEvidence } from './evidence.ts'
 import { applyCommand, tally } from './governance.ts'
 import { MAX_SUNDRY_BYTES } from './limits.ts'
+import { nextReference } from './reference.ts'
 import { reportersAfter } from './reports.ts'
 import { cidOfSet } from './set-codec.ts'
 import type { Signatures } from './signed-bytes.ts'
 import { hasSummaries } from './sites.ts'
-import type { EpochBlock, MeshState } from './types.ts'
+import type { EpochBlock, EpochHeader, MeshState } from './types.ts'
 
 export type Sundry = Pick<EpochBlock, 'attestations' | 'governance' | 'evidence'>
 
@@ -31,7 +32,10 @@ export function transition(state: MeshState, sundry: Sundry, signatures: Signatu
 }
 
 /** @returns the state after the epoch whose parts have been applied */
-export function settled(draft: Draft, header: { time: number; value: Uint8Array }): MeshState {
+export function settled(
+  draft: Draft,
+  header: Pick<EpochHeader, 'time' | 'reference'> & { value: Uint8Array },
+): MeshState {
   const { before } = draft
   const { recovery } = before
   // The signers of a recovery epoch said nothing beside their signatures, so the next block carries nothing of them.
@@ -48,6 +52,7 @@ export function settled(draft: Draft, header: { time: number; value: Uint8Array 
     nextValidators: draft.operators === before.operators ? before.nextValidators : setOf(draft),
     reporters: isRecovery ? [] : reportersAfter(before),
     ...(hasSummaries(before.policy) && { summarised: true }),
+    ...(header.reference && { reference: { used: nextReference(before), next: header.reference.next } }),
     policy: draft.policy,
     motions: draft.motions,
     ...(draft.resolutions && { resolutions: draft.resolutions }),

@@ -52,6 +52,10 @@ export interface Policy {
   readonly rhythm?: number | null
   /** With this key, epochs carry one summary of each cell instead of reports. It needs the arithmetic `sites`. */
   readonly summaries?: true
+  /** What the sites compare their signals with; the oscillator if it is absent. It needs the arithmetic `sites`. */
+  readonly reference?: Reference | 'auto'
+  /** A frequency that is farther from the rhythm wakes the chain and raises an alert. The default is 1000. */
+  readonly frequencyBandPpm?: number
 }
 
 /** What a site compares its signal with: a fixed oscillator, or the other sites. */
@@ -61,6 +65,35 @@ export type Reference = 'oscillator' | 'mesh'
 export interface References {
   readonly used: Reference
   readonly next: Reference
+}
+
+/** What a report says about its site's signal. */
+export interface SiteValue {
+  /** It is real and not negative under the reference `mesh`. */
+  readonly t: ComplexQ30
+  /** Only a site that can use either reference names one. The other sites use the oscillator. */
+  readonly reference?: Reference
+  /** Under the reference `mesh`: the site has too few slots for a verdict. */
+  readonly isWarming?: true
+  /** Under the reference `mesh`: how far the site is from the rhythm, over the slots that end at `toMs`. */
+  readonly frequency?: { readonly offsetPpb: number; readonly toMs: number; readonly spanMs: number }
+}
+
+/** The frequency of the locked sites, as the mean between two instants in Unix milliseconds. */
+export interface AgreedFrequency {
+  readonly hz: number
+  /** The frequency of the rhythm. */
+  readonly nominalHz: number
+  readonly fromMs: number
+  readonly toMs: number
+}
+
+/** The sites that stand outside a lock of the mesh. An island has a rhythm of its own, at another frequency. */
+export interface Dissent {
+  readonly sites: number
+  readonly islands: number
+  /** At most twelve of them, the islands first. With summaries, only the cell vouches that the key is one of its sites. */
+  readonly named: readonly { readonly key: Uint8Array; readonly cell: string; readonly isIsland: boolean }[]
 }
 
 /** One change of the set or the policy. */
@@ -156,7 +189,7 @@ export interface MeshState {
   readonly recovery?: RecoveryRecord
   /** The resolutions that hold, by name. It is absent until the first one is moved, which earlier releases cannot read. */
   readonly resolutions?: readonly Resolution[]
-  /** The version of the chain that a node must know, from the first motion of version 4 on. */
+  /** The version of the chain that a node must know, from the first motion of version 4 or later on. */
   readonly version?: number
 }
 
@@ -207,6 +240,11 @@ export interface EpochHeader {
   readonly t: ComplexQ30
   readonly median: ComplexQ30
   readonly decision: EpochDecision
+  /** It is absent until the policy has the key `reference`. The reference is then the oscillator. */
+  readonly reference?: References
+  /** Only an epoch that is locked under the reference `mesh` has these two. */
+  readonly frequency?: AgreedFrequency
+  readonly dissent?: Dissent
   /** The last recovery, which may be this epoch. It is absent in a chain that has had none. */
   readonly recovery?: Break
 }

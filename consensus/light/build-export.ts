@@ -69,6 +69,7 @@ export async function buildExport(chain: ExportChain, height: number, from = 0):
     validators: target.bytes.validators,
     certificate: target.bytes.certificate,
     state: isBefore ? state : null,
+    ...(readHeader(target.bytes.header).reference && { hasReference: true }),
   })
 }
 

@@ -36,6 +36,8 @@ export interface ExportBytes {
   readonly report?: Uint8Array
   /** The state before the first epoch of the path, which has its trusting period. A file with it has version 3. */
   readonly firstState?: Uint8Array
+  /** Whether the epoch's header names its reference. Such a file has version 4, whatever else it holds. */
+  readonly hasReference?: true
 }
 
 export function encodeExport({
@@ -47,6 +49,7 @@ export function encodeExport({
   state,
   report,
   firstState,
+  hasReference,
 }: ExportBytes): Uint8Array {
   const hops = path.map((hop) => [hop.header, hop.validators, hop.next, hop.certificate])
   const fields = {
@@ -59,6 +62,7 @@ export function encodeExport({
     state,
     ...(report && { v: 2, report }),
     ...(firstState && { v: 3, firstState }),
+    ...(hasReference && { v: 4 }),
   }
   const bytes = encode(new Map<string, Data>(Object.entries(fields)))
   if (path.length <= MAX_HOPS && bytes.length <= MAX_EXPORT_BYTES) return bytes
@@ -79,7 +83,7 @@ export function decodeExport(bytes: Uint8Array): ExportBytes {
     ...(hasReport ? (['report'] as const) : []),
     ...(hasFirst ? (['firstState'] as const) : []),
   )
-  if (v !== (hasFirst ? 3 : hasReport ? 2 : 1))
+  if (v !== 4 && v !== (hasFirst ? 3 : hasReport ? 2 : 1))
     throw malformed('the file is of a later version than this program reads')
   return {
     genesis: bytesOf('the genesis', genesis),
@@ -90,6 +94,7 @@ export function decodeExport(bytes: Uint8Array): ExportBytes {
     state: state === null ? null : bytesOf('the state', state),
     ...(hasReport && { report: bytesOf('the report', report) }),
     ...(hasFirst && { firstState: bytesOf('the first state', firstState) }),
+    ...(v === 4 && { hasReference: true }),
   }
 }
 
@@ -117,10 +122,12 @@ function readTarget({ header, validators, certificate }: Omit<HopBytes, 'next'>)
 }
 
 /** The exported epoch; its lists, state and header are those that its header and block name. */
-export function readEpoch({ epoch, validators, certificate, state }: ExportBytes): Target {
+export function readEpoch({ epoch, validators, certificate, state, hasReference }: ExportBytes): Target {
   const parts = tupleOf('the epoch', decodeWithin('the epoch', epoch, BLOCK), 6)
   const [header, ...lists] = parts.map((part) => bytesOf('a part of the epoch', part))
   const target = readTarget({ header: header!, validators, certificate })
+  if ((target.header.reference !== undefined) !== (hasReference === true))
+    throw malformed('the version of the file is not that of its epoch')
   LISTS.forEach((name, i) => {
     if (!equalBytes(cidOf(lists[i]!), target.header[name])) {
       throw broken(target.header.height, `its ${name} are not those that were decided on`)

@@ -1,6 +1,14 @@
 import type { CommitCertificate, Validator } from '../../wasm/bft/types.ts'
 import { cidOf } from '../chain/cid.ts'
-import type { Break, ComplexQ30, EpochDecision, EpochHeader } from '../chain/types.ts'
+import type {
+  AgreedFrequency,
+  Break,
+  ComplexQ30,
+  Dissent,
+  EpochDecision,
+  EpochHeader,
+  References,
+} from '../chain/types.ts'
 import { compareBytes } from './bytes.ts'
 import { encode, type Data } from './cbor.ts'
 import {
@@ -11,6 +19,7 @@ import {
   flagOf,
   listOf,
   malformed,
+  textOf,
   tupleOf,
   wholeOf,
   type Limits,
@@ -23,21 +32,25 @@ import type { ValidatorSet } from './skip.ts'
  */
 const MAX_VALIDATORS = 64
 const MAX_POWER = 2 ** 33 - 1
-const HEADER: Limits = { maxBytes: 2048, maxItems: 64 }
+const HEADER: Limits = { maxBytes: 2048, maxItems: 192 }
+const MAX_DISSENTERS = 12
 const SET: Limits = { maxBytes: 4096, maxItems: 3 * MAX_VALIDATORS + 1 }
 const CERTIFICATE: Limits = { maxBytes: 8192, maxItems: 3 * MAX_VALIDATORS + 5 }
 
 export function readHeader(bytes: Uint8Array): EpochHeader {
   const fields = decodeWithin('a header', bytes, HEADER)
-  const hasRecovery = fields instanceof Map && fields.has('recovery')
-  const { v, height, round, time, proposer, t, median, decision, recovery, ...cids } = fieldsOf(
-    'a header',
-    fields,
-    ...(hasRecovery ? (['recovery'] as const) : []),
-    ...(['v', 'mesh', 'height', 'round', 'time', 'proposer', 'previous', 'validators', 'nextValidators'] as const),
-    ...(['state', 'precommits', 'reports', 'attestations', 'governance', 'evidence'] as const),
-    ...(['t', 'median', 'decision'] as const),
+  const optional = (['recovery', 'reference', 'frequency', 'dissent'] as const).filter(
+    (name) => fields instanceof Map && fields.has(name),
   )
+  const { v, height, round, time, proposer, t, median, decision, recovery, reference, frequency, dissent, ...cids } =
+    fieldsOf(
+      'a header',
+      fields,
+      ...optional,
+      ...(['v', 'mesh', 'height', 'round', 'time', 'proposer', 'previous', 'validators', 'nextValidators'] as const),
+      ...(['state', 'precommits', 'reports', 'attestations', 'governance', 'evidence'] as const),
+      ...(['t', 'median', 'decision'] as const),
+    )
   if (v !== 1) throw malformed('the epoch is of a later version than this program reads')
   const read = (name: keyof typeof cids): Uint8Array => cidBytesOf(`${name} of a header`, cids[name])
   return {
@@ -59,7 +72,34 @@ export function readHeader(bytes: Uint8Array): EpochHeader {
     t: complexOf(t),
     median: complexOf(median),
     decision: decisionOf(decision),
-    ...(hasRecovery ? { recovery: breakOf(recovery) } : {}),
+    ...(recovery !== undefined && { recovery: breakOf(recovery) }),
+    ...(reference !== undefined && { reference: referencesOf(reference) }),
+    ...(frequency !== undefined && { frequency: frequencyOf(frequency) }),
+    ...(dissent !== undefined && { dissent: dissentOf(dissent) }),
+  }
+}
+
+function referencesOf(value: Data): References {
+  const { used, next } = fieldsOf('the reference', value, 'used', 'next')
+  if ((used === 'mesh' || used === 'oscillator') && (next === 'mesh' || next === 'oscillator')) return { used, next }
+  throw malformed('the epoch has a reference that this program does not know')
+}
+
+function frequencyOf(value: Data): AgreedFrequency {
+  const { hz, nominalHz, fromMs, toMs } = fieldsOf('the frequency', value, 'hz', 'nominalHz', 'fromMs', 'toMs')
+  if (typeof hz !== 'number' || typeof nominalHz !== 'number') throw malformed('the frequency is not a number')
+  return { hz, nominalHz, fromMs: wholeOf('its beginning', fromMs), toMs: wholeOf('its end', toMs) }
+}
+
+function dissentOf(value: Data): Dissent {
+  const { sites, islands, named } = fieldsOf('the dissent', value, 'sites', 'islands', 'named')
+  return {
+    sites: wholeOf('its sites', sites, 1),
+    islands: wholeOf('its islands', islands),
+    named: listOf('its names', named, MAX_DISSENTERS).map((one) => {
+      const { key, cell, isIsland } = fieldsOf('a dissenter', one, 'key', 'cell', 'isIsland')
+      return { key: bytesOf('a key', key, 32), cell: textOf('a cell', cell), isIsland: flagOf('isIsland', isIsland) }
+    }),
   }
 }
 

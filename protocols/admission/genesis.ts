@@ -107,6 +107,14 @@ export function meshIdOf(genesis: Genesis): string {
   return id
 }
 
+/**
+ * Whether the validators give the mesh the policy `reference=auto` by themselves. The genesis says so in the flag `open`,
+ * which earlier releases accept and ignore. A new field would have kept them out of every new mesh.
+ */
+export function startsWithAuto({ open, version }: Genesis): boolean {
+  return open && version >= 2
+}
+
 /** @returns the founder with this peer id as a member: full ones have both rights */
 export function founderOf(genesis: Genesis, peerId: string): Member | undefined {
   for (const operator of genesis.operators) {

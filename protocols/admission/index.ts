@@ -8,6 +8,7 @@ export {
   foundersOf,
   meshIdOf,
   parseGenesis,
+  startsWithAuto,
   toleratedFaults,
   type GenesisOptions,
 } from './genesis.ts'

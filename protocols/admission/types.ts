@@ -42,7 +42,7 @@ export interface Genesis {
   name: string
   /** Unix milliseconds. */
   created: number
-  /** Reserved for a mesh that also offers plain `/noise`, for content and queries only: no release does yet. */
+  /** Leaves the reference open: the mesh takes the policy `reference=auto` (`startsWithAuto`). It admits no stranger. */
   open: boolean
   /** Angular frequency ω of the mesh's oscillator, rad/s, > 0. */
   omega: number

@@ -33,8 +33,16 @@ export interface PhaseReport {
   heads: Uint8Array[]
   /** ω of the author's oscillator in rad/s, from `roundedOmega`. A report with it has version 2. */
   omega?: number
+  /** What the values are measured against. Only a site that can use either names one, and its report has version 3. */
+  reference?: 'oscillator' | 'mesh'
+  /** Under the reference `mesh`: the site has too few slots for a verdict. */
+  isWarming?: true
+  /** Under the reference `mesh`: how far the site is from ω, over the slots that end at `toMs`. */
+  frequency?: { offsetPpb: number; toMs: number; spanMs: number }
 }
 
+export const MAX_OFFSET_PPB = 2 ** 31 - 1
+const MAX_TIME_MS = 8e15
 const Q30_ONE = 2 ** 30
 const part = z.int().min(-Q30_ONE).max(Q30_ONE)
 /** A reported T may not leave the unit disc by more than the rounding of both parts (docs/coherence.md P1). */
@@ -49,6 +57,9 @@ const fields = z.strictObject({
   c: z.int().min(0).max(7),
   d: z.tuple([z.int().min(0).max(Q30_ONE), z.int().min(0).max(3_141_593)]).nullable(),
   e: complex,
+  f: z
+    .tuple([z.int().min(-1e9).max(MAX_OFFSET_PPB), counter.max(MAX_TIME_MS), z.int().min(1).max(MAX_TIME_MS)])
+    .exactOptional(),
   g: counter,
   h: z.array(bytes.refine((cid) => cid.byteLength <= 48, 'is too long for a CID')).max(2),
   k: complex.nullable(),
@@ -56,12 +67,20 @@ const fields = z.strictObject({
   n: counter,
   p: z.int().min(MIN_PERIOD_MS).max(MAX_PERIOD_MS),
   q: counter,
+  r: z.enum(['oscillator', 'mesh']).exactOptional(),
   s: complex,
   t: counter,
-  v: z.literal([1, 2]),
+  u: z.literal(true).exactOptional(),
+  v: z.literal([1, 2, 3]),
   w: z.number().min(0).exactOptional(),
 })
-const body = fields.refine(({ v, w }) => (v === 2) === (w !== undefined), 'has ω exactly if its version is 2')
+const body = fields
+  .refine(({ v, w }) => (v === 1) === (w === undefined), 'has ω exactly from version 2 on')
+  .refine(({ v, r }) => (v === 3) === (r !== undefined), 'has a reference exactly if its version is 3')
+  .refine(
+    ({ r, s: [re, im], f, u }) => (r === 'mesh' ? re >= 0 && im === 0 : (f ?? u) === undefined),
+    'does not fit its reference',
+  )
 
 const bodyCodec = defineCodec('phase report', MAX_REPORT_BYTES, body)
 
@@ -79,6 +98,7 @@ export const phaseCodecs = [bodyCodec, envelopeCodec]
 
 export function encodeReport(report: PhaseReport): Uint8Array {
   const { emissary, master, sync } = report.collapsed
+  const { reference, isWarming, frequency } = report
   return bodyCodec.encode({
     a: report.author,
     c: (emissary ? 1 : 0) | (master ? 2 : 0) | (sync ? 4 : 0),
@@ -94,6 +114,9 @@ export function encodeReport(report: PhaseReport): Uint8Array {
     s: report.sync,
     t: report.time,
     ...(report.omega === undefined ? { v: 1 } : { v: 2, w: report.omega }),
+    ...(reference && { v: 3, r: reference }),
+    ...(isWarming && { u: true }),
+    ...(frequency && { f: [frequency.offsetPpb, frequency.toMs, frequency.spanMs] }),
   })
 }
 
@@ -115,5 +138,8 @@ export function decodeReport(bytes: Uint8Array): PhaseReport {
     alignment: wire.d === null ? null : { magnitude: wire.d[0], argument: wire.d[1] },
     heads: wire.h,
     ...(wire.w !== undefined && { omega: wire.w }),
+    ...(wire.r && { reference: wire.r }),
+    ...(wire.u && { isWarming: true }),
+    ...(wire.f && { frequency: { offsetPpb: wire.f[0], toMs: wire.f[1], spanMs: wire.f[2] } }),
   }
 }

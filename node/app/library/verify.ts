@@ -10,6 +10,8 @@
  * console.log(epoch.header.height, epoch.header.t.map((part) => part / 2 ** 30), epoch.signedPower, epoch.totalPower)
  * ```
  *
+ * Where the sites are compared with each other, `header.frequency` is their agreed frequency, and `header.dissent` names those that stood apart.
+ *
  * `kairos name prove CELL/NAME -o FILE` does the same for a name, which {@link verifyName} checks.
  *
  * `kairos signal prove NAME -o FILE` does the same for the readings of sensors, which {@link verifyReadings} checks.
@@ -22,7 +24,16 @@
  * @packageDocumentation
  */
 export { CodedError } from '../../../protocols/shared/errors.ts'
-export type { Break, ComplexQ30, EpochDecision, EpochHeader } from '../../../consensus/chain/types.ts'
+export type {
+  AgreedFrequency,
+  Break,
+  ComplexQ30,
+  Dissent,
+  EpochDecision,
+  EpochHeader,
+  Reference,
+  References,
+} from '../../../consensus/chain/types.ts'
 export type { Signed } from '../../../consensus/light/certificate.ts'
 export { MAX_EXPORT_BYTES, type ExportBytes, type HopBytes } from '../../../consensus/light/file.ts'
 export {

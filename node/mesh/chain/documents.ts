@@ -3,9 +3,11 @@ import { openCommand } from '../../../consensus/chain/command-codec.ts'
 import { holdsFrom } from '../../../consensus/chain/governance.ts'
 import { evidenceCodec } from '../../../consensus/chain/evidence-codec.ts'
 import { countedReports } from '../../../consensus/chain/reports.ts'
+import { nextReference } from '../../../consensus/chain/reference.ts'
 import { countsSites } from '../../../consensus/chain/sites.ts'
+import { countSites } from '../../../consensus/chain/summary-count.ts'
 import { summariesIn } from '../../../consensus/chain/summary.ts'
-import type { Change, ComplexQ30, FinalEpoch, MeshState, Motion } from '../../../consensus/chain/types.ts'
+import type { Change, ComplexQ30, EpochHeader, FinalEpoch, MeshState, Motion } from '../../../consensus/chain/types.ts'
 import type { CommitCertificate, Validator } from '../../../consensus/bft/index.ts'
 import { toleratedFaults } from '../../../protocols/admission/index.ts'
 import { isMeanOfHalves, isReport, readReport, type PhaseReport } from '../../../protocols/phase/index.ts'
@@ -16,6 +18,7 @@ import { someOf } from '../../base/cli/text.ts'
 import { countedReport } from './epochs/epoch-ports.ts'
 import type { EpochDocument, EpochRow, ValidatorsDocument, ChainSummary } from './schemas.ts'
 import { reportCount, summaryRows } from './reports/summary-rows.ts'
+import { dissentIn, valueRow, verdictRow } from './reports/verdict-rows.ts'
 import type { MotionRow } from './types.ts'
 import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
 import type { Named } from './peer-names.ts'
@@ -36,9 +39,9 @@ export interface Naming {
 
 type Names = Pick<Naming, 'named' | 'cellOf' | 'certifiedCell'>
 
-export function epochRow({ block, certificate }: FinalEpoch, { named }: Names): EpochRow {
+export function epochRow({ block, certificate }: FinalEpoch, naming: Names): EpochRow {
   const { header } = block
-  const proposer = named(header.proposer)
+  const proposer = naming.named(header.proposer)
   const t = complexOf(header.t)
   return {
     height: header.height,
@@ -51,6 +54,7 @@ export function epochRow({ block, certificate }: FinalEpoch, { named }: Names): 
     t,
     magnitudeSquared: squared(t),
     collapsed: header.decision.collapsed,
+    ...verdictRow(header, naming),
     evidence: block.evidence.length,
     governance: block.governance.length,
   }
@@ -99,10 +103,15 @@ function certificateDocument(
 function listRows({ block }: FinalEpoch, naming: Names, before: MeshState | undefined) {
   const { mesh } = block.header
   const summaries = summariesIn(mesh, block.reports)
+  const reports = (summaries.length > 0 ? [] : block.reports).map((bytes) => readReport(bytes, mesh)).filter(isReport)
+  const opened = reports.flatMap((report) => countedReport(report) ?? [])
+  const counted =
+    before && (summaries.length > 0 ? countSites(before, summaries).counted : countedReports(before, opened))
   return {
+    ...(before && dissentIn(block.header, counted!, before.policy, naming)),
     ...(summaries.length > 0
       ? summaryRows(summaries, naming, before)
-      : { reportRows: reportRows(block.reports, mesh, naming, before) }),
+      : { reportRows: reportRows(reports, naming, counted) }),
     attestations: block.attestations.flatMap((bytes) => {
       const opened = openAttestation(mesh, bytes)
       if (typeof opened === 'string') return []
@@ -127,26 +136,28 @@ function listRows({ block }: FinalEpoch, naming: Names, before: MeshState | unde
 
 /** A report does not count if its author has two reports in the epoch, or if its T is not the mean of its halves. */
 function reportRows(
-  envelopes: readonly Uint8Array[],
-  mesh: Uint8Array,
+  reports: readonly PhaseReport[],
   { named, cellOf }: Names,
-  before: MeshState | undefined,
+  weighed: readonly { author: Uint8Array | undefined }[] | undefined,
 ) {
-  const reports = envelopes.map((bytes) => readReport(bytes, mesh)).filter((one): one is PhaseReport => isReport(one))
   const said = new Map<string, number>()
   for (const { author } of reports) said.set(text(author), (said.get(text(author)) ?? 0) + 1)
-  const opened = reports.flatMap((report) => countedReport(report) ?? [])
-  const counted = before && new Set(countedReports(before, opened).map(({ author }) => text(author)))
+  const counted = weighed && new Set(weighed.map(({ author }) => author && text(author)))
   return reports.map((report) => ({
     ...named(report.author),
     cell: cellOf(report.author),
     t: complexOf(report.sync),
     counted: counted?.has(text(report.author)) ?? (said.get(text(report.author)) === 1 && isMeanOfHalves(report)),
     ...(report.omega !== undefined && { omega: report.omega }),
+    ...valueRow(report),
   }))
 }
 
-export function validatorsDocument(state: MeshState, { named, isSelf, isConnected }: Naming): ValidatorsDocument {
+export function validatorsDocument(
+  state: MeshState,
+  { named, isSelf, isConnected }: Naming,
+  startsWithAuto = false,
+): ValidatorsDocument {
   const powers = new Map(state.validators.map(({ key, power }) => [text(key), power]))
   return {
     height: state.height,
@@ -172,6 +183,10 @@ export function validatorsDocument(state: MeshState, { named, isSelf, isConnecte
             },
     })),
     policy: state.policy,
+    reference: {
+      policy: state.policy.reference ?? (startsWithAuto ? 'auto' : 'oscillator'),
+      inForce: nextReference(state),
+    },
     ...(state.resolutions && { resolutions: [...state.resolutions] }),
     total: totalOf(state.validators),
     toleratedFaults: toleratedFaults(state),
@@ -252,7 +267,7 @@ function text(key: Uint8Array): string {
   return Buffer.from(key).toString('latin1')
 }
 
-export type LastEpoch = Pick<ChainSummary, 't' | 'collapsed' | 'weightAgreeing'>
+export type LastEpoch = Pick<ChainSummary, 't' | 'collapsed' | 'weightAgreeing'> & { header?: EpochHeader }
 
 interface SummaryInit {
   state: MeshState
@@ -264,9 +279,10 @@ interface SummaryInit {
   behind: number
   problem: CodedError | undefined
   isSelf: Naming['isSelf']
+  naming?: Names
 }
 
-export function summaryOf({ state, last, trust, tally, behind, problem, isSelf }: SummaryInit): ChainSummary {
+export function summaryOf({ state, last, trust, tally, behind, problem, isSelf, naming }: SummaryInit): ChainSummary {
   const { height, time, head, validators, operators } = state
   const t = last?.t ?? null
   return {
@@ -279,6 +295,7 @@ export function summaryOf({ state, last, trust, tally, behind, problem, isSelf }
     magnitudeSquared: t === null ? null : squared(t),
     collapsed: last?.collapsed ?? null,
     ...(last?.weightAgreeing !== undefined && { weightAgreeing: last.weightAgreeing }),
+    ...(last?.header && naming && verdictRow(last.header, naming)),
     validators: validators.length,
     operators: operators.length,
     toleratedFaults: toleratedFaults(state),
@@ -293,7 +310,8 @@ export function summaryOf({ state, last, trust, tally, behind, problem, isSelf }
 export function lastOf({ block }: FinalEpoch): LastEpoch {
   const { t, decision } = block.header
   const { collapsed, agreeingWeight, totalWeight } = decision
-  return { t: complexOf(t), collapsed, weightAgreeing: totalWeight === 0 ? 0 : agreeingWeight / totalWeight }
+  const weightAgreeing = totalWeight === 0 ? 0 : agreeingWeight / totalWeight
+  return { t: complexOf(t), collapsed, weightAgreeing, header: block.header }
 }
 
 export function problemOf({ code, message, hint }: CodedError): NonNullable<ChainSummary['problem']> {

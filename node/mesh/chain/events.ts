@@ -1,6 +1,7 @@
 import { CID } from 'multiformats/cid'
 import { isPending } from '../../../consensus/chain/governance.ts'
 import type { FinalEpoch, MeshState, Motion } from '../../../consensus/chain/types.ts'
+import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
 import type { EventLog } from '../../base/host/events.ts'
 import { reportCount } from './reports/summary-rows.ts'
 import type { MeshService } from './types.ts'
@@ -32,6 +33,9 @@ function epochOf({ block, certificate }: FinalEpoch, { height, head }: MeshState
     reports: reportCount(block),
     t: [re / ONE, im / ONE],
     collapsed: header.decision.collapsed,
+    ...(header.reference && { reference: header.reference.used }),
+    ...(header.frequency && { frequencyHz: header.frequency.hz }),
+    ...(header.dissent && { dissenters: header.dissent.named.map(({ key }) => peerIdOf(key)) }),
   }
 }
 

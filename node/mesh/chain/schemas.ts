@@ -4,6 +4,32 @@ import { complex, count, errorDocument, isoTime, lineOfText, peer } from '../../
 
 const magnitudeSquared = z.number().describe('|T|², 0 to 1')
 
+const frequencyHz = z.number().exactOptional().describe('The site’s own frequency')
+const dissenter = z.object({
+  peerId: z.string(),
+  name: z.string(),
+  cell: z.string(),
+  isIsland: z.boolean().describe('Whether the site has a rhythm of its own, at another frequency'),
+  frequencyHz,
+})
+export type Dissenter = z.output<typeof dissenter>
+
+const verdict = z.object({
+  reference: z.enum(['oscillator', 'mesh']).describe('What the counted sites compared their signals with'),
+  frequency: z
+    .object({ hz: z.number(), nominalHz: z.number(), from: isoTime, to: isoTime })
+    .exactOptional()
+    .describe('The weighted median of the locked sites’ frequencies, as the mean between two times'),
+  dissent: z
+    .object({ sites: count, islands: count, named: z.array(dissenter) })
+    .exactOptional()
+    .describe(
+      'The sites outside the lock of the mesh. A whole epoch names up to 64 of each cell, and a header 12 in all',
+    ),
+})
+/** What an epoch says beside T. Only a lock under the reference `mesh` has a frequency and dissenters. */
+export type Verdict = z.output<typeof verdict>
+
 export const chainSummary = z
   .object({
     height: count,
@@ -21,6 +47,8 @@ export const chainSummary = z
       .number()
       .exactOptional()
       .describe('The share of the weight that agrees, 0 to 1; a collapse needs two thirds'),
+    ...verdict.shape,
+    reference: verdict.shape.reference.exactOptional(),
     validators: count,
     operators: count,
     toleratedFaults: count.describe('Number of Byzantine operators that the chain tolerates'),
@@ -55,6 +83,7 @@ export const epochRow = z
     t: complex,
     magnitudeSquared,
     collapsed: z.boolean(),
+    ...verdict.shape,
     evidence: count,
     governance: count,
   })
@@ -91,6 +120,8 @@ export const epochDocument = epochRow
         t: complex,
         counted: z.boolean(),
         omega: z.number().exactOptional().describe('The ω of the report, in rad/s'),
+        frequencyHz,
+        isWarming: z.literal(true).exactOptional().describe('The site has too few slots for a verdict'),
       }),
     ),
     summaries: z
@@ -139,6 +170,19 @@ const policy = z.strictObject({
     .exactOptional()
     .describe('The ω whose reports count, in rad/s; null or absent for the ω with the most weight'),
   summaries: z.literal(true).exactOptional().describe('Epochs carry one summary of each cell instead of every report'),
+  reference: z
+    .enum(['oscillator', 'mesh', 'auto'])
+    .exactOptional()
+    .describe('What the sites compare their signals with; without this key, the oscillator'),
+  frequencyBandPpm: z
+    .number()
+    .int()
+    .min(1)
+    .max(1e6)
+    .exactOptional()
+    .describe(
+      'A frequency that is farther from the rhythm, in millionths, wakes the chain and raises an alert; by default 1000',
+    ),
 })
 
 export const validatorsDocument = z
@@ -164,6 +208,10 @@ export const validatorsDocument = z
       }),
     ),
     policy,
+    reference: z
+      .object({ policy: z.enum(['oscillator', 'mesh', 'auto']), inForce: verdict.shape.reference })
+      .exactOptional()
+      .describe('A new mesh has `auto` from its genesis, but its policy gets the key only when two sites need it'),
     resolutions: z
       .array(z.object({ name: z.string(), document: z.string(), height: count }))
       .exactOptional()
@@ -189,6 +237,8 @@ const policyChange = z.strictObject({
   arithmetic: policy.shape.arithmetic,
   rhythm: policy.shape.rhythm,
   summaries: policy.shape.summaries,
+  reference: policy.shape.reference,
+  frequencyBandPpm: policy.shape.frequencyBandPpm,
 })
 
 /** The name of an operator's cell, in the form that certificates use. */

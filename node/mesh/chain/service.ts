@@ -346,6 +346,7 @@ export class NodeMesh implements MeshService {
       behind: this.#behind,
       problem: this.#problem,
       isSelf: this.#naming.isSelf,
+      naming: this.#naming,
     })
 
   /**

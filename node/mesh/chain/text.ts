@@ -1,10 +1,14 @@
+import { bandPpm } from '../../../consensus/chain/reference.ts'
 import type { Policy } from '../../../consensus/chain/types.ts'
-import type { ChainSummary, EpochDocument, EpochRow, ValidatorsDocument } from './schemas.ts'
+import type { ChainSummary, Dissenter, EpochDocument, EpochRow, ValidatorsDocument, Verdict } from './schemas.ts'
 import { narrowTable } from '../../base/cli/narrow.ts'
 import { list, printable, table, humanDuration } from '../../base/cli/text.ts'
 import type { MotionDocument } from './types.ts'
 
 type Pair = [label: string, value: string]
+
+/** A line names at most this many dissenters. */
+const MAX_IN_LINE = 4
 
 /** The chain in one line of `status`. */
 export function chainText(chain: ChainSummary): string {
@@ -12,11 +16,28 @@ export function chainText(chain: ChainSummary): string {
   const head =
     height === 0 || magnitudeSquared === null
       ? 'no epoch is final yet'
-      : `epoch ${height} of ${chain.time}, T_global agreed ${power(magnitudeSquared, collapsed === true)}`
+      : `epoch ${height} of ${chain.time}, T_global agreed ${power(magnitudeSquared, collapsed === true)}${verdictText(chain)}`
   const pace = finalizedMs === null ? '' : `, final after ${ms(finalizedMs.p50)} (p99 ${ms(finalizedMs.p99)})`
   const late = behind === 0 ? '' : `, ${behind} behind`
   const trouble = problem === null ? '' : `; ${problem.message} (${problem.code})${remedyOf(problem)}`
   return `${head}${pace}${late} (${partText(chain)}; rests on the ${chain.trust})${trouble}`
+}
+
+function verdictText({ frequency, dissent }: Pick<Verdict, 'frequency' | 'dissent'>): string {
+  const at = frequency === undefined ? '' : ` at ${hertzText(frequency.hz)}`
+  return dissent === undefined ? at : `${at}, without ${dissentersText(dissent.sites, dissent.named)}`
+}
+
+/** Six digits show a tenth of a millihertz on the mains. */
+export function hertzText(hz: number): string {
+  return `${Number(hz.toPrecision(6))} Hz`
+}
+
+/** Names the first few of so many sites. */
+export function dissentersText(sites: number, named: readonly Dissenter[]): string {
+  const names = named.slice(0, MAX_IN_LINE).map(({ name, peerId }) => nameOr(name, peerId))
+  if (names.length === 0) return counted(sites, 'site')
+  return `${names.join(', ')}${sites > names.length ? ` and ${counted(sites - names.length, 'more site')}` : ''}`
 }
 
 /** A halted chain may stay so for good, so the line names the way out. */
@@ -30,10 +51,19 @@ function partText({ role, validators }: ChainSummary): string {
 }
 
 const HEADER = ['HEIGHT', 'TIME', 'ROUND', 'PROPOSER', 'REPORTS', '|T|²', 'STATE', 'CHANGES', 'EVIDENCE', 'CID']
+const AFTER_STATE = HEADER.indexOf('STATE') + 1
 
 export function epochsText(rows: EpochRow[], width?: number): string {
   const drop = ['EVIDENCE', 'CHANGES', 'ROUND', 'REPORTS', 'PROPOSER']
-  return narrowTable(HEADER, rows.map(columns), width, { ids: ['CID', 'PROPOSER'], drop })
+  const ids = ['CID', 'PROPOSER']
+  if (rows.every(({ reference }) => reference !== 'mesh'))
+    return narrowTable(HEADER, rows.map(columns), width, { ids, drop })
+  const verdicts = rows.map((row) => {
+    const { frequency, dissent } = row
+    const dissenters = dissent === undefined ? '-' : dissentersText(dissent.sites, dissent.named.slice(0, 2))
+    return columns(row).toSpliced(AFTER_STATE, 0, frequency === undefined ? '-' : hertzText(frequency.hz), dissenters)
+  })
+  return narrowTable(HEADER.toSpliced(AFTER_STATE, 0, 'FREQUENCY', 'DISSENT'), verdicts, width, { ids, drop })
 }
 
 function columns(row: EpochRow): string[] {
@@ -71,8 +101,14 @@ export function epochText(epoch: EpochDocument, width?: number): string {
   if (epoch.reportRows.length === 0) return parts.join('')
   if (summaries.length > 0) parts.push('\n')
   const hasRhythms = epoch.reportRows.some(({ omega }) => omega !== undefined)
-  const rows = epoch.reportRows.map((row) => [...reportColumns(row), ...(hasRhythms ? [rhythmText(row.omega)] : [])])
-  parts.push(table(['AUTHOR', 'CELL', '|T|²', 'COUNTED', ...(hasRhythms ? ['RHYTHM'] : [])], rows))
+  const isCompared = epoch.reference === 'mesh'
+  const rows = epoch.reportRows.map((row) => [
+    ...reportColumns(row),
+    ...(hasRhythms ? [rhythmText(row.omega)] : []),
+    ...(isCompared ? [ownFrequencyText(row)] : []),
+  ])
+  const more = [...(hasRhythms ? ['RHYTHM'] : []), ...(isCompared ? ['FREQUENCY'] : [])]
+  parts.push(table(['AUTHOR', 'CELL', '|T|²', 'COUNTED', ...more], rows))
   return parts.join('')
 }
 
@@ -91,12 +127,34 @@ function headPairs(epoch: EpochDocument): Pair[] {
     ['proposed by', `${nameOr(epoch.proposerName, epoch.proposer)} in round ${epoch.round}`],
     ['T_global', `${point(epoch.t)}, ${power(epoch.magnitudeSquared, epoch.collapsed)}`],
     ['median', point(epoch.median)],
+    ...verdictPairs(epoch),
     ['previous', epoch.previous],
     ...recoveryPairs(epoch),
     ['state before', epoch.state],
     ['validators', epoch.validators.cid],
     ['next validators', epoch.validators.nextCid],
   ]
+}
+
+function verdictPairs({ reference, frequency, dissent }: Verdict): Pair[] {
+  const pairs: Pair[] = [['reference', reference === 'mesh' ? 'the mesh' : 'the oscillator']]
+  if (frequency !== undefined)
+    pairs.push(['frequency', `${hertzText(frequency.hz)}, the mean from ${frequency.from} to ${frequency.to}`])
+  if (dissent === undefined) return pairs
+  for (const { name, peerId, cell, isIsland, frequencyHz } of dissent.named) {
+    const at = frequencyHz === undefined ? '' : ` at ${hertzText(frequencyHz)}`
+    pairs.push([
+      'dissent',
+      `${nameOr(name, peerId)} of cell ${cell}, ${isIsland ? 'an island' : 'not phase-locked'}${at}`,
+    ])
+  }
+  const unnamed = dissent.sites - dissent.named.length
+  return unnamed === 0 ? pairs : [...pairs, ['dissent', `${counted(unnamed, 'site')} that the epoch does not name`]]
+}
+
+function ownFrequencyText({ frequencyHz, isWarming }: EpochDocument['reportRows'][number]): string {
+  if (isWarming) return 'warming up'
+  return frequencyHz === undefined ? '-' : hertzText(frequencyHz)
 }
 
 function recoveryPairs({ height, recovery }: EpochDocument): Pair[] {
@@ -172,6 +230,7 @@ export function validatorsText(document: ValidatorsDocument, width?: number): st
     ['next', `${counted(next.validators.length, 'validator')} from epoch ${next.height} on`],
     ...policyPairs(policy),
     ...sitePairs(document),
+    ...referencePairs(document),
     ...resolutionPairs(document.resolutions),
     ...out.map((key): [string, string] => ['out for good', key]),
     ...revoked.map((row): [string, string] => ['revoked', `${row.peerId}, by cell ${row.cell} in epoch ${row.height}`]),
@@ -234,6 +293,16 @@ function sitePairs({ policy: { arithmetic, rhythm, summaries }, operators }: Val
       summaries ? `${names || 'no full node'}; \`kairos coherence\` also shows the light nodes` : names || 'none yet',
     ],
     ['rhythm', typeof rhythm === 'number' ? rhythmText(rhythm) : 'the one with the most weight'],
+  ]
+}
+
+function referencePairs({ reference, policy }: ValidatorsDocument): Pair[] {
+  if (reference === undefined) return []
+  const now = `the ${reference.inForce}`
+  const band: Pair = ['frequency band', `${bandPpm(policy) / 1e4} % around the rhythm`]
+  return [
+    ['reference', reference.policy === 'auto' ? `auto, which is now ${now}` : now],
+    ...(reference.policy === 'oscillator' ? [] : [band]),
   ]
 }
 

@@ -5,6 +5,7 @@ import { durationArgument } from '../../base/cli/program.ts'
 export interface ArithmeticFlags {
   arithmetic?: 'sites' | 'reports'
   summaries?: boolean
+  reference?: 'auto' | 'oscillator'
   /** In seconds. */
   idleEpoch?: number
 }
@@ -23,10 +24,20 @@ export function idleEpochOption(): Option {
   ).argParser(durationArgument)
 }
 
-export function genesisSettings(flags: ArithmeticFlags): Pick<Genesis, 'version' | 'idleEpochMs'> {
-  const { idleEpoch } = flags
+export function referenceOption(): Option {
+  return new Option(
+    '--reference <kind>',
+    'what signals are compared with: with auto (the default), sites of `signal add --chain` are compared with each other',
+  )
+    .choices(['auto', 'oscillator'])
+    .conflicts('arithmetic')
+}
+
+export function genesisSettings(flags: ArithmeticFlags): Pick<Genesis, 'version' | 'idleEpochMs' | 'open'> {
+  const { idleEpoch, arithmetic, reference = 'auto' } = flags
   return {
     version: genesisVersion(flags),
+    open: reference === 'auto' && arithmetic === undefined,
     ...(idleEpoch !== undefined && { idleEpochMs: Math.round(idleEpoch * 1000) }),
   }
 }

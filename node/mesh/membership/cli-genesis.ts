@@ -10,6 +10,7 @@ import {
   arithmeticOption,
   genesisSettings,
   idleEpochOption,
+  referenceOption,
   summariesOption,
   type ArithmeticFlags,
 } from './arithmetic-option.ts'
@@ -49,6 +50,7 @@ function registerCreate(genesis: Command, io: Io): void {
     .option('--epoch <duration>', 'the time between epochs', durationArgument)
     .addOption(idleEpochOption())
     .addOption(arithmeticOption())
+    .addOption(referenceOption())
     .addOption(summariesOption())
     .action(async (files: string[], flags: Flags) => {
       const { createGenesis, meshIdOf } = await import('../../../protocols/admission/index.ts')
@@ -120,7 +122,7 @@ function describe(meshId: string, genesis: Genesis, width: number | undefined): 
     ['mesh', meshId],
     ['name', genesis.name],
     ['created', new Date(genesis.created).toISOString()],
-    ['open', genesis.open ? 'yes, but this release lets members only in' : 'no'],
+    ['reference', genesis.open ? 'auto, unless a motion changes it' : 'the oscillator, unless a motion changes it'],
     ['omega', `${genesis.omega} rad/s`],
     ['threshold', String(genesis.collapseThreshold)],
     ['epoch', `${genesis.epochMs} ms`],

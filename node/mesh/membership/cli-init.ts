@@ -15,6 +15,7 @@ import {
   arithmeticOption,
   genesisSettings,
   idleEpochOption,
+  referenceOption,
   summariesOption,
   type ArithmeticFlags,
 } from './arithmetic-option.ts'
@@ -49,6 +50,7 @@ export const register: Register = (program, io) => {
     .addOption(new Option('--genesis <file>', 'adopt this genesis as one of its founders').conflicts('founder'))
     .addOption(idleEpochOption().conflicts(['founder', 'genesis']))
     .addOption(arithmeticOption().conflicts(['founder', 'genesis']))
+    .addOption(referenceOption().conflicts(['founder', 'genesis']))
     .addOption(summariesOption().conflicts(['founder', 'genesis']))
     .action((flags: Flags) => atWorkplace(io, (place) => init(io, place, flags)))
   examples(command, 'kairos init --name alpha-1', 'kairos init --founder --name beta-1 --cell beta')

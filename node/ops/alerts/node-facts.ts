@@ -22,6 +22,7 @@ const ADVICE = new Set([
   'pin repair',
   'record operators',
   'record upgrade',
+  'reference',
   'reports',
 ])
 

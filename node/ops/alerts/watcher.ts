@@ -2,6 +2,7 @@ import { diskAction, fillingOf, fillingText } from '../forecast/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { signals as signalsFeature, type Signals } from '../../sensing/signals/index.ts'
 import { Book, covers, isFact, slug, type Entry } from './book.ts'
+import { CHAIN_ALERTS, chainFacts } from './chain-facts.ts'
 import type { WatchConfig } from './config.ts'
 import { History } from './history.ts'
 import { absentMembers, findingFacts, isAsleep, nodeFacts } from './node-facts.ts'
@@ -120,7 +121,13 @@ export class Watcher implements Alerts {
     const absent = absentMembers(this.#node)
     this.#followSettings()
     const verdicts = this.#judgeSignals(absent, nowMs, isThorough)
+    const { mesh } = this.#node
+    const chain = mesh.summary()
+    // An epoch without a frequency does not say that an incident has ended.
+    const isSigned = mesh.isCurrent && !mesh.contact.isCutOff
+    const isUnsure = !isSigned || (chain.reference === 'mesh' && chain.frequency === undefined)
     const conditions = [
+      ...(isSigned ? chainFacts(chain, mesh.state.policy) : []),
       ...nodeFacts(this.#node, this.#config, absent),
       ...(this.#findings ?? []),
       ...(this.#filling ?? []),
@@ -130,6 +137,7 @@ export class Watcher implements Alerts {
     const isUnseen = (id: string): boolean => this.#isUnseen(id, nowMs)
     this.unknown = new Set([
       ...verdicts.flatMap(({ unknown }) => unknown),
+      ...(isUnsure ? CHAIN_ALERTS : []),
       ...this.#book.entries.keys().filter(isUnseen),
     ])
     if (this.alerts().some(isAlarming)) this.#lastFactMs = nowMs

@@ -103,8 +103,8 @@ async function givenKey({ header, files }: Verified, keyFile?: string): Promise<
 async function newMesh({ header: { name, cell }, genesis: old }: Verified): Promise<Identity> {
   const key = await generateKeyPair('Ed25519')
   const peerId = key.publicKey.toString()
-  const { omega, collapseThreshold, epochMs } = old
-  const settings = { version: 3, name: old.name, omega, collapseThreshold, epochMs } as const
+  const { open, omega, collapseThreshold, epochMs } = old
+  const settings = { version: 3, name: old.name, open, omega, collapseThreshold, epochMs } as const
   const genesis = createGenesis([{ peerId, name, role: 'full', cell }], settings)
   const files = { key: formatNodeKey(key), genesis: genesisText(genesis) }
   return { kind: 'new', peerId, meshId: meshIdOf(genesis), isOwnDirectory: false, files }

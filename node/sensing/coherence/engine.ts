@@ -146,7 +146,10 @@ function valueOf(state: TransducerState): CoherenceValue {
 }
 
 /** Adds the false-alarm rate, which must accompany every coherence value (docs/coherence.md P5). */
-function coherenceValue({ t, nEff, collapsed }: Own, alarm: (nEff: number, power: number) => number): CoherenceValue {
+export function coherenceValue(
+  { t, nEff, collapsed }: Own,
+  alarm: (nEff: number, power: number) => number,
+): CoherenceValue {
   const power = magnitudeSquared(t)
   return { t: [t.re, t.im], magnitudeSquared: power, collapsed, nEff, falseAlarm: alarm(nEff, power) }
 }

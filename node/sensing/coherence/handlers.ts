@@ -1,6 +1,7 @@
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { serve } from '../../base/http/serve.ts'
+import { checkReference } from './reference-check.ts'
 import * as route from './routes.ts'
 import { checkCellReports, checkOwnReport } from './summaries/checks.ts'
 import { outlookText } from './text.ts'
@@ -11,7 +12,7 @@ const MAX_QUERIED_POINTS = 100
 export function create(node: NodeContext): RunningFeature {
   const { operations } = node
   return {
-    checks: async () => [...(await checkOwnReport(node)), ...checkCellReports(node)],
+    checks: async () => [...(await checkOwnReport(node)), ...checkCellReports(node), ...checkReference(node)],
     status() {
       const { outlook, global } = operations.coherence()
       const isTold = outlook !== undefined && global.weightReporting > 0 && !global.collapsed && !global.isUnknown

@@ -1,3 +1,4 @@
+import type { Reference } from '../../../consensus/chain/types.ts'
 import { RELEASE_THRESHOLD } from './constants.ts'
 import type { GlobalCoherence, Outlook, ReportRow, Standing } from './schemas.ts'
 
@@ -18,11 +19,13 @@ export interface OutlookInit {
   global: Pick<GlobalCoherence, 'collapsed' | 'weightReporting' | 'isUnknown'>
   reports: readonly ReportRow[]
   threshold: number
+  /** By default the oscillator. */
+  reference?: Reference
   together(): number | null
 }
 
 /** Says why the mesh has not collapsed. Only the reports are signed, so this explains an epoch and never changes one. */
-export function outlookOf({ global, reports, threshold, together }: OutlookInit): Outlook {
+export function outlookOf({ global, reports, threshold, reference, together }: OutlookInit): Outlook {
   const of = (state: Outlook['state']): Outlook => ({ state, leftS: null, frequencyHz: null })
   if (global.isUnknown) return of('unknown')
   if (global.collapsed) return of('collapsed')
@@ -34,10 +37,13 @@ export function outlookOf({ global, reports, threshold, together }: OutlookInit)
   const inState = (...states: (Standing['state'] | undefined)[]): ReportRow[] =>
     counted.filter((row) => states.includes(row.collapsed ? 'collapsed' : row.standing?.state))
   const [onRhythm, off, untold] = [inState('collapsed', 'warming'), inState('off-rhythm'), inState(undefined)]
-  const agreeing = heaviestGroup(onRhythm, threshold).toSorted((a, b) => leftOf(a) - leftOf(b))
+  const agreeing = (reference === 'mesh' ? onRhythm : heaviestGroup(onRhythm, threshold)).toSorted(
+    (a, b) => leftOf(a) - leftOf(b),
+  )
   const last = agreeing.find((_, at) => isEnough(...agreeing.slice(0, at + 1)))
   if (last !== undefined) return { ...of('warming'), leftS: leftOf(last) }
-  if (off.length > 0 && isEnough(...off, ...onRhythm)) {
+  // Against the mesh, a site that is off the rhythm is off that of the other sites.
+  if (reference !== 'mesh' && off.length > 0 && isEnough(...off, ...onRhythm)) {
     const inStep = counted.length === 1 ? 1 : together()
     if (inStep === null) return of('unknown')
     const frequencies = off.flatMap(({ standing }) => standing!.frequencyHz ?? []).toSorted((a, b) => a - b)

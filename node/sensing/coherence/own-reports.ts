@@ -1,7 +1,7 @@
 import { graceMs, maxAgeMs } from '../../../consensus/chain/freshness.ts'
-import { isDistinct } from '../../../consensus/chain/pace.ts'
-import type { Policy } from '../../../consensus/chain/types.ts'
-import type { ComplexQ30, PhaseReport } from '../../../protocols/phase/index.ts'
+import { isDistinct, valueJudge } from '../../../consensus/chain/pace.ts'
+import type { Policy, Reference, SiteValue } from '../../../consensus/chain/types.ts'
+import type { PhaseReport } from '../../../protocols/phase/index.ts'
 
 /** Sequence numbers set aside per durable write: a crash skips some, none is used twice. */
 const SEQUENCES_PER_WRITE = 1024
@@ -20,8 +20,10 @@ export interface OwnReportsInit {
   isLightSite?: (() => boolean) | undefined
   now: () => number
   policy: () => Policy | undefined
-  /** This node's T at this moment. */
-  present: () => ComplexQ30
+  /** The reference that the chain asks for; by default the oscillator. */
+  reference?: (() => Reference) | undefined
+  /** This node's value at this moment. */
+  present: () => SiteValue
   make: (stamp: Pick<PhaseReport, 'epoch' | 'seq'>) => PhaseReport
   sign: (report: PhaseReport) => Promise<Uint8Array>
   /** @returns undefined for bytes that are no report of this node in this mesh */
@@ -83,9 +85,10 @@ export class OwnReports {
     const [standing, policy, now] = [this.#standing, this.#init.policy(), this.#init.now()]
     if (standing === undefined || policy === undefined) return standing
     const { time, periodMs, sync } = standing.report
+    const differs = valueJudge(policy, this.#init.reference?.() ?? 'oscillator', (a, b) => isDistinct(a, b, policy))
     const isOutdated = Math.abs(now - standing.confirmedAt) > graceMs(policy, periodMs)
     if (isOutdated || now - time > maxAgeMs(policy)) this.#standing = undefined
-    else if (!isDistinct(sync, this.#init.present(), policy)) standing.confirmedAt = now
+    else if (!differs({ ...standing.report, t: sync }, this.#init.present())) standing.confirmedAt = now
     return this.#standing
   }
 

@@ -3,7 +3,8 @@ import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { CID } from 'multiformats/cid'
 import { equals } from 'uint8arrays/equals'
 import { maxAgeMs } from '../../../consensus/chain/freshness.ts'
-import type { Policy } from '../../../consensus/chain/types.ts'
+import { siteValueOf } from '../../../consensus/chain/reference.ts'
+import type { Policy, Reference, SiteValue } from '../../../consensus/chain/types.ts'
 import {
   isReport,
   MIN_PERIOD_MS,
@@ -55,8 +56,12 @@ export interface ReportPublisherInit {
   policy?: () => Policy | undefined
   /** The ω that this node's reports carry. It is undefined while the mesh uses reports of version 1. */
   omega?: () => number | undefined
-  /** Whether all peers can read reports of version 2. Until then they are not forwarded, because peers would punish that. */
-  acceptsOmega?: () => boolean
+  /** The reference that the chain asks for. */
+  reference?: () => Reference
+  /** What this node's reports of version 3 say beside their T. It is undefined for the other versions. */
+  besideT?: () => Omit<SiteValue, 't'> | undefined
+  /** Whether all peers can read a report of this version. Until then it is not forwarded, because peers would punish that. */
+  isReadable?: (report: PhaseReport) => boolean
   /** Whether this node's reports count in the chain. If so, it makes one per epoch. */
   byEpoch: boolean
   /** Where reports go in a mesh with summaries. */
@@ -70,8 +75,8 @@ export interface ReportPublisherInit {
   }
   /** Called for every valid signed report, this node's own included. */
   onReport: (envelope: Uint8Array, report: PhaseReport) => void
-  /** Called when a report is repeated because its epoch is not final yet, with its T and the present one. */
-  onRepeat?: (reported: ComplexQ30, present: ComplexQ30) => void
+  /** Called when a report is repeated because its epoch is not final yet, with its value and the present one. */
+  onRepeat?: (reported: SiteValue, present: SiteValue) => void
   /** Called once a period while this site has no report that can count for the open epoch. */
   onWithdrawn?: () => void
   /** CIDs of the heads of this node's logs. */
@@ -121,6 +126,7 @@ export class ReportPublisher implements Service {
       isLightSite: () => this.#isByEpoch,
       now: this.#now,
       policy: () => init.policy?.(),
+      reference: init.reference,
       present: () => this.#present,
       make: (stamp) => reportOf(init, { ...stamp, mesh: this.#mesh, periodMs: this.#rateMs, time: this.#now() }),
       sign: (report) => signReport(privateKey, report),
@@ -142,9 +148,9 @@ export class ReportPublisher implements Service {
     return byEpoch || (cell?.isSite === true && cell.isUsed())
   }
 
-  get #present(): ComplexQ30 {
+  get #present(): SiteValue {
     const { re, im } = this.#init.coherence.engine.own.t
-    return q30([re, im])
+    return { t: q30([re, im]), ...this.#init.besideT?.() }
   }
 
   #validateInCell(message: GossipMessage): Verdict {
@@ -176,6 +182,11 @@ export class ReportPublisher implements Service {
     if (this.#isByEpoch) this.#speak(false)
   }
 
+  /** Called when this site's lock has changed, so that it asks for an epoch without waiting for its next period. */
+  changed(): void {
+    if (this.#isByEpoch && this.#timer !== undefined) this.#speak(true)
+  }
+
   /** Validates the bytes alone. An accepted message may still be a replay, so nothing is stored yet. */
   #validate({ author, carrier, data }: GossipMessage): Verdict {
     const key = author.publicKey
@@ -189,7 +200,7 @@ export class ReportPublisher implements Service {
     const timing = { nowMs: this.#now(), isOpen, maxAgeMs: policy && maxAgeMs(policy) }
     const report = openReport(data, { mesh: this.#mesh, from: key.raw, ...timing })
     if (!isReport(report)) return report
-    if (report.omega !== undefined && this.#init.acceptsOmega?.() === false) return ignore('E_REPORT_EPOCH')
+    if (this.#init.isReadable?.(report) === false) return ignore('E_REPORT_EPOCH')
     this.#opened = { data, report }
     return ACCEPT
   }
@@ -238,7 +249,7 @@ export class ReportPublisher implements Service {
     const isWithdrawn = this.#isByEpoch && report.epoch === 0
     if ((!isNew || isWithdrawn) && !isDue) return
     if (isWithdrawn) this.#init.onWithdrawn?.()
-    if (!isNew) this.#init.onRepeat?.(report.sync, this.#present)
+    if (!isNew) this.#init.onRepeat?.(siteValueOf({ ...report, t: report.sync }), this.#present)
     this.#hasSpoken = true
     pool.put(this.#self, report)
     onReport(bytes, report)
@@ -266,7 +277,7 @@ function ownReport(bytes: Uint8Array, mesh: Uint8Array, author: Uint8Array): Pha
 }
 
 function reportOf(
-  { coherence, privateKey, heads, omega: omegaOf }: ReportPublisherInit,
+  { coherence, privateKey, heads, omega: omegaOf, besideT }: ReportPublisherInit,
   stamp: Pick<PhaseReport, 'mesh' | 'periodMs' | 'seq' | 'epoch' | 'time'>,
 ): PhaseReport {
   const { own } = coherence.engine
@@ -275,6 +286,7 @@ function reportOf(
   return {
     ...stamp,
     ...(omega !== undefined && { omega }),
+    ...besideT?.(),
     author: privateKey.publicKey.raw,
     emissary: q30(emissary?.t ?? [0, 0]),
     master: master === null ? null : q30(master.t),

@@ -1,4 +1,5 @@
-import { hasMoved, isQuiet } from '../../../consensus/chain/pace.ts'
+import { isQuiet, moveJudge, valueJudge } from '../../../consensus/chain/pace.ts'
+import { knowsReferences, nextReference } from '../../../consensus/chain/reference.ts'
 import { countsSites, hasSummaries, knowsSites } from '../../../consensus/chain/sites.ts'
 import type { Reference } from '../../../consensus/chain/types.ts'
 import { roundedOmega } from '../../../protocols/phase/index.ts'
@@ -7,7 +8,9 @@ import type { EarlyContext } from '../../base/host/node-context.ts'
 import { ROLES } from '../../base/host/roles.ts'
 import { ReportProofs } from '../../mesh/chain/index.ts'
 import { createAuthorLookup, type AuthorLookup } from '../../mesh/network/index.ts'
+import { besideT } from './compared.ts'
 import type { Contact } from './cut-off.ts'
+import { FirstReference } from './first-reference.ts'
 import { createHistory, type History } from './history.ts'
 import type { MeshComparison } from './mesh-reading.ts'
 import { outlookOf, type HeardSites } from './outlook.ts'
@@ -38,6 +41,8 @@ export interface Reporting {
   compareWithMesh(comparison: MeshComparison): void
   /** The reference that the chain asks the sites to use now. */
   reference(): Reference
+  /** What `doctor` needs to explain the reference. */
+  referenceFacts(): Pick<FirstReference, 'isAwaited' | 'obstacle'> & { rhythmSites: number; isComparable: boolean }
   /** The peer ids of the sites that this node knows to have a signal. */
   sitesOfSignal(name: string): string[]
   /** Proves that a report is in a cell's summary. */
@@ -68,8 +73,10 @@ export async function create(node: EarlyContext): Promise<RunningFeature<Reporti
   const proofs = new ReportProofs(node)
   const summaries = new SummaryExchange({ node, pool, proofs, authors })
   let sites: HeardSites | undefined
-  const publisher: ReportPublisher = createPublisher(node, { coherence, pool, heads, authors, summaries })
+  const reference = followReference(node, coherence)
+  const publisher: ReportPublisher = createPublisher(node, { coherence, pool, heads, authors, summaries, ...reference })
   const history = createHistory({ config, coherence, pool, events, now: node.clock.now })
+  history.onLock(() => void (nextReference(mesh.state) === 'mesh' && publisher.changed()))
   return {
     provides: {
       coherence,
@@ -77,8 +84,7 @@ export async function create(node: EarlyContext): Promise<RunningFeature<Reporti
       history,
       coherenceNow: () => documentOf(node, coherence, pool, sites),
       hearSites: (heard) => void (sites = heard),
-      compareWithMesh: () => undefined,
-      reference: () => mesh.state.reference?.next ?? 'oscillator',
+      ...reference.provides,
       sitesOfSignal: (name) => sites?.sitesOf(name) ?? [],
       proofs,
       firstReportedEpoch: () => summaries.firstReportedEpoch,
@@ -94,15 +100,44 @@ export async function create(node: EarlyContext): Promise<RunningFeature<Reporti
       await publisher.start()
       mesh.onFinal(() => void (mesh.isCurrent && publisher.advanced()))
       if (node.cellState !== undefined) wakeOnSilence(node, pool)
+      reference.first.start()
       await authors.start()
     },
     async stop() {
+      reference.first.stop()
       await authors.stop()
       await publisher.stop()
       await summaries.stop()
       await coherence.stop()
     },
   }
+}
+
+/** Connects the comparison of the feature `signals` to the reference that the chain asks for. */
+function followReference(node: EarlyContext, coherence: CoherenceService) {
+  const first = new FirstReference(node)
+  let comparison: MeshComparison | undefined
+  const reference = (): Reference => nextReference(node.mesh.state)
+  coherence.meshReading = () => (reference() === 'mesh' ? comparison?.reading() : undefined)
+  const provides: Pick<Reporting, 'compareWithMesh' | 'reference' | 'referenceFacts'> = {
+    compareWithMesh(given) {
+      comparison = given
+      first.watch(() => given.rhythmSites())
+    },
+    reference,
+    referenceFacts: () => ({
+      isAwaited: first.isAwaited,
+      obstacle: first.obstacle,
+      rhythmSites: comparison?.rhythmSites() ?? 0,
+      isComparable: comparison?.reading() !== undefined,
+    }),
+  }
+  function beside(): ReturnType<typeof besideT> | undefined {
+    const reading =
+      knowsReferences(node.mesh.state) && countsSites(node.mesh.state.policy) ? comparison?.reading() : undefined
+    return reading && besideT(reading, reference(), coherence.feed?.omega ?? 0)
+  }
+  return { first, provides, beside }
 }
 
 function createCoherence(node: EarlyContext, onAttached: () => void): CoherenceService {
@@ -124,7 +159,7 @@ function createCoherence(node: EarlyContext, onAttached: () => void): CoherenceS
 }
 
 function documentOf(
-  { clock, membership }: EarlyContext,
+  { clock, membership, mesh }: EarlyContext,
   coherence: CoherenceService,
   pool: ReportPool,
   sites: HeardSites | undefined,
@@ -135,6 +170,7 @@ function documentOf(
     return standing && row.state === 'fresh' ? { ...row, standing } : row
   })
   const threshold = membership.genesis.collapseThreshold
+  const reference = nextReference(mesh.state)
   const signalName = coherence.feed?.name ?? sites?.signal()
   return {
     time: clock.now(),
@@ -142,7 +178,8 @@ function documentOf(
     ...coherence.document(),
     standing: own,
     global,
-    outlook: outlookOf({ global, reports, threshold, together: () => sites?.together() ?? null }),
+    reference,
+    outlook: outlookOf({ global, reports, threshold, reference, together: () => sites?.together() ?? null }),
     ...(signalName !== undefined && { signalName }),
     reports,
     ...(pool.isSummarised && { cells: pool.summaries.cells() }),
@@ -177,6 +214,7 @@ function createPublisher(
     heads: readonly Head[]
     authors: AuthorLookup
     summaries: SummaryExchange
+    beside: () => ReturnType<typeof besideT> | undefined
   },
 ): ReportPublisher {
   const { membership, network, mesh } = node
@@ -195,7 +233,10 @@ function createPublisher(
     paceMs: () => mesh.state.policy.epochMs,
     policy: () => mesh.state.policy,
     omega: () => (countsSites(mesh.state.policy) ? roundedOmega(parts.coherence.feed?.omega ?? 0) : undefined),
-    acceptsOmega: () => knowsSites(mesh.state),
+    reference: () => nextReference(mesh.state),
+    besideT: parts.beside,
+    isReadable: ({ omega, reference }) =>
+      reference === undefined ? omega === undefined || knowsSites(mesh.state) : knowsReferences(mesh.state),
     byEpoch: ROLES[membership.self.role].meshConsensus === 'validator',
     heads: () => parts.heads.flatMap((head) => head() ?? []),
     cell: {
@@ -209,8 +250,11 @@ function createPublisher(
     onReport: (envelope, report) =>
       hasSummaries(mesh.state.policy) ? parts.summaries.report(envelope, report) : mesh.onReport(envelope, report),
     // A node signs one report for each epoch, so it needs the next epoch to report a change.
-    onRepeat: (reported, present) =>
-      void (hasMoved(reported, present, mesh.state.policy, performance.now() - finalAt) && mesh.pace.wake()),
+    onRepeat(reported, present) {
+      const { policy } = mesh.state
+      const hasMoved = valueJudge(policy, nextReference(mesh.state), moveJudge(policy, performance.now() - finalAt))
+      if (hasMoved(reported, present)) mesh.pace.wake()
+    },
     onWithdrawn: () => mesh.pace.wake(EPOCHS_TO_COUNT),
     publish: (topic, bytes) => network.publish(topic, bytes),
     isMember: (peerId) => membership.member(peerId) !== undefined,

@@ -1,5 +1,6 @@
 import { equals } from 'uint8arrays/equals'
-import { agreementOf, countsSites, hasSummaries, rhythmOf, sitesOf } from '../../../consensus/chain/sites.ts'
+import { countedAmong, nextReference } from '../../../consensus/chain/reference.ts'
+import { agreementOf, countsSites, hasSummaries, sitesOf } from '../../../consensus/chain/sites.ts'
 import type { MeshState } from '../../../consensus/chain/types.ts'
 import type { Member } from '../../../protocols/admission/index.ts'
 import { isMeanOfHalves, type PhaseReport } from '../../../protocols/phase/index.ts'
@@ -19,7 +20,7 @@ const WEIGHT_PARTS = 720_720
 /** A node that fell silent is shown as stale for this long, then forgotten. */
 const FORGET_AFTER_MS = 10 * 60_000
 
-type Chain = Pick<MeshState, 'operators' | 'policy'>
+type Chain = Pick<MeshState, 'operators' | 'policy' | 'reference'>
 
 export interface ReportPoolInit {
   /** The chain's state, which names the signal sites and the rhythm; undefined while it is not known. */
@@ -238,13 +239,19 @@ export class ReportPool {
         const { report } = this.#entries.get(peer)!
         if (sites?.some((site) => equals(site, report.author)) === false) return []
         const share = Math.floor((weight * parts) / (sites ?? peers).length)
-        return { peer, weight: share, t: quantised(report), omega: report.omega }
+        return {
+          peer,
+          weight: share,
+          t: quantised(report),
+          omega: report.omega,
+          ...(report.reference && { reference: report.reference }),
+        }
       })
     })
-    const rhythm = chain && rhythmOf(chain.policy, all)
-    const counted = all.filter(({ omega }) => chain === undefined || omega === rhythm)
+    const { counted, rhythm } =
+      chain === undefined ? { counted: all, rhythm: undefined } : countedAmong(all, chain.policy, nextReference(chain))
     const reports = new Map(counted.map((report) => [report.peer, report]))
-    const apart = all.map(({ peer }) => peer).filter((peer) => !reports.has(peer))
+    const apart = all.filter(({ peer, omega }) => !reports.has(peer) && omega !== rhythm).map(({ peer }) => peer)
     return { reports, parts, whole: totalWeight * parts, rhythm, apart }
   }
 
@@ -256,7 +263,9 @@ export class ReportPool {
     if (policy === undefined) return aroundMedian
     const points = orderedReports(all).map(({ peer, weight, t }) => ({ peer, weight, ...t }))
     const { agreeing, agreeingWeight, collapsed } = agreementOf(points, policy.collapseThreshold, whole)
-    const outside = points.filter((point) => !agreeing.includes(point)).map(({ peer }) => peer)
+    const outside = points
+      .filter((point) => !agreeing.includes(point) && !this.#entries.get(point.peer)?.report.isWarming)
+      .map(({ peer }) => peer)
     return { ...aroundMedian, agreeingWeight, collapsed, dissenters: collapsed ? outside : aroundMedian.dissenters }
   }
 

@@ -29,7 +29,7 @@ export const standing = z
   .object({
     state: z
       .enum(['collapsed', 'warming', 'off-rhythm', 'unsteady'])
-      .describe('`off-rhythm`: the signal is regular, but not at the frequency of the oscillator'),
+      .describe('`off-rhythm`: the signal is regular, but not at the frequency of the reference'),
     leftS,
     frequencyHz: z.number().nullable().describe('The measured frequency'),
   })
@@ -132,6 +132,7 @@ export const coherenceDocument = z
       .nullable(),
     standing: standing.nullable().exactOptional().describe('That of this node’s signal'),
     global: globalCoherence,
+    reference: z.enum(['oscillator', 'mesh']).exactOptional().describe('What the sites compare their signals with'),
     outlook: outlook.exactOptional(),
     signalName: z.string().exactOptional().describe('The signal that feeds the chain here, or else at most sites'),
     reports: z.array(reportRow),

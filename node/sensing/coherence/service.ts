@@ -9,11 +9,13 @@ import type { Service } from '../../base/host/service.ts'
 import { machineTime } from '../../base/host/wall-clock.ts'
 import type { Log } from '../../base/telemetry/log.ts'
 import { DEFAULT_SIGNAL } from '../../../protocols/signals/names.ts'
+import { withMeshReading } from './compared.ts'
 import { DroppedReadings } from './dropped-readings.ts'
 import { createEngine, restarting, SILENT, type Engine } from './engine.ts'
 import { createIngest, type IngestDeps, type IngestEvent } from './ingest/index.ts'
 import { kernelSource } from './kernels.ts'
 import { keyedReference } from './keyed.ts'
+import type { MeshReading } from './mesh-reading.ts'
 import { pipeHeader } from './pipe-header.ts'
 import { engineInit, sampleShapeOf, signalConfig, type SampleShape } from './settings.ts'
 import type { Sample } from './transducer.ts'
@@ -71,6 +73,8 @@ export class CoherenceService implements Service {
   isMuted = false
   /** Is called whenever the lock may have changed, with the time of the sample if one is the cause. The history sets it. */
   noteLock: (timeS?: number) => void = () => undefined
+  /** Gives the site's values while the mesh is the reference. */
+  meshReading: () => MeshReading | undefined = () => undefined
   readonly #init: CoherenceInit
   readonly #abort = new AbortController()
   readonly #listeners: ((samples: readonly Sample[]) => void)[] = []
@@ -162,7 +166,8 @@ export class CoherenceService implements Service {
   #connect(feed: Feed): void {
     const { config, role } = this.#init
     const patienceS = config.phase.stale_periods * Math.max(config.phase.rate_s, feed.pauseS)
-    this.engine = restarting(() => createEngine(engineInit(config, role, feed)), patienceS)
+    const engine = restarting(() => createEngine(engineInit(config, role, feed)), patienceS)
+    this.engine = withMeshReading(engine, () => this.meshReading(), this.threshold)
     this.feed = feed
     this.#patienceMs = 1000 * patienceS
     this.#attachedAt = performance.now()

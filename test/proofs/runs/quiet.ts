@@ -1,6 +1,6 @@
 // The real `OwnReports` of a site, and the real `ChainPace` and `EpochApplication` of a validator. The run passes their messages.
 import { EpochApplication, extensionCodec } from '../../../consensus/chain/index.ts'
-import { hasMoved } from '../../../consensus/chain/pace.ts'
+import { moveJudge } from '../../../consensus/chain/pace.ts'
 import { ChainPace } from '../../../node/mesh/chain/pace.ts'
 import { OwnReports } from '../../../node/sensing/coherence/own-reports.ts'
 import { reportIn } from '../../../protocols/phase/index.ts'
@@ -49,7 +49,7 @@ class Chain {
       byEpoch: true,
       now: () => this.now,
       policy: () => mesh.state.policy,
-      present: () => this.t,
+      present: () => ({ t: this.t }),
       make: (stamp) => ({ ...stamp, time: this.now, periodMs: 1000, sync: this.t }),
       sign: async ({ sync, epoch, seq }) => mesh.report(mesh.nodes[0], sync, epoch, seq, 5),
       open: reportIn,
@@ -67,7 +67,7 @@ class Chain {
     this.hasHeard = true
     if (report.epoch === 0) return pace.wake(3)
     validator.reports.put(mesh.summary('a', mesh.nodes, [bytes]))
-    if (hasMoved(report.sync, this.t, mesh.state.policy)) pace.wake()
+    if (moveJudge(mesh.state.policy, Infinity)(report.sync, this.t)) pace.wake()
   }
 
   async decideAnyway() {

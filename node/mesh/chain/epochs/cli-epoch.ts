@@ -139,7 +139,7 @@ function verifiedText(verified: VerifiedEpoch & { trustedNode: NodeWord | null }
       [
         'recomputed',
         recomputed
-          ? 'T_global, median, decision and time, from the reports and the state in the file'
+          ? `T_global, median, decision${epoch.reference === 'mesh' ? ', frequency, dissenters' : ''} and time, from the reports and the state in the file`
           : 'no: the file does not hold the state before the epoch, so the word of its signers stands for T_global',
       ],
       ...reportPairs(verified),
@@ -152,7 +152,7 @@ function verifiedText(verified: VerifiedEpoch & { trustedNode: NodeWord | null }
 
 function reportPairs({ report }: VerifiedEpoch): [string, string][] {
   if (report === undefined) return []
-  const fate = report.counted ? 'it was counted' : 'it counted as zero, because it has another rhythm'
+  const fate = report.counted ? 'it was counted' : 'it counted as zero, because it has another rhythm or reference'
   return [['report', `the report of ${printable(report.name)} is in the summary of the cell ${report.cell}; ${fate}`]]
 }
 

@@ -1,4 +1,5 @@
 import type { Agree, EpochPorts, OpenedReport } from '../../../../consensus/chain/index.ts'
+import { siteValueOf } from '../../../../consensus/chain/reference.ts'
 import { asReport, isSummary, openSummary, type SiteReport } from '../../../../consensus/chain/summary.ts'
 import { isMeanOfHalves, isReport, readReport, type PhaseReport } from '../../../../protocols/phase/index.ts'
 import { isStrictKey, verify } from '../../../../protocols/shared/signature.ts'
@@ -29,7 +30,7 @@ export function createEpochPorts(mesh: Uint8Array): EpochPorts {
 export function countedReport(report: PhaseReport): OpenedReport | undefined {
   const { author, epoch, sync, omega, periodMs } = report
   return isMeanOfHalves(report)
-    ? { author, epoch, t: sync, periodMs, ...(omega !== undefined && { omega }) }
+    ? { ...siteValueOf({ ...report, t: sync }), author, epoch, periodMs, ...(omega !== undefined && { omega }) }
     : undefined
 }
 
@@ -39,7 +40,8 @@ export function siteReport(report: PhaseReport, bytes: Uint8Array): SiteReport |
   const isLight = report.master === null
   const isValid = isLight ? t[0] === emissary[0] && t[1] === emissary[1] : isMeanOfHalves(report)
   if (!isValid || omega === undefined) return undefined
-  return { bytes, author, epoch, time, t, omega, nEffMilli, periodMs, isCollapsed: collapsed.sync, isLight }
+  const value = siteValueOf({ ...report, t })
+  return { ...value, bytes, author, epoch, time, omega, nEffMilli, periodMs, isCollapsed: collapsed.sync, isLight }
 }
 
 /** Aggregates an epoch's reports with the same kernels as the live value (docs/coherence.md P7, P8, P11). */

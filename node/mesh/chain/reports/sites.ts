@@ -6,6 +6,8 @@ import {
   knowsSites,
   knowsSummaries,
   MEMBERS_VERSION,
+  namesReference,
+  REFERENCE_VERSION,
   RESOLUTIONS_VERSION,
   versionToFollow,
 } from '../../../../consensus/chain/sites.ts'
@@ -116,7 +118,7 @@ interface SwitchInit extends Pick<MeshServiceInit, 'libp2p' | 'membership'> {
 }
 
 /**
- * A node of an earlier release cannot read a motion that names the arithmetic, summaries, a resolution or new members, and stops
+ * A node of an earlier release cannot read a motion that names the arithmetic, summaries, a reference, a resolution or new members, and stops
  * following the chain there.
  *
  * @throws {CodedError} E_MOTION_REFUSED unless every validator and every connected node is known to read the motion
@@ -133,9 +135,13 @@ export function requireReadable(change: Change, init: SwitchInit): void {
     requireVersion(MEMBERS_VERSION, false, init, new Set(gone?.filter((peerId) => !named.includes(peerId))))
   }
   if (change.type !== 'policy-set') return
-  const key = (['rhythm', 'summaries'] as const).find((one) => change.policy[one] !== undefined)
+  const key = (['rhythm', 'summaries', 'reference', 'frequencyBandPpm'] as const).find(
+    (one) => change.policy[one] !== undefined,
+  )
   if (key !== undefined && !countsSites(state.policy) && !countsSites(change.policy))
     throw refused(`the policy key ${key} needs the arithmetic \`sites\``, `first run \`${SWITCH}\``)
+  if (namesReference(change.policy) && versionToFollow(state) < REFERENCE_VERSION)
+    requireVersion(REFERENCE_VERSION, true, init)
   const version = chainVersionOf(change.policy)
   const isForSummaries = hasSummaries(change.policy)
   if (version === 1 || (isForSummaries ? knowsSummaries(state) : knowsSites(state))) return

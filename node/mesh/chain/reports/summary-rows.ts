@@ -1,9 +1,11 @@
+import { usedReference } from '../../../../consensus/chain/reference.ts'
 import { countSites } from '../../../../consensus/chain/summary-count.ts'
-import { sitesIn, summariesIn, type SignedSummary } from '../../../../consensus/chain/summary.ts'
+import { sitesIn, summariesIn, type SignedSummary, type SummarisedSite } from '../../../../consensus/chain/summary.ts'
 import type { EpochBlock, MeshState } from '../../../../consensus/chain/types.ts'
 import { Q30_ONE } from '../../../../wasm/index.ts'
 import type { Naming } from '../documents.ts'
 import type { EpochDocument } from '../schemas.ts'
+import { isOfCell, valueRow } from './verdict-rows.ts'
 
 /** The number of reports in a block, including those in its summaries. */
 export function reportCount({ header, reports }: EpochBlock): number {
@@ -11,31 +13,39 @@ export function reportCount({ header, reports }: EpochBlock): number {
 }
 
 /**
- * Describes the summaries of an epoch, and the reports whose authors they name. A cell can write any key into its summary,
- * so a node that is known to belong to another cell gets no row.
+ * Describes the summaries of an epoch, and the reports whose authors they name.
  *
  * @param before - the state before the epoch; without it, reports of other rhythms are shown as counted
  */
 export function summaryRows(
   summaries: readonly SignedSummary[],
-  { named, cellOf, certifiedCell }: Pick<Naming, 'named' | 'cellOf' | 'certifiedCell'>,
+  naming: Pick<Naming, 'named' | 'cellOf' | 'certifiedCell'>,
   before: MeshState | undefined,
 ): Required<Pick<EpochDocument, 'reportRows' | 'summaries'>> {
+  const { named } = naming
   const rhythm = before && countSites(before, summaries).rhythm
-  const counts = (cell: string, omega: number): boolean =>
-    before === undefined || (omega === rhythm && before.operators.some((operator) => operator.cell === cell))
+  const counts = (cell: string, { omega, reference = 'oscillator' }: SummarisedSite): boolean =>
+    before === undefined ||
+    (omega === rhythm &&
+      reference === usedReference(before) &&
+      before.operators.some((operator) => operator.cell === cell))
   return {
     reportRows: summaries.flatMap((summary) =>
-      sitesIn(summary).flatMap(({ name, t: [re, im], omega }) => {
+      sitesIn(summary).flatMap((site) => {
+        const {
+          name,
+          t: [re, im],
+          omega,
+        } = site
         const { cell } = summary
         const t: [number, number] = [re / Q30_ONE, im / Q30_ONE]
-        if (name === undefined || ![cell, ''].includes(certifiedCell?.(name.author) ?? cellOf(name.author))) return []
-        return { ...named(name.author), cell, t, counted: counts(cell, omega), omega }
+        if (name === undefined || !isOfCell(name.author, cell, naming)) return []
+        return { ...named(name.author), cell, t, counted: counts(cell, site), omega, ...valueRow(site) }
       }),
     ),
     summaries: summaries.map((summary) => {
       const { cell, sites, size, root, signers } = summary
-      const counted = sitesIn(summary).filter(({ omega }) => counts(cell, omega))
+      const counted = sitesIn(summary).filter((site) => counts(cell, site))
       const mean = (part: 0 | 1): number => counted.reduce((sum, { t }) => sum + t[part], 0) / sites / Q30_ONE
       return {
         cell,

@@ -1,3 +1,4 @@
+import { usedReference } from '../../../../consensus/chain/reference.ts'
 import { reportersAfter } from '../../../../consensus/chain/reports.ts'
 import { hasSummaries } from '../../../../consensus/chain/sites.ts'
 import { countSites } from '../../../../consensus/chain/summary-count.ts'
@@ -68,13 +69,15 @@ async function isConfirmed({ mesh, pool, privateKey, proofs }: Parts, height: nu
   if (sampledRhythm === undefined) return false
   const { rhythm } = mesh.state.policy
   const report = await proofs.confirmed(height - 1, privateKey.publicKey.raw)
+  if ((report?.reference ?? 'oscillator') !== usedReference(mesh.state)) return false
   return report?.omega === (typeof rhythm === 'number' ? rhythm : sampledRhythm)
 }
 
 async function examine({ mesh, membership, privateKey, proofs }: Parts, height: number): Promise<Finding> {
   const { cell } = membership.self
   const key = privateKey.publicKey.raw
-  const summaries = summariesIn(mesh.state.mesh, (await mesh.wholeEpoch(height)).block.reports)
+  const { block } = await mesh.wholeEpoch(height)
+  const summaries = summariesIn(mesh.state.mesh, block.reports)
   const own = summaries.find((summary) => summary.cell === cell)
   const uncounted = (why: string, remedy: string): Finding =>
     bad(CHECK, `epoch ${height} did not count the report of this node: ${why}`, remedy)
@@ -95,7 +98,13 @@ async function examine({ mesh, membership, privateKey, proofs }: Parts, height: 
       `it is not in the summary of the cell ${cell}`,
       'the report must reach the cell’s full nodes within a second of the others: see `kairos peers` and `kairos time`',
     )
-  const { rhythm } = countSites(mesh.state, summaries)
+  const used = block.header.reference?.used ?? 'oscillator'
+  if ((site.reference ?? 'oscillator') !== used)
+    return uncounted(
+      `its reference is not that of the chain, which is the ${used}`,
+      'only a rhythm of `kairos signal add --chain` can be compared with the mesh',
+    )
+  const { rhythm } = countSites(mesh.state, summaries, used)
   if (site.omega === rhythm) return good(CHECK, `epoch ${height} counted the report of this node`)
   return uncounted(
     `its ω is ${site.omega} rad/s, and that of the mesh is ${rhythm} rad/s`,

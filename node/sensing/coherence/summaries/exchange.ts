@@ -1,10 +1,16 @@
 import type { PeerId } from '@libp2p/interface'
 import { maxAgeMs } from '../../../../consensus/chain/freshness.ts'
-import { reportersAfter } from '../../../../consensus/chain/reports.ts'
+import { isReadable, reportersAfter } from '../../../../consensus/chain/reports.ts'
 import { hasSummaries, knowsSummaries } from '../../../../consensus/chain/sites.ts'
 import { countSites } from '../../../../consensus/chain/summary-count.ts'
 import { cellMessageCodec } from '../../../../consensus/chain/summary-messages.ts'
-import { isCertified, openSummary, summariesIn, type SignedSummary } from '../../../../consensus/chain/summary.ts'
+import {
+  asReport,
+  isCertified,
+  openSummary,
+  summariesIn,
+  type SignedSummary,
+} from '../../../../consensus/chain/summary.ts'
 import type { FinalEpoch, MeshState } from '../../../../consensus/chain/types.ts'
 import { equalBytes } from '../../../../consensus/light/bytes.ts'
 import type { PhaseReport } from '../../../../protocols/phase/index.ts'
@@ -216,8 +222,9 @@ export class SummaryExchange {
 
   async #sample(height: number): Promise<SignedSummary[]> {
     const { mesh } = this.#node
-    const summaries = summariesIn(mesh.state.mesh, (await mesh.wholeEpoch(height)).block.reports)
-    this.#init.pool.summaries.sampledRhythm = countSites(mesh.state, summaries).rhythm
+    const { block } = await mesh.wholeEpoch(height)
+    const summaries = summariesIn(mesh.state.mesh, block.reports)
+    this.#init.pool.summaries.sampledRhythm = countSites(mesh.state, summaries, block.header.reference?.used).rhythm
     return summaries
   }
 
@@ -276,7 +283,7 @@ export class SummaryExchange {
     const summary = openSummary(state.mesh, data, verify)
     if (summary === undefined) return reject('E_REPORT_MALFORMED')
     if (summary.cell !== sender.cell || !isCertified(summary, reporters)) return ignore('E_SUMMARY_SIGNERS')
-    if (summary.epoch < state.height - 1) return ignore('E_REPORT_EPOCH')
+    if (summary.epoch < state.height - 1 || !isReadable(asReport(summary), state)) return ignore('E_REPORT_EPOCH')
     this.#delivery = { data, run: () => this.#take(data, summary) }
     return ACCEPT
   }

@@ -1,6 +1,7 @@
+import { nextReference } from '../../../../consensus/chain/reference.ts'
 import { countSites, sweptAgreement, type WeightedSite } from '../../../../consensus/chain/summary-count.ts'
 import { sitesIn, type SignedSummary, type SiteName } from '../../../../consensus/chain/summary.ts'
-import type { ComplexQ30, EpochHeader, MeshState } from '../../../../consensus/chain/types.ts'
+import type { ComplexQ30, EpochHeader, MeshState, Reference } from '../../../../consensus/chain/types.ts'
 import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
 import { decide } from '../global/decision.ts'
 import { dequantise } from '../global/quantise.ts'
@@ -12,7 +13,7 @@ import { globalFalseAlarm } from '../statistics.ts'
 const MAX_NAMED = 4096
 
 export interface SummaryViewInit {
-  chain: () => Pick<MeshState, 'operators' | 'policy'> | undefined
+  chain: () => Pick<MeshState, 'operators' | 'policy' | 'reference'> | undefined
   /** What the peer's certificate says; undefined until this node has verified it. */
   member: (peerId: string) => { name: string; cell: string } | undefined
   /** A summary older than this many of its periods is stale. */
@@ -179,15 +180,17 @@ export class SummaryView {
   #weigh(): Weighed {
     const chain = this.#init.chain()!
     const summaries = this.fresh().sort((a, b) => (a.cell < b.cell ? -1 : 1))
-    const inputs = [chain.operators, chain.policy, ...summaries]
+    const reference =
+      this.#final === undefined ? nextReference(chain) : (this.#final.header.reference?.used ?? 'oscillator')
+    const inputs = [chain.operators, chain.policy, reference, ...summaries]
     const last = this.#weighed
     if (last?.inputs.length === inputs.length && inputs.every((one, at) => one === last.inputs[at])) return last.result
-    const identify: Identify = ({ name, summary }) => {
-      const peerId = name && peerIdOf(name.author)
+    const identify: Identify = ({ author, summary }) => {
+      const peerId = author && peerIdOf(author)
       if (peerId === undefined || !this.#belongs(peerId, summary.cell)) return undefined
       return { peerId, name: this.#init.member(peerId)?.name ?? peerId }
     }
-    this.#weighed = { inputs, result: weigh(chain, summaries, identify) }
+    this.#weighed = { inputs, result: weigh(chain, summaries, reference, identify) }
     return this.#weighed.result
   }
 }
@@ -198,9 +201,10 @@ type Identify = (site: WeightedSite) => { peerId: string; name: string } | undef
 function weigh(
   chain: Pick<MeshState, 'operators' | 'policy'>,
   summaries: readonly SignedSummary[],
+  reference: Reference,
   identify: Identify,
 ): Weighed {
-  const { all, counted, rhythm, parts, totalWeight } = countSites(chain, summaries)
+  const { all, counted, rhythm, parts, totalWeight } = countSites(chain, summaries, reference)
   const threshold = dequantise(chain.policy.collapseThreshold)
   // The kernels order reports by `peer`, and the chain's order is that of the summaries.
   const reports = counted.map(({ weight, re, im }, at) => ({ peer: `${1e6 + at}`, weight, t: { re, im } }))
@@ -209,11 +213,13 @@ function weigh(
   const { agreeing, agreeingWeight, collapsed } = sweptAgreement(counted, chain.policy.collapseThreshold, totalWeight)
   const inside = new Set(agreeing)
   const outside = new Set(
-    collapsed ? counted.filter((site) => !inside.has(site)) : dissenters.map((peer) => counted[Number(peer) - 1e6]!),
+    collapsed
+      ? counted.filter((site) => !inside.has(site) && !site.isWarming)
+      : dissenters.map((peer) => counted[Number(peer) - 1e6]!),
   )
   const { re, im } = weightedSum([...reports, { peer: '', weight: totalWeight - reporting, t: { re: 0, im: 0 } }])
   const windows = counted.map(({ weight, name, summary }) => ({ weight, nEff: (name ?? summary).nEffMilli / 1000 }))
-  const apart = all.filter(({ omega }) => omega !== rhythm)
+  const apart = all.filter(({ omega }) => rhythm !== undefined && omega !== rhythm)
   const byCell = Map.groupBy(counted, ({ summary }) => summary.cell)
   const named = counted.flatMap((site) => {
     const peerId = identify(site)?.peerId

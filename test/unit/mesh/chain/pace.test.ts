@@ -1,12 +1,13 @@
 import { expect } from 'chai'
 import { ReportPool, type ComplexQ30, type MeshState } from '../../../../consensus/chain/index.ts'
-import { hasMoved, moveJudge } from '../../../../consensus/chain/pace.ts'
+import { moveJudge } from '../../../../consensus/chain/pace.ts'
 import { ChainPace } from '../../../../node/mesh/chain/pace.ts'
 import type { PaceMessage } from '../../../../protocols/pace/index.ts'
 import { VirtualClock } from '../../consensus/bft/ports.ts'
 import { TestMesh } from '../../consensus/chain/mesh.ts'
 
 const PULSE_MS = 10_000
+const hasMoved = (from, to, policy) => moveJudge(policy, Infinity)(from, to)
 const QUIET = { epochMs: 1000, idleEpochMs: 300_000 }
 const real = (size: number): ComplexQ30 => [Math.round(size * 2 ** 30), 0]
 const withPolicy = (state: MeshState, policy: object): MeshState => ({

@@ -21,7 +21,7 @@ class Site {
       byEpoch: true,
       now: () => this.now,
       policy: () => POLICY as never,
-      present: () => this.t as never,
+      present: () => ({ t: this.t }) as never,
       make: (stamp) => ({ ...stamp, time: this.now, periodMs: 1000, sync: this.t }) as never,
       sign: async (report) => Buffer.from(JSON.stringify(report)),
       open: (bytes) => JSON.parse(String(bytes)),

@@ -102,10 +102,7 @@ describe('pulse', () => {
       onReport: () => (engine.own = { ...VALUE, t: { re: 0.25, im: 0 } }),
       onRepeat: (...values) => repeats.push(values),
     })
-    expect(repeats[0]).to.deep.equal([
-      [2 ** 29, -(2 ** 28)],
-      [2 ** 28, 0],
-    ])
+    expect(repeats[0]).to.deep.equal([{ t: [2 ** 29, -(2 ** 28)] }, { t: [2 ** 28, 0] }])
   })
 
   it('stores a number before the first report that carries it', async () => {

@@ -1,0 +1,60 @@
+import { dissentersAmong, hertzOf, nominalHzOf, type WeighedSite } from '../../../../consensus/chain/reference.ts'
+import type { EpochHeader, Policy, SiteValue } from '../../../../consensus/chain/types.ts'
+import type { Naming } from '../documents.ts'
+import type { Dissenter, Verdict } from '../schemas.ts'
+
+type Names = Pick<Naming, 'named' | 'cellOf' | 'certifiedCell'>
+
+/** What a header says about the reference, the frequency and the dissenters. */
+export function verdictRow({ reference, frequency, dissent }: EpochHeader, naming: Names): Verdict {
+  const iso = (ms: number): string => new Date(ms).toISOString()
+  return {
+    reference: reference?.used ?? 'oscillator',
+    ...(frequency && {
+      frequency: {
+        hz: frequency.hz,
+        nominalHz: frequency.nominalHz,
+        from: iso(frequency.fromMs),
+        to: iso(frequency.toMs),
+      },
+    }),
+    ...(dissent && { dissent: { ...dissent, named: dissent.named.flatMap((one) => dissenterRow(one, naming)) } }),
+  }
+}
+
+/** The header has room for twelve names. The reports have the others, and each dissenter's own frequency. */
+export function dissentIn(
+  header: EpochHeader,
+  counted: readonly WeighedSite[],
+  policy: Policy,
+  naming: Names,
+): Pick<Verdict, 'dissent'> {
+  if (header.dissent === undefined) return {}
+  const named = dissentersAmong(counted, policy, header.frequency).flatMap((site) =>
+    site.author === undefined
+      ? []
+      : dissenterRow({ ...site, key: site.author }, naming).map((row) => ({ ...row, ...ownFrequency(site) })),
+  )
+  return { dissent: { ...header.dissent, named } }
+}
+
+function dissenterRow(
+  { key, cell, isIsland }: { key: Uint8Array; cell: string; isIsland: boolean },
+  naming: Names,
+): Dissenter[] {
+  return isOfCell(key, cell, naming) ? [{ ...naming.named(key), cell, isIsland }] : []
+}
+
+/** A cell can write any key into its summary, so a node that is known to belong to another cell is not shown. */
+export function isOfCell(key: Uint8Array, cell: string, { cellOf, certifiedCell }: Names): boolean {
+  return [cell, ''].includes(certifiedCell?.(key) ?? cellOf(key))
+}
+
+/** What the row of a report shows beside its T. */
+export function valueRow(value: Omit<SiteValue, 't'> & { omega?: number | undefined }) {
+  return { ...(value.isWarming && { isWarming: true as const }), ...ownFrequency(value) }
+}
+
+function ownFrequency({ frequency, omega = 0 }: Pick<WeighedSite, 'frequency' | 'omega'>): { frequencyHz?: number } {
+  return frequency === undefined ? {} : { frequencyHz: hertzOf(frequency.offsetPpb, nominalHzOf(omega)) }
+}

@@ -1,0 +1,127 @@
+import { isOpen } from '../../../consensus/chain/governance.ts'
+import { countsSites, REFERENCE_VERSION } from '../../../consensus/chain/sites.ts'
+import type { Motion } from '../../../consensus/chain/types.ts'
+import { includesKey } from '../../../consensus/chain/validators.ts'
+import { equalBytes } from '../../../consensus/light/bytes.ts'
+import { startsWithAuto } from '../../../protocols/admission/index.ts'
+import { messageOf } from '../../../protocols/shared/errors.ts'
+import { someOf } from '../../base/cli/text.ts'
+import type { EarlyContext } from '../../base/host/node-context.ts'
+
+/** Each validator lets those before it try for this many looks, so that one of them moves the change. */
+const LOOKS_PER_TURN = 3
+const LOOK_MS = 500
+/** The validators vote at once, so the motion need not keep a quiet chain awake for long. */
+const EXPIRES_IN_EPOCHS = 64
+const OUTDATED_KEY = 'phase/outdated'
+
+/**
+ * Gives a new mesh the policy `reference=auto` that its genesis asks for. Earlier releases cannot read that key, so the
+ * validators pass the motion only when two sites need it and they know of no such node
+ * (consensus/chain/adr/0006-the-mesh-as-the-reference.md).
+ */
+export class FirstReference {
+  /** Why this validator could not move the change when it last tried. */
+  obstacle: string | undefined
+  readonly #node: EarlyContext
+  readonly #voting = new Set<string>()
+  /** The peer ids of the nodes of earlier releases that this node has met. A restart must not forget them. */
+  #outdated: readonly string[] | undefined
+  #looks = 0
+  #isBusy = false
+  #timer: NodeJS.Timeout | undefined
+  #unsubscribe = (): void => undefined
+
+  constructor(node: EarlyContext) {
+    this.#node = node
+  }
+
+  /** Whether the mesh is still waiting for the policy of its genesis. */
+  get isAwaited(): boolean {
+    const { policy } = this.#node.mesh.state
+    return policy.reference === undefined && countsSites(policy) && startsWithAuto(this.#node.membership.genesis)
+  }
+
+  start(): void {
+    if (!this.isAwaited || this.#node.membership.self.role !== 'full') return
+    this.#unsubscribe = this.#node.mesh.onFinal(() => this.#vote())
+    this.#vote()
+  }
+
+  /** @param rhythmSites - counts the sites that could be compared with each other */
+  watch(rhythmSites: () => number): void {
+    if (!this.isAwaited || this.#node.membership.self.role !== 'full') return
+    this.#timer ??= setInterval(() => {
+      if (!this.isAwaited) clearInterval(this.#timer)
+      if (this.#isBusy) return
+      this.#isBusy = true
+      void this.#look(rhythmSites)
+        .catch((error: unknown) => void (this.obstacle = messageOf(error)))
+        .finally(() => (this.#isBusy = false))
+    }, LOOK_MS).unref()
+  }
+
+  stop(): void {
+    clearInterval(this.#timer)
+    this.#unsubscribe()
+  }
+
+  async #look(rhythmSites: () => number): Promise<void> {
+    const { mesh, membership } = this.#node
+    const outdated = await this.#recallOutdated()
+    const isMoved = mesh.state.motions.some(({ change }) => change.type === 'policy-set' && change.policy.reference)
+    const isDue = this.isAwaited && !isMoved && mesh.isCurrent && this.#turn >= 0 && rhythmSites() >= 2
+    this.#looks = isDue ? this.#looks + 1 : 0
+    if (!isDue) this.obstacle = undefined
+    if (!isDue || this.#looks <= this.#turn * LOOKS_PER_TURN) return
+    const names = outdated.map((peerId) => membership.recall(peerId)?.name ?? peerId)
+    if (names.length > 0) return void (this.obstacle = `these nodes need an upgrade: ${someOf(names)}`)
+    await mesh.move({ type: 'policy-set', policy: { reference: 'auto' } }, { expiresIn: EXPIRES_IN_EPOCHS })
+  }
+
+  /** A node stays on the list until it connects with a later release, or is revoked. */
+  async #recallOutdated(): Promise<readonly string[]> {
+    const { membership, network } = this.#node
+    const store = this.#node.store('phase')
+    this.#outdated ??= Buffer.from((await store.get(OUTDATED_KEY)) ?? [])
+      .toString()
+      .split(' ')
+      .filter(Boolean)
+    const connected = new Set(network.libp2p.getPeers().map(String))
+    const outdated = [...new Set([...this.#outdated, ...connected])].filter((peerId) => {
+      const cell = membership.recall(peerId)?.cell
+      if (cell !== undefined && membership.isRevoked(peerId, cell)) return false
+      return !connected.has(peerId) || membership.isOutdated(peerId, REFERENCE_VERSION)
+    })
+    if (outdated.join() !== this.#outdated.join()) await store.put(OUTDATED_KEY, Buffer.from(outdated.join(' ')))
+    return (this.#outdated = outdated)
+  }
+
+  /** This node's place among the validators; -1 if it is none. */
+  get #turn(): number {
+    const { mesh, privateKey } = this.#node
+    return mesh.state.validators.findIndex(({ key }) => equalBytes(key, privateKey.publicKey.raw))
+  }
+
+  /** The operators agreed to this change in their genesis. After a failure, the next epoch tries again. */
+  #vote(): void {
+    const { mesh, privateKey, log } = this.#node
+    const { motions, height, policy } = mesh.state
+    if ((policy.reference ?? 'auto') !== 'auto') return
+    for (const motion of motions) {
+      const id = Buffer.from(motion.id).toString('hex')
+      const hasVoted = this.#voting.has(id) || includesKey([...motion.yes, ...motion.no], privateKey.publicKey.raw)
+      if (hasVoted || !isFirstReference(motion) || !isOpen(motion, height + 1) || this.#turn < 0) continue
+      this.#voting.add(id)
+      void mesh
+        .vote(id, true)
+        .catch((error: unknown) => log.forComponent('kairos:phase').debug('no vote', { reason: messageOf(error) }))
+        .finally(() => this.#voting.delete(id))
+    }
+  }
+}
+
+function isFirstReference({ change, effectiveAt }: Motion): boolean {
+  if (change.type !== 'policy-set' || effectiveAt !== 0) return false
+  return Object.keys(change.policy).length === 1 && change.policy.reference === 'auto'
+}
