@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import { defineCodec } from '../shared/codec.ts'
+import { steadySite } from './phases.ts'
 
 export const SIGNAL_NAME = /^[a-z0-9][a-z0-9._-]{0,63}$/
 /** The number of signals that one node can have, including `default`. */
@@ -51,13 +52,15 @@ function areSlots(bytes: unknown): boolean {
   return bytes.byteLength <= MAX_SLOTS * SLOT_BYTES && slotsFromBytes(bytes).every(isSlot)
 }
 
+export const slotBytes = z.custom<Uint8Array>(areSlots, 'are not slots')
+
 // Unknown keys are dropped, so that a later version can add some.
 const news = z.object({
   name: z.string().regex(SIGNAL_NAME),
   omega: z.number().min(0).max(1e12).nullable(),
   slotUs: z.int().min(1_000_000),
   stalled: z.boolean(),
-  slots: z.custom<Uint8Array>(areSlots, 'are not slots'),
+  slots: slotBytes,
   chain: z
     .object({
       state: z.enum(['collapsed', 'warming', 'off-rhythm', 'unsteady']),
@@ -65,10 +68,15 @@ const news = z.object({
       frequencyHz: z.number().nullable(),
     })
     .exactOptional(),
+  feed: z.object({ counts: z.boolean() }).exactOptional(),
 })
 export type SignalNews = z.output<typeof news>
 
-const message = z.object({ periodMs: z.int().min(1000).max(60_000), signals: z.array(news).max(MAX_SIGNALS) })
+const message = z.object({
+  periodMs: z.int().min(1000).max(60_000),
+  signals: z.array(news).max(MAX_SIGNALS),
+  steady: steadySite.nullable().exactOptional(),
+})
 export type SignalsMessage = z.output<typeof message>
 
 export const signalsCodec = defineCodec('signal slots', MAX_MESSAGE_BYTES, message)

@@ -54,6 +54,7 @@ const STREAM_RULES = new Map<string, StreamRule>([
   // These rights have no prefix, so the stream is all that is checked.
   ['/ipfs/bitswap/1.2.0', both(['content.read'])],
   ['/kairos/copies/1.0.0', { from: ['content.read', 'folder.sync', 'pin.write', 'signal.keep'], to: NOBODY }],
+  ['/kairos/phases/1.0.0', { from: SIGNAL_WRITERS, to: NOBODY }],
   ['/kairos/tally/1.0.0', { from: ['tally.add'], to: NOBODY }],
   ['/kairos/journal/1.0.0', { from: ['journal.read'], to: EVERYBODY }],
   // A node that pulls from a replica takes over its writes.

@@ -13,7 +13,7 @@ import { totalOf } from './format/tree.ts'
 import { batchesOf } from './import/pairs.ts'
 import { chartOf } from './past/chart.ts'
 import { comparePast } from './past/compare.ts'
-import { partial, select, selectWhole, type Reader, type Selection } from './past/select.ts'
+import { partial, select, selectMarked, selectWhole, type Reader, type Selection } from './past/select.ts'
 import { inOrderOfComparison, labelled } from './past/sites.ts'
 import { stateKey } from './proof/contents.ts'
 import { prove } from './proof/prove.ts'
@@ -73,7 +73,7 @@ function spanHandlers(node: NodeContext, store: ReadingsStore): Handler[] {
     }),
     serve(route.compareReadings, async ({ params, signal }) => {
       const reader = { node, store, signal }
-      const selection = await selectWhole(reader, params)
+      const selection = await selectMarked(reader, params)
       const own = selection.sites.find(({ peerId }) => peerId === node.membership.self.peerId)?.peerId
       const sites = inOrderOfComparison(withRuns(reader, selection), params.reference ?? own)
       return { name: params.name, missing: selection.missing, ...(await comparePast(sites)) }

@@ -128,7 +128,11 @@ const comparedSite = z
     amplitude: maybe,
     inStep: maybe.describe('|T|² of a rhythm, or the correlation of the changes of a level'),
     falseAlarm: maybe.describe('Chance that noise alone is as much in step'),
-    lag: z.object({ degrees: z.number(), ms: z.number() }).nullable().describe('How far the site is behind'),
+    lag: z
+      .object({ degrees: z.number(), ms: z.number(), errorDegrees: z.number().describe('From the two clocks') })
+      .nullable()
+      .describe('How far the site is behind; null where that is not known'),
+    clocksTooCoarse: z.boolean().describe('The times of the readings are not known to be exact enough for a lag'),
   })
   .meta({ id: 'PastSite' })
 

@@ -1,7 +1,7 @@
 import { zstdCompressSync, zstdDecompressSync } from 'node:zlib'
 import { ByteWriter, ParquetWriter, type SchemaElement } from 'hyparquet-writer'
 import { cutEvery, DAY_US, joined, sliced, type Columns } from './format/columns.ts'
-import { decodeSegment, MAX_SEGMENT_BYTES, MAX_SEGMENT_READINGS } from './format/segment.ts'
+import { decodeSegment, MAX_SEGMENT_BYTES, MAX_SEGMENT_READINGS, UTC_MARK } from './format/segment.ts'
 import { keyOf } from './format/tree.ts'
 
 /** Days share a segment up to this many readings, because a file has some 400 bytes of overhead. */
@@ -25,7 +25,7 @@ export function readSegment(bytes: Uint8Array): Columns {
 }
 
 /** @param record - says whose readings these are, so that equal readings of two sites are two files */
-export function writeSegment({ timesUs, values }: Columns, record: string): Uint8Array {
+export function writeSegment({ timesUs, values }: Columns, record: string, isUtc = false): Uint8Array {
   const writer = new ByteWriter()
   const file = new ParquetWriter({
     writer,
@@ -33,7 +33,7 @@ export function writeSegment({ timesUs, values }: Columns, record: string): Uint
     codec: 'ZSTD',
     compressors: { ZSTD: (page) => zstdCompressSync(page) },
     statistics: false,
-    kvMetadata: [{ key: 'kairos', value: record }],
+    kvMetadata: [{ key: 'kairos', value: record }, ...(isUtc ? [UTC_MARK] : [])],
   })
   const times = new BigInt64Array(timesUs.length)
   for (let at = 0; at < times.length; at++) times[at] = BigInt(timesUs[at]!)

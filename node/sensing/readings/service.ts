@@ -92,7 +92,7 @@ function serviceOf(ports: CellPorts, site: Site): Readings {
     read: reader.read.bind(reader),
     handIn: reader.handIn.bind(reader),
     import: async (name, batches) => site.recording(name).import(batches),
-    keep: (terms) => site.keep(terms),
+    keep: (terms, isUtc) => site.keep(terms, isUtc),
     release: (name) => site.release(name),
     async forget(...call) {
       if (node.cellState === undefined) throw notFull()

@@ -59,7 +59,8 @@ export interface ReadingsStore {
 
 /** Takes the readings of one signal of this node. */
 export interface Recorder {
-  add(timeUs: number, value: number): void
+  /** @param isUntimed - the time is that of the reading's arrival */
+  add(timeUs: number, value: number, isUntimed?: boolean): void
   /** Resolves when all readings that were added are durable. @throws {CodedError} E_READINGS_FULL, E_DISK_FULL */
   sync(): Promise<void>
   /** Hands in the backlog and the terms. If that fails, the site tries again by itself. */
@@ -68,7 +69,8 @@ export interface Recorder {
 
 /** What other features get from `await node.load(readings)`. */
 export interface Readings extends ReadingsStore {
-  keep(terms: Terms): Promise<Recorder>
+  /** @param isUtc - the sensor takes its times from GNSS or PTP */
+  keep(terms: Terms, isUtc?: boolean): Promise<Recorder>
   /** Ends the recording. The readings that were recorded are still handed in. */
   release(name: string): Promise<void>
   /** Removes what this cell holds of one site and signal. @returns the number of blocks @throws {CodedError} E_NOT_KEPT */

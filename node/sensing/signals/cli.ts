@@ -14,14 +14,14 @@ import {
   type Register,
 } from '../../base/cli/program.ts'
 import { routeVerb } from '../../base/cli/route-verb.ts'
-import { humanDuration, humanSize, list, printable, someOf } from '../../base/cli/text.ts'
+import { humanDuration, humanSize, list, printable } from '../../base/cli/text.ts'
 import { watch } from '../../base/cli/watch.ts'
 import { parseDuration, parseRate } from '../../base/config/units.ts'
-import { rhythmText, standingText } from '../coherence/index.ts'
 import { timeArgument } from '../journal/index.ts'
+import { comparisonText, shapeText } from './comparison-text.ts'
 import { addSignal, forgetReadings, listSignals, removeSignal, showSignal } from './routes.ts'
-import type { SignalComparison, SignalSettings, SignalSite } from './routes.ts'
-import { lagText, LATER_SUBCOMMANDS, showCommand, togetherText } from './text.ts'
+import type { SignalComparison, SignalSettings } from './routes.ts'
+import { LATER_SUBCOMMANDS, showCommand } from './text.ts'
 
 type AddFlags = Omit<SignalSettings, 'name'> &
   Partial<Record<'rhythm' | 'rate' | 'slot' | 'delay' | 'window' | 'keep', number>>
@@ -207,10 +207,6 @@ function rateArgument(text: string): number {
   return rate
 }
 
-function shapeText({ rhythmHz }: { rhythmHz: number | null }): string {
-  return rhythmHz === null ? 'level' : rhythmText(rhythmHz)
-}
-
 function listText(signals: readonly SignalComparison[], width: number | undefined): string {
   if (signals.length === 0) return 'There are no signals. `kairos signal add` adds one.'
   const rows = signals.map((one) => [
@@ -222,46 +218,4 @@ function listText(signals: readonly SignalComparison[], width: number | undefine
     one.input?.source ?? '-',
   ])
   return narrowTable(['NAME', 'RHYTHM', 'SITES', 'TOGETHER', 'STALLED', 'INPUT'], rows, width, { drop: ['INPUT'] })
-}
-
-function stateText(site: SignalSite): string {
-  if (site.state === 'different') return `not compared: ${shapeText(site)}, slots of ${site.slotS} s`
-  return site.locked ? 'locked' : site.state
-}
-
-/** One line for each standing that the sites have in the chain. */
-function chainText(sites: readonly SignalSite[]): string {
-  const groups = Map.groupBy(
-    sites.filter(({ chain }) => chain !== undefined),
-    ({ chain }) => chain!.state,
-  )
-  const lines = [...groups.values()].map((group) => {
-    const slowest = group.reduce((a, b) => ((b.chain!.leftS ?? 0) > (a.chain!.leftS ?? 0) ? b : a))
-    return `chain: ${standingText(slowest.chain!)} (${printable(someOf(group.map(({ name }) => name)))})\n`
-  })
-  return lines.join('')
-}
-
-function comparisonText(signal: SignalComparison, width: number | undefined): string {
-  const { kind, reference, sites, input } = signal
-  const isRhythm = kind === 'rhythm'
-  const rows = sites.map((site, at) => [
-    site.name,
-    ...(isRhythm ? [at === 0 ? 'reference' : lagText(site)] : []),
-    site.inStep?.toFixed(3) ?? '-',
-    site.value === null ? '-' : String(Number(site.value.toPrecision(6))),
-    stateText(site),
-  ])
-  const name = printable(reference)
-  const middle = isRhythm ? [`BEHIND ${name}`, 'IN STEP', 'AMPLITUDE'] : [`IN STEP WITH ${name}`, 'MEAN']
-  const table = narrowTable(['SITE', ...middle, 'STATE'], rows, width, { drop: ['AMPLITUDE'] })
-  const together = signal.isLimited
-    ? 'unknown here, because this node lacks the right signal.read; ask a full node'
-    : togetherText(signal)
-  const head = `together: ${together}\n${table}${chainText(sites)}`
-  if (input === null) return head
-  const { source, times, readings, dropped, bad, skipped = 0, problem } = input
-  const others = skipped === 0 ? '' : `; ${skipped} messages without the field`
-  const counts = `input: ${source}, times: ${times}; ${readings} readings, ${dropped} dropped, ${bad} bad${others}`
-  return `${head}${printable(counts)}\n${problem === null ? '' : printable(`problem: ${problem}`)}`
 }

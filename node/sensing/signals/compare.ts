@@ -1,6 +1,7 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { DEFAULT_SIGNAL } from '../../../protocols/signals/index.ts'
-import type { Standing } from '../coherence/index.ts'
+import { areClocksTooCoarse, hasSteadyAngle, type Standing } from '../coherence/index.ts'
+import { meanFrequency } from './frequency.ts'
 import { compareLevels, compareRhythms, frequencyOf, type Pair, type Series } from './pairs.ts'
 import type { SignalComparison, SignalSite } from './routes.ts'
 import { showCommand } from './text.ts'
@@ -8,8 +9,6 @@ import type { Shape } from './types.ts'
 
 /** With more sites than this, each is compared only with the reference. */
 const MAX_ALL_PAIRS = 16
-/** The lag is unknown if the clocks alone could account for more than this. */
-const MAX_CLOCK_ERROR_RAD = 0.2
 const DEGREES = 180 / Math.PI
 
 /** One node that measures a signal. */
@@ -86,8 +85,8 @@ function rowOf(site: Site, reference: Site, pair: Pair | undefined, frequencyHz:
   const isWaiting = site.newest === undefined
   const omega = reference.omega ?? 0
   const error = (omega * (pair?.boundMs ?? 0)) / 1000
-  const clocksTooCoarse = error > MAX_CLOCK_ERROR_RAD
-  const hasLag = pair !== undefined && reference.omega !== null && pair.inStep > 0 && !clocksTooCoarse
+  const clocksTooCoarse = areClocksTooCoarse(omega, pair?.boundMs ?? 0)
+  const hasLag = pair !== undefined && reference.omega !== null && hasSteadyAngle(pair) && !clocksTooCoarse
   const speed = frequencyHz === null ? omega : 2 * Math.PI * frequencyHz
   return {
     peerId: site.peerId,
@@ -108,6 +107,7 @@ function rowOf(site: Site, reference: Site, pair: Pair | undefined, frequencyHz:
         }
       : null,
     clocksTooCoarse,
+    frequency: site.isStalled ? null : meanFrequency(site, site.standing?.frequencyHz),
     ...(site.standing !== undefined && !site.isStalled && { chain: site.standing }),
   }
 }

@@ -1,5 +1,5 @@
 import type { Slot } from '../../../protocols/signals/index.ts'
-import { SlotMaker, signalConfig, signalOmega, signalStep, type Sample } from '../coherence/index.ts'
+import { ASSUMED_ERROR_MS, SlotMaker, signalConfig, signalOmega, signalStep, type Sample } from '../coherence/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { keepSlot, type OwnSignal } from './own-signal.ts'
 import { SlotSeries } from './sites.ts'
@@ -21,6 +21,8 @@ export function defaultSignal(node: NodeContext, onSlot: (slot: Slot) => void): 
   const slotS = Math.min(MAX_SLOT_S, cycle * Math.max(1, Math.ceil(step / cycle - 0.01)))
   const series = new SlotSeries({ omega, slotUs: Math.round(slotS * 1e6) }, true)
   let isLive = config.source === 'stdin'
+  const liveTimes = config.times ?? (config.time_column === undefined ? 'count' : 'host')
+  const latencyMs = liveTimes === 'count' && !config.delay_ms ? ASSUMED_ERROR_MS : 0
   const signal: OwnSignal = {
     series,
     unsent: [],
@@ -32,7 +34,7 @@ export function defaultSignal(node: NodeContext, onSlot: (slot: Slot) => void): 
     },
     get input() {
       const { samples, badSamples, error, state } = coherence.signal
-      const times = isLive ? (config.times ?? (config.time_column === undefined ? 'count' : 'host')) : 'recorded'
+      const times = isLive ? liveTimes : 'recorded'
       const { count: dropped, reason = null } = coherence.dropped
       const problem = error?.message ?? (state === 'ended' ? 'the signal has ended' : reason)
       return { source: config.source, times, readings: samples, dropped, bad: badSamples, problem } as const
@@ -40,7 +42,7 @@ export function defaultSignal(node: NodeContext, onSlot: (slot: Slot) => void): 
   }
   const maker = new SlotMaker(series, true, (number, measured) => {
     isLive = config.source === 'stdin' && Math.abs(number * slotS - meshTime.now() / 1000) < LIVE_WITHIN_S + slotS
-    const slot = { number, ...measured, boundMs: isLive && config.times !== 'utc' ? meshTime.boundMs() : 0 }
+    const slot = { number, ...measured, boundMs: isLive && config.times !== 'utc' ? meshTime.boundMs() + latencyMs : 0 }
     keepSlot(signal, slot)
     onSlot(slot)
   })

@@ -12,15 +12,18 @@ import {
 import type { SignalNews, SignalsMessage } from '../../../protocols/signals/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { AuthorLookup, TopicSpec } from '../../mesh/network/index.ts'
-import type { Standing } from '../coherence/index.ts'
+import { mayBeSite, type Standing } from '../coherence/index.ts'
 import { signalsTopic } from './feature.ts'
 import type { OwnSignal } from './own-signal.ts'
+import type { MeshReference } from './reference/reference.ts'
 import type { PeerSites } from './sites.ts'
 
 export const TICK_MS = 1000
 /** The pause between messages if no slot is due sooner. Recordings are also sent at this pace. */
 const SLOW_MS = 10_000
-/** With this many slots of each named signal, the largest message still fits its limit. */
+/** The pause of a site in a large mesh while the mesh is the reference, because its slots have further to go. */
+const SITE_MS = 5000
+/** With this many slots of each signal that does not feed the chain, the largest message still fits its limit. */
 const NAMED_SLOTS = 32
 /** An empty list is sent a few times, because gossip may lose the news that the last signal was removed. */
 const FAREWELLS = 3
@@ -47,7 +50,7 @@ export function authorNames({ membership, mesh, network }: NodeContext): (peerId
   }
 }
 
-export function hearSlots(node: NodeContext, peers: PeerSites, authors: AuthorLookup): TopicSpec[] {
+export function hearSlots(node: NodeContext, peers: PeerSites, reference: MeshReference, authors: AuthorLookup): TopicSpec[] {
   const { meshId, self } = node.membership
   const nameOf = authorNames(node)
   const strangers = new TokenBuckets(MAX_CARRIERS)
@@ -71,13 +74,18 @@ export function hearSlots(node: NodeContext, peers: PeerSites, authors: AuthorLo
     deliver({ author, data }) {
       const peerId = author.toString()
       if (nameOf(peerId) === undefined) return void (node.network.isLarge || authors.ask(peerId))
-      if (decoded?.data === data) peers.hear(peerId, decoded.message)
+      if (decoded?.data !== data) return
+      const { message } = decoded
+      peers.hear(peerId, message)
+      if (message.steady !== undefined) reference.view.hear(peerId, message.steady)
+      // In a large mesh, the slots of single sites matter only when the next round begins.
+      if (message.steady !== undefined || !node.network.isLarge) reference.changed()
     },
   }))
 }
 
 /** @returns the work of one tick, which sends a message if one is due */
-export function sendSlots(node: NodeContext, own: ReadonlyMap<string, OwnSignal>): () => Promise<void> {
+export function sendSlots(node: NodeContext, own: ReadonlyMap<string, OwnSignal>, reference: MeshReference): () => Promise<void> {
   let sent = { at: -Infinity, periodMs: SLOW_MS, states: '' }
   let farewells = 0
   return async () => {
@@ -87,17 +95,23 @@ export function sendSlots(node: NodeContext, own: ReadonlyMap<string, OwnSignal>
     // In a large mesh, slots wait for the next period.
     const { isLarge } = node.network
     const hasSlots = !isLarge && signals.some(({ isLive, unsent }) => isLive && unsent.length > 0)
-    const hasNews = hasSlots || states !== sent.states
+    const steady = reference.handOn()
+    reference.changed()
+    const hasNews = hasSlots || states !== sent.states || steady !== undefined
     const now = performance.now()
     if (!hasNews && now - sent.at < sent.periodMs - TICK_MS / 2) return
     farewells = signals.length > 0 ? FAREWELLS : farewells - 1
-    if (farewells < 0) return
+    if (farewells < 0 && steady === undefined) return
     const isQuick = signals.some(
       ({ isLive, isStalled, series }) => isLive && !isStalled && series.slotUs < SLOW_MS * 1000,
     )
-    sent = { at: now, periodMs: isQuick && !isLarge ? TICK_MS : SLOW_MS, states }
-    const news = [...own].map(([name, signal]) => newsOf(name, signal, standingOf(node, name)))
-    const message = { periodMs: sent.periodMs, signals: news }
+    const feed = reference.signal
+    const quickMs = !isLarge ? TICK_MS : feed !== undefined && reference.isUsed ? SITE_MS : SLOW_MS
+    sent = { at: now, periodMs: isQuick ? quickMs : SLOW_MS, states }
+    const news = [...own].map(([name, signal]) =>
+      newsOf(name, signal, standingOf(node, name), signal === feed ? { counts: mayBeSite(node) } : undefined),
+    )
+    const message = { periodMs: sent.periodMs, signals: news, ...(steady !== undefined && { steady }) }
     const { meshId, self } = node.membership
     const topic = isLarge && self.role === 'light' ? cellSignalsTopic(meshId, self.cell) : signalsTopic(meshId)
     await node.network.publish(topic, signalsCodec.encode(message))
@@ -109,13 +123,13 @@ export function standingOf({ coherence }: NodeContext, name: string): Standing |
   return (coherence.feed?.name === name && coherence.standing()) || undefined
 }
 
-function newsOf(name: string, signal: OwnSignal, chain: Standing | undefined): SignalNews {
+function newsOf(name: string, signal: OwnSignal, chain: Standing | undefined, feed: SignalNews['feed']): SignalNews {
   const {
     series: { omega, slotUs },
     unsent,
     isStalled,
   } = signal
   // The newest slots matter most, so a backlog that does not fit loses its oldest ones.
-  const slots = unsent.splice(0).slice(name === DEFAULT_SIGNAL ? -MAX_SLOTS : -NAMED_SLOTS)
-  return { name, omega, slotUs, stalled: isStalled, slots: slotsToBytes(slots), ...(chain && { chain }) }
+  const slots = unsent.splice(0).slice(name === DEFAULT_SIGNAL || feed !== undefined ? -MAX_SLOTS : -NAMED_SLOTS)
+  return { name, omega, slotUs, stalled: isStalled, slots: slotsToBytes(slots), ...(chain && { chain }), ...(feed && { feed }) }
 }

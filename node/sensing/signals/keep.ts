@@ -36,7 +36,7 @@ export class Keeper {
   addUnstamped(time: number, value: number): void {
     const timeUs = Math.max(0, Math.round(time * 1e6))
     this.#lastUs = timeUs > this.#lastUs || timeUs < this.#lastUs - SET_BACK_US ? timeUs : this.#lastUs + 1
-    this.recorder.add(this.#lastUs, value)
+    this.recorder.add(this.#lastUs, value, true)
   }
 }
 
@@ -45,7 +45,7 @@ export async function keeperOf(node: NodeContext, settings: SignalSettings): Pro
   const { name: signal, keepS, rhythmHz = null, phases = false, with: hosts = [] } = settings
   if (keepS === undefined) return undefined
   const terms = { signal, rhythmHz, slotS: shapeOf(settings).slotUs / 1e6, phases, keepS, hosts: [...new Set(hosts)] }
-  return new Keeper(await (await node.load(readings)).keep(terms), settings)
+  return new Keeper(await (await node.load(readings)).keep(terms, settings.times === 'utc'), settings)
 }
 
 export function checkHosts(node: NodeContext, { keepS, with: hosts = [] }: SignalSettings): void {

@@ -1,5 +1,5 @@
 import { MAX_SLOTS, type Slot } from '../../../protocols/signals/index.ts'
-import { SlotMaker, CountedTimes } from '../coherence/index.ts'
+import { ASSUMED_ERROR_MS, SlotMaker, CountedTimes } from '../coherence/index.ts'
 import type { MeshTime } from '../../base/host/mesh-time.ts'
 import type { Keeper } from './keep.ts'
 import type { SignalInput, SignalSettings } from './routes.ts'
@@ -84,6 +84,8 @@ export class NamedSignal implements OwnSignal {
   #onTimeAt: number | undefined
   #times: SignalInput['times']
   #lastStamp = -Infinity
+  /** The last reading got its time from its arrival. */
+  #isUntimed = false
   #heardAt: number
   /** A message without the field has arrived since the last reading. */
   #lacksField = false
@@ -96,7 +98,7 @@ export class NamedSignal implements OwnSignal {
     this.#heardAt = init.now()
     this.#times = settings.times ?? 'host'
     this.#maker = new SlotMaker(this.series, settings.phases === true, (number, measured) => {
-      const slot = { number, ...measured, boundMs: this.#times === 'utc' ? 0 : init.meshTime.boundMs() }
+      const slot = { number, ...measured, boundMs: this.#boundMs }
       keepSlot(this, slot)
       init.onSlot(slot)
     })
@@ -104,6 +106,13 @@ export class NamedSignal implements OwnSignal {
 
   get meshTimeMs(): number {
     return this.#init.meshTime.now()
+  }
+
+  /** A time of arrival is late by the latency of the sensor's link, which is unknown unless `--delay` names it. */
+  get #boundMs(): number {
+    if (this.#times === 'utc' && !this.#isUntimed) return 0
+    const isLate = this.#isUntimed && this.settings.delayMs === undefined
+    return this.#init.meshTime.boundMs() + (isLate ? ASSUMED_ERROR_MS : 0)
   }
 
   get isStalled(): boolean {
@@ -170,6 +179,7 @@ export class NamedSignal implements OwnSignal {
     // A single bad value among arrays of samples is a stray message, and takes no place in the count.
     if (values.length === 1 && Number.isNaN(values[0]) && this.#lastLength > 1) return 0
     this.#lastLength = values.length
+    this.#isUntimed = true
     const monotonic = this.#init.now() / 1000
     const toMesh = this.#init.meshTime.now() / 1000 - monotonic - (this.settings.delayMs ?? 0) / 1000
     const first = this.#position
@@ -203,7 +213,8 @@ export class NamedSignal implements OwnSignal {
     for (const [k, value] of values.entries()) {
       const stamp = times[k] ?? NaN
       if (Number.isNaN(value)) continue
-      if (Number.isNaN(stamp)) {
+      this.#isUntimed = Number.isNaN(stamp)
+      if (this.#isUntimed) {
         behind += this.#add(now - delay, value) ? 0 : 1
         this.keeper?.addUnstamped(now - delay, value)
       } else if (stamp + offset > now + MAX_AHEAD_S) {

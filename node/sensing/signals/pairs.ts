@@ -1,8 +1,9 @@
 import type { Slot } from '../../../protocols/signals/index.ts'
 import { falseAlarm, inner, latch, latchParams } from '../coherence/index.ts'
 
-/** The time constant of the leaky mean, in slots. */
+/** The time constant of the leaky mean, in slots. It is also that of the Emissary while the mesh is the reference. */
 const TAU_SLOTS = 20
+const MASTER_TAU_SLOTS = 40
 /** The windows of neighbouring phasors overlap, so at worst only this share of them is independent. */
 export const INDEPENDENT = 2 / 3
 /** Slots that are older than this have lost all but a six-hundredth of their weight. */
@@ -51,9 +52,14 @@ class LeakySums {
   weight = 0
   #squares = 0
   #number = -Infinity
+  readonly #tauSlots: number
+
+  constructor(tauSlots = TAU_SLOTS) {
+    this.#tauSlots = tauSlots
+  }
 
   add(number: number, [x, y, z]: readonly [number, number, number]): void {
-    const decay = Math.exp((this.#number - number) / TAU_SLOTS)
+    const decay = Math.exp((this.#number - number) / this.#tauSlots)
     this.#number = number
     this.terms = [decay * this.terms[0] + x, decay * this.terms[1] + y, decay * this.terms[2] + z]
     this.weight = decay * this.weight + 1
@@ -88,6 +94,32 @@ export function compareRhythms(a: Series, b: Series): Pair | undefined {
   const nEff = INDEPENDENT * sums.nEff
   const behind = -Math.atan2(cross.terms[1], cross.terms[0])
   return { inStep, locked, nEff, falseAlarm: falseAlarm(nEff, inStep), behind, boundMs: terms[2] / weight }
+}
+
+/** |T_ab| over the Emissary's and the Master's window. */
+export interface PairWindows {
+  readonly emissary: number
+  readonly master: number
+  /** The effective samples behind the Emissary's window. */
+  readonly nEff: number
+  /** The number of slots that both sites have. */
+  readonly slots: number
+}
+
+export const NO_WINDOWS: PairWindows = { emissary: 0, master: 0, nEff: 0, slots: 0 }
+
+/** A slot that either site has lost is skipped. A slot in which either site heard no rhythm counts as 0. */
+export function pairWindows(a: Series, b: Series): PairWindows {
+  const common = commonSlots(a, b)
+  if (common.length === 0) return NO_WINDOWS
+  const [quick, slow] = [new LeakySums(), new LeakySums(MASTER_TAU_SLOTS)]
+  for (const [u, v] of common) {
+    const { re, im } = inner(u, v)
+    quick.add(u.number, [re, im, 0])
+    slow.add(u.number, [re, im, 0])
+  }
+  const length = ({ terms, weight }: LeakySums): number => Math.min(1, Math.hypot(terms[0], terms[1]) / weight)
+  return { emissary: length(quick), master: length(slow), nEff: INDEPENDENT * quick.nEff, slots: common.length }
 }
 
 /** The correlation of the changes from slot to slot. @returns undefined also if a level does not change */

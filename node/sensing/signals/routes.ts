@@ -95,8 +95,13 @@ const site = z
     lag: z
       .object({ degrees: z.number(), ms: z.number(), errorDegrees: z.number().describe('From the two clocks') })
       .nullable()
-      .describe('How far the site is behind the reference, up to whole cycles'),
+      .describe('How far the site is behind the reference, up to whole cycles; null where that is not known'),
     clocksTooCoarse: z.boolean().describe('The clocks are not exact enough to tell the lag'),
+    frequency: z
+      .object({ hz: z.number(), fromMs: z.number(), toMs: z.number() })
+      .nullable()
+      .exactOptional()
+      .describe('The mean of the site’s own frequency from one slot to another; null unless it has a steady rhythm'),
     chain: standing.exactOptional().describe('Present while the signal feeds the chain at this site'),
   })
   .meta({ id: 'SignalSite' })

@@ -14,6 +14,7 @@ import { compareSites, type Site } from './compare.ts'
 import { authorNames, hearSlots, sendSlots, standingOf, TICK_MS } from './exchange.ts'
 import { findingsOf, registerMetrics } from './health.ts'
 import { pushHandlers } from './push.ts'
+import { MeshReference } from './reference/reference.ts'
 import { noSignal, Registry } from './registry.ts'
 import {
   addSignal,
@@ -36,7 +37,7 @@ type Listener = (event: SlotEvent) => void
 export function create(node: NodeContext): RunningFeature<Signals> {
   const { membership } = node
   const log = node.log.forComponent('kairos:signals')
-  const listeners = new Set<Listener>([(event) => rollUp(node, registry, event)])
+  const listeners = new Set<Listener>([(event) => rollUp(node, registry, event), ({ isOwn }) => isOwn && reference.changed()])
   function onSlot(event: SlotEvent): void {
     for (const listener of listeners) {
       try {
@@ -48,6 +49,8 @@ export function create(node: NodeContext): RunningFeature<Signals> {
   }
   const registry = new Registry(node, onSlot)
   const peers = new PeerSites({ nameOf: authorNames(node), onSlot, now: () => performance.now() })
+  const reference: MeshReference = new MeshReference(node, registry.own, peers)
+  node.compareWithMesh(reference)
   const authors = createAuthorLookup((peerId, signal) => node.network.connect(peerId, signal))
   const signals = serviceOf(node, registry, peers, listeners)
   const compared = (names: string[]): SignalComparison[] => names.flatMap((name) => signals.compare(name) ?? [])
@@ -64,17 +67,17 @@ export function create(node: NodeContext): RunningFeature<Signals> {
     provides: signals,
     async start() {
       await node.meshTime.keep()
-      // The sites that this node no longer hears would otherwise be shown as stalled.
-      node.network.events.on('large', () => peers.clear())
+      await reference.start()
       await authors.start()
       await registry.start()
     },
     async stop() {
       await registry.stop()
       await authors.stop()
+      await reference.stop()
     },
-    gossip: hearSlots(node, peers, authors),
-    tasks: [{ name: 'send slots', everyMs: TICK_MS, run: sendSlots(node, registry.own) }],
+    gossip: hearSlots(node, peers, reference, authors),
+    tasks: [{ name: 'send slots', everyMs: TICK_MS, run: sendSlots(node, registry.own, reference) }, ...(membership.self.role === 'light' ? [{ name: 'ask for phases', everyMs: TICK_MS, run: () => reference.ask() }] : [])],
     handlers: [...handlersOf(node, signals, registry), ...pushHandlers(node, registry)],
     checks: () => findingsOf(compared([...registry.own.keys()]), membership.self.peerId),
     warnings: () =>

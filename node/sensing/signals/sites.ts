@@ -1,4 +1,4 @@
-import { DEFAULT_SIGNAL, slotsFromBytes, type SignalsMessage, type Slot } from '../../../protocols/signals/index.ts'
+import { DEFAULT_SIGNAL, slotsFromBytes, type SignalNews, type SignalsMessage, type Slot } from '../../../protocols/signals/index.ts'
 import type { Standing } from '../coherence/index.ts'
 import { isSameShape, type Site } from './compare.ts'
 import { WINDOW_SLOTS } from './pairs.ts'
@@ -14,6 +14,11 @@ const FORGET_MS = 86_400_000
 const SILENT_PERIODS = 3
 const GRACE_MS = 2000
 
+/** What is said once in each period holds for this long. */
+export function patienceMs(periodMs: number): number {
+  return SILENT_PERIODS * periodMs + GRACE_MS
+}
+
 /** The recent slots of one signal at one site. */
 export class SlotSeries implements Shape {
   readonly omega: number | null
@@ -22,6 +27,8 @@ export class SlotSeries implements Shape {
   newest: Slot | undefined
   isStalled = false
   standing: Standing | undefined
+  /** Present if this is a peer's rhythm of `signal add --chain`. */
+  feed: SignalNews['feed']
   readonly #kept: number
 
   constructor({ omega, slotUs }: Shape, isLong = false) {
@@ -44,6 +51,15 @@ interface Peer {
   signals: Map<string, SlotSeries>
 }
 
+/** A rhythm of `signal add --chain` at one site. */
+export interface Feed {
+  readonly peerId: string
+  readonly series: SlotSeries
+  readonly isStalled: boolean
+  /** Whether the site's reports may count in the chain. */
+  readonly counts: boolean
+}
+
 export interface PeerSitesInit {
   /** The name of a member. Undefined for a peer that is not one, or no longer. */
   nameOf(peerId: string): string | undefined
@@ -56,6 +72,8 @@ export interface PeerSitesInit {
 export class PeerSites {
   readonly #init: PeerSitesInit
   readonly #peers = new Map<string, Peer>()
+  /** The slots that peers had sent before this node restarted. They are used once the peer is heard again. */
+  readonly resumed = new Map<string, SlotSeries>()
   #series = 0
 
   constructor(init: PeerSitesInit) {
@@ -67,14 +85,16 @@ export class PeerSites {
     this.#remove(peerId)
     const kept = new Map<string, SlotSeries>()
     const events: SlotEvent[] = []
-    for (const { name, omega, slotUs, stalled, slots, chain } of signals) {
+    for (const { name, omega, slotUs, stalled, slots, chain, feed } of signals) {
       if (this.#series + kept.size >= MAX_SERIES) break
-      const old = before?.get(name)
+      const old = before?.get(name) ?? (feed && this.resumed.get(peerId))
+      if (feed !== undefined) this.resumed.delete(peerId)
       const isLong = name === DEFAULT_SIGNAL && this.#peers.size < MAX_LONG_SERIES
       const series = old && isSameShape(old, { omega, slotUs }) ? old : new SlotSeries({ omega, slotUs }, isLong)
       kept.set(name, series)
       series.isStalled = stalled
       series.standing = chain
+      series.feed = feed
       for (const slot of slotsFromBytes(slots)) {
         series.add(slot)
         events.push({ signal: name, peerId, isOwn: false, omega, slotUs, slot })
@@ -86,9 +106,17 @@ export class PeerSites {
     for (const event of events) this.#init.onSlot(event)
   }
 
-  clear(): void {
-    this.#peers.clear()
-    this.#series = 0
+  keepOnly(isKept: (peerId: string) => boolean): void {
+    for (const peerId of this.#peers.keys()) if (!isKept(peerId)) this.#remove(peerId)
+  }
+
+  /** A peer has one such rhythm, whatever its name is. */
+  feeds(): Feed[] {
+    return [...this.#peers].flatMap(([peerId, peer]) => {
+      const series = peer.signals.values().find(({ feed }) => feed !== undefined)
+      if (series === undefined) return []
+      return { peerId, series, isStalled: series.isStalled || this.#isSilent(peer), counts: series.feed!.counts }
+    })
   }
 
   names(): string[] {
@@ -110,13 +138,16 @@ export class PeerSites {
 
   sitesOf(signal: string): Site[] {
     this.#forget()
-    return [...this.#peers].flatMap(([peerId, { heardAt, periodMs, signals }]) => {
-      const series = signals.get(signal)
+    return [...this.#peers].flatMap(([peerId, peer]) => {
+      const series = peer.signals.get(signal)
       if (series === undefined) return []
-      const isSilent = this.#init.now() - heardAt > SILENT_PERIODS * periodMs + GRACE_MS
       const name = this.#init.nameOf(peerId) ?? peerId
-      return [{ ...series, peerId, name, isOwn: false, isStalled: series.isStalled || isSilent }]
+      return [{ ...series, peerId, name, isOwn: false, isStalled: series.isStalled || this.#isSilent(peer) }]
     })
+  }
+
+  #isSilent({ heardAt, periodMs }: Peer): boolean {
+    return this.#init.now() - heardAt > patienceMs(periodMs)
   }
 
   #forget(): void {

@@ -22,6 +22,11 @@ export function togetherText({ together, falseAlarm, compared, sites, frequencyH
   return `${together.toFixed(3)} (${compared} of ${sites.length} sites)${at}${doubt}`
 }
 
+/** Six digits show a tenth of a millihertz of the mains. */
+export function frequencyText(hertz: number): string {
+  return hertz >= 0.01 ? `${hertz.toPrecision(6)} Hz` : rhythmText(hertz)
+}
+
 export function lagText({ lag, clocksTooCoarse }: SignalSite, decimal = withPoint): string {
   if (lag === null) return clocksTooCoarse ? 'unknown: clocks too coarse' : '-'
   const error = lag.errorDegrees < 1 ? decimal(lag.errorDegrees, 1) : Math.ceil(lag.errorDegrees)

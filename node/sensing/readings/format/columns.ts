@@ -2,6 +2,8 @@
 export interface Columns {
   readonly timesUs: Float64Array
   readonly values: Float64Array
+  /** The times come from GNSS or PTP, or from an imported file. Only a segment and `merged` say so. */
+  readonly hasExactTimes?: true
 }
 
 /** From `fromUs` up to, but not including, `toUs`. */

@@ -3,6 +3,7 @@ import { countBefore, joined, NO_READINGS, ordered, sliced, within, type Columns
 /** Ordered readings that are loaded when their turn comes. */
 export interface Run {
   readonly firstUs: number
+  readonly isImported?: boolean
   load(): Columns | Promise<Columns>
 }
 
@@ -10,11 +11,15 @@ export interface Run {
 export async function* merged(runs: readonly Run[], span: Span): AsyncGenerator<Columns> {
   const queue = runs.toSorted((a, b) => a.firstUs - b.firstUs)
   let held = NO_READINGS
+  let isExact = true
   for (const [at, run] of queue.entries()) {
-    const loaded = within(await run.load(), span)
+    const whole = await run.load()
+    const loaded = within(whole, span)
+    if (held.values.length === 0) isExact = true
+    isExact &&= loaded.values.length === 0 || whole.hasExactTimes === true || run.isImported === true
     held = held.values.length === 0 ? loaded : ordered(joined([held, loaded]))
     const ready = countBefore(held, queue[at + 1]?.firstUs ?? Infinity)
-    if (ready > 0) yield sliced(held, 0, ready)
+    if (ready > 0) yield { ...sliced(held, 0, ready), ...(isExact && { hasExactTimes: true }) }
     held = sliced(held, ready)
   }
 }

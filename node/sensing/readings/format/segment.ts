@@ -11,6 +11,8 @@ import { areReadings, isOrdered, type Columns } from './columns.ts'
 export const MAX_SEGMENT_READINGS = 65_536
 /** A file of this size is one raw block in UnixFS. */
 export const MAX_SEGMENT_BYTES = 1_048_576
+/** In the footer of a segment whose times come from GNSS or PTP. */
+export const UTC_MARK = { key: 'kairos.times', value: 'utc' }
 const MAX_FOOTER_BYTES = 2048
 const MAX_HEADER_BYTES = 128
 const BLOCK_DELTAS = 128
@@ -26,7 +28,7 @@ export function decodeSegment(bytes: Uint8Array, unzstd: Unzstd): Columns {
     need(bytes.length <= MAX_SEGMENT_BYTES, 'it is too large')
     const footerBytes = viewOf(bytes).getUint32(bytes.length - 8, true)
     need(footerBytes <= MAX_FOOTER_BYTES, 'its footer is too large')
-    const { num_rows: rows, row_groups: groups } = parquetMetadata(
+    const { num_rows: rows, row_groups: groups, key_value_metadata: marks = [] } = parquetMetadata(
       new Uint8Array(bytes.subarray(-8 - footerBytes)).buffer,
     )
     const count = Number(rows)
@@ -37,7 +39,8 @@ export function decodeSegment(bytes: Uint8Array, unzstd: Unzstd): Columns {
     const [times, values] = chunks.map((chunk) => pageAt(bytes, Number(chunk.data_page_offset), count, unzstd))
     const columns = { timesUs: timesIn(times!, count), values: valuesIn(values!, count) }
     need(areReadings(columns) && isOrdered(columns), 'its readings are out of range or out of order')
-    return columns
+    const isUtc = marks.some(({ key, value }) => key === UTC_MARK.key && value === UTC_MARK.value)
+    return isUtc ? { ...columns, hasExactTimes: true } : columns
   } catch (cause) {
     throw new CodedError('E_READINGS_INVALID', `a segment of readings is not valid: ${messageOf(cause)}`, { cause })
   }

@@ -1,5 +1,5 @@
 // Compares the sites of a signal over a past span. The offline verifier runs this too, so it must not need a node.
-import { falseAlarm, inner, SlotMaker } from '../../coherence/index.ts'
+import { areClocksTooCoarse, ASSUMED_ERROR_MS, falseAlarm, hasSteadyAngle, inner, SlotMaker } from '../../coherence/index.ts'
 import type { Columns } from '../format/columns.ts'
 import { Statistics, type SiteStatistics } from './statistics.ts'
 
@@ -34,8 +34,10 @@ export interface ComparedSite extends SiteStatistics {
   inStep: number | null
   /** The chance that noise alone is as much in step. */
   falseAlarm: number | null
-  /** How far the site is behind the reference, up to whole cycles. */
-  lag: { degrees: number; ms: number } | null
+  /** How far the site is behind the reference, up to whole cycles. It is null where that is not known. */
+  lag: { degrees: number; ms: number; errorDegrees: number } | null
+  /** The times of the readings are not known to be exact enough for a lag. */
+  clocksTooCoarse: boolean
 }
 
 export interface PastComparison {
@@ -68,6 +70,8 @@ class Lane {
   readonly waiting: Slot[] = []
   /** No slot with a lower number will follow. */
   next = -Infinity
+  /** The error of the site's times, unless all of them are exact. */
+  errorMs = 0
   readonly sums = { slots: 0, amplitude: 0, turnRe: 0, turnIm: 0 }
   readonly #runs: AsyncIterator<Columns>
   readonly #maker: SlotMaker
@@ -90,6 +94,7 @@ class Lane {
     }
     const { timesUs, values } = step.value
     this.statistics.add(step.value)
+    if (step.value.hasExactTimes !== true) this.errorMs = ASSUMED_ERROR_MS
     for (let at = 0; at < timesUs.length; at++) this.#maker.add(timesUs[at]! / 1e6, values[at]!)
     this.next = (this.#last?.number ?? -Infinity) + 1
   }
@@ -134,17 +139,18 @@ class Pair {
   }
 
   /** `behind` is in rad. @returns undefined for too few slots, or for a level that does not change */
-  get result(): { inStep: number; falseAlarm: number; behind: number } | undefined {
+  get result(): { inStep: number; nEff: number; falseAlarm: number; behind: number } | undefined {
     const [x = 0, y = 0, z = 0, w = 0] = this.#sums
     const count = this.#count
     if (count < MIN_COMMON_SLOTS) return undefined
     if (this.a.site.rhythmHz !== null) {
       const inStep = Math.min(1, (x * x + y * y) / count ** 2)
-      return { inStep, falseAlarm: falseAlarm(INDEPENDENT * count, inStep), behind: -Math.atan2(w, z) }
+      const nEff = INDEPENDENT * count
+      return { inStep, nEff, falseAlarm: falseAlarm(nEff, inStep), behind: -Math.atan2(w, z) }
     }
     const inStep = Math.max(-1, Math.min(1, x / Math.sqrt(y) / Math.sqrt(z)))
     const chance = inStep <= 0 ? 1 : (1 - inStep * inStep) ** ((count - 2) / 2)
-    return Number.isNaN(inStep) ? undefined : { inStep, falseAlarm: chance, behind: 0 }
+    return Number.isNaN(inStep) ? undefined : { inStep, nEff: count, falseAlarm: chance, behind: 0 }
   }
 }
 
@@ -179,7 +185,7 @@ export async function comparePast(sites: readonly PastSite[]): Promise<PastCompa
     reference: reference.site.name,
     sites: lanes.map((lane) => {
       const pair = pairs.find(({ a, b }) => a === reference && b === lane)
-      return { ...rowOf(lane, pair?.result, frequencyHz ?? rhythmHz), isDifferent: !alike.includes(lane) }
+      return { ...rowOf(lane, pair, frequencyHz ?? rhythmHz), isDifferent: !alike.includes(lane) }
     }),
   }
 }
@@ -209,8 +215,11 @@ function frequencyOf({ site: { rhythmHz, slotUs }, sums: { turnRe, turnIm } }: L
   return rhythmHz + ((turns - Math.round(turns)) * 1e6) / slotUs
 }
 
-function rowOf({ site, statistics, sums }: Lane, pair: Pair['result'], hertz: number | null) {
-  const hasLag = pair !== undefined && hertz !== null && hertz > 0 && pair.inStep > 0
+function rowOf({ site, statistics, sums }: Lane, both: Pair | undefined, hertz: number | null) {
+  const pair = both?.result
+  const boundMs = both === undefined || pair === undefined ? 0 : both.a.errorMs + both.b.errorMs
+  const clocksTooCoarse = areClocksTooCoarse(2 * Math.PI * (site.rhythmHz ?? 0), boundMs)
+  const hasLag = pair !== undefined && hertz !== null && hertz > 0 && hasSteadyAngle(pair) && !clocksTooCoarse
   return {
     name: site.name,
     peerId: site.peerId,
@@ -218,6 +227,7 @@ function rowOf({ site, statistics, sums }: Lane, pair: Pair['result'], hertz: nu
     amplitude: site.rhythmHz === null || site.phases || sums.slots === 0 ? null : sums.amplitude / sums.slots,
     inStep: pair?.inStep ?? null,
     falseAlarm: pair?.falseAlarm ?? null,
-    lag: hasLag ? { degrees: (pair.behind * 180) / Math.PI, ms: (500 * pair.behind) / (Math.PI * hertz) } : null,
+    lag: hasLag ? { degrees: (pair.behind * 180) / Math.PI, ms: (500 * pair.behind) / (Math.PI * hertz), errorDegrees: 0.36 * hertz * boundMs } : null,
+    clocksTooCoarse,
   }
 }

@@ -1,7 +1,8 @@
 // Finds the sites of a span, and says what is missing from it.
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
-import { LAST_US, type Span } from '../format/columns.ts'
+import { areClocksTooCoarse, ASSUMED_ERROR_MS } from '../../coherence/index.ts'
+import { LAST_US, NO_READINGS, type Span } from '../format/columns.ts'
 import { entriesIn, totalOf, type Entry, type GetEntries } from '../format/tree.ts'
 import type { SpanParams } from '../read-routes.ts'
 import type { ReadingsStore, SiteView } from '../types.ts'
@@ -85,6 +86,26 @@ export async function selectWhole(reader: Reader, params: SpanParams): Promise<S
     if (lastUs !== undefined) selection.missing.push(expiredText(site.name, lastUs))
   }
   return selection
+}
+
+/**
+ * Like `selectWhole`. Only a segment says whether its times are exact, so the sites of a rhythm whose lag depends on that
+ * hand in their readings first. What has arrived since then came after the question.
+ */
+export async function selectMarked(reader: Reader, params: SpanParams): Promise<Selection> {
+  const first = await selectWhole(reader, params)
+  const isFast = ({ rhythmHz }: Labelled<SiteView>): boolean =>
+    areClocksTooCoarse(2 * Math.PI * (rhythmHz ?? 0), 2 * ASSUMED_ERROR_MS)
+  const waiting = first.sites.filter((site) => isFast(site) && Boolean(site.open?.values.length))
+  if (first.sites.length < 2 || waiting.length === 0) return first
+  const results = await Promise.allSettled(waiting.map(({ root }) => reader.store.handIn(root, reader.signal)))
+  const { sites: newest } = await reader.store.records(params.name, reader.signal)
+  const sites = first.sites.map((site) => {
+    const record = newest.find(({ root }) => root.site === site.peerId)
+    const isHandedIn = results[waiting.indexOf(site)]?.status === 'fulfilled' && record && record.cid !== site.cid
+    return isHandedIn ? { ...site, ...record, open: NO_READINGS } : site
+  })
+  return { ...first, sites }
 }
 
 export function expiredText(site: string, lastUs: number): string {

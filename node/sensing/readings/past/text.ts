@@ -1,6 +1,6 @@
 import { narrowTable } from '../../../base/cli/narrow.ts'
 import { counted, printable } from '../../../base/cli/text.ts'
-import { rhythmText, spanText } from '../../coherence/index.ts'
+import { ASSUMED_ERROR_MS, rhythmText, spanText, tenths, withPoint } from '../../coherence/index.ts'
 import type { ComparedSite, PastComparison } from './compare.ts'
 
 /** Above this chance, a value may well be noise, and the text says so. */
@@ -28,7 +28,7 @@ export function pastText(past: PastComparison, width: number | undefined): strin
   const head = together === null ? `unknown (${why})` : `${together.toFixed(3)} (${compared} of ${sites.length} sites)`
   const at = frequencyHz === null || frequencyHz <= 0 ? '' : `, at ${rhythmText(frequencyHz)}`
   const table = narrowTable(header, rows, width, { drop: ['AMPLITUDE', 'LEAST', 'GREATEST'] })
-  return `together: ${head}${at}\n${table}${sites.map(coverageText).join('')}`
+  return `together: ${head}${at}\n${table}${lagCaveat(sites)}${sites.map(coverageText).join('')}`
 }
 
 function stepText({ inStep, falseAlarm, isDifferent }: ComparedSite): string {
@@ -38,8 +38,22 @@ function stepText({ inStep, falseAlarm, isDifferent }: ComparedSite): string {
   )
 }
 
-function lagText({ lag }: ComparedSite): string {
-  return lag === null ? '-' : `${(Math.abs(lag.degrees) < 0.05 ? 0 : lag.degrees).toFixed(1)}°, ${spanText(lag.ms)}`
+function lagText({ lag, clocksTooCoarse }: ComparedSite): string {
+  if (lag === null) return clocksTooCoarse ? 'unknown: clocks too coarse' : '-'
+  return `${tenths(lag.degrees, withPoint)}°, ${spanText(lag.ms)}`
+}
+
+function lagCaveat(sites: readonly ComparedSite[]): string {
+  const lags = sites.flatMap(({ lag }) => lag ?? [])
+  const lines = [
+    sites.some(({ clocksTooCoarse }) => clocksTooCoarse) &&
+      'At this rhythm, only readings that were kept with --times utc give a lag.',
+    lags.some(({ errorDegrees }) => errorDegrees > 0) &&
+      `A lag assumes that each site’s times are right within ${ASSUMED_ERROR_MS} ms, which the readings cannot show.`,
+    lags.some(({ errorDegrees }) => errorDegrees === 0) &&
+      'A lag is as exact as the times that the sensors or the imported files gave.',
+  ]
+  return lines.flatMap((line) => (line ? `${line}\n` : [])).join('')
 }
 
 function coverageText({ name, firstMs, lastMs, gapCount, gaps }: ComparedSite): string {

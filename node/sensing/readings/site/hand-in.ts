@@ -36,7 +36,7 @@ interface Closed {
 export async function handIn(
   ports: SitePorts,
   terms: Terms,
-  { columns, isImported }: { columns: Columns; isImported: boolean },
+  { columns, isImported, isUtc }: { columns: Columns; isImported: boolean; isUtc?: boolean | undefined },
   signal: AbortSignal,
 ): Promise<Answers['head']> {
   const { node, calls, reader } = ports
@@ -48,7 +48,7 @@ export async function handIn(
   for (const { isRepeat, columns: part } of parts) {
     for (const piece of cutIntoSegments(part)) {
       await setImmediate()
-      const bytes = writeSegment(piece, recordKey(terms.signal, peerId))
+      const bytes = writeSegment(piece, recordKey(terms.signal, peerId), isUtc)
       const size = group.reduce((sum, one) => sum + one.bytes.length, bytes.length)
       if (group.length === MAX_COMMIT_SEGMENTS || size > MAX_COMMIT_BYTES) {
         record = await commit(ports, terms, record, group, signal)

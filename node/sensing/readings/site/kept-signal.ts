@@ -21,7 +21,7 @@ export interface KeptSignalInit {
   backlog: Backlog
   handInMs: number
   stopped: AbortSignal
-  handIn(terms: Terms, kind: Kind, columns: Columns): Promise<Answers['head']>
+  handIn(terms: Terms, kind: Kind, columns: Columns, isUtc?: boolean): Promise<Answers['head']>
   compact: (from: Uint8Array, to: Uint8Array) => Promise<void>
   /** Called whenever the whole backlog has been handed in. */
   onDrained(): void
@@ -46,6 +46,11 @@ export class KeptSignal implements Recorder {
   #flushTimer: NodeJS.Timeout | undefined
   #plan: { timer: NodeJS.Timeout; at: number } | undefined
   #askedAt = -Infinity
+  /** Undefined until the signal's settings are known. */
+  #isUtc: boolean | undefined
+  /** Whether an unwritten reading has a time that is not from UTC, and how many writes to the backlog had such readings. */
+  #hasOtherTimes = false
+  #otherWrites = 0
 
   constructor(terms: Terms, init: KeptSignalInit) {
     this.terms = terms
@@ -57,10 +62,17 @@ export class KeptSignal implements Recorder {
     return this.backlog.readings + this.#values.length
   }
 
-  add(timeUs: number, value: number): void {
+  /** What waits from earlier settings is not marked. */
+  setUtc(isUtc: boolean): void {
+    if (this.#isUtc === false && this.readings > 0) this.#otherWrites += 1
+    this.#isUtc = isUtc
+  }
+
+  add(timeUs: number, value: number, isUntimed = false): void {
     if (!isReading(timeUs, value)) throw new RangeError('the reading cannot be kept')
     const flush = (): void => void this.sync().catch(() => undefined)
     this.#timesUs.push(timeUs)
+    this.#hasOtherTimes ||= isUntimed
     // The caller's own `sync` comes before the microtask, so it waits for its whole batch.
     if (this.#values.push(value) === ENOUGH_READINGS) queueMicrotask(flush)
     this.#flushTimer ??= setTimeout(flush, FLUSH_MS).unref()
@@ -71,6 +83,8 @@ export class KeptSignal implements Recorder {
     clearTimeout(this.#flushTimer)
     ;[this.#timesUs, this.#values, this.#flushTimer] = [[], [], undefined]
     if (columns.values.length === 0) return
+    this.#otherWrites += Number(this.#hasOtherTimes)
+    this.#hasOtherTimes = false
     try {
       await this.backlog.append(columns)
     } catch (error) {
@@ -156,17 +170,19 @@ export class KeptSignal implements Recorder {
   }
 
   async #handInAll(): Promise<void> {
-    const [terms, before] = [this.terms, this.backlog.next]
+    const [terms, before, otherWrites] = [this.terms, this.backlog.next, this.#otherWrites]
+    const isUtc = this.#isUtc === true && otherWrites === 0
     await this.backlog.settled()
     let isSent = false
     for (const kind of KINDS) {
       for await (const { columns, keys } of this.backlog.portions(kind, before)) {
-        this.head = await this.#init.handIn(terms, kind, columns)
+        this.head = await this.#init.handIn(terms, kind, columns, isUtc)
         await this.backlog.drop(keys)
         this.#init.onCount('handed_in', columns.values.length)
         isSent = true
       }
     }
+    this.#otherWrites -= otherWrites
     await this.backlog.reclaim(this.#init.compact)
     if (!isSent && this.isRecording) this.head = await this.#init.handIn(terms, 'live', NO_READINGS)
   }

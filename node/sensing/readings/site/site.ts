@@ -46,11 +46,12 @@ export class Site {
     await this.#changes.run(() => Promise.all(this.signals.values().map((kept) => kept.stop())))
   }
 
-  keep(terms: Terms): Promise<KeptSignal> {
+  keep(terms: Terms, isUtc = false): Promise<KeptSignal> {
     return this.#changes.run(async () => {
       await this.#store.put(TERMS + terms.signal, Buffer.from(JSON.stringify(terms)))
       const kept = this.signals.get(terms.signal) ?? (await this.#open(terms))
       kept.terms = terms
+      kept.setUtc(isUtc)
       kept.isRecording = true
       void this.#ports.node.started.then(() => kept.plan(0))
       return kept
@@ -84,9 +85,9 @@ export class Site {
       ...this.#init,
       backlog,
       handInMs: 1000 * this.#config.hand_in_s,
-      handIn: (current, kind, columns) =>
+      handIn: (current, kind, columns, isUtc) =>
         this.#handIns.run(
-          () => handIn(this.#ports, current, { columns, isImported: kind === 'imported' }, stopped),
+          () => handIn(this.#ports, current, { columns, isImported: kind === 'imported', isUtc }, stopped),
           stopped,
         ),
       compact: (from, to) => this.#ports.node.compact(this.#store, from, to),

@@ -22,6 +22,8 @@ export const deCoherence = {
   '{0} of {1} sites are compared. They move together by {2}, where 1 is perfectly in step and 0 is unrelated.':
     '{0} von {1} Standorten werden verglichen. Ihr Gleichtakt beträgt {2}; 1 ist vollkommen, 0 ist ohne Zusammenhang.',
   'There are not yet two sites to compare.': 'Es gibt noch keine zwei Standorte zum Vergleichen.',
+  'Own frequency': 'Eigene Frequenz',
+  'The mean from {0} to {1}': 'Mittelwert von {0} bis {1}',
   'Measured frequency: {0} Hz.': 'Gemessene Frequenz: {0} Hz.',
   Site: 'Standort',
   'Behind {0}': 'Hinter {0}',

@@ -18,10 +18,12 @@ export function signalView(signal: SignalComparison): TemplateResult {
   const { name, kind, together, compared, sites, reference, frequencyHz } = signal
   const ofRhythm = <T>(cell: T): T[] => (kind === 'rhythm' ? [cell] : [])
   const ofChain = <T>(cell: T): T[] => (sites.some(({ chain }) => chain !== undefined) ? [cell] : [])
+  const ofFrequency = <T>(cell: T): T[] => (sites.some(({ frequency }) => frequency) ? [cell] : [])
   const titles = [
     t('Site'),
     ...ofRhythm(t('Behind {0}', reference)),
     t('In step'),
+    ...ofFrequency(t('Own frequency')),
     t('Sensor'),
     ...ofChain(t('In the chain')),
   ]
@@ -29,6 +31,7 @@ export function signalView(signal: SignalComparison): TemplateResult {
     site.name,
     ...ofRhythm(at === 0 ? t('reference') : lagOf(site)),
     site.inStep === null ? '' : decimal(site.inStep, 3),
+    ...ofFrequency(frequencyOf(site)),
     STATES[site.state],
     ...ofChain(site.chain === undefined ? '' : standingOf(site.chain)),
   ])
@@ -40,6 +43,13 @@ export function signalView(signal: SignalComparison): TemplateResult {
     </p>
     ${tableOf(titles, rows)}
   </section>`
+}
+
+function frequencyOf({ frequency }: SignalSite): TemplateResult | string {
+  if (!frequency) return ''
+  const [from, to] = [frequency.fromMs, frequency.toMs].map((ms) => new Date(ms).toLocaleString(locale))
+  const hertz = frequency.hz.toLocaleString(locale, { minimumSignificantDigits: 6, maximumSignificantDigits: 6 })
+  return html`<span title=${t('The mean from {0} to {1}', from!, to!)}>${hertz} Hz</span>`
 }
 
 function lagOf(site: SignalSite): string {

@@ -1,0 +1,58 @@
+import { narrowTable } from '../../base/cli/narrow.ts'
+import { printable, someOf } from '../../base/cli/text.ts'
+import { rhythmText, standingText } from '../coherence/index.ts'
+import type { SignalComparison, SignalSite } from './routes.ts'
+import { frequencyText, lagText, togetherText } from './text.ts'
+
+export function shapeText({ rhythmHz }: { rhythmHz: number | null }): string {
+  return rhythmHz === null ? 'level' : rhythmText(rhythmHz)
+}
+
+function stateText(site: SignalSite): string {
+  if (site.state === 'different') return `not compared: ${shapeText(site)}, slots of ${site.slotS} s`
+  return site.locked ? 'locked' : site.state
+}
+
+/** One line for each standing that the sites have in the chain. */
+function chainText(sites: readonly SignalSite[]): string {
+  const groups = Map.groupBy(
+    sites.filter(({ chain }) => chain !== undefined),
+    ({ chain }) => chain!.state,
+  )
+  const lines = [...groups.values()].map((group) => {
+    const slowest = group.reduce((a, b) => ((b.chain!.leftS ?? 0) > (a.chain!.leftS ?? 0) ? b : a))
+    return `chain: ${standingText(slowest.chain!)} (${printable(someOf(group.map(({ name }) => name)))})\n`
+  })
+  return lines.join('')
+}
+
+function spanText({ name, frequency }: SignalSite): string {
+  const [from, to] = [frequency!.fromMs, frequency!.toMs].map((ms) => new Date(ms).toISOString().replace('.000', ''))
+  return `frequency: the mean over the last 20 slots, at ${printable(name)} from ${from} to ${to}\n`
+}
+
+export function comparisonText(signal: SignalComparison, width: number | undefined): string {
+  const { kind, reference, sites, input } = signal
+  const isRhythm = kind === 'rhythm'
+  const measured = sites.find(({ frequency }) => frequency)
+  const rows = sites.map((site, at) => [
+    site.name,
+    ...(isRhythm ? [at === 0 ? 'reference' : lagText(site)] : []),
+    site.inStep?.toFixed(3) ?? '-',
+    ...(measured ? [site.frequency ? frequencyText(site.frequency.hz) : '-'] : []),
+    site.value === null ? '-' : String(Number(site.value.toPrecision(6))),
+    stateText(site),
+  ])
+  const name = printable(reference)
+  const middle = isRhythm ? [`BEHIND ${name}`, 'IN STEP', ...(measured ? ['FREQUENCY'] : []), 'AMPLITUDE'] : [`IN STEP WITH ${name}`, 'MEAN']
+  const table = narrowTable(['SITE', ...middle, 'STATE'], rows, width, { drop: ['AMPLITUDE'] })
+  const together = signal.isLimited
+    ? 'unknown here, because this node lacks the right signal.read; ask a full node'
+    : togetherText(signal)
+  const head = `together: ${together}\n${table}${measured ? spanText(measured) : ''}${chainText(sites)}`
+  if (input === null) return head
+  const { source, times, readings, dropped, bad, skipped = 0, problem } = input
+  const others = skipped === 0 ? '' : `; ${skipped} messages without the field`
+  const counts = `input: ${source}, times: ${times}; ${readings} readings, ${dropped} dropped, ${bad} bad${others}`
+  return `${head}${printable(counts)}\n${problem === null ? '' : printable(`problem: ${problem}`)}`
+}

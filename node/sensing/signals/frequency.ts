@@ -1,0 +1,92 @@
+import type { Slot } from '../../../protocols/signals/index.ts'
+import { inner, type MeasuredFrequency, type Shape } from '../coherence/index.ts'
+import { WINDOW_SLOTS, type Series } from './pairs.ts'
+
+const FREQUENCY_SLOTS = 20
+/** With fewer of them, the fit would follow the noise. */
+const MIN_FREQUENCY_SLOTS = 12
+/** A signal is a rhythm if its phase has bent by less than this in `SMOOTH_SLOTS` of the last `RHYTHM_SLOTS` slots. */
+const MAX_BEND_RAD = Math.PI / 4
+const SMOOTH_SLOTS = 20
+const RHYTHM_SLOTS = 30
+const MAX_DATE_S = 8e12
+const TURN = 2 * Math.PI
+
+function hasPhase({ re, im }: Slot): boolean {
+  return re !== 0 || im !== 0
+}
+
+/** The bend is the second difference of the phase. A lost slot is skipped, and a slot without a phase counts as bent. */
+export function isRhythm({ slots, newest }: Series): boolean {
+  let [judged, smooth] = [0, 0]
+  for (let back = 0; newest !== undefined && back < WINDOW_SLOTS && judged < RHYTHM_SLOTS; back++) {
+    const [u, v, w] = [2, 1, 0].map((more) => slots.get(newest.number - back - more))
+    if (u === undefined || v === undefined || w === undefined) continue
+    const bend = inner(inner(u, v), inner(v, w))
+    judged += 1
+    if (bend.re > 0 && Math.abs(Math.atan2(bend.im, bend.re)) < MAX_BEND_RAD) smooth += 1
+  }
+  return smooth >= SMOOTH_SLOTS
+}
+
+/**
+ * Measures the mean frequency over the last 20 slots. It fits a cubic to the phase, because the slope of a line gives the
+ * middle of the span too much weight, and misses the mean of real mains by more than 1 mHz.
+ *
+ * @param nearHz - slots tell a frequency only up to one cycle a slot, so the result is the one that is nearest to this
+ * @returns null unless the signal is a rhythm
+ */
+export function meanFrequency(series: Series & Shape, nearHz?: number | null): MeasuredFrequency | null {
+  const { slots, newest, omega, slotUs } = series
+  if (omega === null || newest === undefined || !isRhythm(series)) return null
+  const numbers = Array.from({ length: FREQUENCY_SLOTS }, (_, back) => newest.number - back)
+  const recent = numbers.flatMap((number) => slots.get(number) ?? [])
+  if (recent.length < MIN_FREQUENCY_SLOTS || !recent.every(hasPhase)) return null
+  const slotS = slotUs / 1e6
+  const phases = unwrapped(recent, (nearHz ?? omega / TURN) * slotS)
+  if (phases === undefined) return null
+  const places = recent.map(({ number }) => number - newest.number)
+  const fitted = fitCubic(places, phases)
+  const hz = (fitted.at(-1)! - fitted[0]!) / (places.at(-1)! * slotS)
+  // A peer may send any slot numbers, and a date cannot show all of them.
+  if (!Number.isFinite(hz) || Math.abs(newest.number * slotS) + FREQUENCY_SLOTS * slotS > MAX_DATE_S) return null
+  return { hz, fromMs: (recent.at(-1)!.number * slotUs) / 1000, toMs: (newest.number * slotUs) / 1000 }
+}
+
+/**
+ * Follows the phase back from the newest slot, in cycles.
+ *
+ * @param pace - the expected cycles in one slot
+ * @returns undefined if the phase jumps, because no frequency describes that
+ */
+function unwrapped(newestFirst: readonly Slot[], pace: number): number[] | undefined {
+  const phases = [0]
+  let hasPace = false
+  for (let at = 1; at < newestFirst.length; at++) {
+    const [earlier, later] = [newestFirst[at]!, newestFirst[at - 1]!]
+    const [steps, turn] = [later.number - earlier.number, inner(earlier, later)]
+    const beyond = Math.atan2(turn.im, turn.re) / TURN - pace * steps
+    const miss = beyond - Math.round(beyond)
+    // The first step sets the pace, and a gap would leave that ambiguous.
+    if (hasPace ? Math.abs(miss) * TURN >= steps * MAX_BEND_RAD : steps > 1 && Math.abs(miss) > 0.25) return undefined
+    pace += miss / steps
+    hasPace = true
+    phases.push(phases.at(-1)! - pace * steps)
+  }
+  return phases
+}
+
+/** @returns the values of the cubic with the least squares, which is built from orthogonal powers */
+function fitCubic(places: readonly number[], values: readonly number[]): number[] {
+  const dot = (a: readonly number[], b: readonly number[]): number => a.reduce((sum, one, at) => sum + one * b[at]!, 0)
+  const basis: number[][] = []
+  const project = (vector: readonly number[]): number[] => {
+    const shares = basis.map((axis) => dot(vector, axis) / dot(axis, axis))
+    return vector.map((_, at) => basis.reduce((sum, axis, k) => sum + shares[k]! * axis[at]!, 0))
+  }
+  for (let degree = 0; degree <= 3; degree++) {
+    const power = places.map((place) => place ** degree)
+    basis.push(project(power).map((known, at) => power[at]! - known))
+  }
+  return project(values)
+}

@@ -1,0 +1,176 @@
+import { PHASES, type SteadySite } from '../../../../protocols/signals/index.ts'
+import { holds } from '../../../base/host/member-limit.ts'
+import type { NodeContext } from '../../../base/host/node-context.ts'
+import { mayBeSite, type MeshComparison, type MeshReading } from '../../coherence/index.ts'
+import { NamedSignal, type OwnSignal } from '../own-signal.ts'
+import { patienceMs, type Feed, type PeerSites } from '../sites.ts'
+import { answerSites, askCell } from './asking.ts'
+import { comparingOnce, readingOf, type Others } from './rules.ts'
+import { resumeSlots, saveSlots } from './saved.ts'
+import { MeshView, ROUND_MS } from './view.ts'
+import { ChainWeights } from './weights.ts'
+
+const NOBODY: Others = { ownWeight: 0, others: [] }
+/** A limited site of a small mesh asks this often. */
+const QUICK_ROUND_MS = 2000
+/** A light site asks this long after the round has begun, when the cells have spoken. The sites spread over the span. */
+const ASKS_AFTER_MS = 2000
+const ASKING_SPAN_MS = 3000
+
+/** Applies the rules to what this node hears. It keeps no state but slots, so its windows are made anew from those. */
+export class MeshReference implements MeshComparison {
+  readonly view: MeshView
+  readonly #node: NodeContext
+  readonly #own: ReadonlyMap<string, OwnSignal>
+  readonly #peers: PeerSites
+  readonly #compare = comparingOnce()
+  readonly #stopping = new AbortController()
+  #known: { signal: NamedSignal; reading: MeshReading } | undefined
+  #isChanging = false
+  #round = NaN
+  #askedRound = NaN
+  /** What a full node last answered, and until when that holds. */
+  #answer: { others: Others; until: number } | undefined
+  /** The sites of the small mesh stand in until the cells of a mesh that has become large have spoken. */
+  #bridge: { others: Others; until: number } | undefined
+
+  constructor(node: NodeContext, own: ReadonlyMap<string, OwnSignal>, peers: PeerSites) {
+    const weights = new ChainWeights(node)
+    this.#node = node
+    this.#own = own
+    this.#peers = peers
+    this.view = new MeshView({
+      self: node.membership.self,
+      cells: () => weights.cells(),
+      feeds: () => weights.byCell(this.#feeds()),
+      isLarge: () => node.network.isLarge,
+      now: () => performance.now(),
+    })
+  }
+
+  /** The rhythm of `signal add --chain` that feeds the chain here. */
+  get signal(): NamedSignal | undefined {
+    const signal = this.#own.get(this.#node.coherence.feed?.name ?? '')
+    return signal instanceof NamedSignal ? signal : undefined
+  }
+
+  get isUsed(): boolean {
+    return this.#node.mesh.state.reference?.next === 'mesh' || this.#node.reference() === 'mesh'
+  }
+
+  async start(): Promise<void> {
+    const { network, membership } = this.#node
+    network.events.on('large', () => this.#becomeLarge())
+    if (membership.self.role === 'full') await answerSites(this.#node, this.view, this.#stopping.signal)
+  }
+
+  async stop(): Promise<void> {
+    this.#stopping.abort()
+    await this.#node.network.libp2p.unhandle(PHASES.id)
+  }
+
+  reading(): MeshReading | undefined {
+    const { signal } = this
+    if (signal === undefined) return undefined
+    if (this.#known?.signal === signal) return this.#known.reading
+    const others = signal.isStalled ? NOBODY : this.#others(signal)
+    const nearHz = this.#node.coherence.engine.standing()?.frequencyHz
+    const reading = readingOf(signal.series, others, { nearHz, compare: this.#compare })
+    this.#known = { signal, reading: signal.isStalled ? { ...reading, frequency: null } : reading }
+    return this.#known.reading
+  }
+
+  rhythmSites(): number {
+    return this.#feeds().filter(({ counts, isStalled }) => counts && !isStalled).length
+  }
+
+  /** Must be called after each slot and message, and once a second. A change of the lock is then published at once. */
+  changed(): void {
+    this.#known = undefined
+    if (this.#isChanging || this.signal === undefined) return
+    this.#isChanging = true
+    queueMicrotask(() => {
+      this.#isChanging = false
+      this.#node.coherence.noteLock()
+    })
+  }
+
+  /** @returns what this node hands on for its cell, if a round has begun since the last call */
+  handOn(): SteadySite | null | undefined {
+    const { network, membership, meshTime } = this.#node
+    if (!network.isLarge || membership.self.role !== 'full' || !this.isUsed) return undefined
+    const round = Math.floor(meshTime.now() / ROUND_MS)
+    if (round === this.#round) return undefined
+    this.#round = round
+    return this.view.beginRound()
+  }
+
+  /** Asks a full node for the other sites' phases, if this node needs that and has not asked in this round. */
+  async ask(): Promise<void> {
+    const { network, meshTime, privateKey } = this.#node
+    const { signal } = this
+    if (signal === undefined || signal.isStalled || !this.#asks || !this.isUsed) return
+    const periodMs = network.isLarge ? ROUND_MS : QUICK_ROUND_MS
+    const offsetMs = ASKS_AFTER_MS + (ASKING_SPAN_MS * privateKey.publicKey.raw[1]!) / 256
+    const round = Math.floor((meshTime.now() - offsetMs) / periodMs)
+    if (round === this.#askedRound) return
+    this.#askedRound = round
+    const others = await askCell(this.#node, signal.series, this.#stopping.signal)
+    if (others === undefined) return
+    this.#answer = { others, until: performance.now() + patienceMs(periodMs) }
+    this.changed()
+  }
+
+  /** The slots behind the windows, or undefined if this node is no site. */
+  save(): Uint8Array | undefined {
+    const { signal } = this
+    if (signal === undefined) return undefined
+    const heard = this.#node.network.isLarge ? [] : this.#peers.feeds()
+    const peers = new Map([...this.#peers.resumed, ...heard.map(({ peerId, series }) => [peerId, series] as const)])
+    return saveSlots(signal.settings.name, signal.series, peers)
+  }
+
+  /** Slots age by their numbers, so the pause decays them. It ignores what another signal has saved, and damaged bytes. */
+  resume(bytes: Uint8Array): void {
+    const { signal } = this
+    if (signal === undefined) return
+    const peers = resumeSlots(bytes, signal.settings.name, signal.series, this.#node.meshTime.now())
+    for (const [peerId, series] of peers) this.#peers.resumed.set(peerId, series)
+    this.#known = undefined
+  }
+
+  get #asks(): boolean {
+    const { network, membership } = this.#node
+    return membership.self.role === 'light' && (network.isLarge || !holds(membership.self.allow, ['signal.read']))
+  }
+
+  #others({ series }: NamedSignal): Others {
+    const { network, membership } = this.#node
+    const held = [this.#bridge, this.#answer].find((one) => one !== undefined && performance.now() < one.until)
+    if (held !== undefined && (held === this.#bridge || this.#asks)) return held.others
+    if (this.#asks || (network.isLarge && !this.isUsed)) return NOBODY
+    return this.view.othersOf(membership.self.peerId, series)
+  }
+
+  #feeds(): Feed[] {
+    const { signal } = this
+    if (signal === undefined) return this.#peers.feeds()
+    const { series, isStalled } = signal
+    const own = { peerId: this.#node.membership.self.peerId, series, isStalled, counts: mayBeSite(this.#node) }
+    return [own, ...this.#peers.feeds()]
+  }
+
+  /** The sites that this node no longer hears would otherwise be shown as stalled. */
+  #becomeLarge(): void {
+    const { self } = this.#node.membership
+    const { signal } = this
+    if (signal !== undefined && this.#peers.feeds().length > 0) {
+      const others = this.view.othersOf(self.peerId, signal.series, false)
+      this.#bridge = { others, until: performance.now() + 1.5 * ROUND_MS }
+    }
+    this.#peers.keepOnly((peerId) => {
+      const member = this.#node.membership.recall(peerId)
+      return self.role === 'full' && (member?.cell === self.cell || member?.role === 'full')
+    })
+  }
+}
