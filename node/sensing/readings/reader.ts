@@ -121,7 +121,8 @@ export class Reader implements Omit<ReadingsStore, 'import'> {
   async *read({ root, open }: SiteView, span: Span, signal: AbortSignal): AsyncGenerator<Columns> {
     const runs: Run[] = open?.values.length ? [{ firstUs: open.timesUs[0]!, load: () => open }] : []
     for await (const { cid, firstUs, expiresMs, isImported } of this.segmentsIn(root, span, signal))
-      if (expiresMs > this.#node.clock.now()) runs.push({ firstUs, isImported, load: () => this.segment(root.cell, cid, signal) })
+      if (expiresMs > this.#node.clock.now())
+        runs.push({ firstUs, isImported, load: () => this.segment(root.cell, cid, signal) })
     yield* merged(runs, span)
   }
 

@@ -44,7 +44,9 @@ export function comparisonText(signal: SignalComparison, width: number | undefin
     stateText(site),
   ])
   const name = printable(reference)
-  const middle = isRhythm ? [`BEHIND ${name}`, 'IN STEP', ...(measured ? ['FREQUENCY'] : []), 'AMPLITUDE'] : [`IN STEP WITH ${name}`, 'MEAN']
+  const middle = isRhythm
+    ? [`BEHIND ${name}`, 'IN STEP', ...(measured ? ['FREQUENCY'] : []), 'AMPLITUDE']
+    : [`IN STEP WITH ${name}`, 'MEAN']
   const table = narrowTable(['SITE', ...middle, 'STATE'], rows, width, { drop: ['AMPLITUDE'] })
   const together = signal.isLimited
     ? 'unknown here, because this node lacks the right signal.read; ask a full node'

@@ -50,7 +50,12 @@ export function authorNames({ membership, mesh, network }: NodeContext): (peerId
   }
 }
 
-export function hearSlots(node: NodeContext, peers: PeerSites, reference: MeshReference, authors: AuthorLookup): TopicSpec[] {
+export function hearSlots(
+  node: NodeContext,
+  peers: PeerSites,
+  reference: MeshReference,
+  authors: AuthorLookup,
+): TopicSpec[] {
   const { meshId, self } = node.membership
   const nameOf = authorNames(node)
   const strangers = new TokenBuckets(MAX_CARRIERS)
@@ -85,7 +90,11 @@ export function hearSlots(node: NodeContext, peers: PeerSites, reference: MeshRe
 }
 
 /** @returns the work of one tick, which sends a message if one is due */
-export function sendSlots(node: NodeContext, own: ReadonlyMap<string, OwnSignal>, reference: MeshReference): () => Promise<void> {
+export function sendSlots(
+  node: NodeContext,
+  own: ReadonlyMap<string, OwnSignal>,
+  reference: MeshReference,
+): () => Promise<void> {
   let sent = { at: -Infinity, periodMs: SLOW_MS, states: '' }
   let farewells = 0
   return async () => {
@@ -131,5 +140,13 @@ function newsOf(name: string, signal: OwnSignal, chain: Standing | undefined, fe
   } = signal
   // The newest slots matter most, so a backlog that does not fit loses its oldest ones.
   const slots = unsent.splice(0).slice(name === DEFAULT_SIGNAL || feed !== undefined ? -MAX_SLOTS : -NAMED_SLOTS)
-  return { name, omega, slotUs, stalled: isStalled, slots: slotsToBytes(slots), ...(chain && { chain }), ...(feed && { feed }) }
+  return {
+    name,
+    omega,
+    slotUs,
+    stalled: isStalled,
+    slots: slotsToBytes(slots),
+    ...(chain && { chain }),
+    ...(feed && { feed }),
+  }
 }

@@ -56,22 +56,24 @@ export function meanFrequency(series: Series & Shape, nearHz?: number | null): M
 /**
  * Follows the phase back from the newest slot, in cycles.
  *
- * @param pace - the expected cycles in one slot
+ * @param roughPace - about how many cycles a slot has
  * @returns undefined if the phase jumps, because no frequency describes that
  */
-function unwrapped(newestFirst: readonly Slot[], pace: number): number[] | undefined {
+function unwrapped(newestFirst: readonly Slot[], roughPace: number): number[] | undefined {
+  const steps = newestFirst.slice(1).map((earlier, at) => {
+    const later = newestFirst[at]!
+    const { re, im } = inner(earlier, later)
+    return { slots: later.number - earlier.number, turn: Math.atan2(im, re) / TURN }
+  })
+  const nearest = (turn: number, expected: number): number => turn + Math.round(expected - turn)
+  // Across a gap the pace would be ambiguous. Most slots are there, so two of them are neighbours.
+  let pace = nearest(steps.find(({ slots }) => slots === 1)!.turn, roughPace)
   const phases = [0]
-  let hasPace = false
-  for (let at = 1; at < newestFirst.length; at++) {
-    const [earlier, later] = [newestFirst[at]!, newestFirst[at - 1]!]
-    const [steps, turn] = [later.number - earlier.number, inner(earlier, later)]
-    const beyond = Math.atan2(turn.im, turn.re) / TURN - pace * steps
-    const miss = beyond - Math.round(beyond)
-    // The first step sets the pace, and a gap would leave that ambiguous.
-    if (hasPace ? Math.abs(miss) * TURN >= steps * MAX_BEND_RAD : steps > 1 && Math.abs(miss) > 0.25) return undefined
-    pace += miss / steps
-    hasPace = true
-    phases.push(phases.at(-1)! - pace * steps)
+  for (const { slots, turn } of steps) {
+    const cycles = nearest(turn, pace * slots)
+    if (Math.abs(cycles / slots - pace) * TURN >= MAX_BEND_RAD) return undefined
+    pace = cycles / slots
+    phases.push(phases.at(-1)! - cycles)
   }
   return phases
 }

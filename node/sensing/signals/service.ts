@@ -37,7 +37,10 @@ type Listener = (event: SlotEvent) => void
 export function create(node: NodeContext): RunningFeature<Signals> {
   const { membership } = node
   const log = node.log.forComponent('kairos:signals')
-  const listeners = new Set<Listener>([(event) => rollUp(node, registry, event), ({ isOwn }) => isOwn && reference.changed()])
+  const listeners = new Set<Listener>([
+    (event) => rollUp(node, registry, event),
+    ({ isOwn }) => isOwn && reference.changed(),
+  ])
   function onSlot(event: SlotEvent): void {
     for (const listener of listeners) {
       try {
@@ -77,7 +80,12 @@ export function create(node: NodeContext): RunningFeature<Signals> {
       await reference.stop()
     },
     gossip: hearSlots(node, peers, reference, authors),
-    tasks: [{ name: 'send slots', everyMs: TICK_MS, run: sendSlots(node, registry.own, reference) }, ...(membership.self.role === 'light' ? [{ name: 'ask for phases', everyMs: TICK_MS, run: () => reference.ask() }] : [])],
+    tasks: [
+      { name: 'send slots', everyMs: TICK_MS, run: sendSlots(node, registry.own, reference) },
+      ...(membership.self.role === 'light'
+        ? [{ name: 'ask for phases', everyMs: TICK_MS, run: () => reference.ask() }]
+        : []),
+    ],
     handlers: [...handlersOf(node, signals, registry), ...pushHandlers(node, registry)],
     checks: () => findingsOf(compared([...registry.own.keys()]), membership.self.peerId),
     warnings: () =>

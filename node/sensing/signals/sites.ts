@@ -1,4 +1,10 @@
-import { DEFAULT_SIGNAL, slotsFromBytes, type SignalNews, type SignalsMessage, type Slot } from '../../../protocols/signals/index.ts'
+import {
+  DEFAULT_SIGNAL,
+  slotsFromBytes,
+  type SignalNews,
+  type SignalsMessage,
+  type Slot,
+} from '../../../protocols/signals/index.ts'
 import type { Standing } from '../coherence/index.ts'
 import { isSameShape, type Site } from './compare.ts'
 import { WINDOW_SLOTS } from './pairs.ts'

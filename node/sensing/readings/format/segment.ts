@@ -28,9 +28,11 @@ export function decodeSegment(bytes: Uint8Array, unzstd: Unzstd): Columns {
     need(bytes.length <= MAX_SEGMENT_BYTES, 'it is too large')
     const footerBytes = viewOf(bytes).getUint32(bytes.length - 8, true)
     need(footerBytes <= MAX_FOOTER_BYTES, 'its footer is too large')
-    const { num_rows: rows, row_groups: groups, key_value_metadata: marks = [] } = parquetMetadata(
-      new Uint8Array(bytes.subarray(-8 - footerBytes)).buffer,
-    )
+    const {
+      num_rows: rows,
+      row_groups: groups,
+      key_value_metadata: marks = [],
+    } = parquetMetadata(new Uint8Array(bytes.subarray(-8 - footerBytes)).buffer)
     const count = Number(rows)
     need(count >= 1 && count <= MAX_SEGMENT_READINGS && groups.length === 1, 'it has a wrong number of rows')
     const chunks = groups[0]!.columns.map((column) => column.meta_data!)

@@ -1,5 +1,12 @@
 // Compares the sites of a signal over a past span. The offline verifier runs this too, so it must not need a node.
-import { areClocksTooCoarse, ASSUMED_ERROR_MS, falseAlarm, hasSteadyAngle, inner, SlotMaker } from '../../coherence/index.ts'
+import {
+  areClocksTooCoarse,
+  ASSUMED_ERROR_MS,
+  falseAlarm,
+  hasSteadyAngle,
+  inner,
+  SlotMaker,
+} from '../../coherence/index.ts'
 import type { Columns } from '../format/columns.ts'
 import { Statistics, type SiteStatistics } from './statistics.ts'
 
@@ -227,7 +234,13 @@ function rowOf({ site, statistics, sums }: Lane, both: Pair | undefined, hertz: 
     amplitude: site.rhythmHz === null || site.phases || sums.slots === 0 ? null : sums.amplitude / sums.slots,
     inStep: pair?.inStep ?? null,
     falseAlarm: pair?.falseAlarm ?? null,
-    lag: hasLag ? { degrees: (pair.behind * 180) / Math.PI, ms: (500 * pair.behind) / (Math.PI * hertz), errorDegrees: 0.36 * hertz * boundMs } : null,
+    lag: hasLag
+      ? {
+          degrees: (pair.behind * 180) / Math.PI,
+          ms: (500 * pair.behind) / (Math.PI * hertz),
+          errorDegrees: 0.36 * hertz * boundMs,
+        }
+      : null,
     clocksTooCoarse,
   }
 }

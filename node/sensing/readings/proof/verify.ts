@@ -34,7 +34,11 @@ export async function readingsIn(
   const byId = new Map(sites.map((site) => [site.root.site, site]))
   function readings(peerId: string): AsyncIterable<Columns> {
     const { segments = [] } = byId.get(peerId) ?? {}
-    const runs = segments.map((entry) => ({ firstUs: entry.firstUs, isImported: entry.isImported, load: () => load(entry) }))
+    const runs = segments.map((entry) => ({
+      firstUs: entry.firstUs,
+      isImported: entry.isImported,
+      load: () => load(entry),
+    }))
     return merged(runs, proof)
   }
   const named = inOrderOfComparison(labelled(sites), reference)

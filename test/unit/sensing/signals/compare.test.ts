@@ -1,5 +1,6 @@
 import { expect } from 'chai'
 import { mulberry32 } from '../../../../node/sensing/coherence/index.ts'
+import { readingOf } from '../../../../node/sensing/signals/reference/rules.ts'
 import { PeerSites } from '../../../../node/sensing/signals/sites.ts'
 import { lagText } from '../../../../node/sensing/signals/text.ts'
 import { signalsCodec, slotsToBytes } from '../../../../protocols/signals/index.ts'
@@ -89,8 +90,8 @@ describe('the comparison of sites', () => {
 
 describe('the times of readings', () => {
   /** A sensor without a clock sends 100 samples at once, which arrive up to 30 ms late. */
-  function counted({ startS, ppm, lostAt = Infinity, delayMs = 0 }) {
-    const site = virtualSite('b', { ...MAINS, rateHz: 1000, delayMs })
+  function counted({ startS, ppm, lostAt = Infinity, delayMs = 0, isDelayKnown = true }) {
+    const site = virtualSite('b', { ...MAINS, rateHz: 1000, ...(isDelayKnown && { delayMs }) })
     const [random, wave] = [mulberry32(5), mains(20, 2)]
     const timeOf = (k) => startS + k / 1000 / (1 + ppm / 1e6)
     for (let k = 0; timeOf(k) < 150; k += 100) {
@@ -113,6 +114,14 @@ describe('the times of readings', () => {
       expect(together).to.be.above(0.99)
       expect(sites[1].lag.degrees).to.be.closeTo(20, 1)
     })
+
+  it('locks a sensor without a clock, but gives no lag at 50 Hz unless its latency is known', () => {
+    const site = counted({ startS: 0.5, ppm: 50, isDelayKnown: false })
+    const { sites } = compared(reference, site)
+    expect(sites[1]).to.include({ locked: true, lag: null, clocksTooCoarse: true })
+    const others = [{ weight: 0.5, offers: [reference.signal.series] }]
+    expect(readingOf(site.signal.series, { ownWeight: 0.5, others }).master).to.be.above(0.99)
+  })
 
   it('says so if readings arrive faster than their rate', () => {
     const { clock, signal } = virtualSite('a', { ...MAINS, rateHz: 500 })
