@@ -1,5 +1,5 @@
 import { agreementOf } from '../../../consensus/chain/sites.ts'
-import { mulberry32, quantise, type MeshReading } from '../../../node/sensing/coherence/index.ts'
+import { quantise, type MeshReading } from '../../../node/sensing/coherence/index.ts'
 import { packOthers, unpackOthers } from '../../../node/sensing/signals/reference/packing.ts'
 import { readingOf } from '../../../node/sensing/signals/reference/rules.ts'
 import { MeshView } from '../../../node/sensing/signals/reference/view.ts'
