@@ -5,6 +5,7 @@ import { bytes } from '../shared/fields.ts'
 
 export const MAX_FOLDER_HOSTS = 8
 export const MAX_HISTORY_ROWS = 1000
+export const MAX_DAMAGED = 1000
 export const MAX_FOLDERS = 256
 const MAX_FOLDER_LINKS = 100
 export const MAX_LINK_MS = 90 * 86_400_000
@@ -42,6 +43,9 @@ const hostCopy = z.object({
 /** `bytes` is what the answering node stores only for earlier versions. It is null until that has been measured. */
 const past = z.object({ bytes: z.int().min(0).nullable(), keepMs: time, thinAfterMs: time })
 
+/** What the answering node lacks of the head. Nodes before 0.6.0 do not tell it. */
+const damaged = z.array(version).max(MAX_DAMAGED)
+
 const date = time.max(8.64e15)
 const period = { created: date, expires: date }
 
@@ -52,6 +56,7 @@ const answers = {
       version,
       hosts,
       freeBytes: z.int().min(0).optional(),
+      damaged: damaged.optional(),
       restoredAt: time.optional(),
       isBehindHost: z.boolean().optional(),
     })

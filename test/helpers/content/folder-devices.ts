@@ -13,7 +13,9 @@ export class MemoryVersions {
   freeBytes = Infinity
   restoredAt: number | undefined
   readonly #writers = new Map<string, string>()
+  keptMs = 30 * 86_400_000
   #commits = 0
+  #blobs = 0
 
   get head(): Version {
     return this.history.at(-1)!
@@ -23,6 +25,17 @@ export class MemoryVersions {
   storeFor(writer: string, before: (call: string) => void = () => {}): VersionStore {
     const { blobs, history } = this
     return {
+      copies: {
+        check: async (_, files) => (
+          before('check'),
+          files.map(({ file }) => (blobs.has(file.ref) ? 'readable' : 'unreadable'))
+        ),
+        survey: async (_, files) => ({
+          refs: new Set(Array.from(files(), ({ ref }) => ref).filter((ref) => !blobs.has(ref))),
+          hasLostListing: false,
+        }),
+        keptMs: async () => this.keptMs,
+      },
       head: async () => (before('head'), { ...this.head, restoredAt: this.restoredAt }),
       async *history() {
         yield* history.map(({ id }) => id).reverse()
@@ -41,11 +54,11 @@ export class MemoryVersions {
         own: { freeBytes: Infinity, node: 'this node' },
         home: { freeBytes: this.freeBytes, node: 'desk' },
       }),
-      async write(content) {
+      write: async (content) => {
         before('store')
         const bytes = Buffer.concat(await Array.fromAsync(content))
-        blobs.set(`blob${blobs.size}`, bytes)
-        return `blob${blobs.size - 1}`
+        blobs.set(`blob${++this.#blobs}`, bytes)
+        return `blob${this.#blobs}`
       },
       commit: async (parent, changes, beforeSend) => {
         const id = `v${++this.#commits}`
@@ -57,6 +70,11 @@ export class MemoryVersions {
         return version
       },
     }
+  }
+
+  /** Damages every stored copy of a text. */
+  lose(text: string): void {
+    for (const [ref, bytes] of this.blobs) if (bytes.toString() === text) this.blobs.delete(ref)
   }
 
   commit(writer: string, changes: Change[], id = `v${++this.#commits}`): Version {

@@ -58,6 +58,7 @@ class PinIndex implements LocalPins {
   readonly #sweeps: GcWhenFull
   readonly #lost: LostBlockScan
   #onLost: (root: CID) => void = () => {}
+  #onDamaged: () => void = () => {}
   #isKnown: (() => Promise<void>) | undefined
   #onUnpinned: (root: CID) => void = () => {}
   #young: Lease | undefined
@@ -178,6 +179,11 @@ class PinIndex implements LocalPins {
 
   damaged(cid: CID): void {
     this.#lost.add(cid, this.#closing)
+    this.#onDamaged()
+  }
+
+  onDamaged(listener: () => void): void {
+    this.#onDamaged = listener
   }
 
   recheck(): Promise<number> {

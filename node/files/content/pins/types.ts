@@ -125,6 +125,8 @@ export interface LocalPins {
    * The store calls this for each block that it removed as damaged. Every pin that needs the block is then incomplete.
    */
   damaged(cid: CID): void
+  /** Calls the listener after each `damaged`, whether or not a pin holds the block. */
+  onDamaged(listener: () => void): void
   /** Before the first `pin`: fails each pin that lacks a block in the store. @returns how many */
   recheck(): Promise<number>
   /** Every gc waits for `isKnown`, and fails with it: nothing is collected while it is in doubt what must be kept. */

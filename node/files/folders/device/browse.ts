@@ -1,13 +1,14 @@
 /** Lists, reads and settles the files of a folder on this device. Only what the sync loop knows is reached. */
 import { lstat, open, realpath } from 'node:fs/promises'
 import { constants } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { bytes } from '../../../base/http/answer.ts'
 import { preview } from '../../../base/http/preview.ts'
 import type { Reply } from '../../../base/http/reply.ts'
 import { TAR_TYPE } from '../../../base/http/route.ts'
 import type { Call } from '../../../base/http/serve.ts'
+import { findWriters } from '../../../base/system/open-files.ts'
 import { writeTar } from '../../content/index.ts'
 import { moveUnlessTaken, realDisk, reasonOf } from '../sync/disk.ts'
 import { conflictOf } from '../sync/names.ts'
@@ -123,6 +124,9 @@ export async function settle(folder: Browsed, path: string, keep: Settlement): P
   const beside = (name: string): string => join(dirname(whole), name)
   const { stem, extension, device, isShortened } = conflict
   const moved = async (): Promise<string | null> => {
+    const places = keep === 'both' ? [] : keep === 'copy' ? [whole, beside(stem + extension)] : [whole]
+    for (const [place, program] of await findWriters(places))
+      throw new Error(`${program} has ${basename(place)} open for writing, and must close it first`)
     if (keep === 'original') return folder.sync.trash.put(whole, path).then(() => null)
     if (keep === 'copy') {
       if (isShortened) throw new Error('its name may have been shortened, so the original is not known')

@@ -7,11 +7,11 @@ import { EXIT } from '../../../base/host/error-kinds.ts'
 import * as routes from './routes.ts'
 import { amount, skippedLines } from './text.ts'
 
-const rowOf = ({ id, at, size, stored, path }: routes.TrashedFile): string[] => [
+const rowOf = ({ id, at, size, stored, litter, path }: routes.TrashedFile): string[] => [
   id,
   at,
   humanSize(size),
-  stored ? 'yes' : 'NO',
+  stored ? 'yes' : litter ? 'litter' : 'NO',
   printable(path),
 ]
 
@@ -44,6 +44,9 @@ export function trashVerbs(folder: Command, io: Io): void {
       stored
         ? 'The files are deleted from the trash.'
         : 'The files are deleted for good, even those that no stored version has.',
-    text: (deleted) => `deleted ${amount(deleted)}`,
+    text: ({ kept = [], ...deleted }) =>
+      [`deleted ${amount(deleted)}`, ...kept.map(({ path, reason }) => printable(`kept ${path}: ${reason}`))].join(
+        '\n',
+      ),
   })
 }

@@ -209,10 +209,10 @@ export class Joined {
     const { address } = this.vault
     for (let failures = 0; !signal.aborted;) {
       try {
-        const { version = null, isBehindHost } = (await home.head(address, signal)) ?? {}
+        const { version = null, isBehindHost, damaged = [] } = (await home.head(address, signal)) ?? {}
         if (isBehindHost === true && !signal.aborted) this.#catchingUp ??= this.#catchUp(signal)
         // Other verbs open the head too, so only the loop knows which version it has merged.
-        if (failures > 0 || version !== sync.status().version) sync.wake()
+        if (failures > 0 || damaged.length > 0 || version !== sync.status().version) sync.wake()
         failures = 0
         await home.watch(address, version, signal)
       } catch {

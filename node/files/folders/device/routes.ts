@@ -191,7 +191,9 @@ const trashed = z
     path: z.string(),
     size: z.number(),
     at: z.string().describe('When it was replaced or deleted'),
-    stored: z.boolean().describe('Whether its content was found in a stored version'),
+    stored: z.boolean().describe('Whether its content was found in a stored version, and could be read there'),
+    reason: z.string().optional().describe('Why it does not count as stored'),
+    litter: z.boolean().optional().describe('It is a file such as .DS_Store, which is never stored'),
   })
   .meta({ id: 'TrashedFile' })
 export type TrashedFile = z.output<typeof trashed>
@@ -232,9 +234,9 @@ export const emptyFolderTrash = defineRoute({
   params: z.strictObject({
     name,
     file: inTrash.optional().describe('An id, a file or a directory; the default is everything'),
-    stored: z.boolean().optional().describe('Delete only what a stored version has now'),
+    stored: z.boolean().optional().describe('Delete only what can be read from a stored version now'),
   }),
-  answers: { document: z.object({ files: z.number(), bytes: z.number() }) },
+  answers: { document: z.object({ files: z.number(), bytes: z.number(), kept: skipped.optional() }) },
 })
 
 export const listFolderOffers = defineRoute({

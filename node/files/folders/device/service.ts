@@ -12,6 +12,7 @@ import { Folders } from './folders.ts'
 import { checkFolder, checkTrash, measureFolders } from './health.ts'
 import { keyHandlers } from './keys.ts'
 import { linkHandlers } from './links.ts'
+import { liveDataWarnings } from './live-data.ts'
 import { pathInFolder } from './paths.ts'
 import { inSeconds, pruningHandlers } from './pruning.ts'
 import { recover, restore, timeOf } from './recovery.ts'
@@ -48,12 +49,14 @@ function reading(folders: Folders): Handler[] {
       const status = await folder.scanned(params.wait === true || params.verify === true ? signal : briefly(signal))
       const copies = await home.copies(folder.vault.address, briefly(signal)).catch(() => null)
       const { conflicts, skipped } = status
+      const access = await accessStatus(folders.device, folder.vault, signal)
       return {
         ...folder.row(status),
         conflicts,
         skipped,
         trash: folder.trashed(),
-        ...(await accessStatus(folders.device, folder.vault, signal)),
+        ...access,
+        warnings: [...(access.warnings ?? []), ...(await liveDataWarnings(folder))],
         copies: copies && { holders: copies.holders, hosts: copies.hosts },
         ...(copies?.history && { history: { bytes: copies.history.bytes, ...inSeconds(copies.history) } }),
       }

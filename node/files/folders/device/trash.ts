@@ -16,19 +16,34 @@ import * as routes from './routes.ts'
 
 const SEARCH_MS = 10_000
 
+const FAULTS = {
+  missing: 'no stored version has it',
+  damaged: 'its stored copy is damaged',
+  open: 'a program still has it open for writing',
+}
+
+const whyUnstored = ({ fault }: Trashed): string =>
+  fault === undefined ? 'it has changed, or the home cell has not confirmed its copy yet' : FAULTS[fault]
+
 /** Returns the files that have the given id, or lay at or below the given path. The newest comes first. */
 async function select(
   { record, sync: { trash } }: Joined,
   given: string | undefined,
   signal: AbortSignal,
+  searching: 'not' | 'briefly' | 'patiently' = 'briefly',
 ): Promise<Array<{ file: Trashed; path: string }>> {
   await checkMarker(disk, record.directory, record.marker)
     .then(() => trash.load())
     .catch((error: unknown) => {
       throw new CodedError('E_FOLDER_PATH', `the trash of ${record.name} cannot be read: ${reasonOf(error)}`)
     })
-  // While the home cell is away, a new file counts as not stored.
-  await trash.search(AbortSignal.any([signal, AbortSignal.timeout(SEARCH_MS)])).catch(() => signal.throwIfAborted())
+  if (searching !== 'not') {
+    await trash.noteChanges(signal)
+    trash.retry()
+    const patience = searching === 'briefly' ? AbortSignal.any([signal, AbortSignal.timeout(SEARCH_MS)]) : signal
+    // While the home cell is away, a new file counts as not stored.
+    await trash.search(patience).catch(() => signal.throwIfAborted())
+  }
   const names = (await pathInFolder(record.directory, given ?? '')).split('/')
   const prefix = names.flatMap((name) => (name === '' || name === '.' ? [] : `${name}/`)).join('')
   const found = []
@@ -66,7 +81,10 @@ async function restore(
   signal: AbortSignal,
 ): Promise<{ restored: string[]; skipped: Skipped[] }> {
   const [restored, skipped, seen] = [[] as string[], [] as Skipped[], new Set<string>()]
+  // A write through a memory map may have changed no time.
+  if (given === undefined) await folder.sync.trash.noteChanges(signal, 'all')
   for (const { file, path } of await select(folder, given, signal)) {
+    if (file.isLitter && given === undefined) continue
     if (file.storedAs !== undefined && (given === undefined || seen.has(path))) continue
     seen.add(path)
     await folder.sync.trash
@@ -76,43 +94,46 @@ async function restore(
   return { restored, skipped }
 }
 
+async function empty(
+  folder: Joined,
+  { file: given, stored }: { file?: string | undefined; stored?: boolean | undefined },
+  signal: AbortSignal,
+): Promise<{ files: number; bytes: number; kept: Skipped[] }> {
+  const { trash } = folder.sync
+  // An explicit removal does not wait for the home cell.
+  const selected = await select(folder, given, signal, stored === true ? 'patiently' : 'not')
+  const paths = new Map(selected.map(({ file, path }) => [file, path]))
+  const fail = (file: Trashed, error: unknown): never => {
+    throw new CodedError('E_FOLDER_PATH', `"${paths.get(file)}" cannot be deleted from the trash: ${reasonOf(error)}`, {
+      hint: 'check the disk, and run the command again',
+    })
+  }
+  const gone = new Set(stored === true ? await trash.removeStored([...paths.keys()], signal, fail) : paths.keys())
+  if (stored !== true) for (const file of gone) await trash.remove(file).catch((error: unknown) => fail(file, error))
+  const kept = selected.flatMap(({ file, path }) => (gone.has(file) ? [] : { path, reason: whyUnstored(file) }))
+  // The loop stores again what has turned out to be damaged.
+  if (selected.some(({ file }) => file.fault === 'damaged')) void folder.sync.syncNow()
+  return { files: gone.size, bytes: [...gone].reduce((sum, { size }) => sum + size, 0), kept }
+}
+
 export function trashHandlers(folders: Folders): Handler[] {
   return [
     serve(routes.listFolderTrash, async ({ params, caller, signal }) => {
       const folder = folders.require(params.name)
       demand(caller, 'folder.read', folder.record.name)
-      const files = (await select(folder, undefined, signal)).map(({ file: { id, size, atMs, storedAs }, path }) => ({
-        id,
+      const files = (await select(folder, undefined, signal)).map(({ file, path }) => ({
+        id: file.id,
         path,
-        size,
-        at: new Date(atMs).toISOString(),
-        stored: storedAs !== undefined,
+        size: file.size,
+        at: new Date(file.atMs).toISOString(),
+        stored: file.storedAs !== undefined,
+        ...(file.isLitter ? { litter: true } : file.storedAs === undefined && { reason: whyUnstored(file) }),
       }))
       return { files }
     }),
     serve(routes.restoreFolderTrash, ({ params, signal }) =>
       restore(folders.require(params.name), params.file, signal),
     ),
-    serve(routes.emptyFolderTrash, async ({ params, signal }) => {
-      const folder = folders.require(params.name)
-      const { trash } = folder.sync
-      const deleted = { files: 0, bytes: 0 }
-      const selected = await select(folder, params.file, signal)
-      const files = selected.map(({ file }) => file)
-      if (params.stored === true) await trash.recheck(files, signal)
-      for (const { file, path } of selected) {
-        const removal =
-          params.stored === true ? trash.removeIfStored(file, signal) : trash.remove(file).then(() => true)
-        const isGone = await removal.catch((error: unknown) => {
-          throw new CodedError('E_FOLDER_PATH', `"${path}" cannot be deleted from the trash: ${reasonOf(error)}`, {
-            hint: 'check the disk, and run the command again',
-          })
-        })
-        if (!isGone) continue
-        deleted.files++
-        deleted.bytes += file.size
-      }
-      return deleted
-    }),
+    serve(routes.emptyFolderTrash, ({ params, signal }) => empty(folders.require(params.name), params, signal)),
   ]
 }

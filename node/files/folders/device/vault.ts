@@ -30,6 +30,7 @@ import {
   type VersionStore,
 } from '../sync/ports.ts'
 import { getFrom, piecesOf, putUnder, readerOf, refOf } from './blocks.ts'
+import { HomeCopies } from './stored-copies.ts'
 import { hostBlocks } from './host-search.ts'
 
 export interface Device {
@@ -80,6 +81,7 @@ export class Vault implements VersionStore {
   readonly address: FolderAddress
   readonly list: VersionReader['list']
   readonly read: VersionReader['read']
+  readonly copies: HomeCopies
   /** The newest version that this node has verified. */
   opened: Opened | undefined
   readonly #device: Device
@@ -100,12 +102,18 @@ export class Vault implements VersionStore {
     this.address = { id, cell }
     this.#device = device
     this.#accept = accept
+    this.copies = new HomeCopies(device, this)
     const reader = readerOf(
       (signal) => this.get(signal),
       () => this.opened!.keyring,
     )
     this.list = reader.list
     this.read = reader.read
+  }
+
+  /** The home cell's last answer. */
+  get answered(): HomeHead | undefined {
+    return this.#head
   }
 
   get(signal: AbortSignal): Get {
@@ -208,7 +216,8 @@ export class Vault implements VersionStore {
       return putUnder(node, own)(cid, bytes)
     }
     try {
-      const pieces = await writePieces(put, keyring, content, previous && piecesOf(previous), size).catch(withRemedy)
+      const reusable = previous && piecesOf(previous).filter(({ cid }) => !this.copies.isLost(cid))
+      const pieces = await writePieces(put, keyring, content, reusable, size).catch(withRemedy)
       const written = (this.#written ??= { lease: node.content.local.hold(), identities: Infinity })
       // A slow file may have been encrypted under an older key than those that ended before it.
       written.identities = Math.min(written.identities, keyring.identities.length)

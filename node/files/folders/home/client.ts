@@ -18,6 +18,8 @@ import type { FolderHome } from './types.ts'
 /** These are the cell's answer. After any other failure the next full node is asked, as every request can be repeated. */
 const FINAL = /^E_(FOLDER_.*|HOST_.*|FORBIDDEN)$/
 
+const OTHERS_MS = 1500
+
 class Unreached extends Error {}
 
 /** Sends requests to the home cell: to this node if it is one of its full nodes, else to the one that answered last. */
@@ -67,6 +69,21 @@ class HomeCalls {
     })
   }
 
+  /** Returns the answers of the other connected full nodes. */
+  async askOthers(
+    cell: string,
+    asked: string,
+    request: FolderRequest,
+    ended: AbortSignal,
+  ): Promise<Partial<FolderAnswers>[]> {
+    const { libp2p } = this.#node.network
+    const others = fullNodesOf(this.#node, cell).filter(
+      (peer) => `${peer}` !== asked && libp2p.getConnections(peer).length > 0,
+    )
+    const signal = AbortSignal.any([ended, AbortSignal.timeout(OTHERS_MS)])
+    return Promise.all(others.map((peer) => this.#call(peer, request, signal).catch(() => ({}))))
+  }
+
   async #call(peer: PeerId, request: FolderRequest, signal: AbortSignal): Promise<Partial<FolderAnswers>> {
     const name = this.#node.membership.member(peer)?.name ?? peer.toString()
     const missing = (cause: unknown) =>
@@ -104,6 +121,10 @@ export function createClient(
     async head({ id, cell }, signal) {
       const { answer, peerId } = await home.ask<'head'>(cell, { op: 'head', id }, signal)
       return answer && { ...answer, peerId }
+    },
+    async damageElsewhere({ id, cell }, { peerId, version }, signal) {
+      const answers = await home.askOthers(cell, peerId, { op: 'head', id }, signal)
+      return answers.flatMap(({ head }) => (head?.version === version ? (head.damaged ?? []) : []))
     },
     async watch({ id, cell }, known, signal) {
       while (!(await home.ask<'watch'>(cell, { op: 'watch', id, known }, signal)).answer) continue

@@ -137,7 +137,15 @@ async function commit(
     const previous = base === null ? undefined : await readVersion(get, base, id)
     if (previous !== undefined) checkSuccessor(previous, next)
     const isSharing = previous?.tree === next.tree && previous.access.hashes.length < next.access.hashes.length
-    const blocks = await fetchNewBlocks(CID.parse(version), base === null ? undefined : CID.parse(base), get, keep)
+    const isLost = async (cid: CID): Promise<boolean> =>
+      !(await node.content.has(cid)) && node.content.local.isPinned(cid)
+    const blocks = await fetchNewBlocks(
+      CID.parse(version),
+      base === null ? undefined : CID.parse(base),
+      get,
+      keep,
+      isLost,
+    )
     const tip = await swapHead(node, request, { roles: rolesOf(next), blocks, lease, isSharing })
     if (tip !== undefined && received.size > 0) for (const cid of blocks) received.delete(`${peerId}/${cid}`)
     return tip !== undefined || head() === version

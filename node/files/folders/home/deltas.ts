@@ -48,9 +48,16 @@ export async function linksBelow(cids: readonly CID[], get: Get, keep: Keep = ge
 
 /**
  * Fetches and returns the blocks of a version that its base lacks. The two are compared level by level, so the work
- * depends only on the size of the change. A subtree that has moved to another level counts as new.
+ * depends only on the size of the change. A subtree that has moved to another level counts as new, and so does
+ * one below a block of the base that this node has lost.
  */
-export async function fetchNewBlocks(version: CID, base: CID | undefined, get: Get, keep: Keep): Promise<CID[]> {
+export async function fetchNewBlocks(
+  version: CID,
+  base: CID | undefined,
+  get: Get,
+  keep: Keep,
+  isLost?: (cid: CID) => Promise<boolean>,
+): Promise<CID[]> {
   const found: CID[] = []
   const known = new Set([keyOf(version.bytes)])
   let [added, dropped] = [[version], base === undefined ? [] : [base]]
@@ -58,7 +65,8 @@ export async function fetchNewBlocks(version: CID, base: CID | undefined, get: G
     for (const cid of added) found.push(cid)
     if (found.length > MAX_COMMIT_BLOCKS || level > MAX_LEVELS) throw tooLarge()
     const now = await linksBelow(added, get, keep)
-    const inner = now.size === 0 ? [] : dropped.filter((cid) => !isLeaf(cid))
+    const inner: CID[] = []
+    for (const cid of now.size === 0 ? [] : dropped) if (!isLeaf(cid) && !(await isLost?.(cid))) inner.push(cid)
     const before = await linksBelow(inner, get)
     dropped = [...before].flatMap(([key, cid]) => (now.has(key) ? [] : [cid]))
     added = [...now].flatMap(([key, cid]) => (before.has(key) || known.has(key) ? [] : [cid]))

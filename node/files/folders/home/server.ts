@@ -9,6 +9,7 @@ import type { CellState } from '../../../mesh/cell/index.ts'
 import { hosting } from '../../hosting/index.ts'
 import { folders, type Folder } from './commands.ts'
 import { ANSWER_WITHIN_MS, Commits, getterOf, type Home } from './commits.ts'
+import { Damage } from './damage.ts'
 import { versionsOf } from './deltas.ts'
 import { HistorySizes } from './history-size.ts'
 import type { Links } from './links.ts'
@@ -38,6 +39,7 @@ export class HomeServer {
   readonly #commits: Commits
   readonly #sizes: HistorySizes
   readonly #links: Links
+  readonly #damage: Damage
 
   constructor(home: Home, stopped: AbortSignal, links: Links) {
     const { node } = home
@@ -45,6 +47,7 @@ export class HomeServer {
     this.#cell = node.cellState!
     this.#proposer = { cell: this.#cell, self: node.membership.self.peerId }
     this.#links = links
+    this.#damage = new Damage(node, stopped)
     this.#commits = new Commits(home, stopped)
     this.#sizes = new HistorySizes(node, stopped)
   }
@@ -94,6 +97,7 @@ export class HomeServer {
       version,
       hosts: hosts.map(({ host }) => host),
       freeBytes: await roomOf(this.#node),
+      damaged: await this.#damage.of(id, version),
       ...(restoredAt !== undefined && { restoredAt }),
       ...(isBehindHost(this.#cell.tree, id) && { isBehindHost: true }),
     }
@@ -142,7 +146,9 @@ export class HomeServer {
     }
     const isBehind = (): boolean => isBehindHost(this.#cell.tree, id)
     const wasBehind = isBehind()
-    return (await this.#until(id, () => differs() || (!wasBehind && isBehind()), signal)) || isBehind()
+    const { changes } = this.#damage
+    const hasNews = (): boolean => differs() || (!wasBehind && isBehind()) || this.#damage.changes !== changes
+    return (await this.#until(id, hasNews, signal)) || isBehind()
   }
 
   /** Waits until a change of the folder or its copies makes the condition true, or until the call must be answered. */
@@ -151,11 +157,13 @@ export class HomeServer {
     const pause = new Pause()
     const look = (): void => void (isMet() && pause.end())
     const unsubscribe = this.#cell.subscribe((keys) => keys.some((key) => key.includes(id)) && look(), look)
+    this.#damage.listeners.add(look)
     try {
       await unlessAborted(pause.for(ANSWER_WITHIN_MS), signal)
       return isMet()
     } finally {
       unsubscribe()
+      this.#damage.listeners.delete(look)
       pause.end()
     }
   }

@@ -20,6 +20,8 @@ export interface HomeHead {
   restoredAt?: number | undefined
   /** Whether a host refuses the head, because it has a later one. */
   isBehindHost?: boolean | undefined
+  /** The pieces and other blocks of this version that the node lacks. A node before 0.6.0 does not tell them. */
+  damaged?: string[] | undefined
   /** The full node that answered, from which the version's blocks can be fetched. */
   peerId: string
 }
@@ -37,7 +39,9 @@ export interface Commit {
 export interface FolderHome {
   /** @returns null if the cell has no such folder */
   head(folder: FolderAddress, signal: AbortSignal): Promise<HomeHead | null>
-  /** Resolves when the head differs from `known`, and now and then while it is behind a host. It throws when the cell cannot be asked. */
+  /** Returns what the other connected full nodes lack of this head. Those that do not answer soon are left out. */
+  damageElsewhere(folder: FolderAddress, head: HomeHead, signal: AbortSignal): Promise<string[]>
+  /** Resolves when the head differs from `known` or a block is lost, and now and then while it is behind a host. It throws when the cell cannot be asked. */
   watch(folder: FolderAddress, known: string | null, signal: AbortSignal): Promise<void>
   /** @returns false if the head is no longer the base */
   commit(folder: FolderAddress, commit: Commit, signal: AbortSignal): Promise<boolean>

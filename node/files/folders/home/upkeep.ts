@@ -1,16 +1,17 @@
+import { CID } from 'multiformats/cid'
 import { MAX_PINS_AT_ONCE, pinOf, sleeps } from '../../../../consensus/cell-state/index.ts'
 import { backoffMs } from '../../../../protocols/shared/backoff.ts'
 import { messageOf } from '../../../../protocols/shared/errors.ts'
 import { bad, good, type Finding } from '../../../base/host/findings.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { hosting } from '../../hosting/index.ts'
-import { beginPeriod, claimsOn } from '../../pins/index.ts'
+import { beginPeriod, checkStored, claimsOn } from '../../pins/index.ts'
 import { readVersion } from '../format/index.ts'
 import { folders, type Folder } from './commands.ts'
 import { getterOf } from './commits.ts'
 import { versionOfRoot } from './hosted.ts'
 import { changeFolder, RETENTION_MS, retentionOf, rootsOf, subjectOf, tipsOf, type Proposer } from './records.ts'
-import { checkpointOf, releasesOf } from './retention.ts'
+import { checkpointOf, releasesOf, type Release } from './retention.ts'
 
 const SETTLED_PAUSE_MS = 60_000
 const FIRST_PAUSE_MS = 500
@@ -27,6 +28,12 @@ export async function isSafelyHeld(node: NodeContext, cid: string, signal: Abort
   const isAwake = (peerId: string): boolean => !sleeps(node.cellState!.tree, peerId)
   const needed = pinOf(node.cellState!.tree, cid)?.allocations.filter(isAwake).length ?? 1
   return (await holdersOf(node, cid, signal)).filter(isAwake).length >= Math.max(1, Math.min(2, needed))
+}
+
+/** Has the members that keep a root hash it. The others are about to give up their blocks, and must not vouch for it. */
+export function hashAtHolders(node: NodeContext, cid: string, signal: AbortSignal): ReturnType<typeof checkStored> {
+  const holders = pinOf(node.cellState!.tree, cid)?.allocations ?? []
+  return checkStored(node, { cell: node.membership.self.cell, roots: [cid], holders }, signal)
 }
 
 interface Round {
@@ -106,8 +113,8 @@ export class Upkeep {
     const { isInDoubt, earliest } = this.#node.clock
     const [{ cell }, now] = [this.#proposer, Math.floor(earliest())]
     const due = () => releasesOf(rootsOf(cell.tree, id), retentionOf(cell.tree, id), now)
-    for (const { after } of due()) {
-      if (!(await isSafelyHeld(this.#node, after.cid, signal))) continue
+    for (const { after, roots: released } of due()) {
+      if (!(await this.#isReplaced(id, { after, roots: released }, signal))) continue
       await this.#changeAll(id, (folder) => {
         // A chain may have grown meanwhile, and only its roots before `after` are known to be replaced.
         const release = due()
@@ -132,6 +139,36 @@ export class Upkeep {
     return due().length === 0
   }
 
+  /** A member that holds both roots deletes nothing that is still needed. Any other relies on a copy elsewhere. */
+  async #isReplaced(id: string, { after, roots }: Release, signal: AbortSignal): Promise<boolean> {
+    const { tree } = this.#proposer.cell
+    const holders = (cid: string): readonly string[] => pinOf(tree, cid)?.allocations ?? []
+    // A checkpoint that has lost a block for good must not keep the versions before it from expiring.
+    const newest = after.chain === null ? rootsOf(tree, id).findLast(({ chain }) => chain === null) : undefined
+    for (const cid of new Set([after.cid, newest?.cid ?? after.cid])) {
+      if (!(await isSafelyHeld(this.#node, cid, signal))) continue
+      const staysPut = roots.every((root) => holders(root.cid).every((peerId) => holders(cid).includes(peerId)))
+      if (staysPut || (await hashAtHolders(this.#node, cid, signal)).state === 'readable') return true
+    }
+    return false
+  }
+
+  /** A host takes roots in their order. It would never get past one that has lost a block to the checkpoint after it. */
+  async #rootsForHosts(id: string, signal: AbortSignal): Promise<string[]> {
+    const tips = tipsOf(rootsOf(this.#proposer.cell.tree, id))
+    const newest = tips.findLastIndex(({ chain }) => chain === null)
+    const isBroken = async (cid: string): Promise<boolean> =>
+      (await this.#node.content.local.get(CID.parse(cid)))?.state !== 'pinned' &&
+      (await holdersOf(this.#node, cid, signal)).length === 0
+    const roots: string[] = []
+    let isSkipping = false
+    for (const [at, { cid, chain }] of tips.entries()) {
+      isSkipping = at < newest && ((isSkipping && chain !== null) || (await isBroken(cid)))
+      if (!isSkipping) roots.push(cid)
+    }
+    return roots
+  }
+
   /** Repeats a change until its plan finds nothing more to do. */
   async #changeAll(
     id: string,
@@ -154,7 +191,7 @@ export class Upkeep {
     }
     const wanted = {
       subject: subjectOf(id),
-      roots: tipsOf(rootsOf(tree, id)).map(({ cid }) => cid),
+      roots: await this.#rootsForHosts(id, signal),
       head: await headOf(version),
       headAt: async (root: string) => headOf((await versionOfRoot(root, get)).version),
     }

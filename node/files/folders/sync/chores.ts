@@ -1,7 +1,9 @@
 import type { Folder } from './folder.ts'
+import { TRASH_DIRECTORY } from './names.ts'
 import { Rereader } from './rereader.ts'
 
 const SOON_MS = 20_000
+const WRITTEN_MS = 2000
 const RETRY_MS = 300_000
 const HOUR_MS = 3_600_000
 /** The first sweep comes early, so that a machine which never runs for an hour gets through its files too. */
@@ -16,6 +18,7 @@ export class Chores {
   readonly #running = new Map<string, Promise<void>>()
   #abort = new AbortController()
   #sweepMs = FIRST_SWEEP_MS
+  #unwatchTrash: (() => void) | undefined
 
   constructor(folder: Folder, onChanged: (path: string) => void, betweenRounds: () => Promise<unknown>) {
     this.#folder = folder
@@ -31,11 +34,13 @@ export class Chores {
       this.#after('recent', SOON_MS, (signal) => this.#betweenRounds().then(() => rereader.readRecent(signal)))
     if (trash.hasUnsought)
       this.#after('trash', searchMs, (signal) => trash.search(signal).finally(() => trash.trim(signal)))
+    this.#watchTrash()
     this.#after('hourly', this.#sweepMs, async (signal) => {
       this.#sweepMs = HOUR_MS
       await trash.load()
-      await trash.trim(signal)
-      await rereader.sweep(signal)
+      await trash.noteChanges(signal)
+      trash.retry()
+      await trash.trim(signal).finally(() => rereader.sweep(signal))
     })
   }
 
@@ -48,9 +53,24 @@ export class Chores {
   async halt(): Promise<void> {
     for (const timer of this.#waiting.values()) clearTimeout(timer)
     this.#waiting.clear()
+    this.#unwatchTrash?.()
+    this.#unwatchTrash = undefined
     this.#abort.abort()
     this.#abort = new AbortController()
     await Promise.all(this.#running.values())
+  }
+
+  /** A program that sync could not see may still write to a file in the trash. Without a watch, the hourly chore finds that. */
+  #watchTrash(): void {
+    const { disk, trash } = this.#folder
+    const look = (): void => this.#after('written', WRITTEN_MS, (signal) => trash.noteChanges(signal))
+    try {
+      this.#unwatchTrash ??= disk.watch(this.#folder.own(TRASH_DIRECTORY), (name, contentOnly) => {
+        if (contentOnly && name?.endsWith('.path') !== true) look()
+      })
+    } catch {
+      // The next plan tries again.
+    }
   }
 
   #after(name: string, ms: number, chore: (signal: AbortSignal) => Promise<void>): void {

@@ -18,6 +18,7 @@ import {
 import { join, sep } from 'node:path'
 import { syncDirectory } from '../../../base/storage/files.ts'
 import { rename, WATCHES_TREES } from '../../../base/system/files.ts'
+import { findWriters } from '../../../base/system/open-files.ts'
 import { IS_MAC, IS_WINDOWS } from '../../../base/system/system.ts'
 
 export interface Facts {
@@ -71,6 +72,8 @@ export interface Disk {
   room(path: string): Promise<{ freeBytes: number; totalBytes: number }>
   /** Lists the system's mount points, where it has such a list. Nothing else reveals a bind mount. */
   mounts(): Promise<string[]>
+  /** Maps those of the files that are open for writing to the name of a program, where the system can tell. */
+  writers?(paths: readonly string[]): Promise<Map<string, string>>
   /** Whether a watch also reports the paths in the directories below it. */
   readonly watchesTrees?: boolean
   /** Reports changed names, or undefined if anything may have changed. @returns the function that ends the watch */
@@ -124,6 +127,7 @@ export const realDisk: Disk = {
   unlink,
   rmdir,
   flushDirectory: syncDirectory,
+  writers: findWriters,
   async mkdir(path, permissions) {
     await mkdir(path, permissions?.exact ? 0o700 : permissions?.mode)
     if (permissions?.exact !== true || IS_WINDOWS) return

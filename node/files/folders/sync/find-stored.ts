@@ -1,11 +1,15 @@
-import type { VersionStore } from './ports.ts'
+import type { CopyState, Located, VersionStore } from './ports.ts'
+
+const CHECKED_AT_ONCE = 64
 
 export interface Sought {
   path: string
   hash: string
+  /** The search sets this if a version lists the file, but its copy did not pass the check. */
+  fault?: Exclude<CopyState, 'readable'>
 }
 
-/** Yields the files that some version of the history has, at their path and with their hash. */
+/** Yields the files that some version of the history has, at their path and with their hash, in a copy that can be read. */
 export async function* findStored<File extends Sought>(
   store: VersionStore,
   files: File[],
@@ -17,15 +21,31 @@ export async function* findStored<File extends Sought>(
   const lastListed = new Map<string, string>()
   let failure: unknown
 
-  async function* inDirectory(ref: string, prefix: string, sought: File[]): AsyncGenerator<File> {
+  async function* listed(directories: string[], prefix: string, sought: File[]): AsyncGenerator<[File, Located]> {
+    const ref = directories.at(-1)!
     if (lastListed.get(prefix) === ref) return
     lastListed.set(prefix, ref)
     const byName = Map.groupBy(sought, ({ path }) => path.slice(prefix.length).split('/')[0])
     for (const [name, entry] of await store.list(ref, signal)) {
       const below = byName.get(name)
       if (below === undefined) continue
-      if (entry.kind === 'directory') yield* inDirectory(entry.ref, `${prefix}${name}/`, below)
-      else yield* below.filter((file) => file.hash === entry.hash && left.delete(file))
+      if (entry.kind === 'directory') yield* listed([...directories, entry.ref], `${prefix}${name}/`, below)
+      else for (const file of below) if (file.hash === entry.hash) yield [file, { directories, file: entry }]
+    }
+  }
+
+  async function* inVersion(id: string): AsyncGenerator<File> {
+    const root = await store.rootOf(id, signal)
+    const found: Array<[File, Located]> = []
+    if (root !== undefined) for await (const one of listed([root], '', [...left])) found.push(one)
+    while (found.length > 0) {
+      const some = found.splice(0, CHECKED_AT_ONCE)
+      const places = some.map(([, located]) => located)
+      for (const [at, state] of (await store.copies.check(id, places, signal)).entries()) {
+        const [file] = some[at]!
+        if (state !== 'readable') file.fault = file.fault === 'unreadable' ? file.fault : state
+        else if (left.delete(file)) yield file
+      }
     }
   }
 
@@ -35,8 +55,7 @@ export async function* findStored<File extends Sought>(
     for await (const id of count === 0 ? [] : store.history(signal)) {
       if (likely.includes(id) !== wantsLikely) continue
       try {
-        const root = await store.rootOf(id, signal)
-        if (root !== undefined) yield* inDirectory(root, '', [...left])
+        yield* inVersion(id)
       } catch (error) {
         signal.throwIfAborted()
         failure = error

@@ -34,8 +34,8 @@ export class Folder {
     this.disk = disk
     this.#root = options.directory
     this.index = new SyncIndex(disk, options.stateDirectory, options.marker)
-    this.trash = new Trash(disk, options)
     this.remote = new Tree((path, entry, old) => this.#changed(path, entry, old))
+    this.trash = new Trash(disk, options, this.remote)
     this.local = new Tree((path, entry, old) => {
       this.#changed(path, entry, old)
       if (entry?.kind !== 'directory') onNoDirectory(path)

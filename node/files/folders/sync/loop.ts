@@ -6,6 +6,7 @@ import { isOwnProcess } from '../../../base/host/own-process.ts'
 import { BusyFiles } from './busy-files.ts'
 import { Chores } from './chores.ts'
 import { codeOf, realDisk, reasonOf } from './disk.ts'
+import { Healer } from './healer.ts'
 import { Merger } from './merger.ts'
 import type { Outcome } from './merger.ts'
 import {
@@ -49,6 +50,7 @@ export async function startSync(options: SyncOptions): Promise<RunningSync> {
 class Loop implements RunningSync {
   readonly trash: Trash
   readonly #chores: Chores
+  readonly #healer: Healer
   readonly #options: SyncOptions
   readonly #merger: Merger
   readonly #busy: BusyFiles
@@ -76,6 +78,7 @@ class Loop implements RunningSync {
       this.#onHint()
     }
     this.trash = folder.trash
+    this.#healer = new Healer(folder)
     this.#chores = new Chores(folder, onChanged, () => this.#queue.settled())
     scanner.onFile = (path, facts, wasRead) => this.#chores.rereader.note(path, facts, wasRead)
   }
@@ -100,7 +103,7 @@ class Loop implements RunningSync {
       bytes: known.bytes,
       pending: transfer?.progress.read() ?? { files: delayed.size, bytes: delayedBytes },
       conflicts: [...folder.conflicts].sort(),
-      skipped,
+      skipped: this.#healer.including(skipped),
       ...(delayed.size > 0 && { delayed: [...delayed.keys()].sort() }),
     }
   }
@@ -145,11 +148,13 @@ class Loop implements RunningSync {
 
   async syncNow({ mayDelay = false } = {}): Promise<SyncStatus> {
     this.#merger.scanner.hint()
+    this.#healer.deepen('all nodes')
     for (let round = 0; round < MAX_ROUNDS; round++) if ((await this.#run(mayDelay)) !== 'again') break
     return this.status()
   }
 
   async verify(signal: AbortSignal): Promise<void> {
+    this.#healer.deepen('every block')
     await this.syncNow()
     await this.#merger.folder.check().then(
       () => this.#chores.rereader.readShare(0, 1, signal),
@@ -202,7 +207,7 @@ class Loop implements RunningSync {
     if (this.#merger.folder.index.notes.paused !== null) return 'paused'
     if (this.#failure !== undefined && this.#merger.transfer === undefined) return 'failed'
     if (this.#isRunning || this.#isDue || this.#busy.delayed.size > 0) return 'syncing'
-    return this.#merger.skipped.length > 0 ? 'incomplete' : 'in sync'
+    return this.#merger.skipped.length + this.#healer.skipped.length > 0 ? 'incomplete' : 'in sync'
   }
 
   #report(): void {
@@ -240,6 +245,7 @@ class Loop implements RunningSync {
       this.#firstHintMs = undefined
       if (this.#untilRescanMs() <= 0) {
         this.#scannedMs = performance.now()
+        this.#healer.deepen('all nodes')
         this.#merger.scanner.hint()
       }
       this.#busy.begin()
@@ -268,7 +274,7 @@ class Loop implements RunningSync {
 
   async #round(signal: AbortSignal): Promise<Outcome> {
     try {
-      const outcome = await this.#merger.round(signal, this.#busy)
+      const outcome = await this.#healer.after(this.#merger.round(signal, this.#busy), this.#merger, signal)
       if (outcome === 'mass change') await this.#merger.folder.index.save({ paused: outcome })
       this.#failure = undefined
       return outcome

@@ -58,7 +58,35 @@ export interface VersionReader {
 /** The room for files on this device, which holds them until their commit, and on the node that keeps them afterwards. */
 export type Room = Record<'own' | 'home', { freeBytes: number; node: string }>
 
+/** Only `readable` permits a deletion. `unconfirmed` means that no holder has answered, or none has pinned it yet. */
+export type CopyState = 'readable' | 'unreadable' | 'unconfirmed'
+
+/** A stored file, and the references of the directories above it. */
+export interface Located {
+  directories: string[]
+  file: StoredFile
+}
+
+/** Whether a survey takes the word of one full node or of all, or has them hash every block. */
+export type SurveyDepth = 'one node' | 'all nodes' | 'every block'
+
+export interface Damage {
+  /** The references of the files that cannot be read. */
+  refs: ReadonlySet<string>
+  hasLostListing: boolean
+}
+
+export interface StoredCopies {
+  /** Has the holders hash every block that a restore of each of these files from this version would read. */
+  check(version: string, files: readonly Located[], signal: AbortSignal): Promise<CopyState[]>
+  /** Finds what no holder can read of the newest version, which has these files. `write` reuses none of it. */
+  survey(depth: SurveyDepth, files: () => Iterable<StoredFile>, signal: AbortSignal): Promise<Damage>
+  /** Returns for how long the home cell keeps every version. */
+  keptMs(signal: AbortSignal): Promise<number>
+}
+
 export interface VersionStore extends VersionReader {
+  readonly copies: StoredCopies
   /** Returns the newest version, and throws if the home cell cannot be asked. */
   head(signal: AbortSignal): Promise<Version>
   /** Yields the ids of the versions that the home cell keeps, newest first. */

@@ -37,7 +37,7 @@ export class Pull {
 
   async run(planned: LocalStep[]): Promise<void> {
     const { folder, writer } = this.#transfer.parts
-    const steps = planned.toSorted((a, b) => ORDER.indexOf(a.do) - ORDER.indexOf(b.do))
+    const steps = (await this.#spareOpenFiles(planned)).toSorted((a, b) => ORDER.indexOf(a.do) - ORDER.indexOf(b.do))
     const renames = renamesIn(steps, folder)
     const early = this.#findMoves(steps, renames)
     await this.#noteOrigins(steps, renames)
@@ -53,6 +53,27 @@ export class Pull {
           this.#transfer.holdBack(from, `it keeps its old name until ${to} can be made`)
     }
     for (const path of writer.origins.keys()) if (!this.#transfer.isHeldBack(path)) writer.origins.delete(path)
+  }
+
+  /** A file waits while a program writes it, and then wins the conflict that has arisen. @returns the other steps */
+  async #spareOpenFiles(planned: LocalStep[]): Promise<LocalStep[]> {
+    const { parts, signal } = this.#transfer
+    const { folder, writer, scanner } = parts
+    const spared = await writer.openFiles.among(planned)
+    for (const [path, reason] of spared) this.#transfer.holdBack(path, reason)
+    const contested = new Set(planned.flatMap((step) => (step.do === 'set aside' ? step.path : [])))
+    for (const step of planned) {
+      const { path } = step
+      if (step.do !== 'download' || !contested.has(path) || !writer.openFiles.keepsName(path)) continue
+      spared.set(path, '')
+      await this.#transfer.attempt(step, async () => {
+        scanner.hint(await writer.downloadBeside(path, step.file, signal))
+        // The next round takes the file for an edit of its rival, and sends both.
+        await folder.index.save({ entries: [[path, outcomeOf(step)]] })
+      })
+    }
+    for (const step of planned) if (spared.has(step.path)) this.#transfer.progress.end(step)
+    return planned.filter(({ path }) => !spared.has(path))
   }
 
   /** @returns the moves and new directories that need no name to become free */

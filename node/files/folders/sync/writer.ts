@@ -4,6 +4,7 @@ import { codeOf, ensureDirectory, isAbsence, moveUnlessTaken, unlessAbsent } fro
 import type { Facts, Permissions } from './disk.ts'
 import type { Folder } from './folder.ts'
 import { conflictPath, TRASH_DIRECTORY } from './names.ts'
+import { OpenFiles } from './open-files.ts'
 import { isPrivate, permissionsFor, privacy } from './permissions.ts'
 import type { StoredFile } from './ports.ts'
 import { createLink, kindOnDisk, linkageOf } from './symlinks.ts'
@@ -30,9 +31,11 @@ export class Writer {
   needsRecovery = true
   /** The owner and mode that a new path takes over from the entry that it was renamed from. */
   readonly origins = new Map<string, Facts>()
+  readonly openFiles: OpenFiles
   readonly #folder: Folder
 
   constructor(folder: Folder) {
+    this.openFiles = new OpenFiles(folder)
     this.#folder = folder
   }
 
@@ -118,11 +121,24 @@ export class Writer {
   /** Renames a file to a conflict copy. @returns the path of the copy */
   async setAside(path: string, old: LocalFile): Promise<string> {
     await this.#checkUnchanged(path, old)
+    await this.openFiles.check(path)
     // A link and an unlink would lose a file that an editor saves between the two.
     for (let attempt = 0; ; attempt++) {
       const copy = conflictPath(path, this.#folder.options.device, old.hash, attempt)
       if (this.#isKnown(copy) || (await this.#folder.disk.stat(this.#folder.at(copy))) !== undefined) continue
       await this.#folder.disk.rename(this.#folder.at(path), this.#folder.at(copy))
+      return copy
+    }
+  }
+
+  /** Writes the stored rival of a file as a conflict copy, so that the file keeps its name. @returns the copy's path */
+  async downloadBeside(path: string, rival: StoredFile, signal: AbortSignal): Promise<string> {
+    const { disk } = this.#folder
+    for (let attempt = 0; ; attempt++) {
+      const copy = conflictPath(path, 'elsewhere', rival.hash, attempt)
+      if (this.#isKnown(copy) || (await disk.stat(this.#folder.at(copy))) !== undefined) continue
+      await this.download(copy, rival, undefined, signal, { model: path })
+      await disk.flushDirectory(this.#folder.at(parentOf(copy)))
       return copy
     }
   }
@@ -144,7 +160,7 @@ export class Writer {
       if (entry.kind !== 'ignored' || !entry.isLitter) continue
       const litter = childOf(path, name)
       if ((await this.#folder.disk.stat(this.#folder.at(litter)))?.kind === 'file')
-        await this.#folder.trash.put(this.#folder.at(litter), litter)
+        await this.#folder.trash.put(this.#folder.at(litter), litter, { isLitter: true })
       this.#folder.local.set(litter, undefined)
     }
     await this.#folder.disk.rmdir(this.#folder.at(path)).catch((error: unknown) => {
@@ -223,6 +239,7 @@ export class Writer {
   async #replace(path: string, old: LocalFile, before: Facts, place?: () => Promise<void>): Promise<void> {
     const { disk } = this.#folder
     const aside = this.#folder.own(OLD + keyOf(path))
+    await this.openFiles.check(path)
     const now = await disk.stat(this.#folder.at(path))
     if (now === undefined || stampOf(now) !== stampOf(before)) throw new Changed()
     await disk.rename(this.#folder.at(path), aside)
@@ -262,7 +279,7 @@ export class Writer {
       ))
     if (path !== undefined && hash !== undefined && hash === synced) {
       if (isDone || !isReachable || (await disk.stat(this.#folder.at(path))) !== undefined) {
-        await this.#folder.trash.put(aside, path)
+        await this.#folder.trash.put(aside, path, { hash })
         return true
       }
     }

@@ -23,6 +23,8 @@ interface StoredContent {
   cell: string
   /** All blocks below these are checked too. They may be parts of pins, and lie on different full nodes. */
   roots: readonly (CID | string)[]
+  /** Only these full nodes count, unless the list is absent or empty. */
+  holders?: readonly string[]
 }
 
 /**
@@ -31,10 +33,11 @@ interface StoredContent {
  */
 export async function checkStored(
   node: Node,
-  { cell, roots }: StoredContent,
+  { cell, roots, holders: only = [] }: StoredContent,
   signal: AbortSignal,
 ): Promise<StoredState> {
   const holders = new Holders(node, cell)
+  if (only.length > 0) holders.peerIds = holders.peerIds.filter((peerId) => only.includes(peerId))
   const seen = new Set<string>()
   const isNew = (cid: CID): boolean => !seen.has(`${cid}`) && Boolean(seen.add(`${cid}`))
   const below = (cid: CID): CID[] => (isInline(cid) ? linksOf(cid, cid.multihash.digest) : [cid])

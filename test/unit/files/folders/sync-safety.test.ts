@@ -1,4 +1,5 @@
 import { expect } from 'chai'
+import { Healer } from '../../../../node/files/folders/sync/healer.ts'
 import { plan } from '../../../../node/files/folders/sync/plan.ts'
 import { Rereader } from '../../../../node/files/folders/sync/rereader.ts'
 import { Device, MemoryVersions } from '../../../helpers/content/folder-devices.ts'
@@ -109,7 +110,7 @@ describe('the safeguards of folder sync', () => {
       await c.sync()
       c.disk.freeBytes = 0
       expect(await tidy(c, 1000)).to.deep.equal(['only copy'])
-      expect(c.merger!.folder.trash.files[0]!.isMissing).to.equal(true)
+      expect(c.merger!.folder.trash.files[0]!.fault).to.equal('missing')
     })
 
     it('keeps a file that a program went on writing after it was found', async () => {
@@ -120,15 +121,72 @@ describe('the safeguards of folder sync', () => {
       expect(await tidy(b, 31)).to.deep.equal(['six'])
     })
 
+    it('counts a file as not stored once it has changed, also after a restart', async () => {
+      const open = b.disk.find('/f/deleted')!
+      await b.sync()
+      await tidy(b)
+      b.kill()
+      Object.assign(open, { data: Buffer.from('six'), mtimeMs: b.disk.now + 1 })
+      await b.sync()
+      await b.merger!.folder.trash.noteChanges(signal)
+      await tidy(b)
+      expect(b.merger!.folder.trash.unstored).to.equal(1)
+    })
+
+    it('keeps a file on a full disk if its stored copy has been damaged or pruned since it was found', async () => {
+      await b.sync()
+      await tidy(b)
+      versions.lose('one')
+      b.disk.freeBytes = 0
+      const [, first] = versions.history
+      versions.listings.set(
+        first.root!,
+        versions.listings.get(first.root!)!.filter(([name]) => name !== 'deleted'),
+      )
+      expect(await tidy(b)).to.have.members(['one', 'two'])
+      expect(b.merger!.folder.trash.files.map(({ fault }) => fault)).to.have.members(['damaged', 'missing'])
+    })
+
+    it('lets a file go on a full disk whose version has expired as the owner has chosen', async () => {
+      await b.sync()
+      await tidy(b)
+      versions.history.splice(1, 1)
+      versions.keptMs = DAY_MS
+      b.disk.freeBytes = 0
+      expect(await tidy(b, 2)).to.deep.equal([])
+    })
+
+    it('lets old files expire without the home cell, but frees no room without it', async () => {
+      await b.sync()
+      await tidy(b)
+      fail(b, 'check')
+      b.disk.freeBytes = 0
+      await tidy(b).catch(() => undefined)
+      expect(inTrash(b)).to.have.length(2)
+      expect(await tidy(b, 31)).to.deep.equal([])
+    })
+
+    it('keeps an old file that was left out while its stored copy is damaged, and stores it again', async () => {
+      await b.sync()
+      await b.merger!.select(['other'], async () => {})
+      await b.sync()
+      await tidy(b)
+      versions.lose('new')
+      expect(await tidy(b, 31)).to.deep.equal(['new'])
+      await new Healer(b.merger!.folder).after(b.round(), b.merger!, signal)
+      expect(versions.contents()).to.include({ 'd/replaced': 'new' })
+      expect(await tidy(b)).to.deep.equal([])
+    })
+
     it('drops the oldest of more than 10,000 stored files', async () => {
       await b.sync()
       await tidy(b)
       const { trash } = b.merger!.folder
       for (let id = 0; id < 10_000; id++)
-        b.disk.write(`/f/.kairos-folder/trash/${b.disk.now + 1}-${String(id).padStart(12, '0')}.${'0'.repeat(64)}`, '')
+        b.disk.write(`/f/.kairos-folder/trash/${b.disk.now + 1}-${String(id).padStart(12, '0')}.litter`, '')
       await trash.load()
       expect(await tidy(b))
-        .to.have.length(10_000)
+        .to.have.length(9000)
         .and.not.include('one')
     })
   })

@@ -81,7 +81,7 @@ class FolderDetails extends Room {
   readonly #trash = new Live(this, (signal) => get<typeof listFolderTrash>(this.#path('/trash'), {} as never, signal))
   readonly #action = new Action(this)
 
-  #trashed({ id, path, at, stored }: TrashedFile): TemplateResult {
+  #trashed({ id, path, at, stored, litter }: TrashedFile): TemplateResult {
     const restore = async (): Promise<void> => {
       const { skipped } = await post<typeof restoreFolderTrash>(this.#path('/trash/restore'), { file: id } as never)
       if (skipped[0] !== undefined) throw new Error(skipped[0].reason)
@@ -89,7 +89,7 @@ class FolderDetails extends Room {
     }
     return html`<bdi>${path}</bdi>
       <span class="quiet">${date(at)}</span>
-      ${stored ? nothing : html`<span class="bad">${t('No saved version has this file.')}</span>`}
+      ${stored || litter ? nothing : html`<span class="bad">${t('No saved version has this file.')}</span>`}
       ${this.canChange ? html`<button class="link" aria-label=${t('Put back {0}', path)} @click=${() => this.#action.run(restore)}>${t('Put back')}</button>` : nothing}`
   }
 
