@@ -1,5 +1,5 @@
 import type { Slot } from '../../../protocols/signals/index.ts'
-import { inner, type MeasuredFrequency, type Shape } from '../coherence/index.ts'
+import { inner, type MeasuredFrequency, type Sample, type Shape } from '../coherence/index.ts'
 import { WINDOW_SLOTS, type Series } from './pairs.ts'
 
 const FREQUENCY_SLOTS = 20
@@ -9,6 +9,8 @@ const MIN_FREQUENCY_SLOTS = 12
 const MAX_BEND_RAD = Math.PI / 4
 const SMOOTH_SLOTS = 20
 const RHYTHM_SLOTS = 30
+/** The time constant of the rough measure. */
+const ROUGH_SLOTS = 2
 const MAX_DATE_S = 8e12
 const TURN = 2 * Math.PI
 
@@ -51,6 +53,35 @@ export function meanFrequency(series: Series & Shape, nearHz?: number | null): M
   // A peer may send any slot numbers, and a date cannot show all of them.
   if (!Number.isFinite(hz) || Math.abs(newest.number * slotS) + FREQUENCY_SLOTS * slotS > MAX_DATE_S) return null
   return { hz, fromMs: (recent.at(-1)!.number * slotUs) / 1000, toMs: (newest.number * slotUs) / 1000 }
+}
+
+/** Measures a frequency from the blocks of the transducers. That is rough, but blocks are shorter than slots, so it reaches further. */
+export class RoughFrequency {
+  readonly #omega: number
+  readonly #stepS: number
+  readonly #decay: number
+  #turn = { re: 0, im: 0 }
+  #last: Sample | undefined
+
+  constructor({ omega, slotUs }: Shape, stepS: number) {
+    this.#omega = omega ?? 0
+    this.#stepS = stepS
+    this.#decay = Math.exp((-1e6 * stepS) / (ROUGH_SLOTS * slotUs))
+  }
+
+  get hz(): number {
+    const angle = this.#omega * this.#stepS
+    const { re, im } = inner({ re: Math.cos(angle), im: Math.sin(angle) }, this.#turn)
+    return (this.#omega + (re === 0 && im === 0 ? 0 : Math.atan2(im, re)) / this.#stepS) / TURN
+  }
+
+  add(block: Sample): void {
+    const last = this.#last
+    this.#last = block
+    if (last === undefined || Math.round((block.time - last.time) / this.#stepS) !== 1) return
+    const { re, im } = inner(last, block)
+    this.#turn = { re: this.#decay * this.#turn.re + re, im: this.#decay * this.#turn.im + im }
+  }
 }
 
 /**

@@ -51,6 +51,8 @@ export interface Consumer {
   begin(latest: number): void
   add(time: number, value: number): void
   end(): void
+  /** The signal's frequency, without the ambiguity of slots if it has a rate. */
+  roughHz(): number
 }
 
 export interface NamedSignalInit {

@@ -74,7 +74,7 @@ export class MeshReference implements MeshComparison {
     if (signal === undefined) return undefined
     if (this.#known?.signal === signal) return this.#known.reading
     const others = signal.isStalled ? NOBODY : this.#others(signal)
-    const nearHz = this.#node.coherence.engine.standing()?.frequencyHz
+    const nearHz = signal.chain?.roughHz()
     const reading = readingOf(signal.series, others, { nearHz, compare: this.#compare })
     this.#known = { signal, reading: signal.isStalled ? { ...reading, frequency: null } : reading }
     return this.#known.reading
