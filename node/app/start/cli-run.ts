@@ -41,11 +41,12 @@ async function start(io: Io, overrides: Record<string, unknown>): Promise<{ node
     import('../../base/telemetry/log.ts'),
     import('../../node.ts'),
   ])
-  const { checkConfig } = await import('../../sensing/coherence/index.ts')
+  const { checkConfig, raiseSourceValues } = await import('../../sensing/coherence/index.ts')
   const { passphraseFrom } = await import('../../base/sealing/node-key.ts')
   const paths = resolvePaths({ path: flags.path, env })
-  const { config } = await loadConfig({ path: paths.config, env, flags: overrides })
+  const { config, raised } = raiseSourceValues(await loadConfig({ path: paths.config, env, flags: overrides }))
   checkConfig(config)
+  for (const sentence of raised) io.note(sentence)
   const node = await startNode({ paths, config, log: createLog(config.logging), passphrase: passphraseFrom(io) })
   return { node, config }
 }

@@ -7,10 +7,8 @@ import { readText } from '../storage/text-file.ts'
 import { keyAt, unknownKey, type Keys } from './keys.ts'
 import { parseConfig } from './parse.ts'
 import type { Config, Schema } from './schema.ts'
+import { WRAPPER } from './source-file.ts'
 import { fromText } from './text.ts'
-
-/** The source document puts everything under this key; ours may stand beside it or inside. */
-const WRAPPER = 'becomingone'
 
 /** A configuration file with its comments. */
 export class ConfigDocument {
@@ -48,6 +46,11 @@ export class ConfigDocument {
       throw invalid(`${file}:1: not a list of keys and values`)
     }
     return new ConfigDocument(schema, file, yaml, lines)
+  }
+
+  /** The file has the form of the source document. */
+  get isWrapped(): boolean {
+    return this.#yaml.has(WRAPPER)
   }
 
   /** Returns the file's values without the wrapper key. A key without a value counts as absent. */

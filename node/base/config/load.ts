@@ -3,6 +3,7 @@ import { ConfigDocument } from './document.ts'
 import { unknownKey, type Keys } from './keys.ts'
 import { parseConfig } from './parse.ts'
 import type { Config, Schema } from './schema.ts'
+import { filesOf, layered } from './source-file.ts'
 import { fromText, fromVariables, variableOf } from './text.ts'
 
 export type Source = 'flag' | 'variable' | 'file' | 'default'
@@ -20,6 +21,8 @@ export interface LoadedConfig {
   config: Config
   /** The source of each key's value. */
   sources: Record<string, Source>
+  /** The keys whose values come from a file in the source document's form, each with that file. */
+  borrowed: ReadonlyMap<string, string>
 }
 
 /**
@@ -29,13 +32,21 @@ export interface LoadedConfig {
  * @throws {CodedError} E_CONFIG_UNKNOWN_KEY, E_CONFIG_INVALID naming file and line, variable or flag
  */
 export async function loadConfigWith(schema: Schema, options: LoadOptions): Promise<LoadedConfig> {
-  const document = options.path === undefined ? undefined : await ConfigDocument.read(schema, options.path)
-  const raw = document?.values() ?? {}
+  let raw: Record<string, unknown> = {}
+  let document: ConfigDocument | undefined
+  const documents = new Map<string, ConfigDocument>()
+  for (const file of options.path === undefined ? [] : filesOf(options.path)) {
+    document = await ConfigDocument.read(schema, file)
+    const values = document.values()
+    raw = layered(raw, values)
+    for (const key of leaves(values)) documents.set(key, document)
+  }
   const sources = new Map(leaves(raw).map((key): [string, Source] => [key, 'file']))
   const apply = (values: Iterable<[string, unknown]>, source: Source) => {
     for (const [key, value] of values) {
       setIn(raw, key.split('.'), value)
       sources.set(key, source)
+      documents.delete(key)
     }
   }
   apply(fromVariables(schema.keys, options.env ?? process.env), 'variable')
@@ -44,14 +55,22 @@ export async function loadConfigWith(schema: Schema, options: LoadOptions): Prom
     const key = path.filter((part) => typeof part === 'string').join('.')
     const source = sources.get(key)
     if (source === 'flag') return `flag for ${key}`
-    return source === 'variable' ? variableOf(key) : (document?.place(path) ?? 'configuration')
+    if (source === 'variable') return variableOf(key)
+    const [, holder = document] = [...documents].findLast(([one]) => isAlong(one, key)) ?? []
+    return holder?.place(path) ?? 'configuration'
   })
   return {
     config,
+    borrowed: new Map([...documents].flatMap(([key, { isWrapped, file }]) => (isWrapped ? [[key, file]] : []))),
     get sources() {
       return sourcesOfAll(schema.keys, sources)
     },
   }
+}
+
+/** Whether one key is the other, or lies in its section. */
+function isAlong(one: string, other: string): boolean {
+  return `${one}.`.startsWith(`${other}.`) || other.startsWith(`${one}.`)
 }
 
 function fromFlags(keys: Keys, flags: Readonly<Record<string, unknown>>): [string, unknown][] {

@@ -1,9 +1,11 @@
 import { existsSync } from 'node:fs'
+import { stringify } from 'yaml'
 import { allFeatures } from '../host/catalog.ts'
 import { ConfigDocument } from './document.ts'
 import { loadConfigWith, type LoadedConfig, type LoadOptions } from './load.ts'
 import type { Paths } from './paths.ts'
 import { createSchema, type Schema } from './schema.ts'
+import { filesOf, layered, WRAPPER } from './source-file.ts'
 
 const HEADER = '# Configuration of a kairos node; `kairos config show` prints every key with its value.\n'
 
@@ -29,6 +31,14 @@ export async function loadConfig(options: LoadOptions = {}): Promise<LoadedConfi
 /** Reads a configuration file so that it can be changed. A missing file is an empty configuration. */
 export async function readConfigFile(file: string): Promise<ConfigDocument> {
   return ConfigDocument.read(await loadSchema(), file)
+}
+
+/** Returns the configuration as one file for a backup, or undefined if there is no `becomingone.yaml` to merge into it. */
+export async function mergedConfig(path: string): Promise<Buffer | undefined> {
+  const files = filesOf(path)
+  if (!files.some((file) => file !== path && existsSync(file))) return undefined
+  const documents = await Promise.all(files.map(readConfigFile))
+  return Buffer.from(stringify({ [WRAPPER]: documents.map((document) => document.values()).reduce(layered) }))
 }
 
 /**

@@ -81,13 +81,16 @@ function registerValidate(config: Command, io: Io): void {
     .description('validate the configuration file, or another file; exit code 3 if it is invalid')
     .action(async (file?: string) => {
       const [{ loadConfig }, { resolvePaths }] = await load()
-      const { checkConfig } = await import('../../sensing/coherence/index.ts')
+      const { checkConfig, raiseSourceValues } = await import('../../sensing/coherence/index.ts')
       const path = file ?? resolvePaths({ path: io.flags.path, env: io.env }).config
       const { readFile, stat } = await import('node:fs/promises')
       // A file that was named must be there; the node's own may be missing. A pipe can be read only once.
       if (file !== undefined && !(await stat(file)).isFIFO()) await readFile(file)
-      checkConfig((await loadConfig({ path, env: io.env })).config)
-      await io.document({ file: path, valid: true }, () => `${path}: valid`)
+      const { config: checked, raised } = raiseSourceValues(await loadConfig({ path, env: io.env }))
+      checkConfig(checked)
+      await io.document({ file: path, valid: true, ...(raised.length > 0 && { raised }) }, () =>
+        [`${path}: valid`, ...raised].join('\n'),
+      )
     })
   examples(command, 'kairos config validate', 'kairos config validate --json')
 }

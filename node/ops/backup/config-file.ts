@@ -1,5 +1,6 @@
 import { isScalar, parseDocument, stringify, visit, type Document } from 'yaml'
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { WRAPPER } from '../../base/config/source-file.ts'
 import { textOf } from '../../base/storage/text-file.ts'
 
 /** A key that is only called `key` names a file or a public key. */
@@ -9,7 +10,7 @@ const PLACES = [
   ['storage', 'path'],
   ['content', 'path'],
   ['memory', 'storage', 'path'],
-]
+].flatMap((path) => [path, [WRAPPER, ...path]])
 
 /** The configuration file without secrets, and without comments, which may hold some. */
 export function withoutSecrets(bytes: Uint8Array, file: string): Buffer {

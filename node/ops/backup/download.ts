@@ -8,6 +8,7 @@ import { openNodeKey, passphraseFrom } from '../../base/sealing/node-key.ts'
 import { formatNodeKey } from '../../base/storage/key-file.ts'
 import { ArchiveReader, fileRow } from './archive.ts'
 import { encodeFrames, type Frame } from './frames.ts'
+import { mergedConfig } from '../../base/config/node-config.ts'
 import { readOptional } from './places.ts'
 import { backupDocument, backupText, reportIncomplete } from './report.ts'
 import { makeBackup, noteBackup } from './routes.ts'
@@ -52,7 +53,7 @@ async function* withSecrets(
       })
     yield frame
   }
-  const config = await readOptional(paths.config)
+  const config = (await mergedConfig(paths.config)) ?? (await readOptional(paths.config))
   const rows = [fileRow('key', Buffer.from(formatNodeKey(key))), ...(config ? [fileRow('config', config)] : [])]
   yield { section: 'files', rows }
 }

@@ -11,6 +11,7 @@ import { fileRow, jsonFrame, type Header, type Summary } from './archive.ts'
 import { withoutSecrets } from './config-file.ts'
 import { encodeFrames, framesOf, RECORDED, type Frame, type Row } from './frames.ts'
 import { pinnedBlocks } from './pinned-blocks.ts'
+import { mergedConfig } from '../../base/config/node-config.ts'
 import { placesOf, readOptional } from './places.ts'
 import type { makeBackup } from './routes.ts'
 
@@ -91,7 +92,8 @@ function headerOf(
 
 async function* filesOf({ paths, membership }: NodeContext): AsyncGenerator<Row> {
   yield fileRow('genesis', Buffer.from(genesisText(membership.genesis)))
-  const [certificate, config] = [await readOptional(paths.certificate), await readOptional(paths.config)]
+  const certificate = await readOptional(paths.certificate)
+  const config = (await mergedConfig(paths.config)) ?? (await readOptional(paths.config))
   if (certificate !== undefined) yield fileRow('certificate', certificate)
   if (config !== undefined) yield fileRow('config', withoutSecrets(config, paths.config))
 }

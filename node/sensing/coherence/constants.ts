@@ -21,3 +21,6 @@ export const MAX_BLOCK = 1 << 20
 // Beyond these limits ω·t is useless as an angle, because a double cannot hold the fraction of a turn.
 export const MAX_TIME_S = Number.MAX_SAFE_INTEGER
 export const MAX_OMEGA = 1e12
+
+/** The journal records the coherence this often, in seconds. */
+export const JOURNAL_PACE_S = 10

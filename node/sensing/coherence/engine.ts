@@ -3,7 +3,7 @@ import { magnitudeSquared, ZERO, type Complex } from './complex.ts'
 import { StandingWatch } from './standing.ts'
 import { falseAlarm, syncFalseAlarm } from './statistics.ts'
 import { createSync, readSync, syncStep } from './sync-layer.ts'
-import { createTransducer, step, type Sample, type TransducerState } from './transducer.ts'
+import { createTransducer, resumed, step, sumsOf, type Sample, type Sums, type TransducerState } from './transducer.ts'
 import type { TransducerConfig } from './transducer-params.ts'
 
 export interface EngineInit {
@@ -21,6 +21,8 @@ interface Own {
   collapsed: boolean
 }
 
+type Gathered = { readonly [name in 'emissary' | 'master']?: Sums | undefined }
+
 /** The transducers that a role runs, on one stream of samples. Synchronous and without a clock. */
 export interface Engine {
   /** @param onLatch - is called after each sample that changes `own.collapsed`, with the sample's time */
@@ -29,10 +31,14 @@ export interface Engine {
   readonly own: Own
   document(): Pick<CoherenceDocument, 'emissary' | 'master' | 'sync'>
   standing(): Standing | null
+  /** Returns the sums of the transducers and the time of their last sample, or undefined before the first sample. */
+  save(): (Gathered & { sampleS: number }) | undefined
+  /** Continues from saved sums, as if their last sample had come at `sampleS`. */
+  resume(gathered: Gathered, sampleS: number): void
 }
 
 /** One or two transducers. */
-interface Transducers extends Omit<Engine, 'standing'> {
+interface Transducers extends Omit<Engine, 'standing' | 'save'> {
   /** The quickest comes first. */
   readonly states: readonly TransducerState[]
 }
@@ -47,6 +53,7 @@ export function createEngine(init: EngineInit): Engine {
       ? both(init, master, emissary)
       : single(emissary === undefined ? 'master' : 'emissary', only)
   const watch = new StandingWatch()
+  const names = (['emissary', 'master'] as const).filter((name) => init[name] !== undefined)
   return {
     advance(batch, onLatch) {
       inner.advance(batch, onLatch)
@@ -57,6 +64,12 @@ export function createEngine(init: EngineInit): Engine {
     },
     document: inner.document,
     standing: () => watch.standing(inner.states, inner.own.collapsed),
+    save() {
+      const { states } = inner
+      const gathered = Object.fromEntries(names.map((name, at) => [name, sumsOf(states[at]!)]))
+      return Number.isFinite(states[0]!.time) ? { ...gathered, sampleS: states[0]!.time } : undefined
+    },
+    resume: inner.resume,
   }
 }
 
@@ -69,6 +82,13 @@ function both(init: EngineInit, master: TransducerConfig, emissary: TransducerCo
         state = syncStep(state, sample)
         if (state.collapsed !== collapsed) onLatch?.(sample.time)
       }
+    },
+    resume(gathered, sampleS) {
+      const [slow, quick] = [
+        resumed(state.master, gathered.master, sampleS),
+        resumed(state.emissary, gathered.emissary, sampleS),
+      ]
+      state = { ...state, master: slow, emissary: quick }
     },
     get states() {
       return [state.emissary, state.master]
@@ -102,6 +122,7 @@ function single(name: 'emissary' | 'master', config: TransducerConfig): Transduc
         if (state.collapsed !== collapsed) onLatch?.(sample.time)
       }
     },
+    resume: (gathered, sampleS) => void (state = resumed(state, gathered[name], sampleS)),
     get states() {
       return [state]
     },
@@ -130,6 +151,8 @@ export function restarting(create: () => Engine, toleranceS: number): Engine {
     },
     document: () => engine.document(),
     standing: () => engine.standing(),
+    save: () => engine.save(),
+    resume: (gathered, sampleS) => engine.resume(gathered, sampleS),
   }
 }
 
@@ -139,6 +162,8 @@ export const SILENT: Engine = {
   own: { t: ZERO, nEff: 0, collapsed: false },
   document: () => ({ emissary: null, master: null, sync: null }),
   standing: () => null,
+  save: () => undefined,
+  resume: () => undefined,
 }
 
 function valueOf(state: TransducerState): CoherenceValue {

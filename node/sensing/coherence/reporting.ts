@@ -17,6 +17,8 @@ import { outlookOf, type HeardSites } from './outlook.ts'
 import { ReportPublisher } from './report-publisher.ts'
 import { reportTime } from './report-time.ts'
 import { ReportPool } from './reports.ts'
+import { Resumption } from './resumption.ts'
+import { SavedState } from './saved-state.ts'
 import type { CoherenceDocument } from './schemas.ts'
 import { CoherenceService } from './service.ts'
 import { hearsSummaries, mayBeSite, SummaryExchange } from './summaries/exchange.ts'
@@ -145,13 +147,15 @@ function createCoherence(node: EarlyContext, onAttached: () => void): CoherenceS
   const faults = metrics.counter('kairos_coherence_kernel_faults_total', 'Failures of the wasm kernels, by kind', [
     'kind',
   ])
+  const log = node.log.forComponent('kairos:coherence')
   return new CoherenceService({
     config,
     role: membership.self.role,
     peerId: membership.self.peerId,
     root: node.paths.root,
     meshTime: node.meshTime,
-    log: node.log.forComponent('kairos:coherence'),
+    resumption: new Resumption(new SavedState(node.store('transducers'), 'sums', log), node.clock.now),
+    log,
     onEvent: (event) => events.publish('signal', { ...event }),
     onKernelFault: ({ kind }) => faults.inc({ kind }),
     onAttached,

@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto'
 import type { Role } from '../../../protocols/admission/index.ts'
 import { messageOf } from '../../../protocols/shared/errors.ts'
 import type { KernelFault } from '../../../wasm/index.ts'
@@ -17,6 +18,7 @@ import { kernelSource } from './kernels.ts'
 import { keyedReference } from './keyed.ts'
 import type { MeshReading } from './mesh-reading.ts'
 import { pipeHeader } from './pipe-header.ts'
+import type { Resumption } from './resumption.ts'
 import { engineInit, sampleShapeOf, signalConfig, type SampleShape } from './settings.ts'
 import type { Sample } from './transducer.ts'
 
@@ -35,6 +37,8 @@ export interface Feed extends SampleShape {
   readonly pauseS: number
   /** Seconds of the signal's time in one second of real time; by default 1. */
   readonly speed?: number
+  /** Stays the same while the samples mean the same. Only a feed that has it keeps its state through a restart. */
+  readonly identity?: string | undefined
 }
 
 /** The events that this node publishes about its signal. */
@@ -57,6 +61,7 @@ export interface CoherenceInit {
   root?: string
   stdin?: AsyncIterable<Uint8Array>
   meshTime?: MeshTime
+  resumption?: Resumption
 }
 
 /**
@@ -114,7 +119,7 @@ export class CoherenceService implements Service {
     return this.signal.state === 'running' && !this.isLive && performance.now() - this.#attachedAt > this.#patienceMs
   }
 
-  /** The transducers start from T = 0. The caller makes sure that no other signal is attached. */
+  /** The transducers start from T = 0, or from their saved state. The caller makes sure that no other signal is attached. */
   attach(feed: Feed): void {
     this.#connect(feed)
     Object.assign(this.signal, { state: 'running', samples: 0 })
@@ -127,9 +132,15 @@ export class CoherenceService implements Service {
     this.noteLock()
     this.feed = undefined
     this.signal.state = 'none'
+    this.#init.resumption?.forget()
   }
 
-  advance(batch: readonly Sample[]): void {
+  advance(given: readonly Sample[]): void {
+    const { identity = '', step = 0 } = this.feed ?? {}
+    const resumption = identity === '' ? undefined : this.#init.resumption
+    const batch = resumption?.resume(this.engine, identity, step, given) ?? given
+    if (batch.length === 0 && given.length > 0) return
+    if (batch.length > 0) resumption?.note(this.engine, identity)
     if (this.isMuted) return this.engine.advance(batch)
     this.#lastSample = { at: performance.now(), time: machineTime() }
     this.engine.advance(batch, this.noteLock)
@@ -155,12 +166,14 @@ export class CoherenceService implements Service {
   }
 
   async start(): Promise<void> {
+    await this.#init.resumption?.load()
     if (this.feed !== undefined) this.#done = this.#readConfigured()
   }
 
   async stop(): Promise<void> {
     this.#abort.abort()
     await this.#done
+    await this.#init.resumption?.flush()
   }
 
   #connect(feed: Feed): void {
@@ -248,5 +261,7 @@ function configuredFeed({ config, peerId }: CoherenceInit): Feed {
   const reference = key === undefined ? undefined : keyedReference(Buffer.from(key, 'hex'), peerId)
   const speed = source.source === 'stdin' ? 1 : source.speed === 'max' ? Infinity : (source.speed ?? 1)
   const shape = sampleShapeOf(source)
-  return { ...shape, name: DEFAULT_SIGNAL, reference, speed, pauseS: (shape.step ?? 0) / speed }
+  // A recording or a synthetic signal begins again with each start, and must not be counted twice.
+  const identity = source.source === 'stdin' ? hash('sha256', JSON.stringify([source, key])) : undefined
+  return { ...shape, name: DEFAULT_SIGNAL, reference, identity, speed, pauseS: (shape.step ?? 0) / speed }
 }

@@ -61,6 +61,21 @@ export function restart(params: TransducerParams): TransducerState {
   }
 }
 
+/** What a leaky transducer has gathered. */
+export type Sums = Omit<Leaky, 'kind'> & { readonly count: number }
+
+export function sumsOf({ integrator, count }: TransducerState): Sums {
+  const { re, im, weight, squares } = integrator.kind === 'leaky' ? integrator : LEAKY_ZERO
+  return { re, im, weight, squares, count }
+}
+
+/** A leaky transducer with these sums, whose last sample came at `time`. Its latch stays open until the next sample. */
+export function resumed(state: TransducerState, sums: Sums | undefined, time: number): TransducerState {
+  if (sums === undefined) return state
+  const { count, ...gathered } = sums
+  return { ...state, integrator: { kind: 'leaky', ...gathered }, t: { re: sums.re, im: sums.im }, count, time }
+}
+
 /**
  * Advances a transducer by one sample: phasor, product, integrator, latch (docs/coherence.md §1–6). Pure: time is in
  * the sample. A sample whose time is not a number, out of range, or does not advance is refused and counted, T stays.

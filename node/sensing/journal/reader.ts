@@ -1,9 +1,9 @@
 import { formatProof, TILE_WIDTH, type NoteSignature } from '../../../consensus/tlog/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { readEntry, type Entry } from './entries.ts'
-import { rowOf, valueOf, valuesOf } from './entry-row.ts'
+import { rowOf, valueOf } from './entry-row.ts'
 import type { Journal } from './journal.ts'
-import type { HistoryRow, JournalRow, MemoryDocument } from './schemas.ts'
+import type { HistoryRow, JournalRow } from './schemas.ts'
 import type { ReadableJournal } from './remote.ts'
 import { joined, summaryOf, type Summary } from './summary.ts'
 
@@ -117,20 +117,6 @@ function requireSoon(passed: number, at: number, signal: AbortSignal | undefined
   if (passed <= MAX_READ) return
   throw new CodedError('E_JOURNAL_LONG', `${MAX_READ} entries were read, up to entry ${at}, and that is not all`, {
     hint: 'request a shorter range with --from TIME and --to TIME',
-  })
-}
-
-/**
- * Returns a node's state at a time, from the last phase entry up to then.
- * @throws {CodedError} E_JOURNAL_EMPTY, E_JOURNAL_LONG
- */
-export async function memoryAt(store: ReadableJournal, time: number): Promise<MemoryDocument> {
-  const end = await store.indexAt(time + 1)
-  for await (const [index, entry] of entriesBefore(store, end, { kind: 'phase' }))
-    if (entry.kind === 'phase') return { index, time: new Date(entry.t).toISOString(), ...valuesOf(entry) }
-  const since = store.size === 0 ? 'has no entry yet' : `begins ${new Date(await store.firstTime()).toISOString()}`
-  throw new CodedError('E_JOURNAL_EMPTY', `nothing was noted of the coherence before ${new Date(time).toISOString()}`, {
-    hint: `the journal ${since}`,
   })
 }
 

@@ -84,6 +84,17 @@ export const showMemory = defineRoute({
   answers: { document: memoryDocument },
 })
 
+export const takeSnapshot = defineRoute({
+  method: 'POST',
+  path: '/api/v1/journal/snapshot',
+  policy: 'admin',
+  action: 'journal.write',
+  subject: [],
+  summary: 'Records the present state of this node in its journal, and answers when it is on disk.',
+  params: z.strictObject({ note: z.string().max(300).default('').describe('Text to keep with the state') }),
+  answers: { document: memoryDocument },
+})
+
 export const journalHistory = defineRoute({
   method: 'GET',
   path: '/api/v1/journal/history',

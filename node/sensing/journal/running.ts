@@ -19,12 +19,13 @@ import { readEntry, type Said } from './entries.ts'
 import { Journal } from './journal.ts'
 import { sparingLowPower } from './low-power.ts'
 import { lostHeadIn } from './lost-head.ts'
+import { GAP, isStop, SNAPSHOT, snapshotFrom, STOPPED } from './memory.ts'
 import { keyOfOrigin, originOf } from './origin.ts'
 import { OutsideWitnesses } from './outside-witnesses.ts'
 import { prove } from './reader.ts'
 import { openRemote, type RemoteJournal } from './remote.ts'
-import type { JournalHead } from './schemas.ts'
-import { listen } from './sources.ts'
+import type { JournalHead, MemoryDocument } from './schemas.ts'
+import { listen, phaseOf } from './sources.ts'
 import { headAnswer } from './head-answer.ts'
 import { DEFAULT_MAX_BYTES, trimJournals } from './size-limit.ts'
 import { JournalStore, readOrHashes } from './store.ts'
@@ -55,7 +56,6 @@ const FULL = warning(
   `this node follows ${MAX_JOURNALS} journals, and has no room for more`,
   'revoke the nodes that are gone for good, or add witnesses to the mesh, and full nodes to a cell with many light nodes',
 )
-const STOPPED = { state: 'stopped' }
 
 /** This node's journal at run time: its store, the sources of its entries, and the answers to peers. */
 export class RunningJournal {
@@ -121,7 +121,7 @@ export class RunningJournal {
     if (stored === undefined && store.size === 0) await this.#meta.put(BOUNDED, Uint8Array.of(1))
     if (await wasKilled(store)) {
       const data = { since: new Date(store.lastTime).toISOString() }
-      this.#journal.say({ kind: 'event', type: 'journal.gap', data })
+      this.#journal.say({ kind: 'event', type: GAP, data })
     }
     this.#sources = listen(this.#node, (said) => this.#journal.say(said))
     if (config.memory.temporal_signatures) announceHead(() => this.#headCid())
@@ -192,6 +192,16 @@ export class RunningJournal {
     const { origin } = this.#journal
     await this.#leave(origin, { kind: 'event', type: 'journal.renewed', data: { origin } }, 'its operator asked for it')
     return this.head()
+  }
+
+  /** Records the present state with a note, whichever layers the configuration selects. */
+  async snapshot(note: string): Promise<MemoryDocument> {
+    const journal = this.#journal
+    const { size } = journal.store
+    journal.say(phaseOf(this.#node))
+    journal.say({ kind: 'event', type: SNAPSHOT, data: { note } })
+    await journal.settled()
+    return snapshotFrom(journal.store, size, note)
   }
 
   /** The times of a journal never go back, so a journal that has reached the future must give way to a new one. */
@@ -387,6 +397,5 @@ export class RunningJournal {
 async function wasKilled(store: JournalStore): Promise<boolean> {
   if (store.size === 0) return false
   const [bytes] = await store.read(store.size - 1)
-  const last = readEntry(bytes!)
-  return !(last.kind === 'event' && last.type === 'node' && JSON.stringify(last.data) === JSON.stringify(STOPPED))
+  return !isStop(readEntry(bytes!))
 }

@@ -47,6 +47,7 @@ export const memoryDocument = z
     }),
     height: count.describe('Of the last epoch that was final here'),
     reporting: count.describe('Nodes whose coherence was known then'),
+    note: z.string().exactOptional().describe('The note of a snapshot'),
   })
   .meta({ id: 'MemoryDocument' })
 export type MemoryDocument = z.output<typeof memoryDocument>

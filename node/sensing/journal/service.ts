@@ -7,8 +7,9 @@ import { serve } from '../../base/http/serve.ts'
 import type { JournalConfig } from './config.ts'
 import { epochOf } from './fixed-by.ts'
 import { HeldJournals } from './held.ts'
+import { memoryAt } from './memory.ts'
 import { orderOf } from './order.ts'
-import { history, listEntries, memoryAt, prove } from './reader.ts'
+import { history, listEntries, prove } from './reader.ts'
 import * as route from './routes.ts'
 import { COPIES, RunningJournal } from './running.ts'
 import type { JournalStore } from './store.ts'
@@ -63,7 +64,10 @@ export function create(node: NodeContext, config: JournalConfig): RunningFeature
       ),
       serve(route.journalStatus, () => running.head()),
       serve(route.renewJournal, () => running.renew()),
-      serve(route.showMemory, async ({ params: { time, peer } }) => memoryAt(await held.entriesOf(peer), time)),
+      serve(route.showMemory, async ({ params: { time, peer } }) =>
+        memoryAt(await held.entriesOf(peer), time, node.clock.now()),
+      ),
+      serve(route.takeSnapshot, ({ params: { note } }) => running.snapshot(note)),
       serve(route.journalHistory, async ({ params: { to = node.clock.now(), peer, ...range } }) =>
         history(await held.entriesOf(peer), { ...range, to }),
       ),

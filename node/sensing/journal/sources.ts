@@ -1,14 +1,14 @@
-import { quantise } from '../coherence/index.ts'
+import { JOURNAL_PACE_S, quantise } from '../coherence/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { callEntry } from './call-entry.ts'
 import { LAYERS, type EntryKind, type Said } from './entries.ts'
 
 /** The interval between two coherence values, which gives 8640 a day. */
-const PHASE_MS = 10_000
+const PHASE_MS = 1000 * JOURNAL_PACE_S
 /** The interval while only other nodes have a signal. */
 const LISTENING_MS = 60_000
 /** The interval while the mesh has no signal, so that an idle node writes little. */
-const SILENT_MS = 600_000
+export const SILENT_MS = 600_000
 /** These events occur every second or matter only to live watchers. */
 const UNNOTED = new Set(['coherence', 'epoch', 'gap', 'reminder'])
 
@@ -89,7 +89,11 @@ function paced({ kairos, ...config }: Sources['config'], transducer: 'emissary' 
   }
 }
 
-function phaseOf({ coherence, pool, mesh }: Sources, isDue: Record<'emissary' | 'master', () => boolean>): Said {
+/** Returns the entry of the present coherence, by default with the values of both transducers. */
+export function phaseOf(
+  { coherence, pool, mesh }: Sources,
+  isDue = { emissary: (): boolean => true, master: (): boolean => true },
+): Said {
   const { emissary, master } = coherence.document()
   const { t, nEff, collapsed } = coherence.engine.own
   const global = pool.global()

@@ -69,7 +69,8 @@ export function feedChain(coherence: CoherenceService, signal: NamedSignal): Con
   })
   const pauseS = Math.max(step, slotUs / 1e6)
   const windows = windowsOf(signal.settings, coherence.threshold)
-  coherence.attach({ name, omega: omega!, step, independent: INDEPENDENT, windows, pauseS })
+  const identity = JSON.stringify([name, omega, phases])
+  coherence.attach({ name, identity, omega: omega!, step, independent: INDEPENDENT, windows, pauseS })
   return {
     roughHz: () => rough.hz,
     begin: (latest) => blocks.startOverIfAfter(latest),

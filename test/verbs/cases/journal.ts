@@ -13,5 +13,6 @@ export const CASES: Cases = {
     says: /kairos\.mesh\/\S+\/1$/m,
     has: 'origin',
   },
+  'memory snapshot': { args: ['--note', 'new meter'], says: /note: +new meter/, has: 'note' },
   memory: { args: () => [new Date().toISOString()], says: /epoch/, has: 'height' },
 }

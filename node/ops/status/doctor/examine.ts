@@ -3,7 +3,7 @@ import { statfs } from 'node:fs/promises'
 import { runDoctor } from '../routes.ts'
 import { createServer } from 'node:net'
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
-import { checkConfig } from '../../../sensing/coherence/index.ts'
+import { checkConfig, raiseSourceValues } from '../../../sensing/coherence/index.ts'
 import { loadConfig } from '../../../base/config/node-config.ts'
 import { applyConfiguredPaths, resolvePaths, type Paths } from '../../../base/config/paths.ts'
 import type { Config } from '../../../base/config/schema.ts'
@@ -65,8 +65,9 @@ function badNews(check: string, error: unknown): Finding {
 }
 
 async function checkConfiguration(paths: Paths, env: NodeJS.ProcessEnv): Promise<string> {
-  checkConfig((await loadConfig({ path: paths.config, env })).config)
-  return `${paths.config} is valid`
+  const { config, raised } = raiseSourceValues(await loadConfig({ path: paths.config, env }))
+  checkConfig(config)
+  return [`${paths.config} is valid`, ...raised].join('; ')
 }
 
 async function checkKey({ key }: Paths): Promise<string> {

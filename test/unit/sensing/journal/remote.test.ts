@@ -1,6 +1,7 @@
 import { expect } from 'chai'
 import { mulberry32 } from '../../../../node/sensing/coherence/ingest/random.ts'
-import { history, listEntries, memoryAt } from '../../../../node/sensing/journal/reader.ts'
+import { memoryAt } from '../../../../node/sensing/journal/memory.ts'
+import { history, listEntries } from '../../../../node/sensing/journal/reader.ts'
 import { RemoteJournal } from '../../../../node/sensing/journal/remote.ts'
 import { JournalStore, readOrHashes, ready } from '../../../../node/sensing/journal/store.ts'
 import { codeOf } from '../../../../protocols/shared/errors.ts'

@@ -1,6 +1,7 @@
 import { expect } from 'chai'
 import { entryCodec } from '../../../../node/sensing/journal/entries.ts'
-import { history, memoryAt } from '../../../../node/sensing/journal/reader.ts'
+import { memoryAt } from '../../../../node/sensing/journal/memory.ts'
+import { history } from '../../../../node/sensing/journal/reader.ts'
 import { JournalStore, ready } from '../../../../node/sensing/journal/store.ts'
 import { joined, summaryOf } from '../../../../node/sensing/journal/summary.ts'
 import { mulberry32 } from '../../../../node/sensing/coherence/ingest/random.ts'
