@@ -54,6 +54,6 @@ export function chainLine(running: readonly Seen[]): string {
   if (chain === undefined) return ''
   const { height, finalizedMs, magnitudeSquared, collapsed, validators } = chain
   const pace = finalizedMs === null ? '' : `, final in ${Math.round(finalizedMs.p50)} ms`
-  const agreed = `|T|² ${magnitudeSquared?.toFixed(3) ?? '-'} ${collapsed === true ? 'COLLAPSED' : 'open'}`
+  const agreed = `|T|² ${magnitudeSquared?.toFixed(3) ?? '-'} ${collapsed === true ? 'LOCKED' : 'unlocked'}`
   return `CHAIN   epoch ${height}${pace}, signed by ${validators} validators: ${agreed}`
 }

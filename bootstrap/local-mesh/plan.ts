@@ -34,7 +34,7 @@ const EMISSARY_TAU_DAYS = 10
 const MASTER_TAU_DAYS = 30
 /**
  * Sensor noise in °C and hPa, and lost readings. With this much the days of summer stay coherent and
- * the small days of winter do not: coherence grows, collapses, breaks and heals once a year.
+ * the small days of winter do not: each node gains and loses its lock once a year.
  */
 const SENSOR_NOISE = { temperature: 1, pressure: 0.05 }
 const GAP_RATE = 0.002

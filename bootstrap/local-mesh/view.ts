@@ -2,6 +2,7 @@ import type { GlobalCoherence } from '../../node/app/start/operations.ts'
 import { cellsLine, cellsOf } from './cells.ts'
 import { chainLine, furthestOf } from './chain.ts'
 import { endOf, type LocalMesh, type RunningNode } from './mesh.ts'
+import type { PlannedNode } from './plan.ts'
 import { sharedLines } from './shared.ts'
 
 const BAR_CELLS = 7
@@ -23,10 +24,19 @@ const HEAD = [
 
 /** What the words of the table mean. */
 export const LEGEND = [
-  'COLLAPSED: the signal follows its rhythm. open: not yet, or no longer.',
+  'LOCKED: phase-locked to the daily rhythm. Noise hides it in each winter.',
   'ALARM: the chance that this is noise. A dissenter is out of phase.',
-  'MESH collapses when two thirds agree. Its |T|² is the mean of all.',
+  'MESH is locked when two thirds agree. Its |T|² is the mean of all.',
 ]
+
+/** Tells the reader of a log what to expect. */
+export const INTRODUCTION = [
+  'Seven nodes replay a year of Seattle’s weather again and again, and listen for its daily rhythm.',
+  'In summer the rhythm is strong, so the nodes become phase-locked and the validators sign that.',
+  'In winter the sensors’ noise hides it, and they lose the lock. Both are right, and neither is a fault.',
+]
+const OTHER_PHASE = 'air pressure peaks at another hour than temperature'
+const OTHER_SEASON = 'it replays another season than the others'
 
 /** One row a node, then the mesh's own value, who leads the cells, and the chain; no line is over 80 columns. */
 export function table(mesh: LocalMesh): string {
@@ -62,7 +72,7 @@ function nodeRow(running: RunningNode): string {
 type Value = Pick<GlobalCoherence, 'collapsed' | 'magnitudeSquared' | 'falseAlarm'>
 
 function valueText({ magnitudeSquared, collapsed, falseAlarm }: Value): string {
-  const state = (collapsed ? 'COLLAPSED' : 'open').padEnd(10)
+  const state = (collapsed ? 'LOCKED' : 'unlocked').padEnd(10)
   return `  ${magnitudeSquared.toFixed(3)} ${bar(magnitudeSquared)} ${state}${falseAlarm.toExponential(1).padEnd(8)}`
 }
 
@@ -114,20 +124,18 @@ export class Changes {
   *since(mesh: LocalMesh): Generator<string> {
     for (const { node, view } of mesh.running) {
       const own = view?.status.coherence
-      if (own !== undefined && own !== null) yield* this.#flip(node.name, own)
+      if (own !== undefined && own !== null) yield* this.#flip(node, own)
     }
     yield* this.#leaders(mesh)
     yield* this.#agreed(mesh)
     const global = globalOf(mesh)
     if (global === undefined) return
-    // The mesh collapses when enough weight agrees. Its |T|² is a mean that includes dissenters and silent nodes.
-    if (this.#changed('MESH', global.collapsed))
-      yield `MESH ${global.collapsed ? 'collapsed' : 'broke'} at ${Math.round(global.weightAgreeing * 100)} % of the weight in agreement (it needs two thirds)`
+    if (this.#changed('MESH', global.collapsed)) yield `MESH ${verdict(global.collapsed, global.weightAgreeing)}`
     for (const { node } of mesh.running) {
       const dissents = global.dissenters.includes(node.name)
       if (!this.#changed(`dissent ${node.name}`, dissents)) continue
-      if (dissents) yield `${node.name} dissents`
-      // Where nothing has collapsed there is nothing to agree with.
+      if (dissents) yield `${node.name} dissents, because ${node.column === 'pressure' ? OTHER_PHASE : OTHER_SEASON}`
+      // Without a lock there is nothing to agree with.
       else if (global.collapsed) yield `${node.name} agrees again`
     }
   }
@@ -146,16 +154,21 @@ export class Changes {
   *#agreed({ running }: LocalMesh): Generator<string> {
     const { height, collapsed, weightAgreeing = 0 } = furthestOf(running) ?? {}
     if (height === undefined || !this.#changed('record', collapsed === true)) return
-    const what = collapsed === true ? 'has collapsed' : 'has broken'
-    yield `epoch ${height}: agreed that the mesh ${what}, with ${Math.round(weightAgreeing * 100)} % of the weight in agreement`
+    yield `epoch ${height}: the validators signed that the mesh ${verdict(collapsed === true, weightAgreeing)}`
   }
 
-  *#flip(
-    name: string,
-    value: Pick<GlobalCoherence, 'collapsed' | 'magnitudeSquared' | 'falseAlarm'>,
-  ): Generator<string> {
+  *#flip({ name, column }: PlannedNode, value: Value): Generator<string> {
     if (!this.#changed(name, value.collapsed)) return
-    const alarm = `false alarm ${value.falseAlarm.toExponential(1)}`
-    yield `${name} ${value.collapsed ? 'collapsed' : 'broke'} at |T|² ${value.magnitudeSquared.toFixed(3)} (${alarm})`
+    const what = value.collapsed
+      ? `is phase-locked to the daily rhythm of the ${column}`
+      : 'has lost its lock for the season, in which noise hides the rhythm'
+    yield `${name} ${what} (|T|² ${value.magnitudeSquared.toFixed(3)}, false alarm ${value.falseAlarm.toExponential(1)})`
   }
+}
+
+function verdict(isLocked: boolean, weightAgreeing: number): string {
+  const agreeing = `${Math.round(weightAgreeing * 100)} % of the weight agrees`
+  return isLocked
+    ? `is phase-locked: ${agreeing}, and two thirds are enough`
+    : `has lost its lock until the next summer: ${agreeing}, and it needs two thirds`
 }

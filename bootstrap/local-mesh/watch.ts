@@ -2,7 +2,7 @@ import { relative } from 'node:path'
 import { rest } from '../../protocols/shared/pause.ts'
 import { pageOf } from './client.ts'
 import { endOf, type LocalMesh } from './mesh.ts'
-import { Changes, LEGEND, Screen, table } from './view.ts'
+import { Changes, INTRODUCTION, LEGEND, Screen, table } from './view.ts'
 
 const REFRESH_MS = 1000
 
@@ -15,7 +15,7 @@ export async function watch(mesh: LocalMesh, seconds: number | undefined, stop: 
   const page = first && (await pageOf(first.node.path))
   const screen = process.stdout.isTTY ? new Screen(process.stdout) : undefined
   const changes = new Changes()
-  if (screen === undefined) say(whatToTry(mesh, page))
+  if (screen === undefined) say([...INTRODUCTION, whatToTry(mesh, page)].join('\n'))
   mesh.onDeath((dead) => {
     if (screen !== undefined) return
     const lastWords = dead.stderr().trim().split('\n').at(-1) ?? ''

@@ -1,10 +1,11 @@
 import { humanDuration, someOf } from '../../base/cli/text.ts'
+import { RELEASE_THRESHOLD } from './constants.ts'
 import type { CoherenceValue, GlobalCoherence, Outlook, Standing } from './schemas.ts'
 
 /** Formats a T value, always with its false-alarm rate. */
 export function coherenceText(value: CoherenceValue): string {
   const { magnitudeSquared, collapsed, nEff, falseAlarm } = value
-  return `|T|² ${magnitudeSquared.toFixed(3)}${collapsed ? ', collapsed' : ''} (N_eff ${nEff.toFixed(1)}, ${chance(falseAlarm)})`
+  return `|T|² ${magnitudeSquared.toFixed(3)}${collapsed ? ', phase-locked' : ''} (N_eff ${nEff.toFixed(1)}, ${chance(falseAlarm)})`
 }
 
 export function globalText(value: GlobalCoherence): string {
@@ -16,23 +17,25 @@ export function globalText(value: GlobalCoherence): string {
   const alarm = value.isFalseAlarmUnknown ? 'a full node shows the false-alarm rate' : chance(falseAlarm)
   const since = asOf === undefined ? '' : `, as of epoch ${asOf.epoch} at ${asOf.time.replace(/\.\d+Z$/, 'Z')}`
   const weights = `${percent(weightReporting)} of the weight reports, ${percent(weightAgreeing)} agrees`
-  return `|T|² ${magnitudeSquared.toFixed(3)}${collapsed ? ', collapsed' : ''} (${weights}${dissent}${apart}; ${alarm})${since}`
+  const isLow = collapsed && magnitudeSquared < RELEASE_THRESHOLD
+  const why = isLow ? 'two thirds decide the lock, but |T|² is the mean of all sites: ' : ''
+  return `|T|² ${magnitudeSquared.toFixed(3)}${collapsed ? ', phase-locked' : ''} (${why}${weights}${dissent}${apart}; ${alarm})${since}`
 }
 
 export function standingText(standing: Standing): string {
   if (standing.state === 'warming') return warmingText(standing)
   if (standing.state === 'off-rhythm') return `steady, but off the nominal rhythm${measuredText(standing)}`
-  return standing.state === 'collapsed' ? 'collapsed' : 'not steady: the phase jitters, or the rhythm is missing'
+  return standing.state === 'collapsed' ? 'phase-locked' : 'not steady: the phase jitters, or the rhythm is missing'
 }
 
 export function outlookText(outlook: Outlook): string {
   const texts = {
-    collapsed: 'in phase',
+    collapsed: 'phase-locked',
     warming: warmingText(outlook),
     'off-rhythm': `together, but off the nominal rhythm${measuredText(outlook)}`,
     apart: 'out of step',
     'too-few': 'less than two thirds of the weight reports',
-    unknown: 'not collapsed; this node does not hear enough of the sites to tell why',
+    unknown: 'not phase-locked; this node does not hear enough of the sites to tell why',
   }
   return texts[outlook.state]
 }

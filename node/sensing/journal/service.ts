@@ -28,9 +28,6 @@ export function create(node: NodeContext, config: JournalConfig): RunningFeature
   const copies = COPIES[node.membership.self.role]
   const held = new HeldJournals(node.membership, running)
   const storeOf = async (peer: string | undefined): Promise<JournalStore> => (await held.of(peer)).store
-  const textOf = async function* (text: Promise<string>): AsyncGenerator<Uint8Array> {
-    yield Buffer.from(await text)
-  }
   return {
     start: () => running.start(),
     stop: () => running.stop(),
@@ -86,6 +83,10 @@ export function create(node: NodeContext, config: JournalConfig): RunningFeature
       ...(copies === 'none' ? [] : [serve(route.listWitnessed, () => running.witnessed())]),
     ],
   }
+}
+
+async function* textOf(text: Promise<string>): AsyncGenerator<Uint8Array> {
+  yield Buffer.from(await text)
 }
 
 /** Wakes a quiet chain, and waits until it carries a new report of this node. @returns false if there is nothing to wait for */

@@ -15,7 +15,7 @@ describe('a site that hears a tone, stops, and starts again with noise', () => {
     await mesh.run('site', TONE)
     await mesh.join('watcher', 'site', 'light')
     await mesh.run('watcher', { KAIROS_SIGNAL_SOURCE: 'none' })
-    await eventually('the watcher records the collapse', async () => /mesh:.*collapsed/.test(await remembered()))
+    await eventually('the watcher records the collapse', async () => /mesh:.*phase-locked/.test(await remembered()))
     await mesh.end('site')
   })
   after(() => mesh.close())

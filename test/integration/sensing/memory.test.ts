@@ -69,7 +69,7 @@ describe('a node with the source document’s configuration that is stopped and 
       expect(await feed(Date.now())).to.be.above(0.8 * before)
       const refusal = await memory(offAt)
       expect(refusal.stderr).to.match(/the node was off at .* ran again at/)
-      const [, last] = /kairos memory (\S+Z)/.exec(refusal.stderr)
+      const [, last] = /memory (\S+Z)/.exec(refusal.stderr)
       expect((await memory(last)).code).to.equal(0)
     })
 })

@@ -103,11 +103,11 @@ describe('local mesh, without processes', () => {
     const { height, finalizedMs, t, magnitudeSquared, validators, operators } = { ...CHAIN, height: 9 }
     const shown = { height, finalizedMs, t, magnitudeSquared, collapsed: true, validators, operators }
     expect(chainOf([...seen, ...recording(['witness', { height: 12 }])])).to.deep.equal(shown)
-    expect(chainLine(seen)).to.equal('CHAIN   epoch 9, final in 52 ms, signed by 6 validators: |T|² 0.850 COLLAPSED')
+    expect(chainLine(seen)).to.equal('CHAIN   epoch 9, final in 52 ms, signed by 6 validators: |T|² 0.850 LOCKED')
     expect([chainOf(recording(['alpha-1', { height: 0 }])), chainLine([])]).to.deep.equal([undefined, ''])
   })
 
-  it('says when the validators agree that the mesh has collapsed or broken, and not when they do first', () => {
+  it('says when the validators agree that the mesh has gained or lost its lock, and not when they do first', () => {
     const changes = new Changes()
     const news = (chain: Partial<ChainSummary>) => [
       ...changes.since({ running: recording(['alpha-1', chain]) } as unknown as LocalMesh),
@@ -122,9 +122,13 @@ describe('local mesh, without processes', () => {
     expect(lines).to.deep.equal([
       [],
       [],
-      ['epoch 1234: agreed that the mesh has collapsed, with 75 % of the weight in agreement'],
+      [
+        'epoch 1234: the validators signed that the mesh is phase-locked: 75 % of the weight agrees, and two thirds are enough',
+      ],
       [],
-      ['epoch 1234: agreed that the mesh has broken, with 50 % of the weight in agreement'],
+      [
+        'epoch 1234: the validators signed that the mesh has lost its lock until the next summer: 50 % of the weight agrees, and it needs two thirds',
+      ],
     ])
   })
 
@@ -161,7 +165,7 @@ describe('local mesh, without processes', () => {
 
   it('shows no coherence without its false-alarm rate, and names the dissenter', () => {
     const lines = table(mesh({ collapsed: true, dissenters: ['delta-1'] })).split('\n')
-    for (const line of lines.slice(1, -1)) expect(line).to.match(/COLLAPSED +1\.0e-7/)
+    for (const line of lines.slice(1, -1)) expect(line).to.match(/LOCKED +1\.0e-7/)
     expect(lines.at(-2)).to.match(/^MESH /)
     expect(lines.at(-1)).to.equal('        75 % of the weight agrees; delta-1 dissents')
   })
@@ -194,14 +198,15 @@ describe('local mesh, without processes', () => {
 
   it('says what changed, once, and of agreement only where there is something to agree with', () => {
     const changes = new Changes()
-    const news = (shown: Shown) => [...changes.since(mesh(shown))].map((line) => line.replace(/ at .*/, ''))
+    const news = (shown: Shown) =>
+      [...changes.since(mesh(shown))].map((line) => line.replace(/( to| for| until|[:,]) .*/, ''))
     expect(news({})).to.deep.equal([])
-    const all = ['alpha-1 collapsed', 'delta-1 collapsed', 'MESH collapsed']
+    const all = ['alpha-1', 'delta-1', 'MESH'].map((name) => `${name} is phase-locked`)
     expect(news({ collapsed: true, dissenters: ['delta-1'] })).to.deep.equal([...all, 'delta-1 dissents'])
     expect(news({ collapsed: true, dissenters: ['delta-1'] })).to.deep.equal([])
     expect(news({ collapsed: true })).to.deep.equal(['delta-1 agrees again'])
     news({ collapsed: true, dissenters: ['delta-1'] })
-    expect(news({})).to.deep.equal(['alpha-1 broke', 'delta-1 broke', 'MESH broke'])
+    expect(news({})).to.deep.equal(['alpha-1', 'delta-1', 'MESH'].map((name) => `${name} has lost its lock`))
   })
 
   it('is watched until so many seconds are over, though nobody stops it', async () => {

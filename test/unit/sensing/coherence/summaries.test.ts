@@ -109,6 +109,7 @@ describe('the live value from summaries', () => {
     now = mesh.state.policy.idleEpochMs
     expect(view.global()).to.deep.include({ t: header.t.map((part) => part / ONE), collapsed: true })
     expect(globalText(view.global())).to.include(`shows the false-alarm rate), as of epoch ${header.height} at 20`)
+    expect(globalText({ ...view.global(), magnitudeSquared: 0.437 })).to.include('phase-locked (two thirds decide')
     now *= 2
     expect(view.global()).to.include({ weightReporting: 0, collapsed: false })
   })
