@@ -14,11 +14,11 @@ import { writeFileDurable } from '../../base/storage/files.ts'
 import { temporaryParent } from '../../base/storage/temporary.ts'
 import { ScratchTree } from '../../mesh/cell/index.ts'
 import { finishRestore } from './commit.ts'
-import { identityFor, lostKeyOf, type Identity } from './identity.ts'
+import { identityFor, lostKeyOf } from './identity.ts'
+import { faultsOfConfig, notesOn } from './notes.ts'
 import { placesOf } from './places.ts'
 import { reportIncomplete } from './report.ts'
 import { restore } from './restore.ts'
-import { notesOnSealed } from './state.ts'
 import { chunksOfFile, verifyBackup, type Verified } from './verify.ts'
 
 export interface RestoreFlags {
@@ -79,6 +79,8 @@ async function restoreAt(io: Io, { paths: given, env }: Workplace, request: Requ
     ]),
   )
   for (const note of notesOn(backup, identity)) advise(io, note)
+  for (const fault of await faultsOfConfig({ paths, env })) io.stderr.write(`warning: ${fault}\n`)
+  advise(io, 'next: kairos run')
   reportIncomplete(io, backup)
   const seal = await sealOf(paths.key)
   if (seal?.with === 'tpm') await (await import('./run-seal.ts')).countRestore(io, paths.key, seal)
@@ -94,25 +96,4 @@ async function untilTerminated<T>(io: Io, work: (signal: AbortSignal) => Promise
   } finally {
     process.off('SIGTERM', abort).off('SIGHUP', abort)
   }
-}
-
-function* notesOn({ header, tree }: Verified, identity: Identity): Generator<string> {
-  if (identity.kind === 'new')
-    yield (
-      'The backup has no key, so this node founds a new mesh with the pins, names and other agreed state of the old ' +
-      'one. The old members, epochs, journal, IPNS addresses, agents and channels are not restored. If you have ' +
-      'the key, restore into another empty directory with --key FILE.'
-    )
-  else
-    yield (
-      'This node is the only voter of its cell, and open tickets are void. Members that still run stop when they ' +
-      'learn of this; until then they form a second cell. In a mesh with other operators, those must accept the new ' +
-      'generation by a motion. Revoke again any node that was revoked after the backup was made. All tokens are ' +
-      'void too, and the agents that they started are suspended until `kairos agent update` resumes them. ' +
-      'The functions that they deployed are suspended until you deploy them again.'
-    )
-  yield* notesOnSealed(tree, identity)
-  if (!header.content && header.pins > 0)
-    yield 'The backup has no content. Each pin waits until its blocks are added again, or a connected peer has them.'
-  yield 'next: kairos run'
 }

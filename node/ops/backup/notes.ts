@@ -1,0 +1,91 @@
+/** Tells the operator what a restore has not brought back, and which commands help. */
+import { existsSync } from 'node:fs'
+import { featureMapKeys, entries, type Tree } from '../../../consensus/cell-state/index.ts'
+import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
+import { printable } from '../../base/cli/text.ts'
+import type { Workplace } from '../../base/cli/workplace.ts'
+import { loadConfig } from '../../base/config/node-config.ts'
+import { checkConfig } from '../../sensing/coherence/index.ts'
+import type { Identity } from './identity.ts'
+import { notesOnSealed } from './state.ts'
+import type { Verified } from './verify.ts'
+
+/** The keys of the configuration that name files or programs. A program without a directory is sought on the PATH. */
+const FILE_KEY = /\.tls\.(cert|key)$|^signal\.path$|_path$/
+const PROGRAM_KEY = /hook$/
+
+const has = (tree: Tree, map: string): boolean => !entries(tree, { prefix: featureMapKeys(map) }).next().done
+
+export function* notesOn({ header, tree, files }: Verified, identity: Identity): Generator<string> {
+  if (identity.kind === 'new')
+    yield (
+      'The backup has no key, so this node founds a new mesh with the pins, names and other agreed state of the old ' +
+      'one. The old members, epochs, journal, IPNS addresses, agents, functions and channels are not restored, and all ' +
+      'tokens are void. Make them again with `kairos invite`, `name publish`, `agent start`, `function deploy` and ' +
+      '`token create`. If you have the key, restore into another empty directory with --key FILE.'
+    )
+  else
+    yield (
+      'This node is the only voter of its cell, and open tickets are void. Members that still run stop when they ' +
+      'learn of this; until then they form a second cell. In a mesh with other operators, those must accept the new ' +
+      'generation by a motion. Revoke again any node that was revoked after the backup was made. All tokens are ' +
+      'void too, and the agents that they started are suspended until `kairos agent update` resumes them. ' +
+      'The functions that they deployed are suspended until you deploy them again.'
+    )
+  yield* notesOnSealed(tree, identity)
+  if (files.key === undefined && !identity.isOwnDirectory)
+    yield (
+      'The backup has no secrets, so what the node kept for itself is gone: its signals, registers, reminders, data ' +
+      'sets and the directories that it synced. Add them again with `kairos signal add`, `space create`, ' +
+      '`practice remind`, `data add` and `folder join`.'
+    )
+  if (!header.content && header.pins > 0)
+    yield (
+      'The backup has no content. Each pin waits until `kairos add` stores its blocks again, or a connected peer has ' +
+      'them. `kairos pin ls` lists the pins, and `kairos pin rm` gives one up.'
+    )
+  if (has(tree, 'folders')) yield noteOnFolders(identity, header.content)
+}
+
+function noteOnFolders({ kind }: Identity, hasContent: boolean): string {
+  if (kind !== 'new')
+    return (
+      'The devices and hosts of each folder bring back its later changes, and links to files have ended. ' +
+      '`kairos folder status` says if a folder needs anything more.'
+    )
+  const first = hasContent
+    ? 'Get their files with `kairos folder recover DIRECTORY --key-file FILE`, and add'
+    : 'Their stored versions are gone too. Add'
+  return (
+    `This node has no key of the old folders. ${first} the directories again with \`kairos folder add\`. ` +
+    '`kairos doctor` names the old folders until you remove them.'
+  )
+}
+
+function* textsIn(section: object, prefix = ''): Generator<[key: string, text: string]> {
+  for (const [name, value] of Object.entries(section))
+    if (typeof value === 'string') yield [prefix + name, value]
+    else if (typeof value === 'object' && value !== null) yield* textsIn(value, `${prefix}${name}.`)
+}
+
+/** A backup has no file from outside the node's directory, and the node may not start without one. */
+export async function faultsOfConfig({ paths, env }: Workplace): Promise<string[]> {
+  try {
+    const { config } = await loadConfig({ path: paths.config, env })
+    checkConfig(config)
+    const isFile = (key: string, text: string): boolean =>
+      FILE_KEY.test(key) || (PROGRAM_KEY.test(key) && /[\\/]/.test(text))
+    return textsIn(config)
+      .filter(([key, text]) => isFile(key, text) && !existsSync(text))
+      .map(([key, text]) =>
+        printable(
+          `${key} names ${text}, which is not on this machine and not in the backup. Put it there, or run ` +
+            `\`kairos config set ${key} PATH\`, or take the setting out of ${paths.config}.`,
+        ),
+      )
+      .toArray()
+  } catch (error) {
+    if (!(error instanceof CodedError)) throw error
+    return [`${messageOf(error)}. Mend ${paths.config}, and check it with \`kairos config validate\`.`]
+  }
+}

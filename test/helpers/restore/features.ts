@@ -1,0 +1,338 @@
+/** What each feature stores before a backup, what it does afterwards, and what it must do after each kind of restore. */
+import assert from 'node:assert/strict'
+import { mkdir, readFile, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { tinyLlama } from '../compute/model-files.ts'
+import { ROOT } from '../kairos.ts'
+import { eventually } from '../processes.ts'
+import type { Cell } from './cell.ts'
+
+interface Data {
+  fill?(cell: Cell): Promise<unknown>
+  /** Runs after the backups were made. */
+  later?(cell: Cell): Promise<unknown>
+  use(cell: Cell): Promise<unknown>
+}
+
+const AGENT = 'export default { add(n, me) { return (me.state.n = (me.state.n ?? 0) + n) } }'
+const FUNCTION = 'export default { fetch: () => new Response("hello") }'
+const BOX = join(ROOT, 'bootstrap/glyphs/box.md')
+const SIGNAL = 'signal add heat --push --level --slot 1h --keep 1d'
+const reading = (cell: Cell, hour: number) => cell.file('readings.csv', `time,value\n2025-01-31 ${hour}:00,${hour}.5\n`)
+
+const answers = (command: string, said = /./): Data => ({ use: (cell) => cell.says(command, said) })
+
+async function visit(cell: Cell): Promise<string> {
+  const { host, port } = new URL(await cell.did('function url greet'))
+  return (await fetch(`http://127.0.0.1:${port}/`, { headers: { 'x-forwarded-host': host } })).text()
+}
+
+async function expectStored(cell: Cell, folder: string): Promise<void> {
+  await cell.says(`folder status ${folder} --wait`, /state: +in sync/)
+  const to = cell.newPath()
+  await cell.did(`folder restore ${folder} --to ${to}`)
+  assert.equal(await readFile(join(to, 'thesis.txt'), 'utf8'), 'second draft')
+}
+
+const FILES: Record<string, Data> = {
+  content: {
+    fill: async (cell) =>
+      (cell.made.cid = await cell.did(`add -Q --pin --wait ${await cell.file('note', 'A lighthouse')}`)),
+    use: (cell) => cell.says('repo verify', /blocks/),
+  },
+  pins: {
+    later: async (cell) => cell.did(`add --pin ${await cell.file('later', 'later')}`),
+    async use(cell) {
+      if (!cell.has.content) {
+        cell.wasTold(/Each pin waits until `kairos add`/)
+        await cell.did(`add ${cell.path('note')}`)
+      }
+      await cell.says(`pin status ${cell.made.cid}`, /pinned/)
+      await cell.did('repo gc')
+      await cell.says(`cat ${cell.made.cid}`, /^A lighthouse$/m)
+    },
+  },
+  names: {
+    async fill(cell) {
+      await cell.did(`name set site ${cell.made.cid}`)
+      cell.made.ipns = await cell.did('name publish site')
+    },
+    later: async (cell) => cell.did(`name set site ${await cell.did(`add -Q ${await cell.file('page', 'page')}`)}`),
+    async use(cell) {
+      assert.equal(await cell.did('name get site'), cell.made.cid)
+      if (!cell.has.key) cell.wasTold(/IPNS addresses.*`name publish`/)
+      assert.equal((await cell.did('name publish site')) === cell.made.ipns, cell.has.key)
+    },
+  },
+  gateway: {
+    fill: (cell) => cell.did(`pin add ${cell.made.cid} --public`),
+    use: (cell) => cell.says('gateway ls', /\.ipfs\.localhost/),
+  },
+  search: {
+    fill: (cell) => cell.says('search lighthouse --wait', /A lighthouse/),
+    use: (cell) => cell.says('search lighthouse --wait', /A lighthouse/),
+  },
+  hosting: {
+    async fill(cell) {
+      await cell.says('host allow desk --space 10MiB', /may keep/, 'friend')
+      await cell.did('host allow friend --space 10MiB')
+      cell.made.hosted = await cell.did(`add -Q --pin ${await cell.file('hosted', 'kept by a friend')}`)
+      await cell.did(`pin add ${cell.made.hosted} --with friend --wait`)
+      cell.made.guest = await cell.did(`add -Q --pin ${await cell.file('guest', 'kept for a friend')}`, 'friend')
+      await cell.did(`pin add ${cell.made.guest} --with desk --wait`, 'friend')
+    },
+    async use(cell) {
+      if (!cell.has.key) {
+        cell.wasTold(/hosts and guests.*--without.*kairos host rm/)
+        await cell.did(`pin add ${cell.made.hosted} --without friend`)
+        await cell.did('host rm friend --now --yes')
+        return
+      }
+      for (const cid of [cell.made.hosted, cell.made.guest]) await cell.says(`pin status ${cid}`, /pinned/)
+      await cell.says(`cat ${cell.made.hosted}`, /kept by a friend/)
+      await cell.did(`pin add ${cell.made.cid} --with friend --wait`)
+    },
+  },
+  folders: {
+    async fill(cell) {
+      await mkdir(cell.path('docs'))
+      await cell.file('docs/thesis.txt', 'first draft')
+      cell.made.folder = JSON.parse(
+        await cell.did(`folder add ${cell.path('docs')} --key-file ${cell.path('docs.key')} --json`),
+      ).id
+      await cell.says('folder status docs --wait', /in sync/)
+    },
+    async later(cell) {
+      await cell.file('docs/thesis.txt', 'second draft')
+      await cell.says('folder status docs --wait', /in sync/)
+    },
+    async use(cell) {
+      const { key, stores, content } = cell.has
+      const [rejoin, remove] = [
+        `folder join docs ${cell.path('docs')}`,
+        `folder rm ${cell.made.folder.slice(0, 12)} --everywhere`,
+      ]
+      if (!stores) cell.wasTold(/directories that it synced.*`folder join`/)
+      if (key && content && !stores) await cell.did(rejoin)
+      if (key && content) return expectStored(cell, 'docs')
+      await cell.says(stores ? 'folder status docs' : rejoin, new RegExp(remove))
+      if (!key) await cell.says('doctor', /no owner of folder/)
+      if (content) {
+        const to = cell.newPath()
+        await cell.did(`folder recover ${to} --key-file ${cell.path('docs.key')}`)
+        assert.equal(await readFile(join(to, 'thesis.txt'), 'utf8'), 'first draft')
+      }
+      await cell.did(`${remove} --yes`)
+      await cell.did(`folder add ${cell.path('docs')}`)
+      await expectStored(cell, 'docs')
+    },
+  },
+  'folder-home': answers('folder history docs', /baf/),
+  'folder-members': answers('invite --folder docs --as reader'),
+  https: {
+    fill: async (cell) => (cell.made.link = await cell.did('folder link docs thesis.txt')),
+    async use(cell) {
+      assert.equal(await cell.statusOfLink(cell.made.link), 410)
+      assert.equal(await cell.statusOfLink(await cell.did('folder link docs thesis.txt')), 200)
+    },
+  },
+}
+
+const STATE: Record<string, Data> = {
+  kv: {
+    fill: async (cell) => cell.did(`kv set mode fast --lease ${await cell.did('kv lease grant 1h')}`),
+    later: async (cell) => (cell.made.revision = await cell.did('kv set mode slow -q')),
+    async use(cell) {
+      assert.equal(await cell.did('kv get mode'), 'fast')
+      assert.ok(Number(await cell.did('kv set mode steady -q')) > Number(cell.made.revision))
+    },
+  },
+  schemas: {
+    fill: async (cell) =>
+      cell.did(`schema add order ${await cell.file('order', '{"type":"object"}')} --bind kv:orders/`),
+    async use(cell) {
+      await cell.says('schema get order', /"object"/)
+      await cell.says('kv set orders/1 7', /E_SCHEMA/)
+      await cell.did('kv set orders/1 {}')
+    },
+  },
+  tokens: {
+    async fill(cell) {
+      const rule = 'forbid (principal, action == Action::"name.set", resource == Area::"prod");'
+      await cell.did(`policy set ${await cell.file('policy', rule)}`)
+      cell.made.token = await cell.did('token create shop --allow pin.read -q')
+    },
+    async use(cell) {
+      cell.wasTold(/tokens are void/)
+      await cell.says(`pin ls --token ${cell.made.token}`, /E_TOKEN|E_UNAUTH/)
+      await cell.did(`pin ls --token ${await cell.did('token create shop --allow pin.read -q')}`)
+      await cell.says('policy get', /forbid/)
+    },
+  },
+  etcd: {
+    fill: (cell) => cell.did(`token create patroni --allow kv.read --certificate ${cell.newPath()}`),
+    use: (cell) => cell.did(`token create patroni --allow kv.read --certificate ${cell.newPath()}`),
+  },
+  registers: {
+    async fill(cell) {
+      await cell.did('space create trip')
+      await cell.did('reg set trip/plan north')
+    },
+    later: (cell) => cell.did('reg set trip/food rice'),
+    async use(cell) {
+      if (cell.has.stores) await cell.says('reg get trip/plan', /north/)
+      else {
+        cell.wasTold(/registers.*`space create`/)
+        await cell.says('space create trip', /can be written|exists/)
+      }
+      await cell.says('reg set trip/plan south', /south/)
+    },
+  },
+  topics: answers('topic pub kitchen 21', /published 1/),
+}
+
+const COMPUTE: Record<string, Data> = {
+  models: {
+    async fill(cell) {
+      await writeFile(cell.path('tiny.gguf'), tinyLlama('tiny'))
+      await cell.did(`model add ${cell.path('tiny.gguf')} --name tiny`)
+    },
+    async use(cell) {
+      await cell.says('model ls', /tiny/)
+      if (!cell.has.content) await cell.did(`model add ${cell.path('tiny.gguf')} --name tiny`)
+      await cell.says('model show tiny', /context: +256/)
+    },
+  },
+  learn: {
+    fill: async (cell) => cell.did(`data add visits ${await cell.file('visits', 'x,kind\n1,a\n')} --budget 8`),
+    async use(cell) {
+      if (!cell.has.stores) {
+        cell.wasTold(/data sets.*`data add`/)
+        await cell.did(`data add visits ${cell.path('visits')} --budget 8`)
+      }
+      await cell.says('data ls', /data confirm/)
+      await cell.says('data confirm visits --spent 1', /1 is spent/)
+    },
+  },
+  tally: {
+    fill: (cell) => cell.says('tally open votes --counters yes --trustees friend', /votes/),
+    use: (cell) => cell.says('tally ls', /no tally|lost/),
+  },
+  jobs: {
+    fill: async (cell) => cell.did(`job run ${await cell.file('job.js', 'export default () => 42')}`),
+    later: async (cell) => cell.did(`job run ${await cell.file('later.js', 'export default () => 43')}`),
+    async use(cell) {
+      await cell.says('job ls', /done/)
+      assert.match(await cell.did(`job run ${cell.path('job.js')}`), /42/)
+    },
+  },
+  agents: {
+    async fill(cell) {
+      await cell.did(`agent start counter ${await cell.file('agent.js', AGENT)}`)
+      await cell.did('agent ask counter add 1')
+    },
+    later: (cell) => cell.did('agent ask counter add 10'),
+    async use(cell) {
+      if (!cell.has.key) {
+        cell.wasTold(/agents.*`agent start`/)
+        await cell.did(`agent start counter ${cell.path('agent.js')}`)
+      }
+      assert.equal(await cell.did('agent ask counter add 2'), cell.has.key ? '3' : '2')
+    },
+  },
+  functions: {
+    fill: async (cell) => cell.did(`function deploy greet ${await cell.file('greet.js', FUNCTION)}`),
+    async use(cell) {
+      if (!cell.has.key || !cell.has.content) {
+        cell.wasTold(/functions.*function deploy/)
+        await cell.did(`function deploy greet ${cell.path('greet.js')}`)
+      }
+      await eventually('the function answers', async () => (await visit(cell)) === 'hello')
+    },
+  },
+}
+
+const SENSING: Record<string, Data> = {
+  glyphs: {
+    fill: async (cell) => (cell.made.glyph = JSON.parse(await cell.did(`glyph add ${BOX} --json`)).cid),
+    async use(cell) {
+      await cell.says('glyph ls', /box/i)
+      if (!cell.has.content) await cell.did(`glyph add ${BOX}`)
+      await cell.says(`glyph show ${cell.made.glyph}`, /box/i)
+    },
+  },
+  suggestions: answers('glyph suggest focus', /box/i),
+  reminders: {
+    fill: (cell) => cell.did(`practice remind ${cell.made.glyph} --at 21:30`),
+    async use(cell) {
+      if (!cell.has.stores) {
+        cell.wasTold(/reminders.*`practice remind`/)
+        await cell.did(`practice remind ${cell.made.glyph} --at 21:30`)
+      }
+      await cell.says('practice ls', /21:30/)
+    },
+  },
+  signals: {
+    fill: (cell) => cell.did(SIGNAL),
+    async use(cell) {
+      if (!cell.has.stores) {
+        cell.wasTold(/signals.*`kairos signal add`/)
+        await cell.did(SIGNAL)
+      }
+      await cell.says('signal ls', /heat/)
+    },
+  },
+  readings: {
+    fill: async (cell) => cell.says(`signal import heat ${await reading(cell, 12)}`, /imported 1/),
+    later: async (cell) => cell.did(`signal import heat ${await reading(cell, 13)}`),
+    async use(cell) {
+      if (!cell.has.content) {
+        cell.wasTold(/readings.*`kairos signal forget/)
+        await cell.did('signal forget heat desk --yes')
+      }
+      await cell.says(`signal import heat ${await reading(cell, 14)}`, /imported 1/)
+      await cell.says('signal export heat', cell.has.content ? /12\.5[^]*14\.5/ : /14\.5/)
+    },
+  },
+  journal: answers('journal head', /kairos\.mesh\//),
+  witness: answers('witness key', /\+[0-9a-f]{8}\+/),
+}
+
+const OPERATIONS: Record<string, Data> = {
+  membership: {
+    fill: (cell) => cell.did('invite --role light'),
+    use: (cell) => cell.says('invite --role light'),
+  },
+  cell: answers('members ls', /desk.*voter/),
+  chain: answers('chain status', /epoch/),
+  channels: {
+    fill: (cell) => cell.did(`channel add ops --webhook ${cell.receiver.url}`),
+    async use(cell) {
+      if (!cell.has.key) {
+        cell.wasTold(/`kairos channel add`: ops/)
+        await cell.did(`channel add ops --webhook ${cell.receiver.url}`)
+      }
+      await cell.says('channel test ops', /accepted the test/)
+    },
+  },
+  alerts: {
+    async fill(cell) {
+      await cell.did('alert to ops')
+      await cell.did('alert silence lag --for 1h')
+    },
+    use: (cell) => cell.says('alert to', /ops/),
+  },
+  status: answers('doctor', /cell/),
+  admin: answers('config validate', /valid/),
+  tasks: answers('task ls', /coherence history/),
+  stable: answers('stable check', /The mesh is/),
+  backup: {
+    use: (cell) => cell.did(`backup --secrets -o ${cell.newPath()}`),
+  },
+}
+
+/** By the names in node/features.ts. Each entry may rely on those before it. */
+export const DATA: Record<string, Data> = { ...FILES, ...STATE, ...COMPUTE, ...SENSING, ...OPERATIONS }
+
+/** These features store nothing that a person has made, or only pins and keys, which have entries above. */
+export const WITHOUT_DATA = ['PLACEHOLDER']
