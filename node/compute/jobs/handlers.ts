@@ -12,7 +12,7 @@ import { documentOf, stateOf, verdictsOf } from './documents.ts'
 import type { Executor } from './executor.ts'
 import { askPeer, probe } from './peers.ts'
 import { place, type Candidate } from './placement.ts'
-import { keep } from './results.ts'
+import { hasLostResult, keep } from './results.ts'
 import type { Roster } from './roster.ts'
 import { cancelJob, jobLogs, listJobs, planJob, runJob, showJob, type JobRequest } from './routes.ts'
 import { submissionOf } from './submission.ts'
@@ -93,7 +93,8 @@ export function changeHandlers(parts: Parts): Handler[] {
       })
       const used = new Set([parsed.program, parsed.stdin, ...Object.values(parsed.inputs)])
       const kept = params.keep.filter((cid) => used.has(cid) && mayAccess(caller, 'pin.write', cid))
-      const isRemembered = await parts.submitters.submit({ job: id, spec, terms, rerun: params.rerun }, caller)
+      const rerun = params.rerun || (await hasLostResult(node, jobs.get(cell.tree, id), signal))
+      const isRemembered = await parts.submitters.submit({ job: id, spec, terms, rerun }, caller)
       // The job is agreed by now, and it fails with a cause if an input is gone.
       await keep(node, kept, 'job input').catch(() => undefined)
       return { ...documentOf(parts, await untilEnded(parts, id, params.waitSeconds, signal)), isRemembered }

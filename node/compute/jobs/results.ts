@@ -1,7 +1,9 @@
+import { generationOf } from '../../../consensus/cell-state/index.ts'
 import { codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { addEntries, type AddEntry, type AddRow, type Content } from '../../files/content/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { beginPeriod, claimUntil } from '../../files/pins/index.ts'
+import type { Job } from './commands.ts'
 import type { Outcome } from '../sandbox/index.ts'
 
 /** How long a cell remembers a job that has ended. Its content is pinned a little longer. */
@@ -50,6 +52,14 @@ export function storeFile(content: Content, bytes: Uint8Array, signal: AbortSign
     yield { path: '', content: once(bytes) }
   }
   return rootOf(content.add(entries(), { wrapWithDirectory: false }, signal))
+}
+
+/** A restore without content leaves jobs that are done, and whose results no member has. */
+export async function hasLostResult(node: NodeContext, job: Job | undefined, signal: AbortSignal): Promise<boolean> {
+  const [result, generation] = [job?.end?.result, generationOf(node.cellState!.tree)]
+  if (result === undefined || generation === undefined || job!.order > generation.previous.index) return false
+  const status = await node.operations.pins.status(result, { local: false }, signal).catch(() => undefined)
+  return status?.copies.some((copy) => copy.status === 'pinned') !== true
 }
 
 /**
