@@ -1,7 +1,7 @@
 import { randomInt } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
 import * as dagCbor from '@ipld/dag-cbor'
-import { requestOf } from '../../../consensus/cell-state/index.ts'
+import { generationOf, requestOf } from '../../../consensus/cell-state/index.ts'
 import type { AnswerTo } from '../../../protocols/host/index.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { KeyedLock } from '../../../protocols/shared/keyed-lock.ts'
@@ -25,7 +25,7 @@ type Holding = AnswerTo<'status'>
 
 /** What a host has confirmed to this node. It is how a loss is told from a copy that has not arrived yet. */
 interface Confirmed {
-  /** That of the agreed copy, so that a copy that is asked for again starts afresh. */
+  /** The log index of the agreed copy or of a later restore, so that either starts afresh. */
   created: number
   roots: string[]
   head: { list: number; sequence: number } | null
@@ -70,9 +70,11 @@ export class Keeper {
       const store = this.#node.store('host-confirmed')
       const bytes = await store.get(key)
       const stored = bytes && dagCbor.decode<Confirmed>(bytes)
-      const roots = copy.report.state === 'held' && !isFolder(wanted.subject) ? [wanted.subject] : []
-      const before =
-        stored?.created === copy.created ? stored : { created: copy.created, roots, head: null, failed: null }
+      // A restored cell may have released later what it remembers as held, and must not blame the host for that.
+      const created = Math.max(copy.created, generationOf(this.#state.tree)?.index ?? 0)
+      const isHeld = created === copy.created && copy.report.state === 'held' && !isFolder(wanted.subject)
+      const roots = isHeld ? [wanted.subject] : []
+      const before = stored?.created === created ? stored : { created, roots, head: null, failed: null }
       const visit: Visit = { host, wanted, confirmed: { ...before }, report: { ...copy.report }, signal }
       const [state, message] = await this.#look(visit).catch((error: unknown) => outcomeOf(error, signal))
       const { report, confirmed } = visit
