@@ -30,7 +30,7 @@ export function* notesOn({ header, tree, files }: Verified, identity: Identity):
       'learn of this; until then they form a second cell. In a mesh with other operators, those must accept the new ' +
       'generation by a motion. Revoke again any node that was revoked after the backup was made. All tokens are ' +
       'void too, and the agents that they started are suspended until `kairos agent update` resumes them. ' +
-      'The functions that they deployed are suspended until you deploy them again.'
+      'The functions that they deployed are suspended until you deploy them again. Open tallies are lost.'
     )
   yield* notesOnSealed(tree, identity)
   if (files.key === undefined && !identity.isOwnDirectory)
@@ -42,7 +42,16 @@ export function* notesOn({ header, tree, files }: Verified, identity: Identity):
   if (!header.content && header.pins > 0)
     yield (
       'The backup has no content. Each pin waits until `kairos add` stores its blocks again, or a connected peer has ' +
-      'them. `kairos pin ls` lists the pins, and `kairos pin rm` gives one up.'
+      'them. `kairos pin recover` then repairs the pins that have failed, and `kairos pin rm` gives one up. Add models ' +
+      'and glyphs again from their files.'
+    )
+  if (!header.content && has(tree, 'readings'))
+    yield 'Stored readings are gone unless a host has them. A site stores none until you run `kairos signal forget SIGNAL SITE`.'
+  if (has(tree, 'learn-budgets')) yield 'Privacy budgets are frozen until you run `kairos data confirm`.'
+  if (identity.kind === 'new' && (has(tree, 'host-copies') || has(tree, 'host-guests')))
+    yield (
+      'The hosts and guests stay in the old mesh. End their entries with `kairos pin add CID --without CELL` and ' +
+      '`kairos host rm CELL`.'
     )
   if (has(tree, 'folders')) yield noteOnFolders(identity, header.content)
 }

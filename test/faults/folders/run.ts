@@ -9,18 +9,20 @@ import type { RunOptions } from '../../helpers/kairos.ts'
 import { Dice } from '../../simulation/dice.ts'
 import { DISTURBING, EXCLUSIVE, HARMLESS } from './actions.ts'
 import { checkHost, checkRound } from './checks.ts'
+import { checkWitness, RESTORES } from './restores.ts'
 import { DEVICES, World } from './world.ts'
 
-const ACTIONS = { ...HARMLESS, ...DISTURBING, ...EXCLUSIVE }
+const ACTIONS = { ...HARMLESS, ...DISTURBING, ...EXCLUSIVE, ...RESTORES }
 
 function shuffled<T>(list: T[], dice: Dice): T[] {
   const ranked = list.map((item) => ({ item, rank: dice.next() }))
   return ranked.sort((a, b) => a.rank - b.rank).map(({ item }) => item)
 }
 
-/** Deals every action into a round. One more round has only harmless actions, so that no command may fail in it. */
+/** Deals every action, and two of the restores, into a round. One more round has only harmless actions, so that no command may fail in it. */
 function deal(dice: Dice): string[][] {
-  const rounds = shuffled([...Object.keys(EXCLUSIVE).map((name) => [name]), []], dice)
+  const exclusive = [...Object.keys(EXCLUSIVE), ...shuffled(Object.keys(RESTORES), dice).slice(0, 2)]
+  const rounds = shuffled([...exclusive.map((name) => [name]), []], dice)
   for (const [at, name] of shuffled(Object.keys({ ...HARMLESS, ...DISTURBING }), dice).entries())
     rounds[at % rounds.length]!.push(name)
   return [shuffled(Object.keys(HARMLESS), dice).slice(0, 4), ...rounds]
@@ -50,6 +52,7 @@ async function play(world: World, dice: Dice, rounds: string[][]): Promise<void>
     await keepEditing(world, dice.fork(), Promise.all(names.map((name) => begin(name, dice.fork()))))
     world.note('the round has ended')
     version = await checkRound(world, version, dice.fork())
+    checkWitness(world)
   }
   await checkHost(world)
 }

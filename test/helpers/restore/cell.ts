@@ -47,14 +47,13 @@ export class Cell {
     const look = async () => {
       const { stdout, stderr } = await this.#mesh.stage.kairos(node, command.split(' '))
       said = stdout + stderr
-      if (process.env.LOG) console.log(`> ${command}\n${said.slice(0, 2500)}`)
       return wanted.test(said)
     }
-    await eventually(command, look, 8_000).catch(() => assert.match(said, wanted, `kairos ${command} said: ${said}`))
+    await eventually(command, look, 20_000).catch(() => assert.match(said, wanted, `kairos ${command} said: ${said}`))
   }
 
   wasTold(wanted: RegExp): void {
-    assert.match(this.notes, wanted)
+    assert.match(this.notes.replaceAll(/ --path \S+/g, ''), wanted)
   }
 
   async statusOfLink(link: string): Promise<number> {

@@ -46,6 +46,7 @@ const FILES: Record<string, Data> = {
       if (!cell.has.content) {
         cell.wasTold(/Each pin waits until `kairos add`/)
         await cell.did(`add ${cell.path('note')}`)
+        await cell.did(`pin recover ${cell.made.cid}`)
       }
       await cell.says(`pin status ${cell.made.cid}`, /pinned/)
       await cell.did('repo gc')
@@ -210,13 +211,19 @@ const COMPUTE: Record<string, Data> = {
         cell.wasTold(/data sets.*`data add`/)
         await cell.did(`data add visits ${cell.path('visits')} --budget 8`)
       }
-      await cell.says('data ls', /data confirm/)
+      cell.wasTold(/budgets are frozen.*data confirm/)
+      await cell.says('data ls', /frozen/)
       await cell.says('data confirm visits --spent 1', /1 is spent/)
     },
   },
   tally: {
     fill: (cell) => cell.says('tally open votes --counters yes --trustees friend', /votes/),
-    use: (cell) => cell.says('tally ls', /no tally|lost/),
+    async use(cell) {
+      if (!cell.has.key) return cell.says('tally ls', /no tally/)
+      cell.wasTold(/Open tallies are lost/)
+      await cell.says('tally close votes --yes', cell.has.stores ? /the tally is lost/ : /opened no tally/)
+      await cell.did('tally open ballot --counters yes --trustees friend')
+    },
   },
   jobs: {
     fill: async (cell) => cell.did(`job run ${await cell.file('job.js', 'export default () => 42')}`),
@@ -243,7 +250,7 @@ const COMPUTE: Record<string, Data> = {
   functions: {
     fill: async (cell) => cell.did(`function deploy greet ${await cell.file('greet.js', FUNCTION)}`),
     async use(cell) {
-      if (!cell.has.key || !cell.has.content) {
+      if (!cell.has.key) {
         cell.wasTold(/functions.*function deploy/)
         await cell.did(`function deploy greet ${cell.path('greet.js')}`)
       }
@@ -257,8 +264,8 @@ const SENSING: Record<string, Data> = {
     fill: async (cell) => (cell.made.glyph = JSON.parse(await cell.did(`glyph add ${BOX} --json`)).cid),
     async use(cell) {
       await cell.says('glyph ls', /box/i)
-      if (!cell.has.content) await cell.did(`glyph add ${BOX}`)
-      await cell.says(`glyph show ${cell.made.glyph}`, /box/i)
+      cell.made.shown = cell.has.content ? cell.made.glyph : await cell.did(`glyph add ${BOX} -q`)
+      await cell.says(`glyph show ${cell.made.shown}`, /box/i)
     },
   },
   suggestions: answers('glyph suggest focus', /box/i),
@@ -267,7 +274,7 @@ const SENSING: Record<string, Data> = {
     async use(cell) {
       if (!cell.has.stores) {
         cell.wasTold(/reminders.*`practice remind`/)
-        await cell.did(`practice remind ${cell.made.glyph} --at 21:30`)
+        await cell.did(`practice remind ${cell.made.shown} --at 21:30`)
       }
       await cell.says('practice ls', /21:30/)
     },
@@ -315,12 +322,12 @@ const OPERATIONS: Record<string, Data> = {
       await cell.says('channel test ops', /accepted the test/)
     },
   },
-  alerts: {
+  watch: {
     async fill(cell) {
       await cell.did('alert to ops')
       await cell.did('alert silence lag --for 1h')
     },
-    use: (cell) => cell.says('alert to', /ops/),
+    use: (cell) => cell.says('alert ls --json', /"ops"/),
   },
   status: answers('doctor', /cell/),
   admin: answers('config validate', /valid/),
@@ -334,5 +341,29 @@ const OPERATIONS: Record<string, Data> = {
 /** By the names in node/features.ts. Each entry may rely on those before it. */
 export const DATA: Record<string, Data> = { ...FILES, ...STATE, ...COMPUTE, ...SENSING, ...OPERATIONS }
 
-/** These features store nothing that a person has made, or only pins and keys, which have entries above. */
-export const WITHOUT_DATA = ['PLACEHOLDER']
+/** These features have no entry: they store nothing, or only what they work out again, or they need outside systems. */
+export const WITHOUT_DATA = [
+  'time',
+  'time-api',
+  'monitoring',
+  'transports',
+  'network',
+  'webrtc',
+  'query',
+  'attest',
+  'ipfs',
+  'pinning',
+  'kubo',
+  'cluster',
+  'practice',
+  'resolutions',
+  'coherence',
+  'forecast',
+  'risks',
+  'rollups',
+  'update',
+  'quarantine',
+  'chaos',
+  'scale',
+  'page',
+]

@@ -133,11 +133,12 @@ describe('a device that syncs a folder', () => {
     const { node, home, first } = await device()
     const list = async (cell: string) => {
       if (cell === 'asleep') throw new Error('no answer')
-      return cell === 'stranger' ? [{ id: first.id }] : []
+      return cell === 'stranger' ? [{ id: first.id, version: first.cid }] : []
     }
     Object.assign(home, { list })
     Object.assign(node.membership, { members: () => [{ cell: 'asleep' }, { cell: 'stranger' }] })
     const [own, directory] = ['node', 'photos'].map((name) => join(tmpdir(), first.id, name))
+    Object.assign(node, { network: { libp2p: { getPeers: () => [] } }, mesh: { state: { operators: [] } } })
     const folders = new Folders({ node: { ...node, paths: { root: own, data: own, blocks: own } }, home })
     await assert.rejects(folders.join({ name: 'photos', directory }, signal), {
       code: 'E_FOLDER_UNKNOWN',

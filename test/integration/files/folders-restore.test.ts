@@ -1,0 +1,136 @@
+import assert from 'node:assert/strict'
+import { mkdir, rm, writeFile } from 'node:fs/promises'
+import { readdirSync, readFileSync } from 'node:fs'
+import { isDeepStrictEqual } from 'node:util'
+import { Operators } from '../../helpers/chain/operators.ts'
+import { eventually } from '../../helpers/processes.ts'
+
+describe('folders whose home cell is restored from a backup', function () {
+  this.timeout(240_000)
+  let mesh: Operators
+  let recoveries = 0
+  const path = (name: string) => mesh.stage.path(name)
+  const run = (node: string, command: string) => mesh.stage.kairos(node, command.split(' '))
+  const did = (node: string, command: string) => mesh.stage.did(node, command.split(' '))
+  const says = (node: string, command: string, wanted: RegExp) =>
+    eventually(`${command} on ${node} says ${wanted}`, async () => wanted.test((await run(node, command)).stdout))
+  const filesIn = (directory: string) =>
+    Object.fromEntries(
+      readdirSync(path(directory))
+        .filter((name) => name !== '.kairos-folder')
+        .map((name) => [name, readFileSync(path(`${directory}/${name}`), 'utf8')]),
+    )
+  const has = (directory: string, files: object) =>
+    eventually(`${directory} has ${JSON.stringify(files)}`, () =>
+      Promise.try(() => isDeepStrictEqual(filesIn(directory), files)).catch(() => false),
+    )
+  const held = (name: string) => says('desk', `folder status ${name} --wait`, /state: +in sync[^]*friend: held$/m)
+  const recover = async (key: string) => {
+    const directory = `recovered-${++recoveries}`
+    const ended = await run('friend', `folder recover ${path(directory)} --key-file ${path(key)}`)
+    return { ...ended, files: filesIn(directory) }
+  }
+  const add = async (name: string, flags = '') => {
+    await mkdir(path(name))
+    await writeFile(path(`${name}/thesis`), 'first draft')
+    await did('desk', `folder add ${path(name)} --key-file ${path(`${name}.key`)}${flags}`)
+  }
+  const backUp = async (flags: string) => {
+    await rm(path('backup'), { force: true })
+    await did('desk', `backup ${flags} -o ${path('backup')}`)
+  }
+  const restore = async (meanwhile?: () => Promise<unknown>) => {
+    await mesh.end('desk')
+    await meanwhile?.()
+    await did('desk', `restore ${path('backup')} --yes`)
+    await mesh.run('desk')
+  }
+  const loseNode = () => rm(path('desk'), { recursive: true })
+
+  before(async () => {
+    mesh = await Operators.open()
+    await mesh.found(['desk', 'friend'], 1000, [], '--idle-epoch', '1h')
+    await Promise.all([mesh.run('desk'), mesh.run('friend')])
+    await says('friend', 'host allow desk --space 10MiB', /may keep/)
+    await says('desk', 'members ls', /voter/)
+  })
+  afterEach(function () {
+    mesh.stage.tested(this.currentTest)
+  })
+  after(() => mesh.close())
+
+  it('get back the files, keys and devices that only the host has, and go on sending to it', async () => {
+    await add('docs', ' --with friend')
+    await held('docs')
+    await backUp('--secrets --content')
+    await did('desk', `folder key add docs --key-file ${path('spare.key')}`)
+    await did('desk', 'folder share docs friend --as writer')
+    await writeFile(path('docs/thesis'), 'second draft')
+    await writeFile(path('docs/notes'), 'only at the host')
+    await held('docs')
+    await restore(async () => {
+      await loseNode()
+      await rm(path('docs/notes'))
+      await writeFile(path('docs/thesis'), 'first draft')
+    })
+    const files = { thesis: 'second draft', notes: 'only at the host' }
+    await has('docs', files)
+    await did('friend', `folder join docs ${path('friend-docs')} --cell desk`)
+    await has('friend-docs', files)
+    await writeFile(path('friend-docs/thesis'), 'third draft')
+    await has('docs', { ...files, thesis: 'third draft' })
+    await held('docs')
+    for (const key of ['docs.key', 'spare.key']) {
+      const recovered = await recover(key)
+      assert.deepEqual([recovered.code, recovered.files], [0, filesIn('docs')], recovered.stderr)
+    }
+  })
+
+  it('keep newer files under their names on every device, without a conflict copy', async () => {
+    await backUp('--secrets --content')
+    await writeFile(path('friend-docs/thesis'), 'fourth draft')
+    const files = { thesis: 'fourth draft', notes: 'only at the host' }
+    await has('docs', files)
+    await did('desk', 'folder hosts docs --with=')
+    await restore(() => writeFile(path('docs/thesis'), 'third draft'))
+    await has('docs', files)
+    await says('friend', 'folder status docs --wait', /in sync/)
+    assert.deepEqual(filesIn('friend-docs'), files)
+  })
+
+  it('name the way out if access was changed on both sides, and a recovery then admits that changes are missing', async () => {
+    await add('forked', ' --with friend')
+    await held('forked')
+    await backUp('--secrets --content')
+    await did('desk', 'folder share forked friend --as reader')
+    await did('desk', 'folder share forked friend --as writer')
+    await held('forked')
+    await mesh.end('friend')
+    await restore(loseNode)
+    await says('desk', 'folder status forked --wait', /in sync/)
+    await did('desk', 'folder key add forked')
+    await writeFile(path('forked/thesis'), 'second draft')
+    await mesh.run('friend')
+    await says('desk', 'folder status forked --wait', /friend: refused .*kairos folder rm \w+ --everywhere/)
+    const { code, stdout, stderr } = await recover('forked.key')
+    assert.equal(code, 1)
+    assert.match(stdout + stderr, /was restored to an earlier state, and its later changes are missing/)
+  })
+
+  it('get their content from the host if the backup has none, and one that is lost blocks no other', async () => {
+    await add('lost')
+    await says('desk', 'folder status lost --wait', /in sync/)
+    await held('docs')
+    await backUp('--secrets')
+    await restore(loseNode)
+    await held('docs')
+    await says('desk', 'folder status lost --wait', /failed: .*lacks stored content.*kairos folder rm/)
+    await did('desk', 'folder rm lost --yes')
+    await did('desk', `folder add ${path('lost')} --name again`)
+    await says('desk', 'folder status again --wait', /in sync/)
+    await did('desk', `folder restore again --to ${path('stored')}`)
+    assert.deepEqual(filesIn('stored'), { thesis: 'first draft' })
+    const [, remove] = /kairos (folder rm \w+ --everywhere)/.exec((await run('desk', 'folder history lost')).stderr)!
+    await did('desk', `${remove} --yes`)
+  })
+})
