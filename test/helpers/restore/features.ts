@@ -221,7 +221,7 @@ const COMPUTE: Record<string, Data> = {
     async use(cell) {
       if (!cell.has.key) return cell.says('tally ls', /no tally/)
       cell.wasTold(/Open tallies are lost/)
-      await cell.says('tally close votes --yes', cell.has.stores ? /the tally is lost/ : /opened no tally/)
+      await cell.says('tally close votes', cell.has.stores ? /the tally is lost/ : /opened no tally/)
       await cell.did('tally open ballot --counters yes --trustees friend')
     },
   },
