@@ -7,6 +7,7 @@ export const MAX_FOLDER_HOSTS = 8
 export const MAX_HISTORY_ROWS = 1000
 export const MAX_DAMAGED = 1000
 export const MAX_FOLDERS = 256
+const MAX_FOLDER_NODES = 64
 const MAX_FOLDER_LINKS = 100
 export const MAX_LINK_MS = 90 * 86_400_000
 const MAX_ANSWER_BYTES = 262_144
@@ -17,6 +18,16 @@ const time = z.int().min(0)
 const cell = z.string().min(1).max(64)
 const hosts = z.array(cell).max(MAX_FOLDER_HOSTS)
 const label = bytes(0, 1280)
+
+/** How far a device has got. `version` is the last one that it has merged, and `sequence` the sum of its counters. */
+const report = z.object({
+  version,
+  sequence: z.int().min(0),
+  state: z.enum(['syncing', 'in sync', 'incomplete', 'paused', 'failed', 'left']),
+  skipped: z.int().min(0),
+  isPartial: z.boolean(),
+})
+export type DeviceReport = z.infer<typeof report>
 
 const request = z.discriminatedUnion('op', [
   z.strictObject({ op: z.literal('head'), id }),
@@ -30,6 +41,7 @@ const request = z.discriminatedUnion('op', [
   z.strictObject({ op: z.literal('link'), id, root: version, label, lifetimeMs: z.int().min(1).max(MAX_LINK_MS) }),
   z.strictObject({ op: z.literal('links'), id }),
   z.strictObject({ op: z.literal('unlink'), id, cid: version }),
+  z.strictObject({ op: z.literal('devices'), id, report: report.nullable() }),
 ])
 export type FolderRequest = z.infer<typeof request>
 
@@ -75,6 +87,11 @@ const answers = {
   link: z.object({ origin: z.string().regex(/^https:\/\/[\w.:[\]-]{1,300}$/), ...period }),
   links: z.array(z.object({ cid: version, by: z.string().max(128), label, ...period })).max(MAX_FOLDER_LINKS),
   unlink: z.null(),
+  devices: z
+    .array(
+      z.object({ peerId: z.string().max(128), level: z.int().min(0), report: report.extend({ at: date }).nullable() }),
+    )
+    .max(MAX_FOLDER_NODES),
 }
 export type FolderAnswers = { [Op in keyof typeof answers]: z.infer<(typeof answers)[Op]> }
 

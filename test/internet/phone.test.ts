@@ -109,6 +109,19 @@ describe('a phone behind a router', function () {
     await press('One level up')
   })
 
+  it('does not call an upload saved that the folder ignores', async () => {
+    const rules = join(home.directory, '.kairosignore')
+    await writeFile(rules, '*.tmp\n')
+    await see('.kairosignore')
+    await choose('draft.tmp', Buffer.from('A draft.'))
+    await see('The folder ignores this file, so none of your devices would get it.')
+    await writeFile(rules, '')
+    await home.stage.did('desk', ['folder', 'status', '--wait'])
+    await press('Try again')
+    expect(String(await atHome('draft.tmp'))).to.equal('A draft.')
+    await press('Hide finished')
+  })
+
   it('gives an upload another name instead of replacing a file, and does not store the same one twice', async () => {
     for (const _ of ['first', 'again']) {
       await choose('notes.txt', Buffer.from('Buy milk.'))

@@ -8,5 +8,6 @@ export const ERRORS: ErrorTable = {
   E_FOLDER_UNKNOWN: invalid('There is no such folder, version or path.', 404),
   E_FOLDER_EXISTS: refused('A folder with this name exists already.'),
   E_FOLDER_UNSYNCED: refused('The file on this device is not in the newest version of the folder yet.'),
+  E_FOLDER_IGNORED: refused('The ignore rules of the folder exclude the file.'),
   E_FOLDER_LIMIT: refused('The folder would exceed one of its limits.'),
 }

@@ -85,6 +85,13 @@ export const HARMLESS: Record<string, Action> = {
       `folder key revoke ${world.folder} ${issued?.key} --yes`,
     )
   },
+  async 'turn symbolic links on and off'(world, dice) {
+    const owner = dice.pick(OWNERS)!
+    await transfer(world, dice, owner)
+    // Another action may have shared the folder with a node whose release is not known.
+    await world.attempt(owner, `folder symlinks ${world.folder} on`, /E_MEMBER_OUTDATED/)
+    await during(world, dice, owner, `folder symlinks ${world.folder} off`)
+  },
   pause: (world, dice, device) =>
     during(world, dice, device, `folder pause ${world.folder}`, `folder resume ${world.folder}`),
   async look(world, dice, device) {

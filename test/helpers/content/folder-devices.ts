@@ -11,6 +11,7 @@ export class MemoryVersions {
   readonly blobs = new Map<string, Buffer>()
   /** What the home cell says about its room. */
   freeBytes = Infinity
+  syncsLinks = false
   restoredAt: number | undefined
   readonly #writers = new Map<string, string>()
   keptMs = 30 * 86_400_000

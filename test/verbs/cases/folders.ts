@@ -56,6 +56,7 @@ export const CASES: Cases = {
   'folder add': { args: async (s) => [await directory(s)], says: /^AGE-SECRET-KEY-1/m, has: 'recoveryKey' },
   'folder join': { args: left, says: /now syncs/, has: 'directory' },
   'folder only': { args: async (s) => [...(await added(s)), 'note'], says: /holds only/, has: 'only' },
+  'folder symlinks': { args: async (s) => [...(await added(s)), 'on'], says: /syncs symbolic links/, has: 'symlinks' },
   'folder ls': { args: async (s) => (await added(s), []), says: /1 file/, has: 'folders' },
   'folder status': { args: added, says: /Copies/, has: 'skipped' },
   'folder history': { args: added, says: /baf/, has: 'versions' },

@@ -14,7 +14,7 @@ import { moveUnlessTaken, realDisk, reasonOf } from '../sync/disk.ts'
 import { conflictOf } from '../sync/names.ts'
 import type { RunningSync } from '../sync/loop.ts'
 import type { KnownFiles } from '../sync/ports.ts'
-import { childOf, nameOf, parentOf } from '../sync/tree.ts'
+import { childOf, isLink, nameOf, parentOf } from '../sync/tree.ts'
 import type { FolderEntry, FolderListing, Settlement } from './routes.ts'
 
 const MAX_LISTED = 10_000
@@ -38,11 +38,12 @@ function kindAt(folder: Browsed, path: string): 'file' | 'directory' {
 }
 
 /** A link may have replaced the file or a directory above it since the last scan. */
-async function onDisk(folder: Browsed, path: string) {
+async function onDisk(folder: Browsed, path: string, mayBeLink = false) {
   try {
     const whole = join(await realpath(folder.record.directory), path)
     const stats = await lstat(whole)
-    if (stats.isFile() && (await realpath(whole)) === whole) return { whole, stats }
+    const isRightKind = stats.isFile() || (mayBeLink && stats.isSymbolicLink())
+    if (isRightKind && (await realpath(dirname(whole))) === dirname(whole)) return { whole, stats }
   } catch {
     // The file is gone or cannot be reached, which is reported below.
   }
@@ -58,8 +59,8 @@ function sizeOf(known: KnownFiles, path: string): number {
 }
 
 function syncedIn(known: KnownFiles, path: string): [name: string, type: 'file' | 'directory'][] {
-  return [...known.children(path)].flatMap(([name, { kind }]) =>
-    kind === 'file' || kind === 'directory' ? [[name, kind]] : [],
+  return [...known.children(path)].flatMap(([name, entry]) =>
+    (entry.kind === 'file' && !isLink(entry)) || entry.kind === 'directory' ? [[name, entry.kind]] : [],
   )
 }
 
@@ -120,7 +121,7 @@ export async function settle(folder: Browsed, path: string, keep: Settlement): P
       hint: `"kairos folder status ${folder.record.name}" lists the conflict copies`,
     })
   kindAt(folder, path)
-  const { whole } = await onDisk(folder, path)
+  const { whole } = await onDisk(folder, path, true)
   const beside = (name: string): string => join(dirname(whole), name)
   const { stem, extension, device, isShortened } = conflict
   const moved = async (): Promise<string | null> => {

@@ -69,12 +69,25 @@ function settleVerb(folder: Command, io: Io): void {
   })
 }
 
+function symlinksVerb(folder: Command, io: Io): void {
+  routeVerb(folder, io, routes.setFolderSymlinks, {
+    name: 'symlinks',
+    arguments: ['name', 'state'],
+    description: 'turn the sync of symbolic links on or off for all devices of a folder',
+    examples: ['kairos folder symlinks photos on', 'kairos folder symlinks photos off'],
+    text: ({ name, symlinks }) =>
+      printable(
+        symlinks ? `${name} syncs symbolic links` : `${name} skips symbolic links; those on the disks stay there`,
+      ),
+  })
+}
+
 function statusVerb(folder: Command, io: Io): void {
   const command = folder
     .command('status')
-    .description('scan a folder, and show its state, copies, conflicts and skipped files')
+    .description('scan a folder, and show its state, copies, devices, conflicts and skipped files')
     .argument('[name]', 'the name or id of the folder; the default is every folder')
-    .option('--wait', 'wait until the current changes are synced')
+    .option('--wait', 'wait until the current changes are synced, also those of busy files')
     .option('--verify', 'read every file again, whatever its time stamp says, and wait')
     .action(async (given: string | undefined, { wait = false, verify }: { wait?: boolean; verify?: true }) => {
       const client = createClient(io)
@@ -162,6 +175,7 @@ export const register: Register = (program, io) => {
   syncVerbs(folder, io)
   statusVerb(folder, io)
   settleVerb(folder, io)
+  symlinksVerb(folder, io)
   trashVerbs(folder, io)
   readVerbs(folder, io)
   pruningVerbs(folder, io)

@@ -11,6 +11,9 @@ export function checkFolder(folder: Joined): Finding {
   const id = folder.record.id.slice(0, 12)
   const { state, skipped, conflicts } = folder.status()
   const look = `\`kairos folder status ${id}\``
+  const names = folder.row().waitingFor?.join(', ')
+  if (names !== undefined)
+    return warning(CHECK, `folder ${id} is waiting for ${names}`, `start ${names}, or check the connection`)
   if (state === 'failed') return bad(CHECK, `folder ${id} cannot sync`, `${look} says why`)
   if (state === 'paused')
     return warning(CHECK, `folder ${id} is paused`, `${look} says why; \`kairos folder resume ${id}\` continues`)

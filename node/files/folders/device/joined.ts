@@ -15,8 +15,10 @@ import { unmarkFolder } from '../sync/marker.ts'
 import type { FolderSync, SyncStatus } from '../sync/ports.ts'
 import { catchUpWithHosts } from './catch-up.ts'
 import { FolderContents } from './contents.ts'
+import { Reporter } from './other-devices.ts'
 import type { FolderRow, FolderStatus } from './routes.ts'
 import { Vault, type Device } from './vault.ts'
+import { waitingOf } from './waiting.ts'
 import { writeFileDurable } from '../../../base/storage/files.ts'
 
 const record = z.strictObject({
@@ -48,6 +50,7 @@ export async function readRecords(node: NodeContext): Promise<FolderRecord[]> {
 export class Joined {
   readonly record: FolderRecord
   readonly vault: Vault
+  readonly reporter: Reporter
   /** It is present while the folder runs. */
   contents: FolderContents | undefined
   readonly #device: Device
@@ -62,6 +65,7 @@ export class Joined {
     this.record = given
     this.#device = device
     this.vault = new Vault(device, given, (version) => this.#saving.run(() => this.#accept(version)))
+    this.reporter = new Reporter(device, this.vault)
   }
 
   /** Records a new folder. An index from an earlier time is dropped, because it would turn missing files into deletions. */
@@ -97,6 +101,7 @@ export class Joined {
         now: () => node.clock.system(),
         clock: node.clock,
         onState: this.#announcer(),
+        onRound: () => this.#report(),
       })
       this.contents = new FolderContents(this.record, stateOf(node, id), this.#sync)
       this.#watching = this.#watch(this.#sync)
@@ -110,6 +115,7 @@ export class Joined {
     this.contents = undefined
     this.#stop.abort()
     await Promise.all([contents?.stop(), this.#sync?.stop(), this.#watching, this.#catchingUp])
+    await this.reporter.settled()
     this.vault.release()
   }
 
@@ -117,6 +123,7 @@ export class Joined {
     const { node } = this.#device
     const { id, directory, marker } = this.record
     await this.stop()
+    await this.reporter.leave()
     await this.#saving.run(() => storeOf(node).del(id))
     await rm(stateOf(node, id), { recursive: true, force: true })
     // The disk may be gone, which is a usual reason to remove a folder.
@@ -158,19 +165,25 @@ export class Joined {
   }
 
   /** Scans and merges, but waits only until `patience` aborts. An unfinished scan is never reported as in sync. */
-  async scanned(patience: AbortSignal): Promise<SyncStatus> {
+  async scanned(patience: AbortSignal, options?: { mayDelay: boolean }): Promise<SyncStatus> {
     const done = new AbortController()
     const waited = rest(2 ** 31 - 1, AbortSignal.any([patience, done.signal]))
-    const fresh = await Promise.race([this.#sync?.syncNow(), waited]).finally(() => done.abort())
+    const fresh = await Promise.race([this.#sync?.syncNow(options), waited]).finally(() => done.abort())
     const status = fresh ?? this.status()
     const isUnproven = fresh === undefined && (status.state === 'in sync' || status.state === 'incomplete')
     return isUnproven ? { ...status, state: 'syncing' } : status
   }
 
-  row({ state, reason, version, files, bytes, pending, conflicts }: SyncStatus = this.status()): FolderRow {
+  row(status: SyncStatus = this.status()): FolderRow {
+    const { state, reason, version, files, bytes, pending, conflicts } = status
     const { id, cell, name, directory, only } = this.record
     const counts = { files, bytes, pending, conflictCopies: conflicts.length, ...(only && { only }) }
-    return { name, id, cell, directory, state, reason: reason ?? null, version: version ?? null, ...counts }
+    const waiting = waitingOf(this.#device.node, cell, status)
+    return { name, id, cell, directory, state, reason: reason ?? null, version: version ?? null, ...counts, ...waiting }
+  }
+
+  #report(): void {
+    this.reporter.note(this.status(), this.record.only !== undefined)
   }
 
   /** Events reach the journal, so they hold only the id, and mark trouble and its end rather than every save. */
@@ -178,6 +191,7 @@ export class Joined {
     let announced: string | undefined
     return ({ state }) => {
       this.contents?.noteChange()
+      if (state === 'paused') this.#report()
       if (state === 'syncing' || state === announced) return
       announced = state
       this.#device.node.events.publish('folder', { id: this.record.id, state })

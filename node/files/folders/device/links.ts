@@ -101,6 +101,10 @@ async function fileMeant(folders: Folders, { name, id, vault }: Found, given: st
         hint: `"kairos folder status ${name} --wait" waits for the sync, and names skipped files; .kairosignore may also exclude it`,
       })
   }
+  if (entry?.kind === 'file' && entry.isLink)
+    throw new CodedError('E_INVALID_INPUT', `"${given}" is a symbolic link`, {
+      hint: 'give the path of the file itself',
+    })
   if (entry?.kind === 'file') return { path, fileName: names.at(-1)!, file: entry satisfies FileEntry }
   if (entry === undefined)
     throw new CodedError('E_FOLDER_UNKNOWN', `the folder ${name} has no file "${given}"`, {

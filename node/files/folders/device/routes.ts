@@ -30,6 +30,10 @@ const folder = named
     directory: z.string(),
     state: z.enum(['syncing', 'in sync', 'incomplete', 'paused', 'failed']),
     reason: z.string().nullable(),
+    waitingFor: z
+      .array(z.string())
+      .optional()
+      .describe('The nodes of the home cell that are away, if that is why it has failed'),
     version: z.string().nullable(),
     files: z.number(),
     bytes: z.number(),
@@ -45,10 +49,28 @@ const folder = named
   .meta({ id: 'Folder' })
 const member = z.object({ peerId: z.string(), name: z.string().nullable(), role })
 const copy = z.object({ host: z.string(), state: z.string(), message: z.string(), version: z.string().nullable() })
+const device = z.object({
+  peerId: z.string(),
+  name: z.string().nullable(),
+  isOlder: z.boolean().describe('It was last seen with a release before 0.6.0, which reports no progress'),
+  progress: z
+    .object({
+      state: z.enum(['syncing', 'in sync', 'incomplete', 'paused', 'failed', 'left']),
+      version: z.string().describe('The last version that it has merged'),
+      versionsBehind: z.number().nullable().describe('Null if its version does not precede that of this device'),
+      skipped: z.number(),
+      isPartial: z.boolean().describe('It holds only some paths'),
+      at: z.string().describe('When the home cell received this report'),
+    })
+    .nullable(),
+})
 const status = folder
   .extend({
     conflicts: z.array(z.string()),
     skipped,
+    delayed: z.array(z.string()).optional().describe('The files that keep changing, and are therefore sent later'),
+    symlinks: z.boolean().optional().describe('Present if symbolic links are synced'),
+    devices: z.array(device).optional().describe('The other devices; absent if the home cell did not report them'),
     trash: z.object({
       files: z.number(),
       bytes: z.number(),
@@ -345,6 +367,16 @@ export const unshareFolder = defineRoute({
   summary: 'Removes a node and the recovery keys that it issued from a folder, and makes a new key for later changes.',
   params: z.strictObject({ name, node, force }),
   answers: { document: members },
+})
+
+export const setFolderSymlinks = defineRoute({
+  method: 'PUT',
+  path: '/api/v1/folders/{name}/symlinks',
+  policy: 'admin',
+  subject: [],
+  summary: 'Turns the sync of symbolic links on or off for all devices of a folder.',
+  params: z.strictObject({ name, state: z.enum(['on', 'off']).describe('Whether symbolic links are synced') }),
+  answers: { document: named.extend({ symlinks: z.boolean() }) },
 })
 
 export const hostFolder = defineRoute({

@@ -13,12 +13,13 @@ import { checkFolder, checkTrash, measureFolders } from './health.ts'
 import { keyHandlers } from './keys.ts'
 import { linkHandlers } from './links.ts'
 import { liveDataWarnings } from './live-data.ts'
+import { otherDevices } from './other-devices.ts'
 import { pathInFolder } from './paths.ts'
 import { inSeconds, pruningHandlers } from './pruning.ts'
 import { recover, restore, timeOf } from './recovery.ts'
 import { orFromStore, type StoredFolder } from './without-quorum.ts'
 import * as routes from './routes.ts'
-import { membersOf, peerIdFor, requireOwner, setRole } from './sharing.ts'
+import { membersOf, peerIdFor, requireOwner, setRole, setSymlinks } from './sharing.ts'
 import { trashHandlers } from './trash.ts'
 
 /** How long a status waits for the scan, and then for the home cell's report of the copies. */
@@ -46,14 +47,22 @@ function reading(folders: Folders): Handler[] {
       const folder = folders.require(params.name)
       demand(caller, 'folder.read', folder.record.name)
       if (params.verify === true) await folder.verify(signal)
-      const status = await folder.scanned(params.wait === true || params.verify === true ? signal : briefly(signal))
-      const copies = await home.copies(folder.vault.address, briefly(signal)).catch(() => null)
-      const { conflicts, skipped } = status
+      const waits = params.wait === true || params.verify === true
+      const status = await folder.scanned(waits ? signal : briefly(signal), { mayDelay: !waits })
+      const [copies, devices] = await Promise.all([
+        home.copies(folder.vault.address, briefly(signal)).catch(() => null),
+        otherDevices(folders.device, folder.vault, briefly(signal)),
+        folder.reporter.settled(),
+      ])
+      const { conflicts, skipped, delayed } = status
       const access = await accessStatus(folders.device, folder.vault, signal)
       return {
         ...folder.row(status),
         conflicts,
         skipped,
+        ...(delayed && { delayed }),
+        ...(devices && { devices }),
+        ...(folder.vault.opened?.keyring.syncsLinks && { symlinks: true }),
         trash: folder.trashed(),
         ...access,
         warnings: [...(access.warnings ?? []), ...(await liveDataWarnings(folder))],
@@ -132,6 +141,11 @@ function changing(folders: Folders): Handler[] {
       const removal = { peerId: peerIdFor(node, params.node), role: undefined, force: params.force }
       const warnings = await setRole(folders.device, vault, removal, signal)
       return { name, id, members: membersOf(node, vault), warnings }
+    }),
+    serve(routes.setFolderSymlinks, async ({ params, signal }) => {
+      const { name, id, vault } = await folders.find(params.name, signal)
+      await setSymlinks(folders.device, vault, params.state === 'on', signal)
+      return { name, id, symlinks: params.state === 'on' }
     }),
     serve(routes.hostFolder, async ({ params, signal }) => {
       const { name, id, vault } = await folders.find(params.name, signal)

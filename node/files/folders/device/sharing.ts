@@ -3,10 +3,19 @@ import { hash } from 'node:crypto'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { memberId } from '../../../../protocols/shared/peer-id.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
-import { identityOf, roleOf, writeAccess, type Access, type Blocks, type Member } from '../format/index.ts'
+import {
+  identityOf,
+  roleOf,
+  writeAccess,
+  type Access,
+  type Blocks,
+  type Keyring,
+  type Member,
+} from '../format/index.ts'
 import { catchUpWithHosts } from './catch-up.ts'
 import { requireRoom, type NextList } from './list-room.ts'
 import type { FolderStatus } from './routes.ts'
+import { checkNewcomer, requireLinkReaders, withoutLinks } from './symlinks.ts'
 import type { Device, Vault } from './vault.ts'
 
 export const keyIdOf = ({ peerId }: { peerId: string }): string => hash('sha256', peerId).slice(0, 12)
@@ -55,7 +64,7 @@ export function requireOwner({ membership }: NodeContext, access: Access, deed =
 export async function changeAccess(
   device: Device,
   vault: Vault,
-  plan: (access: Access, isRepeat: boolean) => NextList | undefined,
+  plan: (access: Access, isRepeat: boolean) => (NextList & Pick<Keyring, 'syncsLinks'>) | undefined,
   signal: AbortSignal,
 ): Promise<string[]> {
   const { node } = device
@@ -64,7 +73,8 @@ export async function changeAccess(
   if (vault.mayBeBehindHosts) await catchUpWithHosts(device, vault.address, signal).catch(() => undefined)
   for (let warnings: string[] | undefined; ;) {
     signal.throwIfAborted()
-    const { version, keyring } = await vault.open(signal)
+    const opened = await vault.open(signal)
+    const { version, keyring } = opened
     const { access, tree } = version
     requireOwner(node, access)
     const next = plan(access, warnings !== undefined)
@@ -77,16 +87,17 @@ export async function changeAccess(
     ]
     const isRemoval = access.members.some(({ peerId }) => roleOf({ members }, peerId) === undefined)
     const keys = isRemoval ? { ...keyring, identities: [identityOf(), ...keyring.identities] } : keyring
-    const draft = async ({ put }: Blocks) => ({
-      access: await writeAccess(put, node.privateKey, access, members, keys),
-      tree,
+    const syncsLinks = next.syncsLinks ?? keyring.syncsLinks === true
+    const draft = async (blocks: Blocks) => ({
+      access: await writeAccess(blocks.put, node.privateKey, access, members, { ...keys, syncsLinks }),
+      tree: next.syncsLinks === false ? await withoutLinks(vault, opened, blocks, signal) : tree,
     })
     if ((await vault.amend(version, draft, signal)) !== undefined) return warnings
   }
 }
 
 /** Gives a node a role, or removes it. */
-export function setRole(
+export async function setRole(
   device: Device,
   vault: Vault,
   { peerId, role, force }: { peerId: string; role: Member['role'] | undefined } & Pick<NextList, 'force'>,
@@ -108,5 +119,27 @@ export function setRole(
     const others = access.members.filter((member) => member.peerId !== peerId)
     return { members: role === undefined ? others : [...others, { peerId, role }], force }
   }
-  return changeAccess(device, vault, plan, signal)
+  const { version, keyring } = await vault.open(signal)
+  requireOwner(device.node, version.access)
+  const isNewcomer = role !== undefined && roleOf(version.access, peerId) === undefined
+  const warnings = isNewcomer && keyring.syncsLinks ? await checkNewcomer(device, vault, peerId, signal) : []
+  return [...warnings, ...(await changeAccess(device, vault, plan, signal))]
+}
+
+/** Turning links off takes them out of the newest version, so that older releases can read it. They stay on the disks. */
+export async function setSymlinks(device: Device, vault: Vault, isOn: boolean, signal: AbortSignal): Promise<void> {
+  const isDone = (): boolean => (vault.opened!.keyring.syncsLinks === true) === isOn
+  // A node that was added during the check must be checked too.
+  for (await vault.open(signal); ;) {
+    const { access: checked } = vault.opened!.version
+    requireOwner(device.node, checked, 'turn symbolic links on or off')
+    if (isDone()) return
+    const devices = membersOf(device.node, vault).map(({ peerId }) => peerId)
+    if (isOn) await requireLinkReaders(device, vault, devices, signal)
+    const plan = ({ cid, members }: Access) =>
+      cid === checked.cid
+        ? { members: members.map(({ peerId, role }) => ({ peerId, role })), syncsLinks: isOn }
+        : undefined
+    await changeAccess(device, vault, plan, signal)
+  }
 }

@@ -13,9 +13,12 @@ export const skippedLines = (skipped: Extracted['skipped']): string[] =>
     skipped.map(({ path, reason }) => `${path}: ${reason}`),
   )
 
+const stateOf = ({ state, waitingFor }: FolderRow): string =>
+  waitingFor === undefined ? state : `waiting for ${waitingFor.join(', ')}`
+
 export function foldersText(folders: FolderRow[]): string {
   if (folders.length === 0) return 'This device syncs no folders. Add one with: kairos folder add DIRECTORY'
-  const rows = folders.map((one) => [one.name, one.id.slice(0, 12), one.state, amount(one), one.directory])
+  const rows = folders.map((one) => [one.name, one.id.slice(0, 12), stateOf(one), amount(one), one.directory])
   return table(
     ['NAME', 'ID', 'STATE', 'SIZE', 'DIRECTORY'],
     rows.map((row) => row.map(printable)),
@@ -68,15 +71,42 @@ function trashText({ name, trash }: FolderStatus): string {
   return `${amount(trash)}; no stored version has ${trash.unstored} of them, see "kairos folder trash ls ${name}"`
 }
 
+const DEVICE_STATES = { syncing: 'syncing', paused: 'paused', failed: 'cannot sync', 'in sync': '', incomplete: '' }
+
+function progressText({ isOlder, progress }: NonNullable<FolderStatus['devices']>[number]): string {
+  if (progress === null) return isOlder ? 'reports its progress from release 0.6.0 on' : 'has not reported any progress'
+  const { state, versionsBehind, skipped, isPartial, at } = progress
+  const age = `reported ${humanDuration((Date.now() - Date.parse(at)) / 1000)} ago`
+  if (state === 'left') return `has stopped syncing the folder (${age})`
+  const behind = versionsBehind === null ? 'at another version' : `${counted(versionsBehind, 'version')} behind`
+  const facts = [
+    versionsBehind === 0 ? 'up to date' : behind,
+    DEVICE_STATES[state],
+    skipped > 0 && `skips ${counted(skipped, 'file')}`,
+    isPartial && 'holds only a part',
+  ]
+  return `${facts.filter(Boolean).join(', ')} (${age})`
+}
+
+function nodeLines({ members, devices }: FolderStatus): string[] {
+  const lines = members.map(({ name, peerId, role }) => {
+    const device = devices?.find((one) => one.peerId === peerId)
+    return `${name ?? peerId}: ${role}${device === undefined ? '' : `, ${progressText(device)}`}`
+  })
+  const unknown = 'their progress is unknown, because no node of the home cell with release 0.6.0 has answered'
+  return devices === undefined && members.length > 1 ? [...lines, unknown] : lines
+}
+
 export function statusText(status: FolderStatus): string {
-  const { name, id, directory, state, reason, pending, version, members } = status
+  const { name, id, directory, state, reason, pending, version, waitingFor } = status
   const pairs: [string, string][] = [
     ['folder', `${name} (${id.slice(0, 12)})`],
     ['directory', directory],
-    ['state', reason === null ? state : `${state}: ${reason}`],
+    ['state', reason === null ? state : waitingFor === undefined ? `${state}: ${reason}` : reason],
     ['size', amount(status)],
   ]
   if (status.only !== undefined) pairs.push(['holds only', status.only.join(', ')])
+  if (status.symlinks === true) pairs.push(['symbolic links', 'synced'])
   if (pending.files > 0) pairs.push(['pending', pendingText(pending)])
   if (status.history !== undefined) pairs.push(['history', historyText(status.history)])
   // A node of release 1d45bbe reports no trash.
@@ -85,10 +115,8 @@ export function statusText(status: FolderStatus): string {
   return [
     list(pairs.map(([label, value]) => [label, printable(value)])).trimEnd(),
     ...section('Copies', copyLines(status)),
-    ...section(
-      'Nodes',
-      members.map((member) => `${member.name ?? member.peerId}: ${member.role}`),
-    ),
+    ...section('Nodes', nodeLines(status)),
+    ...section('Sent later, because they keep changing', status.delayed ?? []),
     ...section('Warnings', status.warnings ?? []),
     ...section('Conflict copies', status.conflicts),
     ...skippedLines(status.skipped),

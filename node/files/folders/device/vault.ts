@@ -163,8 +163,9 @@ export class Vault implements VersionStore {
   }
 
   async head(signal: AbortSignal): Promise<SyncVersion> {
-    const { version } = await this.open(signal).catch(withRemedy)
-    return { ...this.#syncVersionOf(version), restoredAt: this.#head?.restoredAt }
+    const { version, keyring } = await this.open(signal).catch(withRemedy)
+    const syncsLinks = keyring.syncsLinks === true
+    return { ...this.#syncVersionOf(version), restoredAt: this.#head?.restoredAt, syncsLinks }
   }
 
   async *history(signal: AbortSignal): AsyncGenerator<string> {

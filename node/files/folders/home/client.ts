@@ -17,7 +17,7 @@ import type { FolderHome } from './types.ts'
 
 /** These are the cell's answer. After any other failure the next full node is asked, as every request can be repeated. */
 const FINAL = /^E_(FOLDER_.*|HOST_.*|FORBIDDEN)$/
-
+const REPORTS_FROM_LEVEL = 3
 const OTHERS_MS = 1500
 
 class Unreached extends Error {}
@@ -72,13 +72,13 @@ class HomeCalls {
   /** Returns the answers of the other connected full nodes. */
   async askOthers(
     cell: string,
-    asked: string,
+    isAsked: (peerId: string) => boolean,
     request: FolderRequest,
     ended: AbortSignal,
   ): Promise<Partial<FolderAnswers>[]> {
     const { libp2p } = this.#node.network
     const others = fullNodesOf(this.#node, cell).filter(
-      (peer) => `${peer}` !== asked && libp2p.getConnections(peer).length > 0,
+      (peer) => isAsked(`${peer}`) && libp2p.getConnections(peer).length > 0,
     )
     const signal = AbortSignal.any([ended, AbortSignal.timeout(OTHERS_MS)])
     return Promise.all(others.map((peer) => this.#call(peer, request, signal).catch(() => ({}))))
@@ -123,7 +123,7 @@ export function createClient(
       return answer && { ...answer, peerId }
     },
     async damageElsewhere({ id, cell }, { peerId, version }, signal) {
-      const answers = await home.askOthers(cell, peerId, { op: 'head', id }, signal)
+      const answers = await home.askOthers(cell, (other) => other !== peerId, { op: 'head', id }, signal)
       return answers.flatMap(({ head }) => (head?.version === version ? (head.damaged ?? []) : []))
     },
     async watch({ id, cell }, known, signal) {
@@ -152,6 +152,13 @@ export function createClient(
       return [...rows, ...(await home.ask<'history'>(cell, { op: 'history', id, ...rest }, signal)).answer]
     },
     copies: async ({ id, cell }, signal) => (await home.ask<'copies'>(cell, { op: 'copies', id }, signal)).answer,
+    async devices({ id, cell }, report, signal) {
+      const [request, { self }] = [{ op: 'devices', id, report } as const, node.membership]
+      const knowsIt = (peerId: string) => Number(node.network.status(peerId)?.heads['folders']) >= REPORTS_FROM_LEVEL
+      const own = cell === self.cell ? server?.answer(request, self.peerId, signal).catch(() => undefined) : undefined
+      const answers = [...(await home.askOthers(cell, knowsIt, request, signal)), await own]
+      return answers.map((answer) => answer?.devices).filter((devices) => devices !== undefined)
+    },
     async setHosts({ id, cell }, hosts, signal) {
       await home.ask(cell, { op: 'hosts', id, hosts: [...hosts] }, signal)
     },

@@ -1,4 +1,4 @@
-/** Knows which nodes of folders run a release before 0.5.0, also while they are away. */
+/** Knows which release each node of a folder runs, also while they are away. */
 import { rest } from '../../../../protocols/shared/pause.ts'
 import { warning, type Finding } from '../../../base/host/findings.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
@@ -6,6 +6,15 @@ import { hasOlderFolders } from '../../../base/host/version.ts'
 
 const CONTACT_MS = 2000
 const CONTACT_AGAIN_MS = 30_000
+
+/** What a node's folder code can do, as far as it is known. */
+export const LEVEL = { unknown: 0, 'before 0.5.0': 1, '0.5.0': 2, '0.6.0': 3 }
+
+function levelIn(status: Parameters<typeof hasOlderFolders>[0]): number {
+  if (status === undefined) return LEVEL.unknown
+  if (hasOlderFolders(status)) return LEVEL['before 0.5.0']
+  return Number(status.heads['folders']) >= LEVEL['0.6.0'] ? LEVEL['0.6.0'] : LEVEL['0.5.0']
+}
 
 export const WHY_UPGRADE =
   'releases before 0.5.0 can delete files or undo edits when a folder is shared during an upload, and keep no trash'
@@ -25,16 +34,21 @@ export class Releases {
   readonly onStatus = ({ peerId }: { peerId: string }): void => void (this.#followed.has(peerId) && this.of(peerId))
 
   of(peerId: string): 'older' | 'current' | 'unknown' {
-    if (peerId === this.#node.membership.self.peerId) return 'current'
+    const level = this.levelOf(peerId)
+    return level === LEVEL.unknown ? 'unknown' : level < LEVEL['0.5.0'] ? 'older' : 'current'
+  }
+
+  levelOf(peerId: string): number {
+    if (peerId === this.#node.membership.self.peerId) return LEVEL['0.6.0']
     if (!this.#followed.has(peerId)) this.#followed.set(peerId, -Infinity)
     const store = this.#node.store('folder-releases')
-    const stored = store.getSync(peerId)?.[0]
-    const status = this.#node.network.status(peerId)
-    if (status === undefined) return stored === undefined ? 'unknown' : stored === 1 ? 'current' : 'older'
-    const isCurrent = !hasOlderFolders(status)
+    // Release 0.5.0 reads and writes only the first byte, which says whether the node has that release.
+    const [isCurrent, stored = isCurrent === undefined ? LEVEL.unknown : isCurrent + 1] = store.getSync(peerId) ?? []
+    const level = levelIn(this.#node.network.status(peerId))
+    if (level === LEVEL.unknown || level === stored) return stored
     // A failed write is repeated at the next look.
-    if (stored !== Number(isCurrent)) store.put(peerId, Uint8Array.of(Number(isCurrent))).catch(() => undefined)
-    return isCurrent ? 'current' : 'older'
+    store.put(peerId, Uint8Array.of(Number(level >= LEVEL['0.5.0']), level)).catch(() => undefined)
+    return level
   }
 
   older(peerIds: readonly string[]): string[] {
@@ -42,11 +56,16 @@ export class Releases {
   }
 
   /** Two devices need not be connected, so this briefly dials those that are not known to be upgraded. */
-  async contact(peerIds: readonly string[], ended: AbortSignal, againMs = CONTACT_AGAIN_MS): Promise<void> {
+  async contact(
+    peerIds: readonly string[],
+    ended: AbortSignal,
+    againMs = CONTACT_AGAIN_MS,
+    wanted = LEVEL['0.5.0'],
+  ): Promise<void> {
     const { network } = this.#node
     const signal = AbortSignal.any([ended, AbortSignal.timeout(CONTACT_MS)])
     const dial = async (peerId: string): Promise<void> => {
-      if (this.of(peerId) === 'current' || network.status(peerId) !== undefined) return
+      if (this.levelOf(peerId) >= wanted || network.status(peerId) !== undefined) return
       if (performance.now() - this.#followed.get(peerId)! < againMs) return
       this.#followed.set(peerId, performance.now())
       await network.connect(peerId, signal)

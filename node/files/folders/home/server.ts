@@ -11,6 +11,7 @@ import { folders, type Folder } from './commands.ts'
 import { ANSWER_WITHIN_MS, Commits, getterOf, type Home } from './commits.ts'
 import { Damage } from './damage.ts'
 import { versionsOf } from './deltas.ts'
+import type { DeviceReports } from './device-reports.ts'
 import { HistorySizes } from './history-size.ts'
 import type { Links } from './links.ts'
 import { adviceWhenBehind, isBehindHost, isStale, orphansOf } from './restored.ts'
@@ -40,14 +41,16 @@ export class HomeServer {
   readonly #sizes: HistorySizes
   readonly #links: Links
   readonly #damage: Damage
+  readonly #reports: DeviceReports
 
-  constructor(home: Home, stopped: AbortSignal, links: Links) {
+  constructor(home: Home, stopped: AbortSignal, links: Links, reports: DeviceReports) {
     const { node } = home
     this.#node = node
     this.#cell = node.cellState!
     this.#proposer = { cell: this.#cell, self: node.membership.self.peerId }
     this.#links = links
     this.#damage = new Damage(node, stopped)
+    this.#reports = reports
     this.#commits = new Commits(home, stopped)
     this.#sizes = new HistorySizes(node, stopped)
   }
@@ -55,7 +58,7 @@ export class HomeServer {
   async answer(request: FolderRequest, peerId: string, signal: AbortSignal): Promise<Partial<FolderAnswers>> {
     const limit = this.#node.membership.limitOf(peerId)
     requireRight(limit, ['folder.sync'], request.op === 'list' ? undefined : request.id)
-    await this.#cell.read()
+    if (request.op !== 'devices') await this.#cell.read()
     if (request.op === 'list') return { list: await this.#list(peerId, limit, signal) }
     const folder = this.#authorize(request, peerId)
     if (request.op === 'watch') return { watch: await this.#watch(request, signal) }
@@ -65,6 +68,7 @@ export class HomeServer {
       return { commit: await this.#commits.answer(request, peerId, signal) }
     }
     if (folder === undefined || request.op === 'commit') throw this.#unknown(request.id)
+    if (request.op === 'devices') return { devices: await this.#reports.answer(request.id, peerId, request.report) }
     if (request.op === 'history') return { history: await this.#history(request, signal) }
     if (request.op === 'copies') return { copies: await this.#copies(request.id, folder, signal) }
     if (request.op === 'hosts') return { hosts: await this.#setHosts(request, folder, signal) }

@@ -9,6 +9,7 @@ import type { ScheduledTasks } from '../../../base/host/scheduler.ts'
 import type { CellState } from '../../../mesh/cell/index.ts'
 import { createClient } from './client.ts'
 import { folderRoles, folders } from './commands.ts'
+import { DeviceReports } from './device-reports.ts'
 import { HostedVersions } from './hosted.ts'
 import { Links } from './links.ts'
 import { Pruning } from './pruning.ts'
@@ -48,7 +49,12 @@ function onFullNode(node: NodeContext, cell: CellState, releases: Releases): Run
   const shared = new SharedBlocks(node, stopped.signal)
   const isSharedWith = shared.isSharedWith.bind(shared)
   const links = new Links(node, shared)
-  const server = new HomeServer({ node, isShared: isSharedWith }, stopped.signal, links)
+  const server = new HomeServer(
+    { node, isShared: isSharedWith },
+    stopped.signal,
+    links,
+    new DeviceReports(node, releases),
+  )
   const [upkeep, pruning] = [new Upkeep(node, (id) => links.sweep(id)), new Pruning(node)]
   let [tasks, unsubscribe]: [ScheduledTasks | undefined, () => void] = [undefined, () => undefined]
   const scheduleUpkeep = (): void => {
@@ -65,8 +71,12 @@ function onFullNode(node: NodeContext, cell: CellState, releases: Releases): Run
       await serveCalls(
         network.libp2p,
         FOLDERS,
-        async (request, peer, signal) =>
-          folderAnswerCodec.encode(await server.answer(request, peer.toString(), signal)),
+        async (request, peer, signal) => {
+          const answer = await server.answer(request, peer.toString(), signal)
+          // The device's release is noted now, because the device may be away when an owner asks for it.
+          if (answer.head) releases.levelOf(peer.toString())
+          return folderAnswerCodec.encode(answer)
+        },
         stopped.signal,
       )
       const prefix = featureMapKeys('folders')

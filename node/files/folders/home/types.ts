@@ -1,5 +1,5 @@
 import type { CID } from 'multiformats/cid'
-import type { FolderAnswers } from '../../../../protocols/folders/index.ts'
+import type { DeviceReport, FolderAnswers } from '../../../../protocols/folders/index.ts'
 import type { HostedRow } from './hosted.ts'
 import type { Links } from './links.ts'
 import type { Pruning } from './pruning.ts'
@@ -54,6 +54,8 @@ export interface FolderHome {
   ): Promise<FolderAnswers['history']>
   /** `holders` counts the home cell's whole copies of the head. A host's `version` is the newest that it has whole. */
   copies(folder: FolderAddress, signal: AbortSignal): Promise<FolderAnswers['copies']>
+  /** Gives this device's report to the full nodes that are connected. With null, it returns each one's reports. */
+  devices(folder: FolderAddress, report: DeviceReport | null, signal: AbortSignal): Promise<FolderAnswers['devices'][]>
   setHosts(folder: FolderAddress, hosts: readonly string[], signal: AbortSignal): Promise<void>
   /** Ends the folder for all devices. The cell and the hosts keep its blocks for 30 days. */
   remove(folder: FolderAddress, signal: AbortSignal): Promise<void>

@@ -42,6 +42,7 @@ export async function baseAfterRollback(folder: Folder, signal: AbortSignal): Pr
 /**
  * Decides the conflicts with stored files from before a restore. As a rule the stored file keeps the name. Here the later
  * file does, unless the history knows it as older, because a copy of a directory gives old files new times.
+ * Without a base, as after a new join, a file that the history knows as older is no conflict either.
  */
 export async function preferNewer(folder: Folder, head: Version, steps: Step[], signal: AbortSignal): Promise<Step[]> {
   const { index, remote, options } = folder
@@ -49,16 +50,20 @@ export async function preferNewer(folder: Folder, head: Version, steps: Step[], 
   const conflicts = steps.flatMap((step) => {
     if (step.do !== 'set aside') return []
     const stored = remote.get(step.path)
-    return stored?.kind === 'file' && stored.mtimeMs <= rewoundMs ? [{ path: step.path, here: step.file, stored }] : []
+    if (stored?.kind !== 'file') return []
+    const isRewound = stored.mtimeMs <= rewoundMs
+    return isRewound || index.base.get(step.path) === undefined
+      ? [{ path: step.path, here: step.file, stored, isRewound }]
+      : []
   })
   if (conflicts.length === 0) return steps
   const paths = conflicts.map(({ path }) => path)
   const { traces } = await tracesOf(options.store, paths, signal)
   const decided = new Map<string, Step[]>()
-  for (const { path, here, stored } of conflicts) {
+  for (const { path, here, stored, isRewound } of conflicts) {
     const [{ hashes, since, isChange }, later] = [traces.get(path)!, await isLater(folder, path, stored)]
     if (hashes.has(here.hash) && !later) decided.set(path, [{ do: 'download', path, file: stored }])
-    if (hashes.has(here.hash) || !later || options.readOnly()) continue
+    if (!isRewound || hashes.has(here.hash) || !later || options.readOnly()) continue
     // What this device had sent itself was on its disk, so the later file is an edit of it.
     const copy: Step[] = isChange && since?.isOwn === true ? [] : [{ do: 'copy aside', path, file: stored }]
     decided.set(path, [...copy, { do: 'upload', path, file: here }])

@@ -49,6 +49,13 @@ const SENTENCES: [codes: RegExp, said: () => [message: string, hint?: string]][]
     /^E_FOLDER_(DENIED|UNKNOWN)$/,
     () => [t('The folder no longer allows this phone to do that.'), t('Ask its owner to share it again.')],
   ],
+  [
+    /^E_FOLDER_IGNORED$/,
+    () => [
+      t('The folder ignores this file, so none of your devices would get it.'),
+      t('Change `.kairosignore` at home and try again, or upload the file under another name.'),
+    ],
+  ],
   [/^E_ABORTED$/, () => [t('The transfer was stopped.')]],
 ]
 

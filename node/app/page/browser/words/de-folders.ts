@@ -6,6 +6,8 @@ export const deFolders = {
   offline: 'offline',
   'Syncing continues when this device reaches the folder’s home cell again.':
     'Der Abgleich geht weiter, sobald dieses Gerät die Heimatzelle des Ordners wieder erreicht.',
+  'waiting for {0}': 'wartet auf {0}',
+  '{0} (versions behind: {1})': '{0} (fehlende Versionen: {1})',
   incomplete: 'unvollständig',
   'has an encrypted copy': 'hat eine verschlüsselte Kopie',
   'is fetching its copy': 'holt gerade seine Kopie',

@@ -69,6 +69,10 @@ export const dePhone = {
   'Make room there, or raise `content.quota_bytes`, and try again.':
     'Dort Platz schaffen oder `content.quota_bytes` erhöhen und noch einmal versuchen.',
   'The folder no longer allows this phone to do that.': 'Der Ordner erlaubt das diesem Telefon nicht mehr.',
+  'The folder ignores this file, so none of your devices would get it.':
+    'Der Ordner ignoriert diese Datei, deshalb würde keines der Geräte sie bekommen.',
+  'Change `.kairosignore` at home and try again, or upload the file under another name.':
+    'Zu Hause `.kairosignore` ändern und noch einmal versuchen, oder die Datei unter einem anderen Namen hochladen.',
   'The transfer was stopped.': 'Die Übertragung wurde angehalten.',
   'Its name is `{0}`. If it is lost, run `kairos folder unshare FOLDER {0}` and `kairos member rm {0}` at home.':
     'Es heißt `{0}`. Wenn es verloren geht, zu Hause `kairos folder unshare ORDNER {0}` und `kairos member rm {0}` ausführen.',

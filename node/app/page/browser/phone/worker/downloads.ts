@@ -89,7 +89,8 @@ export class Downloads {
       const byName = new Map(rest.length === 0 ? entries : [])
       for (const file of files) {
         const entry = byName.get(nameOf(file.path))
-        if (entry?.kind !== 'file' || entry.hash === file.entry.hash || this.outdated.has(entry.hash)) continue
+        if (entry?.kind !== 'file' || entry.isLink) continue
+        if (entry.hash === file.entry.hash || this.outdated.has(entry.hash)) continue
         await this.#replace(home, { ...file, entry }, signal)
       }
     }

@@ -74,7 +74,8 @@ export class Member {
   async list({ folder, path }: Spot): Promise<Listed[] | undefined> {
     const [key, opened] = [`${folder} ${path}`, this.home.last(folder)]
     if (opened === undefined || !this.isConnected) return listings.get(key)
-    const { rest, entries } = await descend(this.home.lister(opened, this.signal), opened.version.tree, path)
+    const { rest, entries: all } = await descend(this.home.lister(opened, this.signal), opened.version.tree, path)
+    const entries = all.filter(([, entry]) => entry.kind !== 'file' || !entry.isLink)
     await (rest.length > 0 ? listings.delete(key) : listings.set(key, entries)).catch(() => undefined)
     return rest.length > 0 ? [] : entries
   }

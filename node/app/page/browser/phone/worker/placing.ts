@@ -46,7 +46,7 @@ export async function placeFor(
   for (let attempt = 1; ; attempt++) {
     const wanted = numberedName(upload.name, attempt)
     const [name = wanted, entry] = taken.get(folded(wanted)) ?? []
-    const isThere = entry?.kind === 'file' && entry.hash === upload.hash
+    const isThere = entry?.kind === 'file' && !entry.isLink && entry.hash === upload.hash
     if (isThere || entry === undefined) return { path: [...names, name].join('/'), isThere }
   }
 }

@@ -1,15 +1,17 @@
 /** The queue of uploads. A file leaves it only when the home cell has committed it, or when the person gives it up. */
 import { CodedError } from '../../../../../../protocols/shared/errors.ts'
+import { readPieces } from '../../../../../files/folders/format/pieces.ts'
 import { Tree } from '../../../../../files/folders/format/tree.ts'
 import type { Spot, UploadRow } from '../messages.ts'
 import { enqueue, queue, type Queued } from '../records.ts'
 import { outgoing, told } from './disk.ts'
 import type { Home } from './home.ts'
+import { refuseIgnored } from './ignored.ts'
 import { placeFor } from './placing.ts'
 import { dropSpool, Spool } from './spool.ts'
 
 /** Somebody must act on these. After any other failure the upload is repeated. */
-const LASTING = /^E_(DISK_FULL|QUOTA|FORBIDDEN|FOLDER_(DENIED|UNKNOWN|LIMIT|KEY))$/
+const LASTING = /^E_(DISK_FULL|QUOTA|FORBIDDEN|FOLDER_(DENIED|UNKNOWN|LIMIT|KEY|IGNORED))$/
 
 interface Upload {
   queued: Queued
@@ -112,6 +114,8 @@ export class Uploads {
         const list = home.lister(opened, signal)
         const wanted = { directory, name: queued.file.name, hash: entry.hash }
         const { path, isThere } = await placeFor(list, opened.version.tree, wanted)
+        const get = home.getter(opened, signal)
+        await refuseIgnored(path, await list(opened.version.tree), ({ pieces }) => readPieces(get, keyring, pieces))
         if (isThere) return path
         if (entry.size > opened.freeBytes) throw new CodedError('E_QUOTA', 'the home cell has no room for the file')
         this.#show(upload, { step: 'sending', progress: 0 })

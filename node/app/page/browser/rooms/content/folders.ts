@@ -57,8 +57,14 @@ function listOf(title: string, items: readonly unknown[]): TemplateResult | type
     </ul>`
 }
 
-function holdersOf({ cell, members, copies }: FolderStatus): unknown[] {
-  const devices = t('Devices: {0}', members.map(({ name, peerId }) => name ?? shortCid(peerId)).join(', '))
+function deviceOf({ name, peerId }: FolderStatus['members'][number], devices: FolderStatus['devices']): string {
+  const [label, progress] = [name ?? shortCid(peerId), devices?.find((one) => one.peerId === peerId)?.progress]
+  if (progress?.versionsBehind) return t('{0} (versions behind: {1})', label, count(progress.versionsBehind))
+  return progress?.versionsBehind === 0 && progress.state === 'in sync' ? `${label} (${t('in sync')})` : label
+}
+
+function holdersOf({ cell, members, copies, devices: others }: FolderStatus): unknown[] {
+  const devices = t('Devices: {0}', members.map((member) => deviceOf(member, others)).join(', '))
   if (copies === null) return [devices, t('The home cell {0} does not answer.', cell)]
   const hosts = copies.hosts.map(({ host, state, message }) => {
     const [tone, text] = COPIES[state] ?? ['bad', t('has no current copy')]
@@ -206,7 +212,8 @@ class SyncedFolders extends Room {
     const { id, name, directory, state, version, pending, conflictCopies } = folder
     if (state === 'incomplete') this.#incomplete.add(id)
     if (state === 'in sync') this.#incomplete.delete(id)
-    const [tone, text] = isCutOff(folder) ? ['watch', t('offline')] : STATES[state]
+    const away = folder.waitingFor === undefined ? t('offline') : t('waiting for {0}', list(folder.waitingFor))
+    const [tone, text] = isCutOff(folder) ? ['watch', away] : STATES[state]
     const left = t('Still to sync: {0} ({1})', count(pending.files), bytes(pending.bytes))
     const { bytesPerSecond = 0, secondsLeft } = pending
     const pace =

@@ -1,0 +1,80 @@
+/** Tells the home cell how far this device has got, and reads there how far the others have. */
+import { isDeepStrictEqual } from 'node:util'
+import type { DeviceReport } from '../../../../protocols/folders/index.ts'
+import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
+import { LEVEL } from '../home/releases.ts'
+import type { SyncStatus } from '../sync/ports.ts'
+import type { FolderStatus } from './routes.ts'
+import { membersOf } from './sharing.ts'
+import type { Device, Vault } from './vault.ts'
+
+const REPORT_MS = 2000
+
+export class Reporter {
+  readonly #device: Device
+  readonly #vault: Vault
+  readonly #sending = new Semaphore(1)
+  #latest: DeviceReport | undefined
+  #sent: DeviceReport | undefined
+  #isQueued = false
+
+  constructor(device: Device, vault: Vault) {
+    this.#device = device
+    this.#vault = vault
+  }
+
+  /** A report that reaches no node is sent again after the next round. */
+  note({ state, version, skipped }: SyncStatus, isPartial: boolean): void {
+    const head = this.#vault.opened?.version
+    const merged = head !== undefined && head.cid === version ? { version, sequence: head.sequence } : this.#latest
+    if (merged === undefined || membersOf(this.#device.node, this.#vault).length < 2) return
+    this.#send({ version: merged.version, sequence: merged.sequence, state, skipped: skipped.length, isPartial })
+  }
+
+  /** Says that this device no longer syncs the folder. */
+  async leave(): Promise<void> {
+    if (this.#latest !== undefined) this.#send({ ...this.#latest, state: 'left' })
+    await this.settled()
+  }
+
+  async settled(): Promise<void> {
+    await this.#sending.settled()
+  }
+
+  #send(report: DeviceReport): void {
+    this.#latest = report
+    if (this.#isQueued) return
+    this.#isQueued = true
+    void this.#sending.run(async () => {
+      this.#isQueued = false
+      const latest = this.#latest!
+      if (isDeepStrictEqual(latest, this.#sent)) return
+      const { home } = this.#device
+      const answers = await home.devices(this.#vault.address, latest, AbortSignal.timeout(REPORT_MS)).catch(() => [])
+      this.#sent = answers.length > 0 ? latest : undefined
+    })
+  }
+}
+
+/** Asks the home cell about each device but this one. @returns undefined if no node of release 0.6.0 has answered */
+export async function otherDevices(
+  { node, home }: Device,
+  vault: Vault,
+  signal: AbortSignal,
+): Promise<FolderStatus['devices']> {
+  const others = membersOf(node, vault).filter(({ peerId }) => peerId !== node.membership.self.peerId)
+  if (others.length === 0) return []
+  const answers = await home.devices(vault.address, null, signal)
+  if (answers.length === 0) return undefined
+  const head = vault.opened!.version
+  return others.map(({ peerId, name }) => {
+    const rows = answers.flat().filter((row) => row.peerId === peerId)
+    const [last] = rows.flatMap(({ report }) => report ?? []).sort((a, b) => b.at - a.at)
+    const level = Math.max(...rows.map((row) => row.level), LEVEL.unknown)
+    const isOlder = level !== LEVEL.unknown && level < LEVEL['0.6.0']
+    if (last === undefined || isOlder) return { peerId, name, isOlder, progress: null }
+    const { sequence, at, ...said } = last
+    const versionsBehind = last.version === head.cid ? 0 : sequence < head.sequence ? head.sequence - sequence : null
+    return { peerId, name, isOlder, progress: { ...said, versionsBehind, at: new Date(at).toISOString() } }
+  })
+}

@@ -1,0 +1,27 @@
+/** A home cell that is merely off is no fault. The device names the nodes that it waits for, and suggests no remedy. */
+import type { NodeContext } from '../../../base/host/node-context.ts'
+import { fullNodesOf } from '../../../mesh/membership/index.ts'
+import type { SyncStatus } from '../sync/ports.ts'
+import type { FolderRow } from './routes.ts'
+
+const UNANSWERED = /^E_(NO_QUORUM|PEER_UNREACHABLE|STOPPING)$/
+
+/** Programs and earlier pages know this situation by the state `failed` and the words "can be reached". */
+export function waitingOf(
+  node: NodeContext,
+  cell: string,
+  { state, code = '' }: SyncStatus,
+): Pick<FolderRow, 'reason' | 'waitingFor'> | undefined {
+  if (state !== 'failed' || !UNANSWERED.test(code)) return undefined
+  const { membership, network } = node
+  const others = fullNodesOf(node, cell)
+    .map(String)
+    .filter((peerId) => peerId !== membership.self.peerId)
+  if (others.length === 0 && membership.self.role === 'full' && membership.self.cell === cell) return undefined
+  // A connection outlives a machine that was switched off.
+  const away = others.filter((peerId) => network.status(peerId) === undefined)
+  const names = (away.length > 0 ? away : others).flatMap((peerId) => membership.member(peerId)?.name ?? []).sort()
+  const waitingFor = names.length > 0 ? names : [cell]
+  const reason = `waiting for ${waitingFor.join(', ')}; syncing continues when the home cell ${cell} can be reached`
+  return { reason, waitingFor }
+}
