@@ -116,7 +116,7 @@ describe('a phone behind a router', function () {
     await choose('draft.tmp', Buffer.from('A draft.'))
     await see('The folder ignores this file, so none of your devices would get it.')
     await writeFile(rules, '')
-    await home.stage.did('desk', ['folder', 'status', '--wait'])
+    await home.desk.did(['folder', 'status', '--wait'])
     await press('Try again')
     expect(String(await atHome('draft.tmp'))).to.equal('A draft.')
     await press('Hide finished')

@@ -37,7 +37,7 @@ export class MemoryVersions {
         }),
         keptMs: async () => this.keptMs,
       },
-      head: async () => (before('head'), { ...this.head, restoredAt: this.restoredAt }),
+      head: async () => (before('head'), { ...this.head, restoredAt: this.restoredAt, syncsLinks: this.syncsLinks }),
       async *history() {
         yield* history.map(({ id }) => id).reverse()
       },

@@ -163,7 +163,7 @@ describe('a folder in everyday use on real nodes', function () {
       if (role === 'full') {
         await admit(node, role)
         running[node] = await stage.run(node)
-        await eventually('the server votes', async () => (await stage.json('desk', ['status'])).cell?.voters === 2)
+        await eventually('the server votes', async () => (await stage.json('desk', ['cell'])).voters.length === 2)
         await folder('desk', 'share', 'docs', node)
         await folder(node, 'join', 'docs', at(node))
         await sync(node)
