@@ -177,7 +177,7 @@ describe('a folder in everyday use on real nodes', function () {
       })
       assert.doesNotMatch(said, /recover|failed/)
       assert.match(await folder(node, 'ls'), /waiting for desk/)
-      assert.match((await stage.kairos(node, ['doctor'])).stdout, /WARN +folders +folder \w+ is waiting for desk/)
+      assert.match((await stage.kairos(node, ['doctor'])).stdout, /WARN +folders: folder \w+ is waiting for desk/)
       running.desk = await stage.run('desk')
       await eventually('the folder syncs again', async () => (await folder(node, 'ls')).includes('waiting') === false)
     })
