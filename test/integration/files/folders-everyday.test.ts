@@ -32,7 +32,7 @@ describe('a folder in everyday use on real nodes', function () {
   before(async function () {
     needs(this, 'POSIX')
     stage = await Stage.open()
-    await stage.did('desk', ['init', '--name', 'desk', ...PROFILE])
+    await stage.did('desk', ['init', '--name', 'desk', '--cell', 'home', ...PROFILE])
     running = { desk: await stage.run('desk') }
     await admit('laptop', 'light')
     running.laptop = await stage.run('laptop')
@@ -179,6 +179,8 @@ describe('a folder in everyday use on real nodes', function () {
       assert.match(await folder(node, 'ls'), /waiting for desk/)
       assert.match((await stage.kairos(node, ['doctor'])).stdout, /WARN +folders: folder \w+ is waiting for desk/)
       running.desk = await stage.run('desk')
+      // Both nodes have new ports.
+      await stage.did(node, ['peer', 'connect', (await stage.json('desk', ['id'])).addresses[0]])
       await eventually('the folder syncs again', async () => (await folder(node, 'ls')).includes('waiting') === false)
     })
   }

@@ -84,6 +84,16 @@ class HomeCalls {
     return Promise.all(others.map((peer) => this.#call(peer, request, signal).catch(() => ({}))))
   }
 
+  /** Returns the answers of the connected full nodes that can decode the request, including this one. */
+  async devices(cell: string, request: FolderRequest & { op: 'devices' }, signal: AbortSignal) {
+    const { network, membership } = this.#node
+    const knowsIt = (peerId: string): boolean => Number(network.status(peerId)?.heads['folders']) >= REPORTS_FROM_LEVEL
+    const server = cell === membership.self.cell ? this.#server : undefined
+    const own = server?.answer(request, membership.self.peerId, signal).catch(() => undefined)
+    const answers = [...(await this.askOthers(cell, knowsIt, request, signal)), await own]
+    return answers.map((answer) => answer?.devices).filter((devices) => devices !== undefined)
+  }
+
   async #call(peer: PeerId, request: FolderRequest, signal: AbortSignal): Promise<Partial<FolderAnswers>> {
     const name = this.#node.membership.member(peer)?.name ?? peer.toString()
     const missing = (cause: unknown) =>
@@ -131,12 +141,9 @@ export function createClient(
     },
     commit: ({ id, cell }, { base, version, hosts = [] }, signal) =>
       commits.run(id, signal, async () => {
+        const request = { op: 'commit' as const, id, base, version, hosts: [...hosts] }
         for (;;) {
-          const { answer } = await home.ask<'commit'>(
-            cell,
-            { op: 'commit', id, base, version, hosts: [...hosts] },
-            signal,
-          )
+          const { answer } = await home.ask<'commit'>(cell, request, signal)
           if (answer !== 'pending') return answer === 'committed'
         }
       }),
@@ -152,13 +159,7 @@ export function createClient(
       return [...rows, ...(await home.ask<'history'>(cell, { op: 'history', id, ...rest }, signal)).answer]
     },
     copies: async ({ id, cell }, signal) => (await home.ask<'copies'>(cell, { op: 'copies', id }, signal)).answer,
-    async devices({ id, cell }, report, signal) {
-      const [request, { self }] = [{ op: 'devices', id, report } as const, node.membership]
-      const knowsIt = (peerId: string) => Number(node.network.status(peerId)?.heads['folders']) >= REPORTS_FROM_LEVEL
-      const own = cell === self.cell ? server?.answer(request, self.peerId, signal).catch(() => undefined) : undefined
-      const answers = [...(await home.askOthers(cell, knowsIt, request, signal)), await own]
-      return answers.map((answer) => answer?.devices).filter((devices) => devices !== undefined)
-    },
+    devices: ({ id, cell }, report, signal) => home.devices(cell, { op: 'devices', id, report }, signal),
     async setHosts({ id, cell }, hosts, signal) {
       await home.ask(cell, { op: 'hosts', id, hosts: [...hosts] }, signal)
     },

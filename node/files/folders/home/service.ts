@@ -49,12 +49,8 @@ function onFullNode(node: NodeContext, cell: CellState, releases: Releases): Run
   const shared = new SharedBlocks(node, stopped.signal)
   const isSharedWith = shared.isSharedWith.bind(shared)
   const links = new Links(node, shared)
-  const server = new HomeServer(
-    { node, isShared: isSharedWith },
-    stopped.signal,
-    links,
-    new DeviceReports(node, releases),
-  )
+  const reports = new DeviceReports(node, releases)
+  const server = new HomeServer({ node, isShared: isSharedWith }, stopped.signal, links, reports)
   const [upkeep, pruning] = [new Upkeep(node, (id) => links.sweep(id)), new Pruning(node)]
   let [tasks, unsubscribe]: [ScheduledTasks | undefined, () => void] = [undefined, () => undefined]
   const scheduleUpkeep = (): void => {
