@@ -156,10 +156,16 @@ export class TestMesh {
   summary(cell: string, sites: TestNode[], reports: Uint8Array[], signers = this.cell(cell)): Uint8Array {
     const opened = reports.map((bytes) => siteReport(reportIn(bytes), bytes)!).sort(compareSiteReports)
     const body = summaryCodec.encode(summarise({ mesh: this.mesh, cell, roster: rosterOf(keysOf(sites)) }, opened))
-    const bytes = sealSummary(
-      body,
-      signers.map((node) => [node.key, node.sign(DOMAIN.summary, body)]),
+    return this.know(
+      sealSummary(
+        body,
+        signers.map((node) => [node.key, node.sign(DOMAIN.summary, body)]),
+      ),
     )
+  }
+
+  /** Lets the validators hold a report or a summary, and a block carry it. */
+  know(bytes: Uint8Array): Uint8Array {
     this.#known.set(hex(sha256(bytes)), { ...this.ports.openReport(bytes, '')!, bytes })
     return bytes
   }

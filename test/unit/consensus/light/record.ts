@@ -13,9 +13,9 @@ export class TestRecord extends TestMesh implements ExportChain {
   readonly #states: Uint8Array[] = []
   readonly #sets = new Map<string, Uint8Array>()
 
-  constructor() {
-    super({ alpha: 2, beta: 2, gamma: 2, delta: 2 })
-    this.genesis = genesisCodec.encode(genesisOf(this))
+  constructor(sizes: Record<string, number> = { alpha: 2, beta: 2, gamma: 2, delta: 2 }, version: 1 | 2 | 3 = 1) {
+    super(sizes, {}, version)
+    this.genesis = genesisCodec.encode(this.founding)
   }
 
   /** One epoch, whose validators hold a report of every node. */
