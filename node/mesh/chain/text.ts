@@ -9,6 +9,7 @@ type Pair = [label: string, value: string]
 
 /** A line names at most this many dissenters. */
 const MAX_IN_LINE = 4
+const LOW_POWER = 0.9
 
 /** The chain in one line of `status`. */
 export function chainText(chain: ChainSummary): string {
@@ -16,7 +17,7 @@ export function chainText(chain: ChainSummary): string {
   const head =
     height === 0 || magnitudeSquared === null
       ? 'no epoch is final yet'
-      : `epoch ${height} of ${chain.time}, T_global agreed ${power(magnitudeSquared, collapsed === true)}${verdictText(chain)}`
+      : `epoch ${height} of ${chain.time}, T_global agreed ${power(magnitudeSquared, collapsed === true)}${verdictText(chain)}${whyLow(magnitudeSquared, collapsed, chain.weightAgreeing)}`
   const pace = finalizedMs === null ? '' : `, final after ${ms(finalizedMs.p50)} (p99 ${ms(finalizedMs.p99)})`
   const late = behind === 0 ? '' : `, ${behind} behind`
   const trouble = problem === null ? '' : `; ${problem.message} (${problem.code})${remedyOf(problem)}`
@@ -74,7 +75,7 @@ function columns(row: EpochRow): string[] {
     nameOr(row.proposerName, row.proposer),
     String(row.reports),
     row.magnitudeSquared.toFixed(3),
-    row.collapsed ? 'collapsed' : 'open',
+    row.collapsed ? 'phase-locked' : 'no lock',
     String(row.governance),
     String(row.evidence),
     row.cid,
@@ -125,7 +126,10 @@ function headPairs(epoch: EpochDocument): Pair[] {
     ['epoch', `${epoch.height}, ${epoch.cid}`],
     ['time', epoch.time],
     ['proposed by', `${nameOr(epoch.proposerName, epoch.proposer)} in round ${epoch.round}`],
-    ['T_global', `${point(epoch.t)}, ${power(epoch.magnitudeSquared, epoch.collapsed)}`],
+    [
+      'T_global',
+      `${point(epoch.t)}, ${power(epoch.magnitudeSquared, epoch.collapsed)}${whyLow(epoch.magnitudeSquared, epoch.collapsed, epoch.decision.agreeing)}`,
+    ],
     ['median', point(epoch.median)],
     ...verdictPairs(epoch),
     ['previous', epoch.previous],
@@ -206,7 +210,13 @@ export function counted(count: number, what: string): string {
 }
 
 function power(magnitudeSquared: number, collapsed: boolean): string {
-  return `|T|² ${magnitudeSquared.toFixed(3)}${collapsed ? ', collapsed' : ''}`
+  return `|T|² ${magnitudeSquared.toFixed(3)}${collapsed ? ', phase-locked' : ''}`
+}
+
+/** Two thirds of the weight make a lock, so a low mean beside it needs an explanation. */
+function whyLow(magnitudeSquared: number, collapsed: boolean | null, agreeing: number | undefined): string {
+  if (collapsed !== true || magnitudeSquared >= LOW_POWER || agreeing === undefined) return ''
+  return ` (${Math.round(100 * agreeing)} % of the weight agrees; |T|² is that of the mean of all sites)`
 }
 
 function ms(value: number): string {
@@ -275,7 +285,7 @@ function policyPairs(policy: Policy): [string, string][] {
   return [
     ['pace', pace],
     ['trusting period', humanDuration(policy.trustingMs / 1000)],
-    ['collapse', `at |T|² ${(policy.collapseThreshold / ONE_Q30).toFixed(3)}`],
+    ['phase lock', `at |T|² ${(policy.collapseThreshold / ONE_Q30).toFixed(3)}`],
     ['of one operator', `at most ${counted(policy.maxValidators, 'validator')}`],
     ['two votes', policy.doubleVote === 'remove' ? 'put a validator out for good' : 'are noted'],
   ]

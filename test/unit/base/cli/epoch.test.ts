@@ -19,7 +19,7 @@ describe('the record in text', () => {
   it('says what is not as it should be', () => {
     const problem = { code: 'E_NO_QUORUM', message: 'validators are missing' }
     const text = chainText({ ...CHAIN, role: 'follower', behind: 12, trust: 'checkpoint', collapsed: true, problem })
-    expect(text).to.match(/\|T\|² 0.850, collapsed, .* 12 behind \(follows 6 validators; rests on the checkpoint\)/)
+    expect(text).to.match(/\|T\|² 0.850, phase-locked.* 12 behind \(follows 6 validators; rests on the checkpoint\)/)
     expect(text).to.match(/; validators are missing \(E_NO_QUORUM\)$/)
   })
 
@@ -35,7 +35,7 @@ describe('the record in text', () => {
     ]).split('\n')
     expect(head).to.match(/^HEIGHT +TIME +ROUND +PROPOSER +REPORTS +\|T\|² +STATE +CHANGES +EVIDENCE +CID$/)
     expect(first).to.match(/^ +1234 .* 0 +alpha-1 +2 +0.850 +open +1 +0 +bafy/)
-    expect(second).to.contain(EPOCH_ROW.proposer).and.contain('collapsed')
+    expect(second).to.contain(EPOCH_ROW.proposer).and.contain('phase-locked')
   })
 
   it('shows of one epoch who signed and which reports counted, attestations, changes and evidence', () => {

@@ -18,7 +18,7 @@ describe('validators in text', () => {
     const fast = { ...VALIDATORS.policy, epochMs: 5 }
     expect(validatorsText({ ...VALIDATORS, policy: fast })).to.match(/^pace: +an epoch every 5 ms, /m)
     expect(text).to.match(/^trusting period: +14d/m)
-    expect(text).to.match(/^collapse: +at \|T\|² 0.950$/m)
+    expect(text).to.match(/^phase lock: +at \|T\|² 0.950$/m)
     expect(text).to.match(/^two votes: +put a validator out for good$/m)
   })
 

@@ -120,7 +120,7 @@ for (const version of [2, 3] as const)
       const { epoch, recomputed } = verifyEpochFile(file, trustOf(mesh))
       expect(recomputed).to.equal(true)
       expect(epochText(epoch)).to.match(
-        /frequency +50\.03 Hz, the mean from .+\ndissent +d-1 of cell d, an island at 50\.18 Hz/,
+        /frequency: +50\.03 Hz, the mean from .+\ndissent: +d-1 of cell d, an island at 50\.18 Hz/,
       )
       const stateless = verifyEpochFile(encodeExport({ ...decodeExport(file), state: null }), trustOf(mesh)).epoch
       expect(stateless.dissent!.named.map(({ name }) => name)).to.deep.equal(['d-1'])
