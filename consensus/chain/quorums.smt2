@@ -89,3 +89,36 @@
 (push) (echo "holds: the reports of a summary never weigh more than their operator")
 (assert (and (>= share 0) (>= weight 0) (<= 0 reporting sites) (<= (* share sites) weight)))
 (assert (> (* share reporting) weight)) (check-sat) (pop)
+
+; The mesh as the reference. A is the weight that one locked site is in step with, itself included, and B that of another.
+; code node/sensing/signals/reference/rules.ts: (taken += weight) >= NEEDED_WEIGHT
+; code node/sensing/signals/reference/rules.ts: NEEDED_WEIGHT = 2 / 3 - 1e-9
+(push) (echo "holds: two honest sites that lock to the mesh are in step with a common honest site")
+(assert (and fewLiars (collapsed A total) (collapsed B total) (= both lyingBoth))) (check-sat) (pop)
+
+(push) (echo "fails: the same, if half of the weight were enough")
+(assert (and fewLiars (crosses A total) (crosses B total) (= both lyingBoth))) (check-sat) (pop)
+
+(push) (echo "holds: liars cannot keep honest sites that are in step from a lock")
+(assert (and fewLiars (not (collapsed (- total lyingBoth lyingA lyingRest) total)))) (check-sat) (pop)
+
+; A is now the weight that has a frequency. At least half of it lies at or below the median, and more than half at or above.
+; If the median were outside the honest values, one of these halves would consist of liars.
+; code consensus/chain/reference.ts: 3 * weightOf(measured) < 2 * totalWeight
+; code consensus/chain/reference.ts: 2 * (below += weight) >= total
+(define-fun liarsHoldHalf () Bool (>= (* 2 (+ lyingBoth lyingA)) A))
+(push) (echo "holds: the agreed frequency lies between those of two honest sites")
+(assert (and fewLiars (collapsed A total) liarsHoldHalf)) (check-sat) (pop)
+
+(push) (echo "fails: the same, if any weight could name a frequency")
+(assert (and fewLiars (> honestA 0) liarsHoldHalf)) (check-sat) (pop)
+
+; A is now the weight that cannot compare the heaviest rhythm. It holds only liars, or else the honest sites whose rhythm
+; the liars of B have outweighed.
+; code consensus/chain/reference.ts: 3 * weightOf(others) < totalWeight
+(push) (echo "holds: liars cannot turn the policy auto back to the oscillator")
+(assert (and fewLiars (couldHalt A total) (= both 0)))
+(assert (or (= honestA 0) (and (<= B lyingRest) (<= honestA B)))) (check-sat) (pop)
+
+(push) (echo "fails: the same, if one site were enough")
+(assert (and fewLiars (> A 0) (= honestA 0))) (check-sat) (pop)
