@@ -1,6 +1,6 @@
-import { bandPpm, isLocked } from './reference.ts'
+import { bandPpm, isLocked, knowsReferences } from './reference.ts'
 import { hasSummaries } from './sites.ts'
-import type { ComplexQ30, Policy, Reference, SiteValue } from './types.ts'
+import type { ComplexQ30, MeshState, Policy, Reference, SiteValue } from './types.ts'
 
 /** Until a mesh is quiet, its idle epochs come after this many times `epochMs`. */
 export const IDLE_FACTOR = 10
@@ -25,6 +25,11 @@ export function pulseMs({ epochMs, idleEpochMs }: Pace): number {
 /** Whether idle epochs are so rare that the mesh needs wake-ups and heartbeats (protocols/pace/spec.md). */
 export function isQuiet(policy: Pace): boolean {
   return policy.idleEpochMs > pulseMs(policy)
+}
+
+/** A lock to the mesh lets even a chain with frequent idle epochs rest, so its sites must be able to wake it. */
+export function hasWakeUps(state: Pick<MeshState, 'policy' | 'version'>): boolean {
+  return isQuiet(state.policy) || knowsReferences(state)
 }
 
 /**

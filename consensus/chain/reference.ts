@@ -1,5 +1,5 @@
 import { compareBytes } from '../light/bytes.ts'
-import { MAX_HEADER_DISSENTERS } from './limits.ts'
+import { MAX_HEADER_DISSENTERS, MAX_OMEGA } from './limits.ts'
 import { REFERENCE_VERSION, rhythmOf } from './sites.ts'
 import type { AgreedFrequency, Dissent, EpochHeader, MeshState, Policy, Reference, SiteValue } from './types.ts'
 
@@ -114,7 +114,9 @@ function agreedFrequency(locked: readonly WeighedSite[], totalWeight: number): A
   const isUsual = 10 * (Math.abs(middle.toMs - usualEnd) + Math.abs(middle.spanMs - usualSpan)) <= usualSpan
   const [toMs, spanMs] = isUsual ? [middle.toMs, middle.spanMs] : [usualEnd, usualSpan]
   const nominalHz = nominalHzOf(locked[0]!.omega ?? 0)
-  return { hz: hertzOf(middle.offsetPpb, nominalHz), nominalHz, fromMs: Math.max(0, toMs - spanMs), toMs }
+  const hz = hertzOf(middle.offsetPpb, nominalHz)
+  // A report may name any ω, and a header that cannot be encoded would halt the chain.
+  return hz > 0 && hz <= MAX_OMEGA ? { hz, nominalHz, fromMs: Math.max(0, toMs - spanMs), toMs } : undefined
 }
 
 /** A report's ω has twelve digits, so ten are left of the frequency that was configured. */

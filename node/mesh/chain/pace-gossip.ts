@@ -1,4 +1,4 @@
-import { isQuiet } from '../../../consensus/chain/pace.ts'
+import { hasWakeUps } from '../../../consensus/chain/pace.ts'
 import { paceCodec, paceTopic, type PaceMessage } from '../../../protocols/pace/index.ts'
 import { codeOf } from '../../../protocols/shared/errors.ts'
 import { ACCEPT, ignore, reject } from '../../../protocols/shared/verdict.ts'
@@ -9,7 +9,7 @@ import type { EarlyContext } from '../../base/host/node-context.ts'
 /** An author sends at most one heartbeat a second, and one wake-up for each epoch. */
 const BUDGET = { ratePerSecond: 50, burst: 100 }
 
-/** Connects the chain's pace to its gossip topic, as soon as the chain is quiet. */
+/** Connects the chain's pace to its gossip topic, as soon as the chain has wake-ups. */
 export function create(node: EarlyContext): RunningFeature {
   const { mesh, network, membership, log } = node
   const topic = paceTopic(membership.meshId)
@@ -19,7 +19,7 @@ export function create(node: EarlyContext): RunningFeature {
   let unsubscribe = (): void => undefined
 
   function join(): void {
-    if (hasJoined || !isQuiet(mesh.state.policy)) return
+    if (hasJoined || !hasWakeUps(mesh.state)) return
     hasJoined = true
     mesh.pace.connect(send, listen)
   }

@@ -2,7 +2,7 @@ import type { Clock } from '../../../consensus/bft/index.ts'
 import { hex, isQuorum, powerOf, totalPower, type MeshState } from '../../../consensus/chain/index.ts'
 import { isPending } from '../../../consensus/chain/governance.ts'
 import { MAX_MOTIONS_OF_CELL } from '../../../consensus/chain/limits.ts'
-import { isQuiet, pulseMs } from '../../../consensus/chain/pace.ts'
+import { hasWakeUps, isQuiet, pulseMs } from '../../../consensus/chain/pace.ts'
 import { hasSummaries } from '../../../consensus/chain/sites.ts'
 import { MAX_WAKE_EPOCHS, type PaceMessage } from '../../../protocols/pace/index.ts'
 
@@ -79,11 +79,11 @@ export class ChainPace {
     this.#cancel()
   }
 
-  /** Asks for so many further epochs now. It does nothing unless the chain is quiet. */
+  /** Asks for so many further epochs now. It does nothing in a chain without wake-ups. */
   wake(epochs = 1): void {
-    const { policy, height } = this.#init.state()
-    const message = { type: 'wake', height: height + epochs } as const
-    if (isQuiet(policy) && this.#takeWake(message.height)) this.#send?.(message)
+    const state = this.#init.state()
+    const message = { type: 'wake', height: state.height + epochs } as const
+    if (hasWakeUps(state) && this.#takeWake(message.height)) this.#send?.(message)
   }
 
   /**

@@ -9,10 +9,12 @@ import { someOf } from '../../base/cli/text.ts'
 import type { EarlyContext } from '../../base/host/node-context.ts'
 
 /** Each validator lets those before it try for this many looks, so that one of them moves the change. */
-const LOOKS_PER_TURN = 3
-const LOOK_MS = 500
+const LOOKS_PER_TURN = 2
+const LOOK_MS = 1000
 /** The validators vote at once, so the motion need not keep a quiet chain awake for long. */
 const EXPIRES_IN_EPOCHS = 64
+/** One such node holds the switch back, so a few are enough to remember. */
+const MAX_OUTDATED = 64
 const OUTDATED_KEY = 'phase/outdated'
 
 /**
@@ -81,18 +83,19 @@ export class FirstReference {
 
   /** A node stays on the list until it connects with a later release, or is revoked. */
   async #recallOutdated(): Promise<readonly string[]> {
-    const { membership, network } = this.#node
+    const { membership, mesh, network } = this.#node
     const store = this.#node.store('phase')
     this.#outdated ??= Buffer.from((await store.get(OUTDATED_KEY)) ?? [])
       .toString()
       .split(' ')
       .filter(Boolean)
+    const isRemoved = (peerId: string): boolean =>
+      mesh.state.operators.some(({ cell }) => membership.isRevoked(peerId, cell))
     const connected = new Set(network.libp2p.getPeers().map(String))
-    const outdated = [...new Set([...this.#outdated, ...connected])].filter((peerId) => {
-      const cell = membership.recall(peerId)?.cell
-      if (cell !== undefined && membership.isRevoked(peerId, cell)) return false
-      return !connected.has(peerId) || membership.isOutdated(peerId, REFERENCE_VERSION)
-    })
+    const outdated = [...new Set([...this.#outdated, ...connected])]
+      .filter((peerId) => !connected.has(peerId) || membership.isOutdated(peerId, REFERENCE_VERSION))
+      .filter((peerId) => !isRemoved(peerId))
+      .slice(0, MAX_OUTDATED)
     if (outdated.join() !== this.#outdated.join()) await store.put(OUTDATED_KEY, Buffer.from(outdated.join(' ')))
     return (this.#outdated = outdated)
   }

@@ -88,6 +88,12 @@ for (const version of [2, 3] as const)
       )
     })
 
+    it('goes on without a frequency when the locked sites name an absurd rhythm', () => {
+      const mesh = meshOf('mesh', { a: 1 })
+      for (const omega of [0, Number.MAX_VALUE])
+        expect(mesh.hearing({ ...IN_STEP, omega })).to.not.have.property('frequency')
+    })
+
     it('tells an island from a site that hears noise, and from one that is warming up', () => {
       const mesh = meshOf('mesh')
       const dissentAt = (last: Said) => mesh.hearing(IN_STEP, IN_STEP, IN_STEP, last).dissent
