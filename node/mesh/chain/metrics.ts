@@ -61,6 +61,11 @@ function gaugesOf({ gauge }: Metrics): [ReturnType<Metrics['gauge']>, Read][] {
       gauge('kairos_mesh_collapsed_ratio', '1 when the mesh is agreed to have collapsed'),
       (s) => (s.collapsed === null ? undefined : Number(s.collapsed)),
     ],
+    [gauge('kairos_mesh_frequency_value', 'The agreed frequency in hertz'), (s) => s.frequency?.hz],
+    [
+      gauge('kairos_mesh_dissenters_count', 'Sites outside the lock of the mesh, while that is the reference'),
+      (s) => (s.reference === 'mesh' ? (s.dissent?.sites ?? 0) : undefined),
+    ],
     [
       gauge('kairos_mesh_epoch_time_seconds', 'Time of the last final epoch, since 1970'),
       (s) => (s.time === null ? undefined : Date.parse(s.time) / 1000),

@@ -32,6 +32,8 @@ describe('metrics of the chain', () => {
       kairos_mesh_engine_traps_total: 0,
       kairos_mesh_epochs_synced_total: 100,
     })
+    mesh.chain = { ...CHAIN, reference: 'mesh', frequency: { hz: 50.03 }, dissent: { sites: 2 } } as never
+    expect(await scraped(metrics)).to.include({ kairos_mesh_frequency_value: 50.03, kairos_mesh_dissenters_count: 2 })
     mesh.chain = { ...CHAIN, behind: 7, problem: { code: 'E_NO_QUORUM', message: '' } }
     expect(await scraped(metrics)).to.include({ kairos_mesh_behind_count: 7, kairos_mesh_has_problem_ratio: 1 })
   })
