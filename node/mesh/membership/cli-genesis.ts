@@ -122,7 +122,7 @@ function describe(meshId: string, genesis: Genesis, width: number | undefined): 
     ['mesh', meshId],
     ['name', genesis.name],
     ['created', new Date(genesis.created).toISOString()],
-    ['reference', genesis.open ? 'auto, unless a motion changes it' : 'the oscillator, unless a motion changes it'],
+    ['open', genesis.open ? 'yes, to the policy reference=auto; the mesh admits members only' : 'no'],
     ['omega', `${genesis.omega} rad/s`],
     ['threshold', String(genesis.collapseThreshold)],
     ['epoch', `${genesis.epochMs} ms`],

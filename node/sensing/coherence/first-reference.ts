@@ -23,7 +23,7 @@ const OUTDATED_KEY = 'phase/outdated'
  * (consensus/chain/adr/0006-the-mesh-as-the-reference.md).
  */
 export class FirstReference {
-  /** Why this validator could not move the change when it last tried. */
+  /** What holds the change back, as far as this node knows. */
   obstacle: string | undefined
   readonly #node: EarlyContext
   readonly #voting = new Set<string>()
@@ -72,12 +72,13 @@ export class FirstReference {
     const { mesh, membership } = this.#node
     const outdated = await this.#recallOutdated()
     const isMoved = mesh.state.motions.some(({ change }) => change.type === 'policy-set' && change.policy.reference)
-    const isDue = this.isAwaited && !isMoved && mesh.isCurrent && this.#turn >= 0 && rhythmSites() >= 2
+    const sites = this.isAwaited && !isMoved ? rhythmSites() : 0
+    const isDue = sites >= 2 && outdated.length === 0 && mesh.isCurrent && this.#turn >= 0
     this.#looks = isDue ? this.#looks + 1 : 0
-    if (!isDue) this.obstacle = undefined
-    if (!isDue || this.#looks <= this.#turn * LOOKS_PER_TURN) return
-    const names = outdated.map((peerId) => membership.recall(peerId)?.name ?? peerId)
-    if (names.length > 0) return void (this.obstacle = `these nodes need an upgrade: ${someOf(names)}`)
+    // A site of an earlier release does not say that it has a rhythm, so it may be the second one.
+    const names = sites === 0 ? [] : outdated.map((peerId) => membership.recall(peerId)?.name ?? peerId)
+    if (!isDue) this.obstacle = names.length === 0 ? undefined : `these nodes need an upgrade: ${someOf(names)}`
+    if (this.#looks <= Math.max(0, this.#turn) * LOOKS_PER_TURN) return
     await mesh.move({ type: 'policy-set', policy: { reference: 'auto' } }, { expiresIn: EXPIRES_IN_EPOCHS })
   }
 

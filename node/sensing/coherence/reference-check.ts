@@ -14,7 +14,8 @@ export function checkReference(node: Parts): Finding[] {
     const message = 'the sites are compared with each other, and the signal of this node counts as zero'
     return [warning(CHECK, message, 'set signal.source to none, and add the sensor with `kairos signal add --chain`')]
   }
-  if (rhythmSites < 2 || policy.reference === 'oscillator') return []
+  const hasTwoSites = rhythmSites >= 2 || (obstacle !== undefined && node.pool.freshReports >= 2)
+  if (!hasTwoSites || policy.reference === 'oscillator') return []
   const message =
     'the sites are compared with a fixed oscillator, so a rhythm that drifts is not signed as phase-locked'
   if (policy.reference !== undefined) {

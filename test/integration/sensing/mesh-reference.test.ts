@@ -51,7 +51,7 @@ describe('a new mesh whose sites measure mains that run fast', () => {
 
   it('raises the alert of a common event, and keeps its lock', async () => {
     for (const name of SITES) sensors.hertz.set(name, 50.07)
-    const { decision } = await epochThat('is outside the band', ({ frequency }) => frequency?.hz! > 50.05)
+    const { decision } = await epochThat('is outside the band', ({ frequency }) => (frequency?.hz ?? 0) > 50.05)
     expect(decision.collapsed).to.equal(true)
     await alertSays('roof', /frequency.+moved together to 50\.0\d+ Hz/)
     expect(await mesh.stage.did('roof', ['alerts'])).to.not.include('island')

@@ -34,7 +34,7 @@ describe('the record in text', () => {
       { ...EPOCH_ROW, height: 9, proposerName: '', collapsed: true },
     ]).split('\n')
     expect(head).to.match(/^HEIGHT +TIME +ROUND +PROPOSER +REPORTS +\|T\|² +STATE +CHANGES +EVIDENCE +CID$/)
-    expect(first).to.match(/^ +1234 .* 0 +alpha-1 +2 +0.850 +open +1 +0 +bafy/)
+    expect(first).to.match(/^ +1234 .* 0 +alpha-1 +2 +0.850 +no lock +1 +0 +bafy/)
     expect(second).to.contain(EPOCH_ROW.proposer).and.contain('phase-locked')
   })
 
