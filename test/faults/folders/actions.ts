@@ -6,6 +6,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { eventually } from '../../helpers/processes.ts'
 import type { Dice } from '../../simulation/dice.ts'
 import { checkTrash, joinFolder, share } from './checks.ts'
+import { CUSTODY } from './custody.ts'
 import { contentOf, pathsIn } from './oracle.ts'
 import { LARGE_BYTES } from './person.ts'
 import { DEVICES, type World } from './world.ts'
@@ -151,6 +152,7 @@ export const HARMLESS: Record<string, Action> = {
 }
 
 export const DISTURBING: Record<string, Action> = {
+  ...CUSTODY,
   async recover(world, dice, device) {
     await transfer(world, dice, device)
     const directory = world.path(world.newName('recovered'))

@@ -67,7 +67,10 @@ export async function checkTrash(world: World, device: string): Promise<void> {
   // A file also counts as not stored while the search for it goes on.
   await eventually(`the trash of ${device} has rescued nothing`, async () => {
     const { files } = await world.insist(device, `folder trash ls ${world.folder}`)
-    const rescued = files.filter(({ stored, path }) => !stored && !world.oracle.mayBeUnstored(path))
+    const rescued = files.filter(
+      ({ stored, path, reason }) =>
+        !stored && !world.oracle.mayBeUnstored(path) && !(world.oracle.hasDamage && /damaged/.test(reason)),
+    )
     world.note(`the trash of ${device} has rescued ${JSON.stringify(rescued)}`)
     return rescued.length === 0
   })
@@ -82,7 +85,7 @@ export async function checkRound(world: World, since: string | undefined, dice: 
   for (const device of DEVICES) await checkTrash(world, device)
   assert.deepEqual(await stored(version), files, 'the newest version differs from the disks')
   const history = (await world.insist('desk', `folder history ${world.folder}`)).versions.map((row) => row.version)
-  const between: string[] = history.slice(1, Math.max(0, history.indexOf(since)))
+  const between: string[] = world.oracle.hasDamage ? [] : history.slice(1, Math.max(0, history.indexOf(since)))
   const sample = Array.from({ length: VERSIONS_PER_ROUND }, () => dice.pick(between))
   for (const at of between.filter((one) => sample.includes(one) || world.suspectVersions.has(one)))
     refuse(world.oracle.faultsOfVersion(await stored(at)), at)

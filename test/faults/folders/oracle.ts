@@ -34,6 +34,8 @@ export class Oracle {
   mayRepeatThePast = false
   mayUndoDeletions = false
   hasLostHistory = false
+  /** Blocks have rotted, so the earlier versions of this round may lack files. */
+  hasDamage = false
   /** A killed device may not know what it had just received, and must then keep both that and what was done to it. */
   readonly killed = new Set<string>()
   /** These devices joined in this round, and may write before they have received its first files. */

@@ -60,6 +60,19 @@ export class Person {
     this.#world.note(`${this.#device} writes ${path} (${contentOf(bytes)}) over ${replaced ?? 'nothing'}`)
   }
 
+  /** Replaces the content of a file that a program has open. */
+  writeThrough(descriptor: number, path: string): void {
+    const [replaced, bytes] = [this.#read(path), Buffer.alloc(200, `${this.#world.newName('content')}\n`)]
+    fs.ftruncateSync(descriptor)
+    fs.writeSync(descriptor, bytes, 0, bytes.length, 0)
+    this.#world.oracle.wrote({ device: this.#device, path, content: contentOf(bytes) }, replaced)
+    this.#world.note(`${this.#device} writes the open ${path} (${contentOf(bytes)}) over ${replaced}`)
+  }
+
+  deleteIfThere(path: string): void {
+    if (this.#stat(path) !== undefined) this.#delete(path)
+  }
+
   #move(from: string): void {
     const to = join(
       this.#dice.pick(['', 'work', 'sorted'].filter((top) => top !== from))!,

@@ -12,8 +12,8 @@ const BARE_REPOSITORY = ['HEAD', 'objects', 'refs']
 const DATA_DIRECTORIES = [['CURRENT', 'LOCK'], ['PG_VERSION'], ['ibdata1'], ['WiredTiger'], ['data.mdb', 'lock.mdb']]
 const DATABASE_FILE = /\.(sqlite3?|db3|s3db|duckdb|accdb|lrcat)$/i
 /** SQLite and DuckDB keep such a file beside a database that is in use. */
-const JOURNAL = /(?<=.)(-wal|-shm|-journal|\.wal)$/
-/** A file with such a name is a database only if it begins like one. */
+const JOURNAL = /(?<=.)(-wal|-shm|\.wal)$/
+/** A file with such a name, or with a `-journal` beside it, is a database only if it begins like one. */
 const MAYBE_DATABASE = /\.(db|gnucash)$/i
 const MAX_HEADERS = 32
 
@@ -33,7 +33,8 @@ function search(known: KnownFiles, directory: string, found: Found): void {
     else if (kind === 'directory') search(known, childOf(directory, name), found)
     else if (kind !== 'file') continue
     else if (DATABASE_FILE.test(name)) found.databases.add(childOf(directory, name))
-    else if (MAYBE_DATABASE.test(name)) found.candidates.push(childOf(directory, name))
+    else if (MAYBE_DATABASE.test(name) || entries.has(`${name}-journal`))
+      found.candidates.push(childOf(directory, name))
     else if (JOURNAL.test(name) && entries.get(name.replace(JOURNAL, ''))?.kind === 'file')
       found.databases.add(childOf(directory, name.replace(JOURNAL, '')))
   }
