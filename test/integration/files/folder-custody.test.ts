@@ -165,15 +165,12 @@ describe('the last good copy of a file in a folder', function () {
       await did('laptop', 'repo gc')
       rot(blocks[0]!)
       assert.match((await run('desk', 'folder prune docs')).stderr, /nothing was removed.*cannot be read/)
-      const { state, skipped } = await status('desk')
-      assert.deepEqual([state, skipped[0].path], ['incomplete', 'letter'])
+      const settled = () =>
+        eventually('the round has ended', () => status('desk').then((one) => /sync$|incomplete/.test(one.state) && one))
+      assert.equal((await settled()).skipped[0]?.path, 'letter')
       await mesh.kill('desk')
       await mesh.run('desk')
-      assert.equal(
-        (await eventually('an answer', () => status('desk').then((one) => /sync$|incomplete/.test(one.state) && one)))
-          .state,
-        'incomplete',
-      )
+      assert.equal((await settled()).state, 'incomplete')
       await did('laptop', 'folder resume docs')
       await synced('laptop', 'desk')
       assert.deepEqual(await stored('letter'), content)

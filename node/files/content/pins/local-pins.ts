@@ -58,7 +58,7 @@ class PinIndex implements LocalPins {
   readonly #sweeps: GcWhenFull
   readonly #lost: LostBlockScan
   #onLost: (root: CID) => void = () => {}
-  #onDamaged: () => void = () => {}
+  #onDamaged: (block: CID) => void = () => {}
   #isKnown: (() => Promise<void>) | undefined
   #onUnpinned: (root: CID) => void = () => {}
   #young: Lease | undefined
@@ -179,10 +179,10 @@ class PinIndex implements LocalPins {
 
   damaged(cid: CID): void {
     this.#lost.add(cid, this.#closing)
-    this.#onDamaged()
+    this.#onDamaged(cid)
   }
 
-  onDamaged(listener: () => void): void {
+  onDamaged(listener: (block: CID) => void): void {
     this.#onDamaged = listener
   }
 

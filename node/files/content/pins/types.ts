@@ -126,7 +126,7 @@ export interface LocalPins {
    */
   damaged(cid: CID): void
   /** Calls the listener after each `damaged`, whether or not a pin holds the block. */
-  onDamaged(listener: () => void): void
+  onDamaged(listener: (block: CID) => void): void
   /** Before the first `pin`: fails each pin that lacks a block in the store. @returns how many */
   recheck(): Promise<number>
   /** Every gc waits for `isKnown`, and fails with it: nothing is collected while it is in doubt what must be kept. */

@@ -3,11 +3,13 @@ import * as dagPb from '@ipld/dag-pb'
 import { CID } from 'multiformats/cid'
 import { pinOf } from '../../../../consensus/cell-state/index.ts'
 import { MAX_DAMAGED } from '../../../../protocols/folders/index.ts'
+import { keyOf } from '../../../../protocols/shared/key-of.ts'
 import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { isLeaf } from '../../content/index.ts'
 import { folders } from './commands.ts'
 import { getterOf } from './commits.ts'
+import { MAX_LEVELS } from './deltas.ts'
 import { addCheckpoint } from './pruning.ts'
 import { rootsOf, rootsOfHead } from './records.ts'
 
@@ -19,6 +21,8 @@ const MAX_WHOLE = 500_000
 interface Survey {
   /** The directories below which nothing lacked since the store last lost a block. */
   whole: Set<string>
+  /** The multihashes of the blocks that the last search did not find. */
+  lacking?: ReadonlySet<string>
   running?: { key: string; found: Promise<string[]> } | undefined
   /** The last head in which something lacked. */
   damagedVersion?: string | undefined
@@ -41,7 +45,9 @@ export class Damage {
       ({ pins }) => pins.failed + pins.pinning > 0,
       () => true,
     )
-    node.content.local.onDamaged(() => {
+    node.content.local.onDamaged(({ multihash }) => {
+      // Each check of a device reports the block again.
+      if (this.#surveys.values().some(({ lacking }) => lacking?.has(keyOf(multihash.bytes)))) return
       this.#isSuspected = Promise.resolve(true)
       for (const survey of this.#surveys.values()) survey.whole = new Set()
       this.#announce()
@@ -87,6 +93,7 @@ export class Damage {
     if (survey.whole.size > MAX_WHOLE) survey.whole = new Set()
     const search = new Search(this.#node, { id, holdsAll, whole: survey.whole }, this.#stopped)
     await search.visit(CID.parse(version), false)
+    survey.lacking = search.lacking
     const found = [...search.found].slice(0, MAX_DAMAGED)
     const isRepaired = found.length === 0 && (survey.damagedVersion ?? version) !== version
     survey.damagedVersion = found.length > 0 ? version : undefined
@@ -99,6 +106,8 @@ export class Damage {
 /** Walks a version by its UnixFS links, for which no key is needed. It reads no leaf. */
 class Search {
   readonly found = new Set<string>()
+  readonly lacking = new Set<string>()
+  readonly #seen = new Set<string>()
   readonly #node: NodeContext
   readonly #folder: { id: string; holdsAll: boolean; whole: Set<string> }
   readonly #signal: AbortSignal
@@ -110,11 +119,13 @@ class Search {
   }
 
   /** @param mayBePiece - a directory names its pieces and subdirectories by their CIDs. @returns whether nothing lacks */
-  async visit(cid: CID, mayBePiece: boolean): Promise<boolean> {
+  async visit(cid: CID, mayBePiece: boolean, depth = 0): Promise<boolean> {
     const { content } = this.#node
     const { id, whole } = this.#folder
     this.#signal.throwIfAborted()
-    if (whole.has(`${cid}`)) return true
+    if (whole.has(`${cid}`) || depth > MAX_LEVELS) return true
+    // A writer can link one directory many times.
+    if (this.#seen.has(`${cid}`)) return false
     if (this.found.size >= MAX_DAMAGED) return false
     if (isLeaf(cid)) return !(await this.#lacks(cid)) || this.#note(cid)
     let bytes = await content.stored(cid)
@@ -122,20 +133,21 @@ class Search {
     const briefly = (): AbortSignal => AbortSignal.any([this.#signal, AbortSignal.timeout(FETCH_MS)])
     bytes ??= await getterOf(this.#node, id, briefly())(cid).catch(() => undefined)
     if (bytes === undefined) return this.#note(cid)
-    const { Links } = dagPb.decode(bytes)
+    const Links = cid.code === dagPb.code ? dagPb.decode(bytes).Links : []
     if (mayBePiece && Links.every(({ Name }) => !Name)) {
-      for (const { Hash } of Links) if (await this.#lacks(Hash)) return this.#note(cid)
-      return true
+      return !(await Promise.all(Links.map(({ Hash }) => this.#lacks(Hash)))).includes(true) || this.#note(cid)
     }
     let isWhole = true
-    for (const { Hash, Name } of Links) isWhole = (await this.visit(Hash, Name === `${Hash}`)) && isWhole
-    if (isWhole) whole.add(`${cid}`)
+    for (const { Hash, Name } of Links) isWhole = (await this.visit(Hash, Name === `${Hash}`, depth + 1)) && isWhole
+    ;(isWhole ? whole : this.#seen).add(`${cid}`)
     return isWhole
   }
 
   async #lacks(cid: CID): Promise<boolean> {
     const { content } = this.#node
-    return !(await content.has(cid)) && (this.#folder.holdsAll || content.local.isPinned(cid))
+    if ((await content.has(cid)) || !(this.#folder.holdsAll || (await content.local.isPinned(cid)))) return false
+    this.lacking.add(keyOf(cid.multihash.bytes))
+    return true
   }
 
   #note(cid: CID): false {

@@ -15,7 +15,7 @@ const CHAIN_BLOCKS = 1000
 const SHORT_CHAINS = { tips: 128, tipsOfHead: 32, blocks: 100 }
 /** A pin follows at most 1024 links from its root, and one commit adds at most 100 deltas. */
 const MAX_CHAIN_DELTAS = 900
-const MAX_LEVELS = 512
+export const MAX_LEVELS = 512
 const FETCHES_AT_ONCE = 32
 
 export type Get = (cid: CID) => Promise<Uint8Array>
