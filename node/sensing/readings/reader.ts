@@ -88,7 +88,8 @@ export class Reader implements Omit<ReadingsStore, 'import'> {
   }
 
   async root(cell: string, cid: string, signal: AbortSignal): Promise<Root> {
-    return checkedRoot(await this.block(cell, cid, signal), this.#node.membership.meshId, cell)
+    // A cell that was restored as a new mesh still has the readings of its old sites.
+    return checkedRoot(await this.block(cell, cid, signal), undefined, cell)
   }
 
   async block(cell: string, cid: string, signal: AbortSignal): Promise<Uint8Array> {

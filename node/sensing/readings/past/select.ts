@@ -50,7 +50,8 @@ export async function select({ node, store, signal }: Reader, params: SpanParams
   }
   for (const { name: site, root, open, isBehind } of sites) {
     // A former member will never hand in anything more.
-    if (open !== undefined || node.membership.isRevoked(root.site, root.cell)) continue
+    if (open !== undefined || root.mesh !== node.membership.meshId || node.membership.isRevoked(root.site, root.cell))
+      continue
     // A backlog is handed in oldest first, and may have been cut off. So the last reading counts, and not only the root's time.
     const lastMs =
       root.entries.length === 0 ? root.atMs : Math.min(root.atMs, Math.ceil(totalOf(root.entries).lastUs / 1000))

@@ -2,7 +2,7 @@
 import { decodeExport } from '../../../../consensus/light/file.ts'
 import { attestedByTimeOf } from '../../../../consensus/light/name-proof.ts'
 import { cidText } from '../../../../consensus/light/text.ts'
-import { codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
+import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import { sleep } from '../../../../protocols/shared/pause.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { names } from '../../../files/names/index.ts'
@@ -37,6 +37,11 @@ interface Attested {
  * @param height - the epoch that the verifier has a checkpoint of
  */
 export async function untilAttested(asker: Asker, roots: readonly Root[], height?: number): Promise<Attested> {
+  const earlier = roots.find(({ mesh }) => mesh !== asker.node.membership.meshId)
+  if (earlier !== undefined)
+    throw new CodedError('E_READINGS_INVALID', `the site ${earlier.site} signed its readings for an earlier mesh`, {
+      hint: 'they can be exported but not proved; choose another site with --site',
+    })
   const until = performance.now() + ATTESTED_MS
   for (;;) {
     const attested = await attestedNow(asker, roots, height).catch((error: unknown) => {
