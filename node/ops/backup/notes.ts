@@ -13,6 +13,7 @@ import type { Verified } from './verify.ts'
 /** The keys of the configuration that name files or programs. A program without a directory is sought on the PATH. */
 const FILE_KEY = /\.tls\.(cert|key)$|^signal\.path$|_path$/
 const PROGRAM_KEY = /hook$/
+const NAMED_SITES = 16
 
 const has = (tree: Tree, map: string): boolean => !entries(tree, { prefix: featureMapKeys(map) }).next().done
 
@@ -45,8 +46,7 @@ export function* notesOn({ header, tree, files }: Verified, identity: Identity):
       'them. `kairos pin recover` then repairs the pins that have failed, and `kairos pin rm` gives one up. Add models ' +
       'and glyphs again from their files.'
     )
-  if (!header.content && has(tree, 'readings'))
-    yield 'Stored readings are gone unless a host has them. A site stores none until you run `kairos signal forget SIGNAL SITE`.'
+  if (!header.content && has(tree, 'readings')) yield noteOnReadings(tree)
   if (has(tree, 'learn-budgets')) yield 'Privacy budgets are frozen until you run `kairos data confirm`.'
   if (identity.kind === 'new' && (has(tree, 'host-copies') || has(tree, 'host-guests')))
     yield (
@@ -54,6 +54,17 @@ export function* notesOn({ header, tree, files }: Verified, identity: Identity):
       '`kairos host rm CELL`.'
     )
   if (has(tree, 'folders')) yield noteOnFolders(identity, header.content)
+}
+
+function noteOnReadings(tree: Tree): string {
+  const prefix = featureMapKeys('readings')
+  const commands = entries(tree, { prefix })
+    .take(NAMED_SITES)
+    .map(([key]) => `\`kairos signal forget ${printable(key.slice(prefix.length).replace('/', ' '))}\``)
+  return (
+    'Stored readings are gone unless a host has them. Such a signal cannot be stored or read until you remove the ' +
+    `record of each site: ${commands.toArray().join(', ')}.`
+  )
 }
 
 function noteOnFolders({ kind }: Identity, hasContent: boolean): string {

@@ -52,8 +52,8 @@ export class Cell {
     await eventually(command, look, 20_000).catch(() => assert.match(said, wanted, `kairos ${command} said: ${said}`))
   }
 
-  wasTold(wanted: RegExp): void {
-    assert.match(this.notes.replaceAll(/ --path \S+/g, ''), wanted)
+  wasTold(wanted: RegExp): RegExpExecArray {
+    return wanted.exec(this.notes.replaceAll(/ --path \S+/g, '')) ?? assert.fail(`${wanted} is not in: ${this.notes}`)
   }
 
   async statusOfLink(link: string): Promise<number> {

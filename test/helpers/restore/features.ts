@@ -294,11 +294,11 @@ const SENSING: Record<string, Data> = {
     later: async (cell) => cell.did(`signal import heat ${await reading(cell, 13)}`),
     async use(cell) {
       if (!cell.has.content) {
-        cell.wasTold(/readings.*`kairos signal forget/)
-        await cell.did('signal forget heat desk --yes')
+        const [, forget] = cell.wasTold(/readings are gone.*`kairos (signal forget heat \w+)`/)
+        await cell.did(`${forget} --yes`)
       }
       await cell.says(`signal import heat ${await reading(cell, 14)}`, /imported 1/)
-      await cell.says('signal export heat', cell.has.content ? /12\.5[^]*14\.5/ : /14\.5/)
+      await cell.says('signal export heat', cell.has.content ? /12\.5[^]*14\.5|14\.5[^]*12\.5/ : /14\.5/)
     },
   },
   journal: answers('journal head', /kairos\.mesh\//),

@@ -9,7 +9,7 @@ import { DATA, WITHOUT_DATA } from '../../helpers/restore/features.ts'
 import { Receiver } from '../../helpers/servers/receiver.ts'
 
 const BACKUPS = ['--secrets --content', '--secrets', '--content', '']
-const KINDS = [...BACKUPS.map((flags) => ({ flags, isKeyGiven: false })), { flags: '--content', isKeyGiven: true }]
+const KINDS = [{ flags: '--content', isKeyGiven: true }, ...BACKUPS.map((flags) => ({ flags, isKeyGiven: false }))]
 
 describe('a cell with the data of every feature', function () {
   this.timeout(240_000)

@@ -208,8 +208,11 @@ function gapAfterRestore(chosen: Verified, { valid, lacking }: Search): string[]
     (state === 'lacking' || (state === 'head' && at > chosen.at))
   const later = valid.filter(isLater).sort((a, b) => b.verified.at - a.verified.at)
   const whole = later.find(({ state }) => state === 'head')
-  const isUnread = ({ state, version, sequence }: Offer): boolean =>
-    state === 'lacking' && sequence <= chosen.sequence && !valid.some((one) => one.version === version)
+  const isUnread = ({ state, host, version, sequence }: Offer): boolean =>
+    state === 'lacking' &&
+    host === chosen.host &&
+    sequence <= chosen.sequence &&
+    !valid.some((one) => one.version === version)
   const refused = later[0] ?? lacking.find(isUnread)
   if (refused === undefined) return []
   const restored = `The cell ${refused.cell} was restored to an earlier state, and its later changes are missing here.`
