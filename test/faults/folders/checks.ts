@@ -30,6 +30,7 @@ async function mend(world: World, device: string): Promise<string | undefined> {
   else if (row.only !== undefined) await world.attempt(device, `folder only ${folder} --all`)
   else if (row.state === 'paused') await world.attempt(device, `folder resume ${folder}`)
   else if (row.state === 'in sync') return row.version
+  else if (row.pending.delayed) await world.attempt(device, `folder status ${folder} --wait`)
   // A status cuts the pause before a retry short. It also scans, which would hide a change that the device has missed.
   else if (isDisturbed && row.state !== 'syncing')
     world.note(JSON.stringify((await world.attempt(device, `folder status ${folder}`))?.skipped ?? []))

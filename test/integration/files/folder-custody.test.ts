@@ -91,6 +91,12 @@ describe('the last good copy of a file in a folder', function () {
       for (const device of ['desk', 'laptop']) assert.equal(rowsIn(device, 'notes.db'), 51)
     })
 
+    it('says what is safe when a directory with a repository is added', async () => {
+      fs.mkdirSync(path('code', '.git'), { recursive: true })
+      await did('friend', 'folder add', path('code'))
+      assert.match(await did('friend', 'folder status code --wait'), /\.git is a repository.*one device at a time/)
+    })
+
     it('keeps a database with the journal that a killed program has left', async () => {
       await did('desk', 'folder pause docs')
       const program = `new (require('node:sqlite').DatabaseSync)(process.argv[1]).exec('insert into t values (4)')

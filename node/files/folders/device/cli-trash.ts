@@ -15,6 +15,12 @@ const rowOf = ({ id, at, size, stored, litter, path }: routes.TrashedFile): stri
   printable(path),
 ]
 
+function listText(files: routes.TrashedFile[]): string {
+  const reasons = files.flatMap(({ id, reason }) => (reason === undefined ? [] : `${id} is not stored: ${reason}`))
+  const rows = table(['ID', 'TIME', 'SIZE', 'STORED', 'PATH'], files.map(rowOf))
+  return reasons.length === 0 ? rows : [rows.trimEnd(), '', ...reasons].join('\n')
+}
+
 export function trashVerbs(folder: Command, io: Io): void {
   const trash = folder.command('trash').description('manage the files that sync has replaced or deleted on this device')
   examples(trash, 'kairos folder trash ls photos')
@@ -22,8 +28,7 @@ export function trashVerbs(folder: Command, io: Io): void {
     name: 'ls',
     description: 'list the files in the trash, and whether a stored version has them',
     examples: ['kairos folder trash ls photos'],
-    text: ({ files }) =>
-      files.length === 0 ? 'The trash is empty.' : table(['ID', 'TIME', 'SIZE', 'STORED', 'PATH'], files.map(rowOf)),
+    text: ({ files }) => (files.length === 0 ? 'The trash is empty.' : listText(files)),
   })
   routeVerb(trash, io, routes.restoreFolderTrash, {
     name: 'restore',

@@ -24,6 +24,7 @@ import { trashHandlers } from './trash.ts'
 
 /** How long a status waits for the scan, and then for the home cell's report of the copies. */
 const PATIENCE_MS = 3000
+const FIRST_SCAN_MS = 300
 
 /** What invitations and search need from the folders of this device. */
 export interface FolderSharing {
@@ -119,7 +120,13 @@ function changing(folders: Folders): Handler[] {
       return folder.row()
     })
   return [
-    serve(routes.addFolder, ({ params, signal }) => folders.add(params, signal)),
+    serve(routes.addFolder, async ({ params, signal }) => {
+      const added = await folders.add(params, signal)
+      const folder = folders.local(added.id)
+      // What a large folder's first scan finds later is told by its status.
+      await folder?.scanned(AbortSignal.any([signal, AbortSignal.timeout(FIRST_SCAN_MS)]))
+      return { ...added, warnings: [...(added.warnings ?? []), ...(folder ? await liveDataWarnings(folder) : [])] }
+    }),
     serve(routes.joinFolder, async ({ params, signal }) => (await folders.join(params, signal)).row()),
     serve(routes.selectInFolder, ({ params, signal }) => folders.select(params, signal)),
     switching(routes.pauseFolder, 'pause'),
