@@ -135,8 +135,11 @@ export class Healer {
   /** A device that read all listings before one was lost can write them anew. @returns every entry of the version */
   #listingsFor({ hasLostListing }: Damage): Change[] | undefined {
     if (!hasLostListing || !this.#isDue('.')) return undefined
+    const { remote, index } = this.#folder
+    // Whatever the new listings lack would be deleted on every device.
+    if (remote.size === 0 || index.base.entries().some(([path]) => remote.get(path) === undefined)) return undefined
     const changes: Change[] = []
-    for (const [path, entry] of this.#folder.remote.entries()) {
+    for (const [path, entry] of remote.entries()) {
       if (entry.kind === 'blocked') return undefined
       changes.push({ path, entry: entry.kind === 'file' ? entry : directoryOf(entry) })
     }
