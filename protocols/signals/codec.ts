@@ -52,15 +52,13 @@ function areSlots(bytes: unknown): boolean {
   return bytes.byteLength <= MAX_SLOTS * SLOT_BYTES && slotsFromBytes(bytes).every(isSlot)
 }
 
-export const slotBytes = z.custom<Uint8Array>(areSlots, 'are not slots')
-
 // Unknown keys are dropped, so that a later version can add some.
 const news = z.object({
   name: z.string().regex(SIGNAL_NAME),
   omega: z.number().min(0).max(1e12).nullable(),
   slotUs: z.int().min(1_000_000),
   stalled: z.boolean(),
-  slots: slotBytes,
+  slots: z.custom<Uint8Array>(areSlots, 'are not slots'),
   chain: z
     .object({
       state: z.enum(['collapsed', 'warming', 'off-rhythm', 'unsteady']),

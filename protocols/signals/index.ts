@@ -1,6 +1,6 @@
-export { MAX_SIGNALS, MAX_SLOTS, SIGNAL_NAME, signalsCodec, slotBytes, slotsFromBytes, slotsToBytes } from './codec.ts'
+export { MAX_SIGNALS, MAX_SLOTS, SIGNAL_NAME, signalsCodec, slotsFromBytes, slotsToBytes } from './codec.ts'
 export type { SignalNews, SignalsMessage, Slot } from './codec.ts'
 export { DEFAULT_SIGNAL } from './names.ts'
 export { cellSignalsTopic } from './topics.ts'
-export { MAX_OFFERS, MAX_OTHERS, MAX_PHASES, othersCodec, PHASES } from './phases.ts'
+export { MAX_OFFERS, MAX_OTHERS, MAX_PHASES, othersCodec, PHASES, phases } from './phases.ts'
 export type { PackedOthers, Phases, SteadySite } from './phases.ts'

@@ -12,7 +12,7 @@ const share = z.number().min(0).max(1)
 const shape = { omega: z.number().min(0).max(1e12), slotUs: z.int().min(1_000_000) }
 
 /** One byte for each slot up to the slot `last`: 0 if it was lost, 1 if it had no rhythm, and else its phase. */
-const phases = z.object({ last: z.int(), bytes: bytes(1, MAX_PHASES) })
+export const phases = z.object({ last: z.int(), bytes: bytes(1, MAX_PHASES) })
 export type Phases = z.output<typeof phases>
 
 /** The site that stands for a cell of a large mesh. `share` is the part of the cell's sites that has not stalled. */

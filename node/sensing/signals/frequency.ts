@@ -32,8 +32,8 @@ export function isRhythm({ slots, newest }: Series): boolean {
 }
 
 /**
- * Measures the mean frequency over the last 20 slots. It fits a cubic to the phase, because the slope of a line gives the
- * middle of the span too much weight, and misses the mean of real mains by more than 1 mHz.
+ * Measures the mean frequency over the last 20 slots, from the phases at both ends. The slope of a fitted line would give
+ * the middle of the span too much weight, and miss the mean of real mains by more than 1 mHz.
  *
  * @param nearHz - slots tell a frequency only up to one cycle a slot, so the result is the one that is nearest to this
  * @returns null unless the signal is a rhythm
@@ -48,8 +48,8 @@ export function meanFrequency(series: Series & Shape, nearHz?: number | null): M
   const phases = unwrapped(recent, (nearHz ?? omega / TURN) * slotS)
   if (phases === undefined) return null
   const places = recent.map(({ number }) => number - newest.number)
-  const fitted = fitCubic(places, phases)
-  const hz = (fitted.at(-1)! - fitted[0]!) / (places.at(-1)! * slotS)
+  const clean = withoutNoise(places, phases)
+  const hz = (clean.at(-1)! - clean[0]!) / (places.at(-1)! * slotS)
   // A peer may send any slot numbers, and a date cannot show all of them.
   if (!Number.isFinite(hz) || Math.abs(newest.number * slotS) + FREQUENCY_SLOTS * slotS > MAX_DATE_S) return null
   return { hz, fromMs: (recent.at(-1)!.number * slotUs) / 1000, toMs: (newest.number * slotUs) / 1000 }
@@ -107,6 +107,17 @@ function unwrapped(newestFirst: readonly Slot[], roughPace: number): number[] | 
     phases.push(phases.at(-1)! - cycles)
   }
   return phases
+}
+
+/** Moves each phase towards a fitted cubic, but by no more than noise explains, because a cubic cannot follow an event. */
+function withoutNoise(places: readonly number[], phases: readonly number[]): number[] {
+  const misses = fitCubic(places, phases).map((fitted, at) => fitted - phases[at]!)
+  const jerks = misses
+    .slice(3)
+    .map((miss, at) => Math.abs(miss - 3 * misses[at + 2]! + 3 * misses[at + 1]! - misses[at]!))
+  // The median third difference of noise is three of its standard deviations.
+  const most = jerks.toSorted((a, b) => a - b)[jerks.length >> 1]!
+  return phases.map((phase, at) => phase + Math.max(-most, Math.min(most, misses[at]!)))
 }
 
 /** @returns the values of the cubic with the least squares, which is built from orthogonal powers */

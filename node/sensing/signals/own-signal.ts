@@ -89,6 +89,7 @@ export class NamedSignal implements OwnSignal {
   /** The last reading got its time from its arrival. */
   #isUntimed = false
   #heardAt: number
+  #slotAt = -Infinity
   /** A message without the field has arrived since the last reading. */
   #lacksField = false
   #problem = { text: '', at: -Infinity }
@@ -101,6 +102,7 @@ export class NamedSignal implements OwnSignal {
     this.#times = settings.times ?? 'host'
     this.#maker = new SlotMaker(this.series, settings.phases === true, (number, measured) => {
       const slot = { number, ...measured, boundMs: this.#boundMs }
+      this.#slotAt = init.now()
       keepSlot(this, slot)
       init.onSlot(slot)
     })
@@ -121,6 +123,14 @@ export class NamedSignal implements OwnSignal {
     const isSetUp = this.#init.isNew !== true || this.#counts.readings > 0 || this.connectionProblem !== undefined
     const patienceMs = Math.max((STALLED_SLOTS * this.series.slotUs) / 1000, isSetUp ? 0 : SET_UP_MS)
     return this.#init.now() - this.#heardAt > patienceMs
+  }
+
+  /** The newest slot was just made, or was saved so shortly before a restart that it still describes the present. */
+  get hasFreshSlot(): boolean {
+    const slotMs = this.series.slotUs / 1000
+    const endedMs = ((this.series.newest?.number ?? -Infinity) + 1) * slotMs
+    const ageMs = Math.min(this.#init.now() - this.#slotAt, this.meshTimeMs - endedMs)
+    return !this.isStalled && ageMs <= (STALLED_SLOTS + 1) * slotMs
   }
 
   get input(): SignalInput {

@@ -12,6 +12,8 @@ export const WINDOW_SLOTS = 128
 const MIN_COMMON_SLOTS = 4
 /** Slots weigh in the lag by their amplitudes, as in a cross spectrum, but a spike at most this many times the median. */
 const MAX_LAG_WEIGHT = 3
+/** After a longer gap, two sites need a new slot in common before their earlier ones count again. */
+const MAX_LOST_SLOTS = 10
 const FREQUENCY_SLOTS = 4
 const LATCH = latchParams()
 
@@ -111,7 +113,8 @@ export const NO_WINDOWS: PairWindows = { emissary: 0, master: 0, nEff: 0, slots:
 /** A slot that either site has lost is skipped. A slot in which either site heard no rhythm counts as 0. */
 export function pairWindows(a: Series, b: Series): PairWindows {
   const common = commonSlots(a, b)
-  if (common.length === 0) return NO_WINDOWS
+  const last = common.at(-1)?.[0].number
+  if (last === undefined || Math.min(a.newest!.number, b.newest!.number) - last > MAX_LOST_SLOTS) return NO_WINDOWS
   const [quick, slow] = [new LeakySums(), new LeakySums(MASTER_TAU_SLOTS)]
   for (const [u, v] of common) {
     const { re, im } = inner(u, v)

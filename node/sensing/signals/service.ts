@@ -15,6 +15,7 @@ import { authorNames, hearSlots, sendSlots, standingOf, TICK_MS } from './exchan
 import { findingsOf, registerMetrics } from './health.ts'
 import { pushHandlers } from './push.ts'
 import { MeshReference } from './reference/reference.ts'
+import { WARM_UP_SLOTS } from './reference/rules.ts'
 import { noSignal, Registry } from './registry.ts'
 import {
   addSignal,
@@ -24,6 +25,7 @@ import {
   removeSignal,
   showSignal,
   type SignalComparison,
+  type SignalSettings,
 } from './routes.ts'
 import { shapeOf } from './settings.ts'
 import { PeerSites } from './sites.ts'
@@ -37,10 +39,7 @@ type Listener = (event: SlotEvent) => void
 export function create(node: NodeContext): RunningFeature<Signals> {
   const { membership } = node
   const log = node.log.forComponent('kairos:signals')
-  const listeners = new Set<Listener>([
-    (event) => rollUp(node, registry, event),
-    ({ isOwn }) => isOwn && reference.changed(),
-  ])
+  const listeners = new Set<Listener>([(event) => rollUp(node, registry, event), (event) => reference.noteSlot(event)])
   function onSlot(event: SlotEvent): void {
     for (const listener of listeners) {
       try {
@@ -70,14 +69,14 @@ export function create(node: NodeContext): RunningFeature<Signals> {
     provides: signals,
     async start() {
       await node.meshTime.keep()
-      await reference.start()
       await authors.start()
       await registry.start()
+      await reference.start()
     },
     async stop() {
+      await reference.stop()
       await registry.stop()
       await authors.stop()
-      await reference.stop()
     },
     gossip: hearSlots(node, peers, reference, authors),
     tasks: [
@@ -133,6 +132,10 @@ function serviceOf(node: NodeContext, { own }: Registry, peers: PeerSites, liste
   }
 }
 
+function warmUpOf(node: NodeContext, settings: SignalSettings): number | undefined {
+  return node.reference() === 'mesh' ? ((WARM_UP_SLOTS + 2) * shapeOf(settings).slotUs) / 1e6 : node.coherence.warmUpS
+}
+
 function handlersOf(node: NodeContext, signals: Signals, registry: Registry): Handler[] {
   return [
     serve(listSignals, ({ caller }) => {
@@ -153,7 +156,7 @@ function handlersOf(node: NodeContext, signals: Signals, registry: Registry): Ha
           hint: 'run the command on the node’s machine, without a token',
         })
       const token = await registry.add(params)
-      const warmUpS = params.chain === true ? node.coherence.warmUpS : undefined
+      const warmUpS = params.chain === true ? warmUpOf(node, params) : undefined
       const added = { name: params.name, slotS: shapeOf(params).slotUs / 1e6, token, ...(warmUpS && { warmUpS }) }
       const timeout = AbortSignal.timeout(CELL_MS)
       return unlessAborted(registry.keeperOf(params.name)?.recorder.drain() ?? Promise.resolve(), timeout).then(

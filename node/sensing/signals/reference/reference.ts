@@ -1,9 +1,11 @@
 import { PHASES, type SteadySite } from '../../../../protocols/signals/index.ts'
 import { holds } from '../../../base/host/member-limit.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
-import { mayBeSite, type MeshComparison, type MeshReading } from '../../coherence/index.ts'
+import { mayBeSite, SavedState, type MeshComparison, type MeshReading } from '../../coherence/index.ts'
+import { isSameShape } from '../compare.ts'
 import { NamedSignal, type OwnSignal } from '../own-signal.ts'
 import { patienceMs, type Feed, type PeerSites } from '../sites.ts'
+import type { SlotEvent } from '../types.ts'
 import { answerSites, askCell } from './asking.ts'
 import { comparingOnce, readingOf, type Others } from './rules.ts'
 import { resumeSlots, saveSlots } from './saved.ts'
@@ -17,12 +19,18 @@ const QUICK_ROUND_MS = 2000
 const ASKS_AFTER_MS = 2000
 const ASKING_SPAN_MS = 3000
 
+/** The slots from before a pause say nothing about the present, until a new one has joined them. */
+function waiting(reading: MeshReading, { series }: NamedSignal): MeshReading {
+  return { ...reading, frequency: null, warmUpS: Math.max(reading.warmUpS, series.slotUs / 1e6) }
+}
+
 /** Applies the rules to what this node hears. It keeps no state but slots, so its windows are made anew from those. */
 export class MeshReference implements MeshComparison {
   readonly view: MeshView
   readonly #node: NodeContext
   readonly #own: ReadonlyMap<string, OwnSignal>
   readonly #peers: PeerSites
+  readonly #saved: SavedState
   readonly #compare = comparingOnce()
   readonly #stopping = new AbortController()
   #known: { signal: NamedSignal; reading: MeshReading } | undefined
@@ -39,6 +47,7 @@ export class MeshReference implements MeshComparison {
     this.#node = node
     this.#own = own
     this.#peers = peers
+    this.#saved = new SavedState(node.store('transducers'), 'slots', node.log.forComponent('kairos:signals'))
     this.view = new MeshView({
       self: node.membership.self,
       cells: () => weights.cells(),
@@ -58,14 +67,17 @@ export class MeshReference implements MeshComparison {
     return this.#node.mesh.state.reference?.next === 'mesh' || this.#node.reference() === 'mesh'
   }
 
+  /** The node's own signals must have started. */
   async start(): Promise<void> {
     const { network, membership } = this.#node
+    await this.#resume()
     network.events.on('large', () => this.#becomeLarge())
     if (membership.self.role === 'full') await answerSites(this.#node, this.view, this.#stopping.signal)
   }
 
   async stop(): Promise<void> {
     this.#stopping.abort()
+    await this.#saved.flush()
     await this.#node.network.libp2p.unhandle(PHASES.id)
   }
 
@@ -73,10 +85,10 @@ export class MeshReference implements MeshComparison {
     const { signal } = this
     if (signal === undefined) return undefined
     if (this.#known?.signal === signal) return this.#known.reading
-    const others = signal.isStalled ? NOBODY : this.#others(signal)
+    const others = !signal.hasFreshSlot ? NOBODY : this.#others(signal)
     const nearHz = signal.chain?.roughHz()
     const reading = readingOf(signal.series, others, { nearHz, compare: this.#compare })
-    this.#known = { signal, reading: signal.isStalled ? { ...reading, frequency: null } : reading }
+    this.#known = { signal, reading: signal.hasFreshSlot ? reading : waiting(reading, signal) }
     return this.#known.reading
   }
 
@@ -84,7 +96,7 @@ export class MeshReference implements MeshComparison {
     return this.#feeds().filter(({ counts, isStalled }) => counts && !isStalled).length
   }
 
-  /** Must be called after each slot and message, and once a second. A change of the lock is then published at once. */
+  /** Must be called after each message, and once a second. A change of the lock is then published at once. */
   changed(): void {
     this.#known = undefined
     if (this.#isChanging || this.signal === undefined) return
@@ -121,8 +133,16 @@ export class MeshReference implements MeshComparison {
     this.changed()
   }
 
-  /** The slots behind the windows, or undefined if this node is no site. */
-  save(): Uint8Array | undefined {
+  /** Has the slots saved soon, if this one may belong to the windows. */
+  noteSlot({ isOwn, signal: name, ...shape }: SlotEvent): void {
+    const { signal } = this
+    if (signal === undefined || (isOwn ? name !== signal.settings.name : !isSameShape(shape, signal.series))) return
+    if (isOwn) this.changed()
+    this.#saved.changed(() => this.#encoded())
+  }
+
+  /** In a large mesh, the other sites' whole windows arrive anew in each round. */
+  #encoded(): Uint8Array | undefined {
     const { signal } = this
     if (signal === undefined) return undefined
     const heard = this.#node.network.isLarge ? [] : this.#peers.feeds()
@@ -130,10 +150,10 @@ export class MeshReference implements MeshComparison {
     return saveSlots(signal.settings.name, signal.series, peers)
   }
 
-  /** Slots age by their numbers, so the pause decays them. It ignores what another signal has saved, and damaged bytes. */
-  resume(bytes: Uint8Array): void {
+  async #resume(): Promise<void> {
     const { signal } = this
-    if (signal === undefined) return
+    const bytes = signal && (await this.#saved.read())
+    if (signal === undefined || bytes === undefined) return
     const peers = resumeSlots(bytes, signal.settings.name, signal.series, this.#node.meshTime.now())
     for (const [peerId, series] of peers) this.#peers.resumed.set(peerId, series)
     this.#known = undefined

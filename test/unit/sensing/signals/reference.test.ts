@@ -39,6 +39,14 @@ describe('the T of a site against the mesh', () => {
     expect(readingOf(seriesOf(mains, 0, 125), { ownWeight: 0.5, others }).emissary).to.equal(0)
   })
 
+  it('needs a new common slot after a long pause, however many earlier ones there are', () => {
+    const [own, peer] = [seriesOf(mains, 75, 76, seriesOf()), seriesOf(mains, 73, 75, seriesOf())]
+    const t = () => readingOf(own, { ownWeight: 0.5, others: [other(0.5, peer)] }).emissary
+    expect(t()).to.equal(0)
+    seriesOf(mains, 75, 76, peer)
+    expect(t()).to.be.above(0.99)
+  })
+
   it('gives a cell no more than its weight, however many sites it has, and gives a stalled site nothing', () => {
     const feed = (peerId, more = {}) => ({ peerId, series: seriesOf(), isStalled: false, counts: true, ...more })
     const slower = new SlotSeries({ ...SHAPE, slotUs: 2e6 })
@@ -82,13 +90,13 @@ describe('the T of a site against the mesh', () => {
 })
 
 describe('the frequency of a site', () => {
-  it('is the mean over the slots that it names, within 1 mHz while the mains drifts', () => {
-    const series = seriesOf()
+  it('is the mean over the slots that it names, within 1 mHz while the mains drifts and falls', () => {
+    const [series, falling] = [seriesOf(), shifted(mains, 200, -0.2, 10)]
     for (let slot = 60; slot < 400; slot++) {
-      const { hz, fromMs, toMs } = meanFrequency(seriesOf(mains, slot, slot + 1, series))!
+      const { hz, fromMs, toMs } = meanFrequency(seriesOf(falling, slot, slot + 1, series))!
       const [from, to] = [fromMs / 1000 - START_S, toMs / 1000 - START_S]
       expect([from, to]).to.eql([slot - 19, slot])
-      expect(hz).to.be.closeTo(50 + (mains(to) - mains(from)) / 19, 0.001)
+      expect(hz).to.be.closeTo(50 + (falling(to) - falling(from)) / 19, 0.001)
     }
   })
 
