@@ -39,6 +39,7 @@ const GROUPS: Record<string, () => Promise<Bench>> = {
   backup: async () => (await import('./backup.ts')).benchBackup,
   internet: async () => (await import('./internet/internet.ts')).benchInternet,
   signals: async () => (await import('./signals.ts')).benchSignals,
+  sync: async () => (await import('./sync/sync.ts')).benchSync,
   upkeep: async () => (await import('./upkeep.ts')).benchUpkeep,
   update: async () => (await import('./update.ts')).benchUpdate,
   devices: async () => (await import('./devices.ts')).benchDevices,

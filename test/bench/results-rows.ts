@@ -220,6 +220,31 @@ export const SECTIONS: Record<string, Section> = {
     ],
     remarks: /InfluxDB/,
   },
+  sync: {
+    rows: [
+      [
+        'time with a signed lock: in normal operation; in a common fall of 0.2 Hz',
+        ['time with a signed lock, in normal*', 'time with a signed lock, in a common*'],
+      ],
+      ['the same on noise with liars', ['time with a signed lock, on noise*']],
+      [
+        'an island of 0.15 Hz until an epoch names it: in a small mesh; in a large one',
+        ['an island*small mesh', 'an island*large mesh'],
+      ],
+      ['error of the agreed frequency, p99', ['error of the agreed frequency, p99']],
+      ['epochs a day on steady mains', ['epochs a day on steady mains']],
+      [
+        'traffic of a site on a quiet chain: among two cells; derived for 10,000 sites',
+        ['traffic of a site in*', 'traffic of a site among*'],
+      ],
+      ['ten oscillators, three of which lie, until they are within 1°', ['ten oscillators*within 1° after']],
+      ['beats of two nodes on loopback, apart, p99', ['beats of two nodes*']],
+      [
+        'from the sample that ends a lock to the event; from the slot',
+        ['from the sample that ends*', 'from the slot that ends*'],
+      ],
+    ],
+  },
   watch: {
     rows: [['anomalies: NAB score; forecasts: MASE on M4', ['NAB, standard profile', 'M4 hourly, MASE']]],
     method:

@@ -6,7 +6,7 @@ import { ROOT } from '../helpers/kairos.ts'
 
 type Edit = readonly [file: string, from: RegExp, to: string]
 
-const limit = (file: string, name: string, value: number): Edit => [
+export const limit = (file: string, name: string, value: number): Edit => [
   file,
   new RegExp(`(?<=\\b${name}( =|:) )[\\d_]+`),
   String(value),
@@ -44,14 +44,18 @@ export const FAULTS = {
 export type Fault = keyof typeof FAULTS
 
 /** Builds the program with its limits scaled down. @returns the file that starts it */
-export async function scaledProgram(fault?: Fault): Promise<string> {
-  const edits: Edit[] = [...SCALED, ...(fault === undefined ? [] : FAULTS[fault])]
+export function scaledProgram(fault?: Fault): Promise<string> {
+  const name = `lifetime ${fault ?? 'sound'}`.replaceAll(' ', '-')
+  return editedProgram(name, [...SCALED, ...(fault === undefined ? [] : FAULTS[fault])])
+}
+
+/** Builds the program with these edits of its sources. @returns the file that starts it */
+export async function editedProgram(name: string, edits: readonly Edit[]): Promise<string> {
   const missed = new Set(edits)
   const rewrite = (text: string, path: string): string =>
     edits
       .filter(([file, from]) => join(ROOT, file) === path && from.test(text))
       .reduce((changed, edit) => (missed.delete(edit), changed.replace(edit[1], edit[2])), text)
-  const name = `lifetime ${fault ?? 'sound'}`.replaceAll(' ', '-')
   const script = await bundleVariant('./main', { name, rewrite })
   if (missed.size > 0)
     throw new Error(`the sources no longer have: ${[...missed].map(([file, from]) => `${from} in ${file}`)}`)

@@ -135,7 +135,7 @@ async function metricsOf(path: string): Promise<string> {
   return response.text()
 }
 
-async function usageOf(path: string): Promise<Usage> {
+export async function usageOf(path: string): Promise<Usage> {
   const pid = await pidOf(path)
   const [user, system] = (await readFile(`/proc/${pid}/stat`, 'latin1')).split(') ')[1]!.split(' ').slice(11, 13)
   const peakKb = /^VmHWM:\s*(\d+)/m.exec(await readFile(`/proc/${pid}/status`, 'latin1'))![1]

@@ -1,0 +1,24 @@
+import type { Report } from '../figure.ts'
+import { benchOscillators } from './oscillators.ts'
+import { readRecording, syntheticRecording } from './recording.ts'
+import { largeMesh, smallMesh } from './sites.ts'
+
+/** What real sites sign about a recording of the mains, and how oscillators fall into step. */
+export async function benchSync(): Promise<Report> {
+  const path = process.env['BENCH_MAINS']
+  const recording = path === undefined ? syntheticRecording() : await readRecording(path)
+  // Both meshes are idle most of the time. The oscillators need the machine for themselves.
+  const meshes = await Promise.allSettled([smallMesh(recording), largeMesh(recording)])
+  const figures = meshes.flatMap((result) => {
+    if (result.status === 'rejected') throw result.reason
+    return result.value
+  })
+  const remarks = [
+    path === undefined
+      ? 'The mains were synthesised, because BENCH_MAINS names no recording.'
+      : 'Four sites of two operators hear one recording of real mains, with lags of up to 120°. Events stretch its time.',
+    'In the row with noise, three of the four sites send the same noise, as if two of them echoed the third.',
+    'The rules of a large mesh ran on four real nodes, with their limit lowered from 32 nodes to 3. The traffic among 10,000 is derived: it adds the phases, the heartbeats and the signatures of 62 more cells to that of such a site.',
+  ]
+  return { figures: [...figures, ...(await benchOscillators())], remarks }
+}
