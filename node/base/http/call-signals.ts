@@ -11,6 +11,11 @@ export function withCaller(signal: AbortSignal, caller: Caller): AbortSignal {
   return signal
 }
 
+/** Whether work serves a call, and is not the node's own. */
+export function isOfCall(signal: AbortSignal): boolean {
+  return callers.has(signal)
+}
+
 /** Pass the call's own signal, not one derived from it. Work that belongs to no call is the owner's. */
 export function callerOf(signal: AbortSignal): Caller {
   return callers.get(signal) ?? OWNER

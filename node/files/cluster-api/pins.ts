@@ -7,7 +7,7 @@ import type { Reply } from '../../base/http/reply.ts'
 import { ALL_RESOURCES, demand } from '../../base/http/rights.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
 import { serve, type Call, type Handler } from '../../base/http/serve.ts'
-import { addArchives, addFiles, refuseOptions } from '../kubo-api/index.ts'
+import { addArchives, addFiles, refuseIfRecursive, refuseOptions, removedMode } from '../kubo-api/index.ts'
 import {
   addPin,
   getPin,
@@ -45,15 +45,11 @@ export function pinHandlers(node: NodeContext): Handler[] {
   }
   return [
     serve(endpoint.add, (call) => add(node, call)),
-    serve(endpoint.pin, async (call) => {
-      const [path, source] = [pathOf(call.params.rest), call.params['pin-update']]
-      const options = pinOptionsOf(call.params, node.clock.latest(), /^Qm\w+$/.test(path))
-      if (source !== '') await api.call(updatePin, { from: source, to: path, keep: true }, from(call))
-      const answer = await api.call(addPin, { path, ...options }, from(call))
-      return json(spelled((answer as { document: PinDocument }).document, path))
-    }),
+    serve(endpoint.pin, (call) => addOne(node, call)),
     serve(endpoint.unpin, async (call) => {
       const path = pathOf(call.params.rest)
+      demand(call.caller, 'pin.write', ALL_RESOURCES)
+      await removedMode(node, path, call.signal)
       return json(spelled((await api.call(removePin, { path }, from(call))).document, path))
     }),
     serve(endpoint.allocation, async (call) => {
@@ -81,9 +77,28 @@ export function pinHandlers(node: NodeContext): Handler[] {
   ]
 }
 
+/** As in Cluster, a pin is recursive and lasting by default, and an update keeps the mode and expiry of its source. */
+async function addOne(node: NodeContext, call: Call<ParamsOf<typeof endpoint.pin>>): Promise<Reply> {
+  const { params, caller, signal } = call
+  const [path, source] = [pathOf(params.rest), params['pin-update']]
+  refuseOptions(params, ['mode'])
+  demand(caller, 'pin.write', ALL_RESOURCES)
+  const { expiresInSeconds, ...given } = pinOptionsOf(params, node.clock.latest(), /^Qm\w+$/.test(path))
+  if (given.mode === 'direct') await refuseIfRecursive(node, path, signal)
+  if (source !== '') await node.api.call(updatePin, { from: source, to: path, keep: true }, from(call))
+  const usual = source === '' && ({ mode: 'recursive', expiresInSeconds: 'never' } as const)
+  const options = { ...usual, ...given, ...(typeof expiresInSeconds === 'number' && { expiresInSeconds }) }
+  const answer = await node.api.call(addPin, { path, ...options }, from(call))
+  return json(spelled((answer as { document: PinDocument }).document, path))
+}
+
 async function add(node: NodeContext, call: Call<ParamsOf<typeof endpoint.add>>): Promise<Reply> {
   const { params } = call
   refuseOptions(params, ['mode'])
+  if (params.mode === 'direct' || params['pin-update'] !== '' || params['only-hash'] === 'true')
+    throw new CodedError('E_PARAMETER', 'an upload takes none of mode=direct, pin-update and only-hash', {
+      hint: 'add the content with no-pin=true, and then pin it with POST /pins/CID',
+    })
   const isV0 = params['cid-version'] === 0 && params.format !== 'car'
   const { name, mode: _, origins: _origins, ...options } = pinOptionsOf(params, node.clock.latest(), isV0)
   const pinning = { ...options, pin: !params['no-pin'], pinName: name }

@@ -1,4 +1,4 @@
 // What other features may import from this one.
 export { addArchives, addFiles, refuseOptions } from './uploads.ts'
-export { asKuboAdds } from './pins.ts'
+export { asKuboAdds, refuseIfRecursive, removedMode } from './pins.ts'
 export { layoutParams } from './routes.ts'

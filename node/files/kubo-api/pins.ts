@@ -39,6 +39,9 @@ export function pinHandlers(node: NodeContext): Handler[] {
     }),
     serve(route.pinRm, async (call) => {
       const cids = await resolveAll(call, 'pin.write')
+      for (const cid of cids)
+        if ((await removedMode(node, cid, call.signal)) === 'recursive' && !call.params.recursive)
+          throw new CodedError('E_INVALID_INPUT', `${cid} is pinned recursively`)
       for (const path of cids) await api.call(removePin, { path }, { caller: call.caller, signal: call.signal })
       return json({ Pins: cids })
     }),
@@ -59,8 +62,19 @@ export function pinHandlers(node: NodeContext): Handler[] {
   ]
 }
 
-/** Kubo never turns a recursive pin into a direct one, which would release its blocks. */
-async function refuseIfRecursive({ operations }: NodeContext, cid: string, signal: AbortSignal): Promise<void> {
+/** Returns the mode of the claim that a removal would end. @throws {CodedError} E_PIN_UNKNOWN if there is none */
+export async function removedMode({ operations }: NodeContext, path: string, signal: AbortSignal) {
+  const { cid, mode, claims } = await operations.pins.get(path, signal)
+  const meant = claims?.find(({ kind }) => kind === 'owner') ?? claims?.find(({ kind }) => kind === 'glyph')
+  if (claims === undefined || meant !== undefined) return meant?.mode ?? mode
+  const kinds = new Set(claims.map(({ kind }) => kind))
+  throw new CodedError('E_PIN_UNKNOWN', `${cid} is not pinned by you, but claimed by: ${[...kinds].join(', ')}`, {
+    hint: '`kairos pin ls CID` lists the claims',
+  })
+}
+
+/** Neither Kubo nor Cluster turns a recursive pin into a direct one, which would release its blocks. */
+export async function refuseIfRecursive({ operations }: NodeContext, cid: string, signal: AbortSignal): Promise<void> {
   const pin = await operations.pins.get(cid, signal).catch((error: unknown) => {
     if (codeOf(error) !== 'E_PIN_UNKNOWN') throw error
   })

@@ -76,7 +76,7 @@ export const pinAdd = command('pin/add', 'pin.write', {
   recursive: flag(true),
   name: word.exactOptional(),
 })
-export const pinRm = command('pin/rm', 'pin.write', { arg: args(1) })
+export const pinRm = command('pin/rm', 'pin.write', { arg: args(1), recursive: flag(true) })
 export const pinUpdate = command('pin/update', 'pin.write', { arg: args(2, 2), unpin: flag(true) })
 export const pinLs = command('pin/ls', 'pin.read', {
   arg: args(0).default([]),

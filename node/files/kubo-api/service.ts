@@ -16,7 +16,7 @@ import { blockHandlers, plainPath } from './blocks.ts'
 import { fileHandlers } from './files.ts'
 import { pinHandlers } from './pins.ts'
 import * as route from './routes.ts'
-import { refuseOptions } from './uploads.ts'
+import { refuseSpellings } from './uploads.ts'
 
 /** Clients choose their dialect by the version, so it is that of the Kubo whose answers we imitate. */
 const KUBO_VERSION = '0.40.1'
@@ -53,7 +53,7 @@ export function create(node: NodeContext): RunningFeature {
     route: handler.route,
     formatError,
     async answer(call) {
-      refuseOptions(call.params)
+      refuseSpellings(handler.route.path.replace('/api/v0/', ''), call.params)
       return handler.answer(call)
     },
   })

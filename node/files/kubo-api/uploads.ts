@@ -27,6 +27,7 @@ const UNSUPPORTED: Readonly<Record<string, string>> = {
       'to-files',
       'compress',
       'stats',
+      'local-only',
     ].map((name) => [name, 'false']),
   ),
 }
@@ -38,6 +39,26 @@ export function refuseOptions(params: Record<string, unknown>, known: readonly s
       throw new CodedError('E_PARAMETER', `Kairos does not support this value of the option ${name}`, {
         hint: 'leave the option out',
       })
+}
+
+/** Kubo also takes an option by its short name, and a flag without a value as true. */
+const SHORT_NAMES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  add: { n: 'only-hash', w: 'wrap-with-directory', t: 'trickle', s: 'chunker' },
+  'block/put': { f: 'format' },
+  'pin/add': { r: 'recursive', n: 'name' },
+  'pin/rm': { r: 'recursive' },
+  'name/publish': { k: 'key' },
+}
+
+/** Refuses the spellings of options that Kubo would act on, and that the routes would overlook. */
+export function refuseSpellings(command: string, params: Record<string, unknown>): void {
+  for (const [short, name] of Object.entries(SHORT_NAMES[command] ?? {}))
+    if (params[short] !== undefined && !(short === 'r' && params[short] === 'true'))
+      throw new CodedError('E_PARAMETER', `Kairos does not take the short name ${short}`, { hint: `write ${name}` })
+  const isBare = (name: string): boolean => params[name] === '' && UNSUPPORTED[name] === 'false' && name !== 'to-files'
+  refuseOptions(
+    Object.fromEntries(Object.entries(params).map(([name, value]) => [name, isBare(name) ? 'true' : value])),
+  )
 }
 
 type Pinning = GivenParams<typeof addContent>

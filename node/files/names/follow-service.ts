@@ -4,6 +4,7 @@ import { notInCell, type CellState } from '../../mesh/cell/index.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import type { Caller } from '../../base/http/caller.ts'
 import { ALL_RESOURCES, demand, mayAccess } from '../../base/http/rights.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
 import { serve, type Call } from '../../base/http/serve.ts'
@@ -20,8 +21,11 @@ import {
   marksAskedBy,
   publicMarks,
   publishesAll,
+  requireOwnersRights,
   setMarks,
+  type Vet,
 } from '../pins/index.ts'
+import { agreedNames } from './commands.ts'
 import { Follower } from './follower.ts'
 import { typedName } from './ipns/address.ts'
 import { imports } from './ipns/commands.ts'
@@ -68,7 +72,7 @@ export function createFollowing(
           if (mayAccess(caller, 'name.read', name)) yield { name: typedName(name), held, next }
       }),
       serve(route.followName, (call) => follow({ node, cell: cell(), resolver, ipns }, call)),
-      serve(route.unfollowName, async ({ params: { name: asked } }) => {
+      serve(route.unfollowName, async ({ params: { name: asked }, caller }) => {
         await cell().read()
         const name = resolver.called(asked)
         const follow = follows.get(cell().tree, name)
@@ -76,7 +80,8 @@ export function createFollowing(
           throw new CodedError('E_NAME_NOT_FOLLOWED', `no pin follows ${name}`, {
             hint: '`kairos name followed` lists the names that pins follow',
           })
-        await editClaims({ cell: cell(), self: membership.self.peerId }, (edit) => edit.unfollow(name))
+        const vet = vetOfUnfollow(node, caller, name)
+        await editClaims({ cell: cell(), self: membership.self.peerId, vet }, (edit) => edit.unfollow(name))
         const pin = pinOf(cell().tree, follow.held)
         const remaining = pin && { remaining: claimsOn(cell().tree, pin).map(claimDocumentOf) }
         return {
@@ -88,6 +93,14 @@ export function createFollowing(
         }
       }),
     ],
+  }
+}
+
+/** The name may be that of a model, which loses nothing if its name has been removed already. */
+function vetOfUnfollow({ pins, cellState }: NodeContext, caller: Caller, name: string): Vet {
+  return async (changes) => {
+    requireOwnersRights(caller, changes)
+    if (agreedNames.get(cellState!.tree, name) !== undefined) await pins?.removals?.note(changes)
   }
 }
 

@@ -4,7 +4,15 @@ import { isCid } from '../../../protocols/shared/content-path.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
 import type { Caller } from '../../base/http/caller.ts'
-import { ClaimEdit, claimOf, pinChangesOf, pinCidOfText, withClaim, without } from '../pins/index.ts'
+import {
+  ClaimEdit,
+  claimOf,
+  pinChangesOf,
+  pinCidOfText,
+  requireOwnersRights,
+  withClaim,
+  without,
+} from '../pins/index.ts'
 import { requests, requestSet, type PinningRequest } from './commands.ts'
 import type { GivenPin } from './routes.ts'
 
@@ -66,14 +74,15 @@ function storedFormOf({ cid, name, origins, meta }: GivenPin): Omit<PinningReque
 }
 
 interface Change {
-  holder: string
+  caller: Caller
   add?: GivenPin
   /** The id of a request. */
   remove?: string
 }
 
 /** Agrees on a change of requests. A holder has one claim on a CID, which ends with its last request. @returns the new id */
-export async function changeRequests(cell: CellState, self: string, { holder, add, remove }: Change): Promise<string> {
+export async function changeRequests(cell: CellState, self: string, { caller, add, remove }: Change): Promise<string> {
+  const holder = holderOf(caller)
   const cid = add && requireCid(add.cid)
   const id = `${cid}-${randomBytes(8).toString('hex')}`
   const added = add === undefined ? null : { key: `${holder}/${id}`, ...storedFormOf(add) }
@@ -85,6 +94,7 @@ export async function changeRequests(cell: CellState, self: string, { holder, ad
     const allocations = (old && edit.source(old.pinCid)?.allocations) ?? [self]
     if (old !== undefined) release(edit, old, old.pinCid === cid)
     if (cid !== undefined) claim(edit, holder, cid, allocations)
+    requireOwnersRights(caller, edit.changes)
     const fields = { add: added, remove: old ? `${holder}/${old.id}` : null, pins: pinChangesOf(edit, self) }
     try {
       await cell.submit(requestOf(requestSet, fields))

@@ -30,7 +30,7 @@ export function create(node: NodeContext): RunningFeature {
 
   async function add({ params, caller, signal }: Call<route.GivenPin>, remove?: string): Promise<Reply> {
     const holder = holderOf(caller)
-    const id = await changeRequests(cell, self, { holder, add: params, ...(remove !== undefined && { remove }) })
+    const id = await changeRequests(cell, self, { caller, add: params, ...(remove !== undefined && { remove }) })
     const request = findRequest(cell.tree, holder, id)
     if (mayAccess(caller, 'pin.outside', ALL_RESOURCES)) await askOutside(node, request.pinCid, signal)
     return json((await statuses.of([request], signal))[0], 202)
@@ -55,7 +55,7 @@ export function create(node: NodeContext): RunningFeature {
       return (await statuses.of([findRequest(cell.tree, holderOf(caller), params.requestid)], signal))[0]!
     }),
     serve(route.removeRequest, async ({ params, caller }) => {
-      await changeRequests(cell, self, { holder: holderOf(caller), remove: params.requestid })
+      await changeRequests(cell, self, { caller, remove: params.requestid })
       return text('', 'text/plain', 202)
     }),
   ]

@@ -11,7 +11,8 @@ export async function checkPins({ pins }: Pick<Parts, 'pins'>): Promise<Finding[
   const health = await pins.health()
   const own = [failed(health), queue(health), ...handover(health)]
   const { cell } = health
-  return cell === undefined ? own : [...own, copies(cell), repair(cell), proofs(cell), space(cell)]
+  if (cell === undefined) return own
+  return [...own, copies(cell), repair(cell), proofs(cell), space(cell), ...((await pins.removals?.findings()) ?? [])]
 }
 
 const counted = (count: number, noun = 'pin'): string => `${count} ${noun}${count === 1 ? '' : 's'}`

@@ -1,7 +1,7 @@
 import type { CID } from 'multiformats/cid'
 import type { AgreedPin, Claim } from '../../../consensus/cell-state/index.ts'
 import { parseCid } from '../../../protocols/shared/content-path.ts'
-import { claimantOf, isImplied, OWNER, type PinRequest } from './claims/claims.ts'
+import { claimantOf, isImplied, OWNER, termsOf, type ClaimedPin, type PinRequest } from './claims/claims.ts'
 import { givenMetadata } from './marks/marks.ts'
 import type { PinClaim, PinDocument, PinExportRow, PinOptions } from './schemas.ts'
 
@@ -51,6 +51,15 @@ export function claimDocumentOf({ by, mode, min, max, expires }: Claim): PinClai
     ...(min !== undefined && { replicationMin: min }),
     ...(max !== undefined && { replicationMax: max }),
   }
+}
+
+/** Reads a pin back from its document, as a node must that has no state. */
+export function claimedPinOf({ name, metadata, origins, priority, claims, ...own }: PinDocument): ClaimedPin {
+  const claimOf = ({ kind, id, mode, replicationMin: min, replicationMax: max, expires }: PinClaim): Claim => ({
+    by: id === undefined ? kind : `${kind}:${id}`,
+    ...termsOf({ mode, min, max, expires: expires === null ? undefined : Date.parse(expires) }),
+  })
+  return { name, metadata, origins, priority, claims: (claims ?? [{ ...own, kind: OWNER }]).map(claimOf) }
 }
 
 export function namesOf(peerIds: Iterable<string>, nameOf: (peerId: string) => string): Record<string, string> {

@@ -1,4 +1,4 @@
-import { CodedError } from '../../../protocols/shared/errors.ts'
+import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
@@ -6,6 +6,8 @@ import { serve, type Call } from '../../base/http/serve.ts'
 import { copiesOf, hosting } from '../hosting/index.ts'
 import { answerPins } from './answers.ts'
 import { checkPins } from './checks.ts'
+import { requireOwnersRights } from './claims/owners.ts'
+import { claimedPinOf } from './documents.ts'
 import { marksAskedBy } from './marks/mark-rights.ts'
 import { markedPin, markedStatus } from './marks/marked-documents.ts'
 import { observePins } from './metrics.ts'
@@ -65,6 +67,7 @@ async function add(node: NodeContext, call: AddCall) {
     throw new CodedError('E_PARAMETER', 'only the pins of a cell can have hosts: leave out --local')
   if (hosts.some((host) => without.includes(host)))
     throw new CodedError('E_PARAMETER', 'a cell is named in both --with and --without')
+  if (without.length > 0) await requireMayUnhost(node, call)
   const { wait, ...unwaited } = params
   const pin = (await addHere(node, { caller, signal, params: unwaited })) as PinDocument
   await (await node.load(hosting)).place(pin.cid, { add: hosts, end: without }, signal)
@@ -75,6 +78,17 @@ async function add(node: NodeContext, call: AddCall) {
   ]
   const look = async () => markedStatus(node, await pinsOf(node).status(pin.cid, { local: false }, signal))
   return untilHosted(waitForMarked(node, pin.cid, wait, signal), { hosts, look }, wait, signal)
+}
+
+/** A host's copy of a feature's pin is one of that feature's copies. */
+async function requireMayUnhost(node: NodeContext, { params, caller, signal }: AddCall): Promise<void> {
+  if (caller.may === undefined) return
+  const pin = await pinsOf(node)
+    .get(params.path, signal)
+    .catch((error: unknown) => {
+      if (codeOf(error) !== 'E_PIN_UNKNOWN') throw error
+    })
+  if (pin) requireOwnersRights(caller, [[pin.cid, claimedPinOf(pin), undefined]])
 }
 
 /** The new pin gets the hosts of the old one. */

@@ -21,6 +21,7 @@ import type { WallClock } from '../../base/host/wall-clock.ts'
 import { OwnPins } from './standalone-pins.ts'
 import { createAudit, type AuditResult } from './audit/index.ts'
 import { boundedAsk } from './bounded-ask.ts'
+import { Removals } from './claims/removals.ts'
 import { askDrained, createCopiesHandler, hashAt, type CopyCheckInit } from './copies/copy-check.ts'
 import { CopyGuard } from './copies/guard.ts'
 import type { Drain } from './drain.ts'
@@ -58,6 +59,8 @@ export interface PinsInit {
 /** The pins of a node, in whichever way its role has them. */
 export interface PinService extends Service {
   readonly operations: PinOperations
+  /** Only on a full node. */
+  readonly removals?: Removals
   /** How many pins of this node are in each status that is not final. */
   readonly counts: Partial<Record<Tracked['status'], number>>
   summary(): Promise<PinSummary>
@@ -103,7 +106,9 @@ function cellPins(init: PinsInit, { state: cell, pinsetIndex }: NonNullable<Pins
     judge: init.judge,
     claims: (cid, peerId, signal) => claims(mesh, { cid, peerId, signal }),
   })
+  const removals = new Removals({ store: database.sublevel('pin-removals'), cell, now: init.clock.now })
   const pins = new NodePins({
+    removals,
     clock: init.clock,
     scheduler: init.scheduler,
     cell,
@@ -124,7 +129,7 @@ function cellPins(init: PinsInit, { state: cell, pinsetIndex }: NonNullable<Pins
     log,
     onEvent: init.onEvent,
   })
-  return cellPinService(init, { pins, audit, handlers: handlersOf(init, pins, copyCheck) })
+  return cellPinService(init, { pins, audit, removals, handlers: handlersOf(init, pins, copyCheck) })
 }
 
 function handlersOf(init: PinsInit, pins: NodePins, copyCheck: CopyCheckInit): Handler[] {
@@ -152,13 +157,15 @@ function guardOf({ content, log }: PinsInit, copyCheck: CopyCheckInit): CopyGuar
 interface CellPins {
   pins: NodePins
   audit: ReturnType<typeof createAudit>
+  removals: Removals
   handlers: readonly Handler[]
 }
 
-function cellPinService({ content, membership }: PinsInit, { pins, audit, handlers }: CellPins): PinService {
+function cellPinService({ content, membership }: PinsInit, { pins, audit, removals, handlers }: CellPins): PinService {
   return {
     name: 'pins',
     operations: pins,
+    removals,
     doneSignal: (cid) => pins.doneSignal(cid),
     get counts() {
       return pins.counts

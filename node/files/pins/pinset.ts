@@ -1,9 +1,12 @@
 import { pinOf, pins, type AgreedPin } from '../../../consensus/cell-state/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { steadyClock, type WallClock } from '../../base/host/wall-clock.ts'
-import { callerOf } from '../../base/http/call-signals.ts'
+import { callerOf, isOfCall } from '../../base/http/call-signals.ts'
 import { ALL_RESOURCES, mayAccess } from '../../base/http/rights.ts'
 import { addClaim, endClaims, moveClaim, notPinned } from './claims/agreed-claims.ts'
+import type { Proposer } from './claims/claim-writer.ts'
+import { requireOwnersRights } from './claims/owners.ts'
+import type { Removals } from './claims/removals.ts'
 import { importIntoCell } from './import/agreed-import.ts'
 import { claimsOn } from './claims/claim-edit.ts'
 import type {
@@ -32,6 +35,7 @@ export interface AgreedInit {
   content: PinContent
   mesh: PinMesh
   pinsetIndex: PinsetIndex
+  removals?: Removals | undefined
   /** It defaults to the machine's clock. */
   clock?: WallClock
 }
@@ -47,30 +51,27 @@ export class AgreedPins {
   }
 
   async add(path: string, options: PinOptions, signal: AbortSignal): Promise<PinDocument> {
-    const { cell, mesh } = this.#init
+    const { mesh } = this.#init
     if (options.local === true) throw notLocal()
     const cid = await this.cidOf(path, signal)
     const period = beginPeriod(this.#clock)
     const request = pinRequestOf(options, period.start, (member) => mesh.peerIdOf(member))
     const { follows, publishes = false, marksPublic } = options
     const markKey = marksPublic === true ? (follows === undefined ? cid : `@${follows}`) : undefined
-    const leave = { mayProlong: mayPublish(signal), mayWiden: publishes, markKey }
-    await addClaim({ cell, self: mesh.self, ...leave }, cid, request, follows)
+    await addClaim({ ...this.#proposer(signal), mayWiden: publishes, markKey }, cid, request, follows)
     await period.note(cid, request.expires)
     return this.#document(this.#known(cid))
   }
 
   async remove(path: string, signal: AbortSignal, which: PinRemoval = {}): Promise<PinRemovalDocument> {
-    const { cell, mesh } = this.#init
     const pin = await this.get(path, signal)
-    const remaining = await endClaims({ cell, self: mesh.self }, pin.cid, which)
+    const remaining = await endClaims(this.#proposer(signal), pin.cid, which)
     return remaining.length === 0 ? pin : { ...pin, remaining: remaining.map(claimDocumentOf) }
   }
 
   async update(from: string, to: string, options: PinUpdate, signal: AbortSignal): Promise<PinDocument> {
     const [before, after] = [await this.cidOf(from, signal), await this.cidOf(to, signal)]
-    const { cell, mesh } = this.#init
-    await moveClaim({ cell, self: mesh.self, mayProlong: mayPublish(signal) }, before, after, options)
+    await moveClaim(this.#proposer(signal), before, after, options)
     return this.#document(this.#known(after))
   }
 
@@ -123,16 +124,30 @@ export class AgreedPins {
     rewrite: PinRewrite,
     signal: AbortSignal,
   ): AsyncGenerator<PinImportRow> {
-    const { cell, mesh } = this.#init
+    const { mesh } = this.#init
     const { allocations } = rewrite
     const changes = { ...rewrite, ...(allocations && { allocations: allocations.map((peer) => mesh.peerIdOf(peer)) }) }
-    const importer = { cell, self: mesh.self, now: this.#clock.earliest, mayProlong: mayPublish(signal) }
+    const importer = { ...this.#proposer(signal), now: this.#clock.earliest }
     yield* importIntoCell(importer, lines, changes, signal)
   }
 
   /** @throws {CodedError} E_CID_INVALID, and what fetching the way to it throws */
   async cidOf(path: string, signal: AbortSignal): Promise<string> {
     return pinCidOf(await this.#init.content.resolve(path, signal))
+  }
+
+  /** Every route, API and member changes the pinset through this, so that each is held to the rights of its caller. */
+  #proposer(signal: AbortSignal): Proposer {
+    const [{ cell, mesh, removals }, caller] = [this.#init, callerOf(signal)]
+    return {
+      cell,
+      self: mesh.self,
+      mayProlong: mayAccess(caller, 'pin.public', ALL_RESOURCES),
+      async vet(changes) {
+        requireOwnersRights(caller, changes)
+        if (isOfCall(signal)) await removals?.note(changes)
+      },
+    }
   }
 
   #document(pin: AgreedPin): PinDocument {
@@ -156,10 +171,6 @@ export class AgreedPins {
       for await (const { cid, cursor } of pinsetIndex.find(index, page.after)) yield { pin: pinOf(tree, cid), cursor }
     }
   }
-}
-
-function mayPublish(signal: AbortSignal): boolean {
-  return mayAccess(callerOf(signal), 'pin.public', ALL_RESOURCES)
 }
 
 interface Candidate {

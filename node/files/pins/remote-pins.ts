@@ -1,5 +1,10 @@
 import type { PinOp } from '../../../protocols/pins/index.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
+import { machineTime } from '../../base/host/wall-clock.ts'
+import { callerOf } from '../../base/http/call-signals.ts'
+import { claimantFor, withClaim, withoutClaims, type ClaimedPin } from './claims/claims.ts'
+import { requireOwnersRights } from './claims/owners.ts'
+import { claimedPinOf, pinRequestOf } from './documents.ts'
 import type {
   PinDocument,
   PinListDocument,
@@ -41,6 +46,8 @@ export class GuestPins implements PinOperations {
 
   async add(path: string, { local, ...options }: PinOptions, signal: AbortSignal): Promise<PinDocument> {
     if (local === true) return this.#init.own.add(path, options, signal)
+    const request = pinRequestOf(options, machineTime())
+    await this.#vet(path, signal, (pin, cid) => withClaim(pin, claimantFor(cid, request), request))
     const add = (asked: PinOptions) => this.#askFor('add', [path, asked], signal)
     const { expiresInSeconds, ...others } = options
     if (expiresInSeconds !== 'never') return add(options)
@@ -55,6 +62,19 @@ export class GuestPins implements PinOperations {
         hint: 'the full node that was asked is too old to lift an expiry: upgrade it, and try again',
       })
     }
+  }
+
+  /** The full node knows only this node, so the rights of a token that calls here are checked before it is asked. */
+  async #vet(path: string, signal: AbortSignal, change: (pin: ClaimedPin, cid: string) => ClaimedPin | undefined) {
+    const caller = callerOf(signal)
+    if (caller.may === undefined) return
+    const found = (await this.#init.ask('get', [path], signal).catch((error: unknown) => {
+      // A node that may not read pins is still held to its own rights there.
+      if (!/^E_(PIN_UNKNOWN|FORBIDDEN)$/.test(codeOf(error))) throw error
+    })) as PinDocument | undefined
+    if (found === undefined) return
+    const pin = claimedPinOf(found)
+    requireOwnersRights(caller, [[found.cid, pin, change(pin, found.cid)]])
   }
 
   async #askFor(op: 'add' | 'update', args: readonly unknown[], signal: AbortSignal): Promise<PinDocument> {
@@ -73,6 +93,7 @@ export class GuestPins implements PinOperations {
     const { own, ask } = this.#init
     const plainly = (): Promise<unknown> => ask('remove', [path], signal)
     const there = async (): Promise<unknown> => {
+      await this.#vet(path, signal, (pin) => withoutClaims(pin, which))
       if (which.allClaims !== true && which.claim === undefined) return plainly()
       try {
         return await ask('remove', [path, which], signal)
@@ -87,7 +108,10 @@ export class GuestPins implements PinOperations {
 
   async update(from: string, to: string, options: PinUpdate, signal: AbortSignal): Promise<PinDocument> {
     const { own } = this.#init
-    const asked = (): Promise<unknown> => this.#askFor('update', [from, to, options], signal)
+    const asked = async (): Promise<unknown> => {
+      if (!options.keep) await this.#vet(from, signal, (pin) => withoutClaims(pin, options))
+      return this.#askFor('update', [from, to, options], signal)
+    }
     return (await orElse(() => own.update(from, to, options, signal), asked)) as PinDocument
   }
 

@@ -100,7 +100,10 @@ export const removePin = defineRoute({
   policy: 'admin',
   action: 'pin.write',
   summary: "Ends the owner's claim on a pin. The content is unpinned unless other claims remain.",
-  params: z.strictObject({ path, allClaims: z.boolean().exactOptional().describe('End all other claims, too') }),
+  params: z.strictObject({
+    path,
+    allClaims: z.boolean().exactOptional().describe('End all other claims, too; that of a feature needs its right'),
+  }),
   answers: { document: pinRemovalDocument },
 })
 

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import type { PinOp } from '../../../protocols/pins/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import { callerWithin, requireRight, type Limit } from '../../base/host/member-limit.ts'
+import { requireRight, type Limit } from '../../base/host/member-limit.ts'
 import { withCaller } from '../../base/http/call-signals.ts'
 import type { Caller } from '../../base/http/caller.ts'
 import { pinFilter, pinPage } from './routes.ts'
@@ -10,8 +10,11 @@ import { pinOptions, pinRemoval, pinStatus, pinUpdate, replicationOrder } from '
 import { readsOf, type PinOperations, type PinReads } from './types.ts'
 
 const MAX_ROWS = 100
-/** Only a full node can publish, so a guest may not extend a public claim either. */
-const GUEST: Caller = { name: 'guest', right: 'admin', may: (action) => action !== 'pin.public' }
+/**
+ * Glyphs are the only feature whose pins a light node makes and ends by this protocol. It cannot publish, and an infected
+ * device must not be able to destroy kept readings or the history from which its folder is restored.
+ */
+const MEMBER: Caller = { name: 'a light node', right: 'admin', may: (action) => action === 'glyph.write' }
 
 const options = z.strictObject(pinOptions).refine(...replicationOrder)
 const page = pinPage.extend({ limit: z.number().int().min(1).max(MAX_ROWS) })
@@ -46,9 +49,8 @@ const READS: Readonly<Record<'list' | 'get' | 'status' | 'statuses', Serve<PinRe
 const SERVE: Readonly<Record<PinOp, Serve<PinOperations>>> = {
   ...READS,
   add: (args, pins, signal) => pins.add(...ARGS.add.parse(args), signal),
-  async remove(args, pins, signal) {
+  remove(args, pins, signal) {
     const [path, which] = ARGS.remove.parse(args)
-    if (which?.allClaims === true) await spareHistory(pins, path, signal)
     return pins.remove(path, signal, which)
   },
   update: (args, pins, signal) => pins.update(...ARGS.update.parse(args), signal),
@@ -62,19 +64,6 @@ const SERVE: Readonly<Record<PinOp, Serve<PinOperations>>> = {
   },
 }
 
-/** An infected device must not be able to destroy the history from which its folder is restored, or kept readings. */
-async function spareHistory(pins: PinOperations, path: string, signal: AbortSignal): Promise<void> {
-  const { claims = [] } = await pins.get(path, signal)
-  if (claims.some(({ kind }) => kind === 'readings'))
-    throw new CodedError('E_FORBIDDEN', `${path} holds kept readings, which a light node cannot remove`, {
-      hint: 'run `kairos signal forget` on a full node',
-    })
-  if (claims.some(({ kind }) => kind === 'folder'))
-    throw new CodedError('E_FORBIDDEN', `${path} belongs to a folder's history, which a light node cannot remove`, {
-      hint: 'the cell releases old versions after 30 days',
-    })
-}
-
 /** What a guest of the cell asks, checked as what comes over the API. @throws {CodedError} E_PARAMETER, and as the operation */
 export async function serveGuest(
   pins: PinOperations,
@@ -84,9 +73,8 @@ export async function serveGuest(
   limit?: Limit,
 ) {
   requireRight(limit, [op === 'stale' || op in READS ? 'pin.read' : 'pin.write'])
-  const caller = limit === undefined ? GUEST : callerWithin(limit, GUEST.name)
   try {
-    return await SERVE[op](args, pins, withCaller(AbortSignal.any([signal]), caller))
+    return await SERVE[op](args, pins, withCaller(AbortSignal.any([signal]), MEMBER))
   } catch (error) {
     if (!(error instanceof z.ZodError)) throw error
     throw new CodedError('E_PARAMETER', z.prettifyError(error).slice(0, 512))

@@ -30,6 +30,7 @@ import type {
 import type { Service } from '../../base/host/service.ts'
 import type { Log } from '../../base/telemetry/log.ts'
 import { expireClaims } from './claims/agreed-claims.ts'
+import type { Removals } from './claims/removals.ts'
 import type { CopyGuard } from './copies/guard.ts'
 import { isHeldWithout, pinnedCopies } from './copies/release.ts'
 import { AgreedPins } from './pinset.ts'
@@ -63,6 +64,7 @@ export interface NodePinsInit {
   /** Follows the cell already. */
   pinsetIndex: PinsetIndex
   proofs: Proofs
+  removals?: Removals
   /** Absent only where there are no blocks to check. */
   guard?: CopyGuard
   /** Asks another member, as `isDrained` of this class answers. */
@@ -117,7 +119,7 @@ export class NodePins implements PinOperations, Service {
       fetch: ({ origins, members = [] }, onProblem) => content.fetch(origins, { members, onProblem }),
       onChange: (cid) => this.#trackerChanged(cid),
     })
-    const agreed = (this.#agreed = new AgreedPins({ cell, content, mesh, pinsetIndex, clock }))
+    const agreed = (this.#agreed = new AgreedPins({ ...init, clock }))
     const applied = (this.#applied = new AgreedPins({ cell: asApplied(cell), content, mesh, pinsetIndex, clock }))
     const hasBacklog = (): boolean => this.#reconciler.hasBacklog
     this.#observer = new Observer({ cell, mesh, local, tracker: this.#tracker, hasBacklog, proofs, system: clock.now })

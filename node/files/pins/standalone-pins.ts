@@ -32,6 +32,8 @@ import {
   withoutExpired,
   type ClaimedPin,
 } from './claims/claims.ts'
+import { callerOf } from '../../base/http/call-signals.ts'
+import { requireOwnersRights } from './claims/owners.ts'
 import { claimDocumentOf, pinRequestOf, timeOf, pinCidOf } from './documents.ts'
 import { ImportTotals, refusedRow, withImportedLine, type ImportNote } from './import/imported-pin.ts'
 import { summaryOf, trackedHealth, type PinHealth } from './health.ts'
@@ -133,7 +135,7 @@ export class OwnPins implements PinOperations, Service {
     const cid = pinCidOf(await this.#init.content.resolve(path, signal))
     const period = beginPeriod(this.#clock)
     const request = pinRequestOf(options, period.start)
-    const pin = await this.#change(cid, (before) => withClaim(before, claimantFor(cid, request), request))
+    const pin = await this.#change(cid, (before) => withClaim(before, claimantFor(cid, request), request), signal)
     await period.note(cid, request.expires)
     return this.#document(cid, pin!)
   }
@@ -145,7 +147,7 @@ export class OwnPins implements PinOperations, Service {
 
   async remove(path: string, signal: AbortSignal, which: PinRemoval = {}): Promise<PinRemovalDocument> {
     const { cid, pin } = await this.#known(path, signal)
-    const left = await this.#change(cid, (before) => before && withoutClaims(before, which))
+    const left = await this.#change(cid, (before) => before && withoutClaims(before, which), signal)
     const remaining = left && { remaining: claimedOf(cid, left).claims.map(claimDocumentOf) }
     return { ...this.#document(cid, pin), ...remaining }
   }
@@ -154,7 +156,9 @@ export class OwnPins implements PinOperations, Service {
     const { cid, pin } = await this.#known(from, signal)
     const after = pinCidOf(await this.#init.content.resolve(to, signal))
     if (after === cid) return this.#document(cid, pin)
-    const moved = await this.#change(after, (target) => withMovedClaim(claimedOf(cid, pin), after, target, which))
+    const source = claimedOf(cid, pin)
+    if (!keep) requireOwnersRights(callerOf(signal), [[cid, source, withoutClaims(source, which)]])
+    const moved = await this.#change(after, (target) => withMovedClaim(source, after, target, which), signal)
     if (!keep) await this.#change(cid, (before) => before && withoutClaims(before, which))
     return this.#document(after, moved!)
   }
@@ -226,15 +230,19 @@ export class OwnPins implements PinOperations, Service {
       const cid = pinCidOf(await this.#init.content.resolve(row.cid, signal))
       const { replicationMin: _min, replicationMax: _max, ...oneCopy } = row
       let note: ImportNote | undefined
-      await this.#change(cid, (before) => {
-        const imported = withImportedLine(
-          before,
-          { line, cid, row: oneCopy },
-          { now: this.#clock.earliest(), follow: () => false },
-        )
-        note = imported.note
-        return imported.pin
-      })
+      await this.#change(
+        cid,
+        (before) => {
+          const imported = withImportedLine(
+            before,
+            { line, cid, row: oneCopy },
+            { now: this.#clock.earliest(), follow: () => false },
+          )
+          note = imported.note
+          return imported.pin
+        },
+        signal,
+      )
       return note
     } catch (error) {
       return refusedRow(line, row.cid, error)
@@ -245,12 +253,14 @@ export class OwnPins implements PinOperations, Service {
   #change(
     cid: string,
     change: (before: ClaimedPin | undefined) => ClaimedPin | undefined,
+    call?: AbortSignal,
   ): Promise<OwnPin | undefined> {
     return this.#changing.run(cid, undefined, async () => {
       const known = await this.#find(cid)
       const before = known && claimedOf(cid, known)
       const after = change(before)
       if (after === before) return known
+      if (call !== undefined) requireOwnersRights(callerOf(call), [[cid, before, after]])
       const pin = after && ownPinOf(cid, after, this.#clock.now())
       await (pin === undefined ? this.#drop(cid) : this.#put(cid, pin))
       return pin

@@ -1,3 +1,5 @@
+import { CID } from 'multiformats/cid'
+import { code as RAW } from 'multiformats/codecs/raw'
 import { answerCodec, READINGS } from '../../../protocols/readings/index.ts'
 import type { Member } from '../../../protocols/admission/index.ts'
 import { backoffMs } from '../../../protocols/shared/backoff.ts'
@@ -31,7 +33,7 @@ export function create(node: NodeContext, config: ReadingsConfig): RunningFeatur
     'outcome',
   ])
   const onCount = (outcome: string, count: number): void => counter.inc({ outcome }, count)
-  const site = new Site({ node, calls, reader, isStored: isStored.bind(undefined, node) }, config, {
+  const site = new Site({ node, calls, reader, isLost: isLost.bind(undefined, node) }, config, {
     stopped: stopping.signal,
     onCount,
   })
@@ -72,11 +74,14 @@ export function create(node: NodeContext, config: ReadingsConfig): RunningFeatur
   }
 }
 
-/** A holder pins a segment a moment after the cell has agreed on it, so an unconfirmed block is checked again. */
-async function isStored(node: NodeContext, roots: readonly string[], signal: AbortSignal): Promise<boolean> {
+/** A holder pins a segment a moment after the cell has agreed on it, so an unpinned block is checked again. */
+async function isLost(node: NodeContext, cids: readonly string[], signal: AbortSignal): Promise<boolean> {
+  // The blocks have no links. As raw blocks they are not fetched to look for some, which a limited site may not do.
+  const roots = cids.map((cid) => CID.createV1(RAW, CID.parse(cid).multihash))
   for (let attempt = 0; ; attempt++) {
-    const { state } = await checkStored(node, { cell: node.membership.self.cell, roots }, signal)
-    if (state !== 'unconfirmed' || attempt === CHECK_RETRIES) return state === 'readable'
+    const found = await checkStored(node, { cell: node.membership.self.cell, roots }, signal)
+    if (found.state === 'readable' || !found.isUnpinned) return found.state === 'unreadable'
+    if (attempt === CHECK_RETRIES) return true
     await sleep(backoffMs(attempt, 50, 1000), signal)
   }
 }

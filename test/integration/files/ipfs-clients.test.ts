@@ -151,6 +151,42 @@ describe('the APIs of other IPFS programs', () => {
     expect(Object.values((await ask(app, 'GET', `pins/${cid}`)).json.peer_map)[0].status).to.equal('unpinned')
   })
 
+  it('honours or refuses the options that change what is stored or removed', async () => {
+    const cluster = (method, path, body = undefined) => send(app, method, `${node.clusterUrl}/${path}`, body)
+    const cid = (await rpc(app, 'add', form('a', 'options'))).json.Hash
+    const allocation = async (of = cid) => (await cluster('GET', `allocations/${of}`)).json
+    expect((await rpc(app, `pin/rm?arg=${cid}&recursive=false`)).json.Message).to.include('pinned recursively')
+    for (const command of [`pin/rm?arg=${cid}&r=false`, 'add?n=true', 'add?trickle', 'add?w=true'])
+      expect((await rpc(app, command, form('a', 'b'))).status, command).to.equal(400)
+    for (const path of [
+      `pins/${cid}?mode=direct`,
+      `pins/${cid}?shard=true`,
+      'add?mode=direct',
+      `add?pin-update=${cid}`,
+    ])
+      expect((await cluster('POST', path, form('a', 'b'))).status, path).to.equal(400)
+    await cluster('POST', `pins/${cid}?expire-in=1h&origins=/ip4/127.0.0.1/tcp/1&shard-size=100`)
+    const next = (await rpc(app, 'add?pin=false&fast-provide-root=true', form('a', 'next'))).json.Hash
+    await cluster('POST', `pins/${next}?pin-update=${cid}`)
+    expect((await allocation(next)).expire_at).to.equal((await allocation()).expire_at)
+    await rpc(app, `pin/rm?arg=${cid}`)
+    await rpc(app, `pin/add?arg=${cid}&recursive=false`)
+    expect((await rpc(app, `pin/rm?arg=${cid}&recursive=false`)).status).to.equal(200)
+    await cluster('POST', `pins/${cid}?mode=direct`)
+    await cluster('POST', `pins/${cid}`)
+    expect((await allocation()).mode).to.equal('recursive')
+  })
+
+  it("lets no token end another holder's claim, and reports no removal that did not happen", async () => {
+    const cid = (await rpc(app, 'add?pin=false', form('a', 'requested'))).json.Hash
+    const { requestid } = (await pins(ann, 'POST', '', { cid })).json
+    expect((await send(bob, 'POST', `${node.url}/api/v1/pins/rm`, { path: cid, allClaims: true })).status).to.equal(403)
+    expect((await rpc(bob, `pin/rm?arg=${cid}`)).json.Message).to.include('claimed by: token')
+    expect((await send(bob, 'DELETE', `${node.clusterUrl}/pins/${cid}`)).status).to.equal(404)
+    expect(await isPinned(cid)).to.equal(true)
+    await pins(ann, 'DELETE', `/${requestid}`)
+  })
+
   it('keeps requests over a restart', async () => {
     const listed = async () =>
       (await pins(ann, 'GET', `?${EVERY_STATUS}`)).json.results.map(({ requestid }) => requestid)

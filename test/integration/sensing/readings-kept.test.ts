@@ -103,6 +103,27 @@ describe('kept readings of a full and two light sites', function () {
     expect(stderr).to.contain('signal.keep')
   })
 
+  it('lets no token with pin.write remove readings, and doctor tells what the owner has removed', async () => {
+    const [{ cid }] = await pinsOfReadings(stage, 'full', 'own/light.parquet')
+    const rights = ['--allow', 'pin.read', '--allow', 'pin.write']
+    const token = (await stage.did('full', ['token', 'create', 'pinner', ...rights, '-q'])).trim()
+    await stage.did('full', addArgs('lost'))
+    await pushed('full', 'lost', someReadings(HOUR_AGO_MS, 10))
+    await handedIn(stage, 'full')
+    const refused = await stage.kairos('full', ['pin', 'rm', cid, '--all-claims', '--token', token])
+    expect([refused.code, refused.stderr]).to.satisfy(([code, text]) => code === 8 && /readings\.forget/.test(text))
+    const [lost] = await pinsOfReadings(stage, 'full', 'lost/full.parquet')
+    await stage.did('full', ['pin', 'rm', lost.cid, '--all-claims'])
+    expect(await doctor('full')).to.match(/held\s+kept\s+readings\s+of\s+lost/)
+    await pushed('full', 'lost', someReadings(HOUR_AGO_MS, 10))
+    await handedIn(stage, 'full')
+    expect(await stored('lost/full'), 'the same readings are not taken for stored').to.have.length(10)
+    await stage.did('full', ['pin', 'rm', lost.cid, '--all-claims'])
+    await stage.did('full', ['signal', 'rm', 'lost'])
+    await stage.did('full', ['signal', 'forget', 'lost', 'full'])
+    expect(await doctor('full')).not.to.include('removed pins')
+  })
+
   it('lets no light site remove what the cell holds', async () => {
     const before = await stored('own/light')
     const [{ cid }] = await pinsOfReadings(stage, 'full', 'own/light.parquet')

@@ -36,6 +36,7 @@ export async function addClaim(proposer: Proposer, cid: string, request: PinRequ
   if (isPlain(cell.tree, cid) && isImplied(cid, wanted)) {
     // A person who pins the node's epochs takes the pin over, and the metadata must say so.
     const takenOver = isEpochPin(known()) && { metadata: wanted.metadata }
+    await proposer.vet?.([[cid, known(), wanted]])
     await guardPublicClaims(proposer, [[cid, known(), wanted]])
     await cell.submit({ type: 'pin-set', pins: [{ cid, owner: self, ...request, ...takenOver }] })
     // Another claim may have been agreed on just before this one.
@@ -61,6 +62,7 @@ export async function endClaims(proposer: Proposer, cid: string, which: PinRemov
   const { cell } = proposer
   const known = new ClaimEdit(cell.tree).get(cid)
   if (isPlain(cell.tree, cid) && known !== undefined && withoutClaims(known, which) === undefined) {
+    await proposer.vet?.([[cid, known, undefined]])
     await cell.submit({ type: 'pin-unset', cid })
     return []
   }
@@ -85,6 +87,7 @@ export async function moveClaim(
   if (pinOf(tree, from) === undefined) throw notPinned(from)
   if (from === to) return
   if (isPlain(tree, from) && isPlain(tree, to) && pinOf(tree, to) === undefined && !isEpochPin(pinOf(tree, from))) {
+    if (!keep) await proposer.vet?.([[from, new ClaimEdit(tree).get(from), undefined]])
     await cell.submit({ type: 'pin-replace', from, to, keep, owner: self })
     return
   }

@@ -20,6 +20,7 @@ import {
   without,
   type ClaimedPin,
 } from './claims.ts'
+import type { ClaimChange } from './owners.ts'
 import { isSameFollow, type FollowChange } from '../commands.ts'
 import { givenMetadata, hasOwnerMark } from '../marks/marks.ts'
 
@@ -91,6 +92,10 @@ export class ClaimEdit {
   source(cid: string): ClaimedPin | undefined {
     const pin = this.get(cid)
     return pin && { ...pin, allocations: pinOf(this.tree, cid)?.allocations ?? [] }
+  }
+
+  get changes(): ClaimChange[] {
+    return Array.from(this.pins, ([cid, pin]) => [cid, this.before(cid), pin])
   }
 
   put(cid: string, pin: ClaimedPin | undefined): void {

@@ -18,6 +18,7 @@ import { claimOf, GLYPH, isImplied, OWNER, type ClaimedPin } from './claims.ts'
 import { claimsReduce, claimsSet } from '../commands.ts'
 import { hasOwnerMark, withOwnerMark } from '../marks/marks.ts'
 import type { PinCell } from '../ports.ts'
+import type { Vet } from './owners.ts'
 import { guardPublicClaims, type PublicLeave } from './public-claims.ts'
 
 /** One of several concurrent changes of a pin wins each round. */
@@ -27,6 +28,8 @@ export interface Proposer extends PublicLeave {
   cell: Pick<PinCell, 'tree' | 'read' | 'submit'>
   /** The peer id of this node. */
   self: string
+  /** Absent where a feature changes its own claims. */
+  vet?: Vet
 }
 
 /**
@@ -71,10 +74,9 @@ function suitsPinSet(edit: ClaimEdit, cid: string, pin: ClaimedPin | undefined):
 async function propose(proposer: Proposer, edit: ClaimEdit): Promise<void> {
   const { tree } = edit
   const changed = [...edit.pins]
-  await guardPublicClaims(
-    proposer,
-    changed.map(([cid, pin]) => [cid, edit.before(cid), pin]),
-  )
+  const { changes } = edit
+  await proposer.vet?.(changes)
+  await guardPublicClaims(proposer, changes)
   const follows = edit.followChanges()
   if (follows.length === 0 && changed.every(([cid, pin]) => suitsPinSet(edit, cid, pin)))
     return proposeAsReleased(proposer, edit)

@@ -1,6 +1,7 @@
 import { requestOf, type Claim, type Tree } from '../../../../consensus/cell-state/index.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
-import { byName, claimOf, OWNER, type ClaimedPin } from './claims.ts'
+import { byName, claimOf, OWNER } from './claims.ts'
+import type { ClaimChange } from './owners.ts'
 import {
   current,
   publicMarks,
@@ -21,8 +22,6 @@ export interface PublicLeave {
 
 const UNLIMITED: PublicTerms = { isDirect: false, expires: null }
 
-type Change = readonly [cid: string, before: ClaimedPin | undefined, after: ClaimedPin | undefined]
-
 /** Returns the key of the mark that makes a claim public, if claims of its kind can be. */
 export function markKeyOf(cid: string, { by }: Claim): string | undefined {
   if (by === OWNER) return cid
@@ -41,7 +40,7 @@ function isMarked(tree: Tree, key: string | undefined): boolean {
  */
 export async function guardPublicClaims(
   { cell, ...leave }: { cell: Pick<PinCell, 'tree' | 'submit'> } & PublicLeave,
-  changes: readonly Change[],
+  changes: readonly ClaimChange[],
 ): Promise<void> {
   const { tree } = cell
   for (const [cid, before, after] of changes)
@@ -66,7 +65,11 @@ export function withinTerms(tree: Tree, key: string, claim: Claim): Claim {
 }
 
 /** A command that does not publish changes only the terms that it changes in the claim. */
-function termsAfter(tree: Tree, changes: readonly Change[], markKey: string | undefined): Map<string, PublicTerms> {
+function termsAfter(
+  tree: Tree,
+  changes: readonly ClaimChange[],
+  markKey: string | undefined,
+): Map<string, PublicTerms> {
   const all = new Map<string, PublicTerms>()
   for (const [cid, before, after] of changes)
     for (const is of after?.claims ?? []) {

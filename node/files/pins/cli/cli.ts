@@ -152,7 +152,7 @@ function registerRm(pin: Command, io: Io): void {
   const command = pin
     .command('rm <cid...>')
     .description('remove your claim on a pin (CID or name); the next `repo gc` deletes content that has no other claim')
-    .option('--all-claims', 'also remove the claims of followed names, glyphs and tokens')
+    .option('--all-claims', 'also remove the claims of followed names and of features, which needs their rights')
     .action((texts: string[], { allClaims }: { allClaims?: true }) =>
       each(io, texts, (text, show) => remove(io, text, allClaims, show)),
     )

@@ -16,7 +16,9 @@ type Node = Pick<NodeContext, 'mesh' | 'network' | 'membership' | 'content' | 'c
  * Only `readable` permits a deletion. `unreadable` means that a block is damaged or missing at every full node that
  * answered. `unconfirmed` means that none answered, or that a block is whole but not pinned yet.
  */
-type StoredState = { state: 'readable' } | { state: 'unreadable' | 'unconfirmed'; block: string; reason: string }
+type StoredState =
+  | { state: 'readable' }
+  | { state: 'unreadable' | 'unconfirmed'; block: string; reason: string; isUnpinned?: true }
 
 interface StoredContent {
   /** The cell that is said to store the content. It need not be this node's. */
@@ -94,7 +96,7 @@ class Holders {
     const block = `${lost ?? left[0]}`
     if (this.peerIds.length === 0) return { state: 'unconfirmed', block, reason: this.#failure }
     return lost === undefined
-      ? { state: 'unconfirmed', block, reason: `the block ${block} is not pinned yet` }
+      ? { state: 'unconfirmed', block, reason: `the block ${block} is not pinned yet`, isUnpinned: true }
       : { state: 'unreadable', block, reason: `the block ${block} is damaged or missing in the cell` }
   }
 

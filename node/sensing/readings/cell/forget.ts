@@ -48,6 +48,7 @@ export async function forget(ports: CellPorts, name: string, site: string, signa
       await cell.read()
     }
   }
+  await ports.node.pins?.removals?.forget(by)
   // Readers ask only the sites that have a record, so a site that goes on recording needs a new one at once.
   const patience = AbortSignal.any([signal, AbortSignal.timeout(SITE_MS)])
   await unlessAborted(ports.reader.handIn({ signal: name, site: peerId }, patience), patience).catch(() => undefined)

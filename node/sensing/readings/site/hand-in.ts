@@ -16,8 +16,8 @@ export interface SitePorts {
   node: NodeContext
   calls: Calls
   reader: Reader
-  /** Whether the holders of some blocks have just hashed them. */
-  isStored(cids: readonly string[], signal: AbortSignal): Promise<boolean>
+  /** Has the holders hash some blocks. If none can be asked, this is false, and the cell must still send the segment. */
+  isLost(cids: readonly string[], signal: AbortSignal): Promise<boolean>
 }
 
 interface Closed {
@@ -82,7 +82,7 @@ async function sortOut(
   for await (const segment of entriesIn(root.entries, spanOf(given), get)) {
     if (!isSegment(segment)) continue
     if (within(columns, { fromUs: segment.firstUs, toUs: segment.lastUs + 1 }).values.length === 0) continue
-    if (segment.expiresMs > nowMs && (await ports.isStored([segment.cid, ...index], signal)))
+    if (segment.expiresMs > nowMs && !(await ports.isLost([segment.cid, ...index], signal)))
       columns = without(columns, await reader.segment(root.cell, segment.cid, signal))
     else doubtful.push(segment)
   }

@@ -28,7 +28,6 @@ import { DAY_MS } from '../../../../node/files/folders/home/records.ts'
 import { HomeServer } from '../../../../node/files/folders/home/server.ts'
 import { SharedBlocks } from '../../../../node/files/folders/home/shared-blocks.ts'
 import { Upkeep } from '../../../../node/files/folders/home/upkeep.ts'
-import { serveGuest } from '../../../../node/files/pins/serve-guests.ts'
 import { folderAnswerCodec } from '../../../../protocols/folders/index.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { NEVER } from '../../../helpers/content/pin-fixtures.ts'
@@ -390,14 +389,11 @@ describe('the home cell of a folder', () => {
     expect([...pins(home.tree)].map(({ expires }) => expires)).to.deep.equal([home.now + 30 * DAY_MS])
   })
 
-  it('claims a root again that was unpinned, and lets no light node unpin one', async () => {
+  it('claims a root again that was unpinned', async () => {
     const [{ cid }] = pins(home.tree)
     await home.submit({ type: 'pin-unset', cid })
     await home.pass(0)
     expect(home.isWhole(home.head.cid)).to.equal(true)
-    const operations = { get: async () => ({ claims: [{ kind: 'folder' }] }) }
-    const removal = serveGuest(operations, 'remove', [cid, { allClaims: true }], NEVER)
-    expect(await failureOf(removal)).to.equal('E_FORBIDDEN')
   })
 
   it('lets a limited member reach the blocks of its folder and no others', async () => {

@@ -56,7 +56,7 @@ function siteAndCell() {
   }
   const reader = new Reader(node, calls)
   const server = new CellServer({ node, reader, allowanceOf: () => null }, cellState)
-  const isStored = async (cids) => cids.every((cid) => blocks.has(cid))
+  const isLost = async (cids) => cids.some((cid) => !blocks.has(cid))
   const root = async () => reader.root('alpha', (await server.head(TERMS, self)).root, NEVER)
   return {
     blocks,
@@ -65,7 +65,7 @@ function siteAndCell() {
     root,
     missing: async (span) =>
       (await select({ node, store: reader, signal: NEVER }, { name: TERMS.signal, ...span })).missing,
-    handIn: (columns) => handIn({ node, calls, reader, isStored }, TERMS, { columns, isImported: false }, NEVER),
+    handIn: (columns) => handIn({ node, calls, reader, isLost }, TERMS, { columns, isImported: false }, NEVER),
     read: async () => joined(await Array.fromAsync(reader.read({ root: await root() }, ALL, NEVER))),
     count: async () => (await root()).entries.reduce((sum, { count }) => sum + count, 0),
   }

@@ -83,6 +83,14 @@ describe('BlockStore', () => {
         expect(await holds(store, block!)).to.equal(true)
       })
 
+      it('replaces a damaged block that nobody has read yet when it is put again, also in a full store', async () => {
+        const store = await openStore({ quotaBytes: size })
+        const [block] = await randomBlocks(1, size)
+        await store.put(block!.cid, randomBytes(size))
+        await store.put(block!.cid, block!.bytes)
+        expect([await holds(store, block!), await store.usedBytes(), lost]).to.deep.equal([true, size, []])
+      })
+
       it('counts a damaged block off once, however many read it at once', async () => {
         const store = await openStore()
         const [block, sound] = await randomBlocks(2, size)
