@@ -8,6 +8,7 @@ import { filesIn, type Files } from './oracle.ts'
 import { DEVICES, ROLES, type World } from './world.ts'
 
 const VERSIONS_PER_ROUND = 3
+const MENDING_MS = 60_000
 
 const refuse = (faults: string[], where: string): void =>
   assert.ok(faults.length === 0, `${where}: ${faults.join('; ')}`)
@@ -94,16 +95,22 @@ export async function checkRound(world: World, since: string | undefined, dice: 
   return version
 }
 
-/** The recovery key must get the newest files from the host. A host rightly refuses a folder that was rolled back. */
+/**
+ * The recovery key must get the newest files from the host. A host refuses a folder for good if access was changed on both
+ * sides of a restore, and the status must then name the way out.
+ */
 export async function checkHost(world: World): Promise<void> {
-  if (world.wasRolledBack) return
   await world.insist('friend', 'host allow desk --space 1GiB')
   await world.insist('desk', `folder hosts ${world.folder} --with friend`)
-  await eventually('the host holds the newest version', async () => {
+  const mendedByMs = performance.now() + MENDING_MS
+  const outcome = await eventually('the host holds the newest version', async () => {
     const { copies, version } = await world.insist('desk', `folder status ${world.folder}`)
     world.note(JSON.stringify(copies))
+    const isForked = world.wasRolledBack && /refuses the head.*--everywhere/.test(copies?.hosts[0]?.message)
+    if (isForked && performance.now() > mendedByMs) return 'forked'
     return copies?.hosts[0]?.state === 'held' && copies.hosts[0].version === version
   })
+  if (outcome === 'forked') return world.note('the host refuses the folder for good')
   const files = await extracted(world, 'friend', ['folder', 'recover', '--key', world.path('recovery.key')])
   assert.deepEqual(files, filesIn(world.directory('desk')), 'the recovered files differ from the disks')
 }
