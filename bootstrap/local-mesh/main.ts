@@ -15,6 +15,7 @@ import { runExampleJob } from './example-job.ts'
 import { publishExample } from './example-site.ts'
 import { pinGlyphs } from './glyphs.ts'
 import { LocalMesh } from './mesh.ts'
+import { startOscillators } from './oscillator.ts'
 import { NODES } from './plan.ts'
 import { choosePorts } from './ports.ts'
 import { makeRoot, place, removeOld } from './prepare.ts'
@@ -95,9 +96,10 @@ async function run(options: Options, stop: AbortController): Promise<number> {
         .then(() => deployExampleFunction(nodes[0]!, either))
       const kept = pinned.then(() => keepExampleFolder(nodes[0]!, nodes[1]!, root, either))
       const recorded = keepWeather([nodes[2]!, nodes[3]!], RECORDING, either)
+      const pulsing = startOscillators(nodes, either)
       await watch(mesh, options.for, stop.signal)
       over.abort()
-      await Promise.all([submitted, alerted, kept, recorded])
+      await Promise.all([submitted, alerted, kept, recorded, pulsing])
     }
     return 0
   } catch (error) {

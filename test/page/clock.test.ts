@@ -1,5 +1,5 @@
 import { assert } from 'chai'
-import { Stage } from '../helpers/processes.ts'
+import { eventually, Stage } from '../helpers/processes.ts'
 import { Looking } from './browser.ts'
 
 /** The glyph "Resonance" has a cycle of ten seconds. */
@@ -36,5 +36,20 @@ describe('the page: mesh time', () => {
     await page.getByRole('button', { name: 'End', exact: true }).waitFor()
     const phaseMs = (await page.evaluate<number>(SINCE)) % CYCLE_MS
     assert.isBelow(Math.min(phaseMs, CYCLE_MS - phaseMs), 500)
+  })
+
+  it('begins each breath on a beat of the oscillator that the person has chosen', async () => {
+    const { page } = looking
+    await stage.did('one', 'signal add breath --oscillator --rhythm 8s --start-phase 90'.split(' '))
+    await page.reload()
+    await page.getByLabel('The beats of the signal breath').check()
+    await looking.inspect('practice-follow')
+    await page.getByRole('button', { name: 'Begin', exact: true }).click()
+    await page.getByText('The pacer follows the signal breath.').waitFor()
+    assert.closeTo((await page.evaluate<number>(SINCE)) % 8000, 6000, 500)
+    await stage.did('one', 'signal rm breath'.split(' '))
+    await page.getByText('The signal breath is silent').waitFor()
+    await stage.did('one', 'signal add breath --oscillator --rhythm 8s --start-phase 180'.split(' '))
+    await eventually('the pacer has moved', () => page.evaluate<boolean>(`Math.abs((${SINCE}) % 8000 - 4000) < 500`))
   })
 })

@@ -1,4 +1,5 @@
 // What a limited member needs for each protocol, gossip topic, DHT message and query. Anything not listed is refused.
+import { oscillatorsCodec } from '../../../protocols/oscillators/index.ts'
 import { signalsCodec } from '../../../protocols/signals/index.ts'
 import { frameCodec } from '../../../protocols/topics/index.ts'
 import { EVERYBODY, NOBODY, SIGNAL_WRITERS, type Need } from '../../base/host/member-limit.ts'
@@ -97,6 +98,14 @@ const TOPIC_RULES = new Map<string, TopicRule>([
   ['/kairos/cell-signing/1/', { hear: NOBODY, publish: NOBODY }],
   ['/kairos/registers/1/', { hear: REGISTERS, publish: ['reg.write'] }],
   ['/kairos/signals/1/', { hear: ['signal.read'], publish: SIGNAL_WRITERS, namesIn: signalsIn }],
+  [
+    '/kairos/oscillators/1/',
+    {
+      hear: ['signal.read'],
+      publish: SIGNAL_WRITERS,
+      namesIn: (data) => oscillatorsCodec.decode(data).oscillators.map(({ name }) => name),
+    },
+  ],
   ['/kairos/cell-signals/1/', { hear: NOBODY, publish: SIGNAL_WRITERS, namesIn: signalsIn }],
   [
     '/kairos/topics/1/',

@@ -26,6 +26,8 @@ export interface OwnLockChange {
 }
 
 export interface History {
+  /** The state after the last change that was published. */
+  isLocked(): boolean
   /** Calls `listener` at the moment of each change. */
   onLock(listener: (change: OwnLockChange) => void): void
   /** Records one point per report period. */
@@ -84,6 +86,7 @@ export function createHistory({ config, coherence, pool, events, now }: HistoryI
   }
 
   return {
+    isLocked: () => changes.isLocked,
     onLock: (listener) => void listeners.push(listener),
     task: { name: 'coherence history', everyMs, delayMs: everyMs, run: look },
     points: ({ since = 0, limit }) => kept.filter(({ time }) => time > since).slice(-limit),

@@ -10,6 +10,11 @@ export class LockChanges {
   #wasPublished = false
   #pending = 0
 
+  /** The state that was last published. */
+  get isLocked(): boolean {
+    return this.#wasPublished
+  }
+
   /**
    * The caller must also call this now and then without a change, so that the last state is always published.
    *

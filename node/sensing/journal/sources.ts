@@ -10,7 +10,7 @@ const LISTENING_MS = 60_000
 /** The interval while the mesh has no signal, so that an idle node writes little. */
 export const SILENT_MS = 600_000
 /** These events occur every second or matter only to live watchers. */
-const UNNOTED = new Set(['coherence', 'epoch', 'gap', 'reminder'])
+const UNNOTED = new Set(['coherence', 'epoch', 'gap', 'reminder', 'beat'])
 
 type Sources = Pick<NodeContext, 'config' | 'scheduler' | 'events' | 'coherence' | 'pool' | 'mesh' | 'onCall' | 'log'>
 
@@ -45,6 +45,8 @@ export function listen(node: Sources, say: (said: Said) => void): { stop(): void
   void noteEvents(node, stopped.signal, (type, data) => {
     // The periodic values could miss the moment of the change.
     if (type === 'collapse') notePhase()
+    // The event `collapse` already records the lock of the signal that feeds the chain.
+    if (type === 'lock' && (data as { chain?: boolean }).chain === true) return
     note({ kind: 'event', type, data })
   })
   node.onCall((call) => note(callEntry(call)))

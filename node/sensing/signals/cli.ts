@@ -18,13 +18,14 @@ import { humanDuration, humanSize, list, printable } from '../../base/cli/text.t
 import { watch } from '../../base/cli/watch.ts'
 import { parseDuration, parseRate } from '../../base/config/units.ts'
 import { timeArgument } from '../journal/index.ts'
+import { actingText, registerWatch } from './acting/cli.ts'
 import { comparisonText, shapeText } from './comparison-text.ts'
 import { addSignal, forgetReadings, listSignals, removeSignal, showSignal } from './routes.ts'
 import type { SignalComparison, SignalSettings } from './routes.ts'
 import { LATER_SUBCOMMANDS, showCommand } from './text.ts'
 
 type AddFlags = Omit<SignalSettings, 'name'> &
-  Partial<Record<'rhythm' | 'rate' | 'slot' | 'delay' | 'window' | 'keep', number>>
+  Partial<Record<'rhythm' | 'rate' | 'slot' | 'delay' | 'window' | 'keep' | 'startPhase', number>>
 
 type ShowFlags = { reference?: string; from?: number; to?: number; watch?: true; every: number }
 
@@ -37,6 +38,7 @@ export const register: Register = (program, io) => {
   const displaced = yieldToSignalNames(program, signal)
   registerShow(signal, io, displaced)
   registerAdd(signal, io)
+  registerWatch(signal, io)
   routeVerb(signal, io, listSignals, {
     name: 'ls',
     description: 'list the signals of the mesh',
@@ -67,8 +69,9 @@ export const register: Register = (program, io) => {
 function yieldToSignalNames(program: Command, signal: Command): () => Command | undefined {
   let displaced: Command | undefined
   program.hook('preSubcommand', ({ args: [, word = '', ...rest] }, verb) => {
+    const valued = ['--every', '--reference', ...(word === 'watch' ? ['--from', '--to'] : [])]
     const isOfShow = (arg: string, at: number): boolean =>
-      /^--(watch|long|every|reference)\b|^-l$/.test(arg) || /^--(every|reference)$/.test(rest[at - 1] ?? '')
+      ['--watch', '--long', '-l', ...valued].includes(arg.split('=')[0]!) || valued.includes(rest[at - 1] ?? '')
     if (verb !== signal || !LATER_SUBCOMMANDS.includes(word) || !rest.every(isOfShow)) return
     displaced = signal.commands.find((one) => one.name() === word)?.name(`${word} `)
   })
@@ -88,7 +91,7 @@ function registerShow(signal: Command, io: Io, displaced: () => Command | undefi
       const client = createClient(io)
       const subcommand = displaced()
       // Without such a signal, the subcommand says what it lacks.
-      if (subcommand !== undefined)
+      if (subcommand !== undefined && from === undefined && to === undefined)
         await client.ask(showSignal, { name: name! }).catch(() => subcommand.parseAsync([], { from: 'user' }))
       await watch(io, flags, async () => {
         if (from !== undefined || to !== undefined) {
@@ -101,7 +104,7 @@ function registerShow(signal: Command, io: Io, displaced: () => Command | undefi
           return { document, text: (width) => listText(document.signals, width) }
         }
         const document = await client.ask(showSignal, { name, reference: flags.reference })
-        return { document, text: (width) => comparisonText(document, width) }
+        return { document, text: (width) => comparisonText(document, width) + actingText(document) }
       })
     })
   examples(command, 'kairos signal heat', 'kairos signal heat --from 2h --to 1h', 'kairos signal heat --json')
@@ -116,6 +119,13 @@ function registerAdd(signal: Command, io: Io): void {
     .option('--serial <device>', 'read lines from a serial port, such as /dev/ttyUSB0')
     .option('--baud <n>', 'the speed of the serial port; by default 115200', countArgument(50, 4_000_000))
     .option('--push', 'accept InfluxDB line protocol; prints the URL and a token')
+    .option('--oscillator', 'have no sensor, and fall into step with the oscillators and sensors of this name')
+    .option(
+      '--start-phase <degrees>',
+      'start the oscillator at this phase instead of that of the others',
+      degreesArgument,
+    )
+    .option('--publish <url>', 'send the state, the lag and the beats to mqtt[s]://[USER:PASSWORD@]HOST[:PORT]/TOPIC')
     .option('--rhythm <frequency>', 'the frequency or the period of the rhythm, such as 50Hz or 24h', rhythmArgument)
     .option('--level', 'compare the changes of a level, such as a temperature, instead of a rhythm')
     .option('--chain', 'feed T_sync and the chain with this rhythm; a node has one such signal')
@@ -141,13 +151,14 @@ function registerAdd(signal: Command, io: Io): void {
     command,
     'kairos signal add mains --mqtt mqtt://localhost/hall/volts --rhythm 50Hz --rate 1000 --chain --keep 1d',
     'kairos signal add heat --push --level --keep 365d',
+    'kairos signal add pulse --oscillator --rhythm 1s --publish mqtt://localhost/lamp',
   )
 }
 
 async function add(
   io: Io,
   name: string,
-  { rhythm, rate, slot, delay, window, keep, ...flags }: AddFlags,
+  { rhythm, rate, slot, delay, window, keep, startPhase, ...flags }: AddFlags,
 ): Promise<void> {
   const client = createClient(io)
   const delayMs = delay === undefined ? undefined : 1000 * delay
@@ -160,9 +171,12 @@ async function add(
     delayMs,
     windowS: window,
     keepS: keep,
+    startDegrees: startPhase,
   })
   const url = added.token === null ? null : `${await client.url()}/api/v2/write?bucket=${name}`
-  const head = `added the signal ${name}, with slots of ${added.slotS} s\n${warmUpText(added.warmUpS)}`
+  const head = flags.oscillator
+    ? `added the oscillator ${name}\n`
+    : `added the signal ${name}, with slots of ${added.slotS} s\n${warmUpText(added.warmUpS)}`
   const access = (): string =>
     list([
       ['url', url!],
@@ -173,6 +187,7 @@ async function add(
     return url === null ? head : head + access()
   })
   if (url !== null) io.note('Send line protocol with "Authorization: Token TOKEN". The token is shown only once.')
+  else if (flags.oscillator) io.note(`\`kairos signal watch ${name} --beats\` shows its lock and its beats.`)
   else io.note(`\`${showCommand(name)}\` shows whether readings arrive.`)
   if (keep !== undefined) io.note(keepText(keep, rate))
   if (added.keepProblem !== undefined)
@@ -201,6 +216,12 @@ function rhythmArgument(text: string): number {
   return hertz
 }
 
+function degreesArgument(text: string): number {
+  if (text.trim() === '' || !(Math.abs(Number(text)) <= 360))
+    throw new InvalidArgumentError('Give degrees from -360 to 360.')
+  return Number(text)
+}
+
 function rateArgument(text: string): number {
   const rate = Number(text) > 0 ? Number(text) : parseRate(text)
   if (rate === undefined) throw new InvalidArgumentError('Give readings per second, such as 1000, 2kHz or 1/10s.')
@@ -215,7 +236,7 @@ function listText(signals: readonly SignalComparison[], width: number | undefine
     String(one.sites.length),
     one.together?.toFixed(3) ?? '-',
     one.sites.flatMap(({ name, state }) => (state === 'stalled' ? [name] : [])).join(', ') || '-',
-    one.input?.source ?? '-',
+    one.input?.source ?? (one.oscillators?.isOwn ? 'oscillator' : '-'),
   ])
   return narrowTable(['NAME', 'RHYTHM', 'SITES', 'TOGETHER', 'STALLED', 'INPUT'], rows, width, { drop: ['INPUT'] })
 }

@@ -41,7 +41,7 @@ export function comparisonText(signal: SignalComparison, width: number | undefin
     site.inStep?.toFixed(3) ?? '-',
     ...(measured ? [site.frequency ? frequencyText(site.frequency.hz) : '-'] : []),
     site.value === null ? '-' : String(Number(site.value.toPrecision(6))),
-    stateText(site),
+    `${site.isOscillator ? 'oscillator, ' : ''}${stateText(site)}`,
   ])
   const name = printable(reference)
   const middle = isRhythm

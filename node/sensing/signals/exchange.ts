@@ -14,6 +14,7 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import type { AuthorLookup, TopicSpec } from '../../mesh/network/index.ts'
 import { mayBeSite, type Standing } from '../coherence/index.ts'
 import { signalsTopic } from './feature.ts'
+import type { Identity } from './oscillators/peers.ts'
 import type { OwnSignal } from './own-signal.ts'
 import type { MeshReference } from './reference/reference.ts'
 import type { PeerSites } from './sites.ts'
@@ -34,20 +35,24 @@ const MAX_CARRIERS = 1024
  * Names an author whose slots this node keeps. The cell's state and the chain vouch for most authors, which spares
  * dialling them. A full node of another cell is shown by its peer id until this node has met it.
  */
-export function authorNames({ membership, mesh, network }: NodeContext): (peerId: string) => string | undefined {
+export function authorIdentities({ membership, mesh, network }: NodeContext): (peerId: string) => Identity | undefined {
   let listed = { operators: [] as unknown, cells: new Map<string, string>() }
   return (peerId) => {
-    if (!network.isLarge) return membership.recall(peerId)?.name
+    const member = membership.recall(peerId)
+    if (member !== undefined || !network.isLarge) return member && { name: member.name, cell: member.cell }
     const { operators } = mesh.state
     if (listed.operators !== operators) {
       const pairs = operators.flatMap(({ cell, members }) => members.map((key) => [peerIdOf(key), cell] as const))
       listed = { operators, cells: new Map(pairs) }
     }
     const cell = listed.cells.get(peerId)
-    return (
-      membership.recall(peerId)?.name ?? (cell === undefined || membership.isRevoked(peerId, cell) ? undefined : peerId)
-    )
+    return cell === undefined || membership.isRevoked(peerId, cell) ? undefined : { name: peerId, cell }
   }
+}
+
+export function authorNames(node: NodeContext): (peerId: string) => string | undefined {
+  const identityOf = authorIdentities(node)
+  return (peerId) => identityOf(peerId)?.name
 }
 
 export function hearSlots(

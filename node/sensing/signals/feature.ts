@@ -5,6 +5,7 @@ import { ERRORS } from './errors.ts'
 import type { Signals } from './types.ts'
 
 export const signalsTopic = (meshId: string): string => `/kairos/signals/1/${meshId}`
+export const oscillatorsTopic = (meshId: string): string => `/kairos/oscillators/1/${meshId}`
 
 /** Named signals, which the sites of a mesh compare on shared slots of time. */
 export const signals = defineFeature<Signals>({
@@ -14,7 +15,12 @@ export const signals = defineFeature<Signals>({
   verbs: { signal: () => import('./cli.ts') },
   routes: () => import('./routes.ts'),
   errors: ERRORS,
-  gossip: (meshId) => [signalsTopic(meshId)],
+  events: ['lock', 'beat'],
+  eventRights: {
+    lock: { action: 'signal.read', resource: 'signal' },
+    beat: { action: 'signal.read', resource: 'signal' },
+  },
+  gossip: (meshId) => [signalsTopic(meshId), oscillatorsTopic(meshId)],
   manualGossip: (meshId, cell) => [cellSignalsTopic(meshId, cell)],
   service: () => import('./service.ts'),
   onDemand: { paths: ['/api/v1/signals', '/api/v2/write', '/write'], openPaths: ['/api/v2/write', '/write'], isNeeded },

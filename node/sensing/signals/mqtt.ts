@@ -16,30 +16,37 @@ const SESSION_S = 604_800
 /** The codes with which brokers of versions 3.1.1 and 5 refuse a version of the protocol. */
 const WRONG_VERSION: readonly unknown[] = [1, 132]
 
-/** Feeds a signal from its broker, and reconnects for as long as that is away. @returns a function that disconnects */
-export async function subscribe(signal: NamedSignal, peerId: string): Promise<() => void> {
+interface Connection {
+  options: IClientOptions
+  /** Is called for each attempt, which has a client of its own. */
+  onClient(client: MqttClient): void
+  onProblem(problem: string): void
+  /** The broker has sent more than any valid message. */
+  onOverflow?(): void
+}
+
+/** Connects to a broker, and reconnects for as long as that is away. @returns a function that disconnects */
+export async function keepConnected(address: string, connection: Connection): Promise<() => void> {
   const { connect } = (await import('mqtt')).default
-  const { url, topic, ...credentials } = brokerOf(signal.settings.mqtt!)
-  const zone = signal.settings.zone === undefined ? undefined : new Zone(signal.settings.zone)
-  const session = sessionOf(signal, peerId)
+  const { url, topic: _, ...credentials } = brokerOf(address)
   let client: MqttClient
   let timer: NodeJS.Timeout | undefined
   let protocolVersion: 4 | 5 = 5
   let isStopped = false
-  signal.connectionProblem = `not yet connected to ${url}`
+  connection.onProblem(`not yet connected to ${url}`)
 
   function open(): void {
     // Each attempt has a new client, which leaves nothing of a half-read packet or of the other version behind.
     const options: IClientOptions = { ...credentials, protocolVersion, reconnectPeriod: 0, connectTimeout: 10_000 }
-    const properties = { maximumPacketSize: MAX_PACKET_BYTES, ...(session && { sessionExpiryInterval: SESSION_S }) }
+    const hasSession = connection.options.clean === false
+    const properties = { maximumPacketSize: MAX_PACKET_BYTES, ...(hasSession && { sessionExpiryInterval: SESSION_S }) }
     const limits = protocolVersion === 5 ? { properties } : {}
-    const current = (client = connect(url, { ...options, ...limits, ...session, keepalive: 10 }))
-    if (session !== undefined) acknowledgeWhenDurable(current, signal)
+    const current = (client = connect(url, { ...options, ...limits, ...connection.options, keepalive: 10 }))
     let reason = 'the connection was closed'
     let buffered = 0
     current.stream.on('data', (chunk: Uint8Array) => {
       if ((buffered += chunk.length) <= MAX_BUFFERED_BYTES) return
-      signal.noteBad(`a message is larger than ${MAX_MESSAGE_BYTES} bytes`)
+      connection.onOverflow?.()
       current.stream.destroy()
     })
     current.on('packetreceive', () => (buffered = 0))
@@ -49,19 +56,12 @@ export async function subscribe(signal: NamedSignal, peerId: string): Promise<()
       if (WRONG_VERSION.includes(code)) protocolVersion = protocolVersion === 5 ? 4 : 5
       current.stream.destroy()
     })
-    current.on('connect', () =>
-      current.subscribe(topic, { qos: session === undefined ? 0 : 1 }, (error) => {
-        if (current.connected)
-          signal.connectionProblem = error ? `${url} refuses the topic: ${error.message}` : undefined
-      }),
-    )
-    // A retained message is old, although it arrives as if it were new.
-    current.on('message', (_topic, payload, { retain }) => retain || isStopped || receivePacket(signal, payload, zone))
     current.once('close', () => {
-      signal.connectionProblem = `cannot reach the broker ${url}: ${reason}`
+      connection.onProblem(`cannot reach the broker ${url}: ${reason}`)
       current.end(true)
       if (!isStopped) timer = setTimeout(open, RETRY_MS)
     })
+    connection.onClient(current)
   }
 
   open()
@@ -69,6 +69,34 @@ export async function subscribe(signal: NamedSignal, peerId: string): Promise<()
     isStopped = true
     clearTimeout(timer)
     client.end(true)
+  }
+}
+
+/** Feeds a signal from its broker. @returns a function that disconnects */
+export async function subscribe(signal: NamedSignal, peerId: string): Promise<() => void> {
+  const { url, topic } = brokerOf(signal.settings.mqtt!)
+  const zone = signal.settings.zone === undefined ? undefined : new Zone(signal.settings.zone)
+  const session = sessionOf(signal, peerId)
+  let isStopped = false
+  const disconnect = await keepConnected(signal.settings.mqtt!, {
+    options: session ?? {},
+    onProblem: (problem) => void (signal.connectionProblem = problem),
+    onOverflow: () => signal.noteBad(`a message is larger than ${MAX_MESSAGE_BYTES} bytes`),
+    onClient(client) {
+      if (session !== undefined) acknowledgeWhenDurable(client, signal)
+      client.on('connect', () =>
+        client.subscribe(topic, { qos: session === undefined ? 0 : 1 }, (error) => {
+          if (client.connected)
+            signal.connectionProblem = error ? `${url} refuses the topic: ${error.message}` : undefined
+        }),
+      )
+      // A retained message is old, although it arrives as if it were new.
+      client.on('message', (_topic, payload, { retain }) => retain || isStopped || receivePacket(signal, payload, zone))
+    },
+  })
+  return () => {
+    isStopped = true
+    disconnect()
   }
 }
 

@@ -2,6 +2,7 @@ import { hash, randomBytes } from 'node:crypto'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../protocols/shared/semaphore.ts'
 import { DEFAULT_SIGNAL, MAX_SIGNALS, type Slot } from '../../../protocols/signals/index.ts'
+import { requireRight } from '../../base/host/member-limit.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Sublevel } from '../../base/storage/sublevel.ts'
 import { readings } from '../readings/index.ts'
@@ -17,6 +18,9 @@ import type { SlotEvent } from './types.ts'
 /** Lets people, and programs that look for leaked secrets, tell a signal's secret from a token. */
 export const SECRET_PREFIX = 'ksig_'
 
+/** Starts an oscillator, and passes on the lock and the beats of a signal. @returns a function that ends that */
+type Attach = (settings: SignalSettings, isNew: boolean) => Promise<() => void>
+
 interface Stored {
   settings: SignalSettings
   /** The SHA-256 hash of the secret. */
@@ -25,14 +29,17 @@ interface Stored {
 
 /** The signals of this node. A change is on disk before it is acknowledged. */
 export class Registry {
+  /** The sensors. Oscillators are not among them, because nothing may take them for measurements. */
   readonly own = new Map<string, OwnSignal>()
   readonly #node: NodeContext
   readonly #store: Sublevel
   readonly #onSlot: (event: SlotEvent) => void
-  readonly #inputs = new Map<string, { secretHash: string | undefined; disconnect: (() => void) | undefined }>()
+  readonly #attach: Attach
+  readonly #inputs = new Map<string, { secretHash: string | undefined; disconnect(): void }>()
   readonly #changes = new Semaphore(1)
 
-  constructor(node: NodeContext, onSlot: (event: SlotEvent) => void) {
+  constructor(node: NodeContext, onSlot: (event: SlotEvent) => void, attach: Attach = async () => () => undefined) {
+    this.#attach = attach
     this.#node = node
     this.#store = node.store('signals')
     this.#onSlot = onSlot
@@ -42,6 +49,7 @@ export class Registry {
     const configured = defaultSignal(this.#node, (slot) => this.#announce(DEFAULT_SIGNAL, slot))
     if (configured !== undefined) this.own.set(DEFAULT_SIGNAL, configured)
     return this.#changes.run(async () => {
+      if (configured !== undefined) await this.#attach({ name: DEFAULT_SIGNAL }, false)
       for await (const [, value] of this.#store.entries())
         await this.#run(JSON.parse(Buffer.from(value).toString()) as Stored)
     })
@@ -49,7 +57,7 @@ export class Registry {
 
   stop(): Promise<void> {
     return this.#changes.run(async () => {
-      for (const { disconnect } of this.#inputs.values()) disconnect?.()
+      for (const { disconnect } of this.#inputs.values()) disconnect()
       this.#inputs.clear()
     })
   }
@@ -59,12 +67,14 @@ export class Registry {
     const { name } = settings
     checkSettings(settings)
     checkHosts(this.#node, settings)
+    // An oscillator that cannot hear the others would only pull them away.
+    if (settings.oscillator === true) requireRight(this.#node.membership.self.allow, ['signal.read'], name)
     return this.#changes.run(async () => {
-      if (this.own.has(name))
+      if (this.#inputs.has(name))
         throw new CodedError('E_SIGNAL_EXISTS', `this node already has a signal ${name}`, {
           hint: `to change it, first run \`kairos signal rm ${name}\``,
         })
-      if (this.own.size >= MAX_SIGNALS)
+      if (this.#inputs.size + Number(this.own.has(DEFAULT_SIGNAL)) >= MAX_SIGNALS)
         throw new CodedError('E_SIGNAL_LIMIT', `a node can have at most ${MAX_SIGNALS} signals`, {
           hint: 'remove one with `kairos signal rm`, or add this one to another node',
         })
@@ -86,7 +96,7 @@ export class Registry {
         })
       if (!this.#inputs.has(name)) throw noSignal(`this node has no signal ${name}`)
       await this.#store.del(name)
-      this.#inputs.get(name)?.disconnect?.()
+      this.#inputs.get(name)?.disconnect()
       if (this.#node.coherence.feed?.name === name) this.#node.coherence.detach()
       const isKept = this.settingsOf(name)?.keepS !== undefined
       this.#inputs.delete(name)
@@ -130,6 +140,8 @@ export class Registry {
 
   async #run({ settings, secretHash }: Stored, isNew = false): Promise<void> {
     const { name } = settings
+    if (settings.oscillator === true)
+      return void this.#inputs.set(name, { secretHash, disconnect: await this.#attach(settings, isNew) })
     const signal = new NamedSignal(settings, {
       meshTime: this.#node.meshTime,
       now: () => performance.now(),
@@ -141,8 +153,13 @@ export class Registry {
     // The configuration may have changed since the signal was added, and it takes precedence.
     if (settings.chain === true && coherence.feed === undefined && coherence.hasTransducers)
       signal.chain = feedChain(coherence, signal)
-    const disconnect = await connect(signal, this.#node.membership.self.peerId)
+    const close = await connect(signal, this.#node.membership.self.peerId)
     this.own.set(name, signal)
+    const detach = await this.#attach(settings, isNew)
+    const disconnect = (): void => {
+      close?.()
+      detach()
+    }
     this.#inputs.set(name, { secretHash, disconnect })
   }
 

@@ -16,6 +16,7 @@ const name = z
   .describe('The name of the signal')
 const byName = ({ name }: { name: string }): string[] => [name]
 const text = (description: string) => lineOfText(200).exactOptional().describe(description)
+const meshTime = z.number().describe('Mesh time in Unix milliseconds')
 const flag = (description: string) => z.boolean().exactOptional().describe(description)
 
 const settings = z.strictObject({
@@ -24,6 +25,18 @@ const settings = z.strictObject({
   serial: text('Read lines from this serial port, such as /dev/ttyUSB0. Only the node’s owner may set it'),
   baud: z.number().int().min(50).max(4_000_000).exactOptional().describe('The speed of the port; by default 115200'),
   push: flag('Accept InfluxDB line protocol, with a secret of the signal’s own'),
+  oscillator: flag('Have no sensor, and fall into step with the other oscillators and the sensors of this name'),
+  startDegrees: z
+    .number()
+    .min(-360)
+    .max(360)
+    .exactOptional()
+    .describe('The oscillator starts this far ahead of mesh time, instead of taking the phase of the others'),
+  publish: z
+    .string()
+    .max(2048)
+    .exactOptional()
+    .describe('Send the state, the lag and the beats to mqtt[s]://…/TOPIC. It needs the action `signal.read`'),
   rhythmHz: z.number().min(1e-8).max(1e5).exactOptional().describe('The frequency of the rhythm'),
   level: flag('Compare the changes of a level, such as a temperature, instead of a rhythm'),
   phases: flag('The readings are phases in rad instead of samples of a wave'),
@@ -53,10 +66,11 @@ const settings = z.strictObject({
 export type SignalSettings = z.output<typeof settings>
 
 /** The actions besides `signal.write` that adding or removing such a signal needs. */
-export function needsOf({ name, chain, keepS, with: hosts = [] }: SignalSettings): OtherNeed[] {
+export function needsOf({ name, chain, keepS, publish, with: hosts = [] }: SignalSettings): OtherNeed[] {
   return [
     ...(chain === true ? [{ action: 'signal.chain', resource: name }] : []),
     ...(keepS === undefined ? [] : [{ action: 'signal.keep', resource: name }]),
+    ...(publish === undefined ? [] : [{ action: 'signal.read', resource: name }]),
     ...(hosts.length > 0 ? [{ action: 'pin.host', resource: ALL_RESOURCES }] : []),
   ]
 }
@@ -87,6 +101,7 @@ const site = z
   .object({
     peerId: z.string(),
     name: z.string(),
+    isOscillator: z.literal(true).exactOptional().describe('Present if the site has no sensor'),
     state: z.enum(['running', 'waiting', 'stalled', 'different']).describe('`different`: another rhythm or slot'),
     rhythmHz: z.number().nullable(),
     slotS: z.number(),
@@ -123,7 +138,21 @@ const comparison = z
       .literal(true)
       .exactOptional()
       .describe('Present if this node’s ticket does not let it hear other sites'),
-    input: ownInput.nullable().describe('Null if this node is not a site'),
+    input: ownInput.nullable().describe('Null if this node has no sensor of this signal'),
+    oscillators: z
+      .object({
+        locked: z.boolean(),
+        followsSensors: z.boolean(),
+        isOwn: z.boolean().describe('Whether this node has one of them'),
+        rhythmHz: z.number(),
+        nextBeat: z.object({ time: meshTime, frequencyHz: z.number() }).nullable(),
+      })
+      .exactOptional()
+      .describe('Present if the signal has oscillators'),
+    publish: z
+      .object({ url: z.string().describe('Without credentials'), problem: z.string().nullable() })
+      .exactOptional()
+      .describe('Present if this node publishes the signal to a broker'),
   })
   .meta({ id: 'SignalComparison' })
 export type SignalComparison = z.output<typeof comparison>
@@ -148,6 +177,34 @@ export const showSignal = defineRoute({
   summary: 'Compares the sites of one signal.',
   params: z.strictObject({ name, reference: text('The site that lags are measured against; by default this node') }),
   answers: { document: comparison },
+})
+
+const watchRow = z
+  .object({
+    type: z.enum(['state', 'lock', 'beat']).describe('The present state, a change of the lock, or a beat'),
+    signal: z.string(),
+    time: meshTime,
+    locked: z.boolean(),
+    lag: z
+      .object({ degrees: z.number(), ms: z.number() })
+      .nullable()
+      .describe('How far this node is behind the other sites, where that is known'),
+    frequencyHz: z.number().nullable(),
+    skipped: count.exactOptional().describe('Changes before this one that came too quickly to be sent'),
+  })
+  .meta({ id: 'SignalWatchRow' })
+export type WatchRow = z.output<typeof watchRow>
+
+export const watchSignal = defineRoute({
+  method: 'GET',
+  path: '/api/v1/signals/{name}/watch',
+  policy: 'read',
+  action: 'signal.read',
+  resources: byName,
+  live: { resume: () => ({}) },
+  summary: 'Streams the state of a signal’s lock, and then each change when it happens.',
+  params: z.strictObject({ name, beats: flag('Also send each beat') }),
+  answers: { rows: watchRow },
 })
 
 export const addSignal = defineRoute({

@@ -4,12 +4,15 @@ import { DEFAULT_SIGNAL } from '../../../protocols/signals/index.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import { holds } from '../../base/host/member-limit.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import { ndjson } from '../../base/http/answer.ts'
 import { demand, mayAccess } from '../../base/http/rights.ts'
 import { OWNER } from '../../base/http/caller.ts'
 import { serve, type Handler } from '../../base/http/serve.ts'
 import { createAuthorLookup } from '../../mesh/network/index.ts'
 import { readings } from '../readings/index.ts'
 import { rollups } from '../rollups/index.ts'
+import { Acting } from './acting/acting.ts'
+import type { SensorSignals } from './acting/view.ts'
 import { compareSites, type Site } from './compare.ts'
 import { authorNames, hearSlots, sendSlots, standingOf, TICK_MS } from './exchange.ts'
 import { findingsOf, registerMetrics } from './health.ts'
@@ -24,6 +27,7 @@ import {
   needsOf,
   removeSignal,
   showSignal,
+  watchSignal,
   type SignalComparison,
   type SignalSettings,
 } from './routes.ts'
@@ -38,29 +42,24 @@ type Listener = (event: SlotEvent) => void
 
 export function create(node: NodeContext): RunningFeature<Signals> {
   const { membership } = node
-  const log = node.log.forComponent('kairos:signals')
-  const listeners = new Set<Listener>([(event) => rollUp(node, registry, event), (event) => reference.noteSlot(event)])
-  function onSlot(event: SlotEvent): void {
-    for (const listener of listeners) {
-      try {
-        listener(event)
-      } catch (error) {
-        log.error('a listener failed on a slot', { signal: event.signal, error })
-      }
-    }
-  }
-  const registry = new Registry(node, onSlot)
+  const listeners = new Set<Listener>([
+    (event) => rollUp(node, registry, event),
+    (event) => reference.noteSlot(event),
+    ({ signal }) => acting.touch(signal),
+  ])
+  const onSlot = announcer(node, listeners)
+  const registry: Registry = new Registry(node, onSlot, (settings, isNew) => acting.attach(settings, isNew))
   const peers = new PeerSites({ nameOf: authorNames(node), onSlot, now: () => performance.now() })
   const reference: MeshReference = new MeshReference(node, registry.own, peers)
   node.compareWithMesh(reference)
   const authors = createAuthorLookup((peerId, signal) => node.network.connect(peerId, signal))
   const signals = serviceOf(node, registry, peers, listeners)
+  const acting: Acting = new Acting(node, signals)
   const compared = (names: string[]): SignalComparison[] => names.flatMap((name) => signals.compare(name) ?? [])
   registerMetrics(node.metrics, () => compared(signals.names()))
   const feed = (): string | undefined => node.coherence.feed?.name ?? peers.usualFeed()
   node.hearSites({
-    sitesOf: (name) =>
-      [...(registry.own.has(name) ? [membership.self] : []), ...peers.sitesOf(name)].map(({ peerId }) => peerId),
+    sitesOf: (name) => signals.sitesOf(name).map(({ peerId }) => peerId),
     standingOf: (peerId) => peers.feedOf(peerId)?.standing,
     signal: feed,
     together: () => signals.compare(feed() ?? DEFAULT_SIGNAL)?.together ?? null,
@@ -76,21 +75,36 @@ export function create(node: NodeContext): RunningFeature<Signals> {
     async stop() {
       await reference.stop()
       await registry.stop()
+      acting.stop()
       await authors.stop()
     },
-    gossip: hearSlots(node, peers, reference, authors),
+    gossip: [...hearSlots(node, peers, reference, authors), acting.view.oscillators.gossip(authors)],
     tasks: [
       { name: 'send slots', everyMs: TICK_MS, run: sendSlots(node, registry.own, reference) },
+      { name: 'follow locks', everyMs: TICK_MS, run: () => acting.tick() },
       ...(membership.self.role === 'light'
         ? [{ name: 'ask for phases', everyMs: TICK_MS, run: () => reference.ask() }]
         : []),
     ],
-    handlers: [...handlersOf(node, signals, registry), ...pushHandlers(node, registry)],
-    checks: () => findingsOf(compared([...registry.own.keys()]), membership.self.peerId),
+    handlers: [...handlersOf(node, acting, registry), ...pushHandlers(node, registry)],
+    checks: () => [...findingsOf(compared([...registry.own.keys()]), membership.self.peerId), ...acting.findings()],
     warnings: () =>
       [...registry.own].flatMap(([name, { isStalled }]) =>
         isStalled && name !== DEFAULT_SIGNAL ? [`the signal ${name} has stalled`] : [],
       ),
+  }
+}
+
+function announcer(node: NodeContext, listeners: ReadonlySet<Listener>): Listener {
+  const log = node.log.forComponent('kairos:signals')
+  return (event) => {
+    for (const listener of listeners) {
+      try {
+        listener(event)
+      } catch (error) {
+        log.error('a listener failed on a slot', { signal: event.signal, error })
+      }
+    }
   }
 }
 
@@ -105,7 +119,12 @@ function rollUp(node: NodeContext, { own }: Registry, { signal, isOwn, slot, slo
   )
 }
 
-function serviceOf(node: NodeContext, { own }: Registry, peers: PeerSites, listeners: Set<Listener>): Signals {
+function serviceOf(
+  node: NodeContext,
+  { own }: Registry,
+  peers: PeerSites,
+  listeners: Set<Listener>,
+): Signals & SensorSignals {
   const { self } = node.membership
   function sitesOf(name: string): Site[] {
     const signal = own.get(name)
@@ -115,6 +134,7 @@ function serviceOf(node: NodeContext, { own }: Registry, peers: PeerSites, liste
     return [{ ...signal.series, peerId: self.peerId, name: self.name, isOwn: true, ...state }, ...others]
   }
   return {
+    sitesOf,
     names: () => [...new Set([...own.keys(), ...peers.names()])].toSorted(),
     compare(name, reference) {
       const sites = sitesOf(name)
@@ -136,18 +156,23 @@ function warmUpOf(node: NodeContext, settings: SignalSettings): number | undefin
   return node.reference() === 'mesh' ? ((WARM_UP_SLOTS + 2) * shapeOf(settings).slotUs) / 1e6 : node.coherence.warmUpS
 }
 
-function handlersOf(node: NodeContext, signals: Signals, registry: Registry): Handler[] {
+function handlersOf(node: NodeContext, acting: Acting, registry: Registry): Handler[] {
   return [
     serve(listSignals, ({ caller }) => {
-      const names = signals.names().filter((name) => mayAccess(caller, 'signal.read', name))
-      return { signals: names.flatMap((name) => signals.compare(name) ?? []) }
+      const names = acting.view.names().filter((name) => mayAccess(caller, 'signal.read', name))
+      return { signals: names.flatMap((name) => acting.compare(name) ?? []) }
     }),
     serve(showSignal, ({ params: { name, reference } }) => {
-      const comparison = signals.compare(name, reference)
+      const comparison = acting.compare(name, reference)
       if (comparison === undefined) throw noSignal(`no node that this one hears has a signal ${name}`)
       return holds(node.membership.self.allow, ['signal.read'])
         ? comparison
         : { ...comparison, isLimited: true as const }
+    }),
+    serve(watchSignal, async (call) => {
+      const { name, beats = false } = call.params
+      if (!(await acting.hearsOf(name, call.signal))) throw noSignal(`no node that this one hears has a signal ${name}`)
+      return ndjson(call, acting.watch(name, beats, call.signal), { live: true })
     }),
     serve(addSignal, async ({ params, caller }) => {
       // The node opens the port with its own rights, and a terminal looks like any other port.

@@ -8,6 +8,7 @@ import type { Shape } from './types.ts'
 
 /** `kairos signal NAME` takes these for subcommands. Later subcommands are not reserved, because signals may have their names. */
 const RESERVED = ['add', 'ls', 'rm', 'show', 'help']
+const OF_OSCILLATORS = ['name', 'oscillator', 'rhythmHz', 'startDegrees', 'publish']
 
 export interface Broker {
   /** Without credentials and topic. */
@@ -31,8 +32,12 @@ export function checkSettings(settings: SignalSettings): void {
   const { name, mqtt, serial, push = false, rhythmHz, level = false, phases = false, rateHz, slotS, times } = settings
   need(name !== DEFAULT_SIGNAL, 'the signal default comes from the configuration', 'use `kairos config set signal.…`')
   need(!RESERVED.includes(name), `${name} is a subcommand of \`kairos signal\``, 'choose another name')
+  if (settings.publish !== undefined) checkPublish(settings.publish, mqtt)
+  if (settings.oscillator === true) return checkOscillator(settings)
+  need(settings.startDegrees === undefined, 'only an oscillator starts at a phase', 'leave out --start-phase')
   const inputs = [mqtt !== undefined, serial !== undefined, push].filter(Boolean)
-  need(inputs.length === 1, 'a signal needs exactly one input', 'give either --mqtt URL, --serial DEVICE or --push')
+  const choice = 'give either --mqtt URL, --serial DEVICE or --push, or --oscillator for a signal without a sensor'
+  need(inputs.length === 1, 'a signal needs exactly one input', choice)
   need(serial?.startsWith('/') ?? true, 'the serial port needs its full path', 'give a device such as /dev/ttyUSB0')
   need(serial !== undefined || settings.baud === undefined, 'only a serial port has a speed', 'leave out --baud')
   need((rhythmHz !== undefined) !== level, 'a signal is a rhythm or a level', 'give either --rhythm 50Hz or --level')
@@ -63,6 +68,30 @@ export function checkSettings(settings: SignalSettings): void {
   const isEnough = rateHz > 2 * rhythmHz && (rateHz * shapeOf(settings).slotUs) / 1e6 >= MIN_READINGS - 0.001
   const hint = `sample more than twice a cycle, and at least ${MIN_READINGS} times a slot (--slot)`
   need(isEnough, `${rateHz} readings a second cannot show a rhythm of ${rhythmHz} Hz`, hint)
+}
+
+function checkOscillator(settings: SignalSettings): void {
+  need(!settings.chain, 'an oscillator measures nothing, so it cannot feed the chain', 'leave out --chain')
+  const [other] =
+    Object.entries(settings).find(([key, value]) => !OF_OSCILLATORS.includes(key) && value !== false) ?? []
+  const flag = other?.replace(/(Hz|Ms|S)$/, '').replace(/[A-Z]/, (letter) => `-${letter.toLowerCase()}`)
+  need(other === undefined, `an oscillator has no sensor, so --${flag} does not apply`, `leave out --${flag}`)
+  need(settings.rhythmHz !== undefined, 'an oscillator needs a rhythm', 'give one such as --rhythm 1s')
+}
+
+function checkPublish(address: string, input: string | undefined): void {
+  const { url, topic } = brokerOf(address)
+  const isPlain = !/[#+]|^\$|\/$/.test(topic)
+  need(isPlain, 'the topic of --publish is not valid', 'give a topic without + and #, and without $ or / at its ends')
+  const source = input === undefined ? undefined : brokerOf(input)
+  if (source?.url !== url) return
+  const filter = source.topic.split('/')
+  const isHeard = ['state', 'lag', 'beat'].some((last) => {
+    const levels = [...topic.split('/'), last]
+    const isLongEnough = filter.at(-1) === '#' || filter.length === levels.length
+    return isLongEnough && filter.every((one, at) => one === '#' || one === '+' || one === levels[at])
+  })
+  need(!isHeard, 'the signal would read what it publishes', 'give --publish a topic that --mqtt does not cover')
 }
 
 /** The topic is not parsed as a part of the URL, because it may contain `#`. */

@@ -5,7 +5,7 @@ import type { SignalComparison, SignalSite } from './routes.ts'
 const DOUBTFUL = 1e-3
 
 /** These subcommands are younger than `kairos signal NAME`, so a signal may have such a name. */
-export const LATER_SUBCOMMANDS: readonly string[] = ['export', 'import', 'prove', 'verify', 'forget']
+export const LATER_SUBCOMMANDS: readonly string[] = ['export', 'import', 'prove', 'verify', 'forget', 'watch']
 
 export function showCommand(name: string): string {
   return `kairos signal ${LATER_SUBCOMMANDS.includes(name) ? 'show ' : ''}${name}`

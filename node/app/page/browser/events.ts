@@ -28,6 +28,7 @@ const TYPES = [
   'node',
   'alert',
   'reminder',
+  'lock',
   'gap',
 ] as const
 

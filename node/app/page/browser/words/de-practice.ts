@@ -6,6 +6,12 @@ export const dePractice = {
   'Add the included glyphs': 'Mitgelieferte Glyphen hinzufügen',
   'Suggested:': 'Vorschlag:',
   Voice: 'Stimme',
+  Follow: 'Folgen',
+  'The glyph’s own rhythm': 'Dem eigenen Rhythmus der Glyphe',
+  'The beats of the signal {0}': 'Den Schlägen des Signals {0}',
+  'The pacer follows the signal {0}.': 'Der Taktgeber folgt dem Signal {0}.',
+  'The signal {0} is silent, so the pacer keeps its pace.':
+    'Das Signal {0} schweigt, daher behält der Taktgeber sein Tempo.',
   'Loading the voice…': 'Die Stimme wird geladen …',
   'Read aloud': 'Vorlesen',
   'Stop reading': 'Vorlesen beenden',

@@ -4,13 +4,13 @@ import type { GlyphDocument } from '../../../../../sensing/glyphs/routes.ts'
 import { isAway } from '../../api.ts'
 import { chance, decimal, duration } from '../../format.ts'
 import { Action } from '../../live.ts'
-import { cycleStart } from '../../mesh-time.ts'
 import { outbox } from '../../outbox.ts'
 import { problem } from '../../room.ts'
 import { stayAwake } from './awake.ts'
 import { cycleOf, type Breath } from './breath.ts'
 import { curve } from './curve.ts'
 import { LEAST_BREATHS, Listening } from './listening.ts'
+import { Leader } from './leader.ts'
 import { keep, meanOf, type Practice, type Source } from './memory.ts'
 import './company.ts'
 import './pacer.ts'
@@ -58,6 +58,7 @@ class PracticeSession extends LitElement {
   /** The name under which others in the mesh see the person. Without a name, the person is not seen. */
   #seenAs: string | undefined
   #sleep: (() => void) | undefined
+  readonly #leader = new Leader(this)
   readonly #opening = new Action(this)
   readonly #keeping = new Action(this)
 
@@ -71,7 +72,7 @@ class PracticeSession extends LitElement {
   }
 
   get #breath(): Breath {
-    return pacedBreath(this.document.glyph.breath)
+    return this.#leader.fitted(pacedBreath(this.document.glyph.breath))
   }
 
   override render(): TemplateResult {
@@ -94,7 +95,7 @@ class PracticeSession extends LitElement {
         ${problem(this.#opening.error)}
       </div>
       <div>
-        ${isOn ? html`${this.#live()} ${this.#company()}` : html`${unsaved.map((one) => this.#over(one))} ${this.about} ${this.#choices()}`}
+        ${isOn ? html`${this.#leader.note()} ${this.#live()} ${this.#company()}` : html`${unsaved.map((one) => this.#over(one))} ${this.about} ${this.#choices()}`}
       </div>
     </div>`
   }
@@ -114,7 +115,7 @@ class PracticeSession extends LitElement {
             </label>`,
         )}
       </fieldset>
-      ${this.#consent()}
+      ${this.#leader.choice()} ${this.#consent()}
       <label class="button">
         ${t('Look at a recording of heart beats')} <input type="file" @change=${this.#chooseRecording} />
       </label>`
@@ -229,10 +230,11 @@ class PracticeSession extends LitElement {
     void this.#opening.run(async () => {
       this.#silence = undefined
       if (this.#source === 'strap') this.#strap = await Strap.open(this.#hearing)
-      const since = await cycleStart(1000 * cycleOf(this.#breath))
+      const since = await this.#leader.start(1000 * cycleOf(this.#breath))
       if (!this.isConnected) return this.#strap?.close()
       this.#listening = this.#source === 'none' ? undefined : new Listening(cycleOf(this.#breath))
       this.#since = since
+      this.#leader.follow(since, (corrected) => (this.#since = corrected))
       this.#joinedAt = performance.now()
       this.#sleep = stayAwake()
       this.#tellRoom()
@@ -243,6 +245,7 @@ class PracticeSession extends LitElement {
     if (this.#since === undefined) return
     const seconds = (performance.now() - this.#joinedAt) / 1000
     this.#since = undefined
+    this.#leader.stop()
     this.#sleep?.()
     this.#strap?.close()
     this.#strap = undefined

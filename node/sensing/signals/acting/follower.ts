@@ -1,0 +1,115 @@
+import { LockChanges } from '../../coherence/index.ts'
+import type { WatchRow } from '../routes.ts'
+import { Beats, type Rhythm } from './beats.ts'
+
+/** A signal with many sites is examined less often, so that this takes at most a twentieth of the time. */
+const REST_FACTOR = 20
+const LAG_MS = 900
+
+export interface Lag {
+  degrees: number
+  ms: number
+}
+
+/** What a node knows of one signal. */
+export interface Source {
+  /** Undefined while the signal feeds the chain, whose lock announces its own changes. */
+  isLocked(): boolean | undefined
+  rhythm(): Rhythm | undefined
+  /** How far this node is behind the other sites, where that is known. */
+  lag(): Lag | undefined
+}
+
+export interface Listener {
+  readonly wantsBeats: boolean
+  onRow(row: WatchRow): void
+}
+
+/** Follows the lock and the beats of one signal, for as long as somebody listens. */
+export class Follower {
+  readonly listeners = new Set<Listener>()
+  readonly #signal: string
+  readonly #source: Source
+  /** Mesh time in milliseconds. */
+  readonly #now: () => number
+  readonly #changes = new LockChanges()
+  #isLocked: boolean
+  #beats: Beats | undefined
+  #rhythm: Rhythm | undefined
+  #lag = { at: -Infinity, value: undefined as Lag | undefined }
+  #timer: NodeJS.Timeout | undefined
+  #restsUntil = 0
+
+  constructor(signal: string, source: Source, now: () => number, isLocked: boolean) {
+    this.#signal = signal
+    this.#source = source
+    this.#now = now
+    this.#isLocked = isLocked
+    this.#changes.note(isLocked, performance.now())
+  }
+
+  /** The present state. */
+  get state(): WatchRow {
+    this.#rhythm = this.#source.rhythm()
+    return this.#row('state', this.#now())
+  }
+
+  /** Something has arrived that may change the lock or the phase. */
+  touch(): void {
+    this.#timer ??= setTimeout(() => this.#look(), Math.max(0, this.#restsUntil - performance.now())).unref()
+  }
+
+  /** Announces a change of the lock. */
+  change(isLocked: boolean, time = this.#now(), skipped?: number): void {
+    if (isLocked === this.#isLocked) return
+    this.#isLocked = isLocked
+    this.#lag.at = -Infinity
+    this.#rhythm = this.#source.rhythm()
+    const row = { ...this.#row('lock', time), ...(skipped !== undefined && { skipped }) }
+    for (const listener of this.listeners) listener.onRow(row)
+  }
+
+  stop(): void {
+    clearTimeout(this.#timer)
+    this.#beats?.stop()
+  }
+
+  #look(): void {
+    this.#timer = undefined
+    const began = performance.now()
+    const isLocked = this.#source.isLocked()
+    const change = this.#changes.note(isLocked ?? this.#isLocked, began)
+    if (isLocked !== undefined && change !== undefined) this.change(isLocked, this.#now(), change.skipped)
+    this.#updateBeats()
+    this.#restsUntil = began + Math.min(1000, REST_FACTOR * (performance.now() - began))
+  }
+
+  #updateBeats(): void {
+    if (![...this.listeners].some(({ wantsBeats }) => wantsBeats)) {
+      this.#beats?.stop()
+      return void (this.#beats = undefined)
+    }
+    // Both are computed here, so that no work delays a beat.
+    this.#rhythm = this.#source.rhythm()
+    if (performance.now() - this.#lag.at > LAG_MS) this.#measureLag()
+    this.#beats ??= new Beats({
+      nowS: () => this.#now() / 1000,
+      rhythm: () => this.#rhythm,
+      onBeat: (timeS) => {
+        const row = this.#row('beat', 1000 * timeS)
+        for (const listener of this.listeners) if (listener.wantsBeats) listener.onRow(row)
+      },
+    })
+    this.#beats.update()
+  }
+
+  #measureLag(): void {
+    this.#lag = { at: performance.now(), value: this.#source.lag() }
+  }
+
+  #row(type: WatchRow['type'], time: number): WatchRow {
+    if (type !== 'beat' && performance.now() - this.#lag.at > LAG_MS) this.#measureLag()
+    const frequencyHz = this.#rhythm?.motion.hertz ?? null
+    return { type, signal: this.#signal, time, locked: this.#isLocked, lag: this.#lag.value ?? null, frequencyHz }
+  }
+}

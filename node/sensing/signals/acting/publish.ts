@@ -1,0 +1,73 @@
+import { hash } from 'node:crypto'
+import { Socket } from 'node:net'
+import type { MqttClient } from 'mqtt'
+import { keepConnected } from '../mqtt.ts'
+import type { WatchRow } from '../routes.ts'
+import { brokerOf } from '../settings.ts'
+import type { Listener } from './follower.ts'
+
+/** Sends the state, the lag and the beats of one signal to a broker (docs/oscillators.md, "MQTT"). */
+export class Publisher implements Listener {
+  readonly wantsBeats = true
+  /** The address without credentials. */
+  readonly url: string
+  problem: string | undefined
+  readonly #address: string
+  readonly #topic: string
+  readonly #present: () => WatchRow
+  /** The retained messages of this connection. */
+  readonly #sent = new Map<string, string>()
+  #client: MqttClient | undefined
+
+  constructor(address: string, present: () => WatchRow) {
+    const { url, topic } = brokerOf(address)
+    this.url = `${url}/${topic}`
+    this.#address = address
+    this.#topic = topic
+    this.#present = present
+  }
+
+  /** @returns a function that disconnects, upon which the broker announces `offline` */
+  connect(peerId: string, signal: string): Promise<() => void> {
+    const will = { topic: `${this.#topic}/state`, payload: Buffer.from('offline'), qos: 1, retain: true } as const
+    // With a constant id, the broker ends a lost connection, and sends its will, before it accepts the next.
+    const clientId = `kairos${hash('sha256', `${peerId} publishes ${signal}`).slice(0, 17)}`
+    return keepConnected(this.#address, {
+      options: { will, clientId },
+      onProblem: (problem) => void (this.problem = problem),
+      onClient: (client) => {
+        if (client.stream instanceof Socket) client.stream.setNoDelay()
+        client.on('connect', () => {
+          this.#client = client
+          this.problem = undefined
+          this.#sent.clear()
+          this.refresh()
+        })
+      },
+    })
+  }
+
+  /** Sends the state and the lag if they have changed. */
+  refresh(): void {
+    if (this.#client?.connected === true) this.onRow(this.#present())
+  }
+
+  /** Nothing is queued while the broker is away, because a late beat would mislead. */
+  onRow(row: WatchRow): void {
+    if (this.#client?.connected !== true) return
+    if (row.type === 'beat') return void this.#client.publish(`${this.#topic}/beat`, JSON.stringify(row))
+    this.#retain('state', row.locked ? 'locked' : 'unlocked')
+    this.#retain('lag', row.lag === null ? 'unknown' : String(Number(row.lag.degrees.toFixed(1))))
+  }
+
+  #retain(name: string, text: string): void {
+    if (this.#sent.get(name) === text) return
+    this.#sent.set(name, text)
+    const client = this.#client!
+    client.publish(`${this.#topic}/${name}`, text, { qos: 1, retain: true }, (error) => {
+      if (!client.connected) return
+      this.problem = error ? `${this.url} refuses the messages: ${error.message}` : undefined
+      if (error) this.#sent.delete(name)
+    })
+  }
+}

@@ -1,0 +1,62 @@
+import type { Slot } from '../../../../protocols/signals/index.ts'
+import type { Series } from '../pairs.ts'
+import type { Shape } from '../types.ts'
+import { phaseAt, wrapped, type Motion } from './motion.ts'
+
+const PHASE_GAIN = 0.7
+const FREQUENCY_GAIN = 0.3
+/** The filter forgets its start well within this many slots. */
+const SLOTS = 24
+/** The steady frequency is the median of this many turns, so that a few slots of noise do not change it. */
+const STEADY_TURNS = 9
+/** A rhythm stays this near to its prediction, and noise rarely does so several times in a row. */
+const MAX_ERROR_TURNS = 1 / 8
+const CHECKED_SLOTS = 4
+/** Slots arrive late, and in a large mesh only every ten seconds. */
+const MAX_AGE = { slots: 4, seconds: 12 }
+
+export interface Tracked extends Motion {
+  /** The frequency to keep when the sensor is lost. */
+  readonly steadyHertz: number
+}
+
+/**
+ * Predicts a sensor's phase from its recent slots. It keeps no state, so all nodes that have the same slots predict the same.
+ *
+ * @returns undefined unless the latest slots are recent and hold a rhythm
+ */
+export function track({ slots, newest, omega, slotUs }: Series & Shape, nowS: number): Tracked | undefined {
+  const slotS = slotUs / 1e6
+  if (newest === undefined || !omega || !hasPhase(newest)) return undefined
+  if (Math.abs(nowS - newest.number * slotS) > MAX_AGE.slots * slotS + MAX_AGE.seconds) return undefined
+  const recent = Array.from({ length: SLOTS }, (_, k) => slots.get(newest.number - SLOTS + 1 + k))
+  const points = recent.filter(hasPhase).map(({ number, re, im }) => ({
+    timeS: number * slotS,
+    turns: Math.atan2(im, re) / (2 * Math.PI),
+    hertz: omega / (2 * Math.PI),
+  }))
+  const paces = points.slice(1).flatMap((point, at) => {
+    const before = points[at]!
+    const isNext = point.timeS - before.timeS < 1.5 * slotS
+    return isNext ? [point.hertz + wrapped(point.turns - phaseAt(before, point.timeS)) / slotS] : []
+  })
+  if (paces.length < CHECKED_SLOTS) return undefined
+  let motion: Motion = { ...points[0]!, hertz: median(paces.slice(0, CHECKED_SLOTS + 1)) }
+  let regular = 0
+  for (const { timeS, turns } of points.slice(1)) {
+    const error = wrapped(turns - phaseAt(motion, timeS))
+    regular = Math.abs(error) <= MAX_ERROR_TURNS ? regular + 1 : 0
+    const hertz = motion.hertz + (FREQUENCY_GAIN * error) / (timeS - motion.timeS)
+    motion = { timeS, turns: turns - (1 - PHASE_GAIN) * error, hertz }
+  }
+  const isPlausible = regular >= CHECKED_SLOTS && motion.hertz > 0
+  return isPlausible ? { ...motion, steadyHertz: median(paces.slice(-STEADY_TURNS)) } : undefined
+}
+
+function hasPhase(slot: Slot | undefined): slot is Slot {
+  return slot !== undefined && (slot.re !== 0 || slot.im !== 0)
+}
+
+function median(values: readonly number[]): number {
+  return values.toSorted((a, b) => a - b)[values.length >> 1]!
+}

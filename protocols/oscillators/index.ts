@@ -1,0 +1,1 @@
+export { oscillatorsCodec, type OscillatorNews, type OscillatorsMessage } from './codec.ts'
