@@ -287,8 +287,17 @@ export interface SummarisedSite extends SiteValue {
   readonly author: Uint8Array | undefined
 }
 
+/** A validator of a quiet chain compares the same summaries whenever one of them is repeated. */
+const unpacked = new WeakMap<Summary, readonly SummarisedSite[]>()
+
 /** @returns the summary's reports, in the order of the leaves of its Merkle tree */
-export function sitesIn({ rhythms, names, window, dissenters }: Summary): SummarisedSite[] {
+export function sitesIn(summary: Summary): readonly SummarisedSite[] {
+  const sites = unpacked.get(summary) ?? unpackSites(summary)
+  unpacked.set(summary, sites)
+  return sites
+}
+
+function unpackSites({ rhythms, names, window, dissenters }: Summary): SummarisedSite[] {
   const authors = new Map(dissenters)
   let at = -1
   return rhythms.flatMap(([omega, packed, reference]) =>

@@ -57,7 +57,7 @@ function describe(document: CoherenceDocument, signal: SignalComparison | undefi
       ['emissary', own(emissary)],
       ['master', own(master)],
       ['sync', sync === null ? own(null) : `${coherenceText(sync)}, Δ|T| ${sync.deltaMagnitude.toFixed(3)}`],
-      ...(standing ? [['this node', standingText(standing)] as [string, string]] : []),
+      ...(standing ? [['this node', standingText(standing, document.reference)] as [string, string]] : []),
       ['mesh', globalText(global)],
       ...(outlook && global.weightReporting > 0 ? [['sites', outlookText(outlook)] as [string, string]] : []),
       ['together', signal === undefined ? 'unknown (no site sends slots)' : togetherText(signal)],

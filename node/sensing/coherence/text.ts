@@ -1,6 +1,6 @@
 import { humanDuration, someOf } from '../../base/cli/text.ts'
 import { RELEASE_THRESHOLD } from './constants.ts'
-import type { CoherenceValue, GlobalCoherence, Outlook, Standing } from './schemas.ts'
+import type { CoherenceDocument, CoherenceValue, GlobalCoherence, Outlook, Standing } from './schemas.ts'
 
 /** Formats a T value, always with its false-alarm rate. */
 export function coherenceText(value: CoherenceValue): string {
@@ -22,8 +22,10 @@ export function globalText(value: GlobalCoherence): string {
   return `|T|² ${magnitudeSquared.toFixed(3)}${collapsed ? ', phase-locked' : ''} (${why}${weights}${dissent}${apart}; ${alarm})${since}`
 }
 
-export function standingText(standing: Standing): string {
+export function standingText(standing: Standing, reference: CoherenceDocument['reference'] = 'oscillator'): string {
   if (standing.state === 'warming') return warmingText(standing)
+  if (standing.state === 'off-rhythm' && reference === 'mesh')
+    return `steady, but not in step with two thirds of the weight${measuredText(standing)}`
   if (standing.state === 'off-rhythm') return `steady, but off the nominal rhythm${measuredText(standing)}`
   return standing.state === 'collapsed' ? 'phase-locked' : 'not steady: the phase jitters, or the rhythm is missing'
 }

@@ -44,6 +44,7 @@ class EpochDialog extends Dialog {
           ? t('none')
           : `${phaseOf({ collapsed, magnitudeSquared })}, |T|² ${decimal(magnitudeSquared, 3)}`,
       ],
+      ...verdictFacts(epoch),
       [
         t('Signed by'),
         t('{0}: {1} of the voting power', names(certificate.signers), percent(certificate.power / certificate.total)),
@@ -85,6 +86,19 @@ class EpochDialog extends Dialog {
       save(`epoch-${height}`, new Blob([file as Uint8Array<ArrayBuffer>]))
     })
   }
+}
+
+function verdictFacts({ frequency, dissent }: EpochDocument): [string, string][] {
+  const facts: [string, string][] = frequency
+    ? [[t('Agreed frequency'), `${decimal(frequency.hz, frequency.hz < 1 ? 8 : 4)} Hz`]]
+    : []
+  if (dissent === undefined) return facts
+  const names = dissent.named.map(({ name, isIsland }) => (isIsland ? t('{0} (an island)', name) : name))
+  const unnamed = dissent.sites - names.length
+  return [
+    ...facts,
+    [t('Outside the lock'), list(unnamed > 0 ? [...names, t('{0} without a name', count(unnamed))] : names)],
+  ]
 }
 
 function part(title: string, lines: readonly string[]): TemplateResult {
