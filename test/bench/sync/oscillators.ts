@@ -157,21 +157,24 @@ async function amongLiars(stage: Stage): Promise<Figure[]> {
   const [random, restore] = [mulberry32(SEED), makeLiars()]
   const shown = (name: string) => document<SignalComparison>(stage.path(name), 'signals/pulse')
   try {
+    // The first question loads the feature, which is not part of the measurement.
+    for (const name of names) await shown(name)
     await Promise.all(
       names.map((name) => add(stage, name, `pulse --oscillator --rhythm 1s --start-phase ${360 * random()}`)),
     )
     const began = performance.now()
-    let [spread, metAt] = [NaN, 0]
+    let [spread, metAt] = [NaN, Infinity]
     for (let cycle = 1; cycle <= CYCLES; cycle++) {
-      await delay(began + 1000 * cycle - performance.now())
+      await delay(Math.max(0, began + 1000 * cycle - performance.now()))
       const seen = await Promise.all(HONEST.map(shown))
       const phases = seen.map((one) => one!.oscillators!.nextBeat!.time / 1000)
       spread = 360 * Math.max(...phases.flatMap((a) => phases.map((b) => Math.abs(wrapped(a - b)))))
-      if (spread > 1 || seen.some((one) => one!.sites.length < names.length)) metAt = cycle + 1
+      const hasMet = spread <= 1 && seen.every((one) => one!.sites.length === names.length)
+      metAt = hasMet ? Math.min(metAt, Math.ceil((performance.now() - began) / 1000)) : Infinity
     }
     const name = 'ten oscillators from random phases, three of which lie'
     return [
-      { name: `${name}: within 1° after`, value: metAt, unit: 'cycles', target: `≤ ${CYCLES}` },
+      { name: `${name}: within 1° after`, value: Math.min(metAt, CYCLES + 1), unit: 'cycles', target: `≤ ${CYCLES}` },
       { name: `${name}: apart after ${CYCLES} cycles`, value: spread, unit: '°', target: '≤ 1' },
     ]
   } finally {

@@ -4,6 +4,9 @@ import { Beats, type Rhythm } from './beats.ts'
 
 /** A signal with many sites is examined less often, so that this takes at most a twentieth of the time. */
 const REST_FACTOR = 20
+/** Rest that was not needed is saved up to this much, so that one slow look does not delay the next. */
+const SAVED_REST_MS = 5000
+const LONGEST_REST_MS = 1000
 const LAG_MS = 900
 
 export interface Lag {
@@ -38,7 +41,7 @@ export class Follower {
   #rhythm: Rhythm | undefined
   #lag = { at: -Infinity, value: undefined as Lag | undefined }
   #timer: NodeJS.Timeout | undefined
-  #restsUntil = 0
+  #restsUntil = -Infinity
 
   constructor(signal: string, source: Source, now: () => number, isLocked: boolean) {
     this.#signal = signal
@@ -81,7 +84,8 @@ export class Follower {
     const change = this.#changes.note(isLocked ?? this.#isLocked, began)
     if (isLocked !== undefined && change !== undefined) this.change(isLocked, this.#now(), change.skipped)
     this.#updateBeats()
-    this.#restsUntil = began + Math.min(1000, REST_FACTOR * (performance.now() - began))
+    const restMs = REST_FACTOR * (performance.now() - began)
+    this.#restsUntil = Math.min(began + LONGEST_REST_MS, Math.max(this.#restsUntil, began - SAVED_REST_MS) + restMs)
   }
 
   #updateBeats(): void {
