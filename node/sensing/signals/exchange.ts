@@ -84,7 +84,7 @@ export function hearSlots(
     deliver({ author, data }) {
       const peerId = author.toString()
       if (nameOf(peerId) === undefined) return void (node.network.isLarge || authors.ask(peerId))
-      if (decoded?.data !== data) return
+      if (decoded?.data !== data || !reference.hears(peerId)) return
       const { message } = decoded
       peers.hear(peerId, message)
       if (message.steady !== undefined) reference.view.hear(peerId, message.steady)

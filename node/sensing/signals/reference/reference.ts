@@ -92,6 +92,17 @@ export class MeshReference implements MeshComparison {
     return this.#known.reading
   }
 
+  /** Whether this node goes on hearing a peer. The others' last messages may arrive after the mesh has become large. */
+  hears(peerId: string): boolean {
+    const { network, membership, config } = this.#node
+    if (!network.isLarge) return true
+    // A full node of another cell may be known only from the chain.
+    const { role = 'full', cell } = membership.recall(peerId) ?? {}
+    return membership.self.role === 'full'
+      ? role === 'full' || cell === membership.self.cell
+      : role === 'full' && config.power === 'low'
+  }
+
   rhythmSites(): number {
     return this.#feeds().filter(({ counts, isStalled }) => counts && !isStalled).length
   }
@@ -188,9 +199,6 @@ export class MeshReference implements MeshComparison {
       const others = this.view.othersOf(self.peerId, signal.series, false)
       this.#bridge = { others, until: performance.now() + 1.5 * ROUND_MS }
     }
-    this.#peers.keepOnly((peerId) => {
-      const member = this.#node.membership.recall(peerId)
-      return self.role === 'full' && (member?.cell === self.cell || member?.role === 'full')
-    })
+    this.#peers.keepOnly((peerId) => this.hears(peerId))
   }
 }
