@@ -92,7 +92,6 @@
 
 ; The mesh as the reference. A is the weight that one locked site is in step with, itself included, and B that of another.
 ; code node/sensing/signals/reference/rules.ts: (taken += weight) >= NEEDED_WEIGHT
-; code node/sensing/signals/reference/rules.ts: NEEDED_WEIGHT = 2 / 3 - 1e-9
 (push) (echo "holds: two honest sites that lock to the mesh are in step with a common honest site")
 (assert (and fewLiars (collapsed A total) (collapsed B total) (= both lyingBoth))) (check-sat) (pop)
 

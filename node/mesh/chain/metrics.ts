@@ -58,7 +58,7 @@ function gaugesOf({ gauge }: Metrics): [ReturnType<Metrics['gauge']>, Read][] {
     ],
     [gauge('kairos_mesh_magnitude_ratio', '|T_global|² as agreed'), (s) => s.magnitudeSquared ?? undefined],
     [
-      gauge('kairos_mesh_collapsed_ratio', '1 when the mesh is agreed to have collapsed'),
+      gauge('kairos_mesh_collapsed_ratio', '1 when the mesh is agreed to be phase-locked'),
       (s) => (s.collapsed === null ? undefined : Number(s.collapsed)),
     ],
     [gauge('kairos_mesh_frequency_value', 'The agreed frequency in hertz'), (s) => s.frequency?.hz],

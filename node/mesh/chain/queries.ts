@@ -8,7 +8,7 @@ export const QUERIES: Record<string, QueryDeclaration> = {
       ['TIME', 25, (epoch) => epoch.at('time').text()],
       ['ROUND', 6, (epoch) => epoch.at('round').text()],
       ['|T|²', 6, (epoch) => epoch.at('magnitudeSquared').number(3)],
-      ['STATE', 10, (epoch) => epoch.at('collapsed').flag('collapsed', 'open')],
+      ['STATE', 13, (epoch) => epoch.at('collapsed').flag('phase-locked', 'no lock')],
       ['CID', 0, (epoch) => epoch.at('cid').text()],
     ],
   },

@@ -46,7 +46,7 @@ export const chainSummary = z
     weightAgreeing: z
       .number()
       .exactOptional()
-      .describe('The share of the weight that agrees, 0 to 1; a collapse needs two thirds'),
+      .describe('The share of the weight that agrees, 0 to 1; a lock needs two thirds'),
     ...verdict.shape,
     reference: verdict.shape.reference.exactOptional(),
     validators: count,

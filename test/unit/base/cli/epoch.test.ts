@@ -65,7 +65,7 @@ describe('the record in text', () => {
   it('of other nodes is a line each, whatever they say', () => {
     expect(queryHeader('epochs')).to.match(/^NODE +HEIGHT +TIME +ROUND +\|T\|² +STATE +CID$/)
     const row = { peerId: EPOCH_ROW.proposer, name: 'beta-1' }
-    expect(queryLine('epochs', { ...row, data: EPOCH_ROW })).to.match(/^beta-1 +1234 +2026-\S+ +0 +0.850 open +bafy/)
+    expect(queryLine('epochs', { ...row, data: EPOCH_ROW })).to.match(/^beta-1 +1234 +2026-\S+ +0 +0.850 no lock +bafy/)
     expect(queryLine('epochs', { ...row, data: { height: 'x\u001b', collapsed: 7 } })).to.not.contain('\u001b')
   })
 })
