@@ -216,7 +216,7 @@ function guestPins(init: PinsInit): PinService {
       [await ask('get', [cid], signal), await ask('status', [cid], signal)] as [PinDocument, PinStatusDocument],
   })
   local.listExpected(() => handovers.awaited())
-  const operations = new GuestPins({ own, ask, onAsked: (cid) => handovers.note(cid) })
+  const operations = new GuestPins({ own, ask, now: init.clock.now, onAsked: (cid) => handovers.note(cid) })
   const placement = ({ replicationMax = 3 }: PinOptions): string[] => {
     const full = libp2p.getPeers().filter((peer) => isOfCell(membership, peer, ['full']))
     return full.slice(0, replicationMax < 0 ? full.length : replicationMax).map(String)

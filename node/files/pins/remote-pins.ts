@@ -31,6 +31,8 @@ export interface GuestInit {
   ask: (op: PinOp, args: readonly unknown[], signal: AbortSignal) => Promise<unknown>
   /** Is told of each pin that the cell has agreed to, and may not have the blocks of. */
   onAsked?: (cid: string) => Promise<void>
+  /** Unix milliseconds. */
+  now?: () => number
 }
 
 /**
@@ -46,7 +48,8 @@ export class GuestPins implements PinOperations {
 
   async add(path: string, { local, ...options }: PinOptions, signal: AbortSignal): Promise<PinDocument> {
     if (local === true) return this.#init.own.add(path, options, signal)
-    const request = pinRequestOf(options, machineTime())
+    const { now = machineTime } = this.#init
+    const request = pinRequestOf(options, now())
     await this.#vet(path, signal, (pin, cid) => withClaim(pin, claimantFor(cid, request), request))
     const add = (asked: PinOptions) => this.#askFor('add', [path, asked], signal)
     const { expiresInSeconds, ...others } = options
