@@ -2,9 +2,11 @@ import { z } from 'zod'
 import { defineCommand } from './command-table.ts'
 import type { Draft } from './draft.ts'
 import { certificateSchema, nonceSchema, peerIdSchema, reasonSchema, text, whole } from './fields.ts'
+import { dropLabels } from './labels.ts'
 import { MAX_FORGOTTEN_AT_ONCE, MAX_TICKET_USES, REDEMPTION_GRACE_MS } from './limits.ts'
 import { removeMember } from './members.ts'
 import { certificateRecord, KEY, revocationRecord, textRecord, ticketRecord, type Result } from './records.ts'
+import { amendEntry, factsIn, hasRoster, united } from './roster.ts'
 import { markSleeper } from './sleepers.ts'
 
 /**
@@ -48,6 +50,12 @@ const certificateIssue = defineCommand({
     spend(draft, ticket)
     draft.set(KEY.redemption(ticket.nonce, subject), certificateRecord, record)
     draft.set(KEY.certificate(subject), certificateRecord, record)
+    amendEntry(draft, subject, (entry, cell) => {
+      const facts = factsIn(certificate, cell)
+      if (facts === undefined) return {}
+      const rights = facts.role === 'full' ? united(entry.rights, facts.rights) : []
+      return { ...facts, rights, certificate, status: 'active' }
+    })
     return { ok: true, certificate }
   },
 })
@@ -101,6 +109,9 @@ export const certificateRevoke = defineCommand({
       const removed = removeMember(draft, peerId, reason)
       if (!removed.ok) return removed
     }
+    amendEntry(draft, peerId, () => ({ status: 'revoked' }))
+    // A member that a generation has left behind still has its labels.
+    if (hasRoster(draft.tree)) dropLabels(draft, peerId)
     draft.set(KEY.revocation(peerId), revocationRecord, { by, reason, time: draft.time })
     draft.delete(KEY.certificate(peerId))
     markSleeper(draft, peerId, false)

@@ -7,9 +7,10 @@ import type { CommandTable } from './command-table.ts'
 import { Draft } from './draft.ts'
 import { nonceSchema, peerIdSchema, whole } from './fields.ts'
 import { grantIssue } from './grants.ts'
+import { dropLabels } from './labels.ts'
 import { MAX_VALUE_BYTES } from './limits.ts'
 import { applyEntry, type State } from './machine.ts'
-import { removeMember } from './members.ts'
+import { takeVote } from './members.ts'
 import { configurationOf, memberOf, members, revocationOf } from './readers.ts'
 import {
   appliedRecord,
@@ -20,6 +21,7 @@ import {
   readRecord,
   textRecord,
 } from './records.ts'
+import { amendEntry } from './roster.ts'
 import { takeSeat } from './seats.ts'
 import { markSleeper } from './sleepers.ts'
 import { stateOf } from './state.ts'
@@ -96,8 +98,12 @@ export function nextGeneration({ tree, applied }: State, start: GenerationStart)
   const raftId = Math.ceil(unused / RANGE_SIZE) * RANGE_SIZE + RAFT_ID_GAP + offset + 1
   becomeVoter(draft, by, raftId, incarnation)
   const reason = `${LEFT_BEHIND} ${number}`
-  for (const { peerId } of members(tree)) if (peerId !== by) removeMember(draft, peerId, reason)
-  for (const peerId of revoke) certificateRevoke.apply(draft, { peerId, by, reason })
+  for (const { peerId, ...member } of members(tree))
+    if (peerId !== by && member.status !== 'removed') takeVote(draft, peerId, member, reason)
+  for (const peerId of revoke) {
+    certificateRevoke.apply(draft, { peerId, by, reason })
+    dropLabels(draft, peerId)
+  }
   grantIssue(draft, by, by)
   // The chain may have gone back too, and the cell never attests an epoch before the one in this record.
   draft.delete(KEY.attested)
@@ -113,6 +119,7 @@ function becomeVoter(draft: Draft, peerId: string, id: number, incarnation: Uint
   const seat = earlier?.seat ?? takeSeat(draft, peerId)
   const member = { id, seat, incarnation: Uint8Array.from(incarnation), status: 'voter', since: draft.time } as const
   draft.set(KEY.member(peerId), memberRecord, member)
+  amendEntry(draft, peerId, () => ({ status: 'active' }))
   markSleeper(draft, peerId, false)
   draft.set(KEY.raft(id), textRecord, peerId)
   draft.set(KEY.nextRaftId, counterRecord, id + 1)

@@ -5,9 +5,10 @@ import type { Draft } from './draft.ts'
 import { peerIdSchema, whole } from './fields.ts'
 import { MAX_GRANTS, MAX_VALUE_BYTES } from './limits.ts'
 import { KEY, memberRecord, type Result } from './records.ts'
+import { amendEntry, united } from './roster.ts'
 import { entries, get, type Tree } from './tree.ts'
 
-const PREFIX = 'grant/'
+const PREFIX = KEY.grant('')
 const grantRecord = defineCodec('state grant', MAX_VALUE_BYTES, z.strictObject({ by: peerIdSchema, time: whole }))
 
 /** Gives a member the right `issue`. The command has no field for a right, so it can never give `found`. */
@@ -40,6 +41,7 @@ export function grantIssue(draft: Draft, peerId: string, by: string, limit = Inf
   if (isGranted(draft.tree, peerId)) return { ok: true }
   if (grantees(draft.tree).length >= limit) return { ok: false, code: 'E_GRANTS_FULL' }
   draft.set(PREFIX + peerId, grantRecord, { by, time: draft.time })
+  amendEntry(draft, peerId, ({ rights }) => ({ rights: united(rights, ['issue']) }))
   return { ok: true }
 }
 

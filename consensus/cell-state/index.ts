@@ -46,6 +46,19 @@ export type {
   Result,
   RevocationRecord,
 } from './records.ts'
+export { heirOf, rosterDerive, rosterGrant } from './roster-commands.ts'
+export {
+  entryRecord,
+  hasRoster,
+  isRosterWhole,
+  LEFT,
+  memberChangedBy,
+  roster,
+  rosterEntry,
+  rosterKey,
+  type Origin,
+  type RosterEntry,
+} from './roster.ts'
 export type { Seat } from './seats.ts'
 export { FOUNDER_RAFT_ID, initialState, stateOf } from './state.ts'
 export { timeOf, timeReset, timeResetOf } from './time.ts'

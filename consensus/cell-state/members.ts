@@ -14,6 +14,8 @@ import {
   type MemberRecord,
   type Result,
 } from './records.ts'
+import { handOver } from './roster-commands.ts'
+import { amendEntry, entryRecord, LEFT } from './roster.ts'
 import { takeSeat } from './seats.ts'
 import { markSleeper, sleeps } from './sleepers.ts'
 
@@ -31,6 +33,7 @@ const memberJoin = defineCommand({
   grows: 4,
   apply(draft, { peerId, incarnation }) {
     if (draft.has(KEY.revocation(peerId))) return { ok: false, code: 'E_CERT_REVOKED' }
+    if (draft.get(KEY.roster(peerId), entryRecord)?.status === 'left') return { ok: false, code: 'E_MEMBER_LEFT' }
     const earlier = draft.get(KEY.member(peerId), memberRecord)
     if (earlier !== undefined && Buffer.compare(earlier.incarnation, incarnation) === 0)
       return earlier.status === 'removed' ? { ok: false, code: 'E_MEMBER_REMOVED' } : { ok: true, raftId: earlier.id }
@@ -46,6 +49,7 @@ const memberJoin = defineCommand({
     const isDrained = earlier?.status !== 'removed' && earlier?.draining === true
     const drained = isDrained ? { draining: true as const } : {}
     draft.set(KEY.member(peerId), memberRecord, { id, seat, incarnation, status, since: draft.time, ...drained })
+    amendEntry(draft, peerId, () => ({}))
     return { ok: true, raftId: id }
   },
 })
@@ -85,10 +89,19 @@ export function removeMember(draft: Draft, peerId: string, reason: string): Resu
   if (member === undefined) return UNKNOWN
   if (member.status === 'removed') return { ok: true, raftId: member.id }
   if (isLastVoter(draft, member)) return { ok: false, code: 'E_MEMBER_LAST' }
-  draft.delete(KEY.raft(member.id))
   dropLabels(draft, peerId)
-  draft.set(KEY.member(peerId), memberRecord, { ...member, status: 'removed', since: draft.time, reason })
+  takeVote(draft, peerId, member, reason)
+  if (reason === LEFT) {
+    amendEntry(draft, peerId, () => ({ status: 'left' }))
+    handOver(draft, peerId)
+  }
   return { ok: true, raftId: member.id }
+}
+
+/** Ends the member's incarnation, and keeps all else that is known about the node. */
+export function takeVote(draft: Draft, peerId: string, member: MemberRecord, reason: string): void {
+  draft.delete(KEY.raft(member.id))
+  draft.set(KEY.member(peerId), memberRecord, { ...member, status: 'removed', since: draft.time, reason })
 }
 
 /**

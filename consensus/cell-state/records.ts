@@ -58,6 +58,11 @@ export const KEY = {
   raft: (id: number) => `raft/${padded(id)}`,
   /** when the node was marked as one that sleeps */
   sleeper: (peerId: string) => `sleeper/${peerId}`,
+  /** who granted the node the right `issue`, and when */
+  grant: (peerId: string) => `grant/${peerId}`,
+  roster: (peerId: string) => `roster/${peerId}`,
+  /** present once the cell stores its roster */
+  rosterProgress: 'meta/roster',
   certificate: (subject: string) => `cert/${subject}`,
   revocation: (peerId: string) => `revoked/${peerId}`,
   ticket: (nonce: Uint8Array) => `ticket/${hex(nonce)}`,

@@ -7,8 +7,8 @@ import { takeSeat } from './seats.ts'
 import { stateOf } from './state.ts'
 import { entries, type Tree } from './tree.ts'
 
-/** Certificates, tickets and the names of nodes mean nothing in another mesh. */
-const OF_THE_MESH = ['cert/', 'ticket/', 'ticket-end/', 'name/', 'named/']
+/** The roster, certificates, tickets and the names of nodes mean nothing in another mesh. */
+const OF_THE_MESH = ['cert/', 'ticket/', 'ticket-end/', 'name/', 'named/', KEY.roster(''), KEY.rosterProgress]
 const PINS_AT_ONCE = 2048
 
 /**

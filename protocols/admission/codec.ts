@@ -9,6 +9,7 @@ import {
   MAX_GENESIS_BYTES,
   MAX_HELLO_BYTES,
   MAX_LABEL_BYTES,
+  MAX_LINEAGE,
   MAX_OPERATORS,
   MAX_TICKET_ADDRESSES,
   MAX_TICKET_BYTES,
@@ -121,6 +122,7 @@ const helloSchema = z.object({
   chainVersion: z.int().min(1).exactOptional(),
   name: nameSchema,
   chain: chainSchema.exactOptional(),
+  lineage: z.array(certificateSchema).max(MAX_LINEAGE).exactOptional(),
   ticket: z.instanceof(Uint8Array).exactOptional(),
   tpm: z
     .strictObject({ certificate: atMost(2560), key: atMost(256), proof: exactly(32).exactOptional() })

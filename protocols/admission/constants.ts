@@ -40,6 +40,8 @@ export const MAX_BYTES_TO_GUEST = 65_536
 export const MAX_CHAIN_DEPTH = 4
 /** Chains up to this length are decoded, so that one that is too deep is refused for its depth, not as malformed. */
 export const MAX_DECODED_CHAIN = 8
+/** The certificates that a hello may show above its chain. */
+export const MAX_LINEAGE = 32
 export const MAX_CERTIFICATE_BYTES = 1024
 /** The rights of a limited member, which must fit its certificate. Each takes two bytes besides its text. */
 export const MAX_ALLOW_BYTES = 480

@@ -1,4 +1,4 @@
-export { issueCertificate, type CertificateBody } from './certificate.ts'
+export { isSigned, issueCertificate, type CertificateBody } from './certificate.ts'
 export { admissionCodecs, chainCodec, certificateCodec, type AdmissionMessage } from './codec.ts'
 export * from './constants.ts'
 export { admissionEncrypter, type AdmissionEncrypterInit } from './encrypter.ts'
@@ -48,4 +48,4 @@ export type {
   TpmEvidence,
   Welcome,
 } from './types.ts'
-export { checkChain, expiryOf, type IsGranted } from './verify-chain.ts'
+export { ANY_ROOT, checkChain, expiryOf, type IsGranted } from './verify-chain.ts'

@@ -2,10 +2,10 @@ import type { PeerId } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { ADMISSION_VERSION, CHAIN_VERSION, MIN_ADMISSION_VERSION } from './constants.ts'
 import { ticketCodec } from './codec.ts'
-import { meshIdOf, parseGenesis } from './genesis.ts'
+import { founderOf, meshIdOf, parseGenesis } from './genesis.ts'
 import { refuse } from './refusals.ts'
 import type { Admission, AdmissionHost, Certificate, Genesis, Hello, Member, Ticket, TpmEvidence } from './types.ts'
-import { checkChain, expiryOf } from './verify-chain.ts'
+import { ANY_ROOT, checkChain, expiryOf, type IsGranted } from './verify-chain.ts'
 
 export interface JoinHostInit {
   /** From `parseTicket`. */
@@ -79,12 +79,14 @@ function checkWelcome(
   if (meshIdOf(genesis) !== ticket.mesh) throw refuse('E_MESH_MISMATCH', 'the genesis is not the one of the ticket')
   const chain = hello.chain ?? []
   // The joiner cannot know the cell's grants. It believes the nodes that its user or the ticket named.
-  const member = checkChain(genesis, chain, remote, now, () => true)
-  const isGranted = (peerId: string): boolean =>
-    [member.peerId, chain[0]?.issuer, ticket.issuer, ticket.chain[0]?.issuer].includes(peerId)
+  const member = checkChain(genesis, chain, remote, now, ANY_ROOT)
+  const isGranted: IsGranted = (peerId) =>
+    [member.peerId, chain[0]?.issuer, ticket.issuer, ticket.chain[0]?.issuer].includes(peerId) && 'found'
   if (!redeems(member, ticket, genesis, now)) throw refuse('E_TICKET_NOT_ISSUER', `its issuer is ${ticket.issuer}`)
   const given = checkChain(genesis, hello.welcome.certificate, self, now, isGranted)
-  if (!isGrantOf(ticket, given)) throw refuse('E_ADMISSION_MALFORMED', 'the certificate is not what the ticket gives')
+  // A founder that joins again is what the genesis says, whatever the ticket gives.
+  if (founderOf(genesis, given.peerId) === undefined && !isGrantOf(ticket, given))
+    throw refuse('E_ADMISSION_MALFORMED', 'the certificate is not what the ticket gives')
   return { admission: { member, ...optionalExpiry(chain) }, mine: { genesis, chain: hello.welcome.certificate } }
 }
 
@@ -96,7 +98,7 @@ function isGrantOf({ cell, role, rights, allow }: Ticket, given: Member): boolea
 /** A ticket is redeemed by its issuer or by any full node of the issuer's cell, since they agree on who has used it. */
 function redeems(member: Member, ticket: Ticket, genesis: Genesis, now: number): boolean {
   if (member.peerId === ticket.issuer) return true
-  const issuer = checkChain(genesis, ticket.chain, peerIdFromString(ticket.issuer), now, () => true)
+  const issuer = checkChain(genesis, ticket.chain, peerIdFromString(ticket.issuer), now, ANY_ROOT)
   return member.role === 'full' && member.cell === issuer.cell
 }
 

@@ -30,6 +30,7 @@ export const REFUSALS = {
     'ask the operator of the cell; another key needs another ticket',
     'nothing to do: `kairos members` shows who belongs here',
   ),
+  E_MEMBER_LEFT: refusal('the node has left its cell', NEW_TICKET, THEIR_TICKET),
   E_CERT_EXPIRED: refusal('a certificate in the chain has expired', NEW_TICKET, THEIR_TICKET),
   E_CERT_SIGNATURE: refusal('a certificate was altered or not signed by its issuer', NEW_TICKET, ATTACK),
   E_CERT_DEPTH: refusal(

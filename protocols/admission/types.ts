@@ -131,6 +131,8 @@ export interface Hello {
   name: string
   /** From the certificate signed by a founder to the sender's own; absent or empty for a founder. */
   chain?: Certificate[]
+  /** The certificates by which earlier full nodes admitted the first issuer of `chain`, oldest first. */
+  lineage?: Certificate[]
   /** Bytes of a ticket to redeem; only in a dialer's hello. */
   ticket?: Uint8Array
   /** Only with a ticket that requires a TPM. */

@@ -7,8 +7,11 @@ import { strictKeyFrom, strictKeyOf } from './keys.ts'
 import { refuse } from './refusals.ts'
 import type { Certificate, Genesis, Member } from './types.ts'
 
-/** Whether the cell has granted this node the right `issue`, so that a chain may start from it. */
-export type IsGranted = (peerId: string, cell: string) => boolean
+/** Whether a chain may start from this node: `true` if its cell has granted it `issue`, and `found` with both rights. */
+export type IsGranted = (peerId: string, cell: string) => boolean | 'found'
+
+/** Checks only that a chain fits together. The caller must have another reason to believe its first issuer. */
+export const ANY_ROOT: IsGranted = () => 'found'
 
 /**
  * Proves what a peer is. A founder is what genesis says, whatever chain it shows. Everybody else
@@ -32,7 +35,7 @@ export function checkChain(
   const first = chain[0]
   if (first === undefined) throw refuse('E_CERT_MISSING')
   if (chain.length > MAX_CHAIN_DEPTH) throw refuse('E_CERT_DEPTH')
-  const root = founderOf(genesis, first.issuer) ?? (isGranted(first.issuer, first.cell) ? granteeOf(first) : undefined)
+  const root = founderOf(genesis, first.issuer) ?? granteeOf(first, isGranted(first.issuer, first.cell))
   if (root === undefined) throw refuse('E_CERT_NOT_FROM_GENESIS')
   const member = chain.reduce((issuer, certificate) => checkLink(genesis, issuer, certificate, now), root)
   if (member.peerId !== subject.toString()) throw refuse('E_CERT_SUBJECT')
@@ -45,8 +48,14 @@ export function expiryOf(chain: readonly Certificate[]): number | undefined {
   return ends.length === 0 ? undefined : Math.min(...ends)
 }
 
-function granteeOf({ issuer, cell }: Certificate): Member {
-  return { peerId: issuer, name: issuer, ...granteeIn(cell) }
+function granteeOf({ issuer, cell }: Certificate, granted: ReturnType<IsGranted>): Member | undefined {
+  if (granted === false) return undefined
+  return {
+    peerId: issuer,
+    name: issuer,
+    ...granteeIn(cell),
+    ...(granted === 'found' && { rights: ['issue', granted] }),
+  }
 }
 
 function checkLink(genesis: Genesis, issuer: Member, certificate: Certificate, now: number): Member {

@@ -10,10 +10,8 @@ import type { Connected } from './network.ts'
 import type { Runtime } from './runtime.ts'
 import type { Stored } from './storage.ts'
 
-/** How long a command waits for the chain to stop counting on another member. A removal then goes on anyway. */
-const RELEASE_TIMEOUT_MS = 10_000
-/** How long this node waits for the same before its own departure. After that it stays. */
-const OWN_RELEASE_TIMEOUT_MS = 30_000
+/** A member that leaves must still learn that it has lost its vote, so its connections stay open this long. */
+const FAREWELL_MS = 5_000
 
 /** Both are undefined in roles that take no part in a cell. */
 interface InCell {
@@ -42,6 +40,7 @@ export async function startCell(runtime: Runtime, services: Stored & Connected):
       membership,
       log: runtime.log,
       directory: resolve(runtime.paths.data, '../cell'),
+      root: runtime.paths.root,
       store: database.sublevel('cell'),
       commands: COMMANDS,
       now: clock.earliest,
@@ -50,14 +49,23 @@ export async function startCell(runtime: Runtime, services: Stored & Connected):
       headsOf: (peerId) => network.status(peerId)?.heads,
       judge: services.judge,
       onRecord: services.onCellRecord,
-      onRevoked: services.hangUp,
+      chain: () => late.chain,
       onSuperseded: (error) => void runtime.started.promise.then(() => runtime.stop(error)),
       onFatal: runtime.fatal,
     })
     pinsetIndex.follow(cell.state)
+    disconnectFormerMembers(cell, services)
     return cell
   })
   return { cell: late.cell, pinsetIndex }
+}
+
+function disconnectFormerMembers({ roster }: NodeCell, { membership, hangUp }: Stored & Connected): void {
+  // A revocation of another operator's node, which an earlier release could commit, leaves that node a member.
+  roster.events.on('revoked', (peerId) => membership.member(peerId) === undefined && hangUp(peerId))
+  roster.events.on('left', (peerId) => {
+    setTimeout(() => roster.entry(peerId)?.status === 'left' && hangUp(peerId), FAREWELL_MS).unref()
+  })
 }
 
 /** Starts the chain of epochs between cells, and connects it to this node's cell. */
@@ -85,11 +93,6 @@ export async function startChain(runtime: Runtime, services: Stored & Connected 
     })
   })
   runtime.late.chain = chain
-  if (cell !== undefined)
-    cell.beforeRemoval = (peerId) => {
-      const ms = peerId === membership.self.peerId ? OWN_RELEASE_TIMEOUT_MS : RELEASE_TIMEOUT_MS
-      return chain.release(peerId, AbortSignal.timeout(ms))
-    }
   cell?.recorded(chain.state)
   chain.onFinal((_final, state) => cell?.recorded(state))
   network.events.on('status', ({ peerId, status }) => {

@@ -11,6 +11,8 @@ import {
   memberSleeps,
   peerIdSchema,
   requireVersion,
+  rosterDerive,
+  rosterGrant,
   type Tree,
 } from '../../../consensus/cell-state/index.ts'
 import { BOX_BYTES } from './secret-box.ts'
@@ -107,6 +109,8 @@ export const COMMANDS = [
   limitRaise,
   secretReplace,
   voterLimitSet,
+  rosterDerive,
+  rosterGrant,
 ]
 
 /** The cell makes a first secret only if it has none. */

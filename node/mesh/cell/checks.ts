@@ -1,5 +1,6 @@
 import { machineTime } from '../../base/host/wall-clock.ts'
 import { checkLinks, checkTolerance, type LinkMap } from './links/index.ts'
+import { RETURN_HINT } from './members/departed.ts'
 import { cellReasons, namesOf } from './operations.ts'
 import type { CellMemberRow } from './schemas.ts'
 import type { CellService } from './types.ts'
@@ -46,16 +47,22 @@ export async function checkCell(
   ]
 }
 
-/** A member that was removed while it was away sees no leader either, and must not be advised to recover the cell. */
+/** A member that has left or was removed sees no leader either, and must not be advised to recover the cell. */
 function removal(
   { refusals }: Partial<Pick<Parts, 'refusals'>>,
   { status: { leader, voters } }: CellService,
   nameOf: (id: string) => string,
 ): Finding | undefined {
-  const by = refusals
-    ?.ofThisNode()
-    .find(({ code, peerId = '' }) => code === 'E_CERT_REVOKED' && voters.includes(peerId))
-  if (leader !== null || by === undefined) return undefined
+  const heard = leader === null ? (refusals?.ofThisNode() ?? []) : []
+  const left = heard.find(({ code }) => code === 'E_MEMBER_LEFT')
+  if (left !== undefined)
+    return bad(
+      'cell',
+      `${nameOf(left.peerId!)} says that this node has left the cell`,
+      `stop this node; ${RETURN_HINT}, and then run \`kairos cell rejoin\``,
+    )
+  const by = heard.find(({ code, peerId = '' }) => code === 'E_CERT_REVOKED' && voters.includes(peerId))
+  if (by === undefined) return undefined
   return bad(
     'cell',
     `${nameOf(by.peerId!)} says that this node was removed from the cell`,
@@ -63,7 +70,11 @@ function removal(
   )
 }
 
-function leadership(parts: Pick<Parts, 'cell'>, { status }: CellService, nameOf: (id: string) => string): Finding {
+function leadership(
+  parts: Pick<Parts, 'cell' | 'membership'>,
+  { status }: CellService,
+  nameOf: (id: string) => string,
+): Finding {
   const { problem, leader, hasQuorum, term, role } = status
   const [reason] = cellReasons(parts)
   if (reason === undefined && leader !== null) {
@@ -74,6 +85,12 @@ function leadership(parts: Pick<Parts, 'cell'>, { status }: CellService, nameOf:
   const message = reason ?? 'no leader'
   if (problem !== null)
     return bad('cell', message, problem.hint ?? 'look up the code in the list of errors, and check the log')
+  if (parts.membership.verifier?.hasMetUnknownFellow)
+    return bad(
+      'cell',
+      message,
+      'the cell may have gone on with other machines, so see the finding “known members” first',
+    )
   if (role === 'none')
     return bad('cell', message, 'start a member of the cell, and check with kairos peers that this node reaches it')
   return bad(

@@ -2,7 +2,7 @@
 export { finishSwap, setAside } from './recovery/directory-swap.ts'
 export { openStoredState } from './log/log-behind.ts'
 export { corruptLog } from './log/log-records.ts'
-export { byRanks, certifiedName, rosterOf, standing } from './members/membership-queries.ts'
+export { byRanks, certifiedName, originOf, rosterOf, standing } from './members/membership-queries.ts'
 export { cellReasons, cellSummaries, isAway, namesOf, notInCell } from './operations.ts'
 export { isOutdated } from './members/outdated.ts'
 export { LOST_HINT } from './recovery/restore.ts'

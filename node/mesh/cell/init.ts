@@ -1,13 +1,26 @@
 import type { Libp2p, PeerId } from '@libp2p/interface'
 import type { CommandTable } from '../../../consensus/cell-state/index.ts'
+import type { MeshState } from '../../../consensus/chain/types.ts'
 import type { Verdict } from '../../../protocols/shared/verdict.ts'
 import type { CellRecord, Membership } from '../membership/index.ts'
 import type { Sublevel } from '../../base/storage/sublevel.ts'
 import type { NodeLog } from '../../base/telemetry/log.ts'
 
+/** What a member's removal needs of the chain. */
+interface ChainPort {
+  readonly state: Pick<MeshState, 'operators'>
+  /** Resolves with whether the chain can do without the member. It rejects only for this node. */
+  release(peerId: string, signal: AbortSignal): Promise<boolean>
+}
+
 export interface CellServiceInit {
   libp2p: Libp2p
-  membership: Pick<Membership, 'meshId' | 'self' | 'genesis' | 'member' | 'members'>
+  membership: Pick<
+    Membership,
+    'meshId' | 'self' | 'genesis' | 'member' | 'members' | 'certificate' | 'verifier' | 'isRevoked' | 'restsOnLineage'
+  >
+  /** The node's directory. */
+  root: string
   /** `<data>/cell` */
   directory: string
   /** Records that this node founded its cell. An empty log then means that the log was lost. */
@@ -22,8 +35,8 @@ export interface CellServiceInit {
   judge: (peer: PeerId, verdict: Verdict) => unknown
   /** Called once the cell runs, so that admission can consult the agreed state. */
   onRecord: (record: CellRecord) => void
-  /** Called for a revoked peer. The node must close its connections to that peer. */
-  onRevoked: (peerId: string) => void
+  /** Returns the chain, which starts after the cell. */
+  chain: () => ChainPort | undefined
   /** Called when this node has recorded that the cell was recovered without it. The node must stop. */
   onSuperseded: (error: unknown) => void
   /** Called when the disk fails or the state diverges. The node must stop. */

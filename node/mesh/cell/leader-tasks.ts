@@ -17,6 +17,8 @@ export interface LeaderTasksInit {
   log: Pick<Log, 'debug'>
   /** The limit on voters that applies until the cell has agreed on one. */
   defaultVoters?: () => number | undefined
+  /** Runs with each round on every member. */
+  always?: () => unknown
   /** Undefined when this node did not found its cell. */
   founder: { readonly peerId: string; readonly incarnation: Uint8Array } | undefined
 }
@@ -53,6 +55,7 @@ export class LeaderTasks {
   }
 
   run({ status, configuration }: Leading): void {
+    this.#init.always?.()
     if (status.role !== 'leader') return
     this.#found()
     this.#limitVoters()

@@ -47,7 +47,7 @@ export const removePeer = defineRoute({
   method: 'POST',
   path: '/api/v1/peers/rm',
   policy: 'admin',
-  summary: 'Permanently revokes the certificate of any node of the mesh.',
+  summary: 'Permanently revokes the certificate of any node of this node’s cell.',
   params: removal,
   answers: { document: removalDocument },
 })

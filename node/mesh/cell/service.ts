@@ -4,19 +4,23 @@ import { peerIdFromString } from '@libp2p/peer-id'
 import { Cell, EngineRefusal, type DesiredMember, type EngineStatus } from '../../../consensus/raft/index.ts'
 import { hasSummaries } from '../../../consensus/chain/sites.ts'
 import type { MeshState } from '../../../consensus/chain/types.ts'
-import { FOUNDER_RAFT_ID, revocations } from '../../../consensus/cell-state/index.ts'
+import { FOUNDER_RAFT_ID } from '../../../consensus/cell-state/index.ts'
 import type { RaftTransport } from '../../../protocols/raft/index.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { loadRaft } from '../../../wasm/raft/load.ts'
 import { machineTime } from '../../base/host/wall-clock.ts'
 import { joinCell } from './members/join.ts'
+import { departureOf, hasLeft } from './members/departed.ts'
+import { Removals } from './members/removal.ts'
+import { CellRoster } from './members/roster.ts'
+import { restoreSleeper, SleepMark } from './members/sleep-mark.ts'
 import { createMemberDialer } from './members/member-dialer.ts'
 import { RaftIdentity, type RaftIdentityInit } from './members/raft-id.ts'
 import { clock } from '../../base/host/monotonic-clock.ts'
 import { MemberClocks, refuseAhead } from './clocks.ts'
 import { CommandVersions } from './command-versions.ts'
 import { Commands } from './commands.ts'
-import { finishSwap } from './recovery/directory-swap.ts'
+import { finishSwap, setAside } from './recovery/directory-swap.ts'
 import { GenerationWatch } from './recovery/generation-watch.ts'
 import { generationHeads } from './members/succession.ts'
 import { refuseSuperseded } from './recovery/superseded.ts'
@@ -50,10 +54,7 @@ export class NodeCell implements CellService {
     running: () => this.#running(),
     founding: () => this.#leaderTasks?.founding,
   })
-  /**
-   * Awaited before a member is removed, while it can still vote. The chain uses it to stop depending on that member.
-   */
-  beforeRemoval: ((peerId: string) => Promise<unknown>) | undefined
+  readonly roster: CellRoster
   readonly #init: CellServiceInit
   readonly #log
   readonly #abort = new AbortController()
@@ -61,6 +62,8 @@ export class NodeCell implements CellService {
   readonly #peers
   readonly #versions
   readonly #generations
+  readonly #removals
+  readonly #sleepMark
   readonly #counters = { leaderChanges: 0, traps: 0, refusedMessages: 0, slowFlushes: 0 }
   #stores!: CellStores
   #machine!: CellMachine
@@ -92,35 +95,33 @@ export class NodeCell implements CellService {
       nameOf: (peerId) => membership.member(peerId)?.name,
     })
     this.#memberDialer = createMemberDialer({ libp2p: init.libp2p, members: () => this.#peers.others() })
+    this.roster = new CellRoster({ ...init, state: this.state, versions: this.#versions, log: this.#log })
+    this.#sleepMark = new SleepMark(init)
+    this.#removals = new Removals({
+      ...init,
+      roster: this.roster,
+      tree: () => this.#machine.tree,
+      running: () => this.#running(),
+      reaches: (peerId) => [membership.self.peerId, ...this.#connected()].includes(peerId),
+      log: this.#log,
+    })
   }
 
   async start(): Promise<void> {
-    const { directory, membership, onFatal } = this.#init
-    const { meshId, self } = membership
+    const { directory, membership } = this.#init
     await finishSwap(directory)
     await refuseSuperseded(directory)
-    this.#stores = await openCellStores({
-      directory,
-      meshId,
-      cell: self.cell,
-      peerId: self.peerId,
-      onFatal,
-      onFlush: ({ durationMs: ms, bytes, entries }) => {
-        if (ms > SLOW_FLUSH_MS) this.#counters.slowFlushes += 1
-        this.observe.onFlush?.({ ms, bytes, entries })
-      },
-    })
-    for (const error of this.#stores.renewed) this.#log.warn('a store of the cell is begun anew', { error })
-    const { state, blocks, log } = this.#stores
-    this.#identity = new RaftIdentity({ ...this.#init, log, asking: this.#joinOptions() })
-    this.#machine = await CellMachine.open({
-      commands: this.#init.commands,
-      state,
-      blocks,
-      onChanges: (changes) => this.#changed(changes),
-      onReplaced: () => this.#replaced(),
-      onDiverged: (message) => noteDivergence(directory, message),
-    })
+    await this.#open()
+    const departure = departureOf(this.#machine.tree, membership)
+    if (departure === 'left') throw hasLeft(membership.self.cell, 'can read nothing new')
+    if (departure === 'invited again') {
+      await this.#machine.close()
+      await this.#stores.close()
+      await setAside(directory)
+      await this.#open()
+    }
+    membership.verifier.roster = this.roster
+    this.#identity = new RaftIdentity({ ...this.#init, log: this.#stores.log, asking: this.#joinOptions() })
     // Subscribers treat the state that was loaded from disk like an installed snapshot.
     this.state.tellReplaced()
     this.#admin = new CellAdmin({
@@ -129,9 +130,6 @@ export class NodeCell implements CellService {
       stores: this.#stores,
       cell: () => this.#cell,
       running: () => this.#running(),
-      reaches: (peerId) => this.#reaches(peerId),
-      release: (peerId) => this.#release(peerId),
-      isSpared: async (peerId) => (await this.beforeRemoval?.(peerId)) !== false,
     })
     this.#transport = createTransport({
       system: this.#init.system ?? machineTime,
@@ -154,11 +152,37 @@ export class NodeCell implements CellService {
     else await this.#run(raftId)
   }
 
+  async #open(): Promise<void> {
+    const { directory, membership, onFatal } = this.#init
+    const { meshId, self } = membership
+    this.#stores = await openCellStores({
+      directory,
+      meshId,
+      cell: self.cell,
+      peerId: self.peerId,
+      onFatal,
+      onFlush: ({ durationMs: ms, bytes, entries }) => {
+        if (ms > SLOW_FLUSH_MS) this.#counters.slowFlushes += 1
+        this.observe.onFlush?.({ ms, bytes, entries })
+      },
+    })
+    for (const error of this.#stores.renewed) this.#log.warn('a store of the cell is begun anew', { error })
+    this.#machine = await CellMachine.open({
+      commands: this.#init.commands,
+      state: this.#stores.state,
+      blocks: this.#stores.blocks,
+      onChanges: (changes) => this.#changed(changes),
+      onReplaced: () => this.#replaced(),
+      onDiverged: (message) => noteDivergence(directory, message),
+    })
+  }
+
   /** Called with each new state of the chain. If it lists this node first in a new cell, the node founds that cell. */
-  recorded(state: Pick<MeshState, 'operators' | 'policy'>): void {
+  recorded(state: Pick<MeshState, 'operators' | 'policy' | 'resolutions' | 'revoked'>): void {
     this.#hasSummaries = hasSummaries(state.policy)
     this.#identity.recorded(state)
     this.#generations.recorded(state.operators)
+    this.roster.recorded(state)
   }
 
   /**
@@ -177,7 +201,8 @@ export class NodeCell implements CellService {
 
   /** What this node's status tells its peers about the cell. */
   heads(): Record<string, string> {
-    return { ...this.#versions.heads(), ...generationHeads(this.#machine.tree) }
+    const joining = this.#cell === undefined && this.#sleepMark.heads()
+    return { ...this.#versions.heads(), ...generationHeads(this.#machine.tree), ...joining }
   }
 
   #keepVersions(...peerIds: string[]): void {
@@ -193,6 +218,7 @@ export class NodeCell implements CellService {
     await this.#memberDialer.stop()
     this.#init.libp2p.removeEventListener('peer:connect', this.#onConnect)
     await this.#joining
+    await this.#sleepMark.settled()
     this.#leaderTasks?.stop()
     // Without a handover, the cell would have no leader until the election timeout.
     await this.#cell?.handOver(HAND_OVER_MS)
@@ -227,12 +253,12 @@ export class NodeCell implements CellService {
   readonly transfer: CellService['transfer'] = (to) => this.#admin.transfer(to)
   readonly snapshot: CellService['snapshot'] = () => this.#admin.snapshot()
   readonly defragment: CellService['defragment'] = () => this.#admin.defragment()
-  readonly remove: CellService['remove'] = (peerId, reason) => this.#admin.remove(peerId, reason)
+  readonly remove: CellService['remove'] = (peerId, reason) => this.#removals.remove(peerId, reason)
   readonly grant: CellService['grant'] = (peerId) => this.#admin.grant(peerId)
-  readonly requireMayLeave: CellService['requireMayLeave'] = () => this.#admin.requireMayLeave()
-  readonly leave: CellService['leave'] = () => this.#admin.leave()
+  readonly requireMayLeave: CellService['requireMayLeave'] = () => this.#removals.requireMayLeave()
+  readonly leave: CellService['leave'] = () => this.#removals.leave()
   readonly setLabel: CellService['setLabel'] = (peerId, key, value) => this.#admin.setLabel(peerId, key, value)
-  readonly setSleeps: CellService['setSleeps'] = (peerId, on) => this.#admin.setSleeps(peerId, on)
+  readonly setSleeps: CellService['setSleeps'] = (peerId, on) => this.#removals.setSleeps(peerId, on)
   readonly drain: CellService['drain'] = (peerId, on) => this.#admin.drain(peerId, on)
 
   #joinOptions(): RaftIdentityInit['asking'] {
@@ -251,7 +277,10 @@ export class NodeCell implements CellService {
   async #admit(peer: PeerId, incarnation: Uint8Array) {
     if (this.#cell === undefined)
       throw new CodedError('E_NO_QUORUM', 'the node that was asked has not joined it either')
-    return this.#admin.admit(peer, incarnation)
+    const admitted = await this.#admin.admit(peer, incarnation)
+    // The node gets its Raft id only after this, so it never votes.
+    await restoreSleeper(this.state, peer.toString(), this.#init.headsOf(peer.toString()))
+    return admitted
   }
 
   async #join(): Promise<void> {
@@ -304,6 +333,7 @@ export class NodeCell implements CellService {
       commands: this.#commands,
       log: this.#log,
       founder,
+      always: () => this.roster.tend(),
       defaultVoters: () => this.#defaultVoters(),
     })
     this.#leaderTasks.start(cell)
@@ -311,8 +341,7 @@ export class NodeCell implements CellService {
     if (isRestored) cell.snapshot().catch(() => undefined)
     this.#problem = undefined
     this.#init.onRecord(cellRecord(this.state, this.#commands, peerId, (version) => this.#versions.below(version)))
-    // Admission could not see the cell's revocations until now, so check the peers that are already connected.
-    for (const peer of this.#init.libp2p.getPeers()) this.#refuseRevoked(peer)
+    this.#sleepMark.follow(this.#machine.tree)
   }
 
   #desired(): DesiredMember[] {
@@ -381,22 +410,21 @@ export class NodeCell implements CellService {
   }
 
   #changed(changes: Changes): void {
-    for (const [key, value] of changes) {
-      if (key.startsWith('revoked/') && value !== null) this.#init.onRevoked(key.slice('revoked/'.length))
-    }
     const keys = [...changes.keys()]
+    this.roster.changed(keys, this.#connected)
     this.state.tell(keys)
     if (keys.some((key) => /^(member|raft|sleeper|meta\/configuration)/.test(key))) this.#membersChanged()
   }
 
   #replaced(): void {
-    for (const { peerId } of revocations(this.state.tree)) this.#init.onRevoked(peerId)
+    this.roster.changed(undefined, this.#connected)
     this.#membersChanged()
     this.state.tellReplaced()
   }
 
   #membersChanged(): void {
     this.#peers.changed()
+    this.#sleepMark.follow(this.#machine.tree)
     this.#memberDialer.membersChanged()
     this.#keepVersions()
     this.#leaderTasks?.membersChanged()
@@ -405,29 +433,11 @@ export class NodeCell implements CellService {
   }
 
   #onConnect = ({ detail }: CustomEvent<PeerId>): void => {
-    this.#refuseRevoked(detail)
+    this.roster.report(detail.toString())
     this.#transport.connected(detail)
   }
 
-  #refuseRevoked(peer: PeerId): void {
-    if (this.#peers.isRevoked(peer)) this.#init.onRevoked(peer.toString())
-  }
-
-  #reaches(peerId: string): boolean {
-    const { libp2p } = this.#init
-    return [libp2p.peerId, ...libp2p.getPeers()].some((peer) => peer.toString() === peerId)
-  }
-
-  /** Another member is removed in any case, because its key may be stolen. This node stays if the chain needs it. */
-  async #release(peerId: string): Promise<void> {
-    if (!this.#reaches(peerId)) return
-    const isReleased = await this.beforeRemoval?.(peerId).catch((error: unknown) => {
-      // A node that repeats an interrupted departure is no member any more.
-      if (peerId === this.#init.membership.self.peerId && codeOf(error) !== 'E_MEMBER_UNKNOWN') throw error
-      return false
-    })
-    if (isReleased === false) this.#log.warn('a member is removed that the chain may still need', { peerId })
-  }
+  readonly #connected = (): string[] => this.#init.libp2p.getPeers().map(String)
 
   /** @throws {CodedError} E_NO_QUORUM, with the reason why this node is not taking part */
   #running(): { cell: Cell; commands: Commands } {

@@ -31,6 +31,8 @@ export interface Naming {
   named: (key: Uint8Array) => Named
   isSelf: (key: Uint8Array) => boolean
   isConnected: (key: Uint8Array) => boolean
+  /** Whether this node is a full node of the cell, or is connected to one. */
+  reachesCell?: (cell: string) => boolean
   /** empty for a key that is no member any more */
   cellOf: (key: Uint8Array) => string
   /** The cell in the key's certificate, if this node has verified one. */

@@ -21,6 +21,11 @@ export function createNaming(
   return {
     isSelf,
     isConnected: (key) => isSelf(key) || libp2p.getConnections(peerOf(key)).length > 0,
+    reachesCell: (cell) =>
+      [libp2p.peerId, ...libp2p.getPeers()].some((peer) => {
+        const member = membership.member(peer)
+        return member?.role === 'full' && member.cell === cell
+      }),
     named: (key) => {
       const peerId = peerIdOf(key)
       return { peerId, name: membership.member(peerId)?.name ?? peerId }

@@ -50,10 +50,10 @@ async function joiningTpm(io: Io, name: string | undefined, peerId: string): Pro
 }
 
 async function join(io: Io, pasted: string, flags: Flags): Promise<void> {
-  const { checkpointOf, meshIdOf, parseTicket } = await import('../../../protocols/admission/index.ts')
+  const { checkpointOf, isForSleeper, meshIdOf, parseTicket } = await import('../../../protocols/admission/index.ts')
   const { isLoopbackOnly, redeemTicket } = await import('./join.ts')
   const { ticketIn } = await import('./invitation.ts')
-  const { leftoverStores, writeMembership, writeTicketCheckpoint } = await import('./files.ts')
+  const { leftoverStores, writeMembership, writeSleeps, writeTicketCheckpoint } = await import('./files.ts')
   const setup = await import('./setup.ts')
   const { atWorkplace } = await import('../../base/cli/workplace.ts')
   const { writeConfig } = await import('../../base/config/node-config.ts')
@@ -87,6 +87,7 @@ async function join(io: Io, pasted: string, flags: Flags): Promise<void> {
     await writeConfig(place, { ...changes, 'network.bootstrap': bootstrap.join(',') })
     const leftovers = await leftoverStores(place.paths, mesh)
     await writeTicketCheckpoint(place.paths, checkpointOf(parsed))
+    await writeSleeps(place.paths, isForSleeper(parsed))
     await writeMembership(place.paths, { genesis, chain })
     const document = { peerId, name, role, cell, ...(allow && { allow }), meshId: mesh, meshName: genesis.name }
     await io.document(document, () =>

@@ -17,6 +17,7 @@ import { isMissing, storageError } from '../../base/storage/storage-error.ts'
 /** A node refuses to start while these directories hold the stores of a mesh that it has left. */
 const MESH_STORES = ['cell', 'mesh']
 const TICKET_CHECKPOINT = 'checkpoint'
+const SLEEPS = 'sleeps'
 
 /** The files that make a node a member. */
 export interface MembershipFiles {
@@ -81,6 +82,16 @@ export async function readTicketCheckpoint({ root }: Paths): Promise<Checkpoint 
     const hint = 'delete the file; the node then catches up through its cell or its inviter'
     throw new CodedError('E_MEMBERSHIP_CORRUPT', `${file} holds no checkpoint`, { hint, cause })
   }
+}
+
+/** A node remembers that it sleeps outside its cell's state, because a restored cell may have lost that. */
+export async function writeSleeps({ root }: Pick<Paths, 'root'>, sleeps: boolean): Promise<void> {
+  const file = join(root, SLEEPS)
+  await (sleeps ? writeFileDurable(file, '') : rm(file, { force: true }))
+}
+
+export function readSleeps({ root }: Pick<Paths, 'root'>): boolean {
+  return existsSync(join(root, SLEEPS))
 }
 
 /** @returns the directories in which the node keeps the state of another mesh than `meshId` */

@@ -5,12 +5,14 @@ import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
 import { serve } from '../../base/http/serve.ts'
+import { checkReturn, watchDepartures } from './departures.ts'
 import { checkExpulsion, recordExpulsions } from './expulsions.ts'
 import { Guests } from './guests.ts'
 import { checkAddresses } from './invite.ts'
 import { answerIssuers, issuerNetwork } from './issuer-queries.ts'
 import { explainLimit } from './limits.ts'
 import { OlderRevocations } from './older-revocations.ts'
+import { answerRoster, rosterNetwork } from './roster-queries.ts'
 import { inviteMember, type InviteDocument } from './routes.ts'
 
 export function create(node: NodeContext): RunningFeature {
@@ -19,28 +21,34 @@ export function create(node: NodeContext): RunningFeature {
   if (node.membership.self.allow !== undefined) node.api.authorize(explainLimit(node.membership.self))
   const { revocations } = node.membership
   const older = revocations && new OlderRevocations(node, revocations)
-  let endRecording: (() => void) | undefined
+  let ends: (() => void)[] = []
   return {
     async start() {
-      node.membership.useNetwork(issuerNetwork(node))
+      node.membership.useNetwork({ ...issuerNetwork(node), ...rosterNetwork(node) })
       const gated = allFeatures().find((feature) => feature.tpmGate !== undefined)
       if (gated !== undefined) node.membership.tpmGate = () => gated.tpmGate!(node)
       older?.start()
-      endRecording = recordExpulsions(node)
+      ends = [recordExpulsions(node), watchDepartures(node)]
       await guests?.start()
     },
     async stop() {
-      endRecording?.()
+      for (const end of ends) end()
       await Promise.all([guests?.stop(), older?.stop()])
     },
     answers: {
       issuers: (params) => answerIssuers(node, params),
+      roster: (params, asker) => answerRoster(node, params, asker),
       async *revocations(params) {
         yield* older?.answer(params) ?? []
       },
     },
     handlers: [serve(inviteMember, ({ params, signal }) => inviteWithLink(node, params, signal))],
-    checks: async () => [await checkAddresses(node), ...(older?.checks() ?? []), ...checkExpulsion(node)],
+    checks: async () => [
+      await checkAddresses(node),
+      ...(older?.checks() ?? []),
+      ...checkExpulsion(node),
+      ...checkReturn(node),
+    ],
   }
 }
 

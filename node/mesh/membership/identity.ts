@@ -38,6 +38,7 @@ export async function openIdentity(init: IdentityInit): Promise<Membership> {
     clock,
     fatal,
     asksPeers: true,
+    loadsChain: true,
     revocations: await MeshRevocations.open(store, config.node.cell),
     ...(ROLES[config.node.role].cellConsensus === 'voter' ? { cell } : {}),
   })

@@ -1,8 +1,11 @@
 // What other features may import from this one.
 export { checkConfiguredAddresses } from './address-advice.ts'
 export type { CellRecord } from './cell-record.ts'
-export { genesisText, readMembership, requireMembership } from './files.ts'
+export { genesisText, readMembership, readSleeps, requireMembership, writeSleeps } from './files.ts'
+export { folded } from './free-name.ts'
+export { foundResolution, givenFound } from './found-resolution.ts'
 export type { Membership } from './membership.ts'
 export { peerIdNamed } from './named-peer.ts'
 export { isOfCell } from './of-cell.ts'
+export type { OwnRoster } from './own-roster.ts'
 export { fullNodesOf, openFeatureStream } from './peers.ts'

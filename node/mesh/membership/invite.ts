@@ -1,6 +1,6 @@
 import { peerIdFromString } from '@libp2p/peer-id'
 import { multiaddr, type Multiaddr } from '@multiformats/multiaddr'
-import { grantees, memberSleeps, seats } from '../../../consensus/cell-state/index.ts'
+import { grantees, memberSleeps, rosterGrant, seats } from '../../../consensus/cell-state/index.ts'
 import {
   brokenBy,
   parseTicket,
@@ -10,6 +10,7 @@ import {
   type Right,
 } from '../../../protocols/admission/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { someOf } from '../../base/cli/text.ts'
 import type { Finding } from '../../base/host/findings.ts'
 import type { Parts } from '../../base/host/node-context.ts'
 import { isRelayed, withoutPeer } from '../network/index.ts'
@@ -37,7 +38,10 @@ export async function invite(node: Inviter, { through, ...request }: InviteReque
     addresses,
     checkpoint: await checkpointFor(node),
   })
-  const advice = (limit && outdatedAdvice(node)) ?? addressAdvice(scope, node.config.network, true)
+  const advice =
+    (limit && outdatedAdvice(node)) ??
+    foundAdvice(node, { role, cell, rights }) ??
+    addressAdvice(scope, node.config.network, true)
   return {
     ...document,
     addresses: routesOf(parseTicket(document.ticket)),
@@ -99,6 +103,25 @@ function outdatedAdvice({ membership }: Inviter): InviteDocument['warning'] {
   return {
     message: `${names} cannot enforce limits, and will refuse to connect to the new node`,
     remedy: `upgrade ${names}`,
+  }
+}
+
+/** Earlier releases know the right `found` only from the genesis and from certificates. */
+function foundAdvice({ membership, network }: Inviter, grant: Grant): InviteDocument['warning'] {
+  const needsFound = grant.cell !== membership.self.cell || grant.rights.includes('found')
+  if (!needsFound || membership.hasChainFor(grant)) return undefined
+  const isOutdated = ({ peerId }: Member): boolean => {
+    const heads = network.status(peerId)?.heads
+    return heads !== undefined && !(Number(heads['commands']) >= rosterGrant.since)
+  }
+  const names = membership
+    .members()
+    .filter(isOutdated)
+    .map(({ name }) => name)
+  if (names.length === 0) return undefined
+  return {
+    message: `${someOf(names)} cannot verify the right found of this node, and will refuse to connect to the new node`,
+    remedy: `upgrade ${someOf(names)}`,
   }
 }
 

@@ -76,7 +76,7 @@ export class Issuers {
     if (this.#isCertain(peerId, cell)) return true
     // Trusting a node that may issue gives it no new power, provided that the trust ends with its membership.
     for (const [witness, issuers] of this.#cells.get(cell)?.answers ?? [])
-      if (issuers.has(peerId) && this.#mayIssue(witness, cell)) return true
+      if (issuers.has(peerId) && this.mayIssue(witness, cell)) return true
     return false
   }
 
@@ -100,7 +100,7 @@ export class Issuers {
     return (cell === self.cell && isGranted(peerId)) || this.#cells.get(cell)?.confirmed.has(peerId) === true
   }
 
-  #mayIssue(peerId: string, cell: string): boolean {
+  mayIssue(peerId: string, cell: string): boolean {
     if (this.#init.isRevoked(peerId, cell)) return false
     const member = this.#init.member(peerId)
     return this.#isCertain(peerId, cell) || (member?.cell === cell && member.rights.includes('issue'))
@@ -119,7 +119,7 @@ export class Issuers {
   }
 
   #beginRound(cell: string, known: Known, network: IssuerNetwork): NonNullable<Known['round']> {
-    const issuers = network.connected().filter((peerId) => this.#mayIssue(peerId, cell))
+    const issuers = network.connected().filter((peerId) => this.mayIssue(peerId, cell))
     const asked = new Set([...this.membersOf(cell), ...issuers])
     asked.delete(this.#init.self.peerId)
     for (const peerId of known.answers.keys()) if (!asked.has(peerId)) known.answers.delete(peerId)
@@ -150,7 +150,7 @@ export class Issuers {
 }
 
 /** @returns whether the condition came to hold before the last of the answers was in */
-async function until(holds: () => boolean, answers: readonly Promise<void>[]): Promise<boolean> {
+export async function until(holds: () => boolean, answers: readonly Promise<void>[]): Promise<boolean> {
   if (holds()) return true
   const met = Promise.withResolvers<void>()
   await Promise.race([met.promise, Promise.all(answers.map((answer) => answer.then(() => holds() && met.resolve())))])

@@ -5,6 +5,7 @@ import { peerIdFromPrivateKey, peerIdFromString } from '@libp2p/peer-id'
 import { versionToFollow, type ChainFeatures } from '../../../consensus/chain/sites.ts'
 import {
   ADMISSION_VERSION,
+  ANY_ROOT,
   brokenBy,
   CHAIN_VERSION,
   checkChain,
@@ -17,7 +18,6 @@ import {
   issueCertificate,
   issuePass,
   issueTicket,
-  MAX_CHAIN_DEPTH,
   MAX_TICKET_ADDRESSES,
   MAX_TICKET_SECONDS,
   MAX_TICKET_USES,
@@ -37,25 +37,25 @@ import {
   type Genesis,
   type Grant,
   type Hello,
-  type IsGranted,
   type Member,
   type Right,
   type RefusalInfo,
   type Ticket,
 } from '../../../protocols/admission/index.ts'
-import { codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { declareFormat, writableVersion } from '../../base/host/trial.ts'
 import type { TpmGate } from '../../base/host/feature.ts'
 import { steadyClock, type WallClock } from '../../base/host/wall-clock.ts'
 import type { InviteDocument, InviteRequest } from './routes.ts'
+import { Authority } from './authority.ts'
 import type { CellRecord } from './cell-record.ts'
 import { chainTo } from './chain-to.ts'
 import { folded, requireFree } from './free-name.ts'
 import { mayNotInvite, readable, requireWhole } from './invitation.ts'
-import { Issuers, type IssuerNetwork } from './issuers.ts'
 import { KnownMembers } from './known-members.ts'
-import type { MeshRevocations, MeshView, Revoked, Taken } from './revocations.ts'
+import { lineageAbove } from './lineage.ts'
+import type { MeshRevocations, Revoked, Taken } from './revocations.ts'
 import { TicketLedger, type LedgerStore } from './ticket-ledger.ts'
+import { orUndefined, Verifier, type ChainView, type Credentials, type PeerNetwork, type Verdict } from './verifier.ts'
 
 declareFormat('chain', CHAIN_VERSION)
 /** A release on trial counts as the one that it has replaced, because that one may have to follow the chain again. */
@@ -80,6 +80,8 @@ export interface MembershipInit {
   revocations?: MeshRevocations
   /** `useNetwork` will be called, so that this node can ask other cells whom they have granted the right `issue`. */
   asksPeers?: boolean
+  /** `noteRecord` will be called with the stored chain. Nobody is admitted before that, because the checks need it. */
+  loadsChain?: boolean
 }
 
 export interface MembershipEvents {
@@ -93,11 +95,12 @@ export interface MembershipEvents {
 export type Invitation = InviteRequest & { addresses: string[]; checkpoint?: string | undefined }
 
 const DEFAULT_EXPIRY_SECONDS = 86_400
-/** A node that has just started admits peers once it has rejoined its cell. A handshake waits this long for that. */
-const CELL_WAIT_MS = 4_000
+/** A handshake waits this long for a node that has just started to load its chain, or to rejoin its cell. */
+const START_WAIT_MS = 4_000
 /** Its issuer's clock may be a little ahead. */
 const MAX_AHEAD_MS = (MAX_TICKET_SECONDS + 86_400) * 1000
 const MAX_OUTDATED = 4096
+const MAX_UNSETTLED = 1024
 
 /** Tracks the members that this node has proof of, and admits new ones. */
 export class Membership extends TypedEventEmitter<MembershipEvents> {
@@ -106,7 +109,10 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
   readonly self: Member
   /** The peer id of the node that issued this node's certificate. A founder has none. */
   readonly inviter: string | undefined
+  /** This node's own certificate. A founder has none, unless it has left and joined again. */
+  readonly certificate: Certificate | undefined
   readonly host: AdmissionHost
+  readonly verifier: Verifier
   /** Until a running node has set this, no ticket that requires a TPM is made or redeemed. */
   tpmGate = (): Promise<TpmGate> => Promise.reject(refuse('E_ADMISSION_UNAVAILABLE'))
   readonly #key: Ed25519PrivateKey
@@ -118,9 +124,13 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
   #record: CellRecord | undefined
   readonly revocations: MeshRevocations | undefined
   readonly #fatal: (error: unknown) => void
+  readonly #authority: Authority
   readonly #known: KnownMembers
-  readonly #issuers: Issuers
-  readonly #network = Promise.withResolvers<IssuerNetwork>()
+  readonly #network = Promise.withResolvers<PeerNetwork>()
+  #loading: PromiseWithResolvers<true> | undefined
+  #awaitsNetwork: boolean
+  /** The peers that were admitted without the word of their cell, and the full nodes that are no signers, oldest first. */
+  readonly #unsettled = new Map<string, Credentials & Verdict>()
   /** The peers that knew an older version of the chain when they were last admitted, with that version, oldest first. */
   readonly #outdated = new Map<string, number>()
   /** The version of the chain that its current policy needs. */
@@ -130,28 +140,38 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     super()
     this.#key = init.privateKey
     this.#chain = init.chain
-    this.inviter = init.chain.at(-1)?.issuer
+    this.certificate = init.chain.at(-1)
+    this.inviter = this.certificate?.issuer
     this.#name = init.name
     this.#clock = init.clock ?? steadyClock(init.now)
     this.genesis = parseGenesis(init.genesis)
     this.meshId = meshIdOf(this.genesis)
     const peerId = peerIdFromPrivateKey(init.privateKey)
-    this.self = checkChain(this.genesis, init.chain, peerId, this.#clock.now(), () => true)
+    this.self = checkChain(this.genesis, init.chain, peerId, this.#clock.now(), ANY_ROOT)
     this.#fatal = init.fatal ?? (() => undefined)
     this.#ledger = new TicketLedger(init.store, this.#fatal)
     this.revocations = init.revocations
     this.#cell = init.cell
     this.#cell?.then((record) => (this.#record = record)).catch(() => undefined)
     this.#known = new KnownMembers([...foundersOf(this.genesis), this.self], this.self.cell)
-    this.#issuers = new Issuers({
-      store: init.store,
-      chain: founderOf(this.genesis, init.chain[0]?.issuer ?? '') === undefined ? init.chain : [],
+    this.#awaitsNetwork = init.asksPeers === true
+    if (init.loadsChain === true) this.#loading = Promise.withResolvers()
+    const own = {
+      genesis: this.genesis,
       self: this.self,
-      isGranted: (peerId) => this.#record?.isGranted(peerId) === true,
-      member: (peerId) => this.member(peerId),
-      isRevoked: (peerId, cell) => this.isRevoked(peerId, cell),
+      chain: init.chain,
+      clock: this.#clock,
+      record: () => this.#record,
+    }
+    this.verifier = new Verifier({
+      ...own,
+      store: init.store,
+      revocations: init.revocations,
       network: init.asksPeers === true ? this.#network.promise : undefined,
+      member: (peerId) => this.member(peerId),
+      fatal: this.#fatal,
     })
+    this.#authority = new Authority(own, this.verifier, init.cell !== undefined)
     this.host = {
       hello: () => this.#hello(),
       admit: async (remote, hello) => {
@@ -169,12 +189,13 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     }
   }
 
-  /** The rights of this node, including one that its cell has granted it. */
+  /** The rights of this node, including those that its cell has given it. */
   get rights(): Right[] {
-    return this.#withGrant(this.self).rights
+    return this.#authority.withGrant(this.self).rights
   }
 
-  useNetwork(network: IssuerNetwork): void {
+  useNetwork(network: PeerNetwork): void {
+    this.#awaitsNetwork = false
     this.#network.resolve(network)
   }
 
@@ -197,10 +218,11 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     const certificate = known === undefined ? certificateOf(peerId) : undefined
     if (certificate === undefined) return known
     return orUndefined(() => {
-      const isGranted = (issuer: string) => this.#isGranted(issuer, this.self.cell)
-      const chain = [...chainTo(this.genesis, certificate.issuer, certificateOf, isGranted), certificate]
-      this.#requireStanding(peerId, chain)
-      const member = checkChain(this.genesis, chain, peerIdFromString(peerId), this.#clock.latest(), this.#isGranted)
+      const { isGranted } = this.verifier
+      const isRoot = (issuer: string) => isGranted(issuer, this.self.cell) !== false
+      const chain = [...chainTo(this.genesis, certificate.issuer, certificateOf, isRoot), certificate]
+      this.verifier.requireStanding(peerId, chain)
+      const member = checkChain(this.genesis, chain, peerIdFromString(peerId), this.#clock.latest(), isGranted)
       this.#known.add(member, optionalExpiry(chain).expires)
       return member
     })
@@ -212,10 +234,30 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
   }
 
   /** Adopts the chain's revocations. It is called at the start and after each epoch. */
-  noteRecord(record: MeshView & ChainFeatures): void {
+  noteRecord(record: ChainView & ChainFeatures): void {
     this.#neededVersion = versionToFollow(record)
-    this.#issuers.noteRecord(record)
+    this.verifier.noteRecord(record)
     if (this.revocations !== undefined) this.noteRevoked(this.revocations.take(record))
+    this.#loading?.resolve(true)
+    this.#loading = undefined
+  }
+
+  /**
+   * Checks a peer of this cell again if it was admitted without the cell's word, or has a certificate from `revoked`.
+   *
+   * @throws {CodedError} its refusal
+   */
+  async review(peer: PeerId, cell: string, revoked?: string): Promise<void> {
+    const unsettled = this.#unsettled.get(peer.toString())
+    if (unsettled?.member.cell !== cell) return
+    const isDue =
+      revoked === undefined ? unsettled.basis !== 'checked' : unsettled.chain?.some(({ issuer }) => issuer === revoked)
+    if (isDue) await this.#verify(peer, unsettled)
+  }
+
+  /** Whether only a lineage speaks for the peer, which is not enough to end this node's generation. */
+  restsOnLineage(peerId: string): boolean {
+    return this.#unsettled.get(peerId)?.basis === 'lineage'
   }
 
   noteRevoked({ added, stored }: Taken): void {
@@ -260,16 +302,21 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
 
   /** @returns the mark that the ticket's nonce must end with */
   async #prepareToGive(grant: Grant): Promise<Uint8Array> {
-    const record = this.#cell && (await this.#recordSoon(this.#cell).catch(() => undefined))
+    const record = this.#cell && (await soon(this.#cell).catch(() => undefined))
     const mark = (await record?.ticketMark()) ?? new Uint8Array()
     const isGrantable = brokenBy(this.genesis, granteeIn(this.self.cell), grant) === undefined
     if (isGrantable && this.self.role === 'full' && !this.rights.includes('issue')) throw mayNotInvite(this.self.name)
-    // This node has the right but no room for another link. With a grant, its guests' chains start from it.
-    if (isGrantable && this.#chain.length >= MAX_CHAIN_DEPTH && record?.isGranted(this.self.peerId) === false)
+    // This node has the right, but its chain cannot take another link. With a grant, its guests' chains start from it.
+    if (isGrantable && !this.#authority.allows(this.#chain, grant) && record?.isGranted(this.self.peerId) === false)
       await record.grantSelf()
-    this.#requireToGive(grant)
+    this.#authority.requireToGive(grant)
     if (grant.allow !== undefined) await record?.requireLimits()
     return mark
+  }
+
+  /** Whether this node can give this by its own certificates, as all releases expect. */
+  hasChainFor(grant: Grant): boolean {
+    return this.#authority.allows(this.#chain, grant)
   }
 
   /** Whether the peer ran a release without this version of the chain when this process last admitted it. */
@@ -291,12 +338,15 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
   }
 
   #hello(): Hello {
+    const { roster } = this.verifier
+    const lineage = roster === undefined ? [] : lineageAbove(this.genesis, this.#chain, roster)
     return {
       mesh: this.meshId,
       version: ADMISSION_VERSION,
       chainVersion: ownChainVersion(),
       name: this.#name,
       chain: this.#chain,
+      ...(lineage.length > 0 && { lineage }),
     }
   }
 
@@ -307,85 +357,54 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     if (ticket !== undefined && ticket.mesh !== this.meshId) throw refuse('E_TICKET_MESH')
     if (hello.mesh !== this.meshId) throw refuse('E_MESH_MISMATCH')
     strictKeyOf(remote)
-    const chain = hello.chain ?? []
-    this.#requireStanding(remote.toString(), chain)
-    if (ticket === undefined || founderOf(this.genesis, remote.toString()) !== undefined) {
-      const member = await this.#memberBy(chain, remote)
+    if (this.#loading !== undefined) await soon(this.#loading.promise)
+    const [peerId, chain] = [remote.toString(), hello.chain ?? []]
+    const founder = founderOf(this.genesis, peerId)
+    // A founder needs a ticket only after it has left.
+    if (ticket === undefined || (founder !== undefined && !this.#needsTicket(founder))) {
+      const member = await this.#verify(remote, hello)
       this.#requireToFollow(hello)
+      // Who may be among the missing revocations is known only when the network is.
+      if (this.#awaitsNetwork && this.revocations?.gaps().length) await soon(this.#network.promise)
       if (this.revocations?.isInDoubt(member)) throw refuse('E_ADMISSION_UNAVAILABLE', 'revocations are missing')
       return { member, ...optionalExpiry(chain) }
     }
+    this.verifier.requireStanding(peerId, chain)
     this.#requireToFollow(hello)
-    const issued = await this.#redeem(ticket, remote, hello)
-    const certificate = [...this.#chainAbove(issued, ticket), issued]
-    const member = checkChain(this.genesis, certificate, remote, this.#clock.latest(), this.#isGranted)
+    if (founder !== undefined && (founder.role !== ticket.role || founder.cell !== ticket.cell))
+      throw refuse('E_TICKET_RIGHTS', 'a founder keeps the role and the cell that the genesis gives it')
+    const issued = await this.#redeem(ticket, remote, { ...hello, name: founder?.name ?? hello.name })
+    const certificate = [...this.#authority.chainAbove(issued, ticket), issued]
+    const member = checkChain(this.genesis, certificate, remote, this.#clock.latest(), ANY_ROOT)
     return { member, ...optionalExpiry(certificate), welcome: { certificate, genesis: this.genesis } }
   }
 
-  /** Like `checkChain`. If the first issuer is neither a founder nor a known grantee, its cell is asked about it. */
-  async #memberBy(chain: readonly Certificate[], remote: PeerId): Promise<Member> {
-    const check = (isGranted: IsGranted) => checkChain(this.genesis, chain, remote, this.#clock.latest(), isGranted)
-    try {
-      return check(this.#isGranted)
-    } catch (error) {
-      const [first] = chain
-      const isUnknown = first !== undefined && founderOf(this.genesis, first.issuer) === undefined
-      if (codeOf(error) !== 'E_CERT_NOT_FROM_GENESIS' || !isUnknown) throw error
-      const member = orUndefined(() => check(() => true))
-      if (member === undefined) throw error
-      const { peerId, cell, role } = member
-      const isRooted = () => this.#isGranted(first.issuer, cell)
-      const isVouchedFor = () =>
-        role === 'full' && (this.#isGranted(peerId, cell) || this.#issuers.membersOf(cell).includes(peerId))
-      if (!isVouchedFor()) await this.#issuers.learn(cell, first.issuer, () => isRooted() || isVouchedFor())
-      if (isRooted()) return member
-      if (isVouchedFor()) return { ...member, rights: [] }
-      throw error
-    }
+  /** A founder that has joined again has a certificate, and may repeat its redemption like any other node. */
+  #needsTicket({ peerId }: Member): boolean {
+    const entry = this.verifier.roster?.entry(peerId)
+    return entry?.status === 'left' || entry?.certificate !== undefined
   }
 
-  readonly #isGranted: IsGranted = (peerId, cell) => this.#issuers.has(peerId, cell)
-
-  /** @param member - a member of this node's cell */
-  #withGrant(member: Member): Member {
-    const isGranted = !member.rights.includes('issue') && this.#record?.isGranted(member.peerId) === true
-    return isGranted ? { ...member, rights: ['issue', ...member.rights] } : member
+  async #verify(remote: PeerId, { chain = [], lineage = [] }: Credentials): Promise<Member> {
+    const verdict = await this.verifier.verify(remote, { chain, lineage })
+    const { peerId, role, cell } = verdict.member
+    const isUnlisted = role === 'full' && !this.verifier.signersOf(cell).includes(peerId)
+    this.#unsettled.delete(peerId)
+    if (verdict.basis !== 'checked' || isUnlisted) this.#unsettled.set(peerId, { ...verdict, chain, lineage })
+    if (this.#unsettled.size > MAX_UNSETTLED) this.#unsettled.delete(this.#unsettled.keys().next().value!)
+    return verdict.member
   }
 
-  #requireStanding(peerId: string, chain: readonly Certificate[]): void {
-    const cell = founderOf(this.genesis, peerId)?.cell ?? chain.at(-1)?.cell
-    const isOut = this.isRevoked(peerId, cell) || chain.some((_, at) => this.#isVoid(chain, at))
-    if (isOut) throw refuse('E_CERT_REVOKED')
-  }
-
+  /** @param cell - the peer's cell, or undefined to ask only this node's cell */
   isRevoked(peerId: string, cell: string | undefined): boolean {
-    return this.#record?.isRevoked(peerId) === true || this.revocations?.isRevoked(peerId, cell) === true
-  }
-
-  /**
-   * A revoked member's certificate counts only if the cell had committed it, because its date proves nothing. This node
-   * does not know what another cell committed, so the chain decides for those.
-   */
-  #isVoid(chain: readonly Certificate[], at: number): boolean {
-    const certificate = chain[at]!
-    // The cell has forgotten the certificate of a revoked member. The next link, which that member signed, decides.
-    if (at < chain.length - 1 && this.isRevoked(certificate.subject, certificate.cell)) return false
-    const issuerCell =
-      (at === 0 ? founderOf(this.genesis, certificate.issuer) : chain[at - 1])?.cell ?? certificate.cell
-    // Nor does the chain remember a member that has left. A later link to a current member makes up for that.
-    const isOfMember = ({ subject, cell }: Certificate) =>
-      cell === certificate.cell && this.#issuers.membersOf(cell).includes(subject)
-    const isDoubtful =
-      this.#record?.isRevoked(certificate.issuer) === true ||
-      (this.revocations?.isVoid(certificate, issuerCell) === true && !chain.slice(at + 1).some(isOfMember))
-    return isDoubtful && this.#record?.isCommitted(certificate) !== true
+    return this.verifier.isRevoked(peerId, cell)
   }
 
   async #redeem(ticket: Ticket, remote: PeerId, { name, tpm }: Hello): Promise<Certificate> {
-    const record = this.#cell && (await this.#recordSoon(this.#cell))
-    this.#requireIssuer(ticket)
+    const record = this.#cell && (await soon(this.#cell))
+    this.#authority.requireIssuer(ticket)
     const grant = { cell: ticket.cell, role: ticket.role, rights: ticket.rights, ...optionalLimit(ticket) }
-    this.#requireToGive(grant)
+    this.#authority.requireToGive(grant)
     const subject = remote.toString()
     const [now, latest] = [this.#clock.now(), this.#clock.latest()]
     // The cell judges by its own time, which lags in a doubt.
@@ -405,6 +424,8 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     if (record !== undefined) {
       requireFree(name, subject, this.members())
       const issued = await record.issue(ticket, await certificate(), folded(name))
+      // The ticket with which the node once joined gives it the same certificate, and changes nothing.
+      if (this.verifier.roster?.entry(subject)?.status === 'left') throw refuse('E_TICKET_USED')
       await enrol?.()
       return issued
     }
@@ -414,75 +435,13 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
       return certificate()
     })
   }
-
-  /** Waits for the cell's state, which a node that has just started needs before it can check revocations. */
-  async #recordSoon(cell: Promise<CellRecord>): Promise<CellRecord> {
-    const record = await Promise.race([cell, delay(CELL_WAIT_MS, undefined, { ref: false })])
-    if (record === undefined) throw refuse('E_ADMISSION_UNAVAILABLE')
-    return record
-  }
-
-  /**
-   * Another node of the issuer's cell may redeem a ticket, because the cell counts the uses. Both nodes must be
-   * entitled to give what the ticket grants. The issuer is checked by the ticket's chain, since this node may never
-   * have met it.
-   */
-  #requireIssuer(ticket: Ticket): void {
-    if (ticket.issuer === this.self.peerId) return
-    const issuer = this.#cell === undefined ? undefined : this.#issuerOf(ticket)
-    const isOfCell = issuer?.role === 'full' && issuer.cell === this.self.cell
-    if (!isOfCell || brokenBy(this.genesis, this.#withGrant(this.self), ticket) !== undefined)
-      throw refuse('E_TICKET_NOT_ISSUER', `its issuer is ${ticket.issuer}`)
-    if (brokenBy(this.genesis, this.#withGrant(issuer), ticket) !== undefined) throw refuse('E_TICKET_RIGHTS')
-  }
-
-  /** @throws {CodedError} E_TICKET_RIGHTS if the issuer is not a current member */
-  #issuerOf({ issuer, chain }: Ticket): Member {
-    try {
-      this.#requireStanding(issuer, chain)
-      return checkChain(this.genesis, chain, peerIdFromString(issuer), this.#clock.latest(), this.#isGranted)
-    } catch (error) {
-      throw refuse('E_TICKET_RIGHTS', `its issuer: ${messageOf(error)}`)
-    }
-  }
-
-  /**
-   * The certificates above a new one: its issuer's own chain, or none if the issuer needs its grant for it. The issuer
-   * is another node of the cell if the key has come with its ticket before.
-   */
-  #chainAbove(issued: Certificate, ticket: Ticket): Certificate[] {
-    const { issuer } = issued
-    if (this.isRevoked(issuer, ticket.cell)) throw refuse('E_CERT_REVOKED')
-    const shown = [...this.#chain, ...ticket.chain]
-    const certificateOf = (peerId: string) =>
-      shown.find(({ subject }) => subject === peerId) ?? this.#record?.certificateOf(peerId)
-    const isGranted = (peerId: string) => this.#isGranted(peerId, this.self.cell)
-    const chain = issuer === this.self.peerId ? this.#chain : chainTo(this.genesis, issuer, certificateOf, isGranted)
-    return isGranted(issuer) && !this.#allows(chain, issued) ? [] : chain
-  }
-
-  /** Whether the last node of a chain can add a link that gives this. */
-  #allows(chain: readonly Certificate[], grant: Grant): boolean {
-    const last = chain.at(-1)
-    return chain.length < MAX_CHAIN_DEPTH && (last === undefined || brokenBy(this.genesis, last, grant) === undefined)
-  }
-
-  /** Also checks that this node is still a member, because a former member's signature is worthless. */
-  #requireToGive(grant: Grant): void {
-    checkChain(this.genesis, this.#chain, peerIdFromPrivateKey(this.#key), this.#clock.now(), () => true)
-    const isGranted = this.#record?.isGranted(this.self.peerId) === true
-    if (isGranted && brokenBy(this.genesis, granteeIn(this.self.cell), grant) === undefined) return
-    if (brokenBy(this.genesis, this.self, grant) !== undefined) throw refuse('E_TICKET_RIGHTS')
-    if (this.#chain.length >= MAX_CHAIN_DEPTH) throw refuse('E_CERT_DEPTH')
-  }
 }
 
-function orUndefined<T>(attempt: () => T): T | undefined {
-  try {
-    return attempt()
-  } catch {
-    return undefined
-  }
+/** Waits for a part of a node that has just started. @throws {CodedError} E_ADMISSION_UNAVAILABLE */
+async function soon<T>(coming: Promise<T>): Promise<T> {
+  const part = await Promise.race([coming, delay(START_WAIT_MS, undefined, { ref: false })])
+  if (part === undefined) throw refuse('E_ADMISSION_UNAVAILABLE')
+  return part
 }
 
 /**

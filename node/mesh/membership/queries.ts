@@ -4,5 +4,23 @@ export const QUERIES: Record<string, QueryDeclaration> = {
   issuers: {
     columns: [['GRANTED THE RIGHT ISSUE', 0, (issuer) => issuer.at('peerId').text()]],
   },
+  roster: {
+    columns: [
+      ['PEER', 52, (entry) => entry.at('peerId').text()],
+      ['STATUS', 7, (entry) => entry.at('status').text()],
+      ['SLEEPS', 6, (entry) => entry.at('sleeps').flag('yes', 'no')],
+      [
+        'RIGHTS',
+        11,
+        (entry) =>
+          entry
+            .at('rights')
+            .list()
+            .map((right) => right.text())
+            .join(' '),
+      ],
+      ['NAME', 0, (entry) => entry.at('name').text()],
+    ],
+  },
   revocations: { columns: [['REVOKED', 0, (revoked) => revoked.at('peerId').text()]] },
 }

@@ -134,6 +134,7 @@ export const QUERY_RULES: Readonly<Record<string, Need>> = {
   // A node needs these to check the certificates of its peers and the tokens of its callers.
   issuers: EVERYBODY,
   revocations: EVERYBODY,
+  roster: EVERYBODY,
   tokens: EVERYBODY,
   // Every light node of a large mesh visits witnesses.
   witnesses: EVERYBODY,

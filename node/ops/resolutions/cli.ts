@@ -22,6 +22,7 @@ import {
   whenFlags,
   type When,
 } from '../../mesh/chain/index.ts'
+import { foundResolution, peerIdNamed } from '../../mesh/membership/index.ts'
 
 /** A motion that has just passed holds two epochs later. `prove` waits this long for them. */
 const HOLDS_WITHIN_MS = 30_000
@@ -31,6 +32,7 @@ export const register: Register = (validators, io) => {
   const move = validators.commands.find((command) => command.name() === 'move')!
   registerResolution(move, io)
   registerRepeal(move, io)
+  registerFound(move, io)
   registerProve(validators, io)
 }
 
@@ -56,6 +58,26 @@ function registerRepeal(move: Command, io: Io): void {
       .description('propose that a resolution no longer holds'),
   ).action((name: string, when: When) => sendMotion(io, { type: 'resolution', name, document: null }, when))
   examples(command, 'kairos validator move repeal terms')
+}
+
+function registerFound(move: Command, io: Io): void {
+  const command = whenFlags(
+    move
+      .command('found')
+      .argument('<peer>', 'the peer id or the name of a node that `kairos validators` lists')
+      .description('propose that a node gets the right to invite new operators'),
+  ).action(async (peer: string, when: When) => {
+    const { operators } = await createClient(io).ask(showValidators, {})
+    const listed = operators.flatMap(({ cell, members }) => members.map((member) => ({ ...member, cell })))
+    const meant = peerIdNamed(listed, peer)
+    const member = listed.find(({ peerId }) => peerId === meant)
+    if (member === undefined)
+      throw new CodedError('E_MEMBER_UNKNOWN', `the chain lists no node ${peer}`, {
+        hint: 'name a voter of a cell; `kairos validators` lists them',
+      })
+    await sendMotion(io, { type: 'resolution', ...foundResolution(member.cell, member.peerId) }, when)
+  })
+  examples(command, 'kairos validator move found two')
 }
 
 function registerProve(validators: Command, io: Io): void {

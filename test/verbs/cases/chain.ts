@@ -90,6 +90,8 @@ export const CASES: Cases = {
   },
   // test/integration/mesh/mesh-governance.test.ts proves and repeals a resolution that holds.
   'validator move repeal': { args: ['absent'], says: /E_GOVERNANCE_RESOLUTION/, has: false, codes: [4] },
+  // test/integration/mesh/roster-rights.test.ts gives the right back by this motion.
+  'validator move found': { args: ['absent'], says: /E_MEMBER_UNKNOWN/, has: false, codes: [4] },
   'validator prove': { args: ['absent', '-o', '-'], says: /E_RESOLUTION_UNKNOWN/, has: false, codes: [4] },
   'validator vote': {
     async args(s) {

@@ -16,21 +16,21 @@ import {
   root,
   timeResetOf,
   type CellMember,
+  type Origin,
   type Tree,
 } from '../../../../consensus/cell-state/index.ts'
 import {
   certificateCodec,
-  founderOf,
   isForSleeper,
   refuse,
   type Certificate,
   type Genesis,
-  type Right,
+  type Member,
   type Ticket,
 } from '../../../../protocols/admission/index.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import type { CellRecord } from '../../membership/index.ts'
-import type { Commands } from '../commands.ts'
+import type { Commands, Request } from '../commands.ts'
 import type { CellState } from '../types.ts'
 import { isPermanentLearner } from './voter-limit.ts'
 
@@ -113,22 +113,28 @@ export function cellRecord(
   }
 }
 
-async function commit(
-  commands: Commands,
-  { ticket, certificate, issuer, name }: { ticket: Ticket; certificate: Certificate; issuer: string; name: string },
-): Promise<Certificate> {
-  const { certificate: committed } = await commands.submit(
-    {
-      type: 'certificate-issue',
-      ticket: { issuer: ticket.issuer, nonce: ticket.nonce, uses: ticket.uses, expires: ticket.expires },
-      subject: certificate.subject,
-      issuer,
-      certificate: certificateCodec.encode(certificate),
-      name,
-    },
-    REDEEM_TIMEOUT_MS,
-  )
-  return committed === undefined ? certificate : certificateCodec.decode(committed)
+interface Issue {
+  ticket: Pick<Ticket, 'issuer' | 'nonce' | 'uses' | 'expires'>
+  certificate: Certificate
+  issuer: string
+  /** The folded name, which must be unique. */
+  name: string
+}
+
+export function issueRequest({ ticket, certificate, issuer, name }: Issue): Request {
+  return {
+    type: 'certificate-issue',
+    ticket: { issuer: ticket.issuer, nonce: ticket.nonce, uses: ticket.uses, expires: ticket.expires },
+    subject: certificate.subject,
+    issuer,
+    certificate: certificateCodec.encode(certificate),
+    name,
+  }
+}
+
+async function commit(commands: Commands, issue: Issue): Promise<Certificate> {
+  const { certificate: committed } = await commands.submit(issueRequest(issue), REDEEM_TIMEOUT_MS)
+  return committed === undefined ? issue.certificate : certificateCodec.decode(committed)
 }
 
 type TicketCode = typeof TICKET_CODES extends Set<infer Code> ? Code : never
@@ -189,10 +195,19 @@ export function certifiedName(tree: Tree, peerId: string): string {
   return committed === undefined ? '' : certificateCodec.decode(committed).name
 }
 
-/** The rights that the genesis or its committed certificate gives a node, without any grant. */
-export function certifiedRights(genesis: Genesis, tree: Tree, peerId: string): readonly Right[] {
-  const committed = certificateOf(tree, peerId)?.certificate
-  return (founderOf(genesis, peerId) ?? (committed && certificateCodec.decode(committed)))?.rights ?? []
+export interface Place {
+  readonly genesis: Genesis
+  readonly self: Pick<Member, 'peerId' | 'cell'>
+}
+
+/** What the roster of this node's cell takes from the genesis. */
+export function originOf({ genesis, self: { cell } }: Place): Origin {
+  return { cell, founders: genesis.operators.find((operator) => operator.cell === cell)?.founders ?? [] }
+}
+
+export function unknownMember(name: string): CodedError {
+  const hint = '`kairos members` lists them'
+  return new CodedError('E_MEMBER_UNKNOWN', `${name} is not a member of this cell`, { hint })
 }
 
 /** Returns the members that belong in the configuration, and marks all other ids in it as removed. */

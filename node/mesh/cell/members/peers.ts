@@ -1,7 +1,6 @@
 import type { PeerId } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import type { Configuration } from '../../../../wasm/raft/types.ts'
-import { revocationOf } from '../../../../consensus/cell-state/index.ts'
 import type { CellServiceInit } from '../init.ts'
 import type { CellMachine } from '../state/machine.ts'
 import { addressees, desiredMembers, leastId, standing } from './membership-queries.ts'
@@ -33,10 +32,6 @@ export class CellPeers {
     const { membership } = this.#init
     const member = membership.member(peer)
     return member?.cell === membership.self.cell && member.role === 'full'
-  }
-
-  isRevoked(peer: PeerId): boolean {
-    return revocationOf(this.#init.machine().tree, peer.toString()) !== undefined
   }
 
   /** Returns the lowest Raft id that this peer may use. It is called for every incoming message. */

@@ -1,6 +1,8 @@
 import { peerIdFromString } from '@libp2p/peer-id'
+import { rosterEntry } from '../../../../consensus/cell-state/index.ts'
 import type { CellServiceInit } from '../init.ts'
 import type { CellMachine } from '../state/machine.ts'
+import { originOf } from '../members/membership-queries.ts'
 import type { CellPeers } from '../members/peers.ts'
 import { successorOf, type RecordedCell } from '../members/succession.ts'
 import { noteSuperseded } from './superseded.ts'
@@ -39,7 +41,8 @@ export class GenerationWatch {
     // A node that has no state yet belongs to no generation.
     if (operators === undefined || applied === 0 || this.#isSuperseded) return
     const witnesses = peerIds
-      .filter((peerId) => peers.isOfCell(peerIdFromString(peerId)) && !peers.isRevoked(peerIdFromString(peerId)))
+      .filter((peerId) => peers.isOfCell(peerIdFromString(peerId)) && !membership.restsOnLineage(peerId))
+      .filter((peerId) => (rosterEntry(tree, originOf(membership), peerId)?.status ?? 'active') === 'active')
       .map((peerId) => ({ name: membership.member(peerId)?.name ?? peerId, heads: headsOf(peerId) }))
     const successor = successorOf({ cell: membership.self.cell, tree, operators, peers: witnesses })
     if (successor === undefined) return

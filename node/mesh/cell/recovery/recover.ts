@@ -1,7 +1,10 @@
+import { hasRoster, sleeps } from '../../../../consensus/cell-state/index.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { confirm } from '../../../base/cli/confirm.ts'
 import { advise, type Io } from '../../../base/cli/io.ts'
 import { printable } from '../../../base/cli/text.ts'
+import { writeSleeps } from '../../membership/index.ts'
+import { departureOf, hasLeft } from '../members/departed.ts'
 import { setAside } from './directory-swap.ts'
 import { standing } from '../members/membership-queries.ts'
 import { planRecovery } from './recovery-plan.ts'
@@ -34,6 +37,8 @@ export function recoverCell(io: Io, flags: RecoverFlags): Promise<void> {
 
 async function recoverFrom(io: Io, stopped: StoppedCell, survived: Survived, flags: RecoverFlags): Promise<void> {
   const { yes, dryRun, rm = [] } = flags
+  if (departureOf(survived.state.tree, stopped) !== undefined)
+    throw hasLeft(stopped.self.cell, 'cannot continue that cell; recover it on a member, or restore a backup')
   const plan = await planRecovery(stopped, survived, rm)
   if (dryRun === true) return io.document(plan, () => planText(plan))
   // The question must not be asked without the plan, even under --quiet.
@@ -52,12 +57,15 @@ async function recoverFrom(io: Io, stopped: StoppedCell, survived: Survived, fla
 /** `kairos cell rejoin` */
 export function rejoinCell(io: Io, { yes }: { yes?: true }): Promise<void> {
   return withStoppedCell(io, async (stopped) => {
-    if (await isOnlyMember(stopped))
+    const { isAlone, isLeft, slept } = await lookBack(stopped)
+    if (isLeft) throw hasLeft(stopped.self.cell, 'needs a new ticket')
+    if (isAlone)
       throw new CodedError('E_MEMBER_LAST', 'this node is the only member of its cell, so there is no cell to rejoin', {
         hint: 'if the cell was recovered on another node, start both nodes first, so that this one learns of it',
       })
     if (yes === undefined)
       await confirm(io, 'This node gives up its copy of the cell’s state, and changes that only it has are lost.')
+    if (slept) await writeSleeps(stopped, true)
     const kept = await setAside(stopped.directory)
     const { cell } = stopped.self
     await io.document({ cell, kept: kept ?? null }, () =>
@@ -66,15 +74,25 @@ export function rejoinCell(io: Io, { yes }: { yes?: true }): Promise<void> {
   })
 }
 
-async function isOnlyMember(stopped: StoppedCell): Promise<boolean> {
-  if ((await readSuperseded(stopped.directory)) !== undefined) return false
+/** Reads what the state that is about to be set aside says of this node. */
+async function lookBack(stopped: StoppedCell): Promise<{ isAlone?: boolean; isLeft?: boolean; slept?: boolean }> {
+  const isSuperseded = (await readSuperseded(stopped.directory)) !== undefined
   // Stores that cannot be read are a good reason to rejoin.
   const survived = await openSurvived(stopped).catch(() => undefined)
   try {
-    const members = survived === undefined ? [] : standing(survived.state.tree)
-    return members.length === 1 && members[0]?.peerId === stopped.self.peerId
+    if (survived === undefined) return {}
+    const [{ tree }, { peerId }] = [survived.state, stopped.self]
+    return {
+      isAlone:
+        !isSuperseded &&
+        standing(tree)
+          .map((member) => member.peerId)
+          .join() === peerId,
+      isLeft: hasRoster(tree) && ![undefined, 'invited again'].includes(departureOf(tree, stopped)),
+      slept: sleeps(tree, peerId),
+    }
   } catch {
-    return false
+    return {}
   } finally {
     await survived?.close()
   }

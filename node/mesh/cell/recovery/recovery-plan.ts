@@ -1,13 +1,12 @@
 import { existsSync } from 'node:fs'
 import {
-  certificateOf,
   generationOf,
-  memberOf,
   members,
   pinCount,
   pinsHeldBy,
   revocationOf,
   revocations,
+  rosterEntry,
   type Tree,
 } from '../../../../consensus/cell-state/index.ts'
 import { founderOf, type Genesis } from '../../../../protocols/admission/index.ts'
@@ -15,7 +14,7 @@ import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { peerIdNamed } from '../../membership/index.ts'
 import { openDatabase } from '../../../base/storage/database.ts'
 import { CommandVersions } from '../command-versions.ts'
-import { certifiedName, standing } from '../members/membership-queries.ts'
+import { certifiedName, originOf, standing } from '../members/membership-queries.ts'
 import { GENERATIONS_SINCE } from '../members/outdated.ts'
 import type { StoppedCell, Survived } from './stopped-cell.ts'
 import { readSuperseded } from './superseded.ts'
@@ -80,11 +79,12 @@ function named(genesis: Genesis, tree: Tree, peerId: string): NamedNode {
   return { peerId, name: founderOf(genesis, peerId)?.name ?? (certifiedName(tree, peerId) || peerId) }
 }
 
-function memberMeant({ genesis, self }: StoppedCell, tree: Tree, text: string): string {
+function memberMeant(stopped: StoppedCell, tree: Tree, text: string): string {
+  const { genesis, self } = stopped
   const known = [...members(tree)]
     .filter(({ peerId }) => revocationOf(tree, peerId) === undefined)
     .map(({ peerId }) => named(genesis, tree, peerId))
-  const isPeerId = /^\w+$/.test(text) && (memberOf(tree, text) ?? certificateOf(tree, text)) !== undefined
+  const isPeerId = /^\w+$/.test(text) && rosterEntry(tree, originOf(stopped), text) !== undefined
   const peerId = isPeerId ? text : peerIdNamed(known, text)
   if (peerId === undefined)
     throw new CodedError('E_MEMBER_UNKNOWN', `the cell has no member ${text}`, {

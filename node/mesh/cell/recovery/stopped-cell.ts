@@ -2,7 +2,14 @@ import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { CID } from 'multiformats/cid'
 import { initialState, stateOf, withWholeLog, type State } from '../../../../consensus/cell-state/index.ts'
-import { checkChain, meshIdOf, type Genesis, type Member } from '../../../../protocols/admission/index.ts'
+import {
+  ANY_ROOT,
+  checkChain,
+  meshIdOf,
+  type Certificate,
+  type Genesis,
+  type Member,
+} from '../../../../protocols/admission/index.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { peerIdFromString } from '@libp2p/peer-id'
 import type { Io } from '../../../base/cli/io.ts'
@@ -27,6 +34,9 @@ export interface StoppedCell {
   readonly owner: LogOwner
   readonly self: Member
   readonly genesis: Genesis
+  /** The node's directory, and its own certificate. */
+  readonly root: string
+  readonly certificate: Certificate | undefined
 }
 
 /**
@@ -46,7 +56,7 @@ export async function withStoppedCell<T>(
   const paths = applyConfiguredPaths(given, (await loadConfig({ path: given.config, env })).config)
   const { genesis, chain } = await requireMembership(paths)
   // The time is 0 because a node whose certificate has expired still has its state.
-  const self = checkChain(genesis, chain, peerIdFromString(await peerIdOfKey(paths.key)), 0, () => true)
+  const self = checkChain(genesis, chain, peerIdFromString(await peerIdOfKey(paths.key)), 0, ANY_ROOT)
   if (self.role !== 'full')
     throw new CodedError('E_NOT_IN_ROLE', `a ${self.role} node has no copy of its cell's state`, {
       hint: 'run the command on a full node of the cell',
@@ -56,7 +66,15 @@ export async function withStoppedCell<T>(
     const directory = resolve(paths.data, '../cell')
     await finishSwap(directory)
     const owner = { meshId: meshIdOf(genesis), peerId: self.peerId, cell: self.cell }
-    return await work({ directory, data: paths.data, owner, self, genesis })
+    return await work({
+      directory,
+      data: paths.data,
+      owner,
+      self,
+      genesis,
+      root: paths.root,
+      certificate: chain.at(-1),
+    })
   } finally {
     await lock.release()
   }

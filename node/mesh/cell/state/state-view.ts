@@ -3,7 +3,7 @@ import type { Cell } from '../../../../consensus/raft/index.ts'
 import type { Commands, Request } from '../commands.ts'
 import type { CellMachine } from './machine.ts'
 import type { CellState } from '../types.ts'
-import { READ_TIMEOUT_MS } from '../admin.ts'
+import { READ_TIMEOUT_MS } from '../members/waiting.ts'
 
 export interface StateViewInit {
   machine: () => CellMachine

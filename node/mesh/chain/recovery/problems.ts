@@ -12,9 +12,12 @@ export function recoverCommand(without: readonly string[]): string {
   return `kairos chain recover${without.length === 0 ? '' : ` --without ${without.join(' ')}`}`
 }
 
-/** The cells of which no node is connected. */
-export function absentCells({ operators }: MeshState, { isConnected }: Naming): string[] {
-  return operators.filter(({ members }) => !members.some(isConnected)).map(({ cell }) => cell)
+/** The cells of which no full node is connected. */
+export function absentCells({ operators }: MeshState, { isConnected, reachesCell }: Naming): string[] {
+  // A member that sleeps, or that has recovered its cell, is not among the signers.
+  return operators
+    .filter(({ cell, members }) => !members.some(isConnected) && !reachesCell?.(cell))
+    .map(({ cell }) => cell)
 }
 
 /** What to do if the validators that are missing never come back. */

@@ -1,5 +1,5 @@
 import type { PeerId } from '@libp2p/interface'
-import { generationOf, memberOf } from '../../../../consensus/cell-state/index.ts'
+import { generationOf, memberChangedBy, memberOf } from '../../../../consensus/cell-state/index.ts'
 import {
   precommittedIn,
   Recoverer,
@@ -82,7 +82,7 @@ export class ChainRecovery {
     const { record, cell } = this.#init
     const wake = (): void => this.wake()
     const onKeys = (keys: readonly string[]): void =>
-      void (keys.some((key) => /^(member|revoked)\//.test(key)) && wake())
+      void (keys.some((key) => memberChangedBy(key) !== undefined) && wake())
     this.#ends = [record.onFinal(wake), ...(cell === undefined ? [] : [cell.subscribe(onKeys, wake)])]
     await this.#wire.start()
     wake()

@@ -1,11 +1,11 @@
 import type { ComponentLogger, Connection, Libp2p, PeerId, PeerInfo } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { multiaddr, type Multiaddr } from '@multiformats/multiaddr'
-import { codeOf } from '../../../../protocols/shared/errors.ts'
+import { codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import type { Service } from '../../../base/host/service.ts'
 import { Ticker } from '../../../base/host/ticker.ts'
 import { machineTime } from '../../../base/host/wall-clock.ts'
-import { parsedAddress } from '../addresses/address-range.ts'
+import { isRelayed, parsedAddress } from '../addresses/address-range.ts'
 import { withoutPeer } from '../addresses/address-scope.ts'
 import { redialMs } from './backoff.ts'
 import { PEERS_OF_SITE } from '../peers/few-peers.ts'
@@ -28,6 +28,8 @@ const MAX_HEARSAY = 256
 const HEARSAY_ATTEMPTS = 5
 /** In low power, a further peer stays connected for at least this long. */
 const SPARE_MS = 30_000
+/** What Noise and TLS say when another node answers than the one that was dialled. libp2p keeps only the message. */
+const ANOTHER_KEY = /does not match expected remote identity|Unexpected Peer/i
 
 interface Target {
   kind: 'bootstrap' | 'remembered' | 'hearsay'
@@ -218,6 +220,7 @@ export class Reconnect implements Service {
       postpone(target, target.attempt + 1)
       if (this.#isNeeded(key)) target.dueMs = Math.min(target.dueMs, machineTime() + NEEDED_RETRY_MS)
       if (target.isAddress && target.peerId !== undefined) this.#askAgainWho(key, target)
+      if (ANOTHER_KEY.test(messageOf(error))) this.#meetSuccessor(target)
       if (target.kind === 'hearsay' && target.attempt >= HEARSAY_ATTEMPTS) this.#targets.delete(key)
       this.#init.logger.forComponent('kairos:reconnect')('dial of %s failed: %s', key, codeOf(error))
     } finally {
@@ -238,6 +241,13 @@ export class Reconnect implements Service {
   #settleAnonymous(key: string, target: Target, peerId: PeerId): void {
     this.#targets.delete(key)
     this.#targets.set(peerId.toString(), { ...target, peerId, dueMs: 0, dialling: false })
+  }
+
+  /** A node that reaches nobody dials whoever has taken a peer's address, because its cell may have replaced that machine. */
+  #meetSuccessor({ kind, addresses }: Target): void {
+    if (kind === 'hearsay' || this.#init.libp2p.getPeers().length > 0) return
+    for (const address of addresses.filter((one) => !isRelayed(one)).map(withoutPeer))
+      if (!this.#targets.has(String(address))) this.#add('hearsay', undefined, [address])
   }
 
   /** Another peer may answer at the address now, since a recreated node has a new key. The old peer may have moved. */

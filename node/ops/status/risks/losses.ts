@@ -1,5 +1,5 @@
 import type { ValidatorsDocument } from '../../../mesh/chain/index.ts'
-import { someOf } from '../../../base/cli/text.ts'
+import { shellWord, someOf } from '../../../base/cli/text.ts'
 import { good, warning, type Finding } from '../../../base/host/findings.ts'
 
 const BRING_BACK = 'Start the members that are away, or replace them.'
@@ -16,10 +16,25 @@ export function invitations(
   if (present.length > 0) return good(check, `${names(present)} can still invite`)
   const remedy = hasOtherMembers
     ? 'Let another member invite too: `kairos member grant NAME issue`.'
-    : 'Invite the next full node with that right: `kairos invite --role full --rights issue`.'
+    : 'Invite the next full node with that right: `kairos invite --role full --rights issue found`.'
   if (others.length > 0) return warning(check, `the other members that may invite are away: ${names(others)}`, remedy)
   const who = mayInvite ? 'only this node may invite' : 'no member of the cell is known to have the right to invite'
   return warning(check, `${who}, so nobody could join until the cell grants the right`, remedy)
+}
+
+/**
+ * @param holders - the names of the nodes that are known to have the right `found`
+ * @param next - a member of this cell that could get it
+ */
+export function founding(holders: readonly string[], next: string | undefined): Finding {
+  const check = 'right to found'
+  if (holders.length > 1) return good(check, `${someOf(holders)} can invite new operators`)
+  const who = holders.length === 0 ? 'no node is known to have' : `only ${holders[0]} has`
+  const remedy =
+    next === undefined
+      ? 'Invite the next full node with that right: `kairos invite --role full --rights issue found`.'
+      : `Have the operators give it to a member: run \`kairos validator move found ${shellWord(next)}\` on a validator.`
+  return warning(check, `${who} the right found, which is needed to invite a new operator`, remedy)
 }
 
 /**

@@ -1,0 +1,213 @@
+import {
+  certificateOf,
+  grantRequest,
+  heirOf,
+  LEFT,
+  memberOf,
+  memberSleeps,
+  requestOf,
+  sleeps,
+  type Tree,
+} from '../../../../consensus/cell-state/index.ts'
+import type { Cell } from '../../../../consensus/raft/index.ts'
+import { certificateCodec } from '../../../../protocols/admission/index.ts'
+import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
+import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
+import type { Log } from '../../../base/telemetry/log.ts'
+import type { Commands } from '../commands.ts'
+import type { CellServiceInit } from '../init.ts'
+import { addressees, certifiedName, hasVote, standing, unknownMember } from './membership-queries.ts'
+import type { CellRoster } from './roster.ts'
+import { comesTrue, READ_TIMEOUT_MS, until } from './waiting.ts'
+
+/** How long a command waits for the chain to stop counting on another member. A removal then goes on anyway. */
+const RELEASE_TIMEOUT_MS = 10_000
+/** How long this node waits for the same before its own departure. After that it stays. */
+const OWN_RELEASE_TIMEOUT_MS = 30_000
+
+export interface RemovalsInit extends Pick<CellServiceInit, 'membership' | 'chain'> {
+  roster: CellRoster
+  tree: () => Tree
+  /** @throws {CodedError} if this node is not taking part in its cell */
+  running: () => { cell: Cell; commands: Commands }
+  /** Whether this node is connected to the peer, or is that peer. */
+  reaches: (peerId: string) => boolean
+  log: Pick<Log, 'warn'>
+}
+
+/**
+ * Coordinates all that takes a member's vote: `member rm`, `leave` and `member sleeps`. The steps come in one order, and
+ * each can be repeated after a crash:
+ *
+ * 1. The node must be of this cell, and the cell must keep a quorum without it.
+ * 2. The roster starts if it is needed, so that the member's rights and certificate outlast the member.
+ * 3. The chain stops counting on the member, while the member can still sign that.
+ * 4. The cell takes the vote. For a member that leaves, the same commit passes its last rights on.
+ * 5. `member rm` revokes the key. This comes last, or a cell of two would lose its quorum.
+ *
+ * Every member then hears of the result through `CellRoster.events`.
+ */
+export class Removals {
+  readonly #init: RemovalsInit
+
+  constructor(init: RemovalsInit) {
+    this.#init = init
+  }
+
+  async remove(peerId: string, reason: string): Promise<void> {
+    const { membership, running, roster } = this.#init
+    const { cell, commands } = running()
+    await cell.read(READ_TIMEOUT_MS)
+    this.#requireOwn(peerId)
+    const member = memberOf(this.#tree, peerId)
+    const isMember = member !== undefined && (member.status !== 'removed' || hasVote(cell.configuration, member.id))
+    if (isMember) await this.#requireDispensable(peerId)
+    // A node that is away needs the certificate of an issuer to recognise those whom that issuer has admitted.
+    const { certificate, rights = [] } = roster.entry(peerId) ?? {}
+    if (certificate !== undefined && rights.length > 0) await roster.start()
+    if (isMember) await this.#takeVote(peerId, reason)
+    await commands.submit({ type: 'certificate-revoke', peerId, by: membership.self.peerId, reason })
+  }
+
+  async requireMayLeave(): Promise<void> {
+    await this.#init.running().cell.read(READ_TIMEOUT_MS)
+    await this.#requireDispensable(this.#init.membership.self.peerId)
+  }
+
+  async leave(): Promise<void> {
+    const { membership, roster } = this.#init
+    const { peerId } = membership.self
+    await this.#requireDispensable(peerId)
+    if (!(await roster.start())) await this.#grantLastIssue(peerId)
+    await this.#takeVote(peerId, LEFT)
+  }
+
+  async setSleeps(peerId: string, on: boolean): Promise<void> {
+    const { cell, commands } = this.#init.running()
+    await cell.read(READ_TIMEOUT_MS)
+    const name = this.#nameOf(peerId)
+    const member = standing(this.#tree).find((one) => one.peerId === peerId)
+    if (member === undefined) throw unknownMember(name)
+    if (!on && !sleeps(this.#tree, peerId)) return
+    await commands.requireKnown(memberSleeps.type)
+    if (on) await this.#requireDispensable(peerId)
+    if (on && !(await this.#release(peerId)))
+      throw new CodedError('E_TIMEOUT', `the chain still needs the signature or the vote of ${name}`, {
+        hint: `start ${name}, check that \`kairos chain status\` shows a running chain, and run the command again`,
+      })
+    await commands.submit(requestOf(memberSleeps, { peerId, on }))
+    if (on) await until(() => !hasVote(cell.configuration, member.id), 'the vote was not handed over yet')
+  }
+
+  /** A cell that is no operator has no agreed state, so any cell may refuse its nodes. @throws {CodedError} E_MEMBER_UNKNOWN */
+  #requireOwn(peerId: string): void {
+    const { membership, roster, chain } = this.#init
+    const operators = chain()?.state.operators ?? []
+    const committed = certificateOf(this.#tree, peerId)?.certificate
+    const cell =
+      operators.find(({ members }) => members.some((key) => peerIdOf(key) === peerId))?.cell ??
+      membership.member(peerId)?.cell ??
+      (committed && certificateCodec.decode(committed).cell)
+    if (roster.entry(peerId)?.status === 'active' && memberOf(this.#tree, peerId) !== undefined) return
+    if (cell !== undefined && cell !== membership.self.cell && membership.verifier.isOperator(cell))
+      throw new CodedError(
+        'E_MEMBER_UNKNOWN',
+        `${this.#nameOf(peerId)} belongs to the cell ${cell}, and only a node’s own cell can revoke it`,
+        {
+          hint: `run the command on a full node of ${cell}; to remove that whole operator, run \`kairos validator move remove-operator ${cell}\``,
+        },
+      )
+    // The node may not have connected since this one started, and a removal that was interrupted is repeated.
+    if (cell === undefined && roster.entry(peerId) === undefined && !roster.isRevoked(peerId))
+      throw unknownMember(peerId)
+  }
+
+  /** Beside a member of an earlier release only `issue` can be passed on. `found` follows when the roster starts. */
+  async #grantLastIssue(peerId: string): Promise<void> {
+    const { roster, running } = this.#init
+    const heir = heirOf(this.#tree, roster.origin, peerId, 'issue')
+    try {
+      if (heir !== undefined) await running().commands.submit(grantRequest(this.#tree, heir, peerId))
+    } catch (error) {
+      if (codeOf(error) !== 'E_MEMBER_OUTDATED') throw error
+    }
+  }
+
+  /** @throws {CodedError} E_MEMBER_LAST or E_MEMBER_NEEDED, if the cell cannot go on without the member's vote */
+  async #requireDispensable(peerId: string): Promise<void> {
+    const isLast = () => {
+      const voters = standing(this.#tree).filter(({ status }) => status === 'voter')
+      return voters.length === 1 && voters[0]?.peerId === peerId
+    }
+    const joiner = standing(this.#tree).find(
+      (one) => one.status === 'joining' && !sleeps(this.#tree, one.peerId),
+    )?.peerId
+    // A member that has just joined is about to get its vote.
+    if (joiner !== undefined) await comesTrue(() => !isLast())
+    if (isLast()) {
+      const name = this.#nameOf(peerId)
+      throw new CodedError('E_MEMBER_LAST', `${name} is the only voter, and a cell needs one that is always on`, {
+        hint:
+          joiner === undefined
+            ? 'first invite a full node (`kairos invite --role full`) and start it, or run `kairos member always-on NAME` for a member that sleeps'
+            : `start ${this.#nameOf(joiner)} if it is stopped, and wait until \`kairos members\` shows it as a voter`,
+      })
+    }
+    await this.#requireQuorumWithout(peerId)
+  }
+
+  /** Waits a moment for connections, because this node or another voter may have just started. */
+  async #requireQuorumWithout(peerId: string): Promise<void> {
+    const { reaches, running } = this.#init
+    const { cell } = running()
+    let away: string[] = []
+    const isSafe = () => {
+      const voters = addressees(this.#tree, cell.configuration).filter(({ id }) => hasVote(cell.configuration, id))
+      const others = voters.filter((one) => one.peerId !== peerId)
+      away = others.filter((one) => !reaches(one.peerId)).map((one) => this.#nameOf(one.peerId))
+      const isNeeded = others.length < voters.length && reaches(peerId)
+      return !isNeeded || away.length === 0 || 2 * away.length < others.length
+    }
+    if (await comesTrue(isSafe)) return
+    throw new CodedError(
+      'E_MEMBER_NEEDED',
+      `the cell would have no quorum without the vote of ${this.#nameOf(peerId)}, because this node does not reach ${away.join(', ')}`,
+      { hint: 'start the voters that are away, or first run `kairos member rm NAME` for one that is lost for good' },
+    )
+  }
+
+  async #takeVote(peerId: string, reason: string): Promise<void> {
+    const { membership, running, reaches, log } = this.#init
+    const { cell, commands } = running()
+    if (standing(this.#tree).length > 1 && reaches(peerId)) {
+      // Another member is removed in any case, because its key may be stolen. This node stays if the chain needs it,
+      // unless it repeats an interrupted departure and is no member any more.
+      const isReleased = await this.#release(peerId).catch((error: unknown) => {
+        if (peerId === membership.self.peerId && codeOf(error) !== 'E_MEMBER_UNKNOWN') throw error
+        return false
+      })
+      if (!isReleased) log.warn('a member is removed that the chain may still need', { peerId })
+    }
+    const { raftId } = await commands.submit({ type: 'member-remove', peerId, reason })
+    if (await comesTrue(() => raftId === undefined || !hasVote(cell.configuration, raftId))) return
+    const name = this.#nameOf(peerId)
+    throw new CodedError('E_TIMEOUT', `the vote was not handed over yet, so ${name} still votes and can connect`, {
+      hint: `keep ${name} running, start or remove the voters that do not answer in \`kairos members\`, and run the command again`,
+    })
+  }
+
+  /** @returns whether the chain can do without the member */
+  async #release(peerId: string): Promise<boolean> {
+    const { membership, chain } = this.#init
+    const ms = peerId === membership.self.peerId ? OWN_RELEASE_TIMEOUT_MS : RELEASE_TIMEOUT_MS
+    return (await chain()?.release(peerId, AbortSignal.timeout(ms))) ?? true
+  }
+
+  #nameOf(peerId: string): string {
+    return this.#init.membership.member(peerId)?.name ?? (certifiedName(this.#tree, peerId) || peerId)
+  }
+
+  get #tree(): Tree {
+    return this.#init.tree()
+  }
+}

@@ -1,0 +1,19 @@
+import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { clock } from '../../../base/host/monotonic-clock.ts'
+
+export const READ_TIMEOUT_MS = 5_000
+
+export async function comesTrue(holds: () => boolean): Promise<boolean> {
+  const deadline = performance.now() + READ_TIMEOUT_MS
+  while (!holds()) {
+    if (performance.now() > deadline) return false
+    await new Promise<void>((resolve) => void clock.after(50, resolve))
+  }
+  return true
+}
+
+/** @throws {CodedError} E_TIMEOUT with this message */
+export async function until(holds: () => boolean, otherwise: string): Promise<void> {
+  if (!(await comesTrue(holds)))
+    throw new CodedError('E_TIMEOUT', otherwise, { hint: '`kairos members` shows which members respond' })
+}

@@ -1,0 +1,87 @@
+import { rm } from 'node:fs/promises'
+import { expect } from 'chai'
+import { Household } from '../../helpers/cell/household.ts'
+import { eventually } from '../../helpers/processes.ts'
+
+describe('a member that returns to its cell', function () {
+  this.timeout(300_000)
+  let mesh: Household
+  beforeEach(async () => void (mesh = await Household.open()))
+  afterEach(() => mesh.close())
+
+  const rows = async (at) => (await mesh.json(at, 'members')).members
+
+  it('finds the cell after every machine that it knew was replaced', async () => {
+    await mesh.found('a')
+    await mesh.join('laptop', 'a', '--sleeps')
+    await mesh.join('sensor', 'a', '--role', 'light')
+    await mesh.succeeds('laptop', 'kv', 'put', 'key', 'before')
+    await mesh.succeeds('sensor', 'kv', 'get', 'key')
+    await Promise.all([mesh.end('laptop'), mesh.end('sensor')])
+    for (const [old, next] of ['ab', 'bc', 'cd']) {
+      await mesh.join(next, old)
+      await mesh.signers(next, [old, next])
+      await mesh.leave(old)
+      await mesh.succeeds(next, 'member', 'rm', old)
+    }
+    await mesh.did('d', 'kv', 'put', 'key', 'after')
+    await mesh.end('d')
+    mesh.move('d', 'a')
+    await mesh.run('d')
+    await Promise.all([mesh.run('laptop'), mesh.run('sensor')])
+    for (const name of ['laptop', 'sensor']) {
+      await eventually(`${name} reads`, async () =>
+        (await mesh.kairos(name, 'kv', 'get', 'key')).stdout.includes('after'),
+      )
+      await mesh.signers(name, ['d'])
+    }
+  })
+
+  it('keeps its name, its labels and its sleep after a restore from before it joined', async () => {
+    await mesh.found('desk')
+    await mesh.join('early', 'desk', '--sleeps')
+    await mesh.succeeds('desk', 'member', 'label', 'early', 'domain=attic')
+    await mesh.did('desk', 'backup', '--secrets', '-o', mesh.stage.path('backup'))
+    await mesh.join('laptop', 'desk', '--sleeps')
+    await mesh.join('sensor', 'desk', '--role', 'light')
+    await mesh.succeeds('laptop', 'kv', 'put', 'key', '1')
+    await Promise.all(['desk', 'early', 'laptop'].map((name) => mesh.end(name)))
+    await rm(mesh.stage.path('desk'), { recursive: true })
+    await mesh.did('desk', 'restore', mesh.stage.path('backup'))
+    await mesh.run('desk')
+    for (const name of ['early', 'laptop']) {
+      await mesh.did(name, 'cell', 'rejoin', '--yes')
+      await mesh.run(name)
+      await mesh.succeeds(name, 'kv', 'put', name, '1')
+    }
+    await mesh.connect('sensor', 'desk')
+    await mesh.succeeds('desk', 'kv', 'put', 'key', '2')
+    await Promise.all(['laptop', 'sensor', 'desk'].map((name) => mesh.end(name)))
+    await mesh.run('desk')
+    await mesh.succeeds('desk', 'members')
+    expect((await rows('desk')).map(({ name, sleeps, labels }) => [name, sleeps, labels])).to.have.deep.members([
+      ['desk', undefined, {}],
+      ['early', true, { domain: 'attic' }],
+      ['laptop', true, {}],
+    ])
+    await mesh.did('desk', 'member', 'rm', 'sensor')
+  })
+
+  it('continues a shared chain after its only voter is lost, although it slept', async () => {
+    await mesh.found('desk')
+    await mesh.join('laptop', 'desk', '--sleeps')
+    await mesh.join('beta', 'desk', '--cell', 'beta', '--rights', 'issue', 'found')
+    await mesh.admit('beta', 'desk')
+    await mesh.signers('laptop', ['desk', 'beta'])
+    await mesh.succeeds('laptop', 'kv', 'put', 'key', '1')
+    await Promise.all([mesh.end('desk'), mesh.end('laptop')])
+    await mesh.did('laptop', 'cell', 'recover', '--rm', 'desk', '--yes')
+    await mesh.run('laptop')
+    await mesh.connect('laptop', 'beta')
+    for (const name of ['laptop', 'beta'])
+      expect((await mesh.kairos(name, 'chain', 'status')).stdout).not.to.include('--without')
+    await mesh.succeeds('laptop', 'chain', 'recover')
+    await mesh.succeeds('beta', 'chain', 'recover', '--accept', await mesh.peerId('laptop'))
+    await mesh.signers('beta', ['laptop', 'beta'])
+  })
+})

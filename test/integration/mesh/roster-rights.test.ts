@@ -1,0 +1,44 @@
+import { expect } from 'chai'
+import { Household } from '../../helpers/cell/household.ts'
+import { eventually } from '../../helpers/processes.ts'
+
+describe('a cell that has removed its founder', function () {
+  this.timeout(240_000)
+  let mesh: Household
+  before(async () => {
+    mesh = await Household.open()
+    await mesh.found('old')
+    await mesh.join('new', 'old')
+    await mesh.join('laptop', 'old', '--sleeps')
+    await mesh.join('sensor', 'old', '--role', 'light')
+    await mesh.signers('new', ['old', 'new'])
+    await mesh.succeeds('laptop', 'members')
+    await mesh.connect('sensor', 'new')
+    await mesh.succeeds('new', 'member', 'rm', 'old')
+    await mesh.end('old')
+    await eventually('the sensor knows it', async () => (await mesh.json('sensor', 'validators')).revoked.length === 1)
+  })
+  after(() => mesh.close())
+
+  it('keeps the sleeper that the founder admitted, also while no voter can be asked', async () => {
+    await mesh.end('sensor')
+    await mesh.run('sensor')
+    await mesh.connect('sensor', 'new')
+    await mesh.connect('laptop', 'sensor')
+    await Promise.all([mesh.end('new'), mesh.end('sensor')])
+    await mesh.run('sensor')
+    await mesh.connect('laptop', 'sensor')
+    await mesh.run('new')
+  })
+
+  it('gets the right found back by the motion that doctor prints', async () => {
+    await mesh.succeeds('new', 'members')
+    expect((await mesh.kairos('new', 'invite', '--cell', 'beta', '--rights', 'issue')).code).not.to.equal(0)
+    const [, motion] = /`kairos (validator move found \w+)`/.exec((await mesh.kairos('new', 'doctor', '--json')).stdout)
+    await mesh.succeeds('new', ...motion.split(' '))
+    await eventually('it has the right', async () => (await mesh.json('new', 'id')).rights.includes('found'))
+    await mesh.join('beta', 'new', '--cell', 'beta', '--rights', 'issue')
+    await mesh.admit('beta', 'new')
+    await mesh.connect('laptop', 'beta')
+  })
+})

@@ -1,0 +1,42 @@
+import { expect } from 'chai'
+import { Household } from '../../helpers/cell/household.ts'
+import { Checkout } from '../../helpers/checkout.ts'
+import { eventually } from '../../helpers/processes.ts'
+
+describe('the roster beside nodes of 0.5.0', function () {
+  this.timeout(300_000)
+  let checkout: Checkout | undefined
+  let mesh: Household
+  before(async function () {
+    checkout = await Checkout.of('0d9f658')
+    if (checkout === undefined) return this.skip()
+    mesh = await Household.open()
+    for (const name of ['released', 'sensor']) mesh.programs.set(name, checkout.bin)
+  })
+  after(async () => {
+    await mesh?.close()
+    await checkout?.remove()
+  })
+
+  const rights = async (name) => (await mesh.json(name, 'id')).rights
+
+  it('lets such a node join a new cell, and passes on only `issue` while it is a member', async () => {
+    await mesh.found('founder')
+    await mesh.join('heir', 'founder')
+    await mesh.join('released', 'founder')
+    await mesh.signers('heir', ['founder', 'heir', 'released'])
+    await mesh.connect('heir', 'released')
+    await mesh.leave('founder')
+    await mesh.succeeds('released', 'kv', 'put', 'key', 'value')
+    expect(await rights('heir')).to.deep.equal(['issue'])
+  })
+
+  it('gives `found` to the heir when the last such member is gone, and still admits their light nodes', async () => {
+    await mesh.leave('released')
+    await eventually('the heir has both rights', async () => (await rights('heir')).includes('found'))
+    await mesh.join('sensor', 'heir', '--role', 'light')
+    await mesh.succeeds('sensor', 'kv', 'get', 'key')
+    const { warning } = await mesh.json('heir', 'invite', '--cell', 'beta', '--rights', 'issue')
+    expect(warning.remedy).to.equal('upgrade sensor')
+  })
+})

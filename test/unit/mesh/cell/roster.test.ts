@@ -1,0 +1,58 @@
+import { expect } from 'chai'
+import { nextGeneration } from '../../../../consensus/cell-state/index.ts'
+import { CellRoster } from '../../../../node/mesh/cell/members/roster.ts'
+import { strictKeyFrom } from '../../../../protocols/admission/index.ts'
+import { bytes, Replica } from '../../consensus/cell-state/cell.ts'
+import { identity } from '../../protocols/admission/fixtures.ts'
+
+const DAY_MS = 86_400_000
+
+/** The leader of a cell that has left its other founder behind in a recovery. */
+async function leader({ version, now = 2 * DAY_MS }) {
+  const [self, other] = (await Promise.all([identity(), identity()])).map(({ id }) => id)
+  const replica = new Replica()
+  for (const peerId of [self, other]) replica.run({ type: 'member-join', peerId, incarnation: bytes(1) })
+  const { tree } = nextGeneration(replica.state, {
+    by: self,
+    cause: 'recover',
+    time: 1,
+    id: bytes(2),
+    incarnation: bytes(3),
+  })
+  const proposed = []
+  const submit = async ({ type }) => {
+    proposed.push(type)
+    if (type === 'roster-derive') throw new Error('it is not committed')
+  }
+  const founders = [self, other].map((peerId) => ({ peerId, name: peerId, role: 'full' }))
+  const roster = new CellRoster({
+    membership: {
+      self: { peerId: self, cell: 'home' },
+      genesis: { created: 0, operators: [{ cell: 'home', founders }] },
+    },
+    state: { tree, isLeader: true, leadership: { leader: 1 }, submit },
+    versions: { of: async () => version, hasAnnouncedBelow: () => false },
+    now: () => now,
+    log: { debug() {} },
+  })
+  return { roster, other, proposals: () => roster.tend().then(() => proposed.splice(0)) }
+}
+
+describe('the leader of a cell', () => {
+  it('starts the roster a day after the last full node has joined', async () => {
+    expect(await (await leader({ version: 8, now: DAY_MS / 2 })).proposals()).to.deep.equal([])
+    expect(await (await leader({ version: 8 })).proposals()).to.deep.equal(['roster-derive'])
+  })
+
+  it('does not start it while a member that was left behind runs an earlier release', async () => {
+    expect(await (await leader({ version: 7 })).proposals()).to.deep.equal([])
+  })
+
+  it('repeats the revocations of its cell that only the chain still has', async () => {
+    const { roster, other, proposals } = await leader({ version: 7 })
+    roster.recorded({ revoked: [{ cell: 'beta', subject: strictKeyFrom(other) }] })
+    expect(await proposals()).to.deep.equal([])
+    roster.recorded({ revoked: [{ cell: 'home', subject: strictKeyFrom(other) }] })
+    expect(await proposals()).to.deep.equal(['certificate-revoke'])
+  })
+})

@@ -1,0 +1,179 @@
+import { expect } from 'chai'
+import { checkReturn } from '../../../../node/mesh/membership/departures.ts'
+import { LearnedEntries, MAX_LEARNED } from '../../../../node/mesh/membership/learned-entries.ts'
+import { MeshRevocations } from '../../../../node/mesh/membership/revocations.ts'
+import { signatureOf } from '../../../../node/mesh/membership/short-entry.ts'
+import { strictKeyFrom } from '../../../../protocols/admission/index.ts'
+import { certify, codeThrownBy, helloOf, identity, membership, MemoryStore, mesh, NOW } from './fixtures.ts'
+
+const entryOf = (certificate, change = {}) => {
+  const { role, rights } = certificate
+  return { role, rights, status: 'active', since: NOW, signature: signatureOf(certificate), ...change }
+}
+
+/** The founder of beta judges nodes of alpha and gamma. The signers of alpha are one, two and three. */
+async function scene() {
+  const m = await mesh()
+  const [one, two, three, gamma, guest] = await Promise.all(Array.from({ length: 5 }, identity))
+  const store = new MemoryStore()
+  /** What each signer that is connected says, by peer id. */
+  const says = new Map()
+  const keys = (...nodes) => nodes.map(({ id }) => strictKeyFrom(id))
+  const record = (change = {}) => ({
+    time: NOW + 1,
+    revoked: [],
+    operators: [
+      { cell: 'alpha', members: keys(one, two, three) },
+      { cell: 'gamma', members: keys(gamma) },
+    ],
+    ...change,
+  })
+  const withoutFounder = record({ revoked: [{ subject: strictKeyFrom(m.alpha.id), cell: 'alpha' }] })
+  const start = async (view = record(), init = {}) => {
+    const beta = membership(m, m.beta, {
+      store,
+      asksPeers: true,
+      revocations: await MeshRevocations.open(store),
+      ...init,
+    })
+    if (view !== null) beta.noteRecord(view)
+    beta.useNetwork({
+      connected: () => [...says.keys()],
+      askRoster: async (member) => {
+        const { isProven = false, ...entries } = says.get(member)
+        return { isProven, entries: new Map(Object.entries(entries)) }
+      },
+    })
+    const verdict = (who, chain) =>
+      codeThrownBy(() => beta.host.admit(who.peerId, helloOf(m, { chain, chainVersion: 4 })))
+    return { beta, verdict }
+  }
+  return { m, one, two, gamma, guest, says, record, withoutFounder, start }
+}
+
+describe('admission: the roster of another cell', () => {
+  it('vouches for the guest of a revoked issuer by a proof or a majority, but not by one member', async () => {
+    for (const ground of ['proof', 'majority']) {
+      const { m, one, two, guest, says, withoutFounder, start } = await scene()
+      const chain = [await certify(m, m.alpha, guest)]
+      const { verdict } = await start(withoutFounder)
+      says.set(one.id, { [guest.id]: entryOf(chain[0]) })
+      expect(await verdict(guest, chain)).to.equal('E_CERT_REVOKED')
+      says.set(two.id, { [guest.id]: entryOf(chain[0]), isProven: ground === 'proof' })
+      if (ground === 'proof') says.delete(one.id)
+      expect(await verdict(guest, chain)).to.equal('none')
+      says.clear()
+      const restarted = await start(withoutFounder)
+      expect(await restarted.verdict(guest, chain)).to.equal('none')
+      const forged = [await certify(m, m.alpha, guest, { rights: ['issue'] })]
+      expect(await restarted.verdict(guest, forged)).to.equal('E_CERT_REVOKED')
+    }
+  })
+
+  it('refuses a node that has left, also on an older word and after a restart, until it has a new certificate', async () => {
+    const { m, one, guest, says, start } = await scene()
+    const chain = [await certify(m, m.alpha, guest)]
+    const { beta, verdict } = await start()
+    expect(await verdict(guest, chain)).to.equal('none')
+    says.set(one.id, { [guest.id]: entryOf(chain[0], { status: 'left', since: NOW + 5 }) })
+    expect(await codeThrownBy(() => beta.review(guest.peerId, 'alpha'))).to.equal('E_MEMBER_LEFT')
+    says.set(one.id, { [guest.id]: entryOf(chain[0]) })
+    expect(await verdict(guest, chain)).to.equal('E_MEMBER_LEFT')
+    says.clear()
+    const restarted = await start()
+    expect(await restarted.verdict(guest, chain)).to.equal('E_MEMBER_LEFT')
+    const again = [
+      await certify(m, m.alpha, one, { rights: ['issue'] }),
+      await certify(m, one, guest, { issued: NOW + 9 }),
+    ]
+    expect(await restarted.verdict(guest, again)).to.equal('none')
+  })
+
+  it('gives `found` only to a cell that holds it, and never for the cell of an operator', async () => {
+    const { m, gamma, guest, says, record, start } = await scene()
+    says.set(gamma.id, { [gamma.id]: { role: 'full', rights: ['issue', 'found'], status: 'active', since: NOW } })
+    const { beta, verdict } = await start()
+    const founds = async (cell) => verdict(guest, [await certify(m, gamma, guest, { cell, rights: ['issue'] })])
+    expect(await founds('delta')).to.equal('E_CERT_NOT_FROM_GENESIS')
+    beta.noteRecord(record({ resolutions: [{ name: 'found.gamma' }] }))
+    expect(await founds('delta')).to.equal('none')
+    for (const cell of ['alpha', 'beta']) expect(await founds(cell)).to.equal('E_CERT_NOT_FROM_GENESIS')
+  })
+
+  it('is the only one that revokes its nodes, whatever an earlier release has committed here', async () => {
+    const { m, start } = await scene()
+    const { beta, verdict } = await start()
+    beta.verifier.roster = { hasState: true, isRevoked: () => true, entry: () => undefined }
+    expect(await verdict(m.alpha, [])).to.equal('none')
+  })
+
+  it('decides nothing before the chain is loaded', async () => {
+    const { m, guest, withoutFounder, start } = await scene()
+    const chain = [await certify(m, m.alpha, guest)]
+    await start(withoutFounder)
+    const { beta, verdict } = await start(null, { loadsChain: true })
+    const waiting = verdict(guest, chain)
+    await new Promise(setImmediate)
+    beta.noteRecord(withoutFounder)
+    expect(await waiting).to.equal('E_CERT_REVOKED')
+  })
+
+  it('is kept up to a limit, and is asked at a limited rate', async () => {
+    const store = { get: async () => undefined, put: async () => undefined }
+    const learned = new LearnedEntries({ store, self: '', signersOf: () => ['signer'], isRevoked: () => false })
+    const left = { role: 'full', rights: [], status: 'left', since: 1 }
+    let asked = 0
+    const network = { connected: () => ['signer'], askRoster: async () => (asked++, { entries: new Map() }) }
+    await Promise.all(Array.from({ length: 500 }, () => learned.confirm(network, 'alpha', 'stranger')))
+    expect(asked).to.be.within(1, 100)
+    const entries = new Map(Array.from({ length: MAX_LEARNED + 1 }, (_, n) => [String(n), left]))
+    await learned.check({ ...network, askRoster: async () => ({ entries }) }, 'alpha', ['0'])
+    expect(['0', '1'].map((peerId) => learned.get('alpha', peerId)?.status)).to.deep.equal([undefined, 'left'])
+  })
+})
+
+describe('admission: the lineage of a full node', () => {
+  /** A light node of alpha knows only the founder, which admitted b, which admitted c, and so on. */
+  async function returning(view = {}, length = 7) {
+    const m = await mesh()
+    const [self, ...heirs] = await Promise.all(Array.from({ length: length + 1 }, identity))
+    const links = await Promise.all(heirs.map((heir, at) => certify(m, heirs[at - 1] ?? m.alpha, heir)))
+    const store = new MemoryStore()
+    const chain = [await certify(m, m.alpha, self, { role: 'light' })]
+    const node = membership(m, self, { chain, store, revocations: await MeshRevocations.open(store) })
+    const operators = [{ cell: 'alpha', members: [strictKeyFrom(m.alpha.id)] }]
+    node.noteRecord({ time: NOW, revoked: [], operators, policy: { trustingMs: 1000 }, ...view })
+    node.verifier.isCutOff = () => true
+    const verdict = (lineage = links.slice(0, -1)) =>
+      codeThrownBy(() => node.host.admit(heirs.at(-1).peerId, helloOf(m, { chain: links.slice(-1), lineage })))
+    return { m, node, heirs, links, verdict }
+  }
+
+  it('counts only while the node reaches no member that it knows', async () => {
+    const { node, verdict } = await returning()
+    expect(await verdict()).to.equal('none')
+    node.verifier.isCutOff = () => false
+    expect(await verdict()).to.equal('E_CERT_NOT_FROM_GENESIS')
+  })
+
+  it('does not count with a gap, a forged link, a light node or a revoked node in it', async () => {
+    const { m, node, heirs, links, verdict } = await returning()
+    const whole = links.slice(0, -1)
+    const light = await certify(m, heirs[1], heirs[2], { role: 'light' })
+    for (const lineage of [
+      whole.slice(1),
+      whole.toSpliced(2, 1),
+      whole.with(2, { ...whole[2], name: 'x' }),
+      whole.with(2, light),
+    ])
+      expect(await verdict(lineage)).to.equal('E_CERT_NOT_FROM_GENESIS')
+    node.revocations.add([{ peerId: heirs[2].id, cell: 'alpha', time: NOW }])
+    expect(await verdict()).to.equal('E_CERT_NOT_FROM_GENESIS')
+  })
+
+  it('does not count beyond the trusting period, and the node then asks for a ticket', async () => {
+    const { node, verdict } = await returning({ time: NOW - 1001 })
+    expect(await verdict()).to.equal('E_CERT_NOT_FROM_GENESIS')
+    expect(checkReturn({ membership: node })[0].remedy).to.include('kairos join TICKET')
+  })
+})
