@@ -42,7 +42,7 @@ function whatToTry(mesh: LocalMesh, page: string | undefined): string {
   return [
     page === undefined ? 'In another terminal:' : `Open ${page} or, in a terminal:`,
     `  npx kairos --path ${near.startsWith('..') ? path : near} status`,
-    '  or members, epoch ls, validators, memory 1m, signal default, time, pin status,',
-    '  glyph ls, add package.json --pin --wait. Ctrl-C here stops all nine.',
+    '  or members, epoch ls, memory 1m, signal default, signal watch pulse --beats,',
+    '  pin status, add package.json --pin --wait. Ctrl-C here stops all nine.',
   ].join('\n')
 }
