@@ -9,8 +9,8 @@ import { usageOf } from '../chain/scale-fed.ts'
 import { quantile, type Figure } from '../figure.ts'
 import type { Recording } from './recording.ts'
 
-/** It spans two idle epochs. */
-const STEADY_S = Number(process.env['BENCH_STEADY_S'] ?? 125)
+/** It spans the pause of a quiet chain. */
+const STEADY_S = Number(process.env['BENCH_STEADY_S'] ?? 90)
 /** The frequency falls, stays low and returns, each for this long. */
 const RAMP_S = 10
 /** The frequency of an epoch describes 20 slots, so the chain is quiet again after this long. */
