@@ -42,6 +42,7 @@ describe('the page: mesh time', () => {
     const { page } = looking
     await stage.did('one', 'signal add breath --oscillator --rhythm 8s --start-phase 90'.split(' '))
     await page.reload()
+    await page.getByRole('link', { name: 'Practice', exact: true }).click()
     await page.getByLabel('The beats of the signal breath').check()
     await looking.inspect('practice-follow')
     await page.getByRole('button', { name: 'Begin', exact: true }).click()
