@@ -5,7 +5,7 @@ import { childOf } from './tree.ts'
 
 const MAX_VERSIONS = 1000
 
-export interface Trace {
+interface Trace {
   /** The hashes of all files that the path has had. */
   hashes: Set<string>
   /** The oldest version from which on the path has not changed. */
