@@ -18,6 +18,7 @@ class Simulation {
 
   constructor(seed: number, planner: typeof plan) {
     this.#state = Math.imul(seed, 0x9e3779b1) || 1
+    this.versions.syncsLinks = seed % 2 === 0
     this.devices = ['x', 'y', 'z'].map((name) => new Device(name, this.versions, { folds: name === 'z', planner }))
   }
 
@@ -39,7 +40,7 @@ class Simulation {
     const path = this.path(device)
     const parts = path.split('/')
     const isUnderFile = (names: string[]) =>
-      names.some((_, at) => disk.find(names.slice(0, at).join('/'))?.kind === 'file')
+      names.some((_, at) => (disk.find(names.slice(0, at).join('/'))?.kind ?? 'directory') !== 'directory')
     const old = disk.find(path)
     const kind = this.below(8)
     if (isUnderFile(parts)) return
@@ -49,12 +50,14 @@ class Simulation {
       return
     }
     for (const text of [old?.data.toString() ?? '', ...Object.values(disk.contents(path))]) this.replaced.add(text)
-    if (old !== undefined && (kind < 5 || old.kind === 'directory')) disk.put(path, undefined)
+    if (old !== undefined && (kind < 5 || old.kind !== 'file')) disk.put(path, undefined)
     if (kind === 1) return
     if (kind === 2) return disk.makeDirectories(path)
     const text = `text ${String(this.written.size).padStart(4, '0')}`
     this.written.add(text)
-    disk.write(path, text)
+    if (kind !== 3 || !this.versions.syncsLinks) return disk.write(path, text)
+    disk.makeDirectories(parts.slice(0, -1).join('/'))
+    disk.add(path, 'link').data = Buffer.from(text)
   }
 
   async troubledRound(device: Device): Promise<void> {
@@ -103,9 +106,13 @@ class Simulation {
 
   check(): void {
     const stored = this.versions.contents()
+    const kept = new Set(Object.values(stored))
     for (const { files, merger, disk } of this.devices) {
-      const skipped = disk.folds ? merger!.skipped : []
-      for (const { reason } of skipped) expect(reason).to.match(/cannot tell the name|keeps its old name|not empty/)
+      const hiding = merger!.skipped.filter(({ reason }) => reason.includes('in place of a synced directory'))
+      for (const { path } of hiding) kept.add(files[path]!)
+      const skipped = disk.folds ? merger!.skipped : hiding
+      for (const { reason } of skipped)
+        expect(reason).to.match(/cannot tell the name|keeps its old name|not empty|in place of a synced directory/)
       const isSkipped = (path: string) => skipped.some((skip) => `${path}/`.startsWith(`${skip.path}/`))
       const synced = (all: object) => Object.fromEntries(Object.entries(all).filter(([path]) => !isSkipped(path)))
       expect(synced(files)).to.deep.equal(synced(stored))
@@ -113,7 +120,7 @@ class Simulation {
         'id',
       ])
     }
-    const lost = this.written.difference(this.replaced).difference(new Set(Object.values(stored)))
+    const lost = this.written.difference(this.replaced).difference(kept)
     expect([...lost], 'lost edits').to.deep.equal([])
   }
 }

@@ -42,6 +42,7 @@ const folder = named
       bytes: z.number(),
       bytesPerSecond: z.number().optional().describe('The rate of the last 20 seconds'),
       secondsLeft: z.number().optional(),
+      delayed: z.number().optional().describe('How many of the files wait because they keep changing'),
     }),
     conflictCopies: z.number(),
     only: z.array(z.string()).optional().describe('The paths that this device holds; absent if it holds everything'),

@@ -101,7 +101,11 @@ class Loop implements RunningSync {
       ...(version === undefined ? {} : { version }),
       files: known.files,
       bytes: known.bytes,
-      pending: transfer?.progress.read() ?? { files: delayed.size, bytes: delayedBytes },
+      pending: transfer?.progress.read() ?? {
+        files: delayed.size,
+        bytes: delayedBytes,
+        ...(delayed.size > 0 && { delayed: delayed.size }),
+      },
       conflicts: [...folder.conflicts].sort(),
       skipped: this.#healer.including(skipped),
       ...(delayed.size > 0 && { delayed: [...delayed.keys()].sort() }),

@@ -154,6 +154,8 @@ export interface Pending {
   /** Both are absent until something has been transferred for a second. */
   bytesPerSecond?: number
   secondsLeft?: number
+  /** How many of the files wait because they keep changing. */
+  delayed?: number
 }
 
 export interface SyncStatus {
