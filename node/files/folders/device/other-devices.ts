@@ -75,6 +75,7 @@ export async function otherDevices(
     if (last === undefined || isOlder) return { peerId, name, isOlder, progress: null }
     const { sequence, at, ...said } = last
     const versionsBehind = last.version === head.cid ? 0 : sequence < head.sequence ? head.sequence - sequence : null
-    return { peerId, name, isOlder, progress: { ...said, versionsBehind, at: new Date(at).toISOString() } }
+    const when = { at: new Date(at).toISOString(), ageSeconds: Math.max(0, Math.round((node.clock.now() - at) / 1000)) }
+    return { peerId, name, isOlder, progress: { ...said, versionsBehind, ...when } }
   })
 }

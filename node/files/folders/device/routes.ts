@@ -62,6 +62,7 @@ const device = z.object({
       skipped: z.number(),
       isPartial: z.boolean().describe('It holds only some paths'),
       at: z.string().describe('When the home cell received this report'),
+      ageSeconds: z.number(),
     })
     .nullable(),
 })

@@ -75,8 +75,8 @@ const DEVICE_STATES = { syncing: 'syncing', paused: 'paused', failed: 'cannot sy
 
 function progressText({ isOlder, progress }: NonNullable<FolderStatus['devices']>[number]): string {
   if (progress === null) return isOlder ? 'reports its progress from release 0.6.0 on' : 'has not reported any progress'
-  const { state, versionsBehind, skipped, isPartial, at } = progress
-  const age = `reported ${humanDuration((Date.now() - Date.parse(at)) / 1000)} ago`
+  const { state, versionsBehind, skipped, isPartial, ageSeconds } = progress
+  const age = `reported ${humanDuration(ageSeconds)} ago`
   if (state === 'left') return `has stopped syncing the folder (${age})`
   const behind = versionsBehind === null ? 'at another version' : `${counted(versionsBehind, 'version')} behind`
   const facts = [
