@@ -7,7 +7,7 @@ import { privacy } from './permissions.ts'
 import type { SyncOptions } from './ports.ts'
 import { SyncIndex } from './sync-index.ts'
 import { Trash } from './trash.ts'
-import { childOf, parentOf, Tree } from './tree.ts'
+import { childOf, isLink, parentOf, Tree } from './tree.ts'
 import type { AnyEntry, LocalEntry, Privacy, RemoteEntry } from './tree.ts'
 import { IS_MAC } from '../../../base/system/system.ts'
 
@@ -103,8 +103,8 @@ export class Folder {
 
   #changed(path: string, entry: AnyEntry, old: AnyEntry): void {
     this.unsettled.add(path)
-    // The planner does not look below a blocked or ignored path, so it may have missed changes there.
-    if (entry?.kind !== 'directory' || (old?.kind !== 'blocked' && old?.kind !== 'ignored')) return
+    // The planner does not look below a link or a blocked or ignored path, so it may have missed changes there.
+    if (entry?.kind !== 'directory' || (old?.kind !== 'blocked' && old?.kind !== 'ignored' && !isLink(old))) return
     for (const tree of [this.index.base, this.local, this.remote]) this.#unsettleBelow(tree, path)
   }
 

@@ -5,9 +5,15 @@ import type { Step } from './plan.ts'
 import type { StoredFile, Version } from './ports.ts'
 import type { Entries } from './sync-index.ts'
 
-async function isLater(folder: Folder, path: string, stored: StoredFile): Promise<boolean> {
+/** @param time - `ctimeMs` also shows that an old file was put at the path later */
+async function isLater(
+  folder: Folder,
+  path: string,
+  stored: StoredFile,
+  time: 'mtimeMs' | 'ctimeMs' = 'mtimeMs',
+): Promise<boolean> {
   const facts = await folder.disk.stat(folder.at(path)).catch(() => undefined)
-  return facts !== undefined && Math.round(facts.mtimeMs) > stored.mtimeMs
+  return facts !== undefined && Math.round(facts[time]) > stored.mtimeMs
 }
 
 /**
@@ -47,12 +53,14 @@ export async function baseAfterRollback(folder: Folder, signal: AbortSignal): Pr
 export async function preferNewer(folder: Folder, head: Version, steps: Step[], signal: AbortSignal): Promise<Step[]> {
   const { index, remote, options } = folder
   const rewoundMs = Math.max(index.notes.rewoundMs ?? -Infinity, head.restoredAt ?? -Infinity)
+  const erased = steps.map((step) => (step.do === 'erase' ? remote.get(step.path) : undefined))
+  const moved = new Set(erased.map((entry) => entry?.kind === 'file' && entry.hash))
   const conflicts = steps.flatMap((step) => {
     if (step.do !== 'set aside') return []
     const stored = remote.get(step.path)
     if (stored?.kind !== 'file') return []
     const isRewound = stored.mtimeMs <= rewoundMs
-    return isRewound || index.base.get(step.path) === undefined
+    return isRewound || (index.base.get(step.path) === undefined && !moved.has(step.file.hash))
       ? [{ path: step.path, here: step.file, stored, isRewound }]
       : []
   })
@@ -61,7 +69,10 @@ export async function preferNewer(folder: Folder, head: Version, steps: Step[], 
   const { traces } = await tracesOf(options.store, paths, signal)
   const decided = new Map<string, Step[]>()
   for (const { path, here, stored, isRewound } of conflicts) {
-    const [{ hashes, since, isChange }, later] = [traces.get(path)!, await isLater(folder, path, stored)]
+    const [{ hashes, since, isChange }, later] = [
+      traces.get(path)!,
+      await isLater(folder, path, stored, isRewound ? 'mtimeMs' : 'ctimeMs'),
+    ]
     if (hashes.has(here.hash) && !later) decided.set(path, [{ do: 'download', path, file: stored }])
     if (!isRewound || hashes.has(here.hash) || !later || options.readOnly()) continue
     // What this device had sent itself was on its disk, so the later file is an edit of it.

@@ -238,6 +238,16 @@ describe('a folder in everyday use', () => {
       expect(a.files).to.eql(b.files).and.include({ 'd/f': 'one', 'd/new': 'two' })
     })
 
+    it('lets the files return when an empty directory takes its place again', async () => {
+      a.remove('d')
+      await link(a, 'd', '/elsewhere')
+      await syncAll()
+      a.remove('d')
+      a.disk.makeDirectories('/f/d')
+      await syncAll()
+      expect(a.files).to.eql(b.files).and.include({ 'd/f': 'one' })
+    })
+
     it('gives way to a directory of another device', async () => {
       b.remove('l')
       b.write({ 'l/f': 'two' })
