@@ -152,7 +152,7 @@ export const HARMLESS: Record<string, Action> = {
 }
 
 export const DISTURBING: Record<string, Action> = {
-  ...CUSTODY,
+  'keep a file open': CUSTODY['keep a file open']!,
   async recover(world, dice, device) {
     await transfer(world, dice, device)
     const directory = world.path(world.newName('recovered'))
@@ -235,6 +235,7 @@ export const DISTURBING: Record<string, Action> = {
 
 /** A round has at most one of these, because two together would rightly lose files or the quorum. */
 export const EXCLUSIVE: Record<string, Action> = {
+  'damage blocks': CUSTODY['damage blocks']!,
   async 'invite a device'(world, dice) {
     const tablet = world.newName('tablet')
     world.oracle.newcomers.add(tablet)

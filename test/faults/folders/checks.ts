@@ -91,6 +91,8 @@ export async function checkRound(world: World, since: string | undefined, dice: 
   const sample = Array.from({ length: VERSIONS_PER_ROUND }, () => dice.pick(between))
   for (const at of between.filter((one) => sample.includes(one) || world.suspectVersions.has(one)))
     refuse(world.oracle.faultsOfVersion(await stored(at)), at)
+  // No full node can hand over a pin that has lost a block for good.
+  if (world.oracle.hasDamage) await world.insist('desk', `folder prune ${world.folder} --yes`)
   world.oracle = world.oracle.next(files)
   return version
 }

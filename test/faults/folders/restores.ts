@@ -51,7 +51,7 @@ export function checkWitness(world: World): void {
 
 async function fromBackup(world: World, dice: Dice, node: string, flags: string[]): Promise<void> {
   const [backup, key] = [world.path(world.newName('backup')), world.path(world.newName('key'))]
-  await saving(world, dice, () => world.insist(node, ['backup', ...flags, '-o', backup]))
+  await saving(world, dice, () => world.insist(node, ['backup', ...flags, '-o', backup], /lacks content/))
   await world.kill(node)
   world.wasRolledBack ||= node === 'desk'
   await world.insist(node, ['key', 'export', '-o', key])
