@@ -25,16 +25,19 @@ describe('a member that returns to its cell', function () {
       await mesh.succeeds(next, 'member', 'rm', old)
     }
     await mesh.did('d', 'kv', 'put', 'key', 'after')
+    const returns = async (name) => {
+      await mesh.run(name)
+      const read = async () => (await mesh.kairos(name, 'kv', 'get', 'key')).stdout
+      await eventually(`${name} reads the new value`, async () => (await read()).includes('after'))
+      await mesh.signers(name, ['d'])
+      await mesh.end(name)
+    }
+    // The cell dials its full nodes. A light node must find the cell at an address that it knows.
+    await returns('laptop')
     await mesh.end('d')
     mesh.move('d', 'a')
     await mesh.run('d')
-    await Promise.all([mesh.run('laptop'), mesh.run('sensor')])
-    for (const name of ['laptop', 'sensor']) {
-      await eventually(`${name} reads`, async () =>
-        (await mesh.kairos(name, 'kv', 'get', 'key')).stdout.includes('after'),
-      )
-      await mesh.signers(name, ['d'])
-    }
+    await returns('sensor')
   })
 
   it('keeps its name, its labels and its sleep after a restore from before it joined', async () => {

@@ -4,7 +4,7 @@ import { certificateCodec, founderOf, type Certificate } from '../../../../proto
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { hasVote, originOf, type Place } from './membership-queries.ts'
 
-export type Departure = 'unfinished' | 'left' | 'invited again'
+type Departure = 'unfinished' | 'left' | 'invited again'
 
 /** @returns undefined if the node has not left. An `unfinished` departure still needs the node's vote. */
 export function departureOf(
