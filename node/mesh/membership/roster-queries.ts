@@ -1,14 +1,7 @@
 // The query `roster`, by which a node without the state of a cell reads entries of its roster.
 import { peerIdFromString } from '@libp2p/peer-id'
 import { z } from 'zod'
-import {
-  entryRecord,
-  pathTo,
-  peerIdSchema,
-  root,
-  rosterKey,
-  type RosterEntry,
-} from '../../../consensus/cell-state/index.ts'
+import { entryRecord, pathTo, peerIdSchema, root, rosterKey } from '../../../consensus/cell-state/index.ts'
 import { equalBytes } from '../../../consensus/light/bytes.ts'
 import { entryIn, MAX_PATH } from '../../../consensus/light/state-entry.ts'
 import { cidText } from '../../../consensus/light/text.ts'
@@ -17,7 +10,7 @@ import { CodedError } from '../../../protocols/shared/errors.ts'
 import { holds } from '../../base/host/member-limit.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Asker } from '../../base/host/query-topic.ts'
-import type { RosterNetwork } from './learned-entries.ts'
+import type { Answer, RosterNetwork } from './learned-entries.ts'
 import { entryOf } from './short-entry.ts'
 
 /** Two rounds of questions must fit into one handshake. */
@@ -67,21 +60,36 @@ export function rosterNetwork({
       if (network.libp2p.getConnections(asked).length === 0) await network.connect(member, signal)
       const attested = wantsProof ? mesh.state.operators.find((one) => one.cell === cell)?.attested?.root : undefined
       const params = { peer: peer!, issuers: issuers.join(), ...(attested && { root: cidText(attested) }) }
-      const [found, path] = [new Map<string, Uint8Array>(), [] as Uint8Array[]]
-      let left = 1 + MAX_ISSUERS + MAX_PATH
-      for await (const one of query(network.libp2p, asked, { what: 'roster', params }, { signal })) {
-        const parsed = row.parse(one)
-        if ('block' in parsed) path.push(bytesOf(parsed.block))
-        else if ([peer, ...issuers].includes(parsed.peerId)) found.set(parsed.peerId, bytesOf(parsed.entry))
-        if (--left === 0) break
-      }
-      const proved = attested && path.length > 0 ? entryIn(attested, rosterKey(peer!), path) : undefined
-      const decoded = (bytes: Uint8Array): RosterEntry => entryRecord.decode(bytes)
-      return {
-        entries: new Map([...found].map(([peerId, bytes]) => [peerId, entryOf(decoded(bytes))])),
-        // The attested state may be older than the member's, and then proves nothing about the present.
-        isProven: proved !== undefined && equalBytes(proved, found.get(peer!) ?? new Uint8Array()),
-      }
+      return readAnswer(
+        query(network.libp2p, asked, { what: 'roster', params }, { signal }),
+        [peer!, ...issuers],
+        attested,
+      )
     },
+  }
+}
+
+/**
+ * @param attested - the root against which a path to the first node's entry is verified
+ * @throws for rows that are malformed, and for a path that does not lead from that root
+ */
+export async function readAnswer(
+  rows: AsyncIterable<unknown>,
+  peerIds: readonly string[],
+  attested: Uint8Array | undefined,
+): Promise<Answer> {
+  const [found, path] = [new Map<string, Uint8Array>(), [] as Uint8Array[]]
+  let left = 1 + MAX_ISSUERS + MAX_PATH
+  for await (const one of rows) {
+    const parsed = row.parse(one)
+    if ('block' in parsed) path.push(bytesOf(parsed.block))
+    else if (peerIds.includes(parsed.peerId)) found.set(parsed.peerId, bytesOf(parsed.entry))
+    if (--left === 0) break
+  }
+  const proved = attested && path.length > 0 ? entryIn(attested, rosterKey(peerIds[0]!), path) : undefined
+  return {
+    entries: new Map([...found].map(([peerId, bytes]) => [peerId, entryOf(entryRecord.decode(bytes))])),
+    // The attested state may be older than the member's, and then proves nothing about the present.
+    isProven: proved !== undefined && equalBytes(proved, found.get(peerIds[0]!) ?? new Uint8Array()),
   }
 }

@@ -10,12 +10,15 @@ import {
   memberSleeps,
   neededVersion,
   nextGeneration,
+  root,
   roster,
   rosterDerive,
   rosterEntry,
   stateOf,
   takeOver,
 } from '../../../../consensus/cell-state/index.ts'
+import { cidText } from '../../../../consensus/light/text.ts'
+import { answerRoster, readAnswer } from '../../../../node/mesh/membership/roster-queries.ts'
 import { bytes, peer, Replica } from './cell.ts'
 
 const [A, B, C, D] = ['a', 'b', 'c', 'd'].map(peer)
@@ -123,6 +126,22 @@ describe('the roster of a cell', () => {
     expect(join().ok).to.equal(true)
     cell.revoke(B)
     expect(cell.entryOf(B)).to.deep.include({ status: 'revoked', certificate })
+  })
+
+  it('proves an entry by the attested root while it is current, but not to a member that may not read the state', async () => {
+    const cell = new Cell()
+    cell.derive()
+    const attested = { tree: cell.tree }
+    const { bytes: top } = root(attested.tree)
+    const ask = (limit) => {
+      const membership = { verifier: { roster: { hasState: true, entry: cell.entryOf } }, limitOf: () => limit }
+      const rows = answerRoster({ cellState: { attested }, membership }, { peer: A, root: cidText(top) }, { peer: D })
+      return readAnswer(rows, [A], top).then(({ entries, isProven }) => [entries.get(A).status, isProven])
+    }
+    expect(await ask(undefined)).to.deep.equal(['active', true])
+    expect(await ask(['signal.write'])).to.deep.equal(['active', false])
+    cell.leave(A)
+    expect(await ask(undefined)).to.deep.equal(['left', false])
   })
 
   it('keeps entries and labels in a new generation, but not in a new mesh', () => {
