@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import type { PinOp } from '../../../protocols/pins/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import { requireRight, type Limit } from '../../base/host/member-limit.ts'
+import { callerWithin, requireRight, type Limit } from '../../base/host/member-limit.ts'
 import { withCaller } from '../../base/http/call-signals.ts'
 import type { Caller } from '../../base/http/caller.ts'
 import { pinFilter, pinPage } from './routes.ts'
@@ -11,10 +11,11 @@ import { readsOf, type PinOperations, type PinReads } from './types.ts'
 
 const MAX_ROWS = 100
 /**
- * Glyphs are the only feature whose pins a light node makes and ends by this protocol. It cannot publish, and an infected
- * device must not be able to destroy kept readings or the history from which its folder is restored.
+ * A light node may give a name in place of a CID, and glyphs are the only feature whose claims it ends by this protocol.
+ * It cannot publish, and an infected device must not be able to destroy kept readings or the history of its folder.
  */
-const MEMBER: Caller = { name: 'a light node', right: 'admin', may: (action) => action === 'glyph.write' }
+const MEMBER_RIGHTS = ['name.read', 'glyph.write']
+const MEMBER: Caller = { name: 'a light node', right: 'admin', may: (action) => MEMBER_RIGHTS.includes(action) }
 
 const options = z.strictObject(pinOptions).refine(...replicationOrder)
 const page = pinPage.extend({ limit: z.number().int().min(1).max(MAX_ROWS) })
@@ -73,8 +74,9 @@ export async function serveGuest(
   limit?: Limit,
 ) {
   requireRight(limit, [op === 'stale' || op in READS ? 'pin.read' : 'pin.write'])
+  const caller = limit === undefined ? MEMBER : callerWithin(limit, MEMBER.name)
   try {
-    return await SERVE[op](args, pins, withCaller(AbortSignal.any([signal]), MEMBER))
+    return await SERVE[op](args, pins, withCaller(AbortSignal.any([signal]), caller))
   } catch (error) {
     if (!(error instanceof z.ZodError)) throw error
     throw new CodedError('E_PARAMETER', z.prettifyError(error).slice(0, 512))
