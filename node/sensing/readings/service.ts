@@ -74,14 +74,17 @@ export function create(node: NodeContext, config: ReadingsConfig): RunningFeatur
   }
 }
 
-/** A holder pins a segment a moment after the cell has agreed on it, so an unpinned block is checked again. */
-async function isLost(node: NodeContext, cids: readonly string[], signal: AbortSignal): Promise<boolean> {
+/**
+ * A block that no holder has confirmed counts as lost, because this node's cache may have the only copy. A holder pins a
+ * segment a moment after the cell has agreed on it, so an unpinned block is checked again.
+ */
+export async function isLost(node: NodeContext, cids: readonly string[], signal: AbortSignal): Promise<boolean> {
   // The blocks have no links. As raw blocks they are not fetched to look for some, which a limited site may not do.
   const roots = cids.map((cid) => CID.createV1(RAW, CID.parse(cid).multihash))
   for (let attempt = 0; ; attempt++) {
     const found = await checkStored(node, { cell: node.membership.self.cell, roots }, signal)
-    if (found.state === 'readable' || !found.isUnpinned) return found.state === 'unreadable'
-    if (attempt === CHECK_RETRIES) return true
+    if (found.state === 'readable') return false
+    if (!found.isUnpinned || attempt === CHECK_RETRIES) return true
     await sleep(backoffMs(attempt, 50, 1000), signal)
   }
 }

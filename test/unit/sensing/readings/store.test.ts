@@ -9,6 +9,7 @@ import { joined, sliced, toBytes } from '../../../../node/sensing/readings/forma
 import { bodyOf, ROOT_DOMAIN, rootCodec } from '../../../../node/sensing/readings/format/root.ts'
 import { select } from '../../../../node/sensing/readings/past/select.ts'
 import { Reader } from '../../../../node/sensing/readings/reader.ts'
+import { isLost as isLostInCell } from '../../../../node/sensing/readings/service.ts'
 import { Backlog } from '../../../../node/sensing/readings/site/backlog.ts'
 import { handIn } from '../../../../node/sensing/readings/site/hand-in.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
@@ -142,6 +143,15 @@ describe('handing in readings', () => {
       assert.deepEqual([await read(), await count()], [series(100), 100])
     })
   }
+
+  it('takes a segment for lost if no holder confirms it, although the site can read it', async () => {
+    const { handIn, blocks } = siteAndCell()
+    await handIn(series(100))
+    const membership = { self: { cell: 'alpha', peerId: 'site' } }
+    const [mesh, network] = [{ state: { operators: [] } }, { libp2p: { getPeers: () => [] } }]
+    const node = { mesh, membership, network, content: { fetch: () => async (cid) => blocks.get(`${cid}`) } }
+    assert.equal(await isLostInCell(node, [...blocks.keys()], NEVER), true)
+  })
 
   it('waits while the time of the cell is in doubt', async () => {
     const { handIn, clock } = siteAndCell()
