@@ -1,5 +1,6 @@
 /** Delays the files that keep changing, such as logs, because each version stores at least one whole piece. */
 import { IGNORE_FILE } from './names.ts'
+import { stemOf } from './open-files.ts'
 import type { RemoteStep, Trees } from './plan.ts'
 import { same } from './tree.ts'
 
@@ -56,11 +57,13 @@ export class BusyFiles {
     }
     // Both halves of a move belong in one commit.
     const displaced = new Set(steps.map(({ path }) => hashAt(path)))
+    // So do the steps for one path, and a database and the removal of its journal, whose transactions it now has.
+    const paired = new Set(steps.flatMap((step) => (step.do === 'upload' ? [] : [step.path, stemOf(step.path)])))
     this.delayed.clear()
     this.#changes = []
     return steps.filter((step) => {
       if (step.do !== 'upload' || step.path === IGNORE_FILE || displaced.has(step.file.hash)) return true
-      const dueMs = this.#dueOf(step.path, step.file, now)
+      const dueMs = paired.has(step.path) ? now : this.#dueOf(step.path, step.file, now)
       if (dueMs > now) {
         this.delayed.set(step.path, step.file.size)
         this.#dueMs = Math.min(this.#dueMs, dueMs)

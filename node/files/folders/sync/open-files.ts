@@ -9,7 +9,7 @@ const COMPANIONS = ['-wal', '-journal', '-shm']
 /** The answer of the system is used for this long, or for ten times as long as it took. */
 const FRESH_MS = 500
 
-const stemOf = (path: string): string => path.replace(/(?<=[^/])-(wal|journal|shm)$/, '')
+export const stemOf = (path: string): string => path.replace(/(?<=[^/])-(wal|journal|shm)$/, '')
 const groupOf = (path: string): string[] => ['', ...COMPANIONS].map((ending) => stemOf(path) + ending)
 
 export class OpenFiles {
