@@ -11,6 +11,7 @@ import type { Caller } from '../../base/http/caller.ts'
 import { serve, type Handler } from '../../base/http/serve.ts'
 import { fullNodesOf, isOfCell } from '../../mesh/membership/index.ts'
 import { pinCidOf } from '../pins/index.ts'
+import { requireModelRights } from './model-names.ts'
 import { removeName, setName } from './routes.ts'
 import { nameDocument, nameSetDocument } from './schemas.ts'
 
@@ -53,8 +54,9 @@ export function changingAsGuest(node: NodeContext): Handler[] {
     return JSON.parse(Buffer.from(answer).toString())
   }
   return [
-    serve(setName, async ({ params: { name, cid: path, was }, signal }) => {
+    serve(setName, async ({ params: { name, cid: path, was }, caller, signal }) => {
       const cid = pinCidOf(await node.content.resolve(path, signal))
+      await requireModelRights(node, caller, [[name, cid]], signal)
       return nameSetDocument.parse(await ask({ name, cid, ...(was !== undefined && { was }) }, signal))
     }),
     serve(removeName, async ({ params: { name, was }, signal }) =>

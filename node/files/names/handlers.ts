@@ -8,6 +8,7 @@ import { isWhollyPublic, namesOf, pinCidOf, publishesAll, timeOf } from '../pins
 import type { Version } from './commands.ts'
 import { changingAsGuest, guestOf } from './guests.ts'
 import type { Ipns } from './ipns/service.ts'
+import { requireModelRights } from './model-names.ts'
 import type { OwnNames } from './own-names.ts'
 import type { NameProofs } from './proofs.ts'
 import type { Resolver } from './resolver.ts'
@@ -78,7 +79,7 @@ function changing(node: NodeContext, { own, ipns, nameOf, resolver }: Names): Ha
       const by = guestOf(caller) ?? self
       own().checkNew(name)
       const cid = pinCidOf(await content.resolve(path, signal))
-      await checkPublishing(cellState!, caller, [[name, cid]])
+      await checkFollowers(node, caller, [[name, cid]], signal)
       let heldBack: string | undefined
       if (publishesAll(cellState!.tree, `@${name}`) && !isWhollyPublic(cellState!.tree, cid)) {
         // The follower sees only the CID, and not the directory of a stranger that may have led to it.
@@ -100,13 +101,10 @@ function changing(node: NodeContext, { own, ipns, nameOf, resolver }: Names): Ha
       events.publish('name', { change: 'removed', name, was: version[0], by: guestOf(caller) ?? self })
       return { ...rowOf(name, version), ...ipns.about(name), names: namesOf([version[1]], nameOf) }
     }),
-    serve(route.importNames, async ({ params: { rows }, caller }) => {
+    serve(route.importNames, async ({ params: { rows }, caller, signal }) => {
       const names = own()
-      await checkPublishing(
-        cellState!,
-        caller,
-        rows.map(({ name, versions }) => [name, versions[0]!.cid]),
-      )
+      const changes = rows.map(({ name, versions }) => [name, versions[0]!.cid] as const)
+      await checkFollowers(node, caller, changes, signal)
       const document = await names.import(rows)
       const refused = new Set(document.refused.map(({ name }) => name))
       for (const { name, versions } of rows)
@@ -116,14 +114,18 @@ function changing(node: NodeContext, { own, ipns, nameOf, resolver }: Names): Ha
   ]
 }
 
-/** Setting a name that a public pin follows publishes the new value. @throws {CodedError} E_FORBIDDEN */
-async function checkPublishing(
-  cell: NonNullable<NodeContext['cellState']>,
+/** A pin that follows a name gives up the old value, and publishes the new one if it is public. @throws {CodedError} E_FORBIDDEN */
+async function checkFollowers(
+  node: NodeContext,
   caller: Caller,
   changes: readonly (readonly [name: string, cid: string])[],
+  signal: AbortSignal,
 ): Promise<void> {
-  if (mayAccess(caller, 'pin.public', ALL_RESOURCES)) return
+  if (caller.may === undefined) return
+  const cell = node.cellState!
   await cell.read()
+  await requireModelRights(node, caller, changes, signal)
+  if (mayAccess(caller, 'pin.public', ALL_RESOURCES)) return
   for (const [name, cid] of changes)
     if (publishesAll(cell.tree, `@${name}`) && !isWhollyPublic(cell.tree, cid))
       throw new CodedError('E_FORBIDDEN', `a public pin follows ${name}, so this would make ${cid} public`, {

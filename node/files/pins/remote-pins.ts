@@ -67,14 +67,18 @@ export class GuestPins implements PinOperations {
     }
   }
 
+  async findInCell(path: string, signal: AbortSignal): Promise<PinDocument | undefined> {
+    return (await this.#init.ask('get', [path], signal).catch((error: unknown) => {
+      // A node that may not read pins is still held to its own rights there.
+      if (!/^E_(PIN_UNKNOWN|NAME_UNKNOWN|FORBIDDEN)$/.test(codeOf(error))) throw error
+    })) as PinDocument | undefined
+  }
+
   /** The full node knows only this node, so the rights of a token that calls here are checked before it is asked. */
   async #vet(path: string, signal: AbortSignal, change: (pin: ClaimedPin, cid: string) => ClaimedPin | undefined) {
     const caller = callerOf(signal)
     if (caller.may === undefined) return
-    const found = (await this.#init.ask('get', [path], signal).catch((error: unknown) => {
-      // A node that may not read pins is still held to its own rights there.
-      if (!/^E_(PIN_UNKNOWN|FORBIDDEN)$/.test(codeOf(error))) throw error
-    })) as PinDocument | undefined
+    const found = await this.findInCell(path, signal)
     if (found === undefined) return
     const pin = claimedPinOf(found)
     requireOwnersRights(caller, [[found.cid, pin, change(pin, found.cid)]])

@@ -35,6 +35,8 @@ export interface PinOperations {
    */
   add(path: string, options: PinOptions, signal: AbortSignal): Promise<PinDocument>
   /** As `add`, then one document whenever something changed, until `wait.copies` copies are pinned. @throws {CodedError} as `untilPinned` */
+  /** Only on a light node. It asks the cell even if this node has a pin of its own, for a check of a token's rights. */
+  findInCell?(path: string, signal: AbortSignal): Promise<PinDocument | undefined>
   addAndWait(path: string, options: PinOptions, wait: PinWait, signal: AbortSignal): AsyncIterable<PinStatusDocument>
   /** Ends a claim, and unpins the content if it was the last. @throws {CodedError} E_PIN_UNKNOWN */
   remove(path: string, signal: AbortSignal, which?: PinRemoval): Promise<PinRemovalDocument>

@@ -104,8 +104,15 @@ export function requireOwnersRights(caller: Caller, changes: readonly ClaimChang
   if (caller.may === undefined) return
   for (const [cid, before, after] of changes) {
     const left = featureClaims(after)
-    for (const [by, terms] of featureClaims(before)) if (!covers(left.get(by), terms)) requireRight(caller, cid, by)
+    const keepsFewerVersions = versionsKeptBy(after) < versionsKeptBy(before)
+    for (const [by, terms] of featureClaims(before))
+      if (!covers(left.get(by), terms) || (keepsFewerVersions && by.startsWith('model:'))) requireRight(caller, cid, by)
   }
+}
+
+/** The metadata of a model's pin says how many earlier versions stay pinned when the next one is added. */
+function versionsKeptBy(pin: ClaimedPin | undefined): number {
+  return Number(pin?.metadata['keep']) || 0
 }
 
 function covers(is: Terms | undefined, was: Terms): boolean {

@@ -3,8 +3,10 @@ import * as dagCbor from '@ipld/dag-cbor'
 import { CID } from 'multiformats/cid'
 import { pinOf } from '../../../../consensus/cell-state/index.ts'
 import { callerWithin } from '../../../../node/base/host/member-limit.ts'
-import { withCaller } from '../../../../node/base/http/call-signals.ts'
+import { callerOf, withCaller } from '../../../../node/base/http/call-signals.ts'
 import { OWNER } from '../../../../node/base/http/caller.ts'
+import { requireModelRights } from '../../../../node/files/names/model-names.ts'
+import { demandNameIn } from '../../../../node/files/names/named-paths.ts'
 import { Removals } from '../../../../node/files/pins/claims/removals.ts'
 import { claimUntil } from '../../../../node/files/pins/claims/timed-claims.ts'
 import { AgreedPins } from '../../../../node/files/pins/pinset.ts'
@@ -38,7 +40,11 @@ function openCell() {
     },
   }
   const reopen = () => new Removals({ store, cell, now: () => clock.ms })
-  const [mesh, content] = [{ self: SELF, nameOf: String }, { resolve: async (path) => CID.parse(path) }]
+  async function resolve(path, signal) {
+    demandNameIn(callerOf(signal), 'home', path)
+    return CID.parse(path === '@tiny' ? PIN : path)
+  }
+  const [mesh, content] = [{ self: SELF, nameOf: String }, { resolve }]
   const removals = reopen()
   const pins = new AgreedPins({ cell, mesh, content, removals })
   const unknown = () => Promise.reject(new CodedError('E_PIN_UNKNOWN', 'not here'))
@@ -105,6 +111,47 @@ for (const [feature, [make, right, cost]] of Object.entries(FEATURES)) {
     })
   })
 }
+
+describe('a light node', () => {
+  it('gives a name in place of a CID, but a limited one only with the right to read it', async () => {
+    const { pins, light } = openCell()
+    assert.equal((await light.add('@tiny', {}, NEVER)).cid, PIN)
+    await assert.rejects(serveGuest(pins, 'get', ['@tiny'], NEVER, ['pin.read']), FORBIDDEN)
+    assert.equal((await serveGuest(pins, 'get', ['@tiny'], NEVER, ['pin.read', 'name.read'])).cid, PIN)
+  })
+
+  it('ends the claim of a glyph only if it is not limited', async () => {
+    const parts = openCell()
+    await FEATURES['a glyph'][0](parts)
+    await assert.rejects(serveGuest(parts.pins, 'remove', [PIN], NEVER, ['pin.write']), FORBIDDEN)
+    await parts.light.remove(PIN, NEVER)
+    assert.equal(pinOf(parts.cell.tree, PIN), undefined)
+  })
+})
+
+describe('a model', () => {
+  it('keeps its number of earlier versions against a token without its right', async () => {
+    const { pins } = openCell()
+    const keeping = (keep) => ({ metadata: { type: 'model', keep } })
+    await pins.add(PIN, { follows: 'tiny', ...keeping('3') }, NEVER)
+    await assert.rejects(pins.add(PIN, keeping('0'), token()), FORBIDDEN)
+    await pins.add(PIN, keeping('0'), token('model.write:tiny'))
+  })
+
+  for (const role of ['full', 'light'])
+    it(`has its name moved on a ${role} node only with its right, unlike other followed names`, async () => {
+      const { cell, pins, light } = openCell()
+      const node = role === 'full' ? { cellState: cell } : { operations: { pins: light } }
+      const move = (cid, ...rights) => requireModelRights(node, callerOf(token(...rights)), [['tiny', cid]], NEVER)
+      await move(cidOf(2))
+      await pins.add(PIN, { follows: 'tiny' }, NEVER)
+      await move(cidOf(2))
+      await pins.add(PIN, { follows: 'tiny', metadata: { type: 'model' } }, NEVER)
+      await assert.rejects(move(cidOf(2), 'model.write:large'), FORBIDDEN)
+      await move(cidOf(2), 'model.write:tiny')
+      await move(PIN)
+    })
+})
 
 describe('the note of a removed pin', () => {
   it('becomes a warning after a day, and ends after thirty', async () => {
