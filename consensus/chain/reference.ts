@@ -141,14 +141,21 @@ export function dissentersAmong<Site extends WeighedSite>(
   policy: Pick<Policy, 'collapseThreshold'>,
   agreed: AgreedFrequency | undefined,
 ): (Site & { isIsland: boolean })[] {
-  const isIsland = ({ frequency }: Site): boolean =>
-    frequency !== undefined &&
-    agreed !== undefined &&
-    BILLION * Math.abs(hertzOf(frequency.offsetPpb, agreed.nominalHz) - agreed.hz) > ISLAND_PPB * agreed.nominalHz
   return counted
     .filter((site) => !isLocked(site, policy) && !site.isWarming)
-    .map((site) => ({ ...site, isIsland: isIsland(site) }))
+    .map((site) => ({ ...site, isIsland: isApart(site, agreed) }))
     .sort((a, b) => Number(b.isIsland) - Number(a.isIsland))
+}
+
+/**
+ * A site that joins a quiet epoch late measures later slots than the others, and their common frequency has drifted since.
+ * The limit therefore grows with the distance between the slots, beyond a tenth of their span.
+ */
+function isApart({ frequency }: SiteValue, agreed: AgreedFrequency | undefined): boolean {
+  if (frequency === undefined || agreed === undefined) return false
+  const { hz, nominalHz, fromMs, toMs } = agreed
+  const limitPpb = ISLAND_PPB * Math.max(1, (10 * Math.abs(frequency.toMs - toMs)) / Math.max(1, toMs - fromMs))
+  return BILLION * Math.abs(hertzOf(frequency.offsetPpb, nominalHz) - hz) > limitPpb * nominalHz
 }
 
 /** The heaviest sites are named first, so that a cell with many light sites cannot crowd out the others. */

@@ -104,6 +104,13 @@ for (const version of [2, 3] as const)
       expect(dissentAt(IN_STEP)).to.equal(undefined)
     })
 
+    it('does not call a site an island because the mains had drifted before it reported', () => {
+      const mesh = meshOf('mesh')
+      const islandsAt = (millihertz: number, laterMs: number) =>
+        mesh.hearing(IN_STEP, IN_STEP, IN_STEP, compared(0, millihertz, CREATED + laterMs)).dissent!.islands
+      expect([islandsAt(33, 1000), islandsAt(40, 30_000), islandsAt(180, 30_000)]).to.deep.equal([1, 0, 1])
+    })
+
     it('refuses a block that hides a dissenter or changes the frequency or the reference', () => {
       const mesh = meshOf('mesh')
       const envelopes = mesh.envelopes([IN_STEP, IN_STEP, IN_STEP, compared(0, 180)])
