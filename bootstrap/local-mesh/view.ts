@@ -130,7 +130,7 @@ export class Changes {
     yield* this.#agreed(mesh)
     const global = globalOf(mesh)
     if (global === undefined) return
-    if (this.#changed('MESH', global.collapsed)) yield `MESH ${verdict(global.collapsed, global.weightAgreeing)}`
+    if (this.#changed('MESH', global.collapsed)) yield `MESH ${verdict(mesh, global.collapsed, global.weightAgreeing)}`
     for (const { node } of mesh.running) {
       const dissents = global.dissenters.includes(node.name)
       if (!this.#changed(`dissent ${node.name}`, dissents)) continue
@@ -151,10 +151,10 @@ export class Changes {
   }
 
   /** What the validators have signed. The mean |T|² is left out: it decides nothing, and is alike on both sides of a change. */
-  *#agreed({ running }: LocalMesh): Generator<string> {
-    const { height, collapsed, weightAgreeing = 0 } = furthestOf(running) ?? {}
+  *#agreed(mesh: LocalMesh): Generator<string> {
+    const { height, collapsed, weightAgreeing = 0 } = furthestOf(mesh.running) ?? {}
     if (height === undefined || !this.#changed('record', collapsed === true)) return
-    yield `epoch ${height}: the validators signed that the mesh ${verdict(collapsed === true, weightAgreeing)}`
+    yield `epoch ${height}: the validators signed that the mesh ${verdict(mesh, collapsed === true, weightAgreeing)}`
   }
 
   *#flip({ name, column }: PlannedNode, value: Value): Generator<string> {
@@ -166,9 +166,10 @@ export class Changes {
   }
 }
 
-function verdict(isLocked: boolean, weightAgreeing: number): string {
+function verdict(mesh: LocalMesh, isLocked: boolean, weightAgreeing: number): string {
+  const why = (globalOf(mesh)?.weightReporting ?? 1) < 2 / 3 ? 'because too few nodes report' : 'until the next summer'
   const agreeing = `${Math.round(weightAgreeing * 100)} % of the weight agrees`
   return isLocked
     ? `is phase-locked: ${agreeing}, and two thirds are enough`
-    : `has lost its lock until the next summer: ${agreeing}, and it needs two thirds`
+    : `has lost its lock ${why}: ${agreeing}, and it needs two thirds`
 }

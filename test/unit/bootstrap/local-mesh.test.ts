@@ -209,6 +209,13 @@ describe('local mesh, without processes', () => {
     expect(news({})).to.deep.equal(['alpha-1', 'delta-1', 'MESH'].map((name) => `${name} has lost its lock`))
   })
 
+  it('does not blame the season when too few nodes report', () => {
+    const [changes, silent] = [new Changes(), mesh({})]
+    Object.assign(silent.running[0]!.view!.coherence.global, { weightReporting: 0.5 })
+    const lines = [mesh({ collapsed: true }), silent].flatMap((one) => [...changes.since(one)])
+    expect(lines.at(-1)).to.match(/^MESH has lost its lock because too few nodes report: /)
+  })
+
   it('is watched until so many seconds are over, though nobody stops it', async () => {
     let looks = 0
     const quiet = { running: [], onDeath: () => undefined, refresh: async () => void looks++ } as unknown as LocalMesh
