@@ -115,6 +115,8 @@ export function pairWindows(a: Series, b: Series): PairWindows {
   const common = commonSlots(a, b)
   const last = common.at(-1)?.[0].number
   if (last === undefined || Math.min(a.newest!.number, b.newest!.number) - last > MAX_LOST_SLOTS) return NO_WINDOWS
+  // The other site may be behind, but its slots from before a pause of this site say nothing about the time after it.
+  if (lostAfter(a, last) > MAX_LOST_SLOTS) return NO_WINDOWS
   const [quick, slow] = [new LeakySums(), new LeakySums(MASTER_TAU_SLOTS)]
   for (const [u, v] of common) {
     const { re, im } = inner(u, v)
@@ -123,6 +125,12 @@ export function pairWindows(a: Series, b: Series): PairWindows {
   }
   const length = ({ terms, weight }: LeakySums): number => Math.min(1, Math.hypot(terms[0], terms[1]) / weight)
   return { emissary: length(quick), master: length(slow), nEff: INDEPENDENT * quick.nEff, slots: common.length }
+}
+
+function lostAfter({ slots, newest }: Series, number: number): number {
+  let lost = newest!.number - number
+  for (let back = Math.min(lost, WINDOW_SLOTS) - 1; back >= 0; back--) if (slots.has(newest!.number - back)) lost -= 1
+  return lost
 }
 
 /** The correlation of the changes from slot to slot. @returns undefined also if a level does not change */

@@ -10,6 +10,8 @@ const MAX_JUDGES = 48
 const MAX_CANDIDATES = 8
 /** The other cells only break a tie, such as that between the two sites of a cell. */
 const OUTSIDE_SAY = 0.1
+/** A pair with fewer effective samples scores less, so that the chosen site also suffices for sites that lose some slots. */
+const AMPLE_SAMPLES = 1.25 * MIN_EFFECTIVE_SAMPLES
 
 export interface Steady {
   readonly peerId: string
@@ -21,8 +23,12 @@ function spread<Item>(items: readonly Item[], most: number): readonly Item[] {
   return Array.from({ length: most }, (_, at) => items[Math.floor((at * items.length) / most)]!)
 }
 
+/** A few slots are always in step, so a liar could otherwise win with slots that lock nobody. */
 function meanT(series: Series, others: readonly Series[]): number {
-  return others.reduce((sum, other) => sum + pairWindows(series, other).emissary, 0) / Math.max(1, others.length)
+  const scores = others
+    .map((other) => pairWindows(series, other))
+    .map(({ emissary, master, nEff }) => Math.min(emissary, master) * Math.min(1, nEff / AMPLE_SAMPLES))
+  return scores.reduce((sum, score) => sum + score, 0) / Math.max(1, others.length)
 }
 
 /**
@@ -39,10 +45,11 @@ export function steadiest(sites: readonly Feed[], outside: readonly Series[]): S
   )
   const endOf = ({ series }: Feed): number => series.newest!.number
   const end = judges.map(endOf).toSorted((a, b) => a - b)[(judges.length - 1) >> 1]!
-  const upToDate = judges.filter((judge) => endOf(judge) >= end)
+  const upToDate = judges.filter((judge) => endOf(judge) >= end && judge.series.slots.has(end))
   const sample = spread(outside, MAX_CANDIDATES)
-  const scored = spread(upToDate, MAX_CANDIDATES).map(({ peerId, series: whole }) => {
+  const scored = spread(upToDate, MAX_CANDIDATES).flatMap(({ peerId, series: whole }) => {
     const series = unpack(pack(whole, end))
+    if (series.newest?.number !== end) return []
     const rest = judges.flatMap((judge) => (judge.peerId === peerId ? [] : judge.series))
     return { peerId, series, score: meanT(series, rest) + OUTSIDE_SAY * meanT(series, sample) }
   })

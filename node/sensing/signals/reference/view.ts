@@ -123,7 +123,7 @@ export class MeshView {
       ),
       running: idsOf(running),
       counted: idsOf(counted),
-      sites: Math.max(counted.length, cells().find(({ name }) => name === self.cell)?.sites ?? 0),
+      sites: sharers(cells().find(({ name }) => name === self.cell)?.sites ?? 0, counted),
     }
   }
 
@@ -148,9 +148,19 @@ export class MeshView {
   }
 }
 
+/**
+ * The number of sites that share a cell's weight. The chain's number already includes the silent sites that count, and a
+ * site that the cell has removed is still remembered here as stalled.
+ *
+ * @param listed - the chain's number, or 0 if it is not known
+ */
+function sharers(listed: number, feeds: readonly Feed[]): number {
+  return listed === 0 ? feeds.length : Math.max(listed, feeds.filter(({ isStalled }) => !isStalled).length)
+}
+
 /** However many sites a cell has, they share its weight. */
 function everySite(cell: Cell, feeds: readonly Feed[], peerId: string, shape: Shape): Others {
-  const weight = cell.weight / Math.max(cell.sites, feeds.length)
+  const weight = cell.weight / sharers(cell.sites, feeds)
   const others = feeds.flatMap((feed): Other[] =>
     feed.peerId === peerId || feed.isStalled || !isSameShape(feed.series, shape)
       ? []

@@ -4,6 +4,7 @@ import { comparisonText } from '../../../../node/sensing/signals/comparison-text
 import { meanFrequency } from '../../../../node/sensing/signals/frequency.ts'
 import { readingOf } from '../../../../node/sensing/signals/reference/rules.ts'
 import { resumeSlots, saveSlots } from '../../../../node/sensing/signals/reference/saved.ts'
+import { steadiest } from '../../../../node/sensing/signals/reference/steady.ts'
 import { MeshView } from '../../../../node/sensing/signals/reference/view.ts'
 import { SlotSeries } from '../../../../node/sensing/signals/sites.ts'
 import { compareSites } from '../../../../node/sensing/signals/compare.ts'
@@ -46,6 +47,43 @@ describe('the T of a site against the mesh', () => {
     seriesOf(mains, 75, 76, peer)
     expect(t()).to.be.above(0.99)
   })
+
+  it('does not lock after a pause with a site that has sent no slot since', () => {
+    const others = [other(0.5, seriesOf())]
+    expect(readingOf(seriesOf(mains, 100, 101, seriesOf()), { ownWeight: 0.5, others }).emissary).to.equal(0)
+  })
+
+  for (const isLarge of [false, true])
+    it(`gives no weight to silent sites once their cell has removed them, in a ${isLarge ? 'large' : 'small'} mesh`, () => {
+      const feeds = [0, 1, 2, 3].map((at) => ({ peerId: `${at}`, series: seriesOf(), isStalled: at > 1, counts: true }))
+      const tAmong = (sites: number): number => {
+        const view = new MeshView({
+          self: { peerId: '0', cell: 'own' },
+          cells: () => [{ name: 'own', weight: 1, sites, members: [] }],
+          feeds: () => new Map([['own', feeds]]),
+          isLarge: () => isLarge,
+          now: () => 0,
+        })
+        return readingOf(feeds[0]!.series, view.othersOf('0', SHAPE)).emissary
+      }
+      expect([tAmong(0), tAmong(4)]).to.eql([0, 0])
+      expect(tAmong(2)).to.be.above(0.99)
+    })
+
+  for (const [trick, until, resumes] of [
+    ['has only one slot in common with the others', 0, 127],
+    ['leaves out the latest slots', 70, 128],
+  ] as const)
+    it(`does not let a liar stand for its cell who ${trick}`, () => {
+      const random = mulberry32(1)
+      const noisy = () => seriesOf((slot) => mains(slot) + random() / 50, 0, 128)
+      const lie = seriesOf(mains, resumes, resumes + 45, seriesOf(mains, 0, until))
+      const all = [lie, noisy(), noisy(), noisy()]
+      const sites = all.map((series, at) => ({ peerId: `${at}`, series, isStalled: false, counts: true }))
+      expect(steadiest(sites, []).map(({ peerId }) => peerId))
+        .to.have.length(2)
+        .and.not.include('0')
+    })
 
   it('gives a cell no more than its weight, however many sites it has, and gives a stalled site nothing', () => {
     const feed = (peerId, more = {}) => ({ peerId, series: seriesOf(), isStalled: false, counts: true, ...more })
