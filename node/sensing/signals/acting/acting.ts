@@ -4,7 +4,7 @@ import { warning, type Finding } from '../../../base/host/findings.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import type { SignalComparison, SignalSettings, WatchRow } from '../routes.ts'
 import { showCommand } from '../text.ts'
-import { Follower, type Listener } from './follower.ts'
+import { Follower, type Listener, type Rest } from './follower.ts'
 import { Publisher } from './publish.ts'
 import { SignalView, type SensorSignals } from './view.ts'
 
@@ -20,6 +20,7 @@ export class Acting {
   readonly #node: NodeContext
   readonly #listensUntil = performance.now() + FIRST_NEWS_MS
   readonly #followers = new Map<string, Follower>()
+  readonly #rest: Rest = { until: -Infinity }
   readonly #publishers = new Map<string, Publisher>()
 
   constructor(node: NodeContext, signals: SensorSignals) {
@@ -141,7 +142,7 @@ export class Acting {
   #follow(name: string): Follower {
     const { meshTime, history } = this.#node
     const source = this.view.sourceOf(name)
-    const follower = new Follower(name, source, meshTime.now, source.isLocked() ?? history.isLocked())
+    const follower = new Follower(name, source, meshTime.now, this.#rest, source.isLocked() ?? history.isLocked())
     this.#followers.set(name, follower)
     return follower
   }

@@ -2,7 +2,7 @@ import { LockChanges } from '../../coherence/index.ts'
 import type { WatchRow } from '../routes.ts'
 import { Beats, type Rhythm } from './beats.ts'
 
-/** A signal with many sites is examined less often, so that this takes at most a twentieth of the time. */
+/** Signals with many sites are examined less often, so that all of them together take at most a twentieth of the time. */
 const REST_FACTOR = 20
 /** Rest that was not needed is saved up to this much, so that one slow look does not delay the next. */
 const SAVED_REST_MS = 5000
@@ -28,6 +28,12 @@ export interface Listener {
   onRow(row: WatchRow): void
 }
 
+/** The followers of one node share this. */
+export interface Rest {
+  /** Monotonic milliseconds. */
+  until: number
+}
+
 /** Follows the lock and the beats of one signal, for as long as somebody listens. */
 export class Follower {
   readonly listeners = new Set<Listener>()
@@ -41,9 +47,10 @@ export class Follower {
   #rhythm: Rhythm | undefined
   #lag = { at: -Infinity, value: undefined as Lag | undefined }
   #timer: NodeJS.Timeout | undefined
-  #restsUntil = -Infinity
+  readonly #rest: Rest
 
-  constructor(signal: string, source: Source, now: () => number, isLocked: boolean) {
+  constructor(signal: string, source: Source, now: () => number, rest: Rest, isLocked: boolean) {
+    this.#rest = rest
     this.#signal = signal
     this.#source = source
     this.#now = now
@@ -59,7 +66,7 @@ export class Follower {
 
   /** Something has arrived that may change the lock or the phase. */
   touch(): void {
-    this.#timer ??= setTimeout(() => this.#look(), Math.max(0, this.#restsUntil - performance.now())).unref()
+    this.#timer ??= setTimeout(() => this.#look(), Math.max(0, this.#rest.until - performance.now())).unref()
   }
 
   /** Announces a change of the lock. */
@@ -85,7 +92,7 @@ export class Follower {
     if (isLocked !== undefined && change !== undefined) this.change(isLocked, this.#now(), change.skipped)
     this.#updateBeats()
     const restMs = REST_FACTOR * (performance.now() - began)
-    this.#restsUntil = Math.min(began + LONGEST_REST_MS, Math.max(this.#restsUntil, began - SAVED_REST_MS) + restMs)
+    this.#rest.until = Math.min(began + LONGEST_REST_MS, Math.max(this.#rest.until, began - SAVED_REST_MS) + restMs)
   }
 
   #updateBeats(): void {

@@ -4,7 +4,7 @@ import { isLockedAt, type Weigh } from '../oscillators/oscillator.ts'
 import { compareLevels } from '../pairs.ts'
 import { readingOf } from '../reference/rules.ts'
 
-/** The lock of sensors is judged among at most this many, because each is compared with all others. */
+/** The lock of sensors is judged among this many, or one of each operator, because each is compared with all others. */
 const MAX_JUDGED = 16
 
 export interface Sensor extends Site {
@@ -36,10 +36,17 @@ export function isSensorLocked(site: Sensor, all: readonly Sensor[], weigh: Weig
 export function lockedSensors(all: readonly Sensor[], weigh: Weigh): Sensor[] {
   const sorted = all.toSorted((a, b) => (a.peerId < b.peerId ? -1 : 1))
   // Every operator gets a place before any gets a second one.
-  const ranked = [...Map.groupBy(sorted, ({ cell }) => cell).values()].flatMap((sites) => [...sites.entries()])
+  const byCell = Map.groupBy(sorted, ({ cell }) => cell)
+  const ranked = [...byCell.values()].flatMap((sites) => [...sites.entries()])
   const judged = ranked
     .toSorted(([a], [b]) => a - b)
-    .slice(0, MAX_JUDGED)
+    .slice(0, Math.max(MAX_JUDGED, byCell.size))
     .map(([, site]) => site)
-  return judged.filter((site) => isSensorLocked(site, judged, weigh, true))
+  // A sensor with a rhythm or slot of its own would be a lone site, which only has its own word for its lock.
+  const weighted = weigh(judged)
+  const weights = judged.map((site) =>
+    weighted.reduce((sum, other) => sum + (isSameShape(site, other) ? other.weight : 0), 0),
+  )
+  const usual = judged[weights.indexOf(Math.max(...weights))]
+  return judged.filter((site) => isSameShape(usual!, site) && isSensorLocked(site, judged, weigh, true))
 }

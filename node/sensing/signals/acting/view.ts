@@ -4,7 +4,7 @@ import { authorIdentities } from '../exchange.ts'
 import { Oscillators } from '../oscillators/driver.ts'
 import { compareGroup, groupOf, rowsOf, type Group } from '../oscillators/group.ts'
 import { isSameRhythm, midpointOf, phaseAt, trimmedMidpoint, wrapped } from '../oscillators/motion.ts'
-import { weighBy, type Heard, type Weigh } from '../oscillators/oscillator.ts'
+import { holdAThird, weighBy, type Heard, type Weigh } from '../oscillators/oscillator.ts'
 import type { Identity } from '../oscillators/peers.ts'
 import { track } from '../oscillators/tracking.ts'
 import type { SignalComparison } from '../routes.ts'
@@ -50,7 +50,8 @@ export class SignalView {
     if (sensors === undefined) return { ...compareGroup(name, group, nowS, reference), oscillators }
     const first = this.#signals.sitesOf(name).find(({ peerId }) => peerId === sensors.sites[0]!.peerId)!
     const behind = isSameRhythm(rhythmHz, hertzOf(first)) ? track(first, nowS) : undefined
-    return { ...sensors, sites: [...sensors.sites, ...rowsOf(group, behind, nowS)], oscillators }
+    const rows = rowsOf(group, behind, nowS, first.newest?.boundMs)
+    return { ...sensors, sites: [...sensors.sites, ...rows], oscillators }
   }
 
   sourceOf(name: string): Source {
@@ -90,7 +91,10 @@ export class SignalView {
   #parts(name: string): { own: Sensor | undefined; sensors: Sensor[]; group: Group | undefined } {
     const sensors = this.#sensors(name)
     const own = sensors.find(({ isOwn }) => isOwn)
-    return { own, sensors, group: own === undefined ? this.#group(name) : undefined }
+    const hasGroup =
+      own === undefined &&
+      (this.oscillators.own.has(name) || holdAThird(this.oscillators.heard(name), sensors, this.#weigh))
+    return { own, sensors, group: hasGroup ? this.#group(name) : undefined }
   }
 
   #followed(name: string, rhythmHz: number): Heard['sensors'] {

@@ -1,3 +1,4 @@
+import { areClocksTooCoarse } from '../../coherence/index.ts'
 import type { SignalComparison, SignalSite } from '../routes.ts'
 import { isSameRhythm, phaseAt, reachedBy, wrapped, type Motion } from './motion.ts'
 import { agree, type Oscillator, type Weigh } from './oscillator.ts'
@@ -62,8 +63,13 @@ export function groupOf({ self, own, heard, weigh, nowS }: Seen): Group | undefi
   }
 }
 
-/** The rows of the oscillators in a comparison. Their lags are those of this moment, behind `reference`. */
-export function rowsOf(group: Group, reference: Motion | undefined, nowS: number): SignalSite[] {
+/**
+ * The rows of the oscillators in a comparison. Their lags are those of this moment, behind `reference`.
+ *
+ * @param boundMs - the error of the reference's times, if it is a sensor
+ */
+export function rowsOf(group: Group, reference: Motion | undefined, nowS: number, boundMs = 0): SignalSite[] {
+  const isCoarse = areClocksTooCoarse(2 * Math.PI * group.rhythmHz, boundMs)
   return group.members.map(({ peerId, name, rhythmHz, motion, isLocked }, at) => {
     const isAlike = isSameRhythm(group.rhythmHz, rhythmHz)
     const isComparable = isAlike && motion !== undefined && reference !== undefined
@@ -81,8 +87,11 @@ export function rowsOf(group: Group, reference: Motion | undefined, nowS: number
       locked: isLocked && isAlike,
       nEff: 0,
       falseAlarm: 0,
-      lag: behind === undefined ? null : { degrees: 360 * behind, ms: (1000 * behind) / rhythmHz, errorDegrees: 0 },
-      clocksTooCoarse: false,
+      lag:
+        behind === undefined || isCoarse
+          ? null
+          : { degrees: 360 * behind, ms: (1000 * behind) / rhythmHz, errorDegrees: 0.36 * rhythmHz * boundMs },
+      clocksTooCoarse: isComparable && isCoarse,
     }
   })
 }

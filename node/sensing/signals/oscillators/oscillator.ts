@@ -96,11 +96,12 @@ export class Oscillator {
   }
 
   #steered(agreed: Motion, timeS: number, heard: Heard): Motion {
-    const { sensors, weigh } = heard
+    const { sensors, peers, self, weigh } = heard
     const steadyHertz = this.#steadyHertz
     this.#steadyHertz = undefined
     // The last slots before the sensors lost their lock may already have been noise.
-    if (sensors.length === 0) return { ...agreed, hertz: steadyHertz ?? this.#paced(agreed.hertz, heard) }
+    if (!holdAThird(sensors, self === undefined ? peers : [...peers, self], weigh))
+      return { ...agreed, hertz: steadyHertz ?? this.#paced(agreed.hertz, heard) }
     const weighted = weigh(sensors)
     this.#steadyHertz = trimmedMidpoint(weighted.map(({ motion, weight }) => ({ value: motion.steadyHertz, weight })))
     return midpointOf(weighted, timeS, phaseAt(agreed, timeS))
@@ -129,6 +130,14 @@ export class Oscillator {
     const all = weigh<Member & { value: number }>(self === undefined ? settled : [...settled, { ...self, value: 1 }])
     return Math.min(reachedBy(all, 2 / 3), Math.max(...others.map(({ value }) => value)))
   }
+}
+
+/** Whether the operators of `some` have a third of the weight beside those of `others`, so that they cannot all be liars. */
+export function holdAThird(some: readonly Member[], others: readonly Member[], weigh: Weigh): boolean {
+  if (some.length === 0) return false
+  const cells = new Set(some.map(({ cell }) => cell))
+  const shares = weigh([...some, ...others]).map(({ cell, weight }) => ({ value: Number(cells.has(cell)), weight }))
+  return reachedBy(shares, 1 / 3) === 1
 }
 
 export function isLockedAt(t: number, wasLocked: boolean): boolean {

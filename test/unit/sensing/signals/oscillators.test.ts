@@ -1,6 +1,7 @@
 import { expect } from 'chai'
 import { mulberry32 } from '../../../../node/sensing/coherence/index.ts'
 import { lockedSensors } from '../../../../node/sensing/signals/acting/sensors.ts'
+import { groupOf, rowsOf } from '../../../../node/sensing/signals/oscillators/group.ts'
 import { wrapped } from '../../../../node/sensing/signals/oscillators/motion.ts'
 import { Oscillator, weighBy } from '../../../../node/sensing/signals/oscillators/oscillator.ts'
 import { PeerOscillators } from '../../../../node/sensing/signals/oscillators/peers.ts'
@@ -72,6 +73,32 @@ describe('an oscillator', () => {
     expect(oscillator.motion!.turns).to.be.closeTo(0.1, 1e-9)
   })
 
+  it('follows sensors only if their operators have a third of the weight', () => {
+    const weigh = weighBy(['a', 'b', 'c', 'd'].map((cell) => ({ cell, weight: 1 })))
+    const at = (cell: string, turns: number) => ({
+      peerId: cell,
+      cell,
+      motion: { timeS: 0, turns, hertz: 1, steadyHertz: 1 },
+    })
+    const turnsWith = (...cells: string[]): number => {
+      const oscillator = new Oscillator(1, at('a', 0.1).motion)
+      const [peers, sensors] = [[at('b', 0.1), at('c', 0.1)], cells.map((cell) => at(cell, 0.4))]
+      oscillator.step(1, { peers, sensors, hasSensors: true, weigh, self: at('a', 0) })
+      return oscillator.motion!.turns
+    }
+    expect(turnsWith('d', 'd', 'd')).to.be.closeTo(0.1, 1e-9)
+    expect(turnsWith('c', 'd')).to.be.closeTo(0.4, 1e-9)
+  })
+
+  it('shows no lag behind a sensor whose times are too coarse for it', () => {
+    const motion = { timeS: 0, turns: 0, hertz: 50 }
+    const [self, own] = [{ peerId: 'p', name: 'p', cell: 'one' }, new Oscillator(50, motion)]
+    const group = groupOf({ self, own, heard: [], weigh: weighBy([]), nowS: 0 })!
+    const rowAt = (boundMs: number) => rowsOf(group, { ...motion, turns: 0.25 }, 0, boundMs)[0]!
+    expect(rowAt(10)).to.include({ lag: null, clocksTooCoarse: true })
+    expect(rowAt(0.5).lag).to.deep.equal({ degrees: 90, ms: 5, errorDegrees: 9 })
+  })
+
   it('keeps a bounded number of peers, and refuses a frequency far from the rhythm', () => {
     const peers = new PeerOscillators()
     const oscillators = Array.from({ length: 32 }, (_, k) => ({ ...NEWS, name: `n${k}` }))
@@ -130,6 +157,17 @@ describe('oscillators beside sensors of the mains', () => {
       expect(oscillator.motion!.hertz).to.be.closeTo(hertzAt(endS), 0.012)
       expect(group.spreadDegrees).to.be.below(0.01)
     })
+
+  it('do not believe one sensor that takes a slot of its own and calls itself locked', () => {
+    const standing = { state: 'collapsed', leftS: null, frequencyHz: null } as const
+    const sensor = (peerId: string, slotUs: number) => {
+      const series = new SlotSeries({ omega: 100 * Math.PI, slotUs })
+      return { ...series, peerId, name: peerId, cell: 'one', isOwn: false, standing }
+    }
+    const liar = sensor('a', 2e6)
+    expect(lockedSensors([liar, sensor('b', 1e6), sensor('c', 1e6)], weighBy([]))).to.deep.equal([])
+    expect(lockedSensors([liar], weighBy([]))).to.deep.equal([liar])
+  })
 
   it('are never steered by noise', () => {
     const random = mulberry32(SEED)
