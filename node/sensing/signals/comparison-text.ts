@@ -14,14 +14,14 @@ function stateText(site: SignalSite): string {
 }
 
 /** One line for each standing that the sites have in the chain. */
-function chainText(sites: readonly SignalSite[]): string {
+function chainText({ sites, chainReference }: SignalComparison): string {
   const groups = Map.groupBy(
     sites.filter(({ chain }) => chain !== undefined),
     ({ chain }) => chain!.state,
   )
   const lines = [...groups.values()].map((group) => {
     const slowest = group.reduce((a, b) => ((b.chain!.leftS ?? 0) > (a.chain!.leftS ?? 0) ? b : a))
-    return `chain: ${standingText(slowest.chain!)} (${printable(someOf(group.map(({ name }) => name)))})\n`
+    return `chain: ${standingText(slowest.chain!, chainReference)} (${printable(someOf(group.map(({ name }) => name)))})\n`
   })
   return lines.join('')
 }
@@ -51,7 +51,7 @@ export function comparisonText(signal: SignalComparison, width: number | undefin
   const together = signal.isLimited
     ? 'unknown here, because this node lacks the right signal.read; ask a full node'
     : togetherText(signal)
-  const head = `together: ${together}\n${table}${measured ? spanText(measured) : ''}${chainText(sites)}`
+  const head = `together: ${together}\n${table}${measured ? spanText(measured) : ''}${chainText(signal)}`
   if (input === null) return head
   const { source, times, readings, dropped, bad, skipped = 0, problem } = input
   const others = skipped === 0 ? '' : `; ${skipped} messages without the field`

@@ -134,6 +134,10 @@ const comparison = z
     compared: count.describe('Sites that count in `together`'),
     reference: z.string().describe('The name of the site that lags are measured against'),
     sites: z.array(site).describe('The reference comes first'),
+    chainReference: z
+      .literal('mesh')
+      .exactOptional()
+      .describe('Present while the chain compares its sites with each other'),
     isLimited: z
       .literal(true)
       .exactOptional()

@@ -139,7 +139,8 @@ function serviceOf(
     compare(name, reference) {
       const sites = sitesOf(name)
       if (sites.length === 0) return undefined
-      return { ...compareSites(name, sites, reference), input: own.get(name)?.input ?? null }
+      const chain = node.reference() === 'mesh' && { chainReference: 'mesh' as const }
+      return { ...compareSites(name, sites, reference), ...chain, input: own.get(name)?.input ?? null }
     },
     slots(name, peerId = self.peerId) {
       const site = sitesOf(name).find((one) => one.peerId === peerId)

@@ -1,12 +1,14 @@
-import type { Outlook, Standing } from '../../../sensing/coherence/schemas.ts'
+import type { CoherenceDocument, Outlook, Standing } from '../../../sensing/coherence/schemas.ts'
 import { duration } from './format.ts'
 import { locale, t } from './words.ts'
 
 /** Whether a site's signal has collapsed, and if not, why. */
-export function standingOf(standing: Standing | undefined): string {
+export function standingOf(standing: Standing | undefined, reference: CoherenceDocument['reference']): string {
   if (standing?.state === 'collapsed') return t('steady')
   if (standing?.state === 'unsteady') return t('not steady')
   if (standing?.state === 'warming') return t('warming up, about {0} left', leftOf(standing))
+  if (standing?.state === 'off-rhythm' && reference === 'mesh')
+    return t('not in step with the others, at {0}', rhythmOf(standing))
   if (standing?.state === 'off-rhythm') return t('off the nominal rhythm, at {0}', rhythmOf(standing))
   return t('not yet confirmed')
 }

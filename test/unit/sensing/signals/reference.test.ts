@@ -157,6 +157,13 @@ describe('the frequency of a site', () => {
     expect(meanFrequency(seriesOf((slot) => mains(slot) + (slot > 50 ? 0.3 : 0)))).to.equal(null)
   })
 
+  it('is not blamed for a missing lock while the mesh is the reference', () => {
+    const standing = { state: 'off-rhythm', leftS: null, frequencyHz: 50.02 } as const
+    const compared = compareSites('mains', [{ ...seriesOf(), peerId: 'a', name: 'a', isOwn: true, standing }])
+    const text = comparisonText({ ...compared, chainReference: 'mesh', input: null }, undefined)
+    expect(text).to.include('chain: steady, but not in step with two thirds of the weight')
+  })
+
   it('is shown for each site, and an island has no lag', () => {
     const site = (name, grid) => ({ ...seriesOf(grid), peerId: name, name, isOwn: false })
     const sites = [

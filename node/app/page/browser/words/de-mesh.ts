@@ -51,6 +51,7 @@ export const deMesh = {
   'not yet confirmed': 'noch nicht bestätigt',
   'warming up, about {0} left': 'läuft sich ein, noch etwa {0}',
   'off the nominal rhythm, at {0}': 'neben dem Nennrhythmus, mit {0}',
+  'not in step with the others, at {0}': 'nicht im Takt mit den anderen, mit {0}',
   'another frequency': 'einer anderen Frequenz',
   'a cycle of {0} h': 'einer Periode von {0} h',
   Pins: 'Pins',

@@ -33,7 +33,7 @@ export function signalView(signal: SignalComparison): TemplateResult {
     site.inStep === null ? '' : decimal(site.inStep, 3),
     ...ofFrequency(frequencyOf(site)),
     STATES[site.state],
-    ...ofChain(site.chain === undefined ? '' : standingOf(site.chain)),
+    ...ofChain(site.chain === undefined ? '' : standingOf(site.chain, signal.chainReference)),
   ])
   return html`<section>
     <h2>${t('Signal “{0}” by site', name)}</h2>

@@ -187,7 +187,7 @@ export default class MeshRoom extends Room {
                 <th scope="row"><button class="link" @click=${() => this.#choose(node)}>${node.name}</button></th>
                 <td>${node.cell}</td>
                 <td>${node.role}</td>
-                <td>${hasSignals ? signalOf(node) : connectionOf(node)}</td>
+                <td>${hasSignals ? signalOf(node, this.#coherence.value?.reference) : connectionOf(node)}</td>
                 ${hasSignals ? html`<td class="number">${node.t === null ? '' : decimal(node.magnitudeSquared, 2)}</td>` : nothing}
                 <td class="number wide">${node.roundTripMs === null ? '' : milliseconds(node.roundTripMs)}</td>
                 <td class="wide">${node.version}</td>
@@ -289,11 +289,14 @@ function connectionOf({ isConnected, isSelf }: MeshNode): string {
   return isSelf ? t('this node') : isConnected ? t('connected') : t('not connected')
 }
 
-function signalOf({ isConnected, isSelf, t: heard, dissents, collapsed, standing }: MeshNode): string {
+function signalOf(
+  { isConnected, isSelf, t: heard, dissents, collapsed, standing }: MeshNode,
+  reference: Parameters<typeof standingOf>[1],
+): string {
   if (!isConnected && !isSelf) return t('not connected')
   if (heard === null) return t('none')
   if (dissents && collapsed) return t('out of phase')
-  return collapsed ? t('steady') : standingOf(standing)
+  return collapsed ? t('steady') : standingOf(standing, reference)
 }
 
 customElements.define('mesh-room', MeshRoom)
