@@ -98,23 +98,31 @@ describe('folders whose home cell is restored from a backup', function () {
     assert.deepEqual(filesIn('friend-docs'), files)
   })
 
-  it('name the way out if access was changed on both sides, and a recovery then admits that changes are missing', async () => {
+  it('name a way out that works if access was changed on both sides, and a recovery admits that changes are missing', async () => {
     await add('forked', ' --with friend')
     await held('forked')
     await backUp('--secrets --content')
     await did('desk', 'folder share forked friend --as reader')
     await did('desk', 'folder share forked friend --as writer')
+    await writeFile(path('forked/notes'), 'only at the host')
     await held('forked')
     await mesh.end('friend')
-    await restore(loseNode)
+    await restore(() => Promise.all([loseNode(), rm(path('forked/notes'))]))
     await says('desk', 'folder status forked --wait', /in sync/)
     await did('desk', 'folder key add forked')
     await writeFile(path('forked/thesis'), 'second draft')
     await mesh.run('friend')
     await says('desk', 'folder status forked --wait', /friend: refused .*kairos folder rm \w+ --everywhere/)
-    const { code, stdout, stderr } = await recover('forked.key')
+    const { code, stdout, stderr, files } = await recover('forked.key')
     assert.equal(code, 1)
     assert.match(stdout + stderr, /was restored to an earlier state, and its later changes are missing/)
+    assert.deepEqual(files, { thesis: 'first draft', notes: 'only at the host' })
+    const [, remove] = /kairos (folder rm \w+ --everywhere)/.exec((await run('desk', 'folder status forked')).stdout)!
+    await did('desk', `${remove} --yes`)
+    await did('desk', `folder add ${path('forked')} --key-file ${path('anew.key')} --with friend`)
+    await held('forked')
+    const anew = await recover('anew.key')
+    assert.deepEqual([anew.code, anew.files], [0, filesIn('forked')], anew.stderr)
   })
 
   it('get their content from the host if the backup has none, and one that is lost blocks no other', async () => {
