@@ -41,7 +41,6 @@ export class MemoryVersions {
       async *history() {
         yield* history.map(({ id }) => id).reverse()
       },
-      rootOf: async (wanted) => history.find(({ id }) => id === wanted)!.root,
       version: async (wanted) => {
         const version = history.find(({ id }) => id === wanted)!
         return { ...version, isOwn: this.#writers.get(wanted) === writer }

@@ -185,10 +185,6 @@ export class Vault implements VersionStore {
     }
   }
 
-  async rootOf(id: string, signal: AbortSignal): Promise<string> {
-    return (await this.version(id, signal)).root!
-  }
-
   async version(id: string, signal: AbortSignal): Promise<SyncVersion> {
     if (this.opened === undefined) await this.open(signal)
     return this.#syncVersionOf(await readVersion(this.get(signal), id, this.address.id))

@@ -35,7 +35,7 @@ export async function* findStored<File extends Sought>(
   }
 
   async function* inVersion(id: string): AsyncGenerator<File> {
-    const root = await store.rootOf(id, signal)
+    const { root } = await store.version(id, signal)
     const found: Array<[File, Located]> = []
     if (root !== undefined) for await (const one of listed([root], '', [...left])) found.push(one)
     while (found.length > 0) {

@@ -91,8 +91,6 @@ export interface VersionStore extends VersionReader {
   head(signal: AbortSignal): Promise<Version>
   /** Yields the ids of the versions that the home cell keeps, newest first. */
   history(signal: AbortSignal): AsyncIterable<string>
-  /** Returns the reference of a version's top directory. */
-  rootOf(id: string, signal: AbortSignal): Promise<string | undefined>
   version(id: string, signal: AbortSignal): Promise<Version>
   room(): Promise<Room>
   /** Counts the bytes that the node has sent. It is undefined if a commit sends nothing, because this node takes it. */
