@@ -48,22 +48,23 @@ async function* blocksOf(
 ): AsyncGenerator<Block> {
   const root = CID.parse(pin.cid)
   const held = await node.content.local.get(root)
-  const isHeld = held?.state === 'pinned' && held.mode === pin.mode
-  if (isHeld && (yield* heldBlocks(node, root, written))) return
+  // A walk ends at the first lost block, so what this node has of an incomplete pin is written first.
+  if (held?.mode === pin.mode && (yield* heldBlocks(node, root, written))) return
   yield* walkedBlocks(node, pin, signal)
 }
 
 /** @returns whether these were all; a block may be damaged, and the pin may be removed meanwhile */
 async function* heldBlocks({ content }: Source, root: CID, written: Set<string>): AsyncGenerator<Block, boolean> {
+  let isWhole = (await content.local.get(root))?.state === 'pinned'
   for (let after: Uint8Array | undefined; ;) {
     const page = await content.local.blocksOf(root, { limit: PAGE_BLOCKS, ...(after && { after }) })
     for (const cid of page) {
       if (written.has(nameOf(cid))) continue
       const bytes = await content.stored(cid)
-      if (bytes === undefined) return false
-      yield { cid, bytes }
+      if (bytes === undefined) isWhole = false
+      else yield { cid, bytes }
     }
-    if (page.length < PAGE_BLOCKS) return (await content.local.get(root))?.state === 'pinned'
+    if (page.length < PAGE_BLOCKS) return isWhole && (await content.local.get(root))?.state === 'pinned'
     after = page.at(-1)!.multihash.bytes
   }
 }
