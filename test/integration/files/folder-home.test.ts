@@ -141,7 +141,7 @@ describe('the home cell of a folder, with three full nodes and a light device', 
     const lost = await synced(3)
     await Promise.all(['a', 'b', 'c'].map((node) => cell.end(node)))
     await rm(path('a'), { recursive: true })
-    await did('a', 'restore', path('a.backup'))
+    assert.match((await run('a', 'restore', path('a.backup'))).stderr, /lacks content/)
     await cell.run('a')
     await eventually('the device has uploaded the later file again', async () => (await synced(1)) !== lost)
     await did('desk', 'repo', 'gc')

@@ -61,6 +61,8 @@ class Home {
   readonly hosted = new Map()
   readonly node: any = {
     cellState: this,
+    mesh: { state: { operators: [] } },
+    network: { libp2p: { peerId: peerIdFromPrivateKey(OWNER.key), getPeers: () => [] } },
     clock: steadyClock(() => this.now),
     membership: {
       self: { peerId: OWNER.peerId, cell: 'alpha' },
@@ -75,7 +77,12 @@ class Home {
       stored: async (cid) => this.blocks.get(nameOf(cid)),
       sizeOf: async (cid) => this.blocks.get(nameOf(cid))?.length,
       isHeldBy: async (_peer, cid) => !this.unsent.has(String(cid)),
+      has: async (cid) => this.blocks.has(nameOf(cid)),
       local: {
+        stat: async () => ({ pins: { failed: 0, pinning: 0 } }),
+        onDamaged: () => undefined,
+        get: async () => ({ state: this.isHeld ? 'pinned' : 'pinning' }),
+        isPinned: async () => this.isHeld,
         isStored: async (cid) => this.blocks.has(nameOf(cid)),
         hold: () => ({ add: async () => undefined, release: () => undefined }),
       },
