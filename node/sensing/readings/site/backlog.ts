@@ -9,6 +9,7 @@ const ROW_BYTES = 64
 const TAKEN_READINGS = 524_288
 const TAKEN_ROWS = 16_384
 const NUMBER_DIGITS = 16
+const UTC_SUFFIX = '/utc'
 /** Deleted rows fill the disk and slow every scan, so they are compacted once they have this size. */
 const COMPACT_AFTER_BYTES = 8_388_608
 
@@ -19,6 +20,8 @@ export type Kind = (typeof KINDS)[number]
 export interface Taken {
   columns: Columns
   keys: string[]
+  /** Whether all their times come from GNSS or PTP. */
+  isUtc: boolean
 }
 
 /** Runs a write of so many bytes, or throws if the site has no room for it. */
@@ -26,7 +29,8 @@ export type Room = (bytes: number, write: () => Promise<void>) => Promise<void>
 
 /**
  * The readings of one signal that the cell has not confirmed, as rows in the node's database. A row's key is
- * `row/SIGNAL/KIND/NUMBER/COUNT`. While `importing/SIGNAL` exists, the imported rows from that number on do not count.
+ * `row/SIGNAL/KIND/NUMBER/COUNT`, followed by `/utc` if its times are exact.
+ * While `importing/SIGNAL` exists, the imported rows from that number on do not count.
  * While `compact/SIGNAL` exists, a compaction of the deleted rows is due.
  */
 export class Backlog {
@@ -66,8 +70,8 @@ export class Backlog {
   }
 
   /** Resolves when the readings are durable. */
-  append(columns: Columns): Promise<void> {
-    const write = this.#write('live', columns).then(() => void (this.readings += columns.values.length))
+  append(columns: Columns, isUtc = false): Promise<void> {
+    const write = this.#write('live', columns, isUtc).then(() => void (this.readings += columns.values.length))
     this.#writes.add(write)
     return write.finally(() => this.#writes.delete(write))
   }
@@ -114,7 +118,7 @@ export class Backlog {
         if ((count += rows.at(-1)!.values.length) >= TAKEN_READINGS) break
       }
       if (keys.length === 0) return
-      yield { columns: joined(rows), keys }
+      yield { columns: joined(rows), keys, isUtc: keys.every((key) => key.endsWith(UTC_SUFFIX)) }
     }
   }
 
@@ -144,12 +148,13 @@ export class Backlog {
     return `row/${this.#name}/${kind}/${String(number).padStart(NUMBER_DIGITS, '0')}`
   }
 
-  async #write(kind: Kind, columns: Columns): Promise<void> {
+  async #write(kind: Kind, columns: Columns, isUtc = false): Promise<void> {
     const writes: Write[] = []
     let bytes = 0
     for (let at = 0; at < columns.values.length; at += ROW_READINGS) {
       const row = sliced(columns, at, at + ROW_READINGS)
-      writes.push({ type: 'put', key: `${this.#key(kind, this.next++)}/${row.values.length}`, value: toBytes(row) })
+      const key = `${this.#key(kind, this.next++)}/${row.values.length}${isUtc ? UTC_SUFFIX : ''}`
+      writes.push({ type: 'put', key, value: toBytes(row) })
       bytes += bytesOfRow(row.values.length)
     }
     this.bytes += bytes

@@ -33,6 +33,8 @@ export class KeptSignal implements Recorder {
   terms: Terms
   /** False once the signal has been removed. Its backlog is still handed in. */
   isRecording = false
+  /** Whether the sensor's own times come from GNSS or PTP. */
+  isUtc = false
   /** Why the last hand-in failed, and since when hand-ins fail, in monotonic milliseconds. */
   failure: { error: unknown; since: number; count: number } | undefined
   /** Why the last readings could not be written. */
@@ -46,11 +48,8 @@ export class KeptSignal implements Recorder {
   #flushTimer: NodeJS.Timeout | undefined
   #plan: { timer: NodeJS.Timeout; at: number } | undefined
   #askedAt = -Infinity
-  /** Undefined until the signal's settings are known. */
-  #isUtc: boolean | undefined
-  /** Whether an unwritten reading has a time that is not from UTC, and how many writes to the backlog had such readings. */
+  /** Whether an unwritten reading has a time that is not from UTC. */
   #hasOtherTimes = false
-  #otherWrites = 0
 
   constructor(terms: Terms, init: KeptSignalInit) {
     this.terms = terms
@@ -62,17 +61,11 @@ export class KeptSignal implements Recorder {
     return this.backlog.readings + this.#values.length
   }
 
-  /** What waits from earlier settings is not marked. */
-  setUtc(isUtc: boolean): void {
-    if (this.#isUtc === false && this.readings > 0) this.#otherWrites += 1
-    this.#isUtc = isUtc
-  }
-
   add(timeUs: number, value: number, isUntimed = false): void {
     if (!isReading(timeUs, value)) throw new RangeError('the reading cannot be kept')
     const flush = (): void => void this.sync().catch(() => undefined)
     this.#timesUs.push(timeUs)
-    this.#hasOtherTimes ||= isUntimed
+    this.#hasOtherTimes ||= isUntimed || !this.isUtc
     // The caller's own `sync` comes before the microtask, so it waits for its whole batch.
     if (this.#values.push(value) === ENOUGH_READINGS) queueMicrotask(flush)
     this.#flushTimer ??= setTimeout(flush, FLUSH_MS).unref()
@@ -83,10 +76,10 @@ export class KeptSignal implements Recorder {
     clearTimeout(this.#flushTimer)
     ;[this.#timesUs, this.#values, this.#flushTimer] = [[], [], undefined]
     if (columns.values.length === 0) return
-    this.#otherWrites += Number(this.#hasOtherTimes)
+    const isUtc = !this.#hasOtherTimes
     this.#hasOtherTimes = false
     try {
-      await this.backlog.append(columns)
+      await this.backlog.append(columns, isUtc)
     } catch (error) {
       this.refusal = messageOf(error)
       this.#init.onCount('refused', columns.values.length)
@@ -170,19 +163,17 @@ export class KeptSignal implements Recorder {
   }
 
   async #handInAll(): Promise<void> {
-    const [terms, before, otherWrites] = [this.terms, this.backlog.next, this.#otherWrites]
-    const isUtc = this.#isUtc === true && otherWrites === 0
+    const [terms, before] = [this.terms, this.backlog.next]
     await this.backlog.settled()
     let isSent = false
     for (const kind of KINDS) {
-      for await (const { columns, keys } of this.backlog.portions(kind, before)) {
+      for await (const { columns, keys, isUtc } of this.backlog.portions(kind, before)) {
         this.head = await this.#init.handIn(terms, kind, columns, isUtc)
         await this.backlog.drop(keys)
         this.#init.onCount('handed_in', columns.values.length)
         isSent = true
       }
     }
-    this.#otherWrites -= otherWrites
     await this.backlog.reclaim(this.#init.compact)
     if (!isSent && this.isRecording) this.head = await this.#init.handIn(terms, 'live', NO_READINGS)
   }

@@ -51,7 +51,7 @@ export class Site {
       await this.#store.put(TERMS + terms.signal, Buffer.from(JSON.stringify(terms)))
       const kept = this.signals.get(terms.signal) ?? (await this.#open(terms))
       kept.terms = terms
-      kept.setUtc(isUtc)
+      kept.isUtc = isUtc
       kept.isRecording = true
       void this.#ports.node.started.then(() => kept.plan(0))
       return kept

@@ -209,6 +209,18 @@ describe('the backlog of a site', () => {
     yield* [series(3), series(3), last]
   }
 
+  it('remembers through a restart which times are exact', async () => {
+    const rows = new Map()
+    const next = async () => (await Array.fromAsync((await opened(rows)).portions('live', 9)))[0]!
+    await (await opened(rows)).append(series(3))
+    await (await opened(rows)).append(series(3), true)
+    const mixed = await next()
+    assert.equal(mixed.isUtc, false)
+    await (await opened(rows)).drop(mixed.keys.slice(0, 1))
+    assert.equal((await next()).isUtc, true)
+    assert.equal((await opened(rows)).readings, 3)
+  })
+
   it('has all of an import or none of it, wherever the node dies', async () => {
     const lengths = new Set()
     for (let step = 0; step < 14; step++) {
