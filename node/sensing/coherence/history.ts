@@ -30,6 +30,8 @@ export interface History {
   isLocked(): boolean
   /** Calls `listener` at the moment of each change. */
   onLock(listener: (change: OwnLockChange) => void): void
+  /** Publishes a change of the mesh's lock. It is called for each epoch, because a period can be longer than an epoch. */
+  noteMeshLock(): void
   /** Records one point per report period. */
   readonly task: PeriodicTask
   /** Oldest first, later than `since` (ms), the last `limit` of them. */
@@ -56,18 +58,20 @@ export function createHistory({ config, coherence, pool, events, now }: HistoryI
     if (change !== undefined) for (const listener of listeners) listener(change)
   }
 
+  function globalNow(): CoherencePoint['global'] {
+    const { isUnknown, t, magnitudeSquared, collapsed } = pool.global()
+    return isUnknown ? UNKNOWN : { t, magnitudeSquared, collapsed }
+  }
+
   function look(): void {
     const { t, collapsed } = coherence.engine.own
     const heard = coherence.isLive
-    const global = pool.global()
     const point: CoherencePoint = {
       time: now(),
       t: heard ? [t.re, t.im] : null,
       magnitudeSquared: heard ? t.re ** 2 + t.im ** 2 : null,
       collapsed: heard ? collapsed : null,
-      global: global.isUnknown
-        ? UNKNOWN
-        : { t: global.t, magnitudeSquared: global.magnitudeSquared, collapsed: global.collapsed },
+      global: globalNow(),
     }
     tell(point)
     kept.push(point)
@@ -78,16 +82,20 @@ export function createHistory({ config, coherence, pool, events, now }: HistoryI
     events.publish('coherence', { ...now })
     // No sample announces that the signal has fallen silent.
     coherence.noteLock()
+    noteMeshLock(now.global)
+  }
+
+  function noteMeshLock(global = globalNow()): void {
     // A node that is cut off has not seen the mesh's collapse end.
-    if (!now.global.isUnknown && wasMeshCollapsed !== now.global.collapsed) {
-      wasMeshCollapsed = now.global.collapsed
-      events.publish('collapse', { scope: 'mesh', ...now.global })
-    }
+    if (global.isUnknown || wasMeshCollapsed === global.collapsed) return
+    wasMeshCollapsed = global.collapsed
+    events.publish('collapse', { scope: 'mesh', ...global })
   }
 
   return {
     isLocked: () => changes.isLocked,
     onLock: (listener) => void listeners.push(listener),
+    noteMeshLock,
     task: { name: 'coherence history', everyMs, delayMs: everyMs, run: look },
     points: ({ since = 0, limit }) => kept.filter(({ time }) => time > since).slice(-limit),
   }

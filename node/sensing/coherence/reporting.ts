@@ -100,7 +100,11 @@ export async function create(node: EarlyContext): Promise<RunningFeature<Reporti
       await coherence.start()
       await summaries.start()
       await publisher.start()
-      mesh.onFinal(() => void (mesh.isCurrent && publisher.advanced()))
+      mesh.onFinal(() => {
+        if (!mesh.isCurrent) return
+        publisher.advanced()
+        history.noteMeshLock()
+      })
       if (node.cellState !== undefined) wakeOnSilence(node, pool)
       reference.first.start()
       await authors.start()

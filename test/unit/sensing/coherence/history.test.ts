@@ -54,6 +54,14 @@ describe('coherence history', () => {
     expect(points(10, first!.time)).to.deep.equal([second, third])
   })
 
+  it('tells a lock of the mesh that is shorter than a period', () => {
+    for (const collapsed of [true, true, false]) {
+      global.collapsed = collapsed
+      history.noteMeshLock()
+    }
+    expect(flips().map(({ scope, collapsed }) => `${scope} ${collapsed}`)).to.deep.equal(['mesh true', 'mesh false'])
+  })
+
   it('tells a collapse, and its end when the signal falls silent', async () => {
     own = { ...own, collapsed: true }
     await until(() => flips().length === 1)
