@@ -4,7 +4,7 @@ import type { CellState } from '../../mesh/cell/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Caller } from '../../base/http/caller.ts'
 import { removeName, setName, showNameHistory, unfollowName } from '../../files/names/index.ts'
-import { claimsOn, follows, KEPT_FOR } from '../../files/pins/index.ts'
+import { ALSO_KEPT_FOR, claimsOn, follows, KEPT_FOR, withoutKey } from '../../files/pins/index.ts'
 
 /** The caller's right to the model has been checked, and covers the name and the pins that make it up. */
 const REGISTRY: Caller = { name: 'models', right: 'admin' }
@@ -111,13 +111,13 @@ export class Catalog {
 
   async #keep(name: string, cid: string): Promise<void> {
     const pin = pinOf(this.#cell.tree, cid)
-    // A claim that the owner made by hand is not the registry's to end later.
-    if (pin === undefined || claimsOn(this.#cell.tree, pin).some(({ by }) => by === 'owner')) return
-    await this.#node.operations.pins.add(
-      cid,
-      { metadata: { ...pin.metadata, [KEPT_FOR]: name } },
-      this.#node.api.stopping,
-    )
+    if (pin === undefined) return
+    const isClaimed = claimsOn(this.#cell.tree, pin).some(({ by }) => by === 'owner')
+    if (isClaimed && KEPT_FOR in pin.metadata) return
+    // A claim that a person made is not the registry's to end later, but it must last while the registry relies on it.
+    const key = isClaimed ? ALSO_KEPT_FOR : KEPT_FOR
+    const request = { metadata: { ...pin.metadata, [key]: name }, expires: null, mode: 'recursive' } as const
+    await this.#node.operations.pins.add(cid, request, this.#node.api.stopping)
   }
 
   async #release(name: string, kept: readonly string[]): Promise<void> {
@@ -129,5 +129,8 @@ export class Catalog {
       const isClaimed = pin !== undefined && claimsOn(this.#cell.tree, pin).some(({ by }) => by === 'owner')
       if (isClaimed && !kept.includes(cid)) await pins.remove(cid, signal)
     }
+    const shared = await pins.list({ metadata: { [ALSO_KEPT_FOR]: name } }, { limit: 100, order: 'cid' }, signal)
+    for (const { cid, metadata } of shared.pins)
+      if (!kept.includes(cid)) await pins.add(cid, { metadata: withoutKey(metadata, ALSO_KEPT_FOR) }, signal)
   }
 }

@@ -26,7 +26,7 @@ export {
 } from './marks/mark-commands.ts'
 export { markRights, marksAskedBy } from './marks/mark-rights.ts'
 export { markedPin, markedStatus } from './marks/marked-documents.ts'
-export { KEPT_FOR } from './marks/marks.ts'
+export { ALSO_KEPT_FOR, KEPT_FOR, withoutKey } from './marks/marks.ts'
 export { contentMeant } from './meant.ts'
 export {
   changesMarks,

@@ -46,6 +46,20 @@ describe('the pin of a model, on a full and a light node', function () {
     await did('light', `name set notes ${other} --token ${onLight}`)
   })
 
+  it('keeps a version for a rollback although a token had pinned it first, and leaves that pin to the token', async () => {
+    const add = async (version: string) => {
+      await writeFile(stage.path('tuned.gguf'), tinyLlama(version))
+      return (await stage.json('full', ['model', 'add', stage.path('tuned.gguf'), '--name', 'tuned', '--keep', '1']))
+        .cid
+    }
+    const [first, token] = [await add('first'), await tokenOf('pin.read', 'pin.write')]
+    await did('full', `pin add ${first} --token ${token}`)
+    await add('second')
+    expect(await refusal('full', `pin rm ${first} --token ${token}`)).to.include('model.write')
+    await add('third')
+    await did('full', `pin rm ${first} --token ${token}`)
+  })
+
   it('is named by doctor after the owner has removed it', async () => {
     await did('full', `pin rm ${model}`)
     await did('full', 'pin rm @tiny')

@@ -4,7 +4,7 @@ import { strongestTerms, type Terms } from '../../../../consensus/cell-state/ind
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { Caller } from '../../../base/http/caller.ts'
 import { ALL_RESOURCES, mayAccess } from '../../../base/http/rights.ts'
-import { EPOCH_PIN_NAME, KEPT_FOR } from '../marks/marks.ts'
+import { ALSO_KEPT_FOR, EPOCH_PIN_NAME, KEPT_FOR } from '../marks/marks.ts'
 import { claimantOf, OWNER, type ClaimedPin } from './claims.ts'
 
 export type ClaimChange = readonly [cid: string, before: ClaimedPin | undefined, after: ClaimedPin | undefined]
@@ -92,7 +92,8 @@ export function featureClaims(pin: ClaimedPin | undefined): Map<string, Terms> {
     const [{ kind, id }, { name, metadata }] = [claimantOf(by), pin!]
     // The name still counts after somebody has pinned the epochs too, or they could be removed in two steps.
     if (by === OWNER && EPOCH_PIN_NAME.test(name)) found.set('epochs', terms)
-    if (by === OWNER && KEPT_FOR in metadata) found.set(`model:${metadata[KEPT_FOR]}`, terms)
+    for (const key of [KEPT_FOR, ALSO_KEPT_FOR])
+      if (by === OWNER && key in metadata) found.set(`model:${metadata[key]}`, terms)
     if (kind === 'name' && metadata['type'] === 'model') found.set(`model:${id}`, terms)
     if (by !== OWNER && kind !== 'name') found.set(by, terms)
   }
@@ -102,12 +103,18 @@ export function featureClaims(pin: ClaimedPin | undefined): Map<string, Terms> {
 /** @throws {CodedError} E_FORBIDDEN if a change ends a feature's claim, or keeps less, fewer copies, or for a shorter time */
 export function requireOwnersRights(caller: Caller, changes: readonly ClaimChange[]): void {
   if (caller.may === undefined) return
-  for (const [cid, before, after] of changes) {
+  // The claim of a name moves on to the next version, so it does not make up for a claim that keeps this one.
+  const lasting = changes.map(([cid, before, after]): ClaimChange => [cid, withoutNames(before), withoutNames(after)])
+  for (const [cid, before, after] of [...changes, ...lasting]) {
     const left = featureClaims(after)
     const keepsFewerVersions = versionsKeptBy(after) < versionsKeptBy(before)
     for (const [by, terms] of featureClaims(before))
       if (!covers(left.get(by), terms) || (keepsFewerVersions && by.startsWith('model:'))) requireRight(caller, cid, by)
   }
+}
+
+function withoutNames(pin: ClaimedPin | undefined): ClaimedPin | undefined {
+  return pin && { ...pin, claims: pin.claims.filter(({ by }) => claimantOf(by).kind !== 'name') }
 }
 
 /** The metadata of a model's pin says how many earlier versions stay pinned when the next one is added. */

@@ -34,6 +34,8 @@ export function withoutEpochMark(pin: { name: string; metadata: Metadata }): Met
 
 /** Names the model for whose rollback a version is pinned. The registry ends only pins that have this key. */
 export const KEPT_FOR = 'kept-for'
+/** Stands in its place on a version that a person has pinned too. The registry later removes only the key. */
+export const ALSO_KEPT_FOR = 'also-kept-for'
 
 export function withoutKey(metadata: Metadata, key: string): Metadata {
   return Object.fromEntries(Object.entries(metadata).filter(([other]) => other !== key))
