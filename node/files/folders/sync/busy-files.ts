@@ -28,6 +28,7 @@ export class BusyFiles {
   readonly #streaks = new Map<string, Streak>()
   readonly #now: () => number
   #dueMs = Infinity
+  #mayDelay = true
   #changes: Array<RemoteStep & { do: 'upload' }> = []
 
   constructor(now: () => number) {
@@ -38,14 +39,13 @@ export class BusyFiles {
     return Math.min(this.#dueMs - this.#now(), this.delayed.size > 0 ? LAST_WAIT_MS : Infinity)
   }
 
-  /** The next round sends every file. */
-  forget(): void {
-    this.#streaks.clear()
-  }
-
-  /** Call this before each round, so that a round which fails leaves no file due. */
-  begin(): void {
+  /**
+   * Call this before each round, so that a round which fails leaves no file due.
+   * @param mayDelay - if false, the round sends every file. That neither counts as a change nor ends a file's wait.
+   */
+  begin(mayDelay = true): void {
     this.#dueMs = Infinity
+    this.#mayDelay = mayDelay
   }
 
   /** Returns the steps that are to be carried out now. */
@@ -61,6 +61,7 @@ export class BusyFiles {
     const paired = new Set(steps.flatMap((step) => (step.do === 'upload' ? [] : [step.path, stemOf(step.path)])))
     this.delayed.clear()
     this.#changes = []
+    if (!this.#mayDelay) return steps
     return steps.filter((step) => {
       if (step.do !== 'upload' || step.path === IGNORE_FILE || displaced.has(step.file.hash)) return true
       const dueMs = paired.has(step.path) ? now : this.#dueOf(step.path, step.file, now)

@@ -252,8 +252,7 @@ class Loop implements RunningSync {
         this.#healer.deepen('all nodes')
         this.#merger.scanner.hint()
       }
-      this.#busy.begin()
-      if (!mayDelay) this.#busy.forget()
+      this.#busy.begin(mayDelay)
       const outcome = await this.#round(this.#abort.signal)
       this.#isRunning = false
       if (!this.#isIdle()) this.#chores.plan()

@@ -196,6 +196,15 @@ describe('a folder in everyday use', () => {
       expect(versions.contents()).to.eql(a.files)
     })
 
+    it('is sent on request, and goes on waiting afterwards', async () => {
+      for (let count = 0; count < 12; count++) await append(1)
+      busy.begin(false)
+      await a.merger!.round(signal, busy)
+      expect(versions.contents()).to.eql(a.files)
+      await append(1)
+      expect([...busy.delayed.keys()]).to.eql(['log'])
+    })
+
     it('is not delayed as the second half of a move', async () => {
       a.write({ draft: 'final text' })
       for (let count = 0; count < 12; count++) await append(1)
