@@ -38,11 +38,13 @@ export class Reader implements Omit<ReadingsStore, 'import'> {
   async records(name: string | undefined, signal: AbortSignal): Promise<Found<SiteRecord>> {
     const cells = new Set([this.#node.membership.self.cell, ...knownCells(this.#node)])
     const [sites, silent, turns] = [[] as SiteRecord[], new Set<string>(), new Semaphore(CALLS_AT_ONCE)]
+    const lacking = new Set<string>()
     const fail = (cell: string, error: unknown): void => {
       signal.throwIfAborted()
       if (codeOf(error) === 'E_FORBIDDEN') throw error
       // A cell agrees on no record until all of its full nodes know the command.
       if (codeOf(error) !== 'E_MEMBER_OUTDATED') silent.add(cell)
+      if (codeOf(error) === 'E_CONTENT_NOT_FOUND') lacking.add(cell)
     }
     const ask = async (cell: string): Promise<void> => {
       const { cids, isStale } = await this.#calls.cell(cell, { op: 'roots', signal: name ?? null }, signal)
@@ -55,7 +57,8 @@ export class Reader implements Omit<ReadingsStore, 'import'> {
     }
     await Promise.all([...cells].map((cell) => ask(cell).catch((error) => fail(cell, error))))
     const orderOf = ({ root }: SiteRecord): string => `${root.signal} ${root.siteName} ${root.site}`
-    return { sites: sites.sort((a, b) => (orderOf(a) < orderOf(b) ? -1 : 1)), silentCells: [...silent].sort() }
+    sites.sort((a, b) => (orderOf(a) < orderOf(b) ? -1 : 1))
+    return { sites, silentCells: [...silent].sort(), lackingCells: [...lacking] }
   }
 
   async view(name: string, span: Span, signal: AbortSignal, isWanted = (_site: Named) => true): Promise<View> {
@@ -84,7 +87,7 @@ export class Reader implements Omit<ReadingsStore, 'import'> {
     const waiting = heard
       .filter(({ site, cell }) => !found.silentCells.includes(cell) && hasReadings(opens.get(site)))
       .map(({ siteName }) => siteName)
-    return { sites, silentCells: found.silentCells, waiting }
+    return { ...found, sites, waiting }
   }
 
   async root(cell: string, cid: string, signal: AbortSignal): Promise<Root> {

@@ -31,6 +31,8 @@ export interface Found<Site> {
   readonly sites: Site[]
   /** The cells that did not answer or have no quorum. Their sites are missing or may be out of date. */
   readonly silentCells: string[]
+  /** Those of the silent cells that did answer, but lack the content of a record. */
+  readonly lackingCells: string[]
 }
 
 /** Reads the records of all cells, on any member. The caller checks the rights of its own caller. */

@@ -36,11 +36,20 @@ export async function select({ node, store, signal }: Reader, params: SpanParams
     wanted === undefined || sites.length === 0 || sites.some(({ root }) => root.cell === cell)
   const missing = found.silentCells
     .filter(isNeeded)
-    .map((cell) => `the cell ${cell} did not answer, so its readings may be missing`)
+    .map((cell) =>
+      found.lackingCells.includes(cell)
+        ? `the cell ${cell} lists readings of a site, but no node that can be reached has them`
+        : `the cell ${cell} did not answer, so its readings may be missing`,
+    )
   missing.push(...found.waiting.map((site) => `${site} has readings that its cell has not taken yet`))
   if (sites.length === 0) {
     if (found.waiting.length > 0)
       throw partial(missing, 'try again later; `kairos query backlog --all` says why they wait')
+    if (found.lackingCells.length > 0)
+      throw partial(
+        missing,
+        `start the nodes that hold them; if they are gone, as after a restore without content, run \`kairos signal forget ${name} SITE\` in that cell`,
+      )
     if (missing.length > 0) throw partial(missing, 'try again later; `kairos peers` shows who is connected')
     const others = wanted === undefined ? [] : (await store.records(name, signal)).sites
     if (others.length > 0) throw noSuchSite(others, wanted!)
