@@ -23,7 +23,8 @@ function failed({ failed: { count, first } }: PinHealth): Finding {
   return bad(
     'pins',
     `${counted(count)} failed here; the first one is ${first.cid}${why}`,
-    'kairos pin status --local --filter pin_error lists them; when the cause is mended: kairos pin recover --local',
+    'kairos pin status --local --filter pin_error lists them; when the cause is mended: kairos pin recover --local; ' +
+      'if the content is gone for good: kairos pin rm CID --all-claims',
   )
 }
 

@@ -28,5 +28,8 @@ export function reportIncomplete(io: Io, { summary: { incompletePins, incomplete
   const more = incompletePins > incomplete.length ? ` and ${incompletePins - incomplete.length} more` : ''
   const pins = printable(incomplete.join(', '))
   io.stderr.write(`warning: the backup lacks content of these pins, because no holder had all of it: ${pins}${more}\n`)
+  io.stderr.write(
+    '  `kairos pin status CID` says what is missing; if it is gone for good, run `kairos pin rm CID --all-claims`\n',
+  )
   io.exitCode = EXIT.unhealthy
 }
