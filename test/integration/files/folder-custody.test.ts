@@ -130,6 +130,8 @@ describe('the last good copy of a file in a folder', function () {
       assert.equal((await listed()).stored, true)
       fs.appendFileSync(`${trash}/${name}`, 'march')
       await eventually('the status counts the file', async () => (await status('desk')).trash.unstored === 1)
+      const said = await did('desk', 'folder trash empty docs ledger --stored')
+      assert.match(said, /kept ledger: no stored version has it\n.*folder trash restore/)
       await did('desk', 'folder trash restore docs')
       assert.equal(fs.readFileSync(at('desk', 'ledger'), 'utf8'), 'january march')
     })

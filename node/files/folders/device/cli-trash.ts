@@ -7,6 +7,9 @@ import { EXIT } from '../../../base/host/error-kinds.ts'
 import * as routes from './routes.ts'
 import { amount, skippedLines } from './text.ts'
 
+const KEPT =
+  'A kept file may be the only copy. "kairos folder trash restore" brings it back, and "empty" without --stored deletes it.'
+
 const rowOf = ({ id, at, size, stored, litter, path }: routes.TrashedFile): string[] => [
   id,
   at,
@@ -50,8 +53,10 @@ export function trashVerbs(folder: Command, io: Io): void {
         ? 'The files are deleted from the trash.'
         : 'The files are deleted for good, even those that no stored version has.',
     text: ({ kept = [], ...deleted }) =>
-      [`deleted ${amount(deleted)}`, ...kept.map(({ path, reason }) => printable(`kept ${path}: ${reason}`))].join(
-        '\n',
-      ),
+      [
+        `deleted ${amount(deleted)}`,
+        ...kept.map(({ path, reason }) => printable(`kept ${path}: ${reason}`)),
+        ...(kept.length > 0 ? [KEPT] : []),
+      ].join('\n'),
   })
 }

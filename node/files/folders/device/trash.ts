@@ -22,8 +22,10 @@ const FAULTS = {
   open: 'a program still has it open for writing',
 }
 
+const briefly = (signal: AbortSignal): AbortSignal => AbortSignal.any([signal, AbortSignal.timeout(SEARCH_MS)])
+
 const whyUnstored = ({ fault }: Trashed): string =>
-  fault === undefined ? 'it has changed, or the home cell has not confirmed its copy yet' : FAULTS[fault]
+  fault === undefined ? 'the home cell has not confirmed a copy of it yet; try again later' : FAULTS[fault]
 
 /** Returns the files that have the given id, or lay at or below the given path. The newest comes first. */
 async function select(
@@ -40,9 +42,8 @@ async function select(
   if (searching !== 'not') {
     await trash.noteChanges(signal)
     trash.retry()
-    const patience = searching === 'briefly' ? AbortSignal.any([signal, AbortSignal.timeout(SEARCH_MS)]) : signal
     // While the home cell is away, a new file counts as not stored.
-    await trash.search(patience).catch(() => signal.throwIfAborted())
+    await trash.search(searching === 'briefly' ? briefly(signal) : signal).catch(() => signal.throwIfAborted())
   }
   const names = (await pathInFolder(record.directory, given ?? '')).split('/')
   const prefix = names.flatMap((name) => (name === '' || name === '.' ? [] : `${name}/`)).join('')
@@ -110,6 +111,12 @@ async function empty(
   }
   const gone = new Set(stored === true ? await trash.removeStored([...paths.keys()], signal, fail) : paths.keys())
   if (stored !== true) for (const file of gone) await trash.remove(file).catch((error: unknown) => fail(file, error))
+  // A file that has changed, or whose copy was being repaired, is looked for again. If it stays, the answer can say why.
+  const doubtful = [...paths.keys()].filter((file) => !gone.has(file) && file.fault === undefined)
+  if (doubtful.length > 0) {
+    await trash.search(briefly(signal)).catch(() => signal.throwIfAborted())
+    for (const file of await trash.removeStored(doubtful, signal, fail)) gone.add(file)
+  }
   const kept = selected.flatMap(({ file, path }) => (gone.has(file) ? [] : { path, reason: whyUnstored(file) }))
   // The loop stores again what has turned out to be damaged.
   if (selected.some(({ file }) => file.fault === 'damaged')) void folder.sync.syncNow()

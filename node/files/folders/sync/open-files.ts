@@ -63,7 +63,7 @@ export class OpenFiles {
     if (open === undefined) return undefined
     this.#waited.add(stem)
     const program = writers.get(this.#folder.at(open))!
-    return `${program} has ${nameOf(open)} open for writing, so sync waits with a change to it until it is closed`
+    return `${program} has ${nameOf(open)} open for writing, so sync leaves it alone until it is closed`
   }
 
   /** A program that was killed leaves its last transactions in the journal, which fits no other copy of the database. */
