@@ -68,7 +68,9 @@ export function valueJudge(
     if (from.reference !== to.reference) return true
     if (to.reference !== 'mesh') return inForce !== 'mesh' && hasTurned(from.t, to.t)
     if (from.isWarming !== to.isWarming || (from.frequency === undefined) !== (to.frequency === undefined)) return true
-    if (!isLocked(from, policy) || !isLocked(to, policy)) return isDistinct(from.t, to.t, policy)
+    const staysLocked = isLocked(from, policy) && isLocked(to, policy)
+    if (!staysLocked && isDistinct(from.t, to.t, policy)) return true
+    // This holds for an island too: when it loses its lock, its mean frequency is still mostly that of the grid.
     const [before, now, band] = [from.frequency?.offsetPpb ?? 0, to.frequency?.offsetPpb ?? 0, 1000 * bandPpm(policy)]
     return Math.abs(before) > band ? Math.abs(now - before) >= MIN_DRIFT * band : Math.abs(now) > band
   }

@@ -194,7 +194,7 @@ describe('a quiet chain under the reference mesh', () => {
   it('rests while a lock holds inside the band, and for a site that does not count', () => {
     expect(judgeOf()(compared(0.976, -49), compared(1, 49))).to.equal(false)
     expect(judgeOf()(compared(1, 60), compared(1, 64))).to.equal(false)
-    expect(judgeOf()(compared(0, 180), compared(0, 300))).to.equal(false)
+    expect(judgeOf()(compared(0, 180), compared(0, 184))).to.equal(false)
     expect(judgeOf({ frequencyBandPpm: 4000 })(IN_STEP, compared(1, -190))).to.equal(false)
     expect(judgeOf()(PLAIN, { t: [0, ONE] })).to.equal(false)
   })
@@ -205,6 +205,8 @@ describe('a quiet chain under the reference mesh', () => {
       [compared(1, 49), compared(1, 51)],
       [compared(1, -60), compared(1, -65)],
       [compared(1, 51), compared(1, 45)],
+      [compared(0, 15), compared(0, 150)],
+      [compared(0, 150), compared(0, 0)],
       [WARMING, compared(0)],
       [compared(1), IN_STEP],
       [PLAIN, { ...READY, t: PLAIN.t }],
