@@ -65,7 +65,7 @@ function describe(document: CoherenceDocument, signal: SignalComparison | undefi
     width,
   )
   const drop = ['WEIGHT', 'AGE', 'CELL']
-  const rows = reports.map(reportColumns)
+  const rows = reports.map((report) => reportColumns(report, document.reference))
   return [
     facts,
     ...(cells.length === 0 ? [] : [narrowTable(CELL_HEADER, cells.map(cellColumns), width, { drop: ['AGE'] })]),
@@ -87,7 +87,9 @@ function angleText({ t: [re, im], magnitudeSquared }: CellRow | ReportRow): stri
 const STANDINGS: Partial<Record<string, string[]>> = { warming: ['warming up'], 'off-rhythm': ['off the rhythm'] }
 const REPORT_HEADER = ['NODE', 'ROLE', 'CELL', 'WEIGHT', '|T|²', 'ANGLE', '', 'AGE', 'STATE']
 
-function reportColumns(report: ReportRow): string[] {
+function reportColumns(report: ReportRow, reference: CoherenceDocument['reference']): string[] {
+  const state = report.standing?.state ?? ''
+  const standing = state === 'off-rhythm' && reference === 'mesh' ? ['out of step'] : (STANDINGS[state] ?? [])
   return [
     report.name,
     report.role,
@@ -95,10 +97,8 @@ function reportColumns(report: ReportRow): string[] {
     report.weight.toFixed(2),
     report.magnitudeSquared.toFixed(3),
     angleText(report),
-    `${report.collapsed ? 'collapsed, ' : ''}${chance(report.falseAlarm)}`,
+    `${report.collapsed ? 'phase-locked, ' : ''}${chance(report.falseAlarm)}`,
     humanDuration(report.ageSeconds),
-    [report.state, ...(report.dissents ? ['dissents'] : []), ...(STANDINGS[report.standing?.state ?? ''] ?? [])].join(
-      ', ',
-    ),
+    [report.state, ...(report.dissents ? ['dissents'] : []), ...standing].join(', '),
   ]
 }
