@@ -64,6 +64,15 @@ export interface NamedSignalInit {
   isNew?: boolean
 }
 
+/** Mesh time less monotonic time. A busy machine may pause between two clocks, which would misplace a whole batch. */
+function meshAheadMs({ now, meshTime }: NamedSignalInit): number {
+  const looks = [0, 1, 2].map(() => {
+    const [before, mesh, after] = [now(), meshTime.now(), now()]
+    return { aheadMs: mesh - before, tookMs: after - before }
+  })
+  return looks.reduce((a, b) => (b.tookMs < a.tookMs ? b : a)).aheadMs
+}
+
 /** Gives each reading its mesh time (docs/signals.md, "Times"), and makes slots of the readings. */
 export class NamedSignal implements OwnSignal {
   readonly settings: SignalSettings
@@ -193,7 +202,7 @@ export class NamedSignal implements OwnSignal {
     this.#lastLength = values.length
     this.#isUntimed = true
     const monotonic = this.#init.now() / 1000
-    const toMesh = this.#init.meshTime.now() / 1000 - monotonic - (this.settings.delayMs ?? 0) / 1000
+    const toMesh = (meshAheadMs(this.#init) - (this.settings.delayMs ?? 0)) / 1000
     const first = this.#position
     this.#position += values.length
     const newest = (this.#position - 1) / rateHz

@@ -10,6 +10,11 @@ const MAX_BUCKETS = 64
 /** The rate is fitted only over at least this many buckets, because over fewer the jitter outweighs the drift. */
 const RATE_BUCKETS = 5
 const MAX_RATE_ERROR = 0.05
+/** No crystal is further off than this. In so few buckets, a steeper line may only show a delay that has passed. */
+const CRYSTAL_ERROR = 200e-6
+const YOUNG_BUCKETS = 16
+/** Such a line is believed if most arrivals miss it by less than this share of its whole rise. */
+const MAX_MISS = 0.05
 
 interface Arrival {
   /** The sensor's time in seconds. */
@@ -87,5 +92,13 @@ function lineBelow(arrivals: readonly Arrival[]): Arrival & { slope: number } {
   const middle = (hull[0]!.time + hull.at(-1)!.time) / 2
   const end = hull.findIndex(({ time }) => time > middle)
   const slope = end < 1 ? NaN : slopeOf(hull[end - 1]!, hull[end]!)
-  return Math.abs(slope) <= MAX_RATE_ERROR ? { ...hull[end]!, slope } : flat
+  const line = { ...hull[end]!, slope }
+  return Math.abs(slope) <= MAX_RATE_ERROR && isCredible(line, arrivals) ? line : flat
+}
+
+function isCredible(line: Arrival & { slope: number }, arrivals: readonly Arrival[]): boolean {
+  if (Math.abs(line.slope) <= CRYSTAL_ERROR || arrivals.length >= YOUNG_BUCKETS) return true
+  const most = MAX_MISS * Math.abs(line.slope) * (arrivals.at(-1)!.time - arrivals[0]!.time)
+  const near = arrivals.filter(({ time, offset }) => offset - line.offset - line.slope * (time - line.time) <= most)
+  return 2 * near.length > arrivals.length
 }

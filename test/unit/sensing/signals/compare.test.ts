@@ -1,5 +1,6 @@
 import { expect } from 'chai'
-import { mulberry32 } from '../../../../node/sensing/coherence/index.ts'
+import { CountedTimes, mulberry32 } from '../../../../node/sensing/coherence/index.ts'
+import { NamedSignal } from '../../../../node/sensing/signals/own-signal.ts'
 import { readingOf } from '../../../../node/sensing/signals/reference/rules.ts'
 import { PeerSites } from '../../../../node/sensing/signals/sites.ts'
 import { lagText } from '../../../../node/sensing/signals/text.ts'
@@ -121,6 +122,27 @@ describe('the times of readings', () => {
     expect(sites[1]).to.include({ locked: true, lag: null, clocksTooCoarse: true })
     const others = [{ weight: 0.5, offers: [reference.signal.series] }]
     expect(readingOf(site.signal.series, { ownWeight: 0.5, others }).master).to.be.above(0.99)
+  })
+
+  it('does not take a delay that has passed for a fast sensor', () => {
+    const times = new CountedTimes()
+    for (let time = 0; time < 24; time += 0.1) {
+      times.arrived(time, time + (time < 2 ? 0.045 : time < 11 ? 0.027 : 0))
+      if (time > 12) expect(times.offsetAt(time), `at ${time} s`).to.be.closeTo(0, 1e-4)
+    }
+  })
+
+  it('places a batch rightly although the process pauses between reading its two clocks', () => {
+    let [nowMs, pauseMs] = [0, 0]
+    const meshTime = { now: () => 1000 * START_S + (nowMs += pauseMs) + (pauseMs = 0), boundMs: () => 0 }
+    const signal = new NamedSignal({ name: 'x', ...MAINS, rateHz: 1000 }, { meshTime, now: () => nowMs, onSlot() {} })
+    const placed = []
+    signal.chain = { begin: () => (pauseMs = nowMs === 3000 ? 9 : 0), add: (time) => placed.push(time), end() {} }
+    for (let batch = 1; batch <= 40; batch++) {
+      nowMs = 100 * batch
+      signal.take({ values: Array.from({ length: 100 }, () => 1), times: [] })
+    }
+    expect(Math.max(...placed.slice(1).map((time, at) => time - placed[at]))).to.be.below(0.0011)
   })
 
   it('says so if readings arrive faster than their rate', () => {
