@@ -12,7 +12,7 @@ const MIN_MOVE = 0.01 * ONE
 const TURN_FACTOR = 5
 /** A site has left the common turn when it is this far from it. Sites sign at slightly different times. */
 const MIN_SLIP = 0.05 * ONE
-/** Outside its band, the frequency has changed when it has moved by this share of the band. */
+/** Outside its band or without a lock, the frequency has changed when it has moved by this share of the band. */
 const MIN_DRIFT = 0.1
 
 type Pace = Pick<Policy, 'epochMs' | 'idleEpochMs'>
@@ -70,9 +70,10 @@ export function valueJudge(
     if (from.isWarming !== to.isWarming || (from.frequency === undefined) !== (to.frequency === undefined)) return true
     const staysLocked = isLocked(from, policy) && isLocked(to, policy)
     if (!staysLocked && isDistinct(from.t, to.t, policy)) return true
-    // This holds for an island too: when it loses its lock, its mean frequency is still mostly that of the grid.
     const [before, now, band] = [from.frequency?.offsetPpb ?? 0, to.frequency?.offsetPpb ?? 0, 1000 * bandPpm(policy)]
-    return Math.abs(before) > band ? Math.abs(now - before) >= MIN_DRIFT * band : Math.abs(now) > band
+    // When an island loses its lock, its mean frequency is still mostly that of the grid, so its drift always counts.
+    const isWatched = Math.abs(before) > band || !staysLocked
+    return isWatched ? Math.abs(now - before) >= MIN_DRIFT * band : Math.abs(now) > band
   }
 }
 

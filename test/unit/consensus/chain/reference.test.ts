@@ -205,7 +205,7 @@ describe('a quiet chain under the reference mesh', () => {
       [compared(1, 49), compared(1, 51)],
       [compared(1, -60), compared(1, -65)],
       [compared(1, 51), compared(1, 45)],
-      [compared(0, 15), compared(0, 150)],
+      [compared(0, 15), compared(0, 30)],
       [compared(0, 150), compared(0, 0)],
       [WARMING, compared(0)],
       [compared(1), IN_STEP],
