@@ -12,6 +12,9 @@ const SLOT_BYTES = 40
 /** Squares and sums of values below this limit cannot overflow. */
 const MAX_VALUE = 1e120
 
+/** A slot with this error bound follows a step of its site's times, so the earlier slots of that site no longer count. */
+export const STEPPED_BOUND_MS = 1e9
+
 /** What one site measured during one slot of mesh time. */
 export interface Slot {
   /** The slot begins at `number` times its length after 1970. */

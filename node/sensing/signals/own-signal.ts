@@ -1,5 +1,5 @@
-import { MAX_SLOTS, type Slot } from '../../../protocols/signals/index.ts'
-import { ASSUMED_ERROR_MS, SlotMaker, CountedTimes } from '../coherence/index.ts'
+import { MAX_SLOTS, STEPPED_BOUND_MS, type Slot } from '../../../protocols/signals/index.ts'
+import { areClocksTooCoarse, ASSUMED_ERROR_MS, SlotMaker, CountedTimes } from '../coherence/index.ts'
 import type { MeshTime } from '../../base/host/mesh-time.ts'
 import type { Keeper } from './keep.ts'
 import type { SignalInput, SignalSettings } from './routes.ts'
@@ -13,6 +13,8 @@ const SET_UP_MS = 300_000
 const MAX_AHEAD_S = 2
 /** A counted reading may seem to arrive this long before its time. */
 const MAX_EARLY_S = 0.25
+/** A larger step of the counted times would cost the lock for minutes, which is longer than a new warm-up. */
+const MAX_STEP_RAD = 0.4
 /** If the count and the clock disagree for this long, the rate is wrong. */
 const OFF_RATE_S = 5
 /** A bad reading is shown as the signal's problem for this long. */
@@ -91,6 +93,10 @@ export class NamedSignal implements OwnSignal {
   readonly #counts = { readings: 0, dropped: 0, bad: 0, skipped: 0 }
   #position = 0
   #lastLength = 1
+  /** What was added to the count's time at the end of the last batch, in seconds. */
+  #lastShift = NaN
+  /** The first slot whose window lies wholly after the last step of the counted times. */
+  #firstAfterStep = -Infinity
   /** When the count last agreed with the clock, in monotonic seconds. */
   #onTimeAt: number | undefined
   #times: SignalInput['times']
@@ -110,7 +116,8 @@ export class NamedSignal implements OwnSignal {
     this.#heardAt = init.now()
     this.#times = settings.times ?? 'host'
     this.#maker = new SlotMaker(this.series, settings.phases === true, (number, measured) => {
-      const slot = { number, ...measured, boundMs: this.#boundMs }
+      const slot = { number, ...measured, boundMs: number <= this.#firstAfterStep ? STEPPED_BOUND_MS : this.#boundMs }
+      if (number >= this.#firstAfterStep) this.#firstAfterStep = -Infinity
       this.#slotAt = init.now()
       keepSlot(this, slot)
       init.onSlot(slot)
@@ -211,6 +218,7 @@ export class NamedSignal implements OwnSignal {
     if (isOnTime || this.#onTimeAt === undefined) this.#onTimeAt = monotonic
     if (monotonic - this.#onTimeAt > OFF_RATE_S)
       this.note(`the readings do not arrive at the rate of ${rateHz} a second`)
+    this.#noteStep(first / rateHz, this.#position / rateHz, toMesh)
     for (const [k, value] of values.entries()) {
       const time = (first + k) / rateHz
       const placed = time + (this.#counted.offsetAt(time) ?? NaN)
@@ -221,6 +229,19 @@ export class NamedSignal implements OwnSignal {
       this.keeper?.addUnstamped((isPlaced ? placed : monotonic - (newest - time)) + toMesh, value)
     }
     return 0
+  }
+
+  /**
+   * A correction of the fit or of mesh time looks like a jump of the phase, and could have the site named as an island.
+   * The site warms up again instead. Where the times are good enough for a lag, such steps are rare, and nothing starts over.
+   */
+  #noteStep(from: number, to: number, toMesh: number): void {
+    const [shift, last] = [(this.#counted.offsetAt(from) ?? NaN) + toMesh, this.#lastShift]
+    this.#lastShift = (this.#counted.offsetAt(to) ?? NaN) + toMesh
+    const omega = this.series.omega ?? 0
+    const hasNoLag = this.settings.delayMs === undefined && areClocksTooCoarse(omega, ASSUMED_ERROR_MS)
+    if (hasNoLag && omega * Math.abs(shift - last) > MAX_STEP_RAD)
+      this.#firstAfterStep = Math.ceil((1e6 * (from + shift)) / this.series.slotUs) + 1
   }
 
   #stamp(values: readonly number[], times: readonly number[]): number {

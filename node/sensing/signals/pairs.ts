@@ -108,6 +108,11 @@ export interface PairWindows {
   readonly slots: number
 }
 
+/** The number of slots in a row that give the Emissary's window so many effective samples. */
+export function slotsWorth(nEff: number): number {
+  return Math.round(2 * TAU_SLOTS * Math.atanh(Math.min(1, (nEff / INDEPENDENT) * Math.tanh(0.5 / TAU_SLOTS))))
+}
+
 export const NO_WINDOWS: PairWindows = { emissary: 0, master: 0, nEff: 0, slots: 0 }
 
 /** A slot that either site has lost is skipped. A slot in which either site heard no rhythm counts as 0. */

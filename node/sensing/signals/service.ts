@@ -154,7 +154,18 @@ function serviceOf(
 }
 
 function warmUpOf(node: NodeContext, settings: SignalSettings): number | undefined {
-  return node.reference() === 'mesh' ? ((WARM_UP_SLOTS + 2) * shapeOf(settings).slotUs) / 1e6 : node.coherence.warmUpS
+  const { isAwaited, rhythmSites } = node.referenceFacts()
+  const willSwitch = rhythmSites >= 2 && (isAwaited || node.mesh.state.policy.reference === 'auto')
+  return node.reference() === 'mesh' || willSwitch
+    ? ((WARM_UP_SLOTS + 2) * shapeOf(settings).slotUs) / 1e6
+    : node.coherence.warmUpS
+}
+
+function unheard(node: NodeContext, name: string): CodedError {
+  if (holds(node.membership.self.allow, ['signal.read']))
+    return noSignal(`no node that this one hears has a signal ${name}`)
+  const message = `this node has no signal ${name}, and lacks the right signal.read to hear those of other nodes`
+  return new CodedError('E_NO_SIGNAL', message, { hint: 'ask a full node' })
 }
 
 function handlersOf(node: NodeContext, acting: Acting, registry: Registry): Handler[] {
@@ -165,14 +176,14 @@ function handlersOf(node: NodeContext, acting: Acting, registry: Registry): Hand
     }),
     serve(showSignal, ({ params: { name, reference } }) => {
       const comparison = acting.compare(name, reference)
-      if (comparison === undefined) throw noSignal(`no node that this one hears has a signal ${name}`)
+      if (comparison === undefined) throw unheard(node, name)
       return holds(node.membership.self.allow, ['signal.read'])
         ? comparison
         : { ...comparison, isLimited: true as const }
     }),
     serve(watchSignal, async (call) => {
       const { name, beats = false } = call.params
-      if (!(await acting.hearsOf(name, call.signal))) throw noSignal(`no node that this one hears has a signal ${name}`)
+      if (!(await acting.hearsOf(name, call.signal))) throw unheard(node, name)
       return ndjson(call, acting.watch(name, beats, call.signal), { live: true })
     }),
     serve(addSignal, async ({ params, caller }) => {

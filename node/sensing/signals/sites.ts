@@ -1,6 +1,7 @@
 import {
   DEFAULT_SIGNAL,
   slotsFromBytes,
+  STEPPED_BOUND_MS,
   type SignalNews,
   type SignalsMessage,
   type Slot,
@@ -46,6 +47,7 @@ export class SlotSeries implements Shape {
   add(slot: Slot): void {
     // A number that went back is the newest too: a recording starts over when its node does.
     this.newest = slot
+    if (slot.boundMs === STEPPED_BOUND_MS) this.slots.clear()
     this.slots.delete(slot.number)
     if (this.slots.set(slot.number, slot).size > this.#kept) this.slots.delete(this.slots.keys().next().value!)
   }

@@ -43,6 +43,7 @@ export class Follower {
   readonly #now: () => number
   readonly #changes = new LockChanges()
   #isLocked: boolean
+  #changedAt = -Infinity
   #beats: Beats | undefined
   #rhythm: Rhythm | undefined
   #lag = { at: -Infinity, value: undefined as Lag | undefined }
@@ -75,7 +76,9 @@ export class Follower {
     this.#isLocked = isLocked
     this.#lag.at = -Infinity
     this.#rhythm = this.#source.rhythm()
-    const row = { ...this.#row('lock', time), ...(skipped !== undefined && { skipped }) }
+    // A late sample can restore the lock that its own lateness ended, and must not be dated before that loss.
+    this.#changedAt = Math.min(Math.max(time, this.#changedAt), Math.max(time, this.#now()))
+    const row = { ...this.#row('lock', this.#changedAt), ...(skipped !== undefined && { skipped }) }
     for (const listener of this.listeners) listener.onRow(row)
   }
 

@@ -1,7 +1,7 @@
 // The rules by which a site computes its T against the other sites (docs/signals.md, "The mesh as the reference").
 import { latchParams, MIN_EFFECTIVE_SAMPLES, type MeshReading, type Shape } from '../../coherence/index.ts'
 import { isRhythm, meanFrequency } from '../frequency.ts'
-import { NO_WINDOWS, pairWindows, type PairWindows, type Series } from '../pairs.ts'
+import { NO_WINDOWS, pairWindows, slotsWorth, type PairWindows, type Series } from '../pairs.ts'
 
 /** Two thirds are inclusive, so rounding must not decide. */
 export const NEEDED_WEIGHT = 2 / 3 - 1e-9
@@ -68,7 +68,9 @@ export function readingOf(
   // A site that hears too little of the mesh has warmed up once its own slots would suffice.
   const alone = (): PairWindows => compare(own, own)
   const nEff = overMesh((pair) => pair.nEff) ?? alone().nEff
-  const lacking = Math.max(1, WARM_UP_SLOTS - (overMesh((pair) => pair.slots) ?? alone().slots))
+  // After a pause, the old slots have faded and are worth fewer than their number.
+  const slots = Math.min(overMesh((pair) => pair.slots) ?? alone().slots, slotsWorth(nEff))
+  const lacking = Math.max(1, WARM_UP_SLOTS - slots)
   return {
     emissary: valueIn('emissary'),
     master: valueIn('master'),

@@ -91,12 +91,12 @@ describe('the comparison of sites', () => {
 
 describe('the times of readings', () => {
   /** A sensor without a clock sends 100 samples at once, which arrive up to 30 ms late. */
-  function counted({ startS, ppm, lostAt = Infinity, delayMs = 0, isDelayKnown = true }) {
+  function counted({ startS, ppm, lostAt = Infinity, delayMs = 0, isDelayKnown = true, slowUntil = 0 }) {
     const site = virtualSite('b', { ...MAINS, rateHz: 1000, ...(isDelayKnown && { delayMs }) })
     const [random, wave] = [mulberry32(5), mains(20, 2)]
     const timeOf = (k) => startS + k / 1000 / (1 + ppm / 1e6)
     for (let k = 0; timeOf(k) < 150; k += 100) {
-      site.clock.time = timeOf(k + 99) + delayMs / 1000 + 0.03 * random() ** 4
+      site.clock.time = timeOf(k + 99) + delayMs / 1000 + 0.03 * random() ** 4 + (timeOf(k) < slowUntil ? 0.007 : 0)
       if (timeOf(k) > lostAt && timeOf(k) < lostAt + 1.5) continue
       site.signal.take({ values: Array.from({ length: 100 }, (_, at) => wave(timeOf(k + at))), times: [] })
     }
@@ -122,6 +122,13 @@ describe('the times of readings', () => {
     expect(sites[1]).to.include({ locked: true, lag: null, clocksTooCoarse: true })
     const others = [{ weight: 0.5, offers: [reference.signal.series] }]
     expect(readingOf(site.signal.series, { ownWeight: 0.5, others }).master).to.be.above(0.99)
+  })
+
+  it('lets a site warm up again after its times were corrected, instead of comparing across the step', () => {
+    const { series } = counted({ startS: 100, ppm: 50, isDelayKnown: false, slowUntil: 106 }).signal
+    const others = [{ weight: 0.5, offers: [reference.signal.series] }]
+    expect(Math.min(...series.slots.keys())).to.be.above(START_S + 106)
+    expect(readingOf(series, { ownWeight: 0.5, others }).master).to.be.above(0.99)
   })
 
   it('does not take a delay that has passed for a fast sensor', () => {
