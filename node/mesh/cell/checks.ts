@@ -85,18 +85,22 @@ function leadership(
   const message = reason ?? 'no leader'
   if (problem !== null)
     return bad('cell', message, problem.hint ?? 'look up the code in the list of errors, and check the log')
-  if (parts.membership.verifier?.hasMetUnknownFellow)
+  // Any stranger can claim to be of this cell, so that claim adds a warning and never replaces the advice.
+  const { verifier } = parts.membership
+  const caution =
+    verifier?.hasMetUnknownFellow && verifier.isCutOff()
+      ? 'the cell may have gone on with other machines, so see the finding “known members” first; otherwise '
+      : ''
+  if (role === 'none')
     return bad(
       'cell',
       message,
-      'the cell may have gone on with other machines, so see the finding “known members” first',
+      `${caution}start a member of the cell, and check with kairos peers that this node reaches it`,
     )
-  if (role === 'none')
-    return bad('cell', message, 'start a member of the cell, and check with kairos peers that this node reaches it')
   return bad(
     'cell',
     message,
-    'start the other voters that kairos members --stale lists: the cell needs a majority of them; if they are lost for good, stop this node and run kairos cell recover',
+    `${caution}start the other voters that kairos members --stale lists: the cell needs a majority of them; if they are lost for good, stop this node and run kairos cell recover`,
   )
 }
 

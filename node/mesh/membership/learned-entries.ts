@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { rightSchema, roleSchema } from '../../../protocols/admission/index.ts'
 import { defineCodec } from '../../../protocols/shared/codec.ts'
+import { Semaphores } from '../../../protocols/shared/semaphore.ts'
 import { TokenBuckets } from '../../../protocols/shared/token-bucket.ts'
 import type { LedgerStore } from './ticket-ledger.ts'
 
@@ -14,6 +15,8 @@ const QUESTIONS = { ratePerSecond: 4, burst: 32 }
 
 /** A member answers only a few queries of one peer at once, and other features need them too. */
 const MAX_OPEN_QUESTIONS = 4
+/** A further question waits this long for its turn, because a peer is admitted if nobody can be asked about it. */
+const TURN_WAIT_MS = 1_000
 
 const entrySchema = z.object({
   role: roleSchema,
@@ -56,8 +59,8 @@ export interface LearnedEntriesInit {
 export class LearnedEntries {
   readonly #init: LearnedEntriesInit
   readonly #questions = new TokenBuckets(256)
-  /** The number of unanswered questions, by member. */
-  readonly #open = new Map<string, number>()
+  /** The unanswered questions, by member. */
+  readonly #open = new Semaphores(MAX_OPEN_QUESTIONS)
   /** By `CELL/PEER`, oldest first. */
   #kept = new Map<string, Kept>()
   #loading: Promise<void> | undefined
@@ -117,15 +120,11 @@ export class LearnedEntries {
 
   async #ask(network: RosterNetwork, ...question: Parameters<RosterNetwork['askRoster']>): Promise<Answer> {
     const [member] = question
-    const open = this.#open.get(member) ?? 0
-    if (open === MAX_OPEN_QUESTIONS) throw new Error('too many open questions')
-    this.#open.set(member, open + 1)
+    const release = await this.#open.take(member, AbortSignal.timeout(TURN_WAIT_MS))
     try {
       return await network.askRoster(...question)
     } finally {
-      const left = this.#open.get(member)! - 1
-      if (left === 0) this.#open.delete(member)
-      else this.#open.set(member, left)
+      release()
     }
   }
 

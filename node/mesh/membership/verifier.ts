@@ -6,6 +6,7 @@ import {
   brokenBy,
   checkChain,
   founderOf,
+  meshIdOf,
   refuse,
   type Certificate,
   type Genesis,
@@ -139,9 +140,10 @@ export class Verifier {
   }
 
   /** @throws {CodedError} as `checkChain`; E_CERT_REVOKED, E_MEMBER_LEFT */
-  async verify(remote: PeerId, credentials: Credentials): Promise<Verdict> {
+  async verify(remote: PeerId, { chain: shown = [], lineage = [] }: Credentials): Promise<Verdict> {
     const { genesis, clock } = this.#init
-    const [peerId, chain] = [remote.toString(), credentials.chain ?? []]
+    const peerId = remote.toString()
+    const chain = linksThatCount(genesis, peerId, shown)
     const prove = (): Member => {
       this.requireStanding(peerId, chain)
       return checkChain(genesis, chain, remote, clock.latest(), this.isGranted)
@@ -155,12 +157,14 @@ export class Verifier {
       const claimed = isOpen
         ? orUndefined(() => checkChain(genesis, chain, remote, clock.latest(), ANY_ROOT))
         : undefined
-      const vouched = claimed && (await this.#vouch(claimed, credentials, codeOf(error), () => orUndefined(prove)))
+      const vouched =
+        claimed && (await this.#vouch(claimed, { chain, lineage }, codeOf(error), () => orUndefined(prove)))
       if (vouched === undefined) throw error
       verdict = vouched
     }
     const isChecked = await this.#requireNotLeft(verdict.member, chain)
-    this.#noteFounding([...(credentials.lineage ?? []), ...chain])
+    await this.#requireInviterNotLeft(chain)
+    this.#noteFounding([...lineage, ...chain])
     if (this.#isFellow(verdict.member)) this.hasMetUnknownFellow = false
     if (this.#isLost(chain)) this.roster?.adopt(chain.at(-1)!)
     return isChecked || verdict.basis === 'lineage' ? verdict : { ...verdict, basis: 'unchecked' }
@@ -244,7 +248,12 @@ export class Verifier {
     let issuer: Member | undefined = founderOf(this.#init.genesis, links[0]?.issuer ?? '')
     for (const link of links) {
       const isWorth = link.rights.includes('found') && link.issuer === issuer?.peerId
-      if (!isWorth || brokenBy(this.#init.genesis, issuer!, link) !== undefined) return
+      if (
+        !isWorth ||
+        link.mesh !== meshIdOf(this.#init.genesis) ||
+        brokenBy(this.#init.genesis, issuer!, link) !== undefined
+      )
+        return
       if (this.isOperator(link.cell) && !this.#holdsFound(link.cell)) {
         if (!links.slice(0, links.indexOf(link) + 1).every(isSound)) return
         this.#founding.add(link.cell)
@@ -302,6 +311,31 @@ export class Verifier {
     return isChecked
   }
 
+  /**
+   * A cell that is no operator has no roster, so its nodes count as far as the member that invited that cell. A node
+   * without the inviter's state goes by the date of the certificate, as it does after a revocation.
+   *
+   * @throws {CodedError} E_MEMBER_LEFT
+   */
+  async #requireInviterNotLeft(chain: readonly Certificate[]): Promise<void> {
+    const at = chain.findIndex(({ cell }) => !this.isOperator(cell))
+    if (at === -1 || this.isOperator(chain.at(-1)!.cell)) return
+    const cell = (chain[at - 1] ?? founderOf(this.#init.genesis, chain[at]!.issuer))?.cell
+    if (cell === undefined) return
+    const links = chain.slice(0, at + 1).reverse()
+    const issuers = links.map(({ issuer }) => issuer)
+    const hasState = this.#hasStateOf(cell)
+    if (!hasState && this.signersOf(cell).includes(issuers[0]!)) return
+    if (!hasState && this.#network !== undefined) await this.#learned.check(this.#network.peers, cell, issuers)
+    for (const link of links) {
+      const entry = this.#entriesOf(cell)(link.issuer)
+      if (entry === undefined) continue
+      const isCommitted = hasState ? this.#init.record()?.isCommitted(link) : undefined
+      if (entry.status !== 'left' || (isCommitted ?? link.issued <= entry.since)) return
+      throw refuse('E_MEMBER_LEFT', 'it was invited by a node that had left')
+    }
+  }
+
   /** Whether a node has joined again since the entry was written, or has admitted this node since. */
   #hasReturned(peerId: string, entry: Entry, last: Certificate | undefined, entries: Entries): boolean {
     const own = this.#init.chain.at(-1)
@@ -357,6 +391,15 @@ export class Verifier {
       (revocations?.isVoid(certificate, issuerCell) === true && !chain.slice(at + 1).some(isOfMember))
     return isDoubtful && record()?.isCommitted(certificate) !== true
   }
+}
+
+/** `checkChain` does not read the chain of a founder, so only the certificate with which it has joined again counts. */
+function linksThatCount(genesis: Genesis, peerId: string, chain: Certificate[]): Certificate[] {
+  const founder = founderOf(genesis, peerId)
+  if (founder === undefined) return chain
+  const isOwn = ({ subject, cell, mesh }: Certificate): boolean =>
+    subject === peerId && cell === founder.cell && mesh === meshIdOf(genesis)
+  return chain.slice(-1).filter((link) => isOwn(link) && isSound(link))
 }
 
 function newerOf(told: Entry | undefined, kept: Entry | undefined): Entry | undefined {

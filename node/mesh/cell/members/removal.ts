@@ -65,7 +65,8 @@ export class Removals {
     // A node that is away needs the certificate of an issuer to recognise those whom that issuer has admitted.
     const { certificate, rights = [] } = roster.entry(peerId) ?? {}
     if (certificate !== undefined && rights.length > 0) await roster.start()
-    if (isMember) await this.#takeVote(peerId, reason)
+    // The reason of `leave` would pass on the rights of a key that may be stolen.
+    if (isMember) await this.#takeVote(peerId, reason === LEFT ? `removed (${reason})` : reason)
     await commands.submit({ type: 'certificate-revoke', peerId, by: membership.self.peerId, reason })
   }
 

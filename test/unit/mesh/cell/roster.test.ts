@@ -1,8 +1,9 @@
 import { expect } from 'chai'
-import { nextGeneration } from '../../../../consensus/cell-state/index.ts'
+import { configurationOf, LEFT, memberOf, nextGeneration } from '../../../../consensus/cell-state/index.ts'
+import { Removals } from '../../../../node/mesh/cell/members/removal.ts'
 import { CellRoster } from '../../../../node/mesh/cell/members/roster.ts'
 import { strictKeyFrom } from '../../../../protocols/admission/index.ts'
-import { bytes, Replica } from '../../consensus/cell-state/cell.ts'
+import { bytes, peer, Replica } from '../../consensus/cell-state/cell.ts'
 import { identity } from '../../protocols/admission/fixtures.ts'
 
 const DAY_MS = 86_400_000
@@ -54,5 +55,26 @@ describe('the leader of a cell', () => {
     expect(await proposals()).to.deep.equal([])
     roster.recorded({ revoked: [{ cell: 'home', subject: strictKeyFrom(other) }] })
     expect(await proposals()).to.deep.equal(['certificate-revoke'])
+  })
+})
+
+describe('the removal of another member', () => {
+  it('never counts as a departure, which would pass on its rights', async () => {
+    const [self, other] = ['a', 'b'].map(peer)
+    const replica = new Replica()
+    for (const peerId of [self, other]) replica.run({ type: 'member-join', peerId, incarnation: bytes(1) })
+    replica.configure({ voters: [1] })
+    replica.run({ type: 'member-promoted', raftId: 1 })
+    const cell = { read() {}, configuration: configurationOf(replica.tree) }
+    const removals = new Removals({
+      membership: { self: { peerId: self }, member() {} },
+      chain() {},
+      roster: { entry: () => ({ status: 'active' }) },
+      tree: () => replica.tree,
+      running: () => ({ cell, commands: { submit: (request) => replica.run(request) } }),
+      reaches: () => true,
+    })
+    await removals.remove(other, LEFT)
+    expect(memberOf(replica.tree, other)).to.include({ status: 'removed', reason: 'removed (left)' })
   })
 })

@@ -107,6 +107,32 @@ describe('admission: the roster of another cell', () => {
     expect(await verdict(m.alpha, [])).to.equal('none')
   })
 
+  it('takes a founder back only by a certificate of its own cell', async () => {
+    const { m, one, gamma, says, start } = await scene()
+    says.set(one.id, { [m.alpha.id]: { role: 'full', rights: [], status: 'left', since: NOW } })
+    const { verdict } = await start()
+    const again = (issuer, body) => certify(m, issuer, m.alpha, { issued: NOW + 9, ...body })
+    expect(await verdict(m.alpha, [await again(gamma, { cell: 'gamma' })])).to.equal('E_MEMBER_LEFT')
+    expect(await verdict(m.alpha, [await again(one)])).to.equal('none')
+  })
+
+  it('refuses a node that has left on each of many handshakes at once', async () => {
+    const { m, one, guest, says, start } = await scene()
+    const chain = [await certify(m, m.alpha, guest)]
+    says.set(one.id, { [guest.id]: entryOf(chain[0], { status: 'left' }) })
+    const { verdict } = await start()
+    const verdicts = await Promise.all(Array.from({ length: 12 }, () => verdict(guest, chain)))
+    expect([...new Set(verdicts)]).to.deep.equal(['E_MEMBER_LEFT'])
+  })
+
+  it('refuses a new cell that a node has invited after it left, but not before', async () => {
+    const { m, one, guest, says, start } = await scene()
+    says.set(one.id, { [m.alpha.id]: { role: 'full', rights: ['issue', 'found'], status: 'left', since: NOW + 5 } })
+    const { verdict } = await start()
+    const invited = async (issued) => verdict(guest, [await certify(m, m.alpha, guest, { cell: 'delta', issued })])
+    expect([await invited(NOW), await invited(NOW + 9)]).to.deep.equal(['none', 'E_MEMBER_LEFT'])
+  })
+
   it('decides nothing before the chain is loaded', async () => {
     const { m, guest, withoutFounder, start } = await scene()
     const chain = [await certify(m, m.alpha, guest)]
@@ -129,6 +155,20 @@ describe('admission: the roster of another cell', () => {
     const entries = new Map(Array.from({ length: MAX_LEARNED + 1 }, (_, n) => [String(n), left]))
     await learned.check({ ...network, askRoster: async () => ({ entries }) }, 'alpha', ['0'])
     expect(['0', '1'].map((peerId) => learned.get('alpha', peerId)?.status)).to.deep.equal([undefined, 'left'])
+  })
+})
+
+describe('admission: the roster of a restored cell', () => {
+  it('adopts the lost certificate of a member, but none that another cell’s founder shows', async () => {
+    const { m, guest, start } = await scene()
+    const { beta, verdict } = await start()
+    const adopted = []
+    const adopt = ({ subject }) => adopted.push(subject)
+    beta.verifier.roster = { hasState: true, isRevoked: () => false, entry() {}, mayHaveLost: () => true, adopt }
+    await verdict(m.alpha, [await certify(m, m.alpha, guest, { cell: 'beta', rights: ['issue'] })])
+    expect(adopted).to.deep.equal([])
+    await verdict(guest, [await certify(m, m.beta, guest, { cell: 'beta' })])
+    expect(adopted).to.deep.equal([guest.id])
   })
 })
 
