@@ -109,7 +109,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
   readonly self: Member
   /** The peer id of the node that issued this node's certificate. A founder has none. */
   readonly inviter: string | undefined
-  /** This node's own certificate. A founder has none, unless it has left and joined again. */
+  /** This node's own certificate. A founder has none, unless it has joined again. */
   readonly certificate: Certificate | undefined
   readonly host: AdmissionHost
   readonly verifier: Verifier
@@ -360,8 +360,8 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     if (this.#loading !== undefined) await soon(this.#loading.promise)
     const [peerId, chain] = [remote.toString(), hello.chain ?? []]
     const founder = founderOf(this.genesis, peerId)
-    // A founder needs a ticket only after it has left.
-    if (ticket === undefined || (founder !== undefined && !this.#needsTicket(founder))) {
+    // A founder redeems a ticket only with its own cell, after it has left or was away for too long.
+    if (ticket === undefined || (founder !== undefined && this.verifier.roster?.entry(peerId) === undefined)) {
       const member = await this.#verify(remote, hello)
       this.#requireToFollow(hello)
       // Who may be among the missing revocations is known only when the network is.
@@ -377,12 +377,6 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     const certificate = [...this.#authority.chainAbove(issued, ticket), issued]
     const member = checkChain(this.genesis, certificate, remote, this.#clock.latest(), ANY_ROOT)
     return { member, ...optionalExpiry(certificate), welcome: { certificate, genesis: this.genesis } }
-  }
-
-  /** A founder that has joined again has a certificate, and may repeat its redemption like any other node. */
-  #needsTicket({ peerId }: Member): boolean {
-    const entry = this.verifier.roster?.entry(peerId)
-    return entry?.status === 'left' || entry?.certificate !== undefined
   }
 
   async #verify(remote: PeerId, { chain = [], lineage = [] }: Credentials): Promise<Member> {

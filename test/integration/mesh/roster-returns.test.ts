@@ -40,6 +40,19 @@ describe('a member that returns to its cell', function () {
     await returns('sensor')
   })
 
+  it('joins by a ticket and keeps its data, although it is a founder that has never left', async () => {
+    await mesh.found('a')
+    await mesh.join('b', 'a', '--rights', 'issue')
+    await mesh.signers('b', ['a', 'b'])
+    await mesh.succeeds('b', 'member', 'sleeps', 'a')
+    await mesh.succeeds('a', 'kv', 'put', 'key', 'before')
+    await mesh.end('a')
+    await mesh.join('a', 'b')
+    await mesh.succeeds('a', 'kv', 'get', 'key')
+    expect(await mesh.did('a', 'kv', 'get', 'key')).to.include('before')
+    expect((await mesh.json('a', 'id')).rights).to.deep.equal(['issue', 'found'])
+  })
+
   it('keeps its name, its labels and its sleep after a restore from before it joined', async () => {
     await mesh.found('desk')
     await mesh.join('early', 'desk', '--sleeps')
