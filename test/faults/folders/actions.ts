@@ -273,12 +273,12 @@ export const EXCLUSIVE: Record<string, Action> = {
     world.alone('desk', async () => {
       const backup = world.path(world.newName('backup'))
       await transfer(world, dice, device)
-      await world.insist('desk', ['backup', '--secrets', '--content', '-o', backup])
+      await world.archive('desk', ['backup', '--secrets', '--content', '-o', backup])
       await during(world, dice, device, `folder status ${world.folder}`)
       await world.kill('desk')
       world.wasRolledBack = world.oracle.hasLostHistory = world.oracle.mayRepeatThePast = true
       if (dice.chance(0.5)) rmSync(world.path('desk'), { recursive: true })
-      await world.insist('desk', ['restore', backup, '--yes'])
+      await world.archive('desk', ['restore', backup, '--yes'])
       await world.start('desk')
     }),
   async 'begin a new folder'(world, dice) {

@@ -42,7 +42,7 @@ function pathOf(world: World, device: string, descriptor: number): string | unde
 export const CUSTODY: Record<string, Action> = {
   /** Every device then gives up its own copy, as far as the trash lets it. */
   async 'damage blocks'(world, dice, device) {
-    world.oracle.hasDamage = world.oracle.mayRepeatThePast = true
+    world.hasLostBlocks = world.oracle.hasDamage = world.oracle.mayRepeatThePast = true
     const before = new Set(blocksAt(world, 'desk'))
     world.edit(device, dice, (person) => person.write(`${world.newName('heirloom')}/film`, 8 * LARGE_BYTES))
     for (const node of [device, ...DEVICES]) await settle(world, node)

@@ -51,12 +51,13 @@ export function checkWitness(world: World): void {
 
 async function fromBackup(world: World, dice: Dice, node: string, flags: string[]): Promise<void> {
   const [backup, key] = [world.path(world.newName('backup')), world.path(world.newName('key'))]
-  await saving(world, dice, () => world.insist(node, ['backup', ...flags, '-o', backup], /lacks content/))
+  await saving(world, dice, () => world.archive(node, ['backup', ...flags, '-o', backup]))
   await world.kill(node)
   world.wasRolledBack ||= node === 'desk'
   await world.insist(node, ['key', 'export', '-o', key])
   rmSync(world.path(node), { recursive: true })
-  await world.insist(node, ['restore', backup, ...(flags.includes('--secrets') ? [] : ['--key', key])])
+  world.hasLostBlocks ||= !flags.includes('--content')
+  await world.archive(node, ['restore', backup, ...(flags.includes('--secrets') ? [] : ['--key', key])])
   await world.start(node)
 }
 

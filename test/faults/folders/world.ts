@@ -29,6 +29,8 @@ export class World {
   isDisturbed = true
   /** Whether the home cell has gone back to an earlier version of this folder. */
   wasRolledBack = false
+  /** Whether an earlier version, or a removed folder, may have lost blocks for good. Its pins stay for 30 days. */
+  hasLostBlocks = false
   readonly #pids = new Map<string, number>()
   readonly #starting = new Set<string>()
   readonly #locks = new KeyedLock()
@@ -142,6 +144,11 @@ export class World {
       const { code, stdout, stderr } = await this.#run(node, command, done)
       return code === 0 ? documentIn(stdout) : done?.test(stdout + stderr)
     })
+  }
+
+  /** Runs `backup` or `restore`, which do their work but fail if a pin is incomplete. */
+  archive(node: string, command: string[]): Promise<unknown> {
+    return this.insist(node, command, this.hasLostBlocks ? /lacks content/ : undefined)
   }
 
   async #run(node: string, command: string | string[], expected: RegExp | undefined) {
