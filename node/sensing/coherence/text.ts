@@ -1,6 +1,8 @@
 import { humanDuration, someOf } from '../../base/cli/text.ts'
-import { RELEASE_THRESHOLD } from './constants.ts'
 import type { CoherenceDocument, CoherenceValue, GlobalCoherence, Outlook, Standing } from './schemas.ts'
+
+/** A lock beside a lower |T|² needs an explanation. */
+const LOW_POWER = 0.9
 
 /** Formats a T value, always with its false-alarm rate. */
 export function coherenceText(value: CoherenceValue): string {
@@ -17,8 +19,8 @@ export function globalText(value: GlobalCoherence): string {
   const alarm = value.isFalseAlarmUnknown ? 'a full node shows the false-alarm rate' : chance(falseAlarm)
   const since = asOf === undefined ? '' : `, as of epoch ${asOf.epoch} at ${asOf.time.replace(/\.\d+Z$/, 'Z')}`
   const weights = `${percent(weightReporting)} of the weight reports, ${percent(weightAgreeing)} agrees`
-  const isLow = collapsed && magnitudeSquared < RELEASE_THRESHOLD
-  const why = isLow ? 'two thirds decide the lock, but |T|² is the mean of all sites: ' : ''
+  const why =
+    collapsed && magnitudeSquared < LOW_POWER ? 'two thirds decide the lock, but |T|² is the mean of all sites: ' : ''
   return `|T|² ${magnitudeSquared.toFixed(3)}${collapsed ? ', phase-locked' : ''} (${why}${weights}${dissent}${apart}; ${alarm})${since}`
 }
 

@@ -75,7 +75,8 @@ async function featuresOf(
   node: Pick<NodeContext, 'operations' | 'config' | 'metrics' | 'log' | 'admit' | 'api'>,
   directory: string,
 ): Promise<RunningFeature[]> {
-  const libp2p = { handle: async () => undefined, unhandle: async () => undefined, getPeers: () => [] }
+  const listeners = { addEventListener: () => undefined, removeEventListener: () => undefined }
+  const libp2p = { ...listeners, handle: async () => undefined, unhandle: async () => undefined, getPeers: () => [] }
   const global = { t: [0, 0], collapsed: false }
   const context = {
     ...node,
@@ -112,6 +113,8 @@ async function featuresOf(
       members: () => [],
       useNetwork: () => undefined,
       member: () => undefined,
+      verifier: { signersOf: () => [], isCutOff: () => false },
+      ...listeners,
     },
     coherence: { isLive: false, engine: SILENT, document: () => SILENT.document() },
     pool: { global: () => global, rows: () => [], freshReports: 0 },

@@ -66,7 +66,9 @@ const PARAMETERS: Record<string, Record<string, unknown>> = {
   '/api/v1/glyphs/add': { glyph: { name: 'Box', guidance: 'Breathe.' } },
   '/api/v1/practice/show': { id: 'a'.repeat(16), name: 'Ben', glyph: 'Box', coherence: null, breaths: 0 },
   '/api/v1/practice/hide': { id: 'a'.repeat(16) },
-  '/api/v1/journal/memory': { time: 8.64e15 },
+  get '/api/v1/journal/memory'() {
+    return { time: Date.now() }
+  },
   '/api/v1/journal/history': { from: 0 },
   '/api/v1/journal/order': { first: '0', second: '0' },
   '/api/v1/journal/fixed': { index: 0 },
