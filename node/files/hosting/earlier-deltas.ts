@@ -1,6 +1,7 @@
 import * as dagCbor from '@ipld/dag-cbor'
 import { CID } from 'multiformats/cid'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import { staysPut } from '../pins/index.ts'
 import { isHeld } from './guest-edit.ts'
 import type { Guests } from './guests.ts'
 
@@ -35,7 +36,9 @@ export async function admitEarlierDeltas(
     const covered = earlier[index - 1]
     if (covered === undefined) continue
     await guests.edit(cell, (edit) => {
-      if ([cid, covered].every((one) => isHeld(edit.tree, cell, subject, one))) edit.drop(subject, covered)
+      const areHeld = [cid, covered].every((one) => isHeld(edit.tree, cell, subject, one))
+      // A delta that other members hold stays until the next head releases it.
+      if (areHeld && staysPut(edit.tree, covered, cid)) edit.drop(subject, covered)
     })
   }
 }

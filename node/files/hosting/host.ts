@@ -14,7 +14,7 @@ import { unlessAborted } from '../../../protocols/shared/unless-aborted.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
 import { followedLinks, isInline } from '../content/index.ts'
-import { pinCidOf, readerOf } from '../pins/index.ts'
+import { hashAtHolders, pinCidOf, readerOf, staysPut } from '../pins/index.ts'
 import { guests, heads, holds } from './commands.ts'
 import { isFolder } from './copies.ts'
 import { admitEarlierDeltas } from './earlier-deltas.ts'
@@ -112,7 +112,7 @@ export class Host {
   /** Releases the roots of a subject, except those that stay. */
   async release(cell: string, subject: string, staying: readonly string[] = []): Promise<void> {
     const others = this.#othersOf(cell, subject, staying)
-    const covered = await this.#coveredBy(staying, others)
+    const covered = await this.#replacedBy(staying, others)
     while (others.length > 0) {
       const some = others.splice(0, ROOTS_AT_ONCE)
       await this.#guests.edit(cell, (edit) => {
@@ -258,17 +258,29 @@ export class Host {
     return { cid, isWhole: holders.length > 0, holders, problem: problem.slice(0, 512) }
   }
 
-  /** Returns the candidates that these roots reach through dag-cbor blocks, as a folder's delta reaches the earlier ones. */
-  async #coveredBy(roots: readonly string[], candidates: readonly string[]): Promise<Set<string>> {
-    const [open, covered] = [new Set(candidates), new Set<string>()]
+  /** Returns the candidates that can end without a loss. If the holders take too long to tell, a candidate is retained. */
+  async #replacedBy(roots: readonly string[], candidates: readonly string[]): Promise<Set<string>> {
+    const replaced = new Set<string>()
+    const signal = AbortSignal.any([this.#stopped, AbortSignal.timeout(HOLD_WAIT_MS)])
+    for (const [root, covered] of Map.groupBy(await this.#coveredBy(roots, candidates), ([, by]) => by)) {
+      const isInPlace = covered.every(([cid]) => staysPut(this.#state.tree, cid, root))
+      const found = isInPlace ? undefined : await hashAtHolders(this.#node, root, signal).catch(() => undefined)
+      if (isInPlace || found?.state === 'readable') for (const [cid] of covered) replaced.add(cid)
+    }
+    return replaced
+  }
+
+  /** Maps each candidate to a root that reaches it through dag-cbor blocks, as a folder's delta reaches the earlier ones. */
+  async #coveredBy(roots: readonly string[], candidates: readonly string[]): Promise<Map<string, string>> {
+    const [open, covered] = [new Set(candidates), new Map<string, string>()]
     const get = this.#node.content.fetching()
-    const waiting = roots.map((root) => CID.parse(root)).filter(({ code }) => code === dagCbor.code)
+    const waiting = roots.map((root) => ({ root, cid: CID.parse(root) })).filter(({ cid }) => cid.code === dagCbor.code)
     for (let read = 0; read < MAX_COVER_BLOCKS && open.size > 0 && waiting.length > 0; read++) {
-      const cid = waiting.pop()!
+      const { root, cid } = waiting.pop()!
       for (const link of followedLinks(cid, await get(cid, this.#stopped))) {
         if (link.code === raw.code) continue
-        if (open.delete(link.toString())) covered.add(link.toString())
-        if (link.code === dagCbor.code) waiting.push(link)
+        if (open.delete(link.toString())) covered.set(link.toString(), root)
+        if (link.code === dagCbor.code) waiting.push({ root, cid: link })
       }
     }
     return covered

@@ -4,9 +4,10 @@ import { backoffMs } from '../../../../protocols/shared/backoff.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { sleep } from '../../../../protocols/shared/pause.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
+import { hashAtHolders } from '../../pins/index.ts'
 import { folderKeep, folders, type Retention } from './commands.ts'
 import { changeFolder, retentionOf, rootsOf, type Proposer } from './records.ts'
-import { hashAtHolders, isSafelyHeld } from './upkeep.ts'
+import { isSafelyHeld } from './upkeep.ts'
 
 const COPIES_MS = 60_000
 

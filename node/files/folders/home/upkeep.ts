@@ -5,7 +5,7 @@ import { messageOf } from '../../../../protocols/shared/errors.ts'
 import { bad, good, type Finding } from '../../../base/host/findings.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { hosting } from '../../hosting/index.ts'
-import { beginPeriod, checkStored, claimsOn } from '../../pins/index.ts'
+import { beginPeriod, claimsOn, hashAtHolders, staysPut } from '../../pins/index.ts'
 import { readVersion } from '../format/index.ts'
 import { folders, type Folder } from './commands.ts'
 import { getterOf } from './commits.ts'
@@ -28,12 +28,6 @@ export async function isSafelyHeld(node: NodeContext, cid: string, signal: Abort
   const isAwake = (peerId: string): boolean => !sleeps(node.cellState!.tree, peerId)
   const needed = pinOf(node.cellState!.tree, cid)?.allocations.filter(isAwake).length ?? 1
   return (await holdersOf(node, cid, signal)).filter(isAwake).length >= Math.max(1, Math.min(2, needed))
-}
-
-/** Has the members that keep a root hash it. The others are about to give up their blocks, and must not vouch for it. */
-export function hashAtHolders(node: NodeContext, cid: string, signal: AbortSignal): ReturnType<typeof checkStored> {
-  const holders = pinOf(node.cellState!.tree, cid)?.allocations ?? []
-  return checkStored(node, { cell: node.membership.self.cell, roots: [cid], holders }, signal)
 }
 
 interface Round {
@@ -139,16 +133,14 @@ export class Upkeep {
     return due().length === 0
   }
 
-  /** A member that holds both roots deletes nothing that is still needed. Any other relies on a copy elsewhere. */
   async #isReplaced(id: string, { after, roots }: Release, signal: AbortSignal): Promise<boolean> {
     const { tree } = this.#proposer.cell
-    const holders = (cid: string): readonly string[] => pinOf(tree, cid)?.allocations ?? []
     // A checkpoint that has lost a block for good must not keep the versions before it from expiring.
     const newest = after.chain === null ? rootsOf(tree, id).findLast(({ chain }) => chain === null) : undefined
     for (const cid of new Set([after.cid, newest?.cid ?? after.cid])) {
       if (!(await isSafelyHeld(this.#node, cid, signal))) continue
-      const staysPut = roots.every((root) => holders(root.cid).every((peerId) => holders(cid).includes(peerId)))
-      if (staysPut || (await hashAtHolders(this.#node, cid, signal)).state === 'readable') return true
+      if (roots.every((root) => staysPut(tree, root.cid, cid))) return true
+      if ((await hashAtHolders(this.#node, cid, signal)).state === 'readable') return true
     }
     return false
   }

@@ -7,6 +7,7 @@ import {
   CORE_COMMANDS,
   createCommandTable,
   initialState,
+  pinOf,
   pins,
 } from '../../../../consensus/cell-state/index.ts'
 import { Draft } from '../../../../consensus/cell-state/draft.ts'
@@ -28,12 +29,15 @@ import { DAY_MS } from '../../../../node/files/folders/home/records.ts'
 import { HomeServer } from '../../../../node/files/folders/home/server.ts'
 import { SharedBlocks } from '../../../../node/files/folders/home/shared-blocks.ts'
 import { Upkeep } from '../../../../node/files/folders/home/upkeep.ts'
+import { COMMANDS as HOSTING, holds } from '../../../../node/files/hosting/commands.ts'
+import { editGuest } from '../../../../node/files/hosting/guest-edit.ts'
+import { Host } from '../../../../node/files/hosting/host.ts'
 import { folderAnswerCodec } from '../../../../protocols/folders/index.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { NEVER } from '../../../helpers/content/pin-fixtures.ts'
 import { steadyClock } from '../../../../node/base/host/wall-clock.ts'
 
-const TABLE = createCommandTable<any>([...CORE_COMMANDS, ...COMMANDS])
+const TABLE = createCommandTable<any>([...CORE_COMMANDS, ...COMMANDS, ...HOSTING])
 const KEYS = await Promise.all([1, 2, 3, 4].map((n) => generateKeyPairFromSeed('Ed25519', new Uint8Array(32).fill(n))))
 const [OWNER, WRITER, READER, STRANGER] = KEYS.map((key) => ({ key, peerId: peerIdFromPrivateKey(key).toString() }))
 const MEMBERS = [
@@ -81,6 +85,7 @@ class Home {
       local: {
         stat: async () => ({ pins: { failed: 0, pinning: 0 } }),
         onDamaged: () => undefined,
+        damaged: () => undefined,
         get: async () => ({ state: this.isHeld ? 'pinned' : 'pinning' }),
         isPinned: async () => this.isHeld,
         isStored: async (cid) => this.blocks.has(nameOf(cid)),
@@ -267,6 +272,46 @@ describe('the home cell of a folder', () => {
     await home.pass(400)
     expect([...pins(home.tree)].map(({ cid }) => cid)).to.deep.equal([later[1]])
   })
+
+  it('releases a delta that another member holds only when the next one can be read', async () => {
+    const [{ cid, revision }] = pins(home.tree)
+    await home.save('first', 'second')
+    await home.submit({ type: 'member-join', peerId: WRITER.peerId, incarnation: new Uint8Array(16) })
+    const next = pins(home.tree).find((pin) => pin.cid !== cid)
+    await home.submit({ type: 'pin-move', cid, revision, add: [WRITER.peerId], drop: [] })
+    expect(next.allocations).to.deep.equal([OWNER.peerId])
+    home.blocks.delete(nameOf(CID.parse(await home.file('first'))))
+    await home.pass(0)
+    expect([...pins(home.tree)]).to.have.length(2)
+    await home.file('first')
+    await home.pass(0)
+    expect([...pins(home.tree)].map((pin) => pin.cid)).to.deep.equal([next.cid])
+  })
+
+  for (const [copy, fate] of [
+    ['whole', 'drops'],
+    ['damaged', 'retains'],
+  ])
+    it(`as a host, ${fate} a delta that another member holds if the next one is ${copy}`, async () => {
+      const [{ cid }] = pins(home.tree)
+      await home.save('first', 'second')
+      const next = pins(home.tree).find((pin) => pin.cid !== cid).cid
+      const guests: any = { edit: (cell, plan) => editGuest({ state: home as any, self: OWNER.peerId }, cell, plan) }
+      await guests.edit('beta', (edit) => {
+        const counts = { spaceBytes: 1, usedBytes: 0, roots: 0, retainMs: DAY_MS, endsAt: null, dueAt: null }
+        edit.guest = { ...counts, revision: '', added: '', freed: '' }
+        for (const root of [cid, next]) edit.hold('folder:1', root, OWNER.peerId)
+      })
+      const { revision } = pinOf(home.tree, cid)
+      await home.submit({ type: 'member-join', peerId: WRITER.peerId, incarnation: new Uint8Array(16) })
+      await home.submit({ type: 'pin-move', cid, revision, add: [WRITER.peerId], drop: [] })
+      if (copy === 'damaged') home.blocks.delete(nameOf(CID.parse(await home.file('first'))))
+      home.node.content.fetching = home.node.content.fetch
+      await new Host(home.node, home as any, guests, NEVER).release('beta', 'folder:1', [next])
+      expect(holds.get(home.tree, `beta/folder:1/${cid}`)?.endsAt).to.equal(
+        copy === 'whole' ? undefined : home.now + DAY_MS,
+      )
+    })
 
   it('thins the history to one version a day, and shows devices no gap', async () => {
     await home.pruning.keep(home.folder.id, { keepMs: 10 * DAY_MS, thinAfterMs: 1.5 * DAY_MS })
