@@ -1,13 +1,19 @@
 import { isDraining, pinOf, pinsHeldBy, seats, type AgreedPin } from '../../../consensus/cell-state/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { sleep } from '../../../protocols/shared/pause.ts'
+import { featureClaims, ownerOf } from './claims/owners.ts'
+import { claimsOn } from './claims/claim-edit.ts'
 import type { CopyGuard } from './copies/guard.ts'
 import type { PinsetIndex } from './pinset-index.ts'
 import type { PinCell, PinMesh } from './ports.ts'
 import { findShort } from './health.ts'
+import type { PinStatusDocument } from './schemas.ts'
 
 const LOOK_MS = 500
 const STALL_MS = 600_000
+/** By default, a drain that has only lost content left gives up after this long. */
+const LOST_MS = 30_000
+const MAX_EXAMINED = 64
 
 export interface DrainInit {
   cell: PinCell
@@ -16,6 +22,9 @@ export interface DrainInit {
   /** Counts the copies that are not allocated here, but that their holders have not fetched and checked yet. */
   countLeaving: () => number
   guard?: Pick<CopyGuard, 'progress' | 'withheld'> | undefined
+  /** Lists the copies that `countLeaving` counts. */
+  leaving?: () => readonly string[]
+  statusOf?: (pin: AgreedPin, signal: AbortSignal) => Promise<Pick<PinStatusDocument, 'copies'>>
 }
 
 const copiesLeft = ({ cell, mesh, countLeaving }: DrainInit): number =>
@@ -49,7 +58,7 @@ export async function* drainAndLeave(init: DrainInit, drain: Drain, signal: Abor
     await refuseShort(init)
     const allocated = pinsHeldBy(cell.tree, mesh.self)
     if (allocated > 0 && !(await drain.isRepairing())) throw stalled(allocated, 'repair is off at the leader')
-    yield* untilNone(init, drain.stallMs ?? STALL_MS, signal)
+    yield* untilNone(init, drain.stallMs, signal)
     await drain.leave()
     hasLeft = true
   } finally {
@@ -59,9 +68,9 @@ export async function* drainAndLeave(init: DrainInit, drain: Drain, signal: Abor
   }
 }
 
-async function* untilNone(init: DrainInit, stallMs: number, signal: AbortSignal): AsyncGenerator<number> {
+async function* untilNone(init: DrainInit, stallMs: number | undefined, signal: AbortSignal): AsyncGenerator<number> {
   let last: number | undefined
-  let checked = init.guard?.progress
+  let [checked, examinedAt] = [init.guard?.progress, 0]
   for (let since = performance.now(); ; await sleep(LOOK_MS, signal)) {
     const left = copiesLeft(init)
     if (left === 0) return
@@ -70,10 +79,53 @@ async function* untilNone(init: DrainInit, stallMs: number, signal: AbortSignal)
       yield (last = left)
     } else if (checked !== init.guard?.progress) {
       ;[checked, since] = [init.guard?.progress, performance.now()]
-    } else if (performance.now() - since > stallMs) {
-      throw stalled(left, init.guard?.withheld[0]?.reason ?? `none has moved for ${Math.round(stallMs / 1000)} s`)
+    } else if (performance.now() - since > (stallMs ?? STALL_MS)) {
+      const lost = await findLost(init, signal)
+      if (lost.length > 0) throw stalledByLoss(init, left, lost)
+      const seconds = Math.round((stallMs ?? STALL_MS) / 1000)
+      throw stalled(left, init.guard?.withheld[0]?.reason ?? `none has moved for ${seconds} s`)
+    } else if (stallMs === undefined && performance.now() - Math.max(since, examinedAt) > LOST_MS) {
+      const lost = await findLost(init, signal)
+      if (lost.length >= left) throw stalledByLoss(init, left, lost)
+      examinedAt = performance.now()
     }
   }
+}
+
+interface Lost {
+  pin: AgreedPin
+  reason: string
+}
+
+/** Returns those of the first remaining pins that have failed, and of which no member has a whole copy. */
+async function findLost({ cell, mesh, pinsetIndex, leaving, statusOf }: DrainInit, signal: AbortSignal) {
+  const pins = (leaving?.() ?? []).slice(0, MAX_EXAMINED).flatMap((cid) => pinOf(cell.tree, cid) ?? [])
+  for await (const pin of held(cell.tree, mesh.self, pinsetIndex)) if (pins.push(pin) >= MAX_EXAMINED) break
+  const examine = async (pin: AgreedPin): Promise<Lost[]> => {
+    const { copies = [] } = (await statusOf?.(pin, signal).catch(() => signal.throwIfAborted())) ?? {}
+    const reason = copies.find((copy) => copy.reason)?.reason?.message
+    return reason === undefined || copies.some(({ status }) => status === 'pinned') ? [] : [{ pin, reason }]
+  }
+  return (await Promise.all(pins.map(examine))).flat()
+}
+
+function stalledByLoss({ cell }: DrainInit, left: number, lost: readonly Lost[]): CodedError {
+  const { pin, reason } = lost[0]!
+  const [by] = featureClaims({ ...pin, claims: claimsOn(cell.tree, pin) }).keys()
+  const what = by === undefined ? pin.name : ownerOf(by).what
+  const more = lost.length > 1 ? `, and of ${lost.length - 1} more` : ''
+  const folder = by?.startsWith('folder:') === true ? by.slice('folder:'.length).slice(0, 12) : undefined
+  const remove = `kairos pin rm ${pin.cid} --all-claims`
+  // The cell pins the roots of a folder again as long as its history has them.
+  const giveUp =
+    folder === undefined
+      ? `add the content again, or give it up with ${remove}`
+      : `kairos folder status NAME --verify on a device names the damaged files and stores them again; then kairos folder ` +
+        `prune ${folder} gives up all earlier versions. If the pin is that of a link or a removed folder, run ${remove}`
+  const why = `no member has a whole copy of ${pin.cid}${what ? ` (${what})` : ''}${more}: ${reason}`
+  return new CodedError('E_DRAIN_STALLED', `${copies(left)} of this node did not move elsewhere: ${why}`, {
+    hint: `start any node that has the content. Otherwise ${giveUp}. kairos leave --no-drain leaves without moving what remains`,
+  })
 }
 
 async function refuseShort({ cell, mesh, pinsetIndex }: DrainInit): Promise<void> {

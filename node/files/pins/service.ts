@@ -36,7 +36,7 @@ import { isHeldWithout, pinnedCopies } from './copies/release.ts'
 import { AgreedPins } from './pinset.ts'
 import type { PinsetIndex } from './pinset-index.ts'
 import { namesOf } from './documents.ts'
-import { drainAndLeave, type Drain } from './drain.ts'
+import { drainAndLeave, type Drain, type DrainInit } from './drain.ts'
 import { expirePins, reportSpace } from './periodic-tasks.ts'
 import { cellHealth, summaryOf, trackedHealth, type PinHealth } from './health.ts'
 import { Reconciler, Recovery, type Recovering } from './reconciler.ts'
@@ -214,7 +214,13 @@ export class NodePins implements PinOperations, Service {
   /** @see drainAndLeave */
   async *drain(how: Drain, signal: AbortSignal): AsyncGenerator<number> {
     await this.caughtUp()
-    yield* drainAndLeave({ ...this.#init, countLeaving: () => this.#reconciler.countLeaving() }, how, signal)
+    const init: DrainInit = {
+      ...this.#init,
+      countLeaving: () => this.#reconciler.countLeaving(),
+      leaving: () => this.#reconciler.leaving,
+      statusOf: (pin, ended) => this.#statusOf(pin, ended),
+    }
+    yield* drainAndLeave(init, how, signal)
   }
 
   /** Whether the other holders have just read this node's blocks of a pin, so that the leader may take the copy away. */
