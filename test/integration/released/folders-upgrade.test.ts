@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { Checkout } from '../../helpers/checkout.ts'
+import { blockFilesOf, rot } from '../../helpers/content/rot.ts'
 import { eventually, Stage, type RunningProcess } from '../../helpers/processes.ts'
 
 const PROFILE = ['--profile', 'test', '-q']
@@ -115,5 +116,68 @@ describe('a link to a file in a cell with a member of release 1d45bbe', function
       const { stderr } = await stage.kairos(role, ['folder', 'link', `${role}-files`, 'note'])
       assert.match(stderr, /E_MEMBER_OUTDATED.*upgrade old/is)
     }
+  })
+})
+
+describe('a device whose home cell runs 0.5.0', function () {
+  this.timeout(300_000)
+  let checkout: Checkout | undefined
+  let stage: Stage
+  const folder = (line: string, ...more: string[]) => stage.did('new', ['folder', ...line.split(' '), ...more])
+  const synced = () =>
+    eventually('the folder is in sync', async () => {
+      const { stdout } = await stage.kairos('new', ['folder', 'status', 'docs', '--wait'])
+      return /state: +in sync/.test(stdout)
+    })
+  const add = async (name: string) => {
+    const [before, content] = [new Set(blockFilesOf(stage.path('old'))), randomBytes(600_000)]
+    writeFileSync(stage.path('docs', name), content)
+    await synced()
+    return { content, block: blockFilesOf(stage.path('old')).find((file) => !before.has(file))! }
+  }
+  const stored = async (name: string) => {
+    await stage.did('new', ['repo', 'gc'])
+    await folder('restore docs', name, '--to', stage.path('restored'))
+    return readFileSync(stage.path('restored', name))
+  }
+
+  before(async function () {
+    checkout = await Checkout.of('0d9f658')
+    if (checkout === undefined) return this.skip()
+    stage = await Stage.open()
+    await stage.did('old', ['init', '--name', 'old', ...PROFILE], { bin: checkout.bin })
+    await stage.runApart('old', [], { bin: checkout.bin })
+    const ticket = (await stage.did('old', ['invite', '--role', 'light', '-q'])).trim()
+    await stage.did('new', ['join', ticket, '--name', 'new', '--profile', 'test'])
+    await stage.run('new')
+    await eventually('the cell answers', async () => (await stage.kairos('new', ['pin', 'ls'])).code === 0)
+    mkdirSync(stage.path('docs', 'kept'), { recursive: true })
+    await folder('add', stage.path('docs'))
+    await synced()
+  })
+  after(async () => {
+    await stage?.close()
+    await checkout?.remove()
+  })
+
+  it('finds a damaged copy with --verify, and stores the file again', async () => {
+    const { content, block } = await add('letter')
+    await stage.did('new', ['repo', 'gc'])
+    rot(block)
+    assert.match(await folder('status docs --verify'), /state: +in sync/)
+    assert.ok((await stored('letter')).equals(content))
+  })
+
+  it('keeps a file in the trash until its damaged copy has healed', async () => {
+    const { content, block } = await add('photo')
+    await folder('only docs kept')
+    await synced()
+    assert.match(await folder('trash ls docs'), /yes +photo/)
+    await stage.did('new', ['repo', 'gc'])
+    rot(block)
+    const empty = () => folder('trash empty docs photo --stored')
+    assert.match(await empty(), /kept photo: its stored copy is damaged/)
+    await eventually('the copy has healed', async () => (await empty()).includes('deleted 1 file'))
+    assert.ok((await stored('photo')).equals(content))
   })
 })

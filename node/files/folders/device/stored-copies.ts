@@ -28,6 +28,8 @@ export class HomeCopies implements StoredCopies {
   #surveyed: string | undefined
   /** A block that failed, by the reference of its file. It is checked first, so that the rest need not be hashed again. */
   readonly #faults = new Map<string, string>()
+  /** The references of the files that have failed a check since the last survey. */
+  readonly #failed = new Set<string>()
 
   constructor(device: Device, vault: Vault) {
     this.#device = device
@@ -61,11 +63,14 @@ export class HomeCopies implements StoredCopies {
   async survey(depth: SurveyDepth, files: () => Iterable<StoredFile>, signal: AbortSignal): Promise<Damage> {
     const { answered: head, address } = this.#vault
     const suspects = new Set(head?.damaged)
-    // A home cell before 0.6.0 reports nothing, and would have to send every block.
-    if (head?.damaged !== undefined && depth !== 'one node') {
+    // A home cell before 0.6.0 reports nothing, so only the checks of this device reveal its damage.
+    for (const file of this.#failed.size > 0 ? files() : [])
+      if (this.#failed.has(file.ref)) for (const cid of cidsOf(file)) suspects.add(cid)
+    this.#failed.clear()
+    if (head?.damaged !== undefined && depth !== 'one node')
       for (const cid of await this.#device.home.damageElsewhere(address, head, signal)) suspects.add(cid)
-      if (depth === 'every block') for (const cid of await this.#scrub(head.version, files, signal)) suspects.add(cid)
-    }
+    if (head !== undefined && depth === 'every block')
+      for (const cid of await this.#scrub(head.version, files, signal)) suspects.add(cid)
     const damage = { refs: new Set<string>(), hasLostListing: false }
     if (suspects.size === 0 && this.#lost.size === 0) return damage
     const [refsOf, lost] = [new Map<string, string[]>(), new Map<string, number>()]
@@ -95,7 +100,10 @@ export class HomeCopies implements StoredCopies {
     if (first.state !== 'readable') return first.state
     this.#faults.delete(file.ref)
     const found = await this.#hash(cidsOf(file), signal)
-    if (found.state === 'unreadable' && this.#faults.size < MAX_FAULTS) this.#faults.set(file.ref, alone(found.block))
+    if (found.state === 'unreadable' && this.#faults.size < MAX_FAULTS) {
+      this.#faults.set(file.ref, alone(found.block))
+      this.#failed.add(file.ref)
+    }
     return found.state
   }
 

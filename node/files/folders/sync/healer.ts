@@ -35,6 +35,16 @@ export class Healer {
     if (this.#depth !== 'every block') this.#depth = depth
   }
 
+  /** Has the home cell hash the newest version while the rounds go on. The next round repairs what this finds. */
+  async scrub(signal: AbortSignal): Promise<void> {
+    const files = (): Iterable<StoredFile> => this.#storedFiles().map(([, file]) => file)
+    await this.#folder.options.store.copies.survey('every block', files, signal).catch(() => {
+      signal.throwIfAborted()
+      // The round repeats the search, and reports its failure.
+      this.deepen('every block')
+    })
+  }
+
   /** Adds what is unreadable to the skipped files. A download of it fails too, but with a less useful reason. */
   including(others: Skipped[]): Skipped[] {
     const paths = new Set(this.skipped.map(({ path }) => path))

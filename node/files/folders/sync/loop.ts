@@ -158,7 +158,8 @@ class Loop implements RunningSync {
   }
 
   async verify(signal: AbortSignal): Promise<void> {
-    this.#healer.deepen('every block')
+    await this.syncNow()
+    await this.#healer.scrub(signal)
     await this.syncNow()
     await this.#merger.folder.check().then(
       () => this.#chores.rereader.readShare(0, 1, signal),

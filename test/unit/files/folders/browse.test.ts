@@ -87,6 +87,19 @@ describe('the files of a folder on a device', function () {
     assert.deepEqual(namesIn('a'), ['note (laptop 2).txt', 'note (laptop).txt', 'note.txt'])
   })
 
+  it('settle no conflict by moving a file that a program has open for writing', async function () {
+    needs(this, 'Linux')
+    for (const [open, keep] of [
+      [COPY, 'original'],
+      [COPY, 'copy'],
+      ['a/note.txt', 'copy'],
+    ] as const) {
+      const descriptor = fs.openSync(at(open), 'a')
+      await assert.rejects(settle(folder, COPY, keep), /open for writing/).finally(() => fs.closeSync(descriptor))
+    }
+    assert.deepEqual([namesIn('a').length, fs.readFileSync(at('a/note.txt'), 'utf8')], [2, 'original'])
+  })
+
   it('are not deleted in place of a conflict copy', async () => {
     await assert.rejects(settle(folder, 'a/note.txt', 'original'), /is not a conflict copy/)
   })

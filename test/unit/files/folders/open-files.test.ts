@@ -1,4 +1,6 @@
 import { expect } from 'chai'
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
 import * as fs from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -27,6 +29,24 @@ describe('the search for files that are open for writing', () => {
 
   it('tells a writer from a reader, and a file from another of the same name', async () => {
     expect([...(await findWriters([...paths, join(root, 'absent')])).keys()]).to.have.members(paths.slice(0, 2))
+  })
+
+  it('finds a program that has closed a file and writes through a shared memory map', async function () {
+    if (!fs.existsSync('/usr/bin/python3')) this.skip()
+    const mapped = ['shared', 'private'].map((name) => join(root, name))
+    for (const path of mapped) fs.writeFileSync(path, 'text')
+    // Python's own mmap module would keep a descriptor.
+    const program = `import ctypes, os, sys
+for path, flags in zip(sys.argv[1:], [1, 2]):
+    descriptor = os.open(path, os.O_RDWR)
+    ctypes.CDLL(None).mmap(None, ctypes.c_size_t(4), 3, flags, descriptor, ctypes.c_long(0))
+    os.close(descriptor)
+print(flush=True)
+sys.stdin.read()`
+    const child = spawn('/usr/bin/python3', ['-c', program, ...mapped])
+    await once(child.stdout, 'data')
+    const found = await findWriters(mapped).finally(() => child.stdin.end())
+    expect([...found]).to.deep.equal([[mapped[0], 'python3']])
   })
 
   it('finds the same files with lsof', async function () {

@@ -23,14 +23,14 @@ describe('the sync loop on a real disk', function () {
     fs.mkdirSync(dirname(at(path)), { recursive: true })
     fs.writeFileSync(at(path), text, { mode })
   }
-  const start = async (device: string, before?: (call: string) => void) => {
+  const start = async (device: string, before?: (call: string) => void, store = versions.storeFor(device, before)) => {
     const marker = (markers[device] ??= await markFolder(at(device)))
     const places = { directory: at(device), stateDirectory: at(`${device}-state`) }
     const loop = await startSync({
       ...places,
       marker,
       device,
-      store: versions.storeFor(device, before),
+      store,
       readOnly: () => false,
       now: Date.now,
       clock: steadyClock(Date.now),
@@ -49,6 +49,20 @@ describe('the sync loop on a real disk', function () {
   afterEach(async () => {
     for (const loop of loops) await loop.stop()
     fs.rmSync(root, { recursive: true })
+  })
+
+  it('goes on syncing while the home cell hashes its copy', async () => {
+    const store = versions.storeFor('a')
+    const { survey } = store.copies
+    store.copies.survey = async (depth, ...rest) => {
+      if (depth === 'every block') {
+        write('a/during', 'text')
+        await until(() => versions.contents()['during'] === 'text')
+      }
+      return survey(depth, ...rest)
+    }
+    await (await start('a', undefined, store)).verify(new AbortController().signal)
+    expect(versions.contents()).to.deep.equal({ during: 'text' })
   })
 
   it('notices files in new nested directories by itself', async () => {
