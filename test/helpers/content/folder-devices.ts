@@ -13,6 +13,8 @@ export class MemoryVersions {
   freeBytes = Infinity
   syncsLinks = false
   restoredAt: number | undefined
+  /** The device that is a full node of the restored cell. */
+  restoredOn: string | undefined
   readonly #writers = new Map<string, string>()
   keptMs = 30 * 86_400_000
   #commits = 0
@@ -37,7 +39,15 @@ export class MemoryVersions {
         }),
         keptMs: async () => this.keptMs,
       },
-      head: async () => (before('head'), { ...this.head, restoredAt: this.restoredAt, syncsLinks: this.syncsLinks }),
+      head: async () => (
+        before('head'),
+        {
+          ...this.head,
+          restoredAt: this.restoredAt,
+          isRestoredHere: this.restoredOn === writer,
+          syncsLinks: this.syncsLinks,
+        }
+      ),
       async *history() {
         yield* history.map(({ id }) => id).reverse()
       },

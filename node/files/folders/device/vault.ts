@@ -165,7 +165,10 @@ export class Vault implements VersionStore {
   async head(signal: AbortSignal): Promise<SyncVersion> {
     const { version, keyring } = await this.open(signal).catch(withRemedy)
     const syncsLinks = keyring.syncsLinks === true
-    return { ...this.#syncVersionOf(version), restoredAt: this.#head?.restoredAt, syncsLinks }
+    const [{ cellState, membership }, restoredAt] = [this.#device.node, this.#head?.restoredAt]
+    const isRestoredHere =
+      restoredAt !== undefined && cellState !== undefined && membership.self.cell === this.address.cell
+    return { ...this.#syncVersionOf(version), restoredAt, isRestoredHere, syncsLinks }
   }
 
   async *history(signal: AbortSignal): AsyncGenerator<string> {

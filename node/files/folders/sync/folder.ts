@@ -66,7 +66,10 @@ export class Folder {
     // A copy may be older than the base, as when it lay hidden below a mount.
     if (isCopy) this.unsettleAll()
     if (known?.ino !== ino || known.ctimeMs !== ctimeMs)
-      await this.index.save({ markerFile: { ino, ctimeMs }, ...(isCopy && { reset: true, offers: [] }) })
+      await this.index.save({
+        markerFile: { ino, ctimeMs },
+        ...(isCopy && { reset: true, offers: [], keptDirectory: false }),
+      })
     const isNew = isCopy || dev !== this.dev
     this.dev = dev
     return isNew

@@ -18,9 +18,10 @@ export async function meetHead(folder: Folder, head: Version, signal: AbortSigna
   if (version === null) return index.save(seen)
   const lineage = await lineageOf(folder, head, signal)
   if (lineage === 'rolled back') {
-    const entries = await baseAfterRollback(folder, signal)
+    const entries = await baseAfterRollback(folder, head, signal)
     folder.unsettleAll()
-    return index.save({ reset: true, entries, rewoundMs: folder.options.now(), ...seen })
+    const keptDirectory = index.base.size > 0
+    return index.save({ reset: true, entries, rewoundMs: folder.options.now(), keptDirectory, ...seen })
   }
   const entries = offers.flatMap((offer) => {
     if (offer.id === undefined || lineage.successor === undefined) return entriesInDoubt(folder, offer)

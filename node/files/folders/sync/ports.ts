@@ -35,6 +35,8 @@ export interface Version {
   isOwn?: boolean
   /** When the home cell was last restored or recovered, in Unix milliseconds. Only the head tells it. */
   restoredAt?: number | undefined
+  /** Whether this device is a full node of that restored cell, so that its files may come from a backup too. */
+  isRestoredHere?: boolean
   /** An owner has turned on the sync of symbolic links. */
   syncsLinks?: boolean
 }

@@ -20,7 +20,7 @@ async function isLater(
  * Returns the base that replaces that of a device whose home cell went back. It has only the stored files that this device
  * has seen replaced, so nothing is deleted, and the newer files are sent as ordinary edits.
  */
-export async function baseAfterRollback(folder: Folder, signal: AbortSignal): Promise<Entries> {
+export async function baseAfterRollback(folder: Folder, head: Version, signal: AbortSignal): Promise<Entries> {
   const { index, local, remote, options } = folder
   const differing = index.base
     .entries()
@@ -38,7 +38,7 @@ export async function baseAfterRollback(folder: Folder, signal: AbortSignal): Pr
     if (!precedes(since, index.notes)) continue
     // A device can see a version without receiving its files. It then has content that the history knows as older.
     const isUnknown = !hashes.has(here.hash) && (synced.hash === stored.hash || !hashes.has(synced.hash))
-    const mayBeNewer = isUnknown || here.hash === synced.hash
+    const mayBeNewer = (isUnknown && head.isRestoredHere !== true) || here.hash === synced.hash
     if ((isUnknown && isWhole) || (mayBeNewer && (await isLater(folder, path, stored))))
       entries.push([path, { ...synced, hash: stored.hash, size: stored.size, stamp: '' }])
   }
@@ -47,7 +47,8 @@ export async function baseAfterRollback(folder: Folder, signal: AbortSignal): Pr
 
 /**
  * Decides the conflicts with stored files from before a restore. As a rule the stored file keeps the name. Here the later
- * file does, unless the history knows it as older, because a copy of a directory gives old files new times.
+ * file does, unless the history knows it as older, because a copy of a directory gives old files new times. If the history
+ * is not whole, its silence proves nothing, and only a device that has kept its directory can trust the times.
  * Without a base, as after a new join, a file that the history knows as older is no conflict either.
  */
 export async function preferNewer(folder: Folder, head: Version, steps: Step[], signal: AbortSignal): Promise<Step[]> {
@@ -66,7 +67,8 @@ export async function preferNewer(folder: Folder, head: Version, steps: Step[], 
   })
   if (conflicts.length === 0) return steps
   const paths = conflicts.map(({ path }) => path)
-  const { traces } = await tracesOf(options.store, paths, signal)
+  const { traces, isWhole } = await tracesOf(options.store, paths, signal)
+  const trustsTimes = isWhole || (index.notes.keptDirectory === true && head.isRestoredHere !== true)
   const decided = new Map<string, Step[]>()
   for (const { path, here, stored, isRewound } of conflicts) {
     const [{ hashes, since, isChange }, later] = [
@@ -74,7 +76,7 @@ export async function preferNewer(folder: Folder, head: Version, steps: Step[], 
       await isLater(folder, path, stored, isRewound ? 'mtimeMs' : 'ctimeMs'),
     ]
     if (hashes.has(here.hash) && !later) decided.set(path, [{ do: 'download', path, file: stored }])
-    if (!isRewound || hashes.has(here.hash) || !later || options.readOnly()) continue
+    if (!isRewound || hashes.has(here.hash) || !later || !trustsTimes || options.readOnly()) continue
     // What this device had sent itself was on its disk, so the later file is an edit of it.
     const copy: Step[] = isChange && since?.isOwn === true ? [] : [{ do: 'copy aside', path, file: stored }]
     decided.set(path, [...copy, { do: 'upload', path, file: here }])

@@ -26,6 +26,8 @@ interface Notes {
   at?: number | undefined
   /** When this device last noticed that the home cell had gone back. */
   rewoundMs?: number
+  /** Whether it still had the directory then that it had synced before, and no copy of it. */
+  keptDirectory?: boolean
   paused: 'by hand' | 'mass change' | null
   /** What is about to be written to the disk. */
   incoming: Entries

@@ -57,6 +57,29 @@ describe('folder sync after the home cell was restored', () => {
       for (const device of [desk, laptop]) expect(device.files.f).to.equal('new')
     })
 
+    for (const index of ['lost', 'kept'])
+      it(`gives such a file no name when the history is gone and the index is ${index}, and ${who} begins`, async () => {
+        await edit(desk, { g: 'first' })
+        await edit(desk, { g: 'saved' })
+        backup = versions.history.length
+        await edit(laptop, { f: 'new' })
+        if (index === 'lost') restore()
+        else [versions.history.length, versions.restoredAt, versions.restoredOn] = [backup, now, 'desk']
+        versions.history.splice(0, backup - 1)
+        write(desk, { f: 'first', g: 'first' })
+        await syncAll(...order())
+        for (const device of [desk, laptop]) expect(device.files).to.include({ f: 'new', g: 'saved' })
+      })
+
+    it(`lets a device that kept its directory send an unsent edit without the history, when ${who} begins`, async () => {
+      await edit(laptop, { f: 'new' })
+      write(laptop, { f: 'newest' })
+      restore()
+      versions.history.splice(0, backup - 1)
+      await syncAll(...order())
+      for (const device of [desk, laptop]) expect(device.files.f).to.equal('newest')
+    })
+
     it(`gives the name to the later of two lost edits, when ${who} begins`, async () => {
       await edit(desk, { f: 'newer', g: 'newer' })
       write(laptop, { f: 'newest', g: 'newest' })
