@@ -35,7 +35,8 @@ export async function baseAfterRollback(folder: Folder, head: Version, signal: A
   const entries: Entries = []
   for (const { path, synced, here, stored } of differing) {
     const { hashes, since } = traces.get(path)!
-    if (!precedes(since, index.notes)) continue
+    // Another device may have brought back the very file that this one has edited since.
+    if (synced.hash !== stored.hash && !precedes(since, index.notes)) continue
     // A device can see a version without receiving its files. It then has content that the history knows as older.
     const isUnknown = !hashes.has(here.hash) && (synced.hash === stored.hash || !hashes.has(synced.hash))
     const mayBeNewer = (isUnknown && head.isRestoredHere !== true) || here.hash === synced.hash

@@ -101,6 +101,15 @@ describe('folder sync after the home cell was restored', () => {
     expectEverywhere({ f: 'first', g: 'dated back' })
   })
 
+  it('makes no conflict of an unsent edit whose base another device has brought back', async () => {
+    await edit(laptop, { f: 'new' })
+    restore()
+    write(laptop, { f: 'newest' })
+    await syncAll(desk)
+    await syncAll(laptop, desk)
+    expectEverywhere({ f: 'newest' })
+  })
+
   it('keeps both sides of an edit that was made after the restore', async () => {
     await edit(laptop, { f: 'new' })
     restore()
