@@ -137,11 +137,13 @@ describe('API authorisation: every route of the table', () => {
   }
 
   for (const route of ROUTES) {
-    const { path, ...asked } = good(route)
+    let { path, ...asked } = good(route)
     const checks: Array<[string, () => Promise<void>]> = []
     const check = (...one: (typeof checks)[number]) => checks.push(one)
 
     it(`guards ${route.method} ${route.path}`, async () => {
+      // A parameter may be the present time.
+      ;({ path, ...asked } = good(route))
       const faults: string[] = []
       for (const [what, run] of checks) {
         operations.calls.splice(0)
