@@ -265,7 +265,11 @@ export const EXCLUSIVE: Record<string, Action> = {
     await world.insist('desk', 'member undrain desk')
     await during(world, dice, 'desk', `member sleeps ${spare}`, `member always-on ${spare}`)
     await transfer(world, dice, 'laptop')
-    await world.alone('desk', () => world.insist(spare, 'leave --yes'))
+    await world.alone('desk', async () => {
+      const stall = world.hasLostBlocks ? /no member has a whole copy/ : undefined
+      if ((await world.insist(spare, 'leave --yes', stall)) === true)
+        await world.insist(spare, 'leave --no-drain --yes')
+    })
     await world.mesh.end(spare)
     world.mesh.forget(spare)
   },
