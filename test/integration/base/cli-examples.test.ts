@@ -42,6 +42,7 @@ const ELSEWHERE = [
   'kairos memory',
   'kairos name verify',
   'kairos time',
+  'kairos validator move found',
   'kairos validator prove',
   'kairos validator remove-site',
   'kairos witness ls',
