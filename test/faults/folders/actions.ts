@@ -1,6 +1,6 @@
 /** What happens while files are on their way. To cover a new verb, add it to an action, or add an action to a table. */
 import { once } from 'node:events'
-import { existsSync, readFileSync, rmSync, watch } from 'node:fs'
+import { existsSync, readFileSync, readlinkSync, rmSync, symlinkSync, watch } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { eventually } from '../../helpers/processes.ts'
@@ -67,12 +67,23 @@ async function linkOneFile(world: World): Promise<void> {
   await world.attempt('desk', ['folder', 'unlink', world.folder, made?.link ?? 'none'], made ? undefined : /./)
 }
 
+/** The link points at its own directory, so a device that followed it would find every file again. */
+async function sendSymlink(world: World, dice: Dice): Promise<void> {
+  const [from, to] = dice.chance(0.5) ? ['desk', 'friend'] : ['friend', 'desk']
+  const name = world.newName('symlink')
+  symlinkSync('.', join(world.directory(from), name))
+  for (const device of [from, to]) await during(world, dice, device, `folder status ${world.folder} --wait`)
+  const hasArrived = () => Promise.try(() => readlinkSync(join(world.directory(to), name)) === '.').catch(() => false)
+  if (!world.isDisturbed) await eventually(`${name} arrives on ${to}`, hasArrived)
+  world.note(`${name} of ${from} has arrived on ${to}: ${await hasArrived()}`)
+}
+
 /** The commands of these actions must succeed, unless the round also has an action of another table. */
 export const HARMLESS: Record<string, Action> = {
   async share(world, dice) {
     const whom = `${world.folder} ${STRANGER}`
     const commands = [`folder share ${whom} --as reader`, `folder share ${whom} --as writer`, `folder unshare ${whom}`]
-    await during(world, dice, dice.pick(OWNERS)!, ...commands)
+    await world.alone(STRANGER, () => during(world, dice, dice.pick(OWNERS)!, ...commands))
   },
   async 'issue and revoke a key'(world, dice) {
     const owner = dice.pick(OWNERS)!
@@ -88,10 +99,13 @@ export const HARMLESS: Record<string, Action> = {
   },
   async 'turn symbolic links on and off'(world, dice) {
     const owner = dice.pick(OWNERS)!
-    await transfer(world, dice, owner)
-    // Another action may have shared the folder with a node whose release is not known.
-    await world.attempt(owner, `folder symlinks ${world.folder} on`, /E_MEMBER_OUTDATED/)
-    await during(world, dice, owner, `folder symlinks ${world.folder} off`)
+    await world.alone(STRANGER, async () => {
+      await transfer(world, dice, owner)
+      // An interrupted action may have left the folder shared with a node whose release is not known.
+      const isOn = await world.attempt(owner, `folder symlinks ${world.folder} on`, /E_MEMBER_OUTDATED/)
+      if (isOn) await sendSymlink(world, dice)
+      await during(world, dice, owner, `folder symlinks ${world.folder} off`)
+    })
   },
   pause: (world, dice, device) =>
     during(world, dice, device, `folder pause ${world.folder}`, `folder resume ${world.folder}`),

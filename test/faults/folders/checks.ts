@@ -1,6 +1,7 @@
 /** Brings the devices to rest as the manual tells a person to, and holds their disks against the oracle. */
 import assert from 'node:assert/strict'
-import { rmSync } from 'node:fs'
+import { readdirSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { eventually } from '../../helpers/processes.ts'
 import type { Dice } from '../../simulation/dice.ts'
@@ -22,6 +23,9 @@ export const joinFolder = (world: World, device: string) =>
 /** Undoes what an interrupted action has left. @returns the device's version if it is in sync */
 async function mend(world: World, device: string): Promise<string | undefined> {
   const { folder, isDisturbed, wasRolledBack } = world
+  // Links stay on the disks when they are turned off, and the folder is incomplete while it skips them.
+  for (const entry of readdirSync(world.directory(device), { withFileTypes: true }))
+    if (entry.isSymbolicLink()) rmSync(join(entry.parentPath, entry.name), { force: true })
   if (isDisturbed && device !== 'desk') await share(world, device)
   const [row] = (await world.insist(device, 'folder ls')).folders
   world.note(`${device} is ${row?.state} at ${row?.version} ${row?.reason ?? ''}`)

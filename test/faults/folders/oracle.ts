@@ -12,7 +12,7 @@ export const contentOf = (bytes: Buffer): string => createHash('sha256').update(
 
 export function pathsIn(root: string, below = ''): string[] {
   return readdirSync(join(root, below), { withFileTypes: true })
-    .filter(({ name }) => name !== '.kairos-folder')
+    .filter((entry) => entry.name !== '.kairos-folder' && !entry.isSymbolicLink())
     .flatMap((entry) => (entry.isDirectory() ? pathsIn(root, join(below, entry.name)) : join(below, entry.name)))
     .sort()
 }
