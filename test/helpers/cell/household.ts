@@ -37,9 +37,16 @@ export class Household {
   }
 
   /** Repeats a command until it succeeds. */
-  succeeds(name: string, ...args: string[]) {
-    const attempt = async () => (await this.kairos(name, ...args)).code === 0
-    return eventually(`${args.join(' ')} succeeds on ${name}`, attempt)
+  async succeeds(name: string, ...args: string[]) {
+    const refusals = new Set<string>()
+    const attempt = async () => {
+      const { code, stderr } = await this.kairos(name, ...args)
+      refusals.add(stderr)
+      return code === 0
+    }
+    await eventually(`${args.join(' ')} succeeds on ${name}`, attempt).catch((error) => {
+      throw new Error([error.message, ...refusals].join('\n'))
+    })
   }
 
   async found(name: string): Promise<void> {

@@ -1,4 +1,3 @@
-import { expect } from 'chai'
 import { clockOff } from '../../helpers/cell/cell-faults.ts'
 import { document, eventually, Stage } from '../../helpers/processes.ts'
 
@@ -51,7 +50,9 @@ describe('two sites that hear the same wave', () => {
       'two is in step',
       async () => ((await document(stage.path('two'), 'time')).boundMs ?? Infinity) < 100,
     )
-    expect((await stage.kairos('two', ['doctor'])).stdout).to.match(/machine clock.*is \d+ ms ahead/)
+    await eventually('doctor names the clock', async () =>
+      /machine clock.*is \d+ ms ahead/.test((await stage.kairos('two', ['doctor'])).stdout),
+    )
     await eventually(
       'both report, and the mesh is coherent',
       async () => {

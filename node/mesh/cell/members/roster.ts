@@ -35,6 +35,8 @@ import { hasVote, issueRequest, originOf } from './membership-queries.ts'
 
 /** A cell to which a full node was admitted this recently may still be waiting for nodes of an earlier release. */
 const SETTLED_MS = 86_400_000
+/** A member that leaves has stopped within this time. */
+const LEAVING_MS = 10_000
 /** A certificate is dated by its issuer's clock, which may differ this much from that of the cell. */
 const CLOCK_MARGIN_MS = 60_000
 const MAX_ADOPTING = 4096
@@ -227,14 +229,18 @@ export class CellRoster implements OwnRoster {
   async #mayBeOutdated(peerId: string): Promise<boolean> {
     const { membership, versions } = this.#init
     const entry = rosterEntry(this.#tree, this.origin, peerId)
-    if (entry?.status !== 'active' || peerId === membership.self.peerId) return false
+    // A member that has just left still gets the log, and would halt at a new command before it has answered `leave`.
+    const isLeaving = entry?.status === 'left' && !this.#isOld(entry.since, LEAVING_MS)
+    if (entry === undefined || (entry.status !== 'active' && !isLeaving) || peerId === membership.self.peerId)
+      return false
     const version = await versions.of(peerId)
+    if (version === undefined && isLeaving) return false
     if (version !== undefined) return version < rosterDerive.since
     return this.#isStanding(peerId) || !this.#isOld(entry.since || membership.genesis.created)
   }
 
-  #isOld(time: number): boolean {
-    return (this.#init.now ?? machineTime)() - time > SETTLED_MS
+  #isOld(time: number, ageMs = SETTLED_MS): boolean {
+    return (this.#init.now ?? machineTime)() - time > ageMs
   }
 
   #isStanding(peerId: string): boolean {
