@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { mkdir, rm, writeFile } from 'node:fs/promises'
+import { mkdir, rm, symlink, writeFile } from 'node:fs/promises'
 import { readdirSync, readFileSync } from 'node:fs'
 import { isDeepStrictEqual } from 'node:util'
 import { Operators } from '../../helpers/chain/operators.ts'
@@ -96,6 +96,25 @@ describe('folders whose home cell is restored from a backup', function () {
     await has('docs', files)
     await says('friend', 'folder status docs --wait', /in sync/)
     assert.deepEqual(filesIn('friend-docs'), files)
+  })
+
+  it('drop their symbolic links again if those were turned off after the backup', async () => {
+    await add('linked', ' --with friend')
+    await did('desk', 'folder symlinks linked on')
+    await symlink('thesis', path('linked/shortcut'))
+    await held('linked')
+    await backUp('--secrets --content')
+    await did('desk', 'folder symlinks linked off')
+    await rm(path('linked/shortcut'))
+    await writeFile(path('linked/notes'), 'only at the host')
+    const files = filesIn('linked')
+    await eventually('the host has the notes', async () =>
+      isDeepStrictEqual((await recover('linked.key').catch(() => undefined))?.files, files),
+    )
+    await restore(() => Promise.all([loseNode(), rm(path('linked/notes'))]))
+    await eventually('the notes are back', () => readdirSync(path('linked')).includes('notes'))
+    await did('desk', `folder restore linked --to ${path('unlinked')}`)
+    assert.deepEqual(filesIn('unlinked'), files)
   })
 
   it('name a way out that works if access was changed on both sides, and a recovery admits that changes are missing', async () => {

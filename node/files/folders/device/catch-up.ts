@@ -20,7 +20,7 @@ import { conflictPath } from '../sync/names.ts'
 import { precedes, tracesOf } from '../sync/past.ts'
 import type { StoredFile, VersionReader } from '../sync/ports.ts'
 import { Mirror } from '../sync/remote.ts'
-import { Tree as Paths, upFrom, type RemoteEntry } from '../sync/tree.ts'
+import { isLink, Tree as Paths, upFrom, type RemoteEntry } from '../sync/tree.ts'
 import { piecesOf, readerOf } from './blocks.ts'
 import { hostBlocks } from './host-search.ts'
 import { Vault, type Device } from './vault.ts'
@@ -90,7 +90,13 @@ export async function catchUpWithHosts(device: Device, address: FolderAddress, s
       () => keyring,
     )
     const [ours, theirs] = [await pathsOf(vault, head, signal), await pathsOf(reader, newer, signal)]
-    const changes = await lostChanges(vault, { host, newer, ours, theirs }, signal)
+    // If links were turned off after the backup, they must leave again, or every device would skip them for good.
+    const links = keyring.syncsLinks ? [] : Array.from(ours.entries().filter(([, entry]) => isLink(entry)))
+    for (const [path] of links) ours.set(path, undefined)
+    const changes = [
+      ...links.map(([path]) => ({ path, entry: undefined })),
+      ...(await lostChanges(vault, { host, newer, ours, theirs }, signal)),
+    ]
     const draft = async (blocks: Blocks) => ({
       access: await writeAccess(blocks.put, privateKey, newer.access, newer.access.members, keyring),
       tree: await new Tree(blocks, keyring).change(head.tree, changes),
