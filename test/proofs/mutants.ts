@@ -79,7 +79,9 @@ export const MUTANTS: Readonly<Record<string, Readonly<Record<string, readonly M
     SIGNS_WITHOUT_A_SECOND_LOOK: [newcomers('.every(Boolean)', '.every(() => true)')],
   },
   pins: {
-    DROPS_WITHOUT_ASKING: [reconciler(' || !isHeldEnough(seen[at]!)', '')],
+    DROPS_WITHOUT_ASKING: [
+      inFile('node/files/pins/copies/release.ts')('if (pinned === 0) return false', 'return true'),
+    ],
     ANSWERS_FOR_A_LEAVING_COPY: [
       inFile('node/files/pins/status.ts')('pin.allocations.filter((peerId) => peerId === self)', '[self]'),
     ],
