@@ -11,7 +11,7 @@ async function verbsOf(command: string): Promise<string[]> {
 }
 
 describe('a folder under random operations and faults', function () {
-  this.timeout(900_000)
+  this.timeout(1_500_000)
 
   it('loses no file, whichever folder, host or member verb runs during a transfer', async () => {
     const commands = await runSeed(SEED)

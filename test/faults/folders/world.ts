@@ -156,7 +156,9 @@ export class World {
     const args = typeof command === 'string' ? command.split(' ') : command
     const [line, begunMs] = [args.join(' '), Date.now()]
     this.commands.add(line)
-    const ended = await this.mesh.stage.kairos(node, [...args, '--json'], { bin: undefined })
+    // A drain moves all copies at the cell's pace before it can report the lost ones.
+    const limit = args[0] === 'leave' && { timeoutMs: 360_000 }
+    const ended = await this.mesh.stage.kairos(node, [...args, '--json'], { bin: undefined, ...limit })
     const said = ended.code === 0 ? '' : (ended.stderr + ended.stdout).replaceAll(/\s+/g, ' ')
     this.note(`${node}: ${line}: exit ${ended.code} after ${Date.now() - begunMs} ms ${said.slice(0, 800)}`)
     const isExcused = (this.isDisturbed || expected?.test(said)) && !said.includes('E_INTERNAL')
