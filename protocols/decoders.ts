@@ -13,6 +13,7 @@ import { learnCodecs } from './learn/index.ts'
 import { linksCodecs } from './links/index.ts'
 import { modelsCodecs } from './models/index.ts'
 import { NAMES } from './names/index.ts'
+import { oscillatorsCodec } from './oscillators/index.ts'
 import { phaseCodecs } from './phase/index.ts'
 import { pinsCodecs } from './pins/index.ts'
 import { PUSH, pushAnswerCodec } from './push/index.ts'
@@ -21,7 +22,7 @@ import { raftCodecs } from './raft/index.ts'
 import { reachCodecs } from './reach/index.ts'
 import { answerCodec as readingsAnswerCodec, READINGS } from './readings/index.ts'
 import { recoveryCodecs } from './recovery/index.ts'
-import { signalsCodec } from './signals/index.ts'
+import { othersCodec, PHASES, signalsCodec } from './signals/index.ts'
 import { registersCodecs } from './registers/index.ts'
 import { paceCodec } from './pace/index.ts'
 import { statusCodec } from './status/index.ts'
@@ -68,6 +69,9 @@ export const DECODERS: readonly Decoder[] = [
   readingsAnswerCodec,
   ...recoveryCodecs,
   signalsCodec,
+  PHASES.requests,
+  othersCodec,
+  oscillatorsCodec,
   ...registersCodecs,
   statusCodec,
   paceCodec,

@@ -23,5 +23,5 @@ export const COPIES: Protocol<CopiesRequest> = {
   requests: defineCodec('copies request', 4096, request),
   brokenCode: 'E_PINS_PROTOCOL',
 }
-export const drainedAnswerCodec = defineCodec('copies answer of a drained member', 16, z.boolean())
+export const drainedAnswerCodec = defineCodec('copies answer of a drained member', 256, z.boolean())
 export const copiesAnswerCodec = defineCodec('copies answer', 1024, answer)

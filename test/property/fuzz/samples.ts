@@ -9,6 +9,9 @@ import {
   meshIdOf,
   type Ticket,
 } from '../../../protocols/admission/index.ts'
+import { COPIES, copiesAnswerCodec, drainedAnswerCodec } from '../../../protocols/copies/index.ts'
+import { oscillatorsCodec } from '../../../protocols/oscillators/index.ts'
+import { othersCodec, PHASES } from '../../../protocols/signals/phases.ts'
 import {
   certificateCodec,
   chainCodec,
@@ -124,6 +127,19 @@ export const SAMPLES: Readonly<Record<string, Uint8Array>> = {
   'jobs answer': jobsCodecs[1].encode({ type: 'commitment', hash: new Uint8Array(32).fill(6) }),
   'kv request': kvCodecs[0].encode({ body: new Uint8Array(20).fill(5), subject: 'shop' }),
   'kv answer': kvCodecs[1].encode({ type: 'part', bytes: new Uint8Array(20).fill(6), isLast: true }),
+  'copies request': COPIES.requests.encode({ blocks: [new Uint8Array(36).fill(1), new Uint8Array(36).fill(2)] }),
+  'copies answer': copiesAnswerCodec.encode({ blocks: ['pinned', 'missing'], sleeps: false }),
+  'copies answer of a drained member': drainedAnswerCodec.encode(true),
+  'request for phases': PHASES.requests.encode({ omega: 314.159, slotUs: 1_000_000 }),
+  'phases of other sites': othersCodec.encode({
+    ownWeight: 0.25,
+    others: [{ weight: 0.75, offers: [{ last: 1000, bytes: new Uint8Array(40).fill(9) }] }],
+  }),
+  oscillators: oscillatorsCodec.encode({
+    timeS: 1000,
+    slotS: 1,
+    oscillators: [{ name: 'pulse', rhythmHz: 1, turns: 0.25, hertz: 1.001, locked: true, follows: false }],
+  }),
   'audit request': auditRequestCodec.encode({
     type: 'challenge',
     pin: mesh,
