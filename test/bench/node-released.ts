@@ -16,7 +16,7 @@ const IDLE_MS = 20_000
 export async function againstRelease(stage: Stage): Promise<Report> {
   const sources = await baselineIn(stage.path('sources'), RELEASE)
   if (sources === undefined) return { figures: [], remarks: [`The history lacks the release ${RELEASE}.`] }
-  execFileSync(process.execPath, ['-e', "import('./bootstrap/bundle.js').then(({ bundle }) => bundle())"], {
+  execFileSync(process.execPath, ['-e', "import('./bootstrap/build/bundle.js').then(({ bundle }) => bundle())"], {
     cwd: sources,
   })
   const now = await loneNode(stage, 'now', ROOT)
