@@ -1,4 +1,4 @@
-# The mesh of `npm start`, with each node in a container of its own (docs/deploy.md).
+# The mesh of `npm start`, with each node in a container of its own (docs/operate/deploy.md).
 #
 #   docker compose up -d                            # or docker-compose; KAIROS_BASE=kairos-base without a registry
 #   docker compose exec alpha-1 kairos status

@@ -1,4 +1,4 @@
-# One node of Kairos (docs/deploy.md):
+# One node of Kairos (docs/operate/deploy.md):
 #
 #   docker build -f bootstrap/Dockerfile -t kairos-mesh .
 #

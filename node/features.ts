@@ -60,7 +60,7 @@ import { update } from './ops/update/feature.ts'
 import { webrtc } from './mesh/webrtc/feature.ts'
 import { witness } from './sensing/witness/feature.ts'
 
-/** The features of a node, in the order in which they start. docs/features.md explains how to add one. */
+/** The features of a node, in the order in which they start. docs/internals/adding-a-feature.md explains how to add one. */
 export const FEATURES: readonly Feature[] = [
   membership,
   admin,

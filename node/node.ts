@@ -31,7 +31,7 @@ export interface RunningNode {
 
 /**
  * Starts a node: storage and identity, the network, consensus, content, the features in `features.ts`, and last the API.
- * Each step is in `app/start/`. A new feature needs no change here (docs/features.md).
+ * Each step is in `app/start/`. A new feature needs no change here (docs/internals/adding-a-feature.md).
  *
  * @throws {CodedError} the first failure, with the name of the service. Services that had started are stopped again.
  */

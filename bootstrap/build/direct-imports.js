@@ -1,5 +1,5 @@
 // A feature imports another through its index.ts, and loading that file would load everything that it exports. Every build
-// therefore rewrites such an import to the files that define the names (docs/contributing.md, "Import directions").
+// therefore rewrites such an import to the files that define the names (docs/internals/contributing.md, "Import directions").
 import { readFileSync } from 'node:fs'
 import { basename, dirname, join, relative } from 'node:path'
 import { root } from '../../node/fresh-bundle.js'

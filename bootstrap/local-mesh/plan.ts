@@ -1,6 +1,6 @@
 import type { Role } from '../../protocols/admission/index.ts'
 
-/** One of the nine nodes of the local mesh (docs/operations.md, "The local mesh"). */
+/** One of the nine nodes of the local mesh (docs/operate/operations.md, "The local mesh"). */
 export interface PlannedNode {
   name: string
   cell: string
@@ -28,7 +28,7 @@ export const NODES: readonly PlannedNode[] = [
 
 export const DAY_S = 86_400
 const HOUR_S = 3600
-/** τ = τ_max / 3.676138 (docs/coherence.md §5): 10 and 30 days. */
+/** τ = τ_max / 3.676138 (docs/internals/coherence.md §5): 10 and 30 days. */
 const TAU_MAX_PER_TAU = 3.676138347
 const EMISSARY_TAU_DAYS = 10
 const MASTER_TAU_DAYS = 30

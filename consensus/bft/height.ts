@@ -34,7 +34,7 @@ type Held =
 
 /**
  * Runs one height on a validator. It passes inputs to the engine and carries out the effects, in the order that
- * docs/consensus.md describes under "The driver", until the engine decides.
+ * docs/internals/consensus.md describes under "The driver", until the engine decides.
  */
 export class Height {
   round = -1

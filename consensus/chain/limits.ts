@@ -10,7 +10,7 @@ export const MAX_MEMBERS = 1024
 /** The limit on members of one operator. */
 export const MAX_CELL_MEMBERS = 64
 export const MAX_CELL_VALIDATORS = 16
-/** Σ weights stays below, so that weighted Q1.30 sums fit 64 bits (docs/coherence.md P11). */
+/** Σ weights stays below, so that weighted Q1.30 sums fit 64 bits (docs/internals/coherence.md P11). */
 export const MAX_TOTAL_WEIGHT = 2 ** 33
 
 /** The most that the extended certificate takes of a block, however many validators and reporters there are. */

@@ -37,7 +37,7 @@ export interface Agreement {
   readonly collapsed: boolean
 }
 
-/** T_global, median and decision (docs/coherence.md P7, P8, P11), the same bits on every machine. */
+/** T_global, median and decision (docs/internals/coherence.md P7, P8, P11), the same bits on every machine. */
 export type Agree = (reports: readonly WeightedT[], threshold: number, totalWeight: number) => Agreement
 
 /** One report that more than a third of the power says it holds. */

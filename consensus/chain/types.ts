@@ -1,6 +1,6 @@
 import type { CommitCertificate, Validator, VoteKind } from '../../wasm/bft/types.ts'
 
-/** A complex number whose parts are Q1.30 integers: value = n / 2³⁰ (docs/coherence.md P11). */
+/** A complex number whose parts are Q1.30 integers: value = n / 2³⁰ (docs/internals/coherence.md P11). */
 export type ComplexQ30 = readonly [re: number, im: number]
 
 /** An operator and its nodes, as the chain has them. Keys are raw ed25519 keys, each list in bytewise order. */

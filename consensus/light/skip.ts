@@ -54,7 +54,7 @@ export const MAX_CLOCK_AHEAD_MS = 10_000
 
 /**
  * Moves trust from one epoch to a later one, over any number between: more than 1/3 of the trusted power (so at least
- * one honest validator of it) and more than 2/3 of the target's own set have signed the target (docs/consensus.md,
+ * one honest validator of it) and more than 2/3 of the target's own set have signed the target (docs/internals/consensus.md,
  * "What a stranger can verify"). The next epoch must have the very set that the trusted one names. A recovery epoch
  * needs more than half of the trusted power.
  *

@@ -32,7 +32,7 @@ export interface DriverEvents {
 type DriverInit = Pick<CellInit, 'id' | 'loadEngine' | 'log' | 'transport' | 'machine' | 'clock' | 'seed' | 'events'>
 
 /**
- * Carries out the engine's effects in the order that docs/consensus.md describes under "The driver". A leader's
+ * Carries out the engine's effects in the order that docs/internals/consensus.md describes under "The driver". A leader's
  * messages are sent at once. Entries and votes are persisted in batches, while the engine keeps running, before the
  * messages that depend on them are sent. Committed entries are then applied.
  */

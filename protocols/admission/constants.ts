@@ -60,7 +60,7 @@ export const MAX_GENESIS_BYTES = 32_768
 export const MAX_GENESIS_TEXT_CHARS = 131_072
 export const MAX_OPERATORS = 64
 export const MAX_FOUNDERS_PER_OPERATOR = 32
-/** Σ weights < 2³³, so that weighted Q1.30 sums fit 64 bits (docs/coherence.md P11). */
+/** Σ weights < 2³³, so that weighted Q1.30 sums fit 64 bits (docs/internals/coherence.md P11). */
 export const MAX_TOTAL_WEIGHT = 2 ** 33
 
 /** Signature domains: a signature for one purpose is worth nothing for another. */

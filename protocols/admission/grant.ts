@@ -9,7 +9,7 @@ export function optionalLimit({ allow }: { allow?: string[] | undefined }): Pick
 }
 
 /**
- * The one rule of issuing (docs/joining.md, "Rights"): only full nodes issue; `issue` is for one's
+ * The one rule of issuing (docs/operate/joining.md, "Rights"): only full nodes issue; `issue` is for one's
  * own cell, `found` for a cell that is not in genesis; nobody gives a right it lacks; only full
  * nodes have rights, and the first node of a new cell is one. Only light nodes can be limited.
  *

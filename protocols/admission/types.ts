@@ -29,7 +29,7 @@ export interface Founder {
 export interface GenesisOperator {
   name: string
   cell: string
-  /** Whole, ≥ 1; Σ < 2³³ (docs/coherence.md P11). */
+  /** Whole, ≥ 1; Σ < 2³³ (docs/internals/coherence.md P11). */
   weight: number
   founders: { peerId: string; name: string; role: Role }[]
 }

@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { defineCodec } from '../shared/codec.ts'
 import { MAX_PERIOD_MS, MAX_REPORT_BYTES, MIN_PERIOD_MS } from './constants.ts'
 
-/** A complex number whose parts are Q1.30 integers: value = n / 2³⁰, |n| ≤ 2³⁰ (docs/coherence.md P11). */
+/** A complex number whose parts are Q1.30 integers: value = n / 2³⁰, |n| ≤ 2³⁰ (docs/internals/coherence.md P11). */
 export type ComplexQ30 = [re: number, im: number]
 
 /** What a node says about its own coherence, once per period. */
@@ -45,7 +45,7 @@ export const MAX_OFFSET_PPB = 2 ** 31 - 1
 const MAX_TIME_MS = 8e15
 const Q30_ONE = 2 ** 30
 const part = z.int().min(-Q30_ONE).max(Q30_ONE)
-/** A reported T may not leave the unit disc by more than the rounding of both parts (docs/coherence.md P1). */
+/** A reported T may not leave the unit disc by more than the rounding of both parts (docs/internals/coherence.md P1). */
 const complex = z
   .tuple([part, part])
   .refine(([re, im]) => re * re + im * im <= (Q30_ONE + 1) ** 2, 'lies outside the unit disc')

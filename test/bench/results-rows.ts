@@ -184,7 +184,7 @@ export const SECTIONS: Record<string, Section> = {
       ['an epoch among 10 000 nodes', ['fed: time for an epoch']],
     ],
     method:
-      'The validator and the site are whole nodes, which a simulated crowd feeds over loopback with real signatures. The crowd sends no attestations and no named signals. CPU time and traffic are those of one epoch, and are too high if it takes over a second. Traffic is the TCP payload in both directions. [Scale](../../docs/scale.md) has the details.',
+      'The validator and the site are whole nodes, which a simulated crowd feeds over loopback with real signatures. The crowd sends no attestations and no named signals. CPU time and traffic are those of one epoch, and are too high if it takes over a second. Traffic is the TCP payload in both directions. [Scale](../../docs/operate/scale.md) has the details.',
     remarks: NONE,
   },
   clock: {

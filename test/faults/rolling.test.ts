@@ -39,7 +39,7 @@ for (const release of RELEASES)
 
     const height = async (name: string) => (await cell.get(name, 'status')).chain.height
 
-    /** As docs/operations.md describes it: today's command line asks a node, which may still run the release. */
+    /** As docs/operate/operations.md describes it: today's command line asks a node, which may still run the release. */
     const restart = async (name: string, asked: string, program: CellOptions) => {
       await cell.stage.did(asked, ['stable', '--without', name, '--wait'])
       const code = await cell.end(name)

@@ -1,4 +1,4 @@
-/** Imports point one way (docs/contributing.md, "Import directions"). */
+/** Imports point one way (docs/internals/contributing.md, "Import directions"). */
 const never = (name, from, to, comment) => ({
   name,
   comment,
@@ -7,7 +7,7 @@ const never = (name, from, to, comment) => ({
   to: { path: to },
 })
 
-/** The groups of node/, from the lowest to the highest (docs/architecture.md, "Groups"). */
+/** The groups of node/, from the lowest to the highest (docs/internals/architecture.md, "Groups"). */
 const GROUPS = ['base', 'mesh', 'files', 'state', 'sensing', 'compute', 'ops', 'app']
 /** The files directly in node/ and the steps of the start assemble the program. */
 const PROGRAM = '^node/([^/]+$|app/start/)'

@@ -1,4 +1,4 @@
-// npm run prove [-- NAME... --large --seeds N]: see docs/proofs.md.
+// npm run prove [-- NAME... --large --seeds N]: see docs/internals/proofs.md.
 import { spawnSync } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'

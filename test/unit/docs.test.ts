@@ -55,9 +55,9 @@ describe('documents', () => {
     expect(broken.join('\n')).to.equal('')
   })
 
-  it('give a reason for each dependency, and for no other (docs/dependencies.md, "Libraries")', () => {
+  it('give a reason for each dependency, and for no other (docs/internals/dependencies.md, "Libraries")', () => {
     const { dependencies, optionalDependencies, peerDependencies } = JSON.parse(read('package.json'))
-    const [, table = ''] = /^## Libraries$(.*?)^## /ms.exec(read('docs/dependencies.md')) ?? []
+    const [, table = ''] = /^## Libraries$(.*?)^## /ms.exec(read('docs/internals/dependencies.md')) ?? []
     const names = [...table.matchAll(/^\| (`.*?) \|/gm)].flatMap(([, cell]) => cell!.replaceAll('`', '').split(', '))
     const packages = Object.keys({ ...dependencies, ...optionalDependencies, ...peerDependencies })
     expect(packages.filter((name) => !names.includes(name)).join(), 'without a reason').to.equal('')
@@ -110,9 +110,11 @@ function missingParts(file: string, name: string, parts: string): string[] {
   })
 }
 
-/** Beside the file, in a folder above it, or in `docs`. */
+/** Beside the file, in a folder above it, or in `docs/internals`. */
 function pageOf(file: string, name: string): string | undefined {
   const places = [dirname(file)]
   while (places[0] !== '.') places.unshift(dirname(places[0]!))
-  return [...places.toReversed(), 'docs'].map((place) => join(place, name)).find((page) => existsSync(join(ROOT, page)))
+  return [...places.toReversed(), 'docs/internals']
+    .map((place) => join(place, name))
+    .find((page) => existsSync(join(ROOT, page)))
 }

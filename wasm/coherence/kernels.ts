@@ -33,7 +33,7 @@ export interface CoherenceKernels {
   i32(length: number): KernelArray<Int32Array>
 
   /**
-   * Unit phasors (docs/coherence.md §1).
+   * Unit phasors (docs/internals/coherence.md §1).
    *
    * @param phases - rad; one that is not finite gives 0: garbage dissipates
    * @param re - cosines, written
@@ -68,7 +68,7 @@ export interface CoherenceKernels {
   ): void
 
   /**
-   * Q1.30, round half to even (docs/coherence.md P11).
+   * Q1.30, round half to even (docs/internals/coherence.md P11).
    *
    * @param values - in [-1, 1]
    * @param quantised - integers in [-2^30, 2^30], written
@@ -77,18 +77,18 @@ export interface CoherenceKernels {
   quantise(values: KernelArray<Float64Array>, quantised: KernelArray<Int32Array>, length?: number): void
 
   /**
-   * T_global = ⌊Σ w·T / Σw⌋ in Q1.30 (docs/coherence.md P7, P11).
+   * T_global = ⌊Σ w·T / Σw⌋ in Q1.30 (docs/internals/coherence.md P7, P11).
    *
    * @returns 0 when no report has weight
    * @throws KernelError E_REPORT_RANGE
    */
   weightedSum(reports: ReportArrays, length?: number): QuantisedT
 
-  /** Weighted geometric median in Q1.30 (docs/coherence.md P8, P11). @throws KernelError E_REPORT_RANGE */
+  /** Weighted geometric median in Q1.30 (docs/internals/coherence.md P8, P11). @throws KernelError E_REPORT_RANGE */
   geometricMedian(reports: ReportArrays, length?: number): QuantisedT
 
   /**
-   * Which reports carry a global collapse (docs/coherence.md P8), in integers.
+   * Which reports carry a global collapse (docs/internals/coherence.md P8), in integers.
    *
    * @param threshold - I_c in Q1.30, 0 to 2^30
    * @param standing - one a report, written: 0 not collapsed, 1 collapsed in another direction, 2 collapsed and near
@@ -151,7 +151,7 @@ export interface CoherenceKernels {
 }
 
 /**
- * Leaky transducers over many streams (docs/coherence.md §3–4): T_k = a·T_{k-1} + (1-a)·p_k from T = 0, a = e^{-h/tau},
+ * Leaky transducers over many streams (docs/internals/coherence.md §3–4): T_k = a·T_{k-1} + (1-a)·p_k from T = 0, a = e^{-h/tau},
  * p_k of the form REF, AUTO or CYCLIC at t_k = k·h. Equal to a transducer of each stream to 1e-12 for phases within
  * ±2^12 rad (2^-51 of a larger one on top); in floats to 3e-6 for phases within ±2π (2^-21 of a larger one on top).
  */
@@ -175,7 +175,7 @@ export interface LeakyBank {
 }
 
 /**
- * Goertzel coefficients of one block at many frequencies (docs/coherence.md §8): X = (2/M)·Σ (x_j - mean)·e^{-iωhj},
+ * Goertzel coefficients of one block at many frequencies (docs/internals/coherence.md §8): X = (2/M)·Σ (x_j - mean)·e^{-iωhj},
  * A·e^{iφ} for x = A·cos(ωt + φ) + c over whole cycles. In floats to 1e-5 of the greatest |x_j - mean|.
  */
 export interface GoertzelBank {

@@ -1,5 +1,5 @@
 // Answers WhatsApp messages with a model of the cell, in the character that profile.json describes.
-// The function in webhook.ts sends it the messages. docs/functions.md, "An assistant on WhatsApp", has all steps.
+// The function in webhook.ts sends it the messages. docs/features/functions.md, "An assistant on WhatsApp", has all steps.
 //
 //   kairos schema add profile profile.schema.json --bind kv:profiles/
 //   kairos kv put profiles/assistant --file profile.json

@@ -1,5 +1,5 @@
 //! Measures the mains with the coherence kernels, and sends one line of JSON for each block of samples
-//! (docs/small-devices.md).
+//! (docs/operate/small-devices.md).
 
 #![no_std]
 #![no_main]

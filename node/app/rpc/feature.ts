@@ -1,7 +1,7 @@
 import { defineFeature } from '../../base/host/feature.ts'
 import { ERRORS } from './errors.ts'
 
-/** Offers the routes of the API as JSON-RPC, GraphQL and MCP (docs/programs.md). */
+/** Offers the routes of the API as JSON-RPC, GraphQL and MCP (docs/features/programs.md). */
 export const transports = defineFeature({
   name: 'transports',
   verbs: { mcp: () => import('./cli-mcp.ts') },

@@ -91,7 +91,7 @@ export async function startReserves(runtime: Runtime): Promise<void> {
 async function keepReserves({ paths, main }: Runtime, options?: { isStarting: boolean }): Promise<void> {
   const releasedBytes = await adjustReserves([dirname(paths.data), paths.root, paths.blocks, paths.memory], options)
   if (releasedBytes > 0)
-    main.warn('the disk is full, so the node uses its reserve; delete something now (docs/recovery.md)', {
+    main.warn('the disk is full, so the node uses its reserve; delete something now (docs/operate/recovery.md)', {
       releasedBytes,
     })
 }

@@ -60,7 +60,7 @@ export interface Feature<Provided = unknown> {
   otherNames?: Readonly<Record<string, string>>
   /** A module whose exports are routes. */
   routes?: Load<Readonly<Record<string, unknown>>>
-  /** The commands that a cell can agree on (docs/agreed-commands.md), and the maps that need the cell's secret. */
+  /** The commands that a cell can agree on (docs/internals/agreed-commands.md), and the maps that need the cell's secret. */
   commands?: Load<{ COMMANDS: readonly AnyDefinition[]; SEALED_MAPS?: readonly SealedMap[] }>
   /** The schema of the feature's section in the configuration. */
   config?: Load<{ section: z.ZodType }>

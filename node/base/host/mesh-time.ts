@@ -1,4 +1,4 @@
-/** The time that the nodes of a mesh share (docs/time.md). All times are Unix milliseconds with a fraction. */
+/** The time that the nodes of a mesh share (docs/features/time.md). All times are Unix milliseconds with a fraction. */
 export interface MeshTime {
   /** Mesh time. It never goes backwards. Use it to compare events between sites, but not for timeouts or expiry. */
   readonly now: () => number

@@ -3,7 +3,7 @@
 /**
  * A proxy may pass on a stream that was cut as if it were complete: nginx speaks HTTP/1.0 to the node unless told
  * otherwise, and there a closed connection ends the body. A client that sends this header with the value `1` gets
- * streamed answers in frames, with the same header, and can then detect a cut itself. docs/proxies.md describes the format.
+ * streamed answers in frames, with the same header, and can then detect a cut itself. docs/operate/proxies.md describes the format.
  */
 export const FRAMES_HEADER = 'kairos-frames'
 

@@ -1,4 +1,4 @@
-/** This folder holds what differs between Linux, macOS and Windows (docs/systems.md). It imports no other part of the node. */
+/** This folder holds what differs between Linux, macOS and Windows (docs/operate/systems.md). It imports no other part of the node. */
 export const IS_WINDOWS = process.platform === 'win32'
 export const IS_MAC = process.platform === 'darwin'
 export const IS_LINUX = process.platform === 'linux'

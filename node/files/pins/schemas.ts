@@ -57,7 +57,7 @@ export const ownPinOptions = {
   ...pinOptions,
   local: z.boolean().exactOptional().describe('On a light node, pin on that node only instead of in its cell'),
 }
-/** What lets a pin cross the border of the mesh (docs/gateway.md). */
+/** What lets a pin cross the border of the mesh (docs/features/gateway.md). */
 export const markOptions = {
   public: z
     .boolean()
@@ -74,7 +74,7 @@ export const markOptions = {
   maxBytes: z.number().int().min(1).exactOptional().describe('The most that is fetched from outside; 1 GiB by default'),
 }
 const cells = z.array(cellName).max(16)
-/** The other operators that keep a copy (docs/hosting.md). */
+/** The other operators that keep a copy (docs/features/hosting.md). */
 export const hostOptions = {
   with: cells
     .exactOptional()

@@ -2,7 +2,7 @@ import { defineFeature } from '../../base/host/feature.ts'
 import { errors } from './errors.ts'
 import type { MeshClock } from './mesh/mesh-clock.ts'
 
-/** Keeps mesh time, and guards against jumps of the machine's clock (docs/time.md). Every node runs it. */
+/** Keeps mesh time, and guards against jumps of the machine's clock (docs/features/time.md). Every node runs it. */
 export const clock = defineFeature<MeshClock>({
   name: 'time',
   config: () => import('./config.ts'),

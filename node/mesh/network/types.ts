@@ -161,7 +161,7 @@ export interface Network extends Service {
   reachSummary(): ReachSummary
   /** Undefined unless `network.upnp` is set. */
   readonly portMapping: PortMappingState | undefined
-  /** Whether the mesh is so large that light nodes talk only to their cell (docs/network.md, "Large meshes"). */
+  /** Whether the mesh is so large that light nodes talk only to their cell (docs/operate/network.md, "Large meshes"). */
   readonly isLarge: boolean
   /** @param cell - undefined says that the mesh is not large */
   setLarge(cell: OwnCell | undefined): void

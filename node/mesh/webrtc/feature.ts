@@ -1,7 +1,7 @@
 import { denied, invalid, unreachable } from '../../base/host/error-kinds.ts'
 import { defineFeature } from '../../base/host/feature.ts'
 
-/** Lets browsers reach a hidden node without a relay (docs/network.md, "WebRTC"). */
+/** Lets browsers reach a hidden node without a relay (docs/operate/network.md, "WebRTC"). */
 export const webrtc = defineFeature({
   name: 'webrtc',
   errors: {

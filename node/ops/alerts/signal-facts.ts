@@ -3,7 +3,7 @@ import { slug } from './book.ts'
 import { NO_QUORUM } from './node-facts.ts'
 import type { Condition } from './types.ts'
 
-/** A pair cannot lock on fewer effective slots (docs/coherence.md §6), so until then it is not known to be apart. */
+/** A pair cannot lock on fewer effective slots (docs/internals/coherence.md §6), so until then it is not known to be apart. */
 const MIN_EFFECTIVE = 18
 /** The window of a comparison has already smoothed it, so a broken lock needs no further wait. */
 const OUT_OF_STEP_FOR_MS = 0

@@ -1,6 +1,6 @@
 import { defineFeature } from '../../base/host/feature.ts'
 
-/** Recommends how many light nodes should serve a cell's requests (docs/upkeep.md). */
+/** Recommends how many light nodes should serve a cell's requests (docs/operate/upkeep.md). */
 export const scale = defineFeature({
   name: 'scale',
   roles: ['full', 'light'],

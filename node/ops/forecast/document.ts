@@ -8,7 +8,7 @@ const HOUR_MS = 3_600_000
 const DAY_MS = 24 * HOUR_MS
 const MAX_HORIZON = 10_000
 const MAX_RECENT = 288
-/** Coherence collapses at the first of these values, and is released below the second (docs/coherence.md §6). */
+/** Coherence collapses at the first of these values, and is released below the second (docs/internals/coherence.md §6). */
 const [COLLAPSE, RELEASE] = [0.95, 0.9]
 
 export interface Subject {

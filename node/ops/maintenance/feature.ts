@@ -2,7 +2,7 @@ import { invalid, unhealthy } from '../../base/host/error-kinds.ts'
 import { defineFeature } from '../../base/host/feature.ts'
 import type { Stability } from './types.ts'
 
-/** Says whether the mesh is stable, and whether a node can be stopped safely (docs/upkeep.md). */
+/** Says whether the mesh is stable, and whether a node can be stopped safely (docs/operate/upkeep.md). */
 export const stable = defineFeature<Stability>({
   name: 'stable',
   verbs: { stable: () => import('./cli.ts') },

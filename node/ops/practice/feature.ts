@@ -12,7 +12,7 @@ export const practice = defineFeature({
   service: () => import('./company/service.ts'),
 })
 
-/** Suggests glyphs for what a person writes, and gives its reasons (docs/practice.md). */
+/** Suggests glyphs for what a person writes, and gives its reasons (docs/features/practice.md). */
 export const suggestions = defineFeature({
   name: 'suggestions',
   roles: ['full', 'light'],
@@ -22,7 +22,7 @@ export const suggestions = defineFeature({
   onDemand: { paths: ['/api/v1/suggestions'] },
 })
 
-/** Reminds a person to practise, at a time of day in their own time zone (docs/practice.md). */
+/** Reminds a person to practise, at a time of day in their own time zone (docs/features/practice.md). */
 export const reminders = defineFeature({
   name: 'reminders',
   roles: ['full', 'light'],

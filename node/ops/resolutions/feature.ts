@@ -1,7 +1,7 @@
 import { refused } from '../../base/host/error-kinds.ts'
 import { defineFeature } from '../../base/host/feature.ts'
 
-/** The verbs for general motions about a document (docs/chain.md). The chain itself keeps the resolutions. */
+/** The verbs for general motions about a document (docs/internals/chain.md). The chain itself keeps the resolutions. */
 export const resolutions = defineFeature({
   name: 'resolutions',
   subcommands: { validator: () => import('./cli.ts') },

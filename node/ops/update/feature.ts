@@ -2,7 +2,7 @@ import { denied, invalid, io, refused } from '../../base/host/error-kinds.ts'
 import { defineFeature } from '../../base/host/feature.ts'
 import { hasUpdates } from './places.ts'
 
-/** Installs signed releases on one node at a time, and goes back if a node does not return (docs/updates.md). */
+/** Installs signed releases on one node at a time, and goes back if a node does not return (docs/features/updates.md). */
 export const update = defineFeature({
   name: 'update',
   verbs: { update: () => import('./cli.ts') },

@@ -14,7 +14,7 @@ import type { Config } from '../../base/config/schema.ts'
  * @throws {CodedError} E_API_EXPOSED: the API on a public address without TLS
  * @throws {CodedError} E_CONFIG_INVALID, E_SIGNAL_CONFIG: keys of `https` or of `signal` that do not go together
  * @throws {CodedError} E_WINDOW_UNDER_CYCLE, E_WINDOW_TOO_SHORT: a window that this signal cannot fill
- *   (docs/coherence.md §6, §8)
+ *   (docs/internals/coherence.md §6, §8)
  */
 export function checkConfig(config: Config): void {
   checkApi(config.api)

@@ -17,7 +17,7 @@ export function magnitude(z: Complex): number {
   return Math.sqrt(magnitudeSquared(z))
 }
 
-/** The inner product ⟨a,b⟩ = conj(a)·b (docs/coherence.md §2). */
+/** The inner product ⟨a,b⟩ = conj(a)·b (docs/internals/coherence.md §2). */
 export function inner(a: Complex, b: Complex): Complex {
   return { re: a.re * b.re + a.im * b.im, im: a.re * b.im - a.im * b.re }
 }

@@ -1,10 +1,10 @@
-/** I_c: |T|² at which a transducer collapses (docs/coherence.md §6). */
+/** I_c: |T|² at which a transducer collapses (docs/internals/coherence.md §6). */
 export const COLLAPSE_THRESHOLD = 0.95
 
 /** |T|² below which a collapsed transducer is released; the distance to I_c is the hysteresis. */
 export const RELEASE_THRESHOLD = 0.9
 
-/** With fewer independent samples noise alone passes I_c more often than once in a million (docs/coherence.md P5). */
+/** With fewer independent samples noise alone passes I_c more often than once in a million (docs/internals/coherence.md P5). */
 export const MIN_EFFECTIVE_SAMPLES = 18
 
 /** tau_max of the Emissary, seconds. */

@@ -170,7 +170,7 @@ function valueOf(state: TransducerState): CoherenceValue {
   return coherenceValue(state, falseAlarm)
 }
 
-/** Adds the false-alarm rate, which must accompany every coherence value (docs/coherence.md P5). */
+/** Adds the false-alarm rate, which must accompany every coherence value (docs/internals/coherence.md P5). */
 export function coherenceValue(
   { t, nEff, collapsed }: Own,
   alarm: (nEff: number, power: number) => number,

@@ -47,7 +47,7 @@ const LEAST_FITTED = 4
 const LEAST_FREE = 1e-3
 
 /**
- * Refuses a raw-sample front end that cannot work (docs/coherence.md §8): a block, or the window that integrates the
+ * Refuses a raw-sample front end that cannot work (docs/internals/coherence.md §8): a block, or the window that integrates the
  * blocks, shorter than one cycle of ω.
  *
  * @param tauMax - the window that will integrate the blocks, seconds
@@ -91,7 +91,7 @@ function show(value: number): number {
 
 /**
  * The rhythm at ω in a block of readings: X = A·e^{iφ} of x = A·cos(ωt + φ) + b·t + c, by least squares, so that neither
- * the mean nor a steady trend counts as rhythm (docs/coherence.md §8).
+ * the mean nor a steady trend counts as rhythm (docs/internals/coherence.md §8).
  *
  * @param values - M real samples
  * @param offsets - their times, seconds

@@ -30,7 +30,7 @@ export function boxcarZero(samples: number): Boxcar {
 }
 
 /**
- * Advances the leaky integrator by one product (docs/coherence.md §4): T_k = a·T_{k-1} + (1-a)·p_k.
+ * Advances the leaky integrator by one product (docs/internals/coherence.md §4): T_k = a·T_{k-1} + (1-a)·p_k.
  *
  * @param product - unit-disc product p_k, 0 for an invalid sample
  * @param decay - a_k = e^{-(t_k - t_{k-1})/tau}, in [0, 1]

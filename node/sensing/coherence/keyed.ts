@@ -10,7 +10,7 @@ const MIN_KEY_BYTES = 16
 
 /**
  * The keyed reference y_k = e^{i·PRF(key, node, k)}. To a signal that does not know the key the products are uniform on
- * the circle, so the false-alarm bound holds against tones, replays and every other input (docs/coherence.md P5, P9).
+ * the circle, so the false-alarm bound holds against tones, replays and every other input (docs/internals/coherence.md P5, P9).
  *
  * PRF: HMAC-SHA256 over `kairos/keyed-reference/1`, 0x00, the node name, 0x00 and k as a 64-bit big-endian integer;
  * the first 48 bits as a fraction of a turn.

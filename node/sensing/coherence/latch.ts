@@ -15,7 +15,7 @@ export function latchParams(threshold = COLLAPSE_THRESHOLD): LatchParams {
 }
 
 /**
- * Collapse with hysteresis (docs/coherence.md §6): closes at `threshold`, opens below `release`, and is never closed on
+ * Collapse with hysteresis (docs/internals/coherence.md §6): closes at `threshold`, opens below `release`, and is never closed on
  * fewer than 18 effective samples, whatever |T|² shows.
  *
  * @param collapsed - state before this value

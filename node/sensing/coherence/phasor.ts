@@ -6,13 +6,13 @@ const SMALLEST_MAGNITUDE = 1e-290
 const SQUARE_SAFE_LOW = 1e-200
 const SQUARE_SAFE_HIGH = 1e200
 
-/** u = e^{iφ}, or 0 when the phase (rad) is not finite: garbage dissipates (docs/coherence.md §1). */
+/** u = e^{iφ}, or 0 when the phase (rad) is not finite: garbage dissipates (docs/internals/coherence.md §1). */
 export function phasorFromPhase(phase: number): Complex {
   return Number.isFinite(phase) ? unit(phase) : ZERO
 }
 
 /**
- * u = z/|z| (docs/coherence.md §1).
+ * u = z/|z| (docs/internals/coherence.md §1).
  *
  * @param z - complex value, in the unit of the signal
  * @param noiseGate - magnitude at or under which z counts as noise, ≥ 0

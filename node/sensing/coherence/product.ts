@@ -18,7 +18,7 @@ export function phasorRing(lag: number): PhasorRing {
   return { slots: new Float64Array(3 * lag), next: 0 }
 }
 
-/** REF: p_k = conj(u_k)·y_k·e^{iωt_k} (docs/coherence.md §3). */
+/** REF: p_k = conj(u_k)·y_k·e^{iωt_k} (docs/internals/coherence.md §3). */
 export function refProduct(u: Complex, reference: Complex, omega: number, time: number): Complex {
   const rotated = multiply(reference, unit(omega * time))
   return inner(u, rotated)

@@ -63,7 +63,7 @@ interface Weighed {
   apart: string[]
 }
 
-/** Holds the latest report of every author, and computes the mesh's value from them (docs/coherence.md P7, P8, P11). */
+/** Holds the latest report of every author, and computes the mesh's value from them (docs/internals/coherence.md P7, P8, P11). */
 export class ReportPool {
   /** In a mesh with summaries, the value comes from these, and the reports are only those of this node's cell. */
   readonly summaries: SummaryView

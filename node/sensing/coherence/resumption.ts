@@ -22,7 +22,7 @@ const schema = z.object({
 type Saved = z.output<typeof schema>
 const codec = defineCodec<Saved>('state of the transducers', 4096, schema)
 
-/** Lets the transducers go on from their last state after a restart (docs/coherence.md, "After a restart"). */
+/** Lets the transducers go on from their last state after a restart (docs/internals/coherence.md, "After a restart"). */
 export class Resumption {
   readonly #file: SavedState
   readonly #nowMs: () => number

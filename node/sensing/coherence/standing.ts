@@ -10,7 +10,7 @@ const LEAST_REGULARITY = 0.75
 const LEAST_TURNS = 4
 
 /**
- * Tells why a node's transducers are not phase-locked (docs/coherence.md, "Why a signal is not phase-locked"). It only
+ * Tells why a node's transducers are not phase-locked (docs/internals/coherence.md, "Why a signal is not phase-locked"). It only
  * watches them, and changes no value.
  */
 export class StandingWatch {

@@ -2,7 +2,7 @@ import { COLLAPSE_THRESHOLD } from './constants.ts'
 
 /**
  * The integration time with which a perfectly coherent input collapses exactly at `tauMax`:
- * tau = tau_max / ln(1/(1-√I_c)) = tau_max / 3.676138… (docs/coherence.md §5).
+ * tau = tau_max / ln(1/(1-√I_c)) = tau_max / 3.676138… (docs/internals/coherence.md §5).
  *
  * @param tauMax - seconds
  * @param threshold - I_c, in (0, 1)
@@ -34,7 +34,7 @@ export function decayFor(nEff: number, relativeBandwidth = 1): number {
 }
 
 /**
- * Bound on the probability that noise alone shows |T|² ≥ c: P ≤ √(1+4πcN)·e^{-cN} (docs/coherence.md P5). The plain
+ * Bound on the probability that noise alone shows |T|² ≥ c: P ≤ √(1+4πcN)·e^{-cN} (docs/internals/coherence.md P5). The plain
  * Rayleigh value e^{-cN} of the null test is the large-N limit for equal weights, not a bound.
  *
  * @param nEff - effective number of independent samples, ≥ 0

@@ -66,7 +66,7 @@ export function createSync(master: TransducerState, emissary: TransducerState, p
 }
 
 /**
- * Advances both transducers and the layer by one sample (docs/coherence.md §7). When T_sync has been missed for a whole
+ * Advances both transducers and the layer by one sample (docs/internals/coherence.md §7). When T_sync has been missed for a whole
  * emissary tau_max while both halves are collapsed alone, the emissary is reset to 0 and accumulates anew; the next
  * miss is timed from then, so this happens at most once per tau_max. `realignments` counts these resets.
  */

@@ -54,7 +54,7 @@ export interface TransducerParams {
 }
 
 /**
- * Checks a configuration and derives tau, decay and N_eff (docs/coherence.md §5, §6).
+ * Checks a configuration and derives tau, decay and N_eff (docs/internals/coherence.md §5, §6).
  *
  * @throws CodedError E_TRANSDUCER_CONFIG when a value is out of range, naming it
  * @throws CodedError E_WINDOW_TOO_SHORT when N_eff would be under 18, naming the value to change

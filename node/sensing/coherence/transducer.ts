@@ -77,7 +77,7 @@ export function resumed(state: TransducerState, sums: Sums | undefined, time: nu
 }
 
 /**
- * Advances a transducer by one sample: phasor, product, integrator, latch (docs/coherence.md §1–6). Pure: time is in
+ * Advances a transducer by one sample: phasor, product, integrator, latch (docs/internals/coherence.md §1–6). Pure: time is in
  * the sample. A sample whose time is not a number, out of range, or does not advance is refused and counted, T stays.
  */
 export function step(state: TransducerState, sample: Sample): TransducerState {

@@ -10,7 +10,7 @@ export const KINDS = Object.keys(LAYERS) as EntryKind[]
 
 const Q30_ONE = 2 ** 30
 const part = z.int().min(-Q30_ONE).max(Q30_ONE)
-/** As in phase reports: value = n / 2³⁰ (docs/coherence.md P11). */
+/** As in phase reports: value = n / 2³⁰ (docs/internals/coherence.md P11). */
 const complex = z.tuple([part, part])
 const bytes = z.custom<Uint8Array>((value) => value instanceof Uint8Array, 'is not bytes')
 /** `t` is in Unix milliseconds and never decreases within a journal. */

@@ -9,7 +9,7 @@ export interface SlotRollups {
   ): void
 }
 
-/** Summarises past coherence and signals by the minute and by the hour (docs/upkeep.md). */
+/** Summarises past coherence and signals by the minute and by the hour (docs/operate/upkeep.md). */
 export const rollups = defineFeature<SlotRollups>({
   name: 'rollups',
   verbs: { rollup: () => import('./cli.ts') },

@@ -75,7 +75,7 @@ function meshAheadMs({ now, meshTime }: NamedSignalInit): number {
   return looks.reduce((a, b) => (b.tookMs < a.tookMs ? b : a)).aheadMs
 }
 
-/** Gives each reading its mesh time (docs/signals.md, "Times"), and makes slots of the readings. */
+/** Gives each reading its mesh time (docs/features/signals.md, "Times"), and makes slots of the readings. */
 export class NamedSignal implements OwnSignal {
   readonly settings: SignalSettings
   readonly series: SlotSeries

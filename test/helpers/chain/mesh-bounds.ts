@@ -16,7 +16,7 @@ export function spanOf(points: readonly Point[]) {
   return { mean, to, radius: Math.max(...points.map(to)) }
 }
 
-/** How far liars of weight β move the median from the middle of reports within ρ of it (docs/coherence.md P8). */
+/** How far liars of weight β move the median from the middle of reports within ρ of it (docs/internals/coherence.md P8). */
 export function medianBound(rho: number, beta: number): number {
   return (rho * (1 - beta)) / Math.sqrt(1 - 2 * beta) + STEPS_SHORT
 }

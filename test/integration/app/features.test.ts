@@ -12,13 +12,13 @@ import { until } from '../../helpers/network/libp2p-pair.ts'
 
 /** The files of the example: each block of code begins with its path. */
 async function exampleFiles(): Promise<[path: string, text: string][]> {
-  const page = await readFile(join(ROOT, 'docs/features.md'), 'utf8')
+  const page = await readFile(join(ROOT, 'docs/internals/adding-a-feature.md'), 'utf8')
   return [...page.matchAll(/```ts\n\/\/ (node\/\S+)\n(.*?)```/gs)].map(([, path, text]) => [path!, text!])
 }
 
 const GUEST_TOKEN = 'a-token-for-guests'
 
-describe('the feature that docs/features.md adds', () => {
+describe('the feature that docs/internals/adding-a-feature.md adds', () => {
   let checkout: Checkout
   let stage: Stage
   /** The command line and nodes of that checkout, in this process. */

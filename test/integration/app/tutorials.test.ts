@@ -1,11 +1,11 @@
 import { expect } from 'chai'
-import { readdirSync, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { ROOT } from '../../helpers/kairos.ts'
 import { Stage } from '../../helpers/processes.ts'
 import { runAsTyped } from '../../helpers/shell-pages.ts'
 
-const TUTORIALS = join(ROOT, 'docs/tutorials')
+const TUTORIALS = join(ROOT, 'docs/start')
 
 describe('the tutorials', () => {
   let stage: Stage
@@ -14,7 +14,7 @@ describe('the tutorials', () => {
   })
   afterEach(() => stage.close())
 
-  for (const file of readdirSync(TUTORIALS)) {
+  for (const file of ['files.md', 'sensor.md', 'application.md']) {
     it(`${file} runs as written, prints what it shows, and stops what it started`, async () => {
       const { script, shown } = partsOf(readFileSync(join(TUTORIALS, file), 'utf8'))
       const { code, stdout, stderr } = await runAsTyped(stage, script)

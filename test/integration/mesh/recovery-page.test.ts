@@ -8,7 +8,7 @@ import { ROOT } from '../../helpers/kairos.ts'
 import { Operators } from '../../helpers/chain/operators.ts'
 import { document, eventually } from '../../helpers/processes.ts'
 
-const PAGE = readFileSync(join(ROOT, 'docs/recovery.md'), 'utf8')
+const PAGE = readFileSync(join(ROOT, 'docs/operate/recovery.md'), 'utf8')
 const PROFILE = ['--profile', 'test', '-q']
 /** Several nodes share this machine, so each takes free ports. */
 const PORTS = { KAIROS_API_PORT: '0', KAIROS_NETWORK_LISTEN: '/ip4/127.0.0.1/tcp/0' }
@@ -23,7 +23,7 @@ const SECTIONS = new Map(
     ]),
 )
 
-describe('the commands of docs/recovery.md', () => {
+describe('the commands of docs/operate/recovery.md', () => {
   const followed = new Set()
   const nodes = {}
   let mesh

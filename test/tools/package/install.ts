@@ -5,7 +5,7 @@ import { fail, must, npm, ROOT, say } from './tools.ts'
 const MAX_PACKAGES = 480
 const MAX_MEGABYTES = 300
 const MAY_RUN_SCRIPTS = ['classic-level', 'node']
-/** Helia names these, and Kairos must work without them (docs/dependencies.md, "Install"). */
+/** Helia names these, and Kairos must work without them (docs/internals/dependencies.md, "Install"). */
 const NEVER_LOADED = ['acme-client', 'node-datachannel', 'react-native-webrtc']
 /** In the names of modules that stand in for the real ones in simulations. */
 const ONLY_SIMULATED = '.tokens.'
@@ -18,7 +18,7 @@ const ONLY_SIMULATED = '.tokens.'
 export function installFromGit(folder: string, repository: string): string {
   const app = join(folder, 'app')
   mkdirSync(app)
-  // What docs/packages.md says to approve; older versions of npm ask for nothing.
+  // What docs/operate/packages.md says to approve; older versions of npm ask for nothing.
   writeFileSync(join(app, 'package.json'), JSON.stringify({ type: 'module', allowScripts: { node: true } }))
   const flags = ['--allow-git=root', '--omit=dev', '--prefer-offline', '--no-audit', '--no-fund']
   must(npm(app, ['install', ...flags, `git+file://${repository}`]))
@@ -67,7 +67,7 @@ export function removeNeverLoaded(app: string): void {
   const packages = packagesIn(join(app, 'node_modules'))
   for (const name of NEVER_LOADED) {
     const copies = packages.filter((directory) => basename(directory) === name)
-    if (copies.length === 0) fail(`${name} is no longer installed: remove it from docs/dependencies.md`)
+    if (copies.length === 0) fail(`${name} is no longer installed: remove it from docs/internals/dependencies.md`)
     for (const directory of copies) rmSync(directory, { recursive: true })
   }
   say(`the following checks run without ${NEVER_LOADED.join(', ')}`)

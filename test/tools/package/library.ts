@@ -27,7 +27,7 @@ export async function mistakes(mesh: Mesh) {
   for await (const event of mesh.events()) event.cursor.toUpperCase()
 }`
 
-/** Runs the examples of docs/packages.md against the installed package, in Node and as a page would. */
+/** Runs the examples of docs/operate/packages.md against the installed package, in Node and as a page would. */
 export async function checkLibraries(app: string, exported: Exported): Promise<void> {
   writeExamples(app)
   checkTypes(app)
@@ -40,13 +40,13 @@ export async function checkLibraries(app: string, exported: Exported): Promise<v
 }
 
 function writeExamples(app: string): void {
-  const page = readFileSync(join(ROOT, 'docs/packages.md'), 'utf8')
+  const page = readFileSync(join(ROOT, 'docs/operate/packages.md'), 'utf8')
   const found = [...page.matchAll(/^```ts\n(\/\/ (\S+)\n[^]*?)^```$/gm)]
   const names = found.map(([, code = '', name = '']) => {
     writeFileSync(join(app, name), code)
     return name
   })
-  if (names.join() !== EXAMPLES.join()) fail(`docs/packages.md has the examples ${names.join()}`)
+  if (names.join() !== EXAMPLES.join()) fail(`docs/operate/packages.md has the examples ${names.join()}`)
 }
 
 /** A page's have no types of Node to lean on, and every declaration behind them is checked too. */

@@ -4,7 +4,7 @@ import { KernelError, require } from '../errors.ts'
 /** One in Q1.30. */
 export const Q30_ONE = 2 ** 30
 
-/** Σw stays under this, so that Σ w·T fits 64 bits (docs/coherence.md P11). */
+/** Σw stays under this, so that Σ w·T fits 64 bits (docs/internals/coherence.md P11). */
 export const MAX_TOTAL_WEIGHT = 2 ** 33
 
 export const WEISZFELD_STEPS = 64
@@ -50,7 +50,7 @@ export function quantiseAll(values: Float64Array, quantised: Int32Array, length:
 }
 
 /**
- * T_global = ⌊Σ w·T / Σw⌋ in Q1.30 (docs/coherence.md P7, P11); over nodes |T| is the Kuramoto order parameter.
+ * T_global = ⌊Σ w·T / Σw⌋ in Q1.30 (docs/internals/coherence.md P7, P11); over nodes |T| is the Kuramoto order parameter.
  * Integers only, so every node has the same bits. Liars of weight β move it by at most 2β.
  *
  * @returns T_global in Q1.30, 0 when no report has weight
@@ -79,7 +79,7 @@ function floorDivide(dividend: bigint, divisor: bigint): bigint {
 
 /**
  * Weighted geometric median of the reports, by 64 Weiszfeld steps in f64 from the weighted mean, in the order given,
- * with + - * / and sqrt only: exact in IEEE 754, so every node has the same bits (docs/coherence.md P8, P11).
+ * with + - * / and sqrt only: exact in IEEE 754, so every node has the same bits (docs/internals/coherence.md P8, P11).
  *
  * @returns the median in Q1.30, 0 when no report has weight
  * @throws KernelError E_REPORT_RANGE, E_KERNEL_LENGTH
@@ -127,7 +127,7 @@ export interface Agreement {
 }
 
 /**
- * Which reports carry a global collapse (docs/coherence.md P8): |T|² ≥ I_c, and within acos(2I_c - 1) of the median's
+ * Which reports carry a global collapse (docs/internals/coherence.md P8): |T|² ≥ I_c, and within acos(2I_c - 1) of the median's
  * direction. Integers only, no trigonometry: with r = Re(T·conj m), r > 0 and r² ≥ (2I_c - 1)²·|T|²·|m|².
  *
  * @param threshold - I_c in Q1.30, 0 to 2^30

@@ -1,4 +1,4 @@
-# A mesh of its own: the first pod founds it, the others join with a ticket of it (docs/deploy.md).
+# A mesh of its own: the first pod founds it, the others join with a ticket of it (docs/operate/deploy.md).
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources: [../../base]

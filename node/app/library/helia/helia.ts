@@ -8,7 +8,7 @@ import { pinsOf } from './pins.ts'
 import { NEVER, unsupported } from './refusal.ts'
 
 /**
- * The Helia of a program that embeds a node (docs/packages.md, "Helia"). It is not the instance that runs bitswap, because
+ * The Helia of a program that embeds a node (docs/operate/packages.md, "Helia"). It is not the instance that runs bitswap, because
  * the pins and the collector of that one know nothing of the node's pins, and would delete their blocks.
  *
  * @throws {CodedError} E_NOT_IN_ROLE on a node that keeps no content

@@ -6,7 +6,8 @@ import { runTool } from '../tools.ts'
 import { FINAL_EXIT_CODES, order, type Manager, type Service } from './manager.ts'
 
 const MARK = '# Written by `kairos service install`'
-const HINT = 'log in as the user of the node, not through su or sudo; docs/deploy.md has a unit for the whole machine'
+const HINT =
+  'log in as the user of the node, not through su or sudo; docs/operate/deploy.md has a unit for the whole machine'
 
 /** A unit of the user's own systemd. */
 export function systemd(service: Service): Manager {

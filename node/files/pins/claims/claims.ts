@@ -8,7 +8,7 @@ import {
 import { isEpochPin, withoutEpochMark } from '../marks/marks.ts'
 import type { PinRemoval } from '../schemas.ts'
 
-// The rules of claims (docs/pins.md, "Claims"), as pure functions. A cell and a standalone node share them.
+// The rules of claims (docs/features/pins.md, "Claims"), as pure functions. A cell and a standalone node share them.
 
 export const OWNER = 'owner'
 export const GLYPH = 'glyph'

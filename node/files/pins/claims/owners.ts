@@ -1,4 +1,4 @@
-// Which features own a pin, and which right it takes to end or weaken what they hold (docs/pins.md, "Who may end a claim").
+// Which features own a pin, and which right it takes to end or weaken what they hold (docs/features/pins.md, "Who may end a claim").
 import { isDeepStrictEqual } from 'node:util'
 import { strongestTerms, type Terms } from '../../../../consensus/cell-state/index.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'

@@ -54,7 +54,7 @@ export interface NavigatorInit extends Omit<Asking, 'signal'> {
   elapsed: () => number
 }
 
-/** Decides whose epochs a node replays, and when it skips to a later one (docs/chain.md, "How a node catches up"). */
+/** Decides whose epochs a node replays, and when it skips to a later one (docs/internals/chain.md, "How a node catches up"). */
 export class Navigator {
   /** Why the node can neither replay nor skip. */
   problem: CodedError | undefined

@@ -44,7 +44,7 @@ export function siteReport(report: PhaseReport, bytes: Uint8Array): SiteReport |
   return { ...value, bytes, author, epoch, time, omega, nEffMilli, periodMs, isCollapsed: collapsed.sync, isLight }
 }
 
-/** Aggregates an epoch's reports with the same kernels as the live value (docs/coherence.md P7, P8, P11). */
+/** Aggregates an epoch's reports with the same kernels as the live value (docs/internals/coherence.md P7, P8, P11). */
 export const agree: Agree = (reports, threshold, totalWeight) => {
   const columns = columnsOf(reports)
   const { median, agreeingWeight } = agreement(columns, threshold, new Int32Array(reports.length))

@@ -1,4 +1,4 @@
-// Chooses the root of trust for every command that verifies a proof (docs/chain.md, "What proof rests on").
+// Chooses the root of trust for every command that verifies a proof (docs/internals/chain.md, "What proof rests on").
 import { equalBytes } from '../../../../consensus/light/bytes.ts'
 import { decodeExport, readEpoch } from '../../../../consensus/light/file.ts'
 import { cidText, parseCheckpoint, parseCid, type ExportTrust, type Target } from '../../../../consensus/light/index.ts'

@@ -49,7 +49,7 @@ export interface AnalysisResult {
 }
 
 /**
- * Runs the operator over a recording (docs/coherence.md §1–6). A window under 18 effective samples is not refused here
+ * Runs the operator over a recording (docs/internals/coherence.md §1–6). A window under 18 effective samples is not refused here
  * but analysed with a warning, and never reported as collapsed.
  *
  * @throws CodedError E_USAGE, E_SIGNAL_CONFIG, E_TRANSDUCER_CONFIG, E_WINDOW_UNDER_CYCLE for options that

@@ -75,7 +75,7 @@ export interface MatrixResult {
 }
 
 /**
- * Compares every pair of columns of a recording (docs/coherence.md, "Many columns"). Reads it once, row by row.
+ * Compares every pair of columns of a recording (docs/internals/coherence.md, "Many columns"). Reads it once, row by row.
  *
  * @throws CodedError E_USAGE, E_SIGNAL_CONFIG, E_WINDOW_UNDER_CYCLE for options that cannot work; E_MATRIX_SIZE for too
  *   much at once; E_INPUT_… for bad input, with its line; E_INPUT_EMPTY when there was nothing to compare

@@ -25,7 +25,7 @@ export interface Decision {
 }
 
 /**
- * Global collapse (docs/coherence.md P8): at least 2/3 of the weight has |T_P|² ≥ I_c and lies within 0.4510 rad =
+ * Global collapse (docs/internals/coherence.md P8): at least 2/3 of the weight has |T_P|² ≥ I_c and lies within 0.4510 rad =
  * acos(2I_c - 1) of the median's direction. Integers only, no trigonometry: with r = Re(T_P·conj m), r > 0 and
  * r² ≥ (2I_c - 1)²·|T_P|²·|m|².
  *

@@ -3,7 +3,7 @@ import { columnsOf, orderedReports, type WeightedReport } from './reports.ts'
 
 /**
  * Weighted geometric median of the reports, by 64 Weiszfeld steps in the order of peer ids: every node has the same
- * bits (docs/coherence.md P8, P11).
+ * bits (docs/internals/coherence.md P8, P11).
  *
  * @returns the median in Q1.30, 0 when no peer with weight reports
  * @throws CodedError E_REPORT_RANGE when a weight or T is out of range, or a peer reports twice

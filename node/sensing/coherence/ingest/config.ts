@@ -21,7 +21,7 @@ export interface SyntheticConfig {
 export interface SignalConfig {
   /** `recording`: a file; `stdin`: a live stream; `synthetic`: made here; `none`: a node without a signal */
   source: 'recording' | 'stdin' | 'synthetic' | 'none'
-  /** recording: CSV or NDJSON, as docs/coherence.md, "Recordings" */
+  /** recording: CSV or NDJSON, as docs/internals/coherence.md, "Recordings" */
   path?: string | undefined
   /** `csv` or `ndjson`; default by what the input looks like */
   format?: 'csv' | 'ndjson' | undefined
@@ -39,7 +39,7 @@ export interface SignalConfig {
   where?: readonly string[] | undefined
   /** samples per second. Without a time column it gives the times; with one it makes gaps count as lost samples */
   rate_hz?: number | undefined
-  /** stdin: which clock the times come from (docs/signals.md, "Times"); by default they tell it themselves */
+  /** stdin: which clock the times come from (docs/features/signals.md, "Times"); by default they tell it themselves */
   times?: 'host' | 'utc' | 'count' | undefined
   /** stdin: a known latency, which is taken off each time */
   delay_ms?: number | undefined

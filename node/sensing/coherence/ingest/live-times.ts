@@ -34,7 +34,7 @@ export function wrongTimes(
   }
 }
 
-/** Moves the readings of a live stream to mesh time (docs/signals.md, "Times"). Recordings keep their times. */
+/** Moves the readings of a live stream to mesh time (docs/features/signals.md, "Times"). Recordings keep their times. */
 export function liveTimes(
   { times, delay_ms: delayMs = 0 }: SignalConfig,
   meshTime: MeshTime,

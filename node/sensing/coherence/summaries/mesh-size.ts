@@ -25,7 +25,7 @@ export interface MeshSizeInit {
 }
 
 /**
- * Decides whether a mesh is large (docs/network.md, "Large meshes"). An operator can claim any number of reports and
+ * Decides whether a mesh is large (docs/operate/network.md, "Large meshes"). An operator can claim any number of reports and
  * members, so the largest claims of other operators count only as far as this node has met their nodes.
  */
 export class MeshSize {

@@ -6,7 +6,7 @@ import type { WatchRow } from '../routes.ts'
 import { brokerOf } from '../settings.ts'
 import type { Listener } from './follower.ts'
 
-/** Sends the state, the lag and the beats of one signal to a broker (docs/oscillators.md, "MQTT"). */
+/** Sends the state, the lag and the beats of one signal to a broker (docs/features/oscillators.md, "MQTT"). */
 export class Publisher implements Listener {
   readonly wantsBeats = true
   /** The address without credentials. */

@@ -1,4 +1,4 @@
-// The rules by which a site computes its T against the other sites (docs/signals.md, "The mesh as the reference").
+// The rules by which a site computes its T against the other sites (docs/features/signals.md, "The mesh as the reference").
 import { latchParams, MIN_EFFECTIVE_SAMPLES, type MeshReading, type Shape } from '../../coherence/index.ts'
 import { isRhythm, meanFrequency } from '../frequency.ts'
 import { NO_WINDOWS, pairWindows, slotsWorth, type PairWindows, type Series } from '../pairs.ts'

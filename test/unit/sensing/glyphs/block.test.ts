@@ -75,7 +75,7 @@ describe('the block of a glyph', () => {
   })
 
   it('has each of its fields in the manual', () => {
-    const page = readFileSync(join(ROOT, 'docs/glyphs.md'), 'utf8')
+    const page = readFileSync(join(ROOT, 'docs/features/glyphs.md'), 'utf8')
     expect([...KNOWN].filter((field) => !page.includes(`\n| \`${field}\` |`))).to.deep.equal([])
   })
 })

@@ -211,7 +211,7 @@ function dataOf(all: readonly Stretch[][]): AlignedData {
   return tables.length === 1 ? tables[0]! : uPlot.join(tables)
 }
 
-/** A coherence is always shown with its false-alarm rate (docs/coherence.md P5). */
+/** A coherence is always shown with its false-alarm rate (docs/internals/coherence.md P5). */
 function valueAt(stretches: readonly Stretch[], time: number): string {
   const row = stretches.findLast(({ from }) => from <= time)?.row
   if (row === undefined) return t('no data')

@@ -12,7 +12,7 @@ import {
 } from '../../../../library/coherence.ts'
 import type { Phasor } from './in-step.ts'
 
-/** With fewer breaths a coherence could be chance (docs/coherence.md §6). */
+/** With fewer breaths a coherence could be chance (docs/internals/coherence.md §6). */
 export const LEAST_BREATHS = MIN_EFFECTIVE_SAMPLES
 
 /** The number of pulse readings per breath. */
