@@ -142,13 +142,6 @@ describe('local mesh', () => {
       expect(new Set(await Promise.all(cids)).size).to.equal(1)
     })
 
-    it('compares the signal between its seven sites', async () => {
-      await eventually(
-        'all are compared',
-        async () => (await document(join(mesh, 'alpha-1'), 'signals/default'))?.compared === 7,
-      )
-    })
-
     it('cannot be started a second time, not even with --fresh', async () => {
       const { code, stderr } = await launch('--once', '--fresh').end
       expect(code).to.equal(4)
@@ -230,6 +223,15 @@ describe('local mesh', () => {
       launcher.child.kill('SIGINT')
       expect((await launcher.end).code).to.be.oneOf([0, 130])
       expect(await allGone(running)()).to.equal(true)
+    })
+
+    // Only at the default speed does a site send every slot. At 400 days a second, two sites share slots by chance.
+    it('compares the signal between its seven sites', async () => {
+      const launcher = launch()
+      const compared = async () => (await document(join(mesh, 'alpha-1'), 'signals/default'))?.compared
+      await launcher.until('all are compared', async () => (await compared()) === 7, READY_S * 1000)
+      launcher.child.kill('SIGINT')
+      expect((await launcher.end).code).to.be.oneOf([0, 130])
     })
   })
 
