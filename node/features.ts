@@ -41,6 +41,7 @@ import { practice, reminders, suggestions } from './ops/practice/feature.ts'
 import { quarantine } from './ops/quarantine/feature.ts'
 import { query } from './ops/query/feature.ts'
 import { readings } from './sensing/readings/feature.ts'
+import { recover } from './ops/recover/feature.ts'
 import { registers } from './state/registers/feature.ts'
 import { resolutions } from './ops/resolutions/feature.ts'
 import { risks } from './ops/status/risks/feature.ts'
@@ -116,6 +117,7 @@ export const FEATURES: readonly Feature[] = [
   journal,
   witness,
   risks,
+  recover,
   tasks,
   rollups,
   stable,

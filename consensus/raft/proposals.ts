@@ -104,7 +104,7 @@ export function noQuorum(what: string): CodedError {
   return new CodedError('E_NO_QUORUM', `the cell has no leader that a majority follows; ${what}`, {
     hint:
       '`kairos cell status` shows which members are missing; start them, or wait for an election. Meanwhile, reads work ' +
-      'with --stale. If a majority is lost for good, stop this node and run `kairos cell recover`',
+      'with --stale. If a majority is lost for good, run `kairos recover`',
   })
 }
 

@@ -5,8 +5,8 @@ import { admin } from '../../ops/admin/feature.ts'
 
 type Verbs = NonNullable<Feature['verbs']>
 
-/** `run` starts all features, so no feature can declare it. Help lists it before `stop`. */
-const RUN: Verbs = { run: () => import('./cli-run.ts') }
+/** These verbs start a node with all features, so no feature can declare them. Help lists `run` before `stop`. */
+const RUN: Verbs = { run: () => import('./cli-run.ts'), recover: () => import('./cli-recover.ts') }
 
 const DECLARED = FEATURES.map((feature): Verbs => ({ ...(feature === admin && RUN), ...feature.verbs }))
 

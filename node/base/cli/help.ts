@@ -8,7 +8,7 @@ import { EXIT, EXIT_MEANINGS } from '../host/error-kinds.ts'
 const TOPICS: Readonly<Record<string, readonly string[]>> = {
   Setup: ['init', 'genesis', 'invite', 'join', 'config', 'key', 'completion'],
   Node: ['run', 'stop', 'service', 'ui', 'backup', 'restore', 'state', 'time'],
-  Diagnostics: ['status', 'doctor', 'log', 'id', 'version', 'query'],
+  Diagnostics: ['status', 'doctor', 'recover', 'log', 'id', 'version', 'query'],
   Members: ['peer', 'member', 'cell', 'leave'],
   Content: ['add', 'cat', 'get', 'ls', 'stat', 'pin', 'name', 'repo'],
   Chain: ['epoch', 'validator', 'chain'],

@@ -80,7 +80,11 @@ function leadership(
   if (reason === undefined && leader !== null) {
     const message = `led by ${nameOf(leader)} in term ${term}`
     if (hasQuorum) return good('cell', message)
-    return warning('cell', `${message}; this node is not connected to a quorum of voters`, 'see kairos peers')
+    return warning(
+      'cell',
+      `${message}; this node is not connected to a quorum of voters`,
+      'see kairos peers; if the voters are lost for good, run `kairos recover`',
+    )
   }
   const message = reason ?? 'no leader'
   if (problem !== null)
@@ -100,7 +104,7 @@ function leadership(
   return bad(
     'cell',
     message,
-    `${caution}start the other voters that kairos members --stale lists: the cell needs a majority of them; if they are lost for good, stop this node and run kairos cell recover`,
+    `${caution}start the other voters that kairos members --stale lists: the cell needs a majority of them; if they are lost for good, run \`kairos recover\``,
   )
 }
 
@@ -136,7 +140,11 @@ function silent(members: CellMemberRow[]): Finding {
   const quiet = members.filter(({ isActive, counts }) => isActive === false && counts === 'voter')
   if (quiet.length === 0) return good('cell answers', 'no voter is known to be unresponsive')
   const names = quiet.map(({ name }) => name).join(', ')
-  return warning('cell answers', `${names} does not answer the leader`, 'start it, or kairos member rm NAME')
+  return warning(
+    'cell answers',
+    `${names} does not answer the leader`,
+    'start it; if it is lost for good, run `kairos recover --lost NAME`',
+  )
 }
 
 function lag({ status: { commitIndex, appliedIndex } }: CellService): Finding {

@@ -66,7 +66,7 @@ function quorum({ role }: ChainSummary, { operators, total }: ValidatorsDocument
   if (absent * 3 < total)
     return warning('record quorum', message, 'start it, or find out with kairos peers why it is not connected')
   const remedy =
-    'start validators: epochs need more than two thirds of the voting power. Nothing is lost meanwhile. If they are permanently gone, see kairos chain recover'
+    'start validators: epochs need more than two thirds of the voting power. Nothing is lost meanwhile. If they are permanently gone, run `kairos recover`'
   return bad('record quorum', `no quorum of validators: ${message}`, remedy)
 }
 
@@ -112,7 +112,7 @@ function trust({ trust }: ChainSummary, confidence: Confidence): Finding {
     return bad(
       'record trust',
       'this node took epochs from another cell after a long absence, and its own cell has different ones',
-      'stop this node, move mesh/chain away, and start it while a full node of its cell is running',
+      'run `kairos recover` while a full node of its cell is running',
     )
   return warning(
     'record trust',
@@ -133,7 +133,7 @@ export function checkSigners({
   if (state.operators.length > 1 && lacksSigners(cell, tree, state) && !isUnrecorded(cell, tree, state)) {
     const message = `the chain still needs the signatures of members that the cell ${cell} has removed, so its summaries and attestations do not count`
     const members = entryOf(cell, tree, state, [])?.members.map(peerIdOf).join(' ') ?? membership.self.peerId
-    const remedy = `a validator runs \`kairos validator move members ${cell} --member ${members}\` and the others vote for it; if the chain is halted, all run \`kairos chain recover\``
+    const remedy = `run \`kairos recover\`; by hand, a validator runs \`kairos validator move members ${cell} --member ${members}\` and the others vote for it; if the chain is halted, all run \`kairos chain recover\``
     return [bad('record members', message, remedy)]
   }
   const names = heldBack(tree).map((peerId) => membership.recall(peerId)?.name ?? peerId)

@@ -1,2 +1,2 @@
 // What other features may import from this one.
-export { showLog } from './routes.ts'
+export { showLog, stopNode } from './routes.ts'

@@ -11,6 +11,7 @@ import { twinTexts } from './twin-text.ts'
 
 /** A mesh needs this many operators to tolerate a Byzantine one. */
 const OPERATORS_FOR_ONE_FAULT = 4
+const RECOVER_WARNING = 'if machines are lost for good, `kairos recover` finds the way out'
 
 type Features = readonly RunningFeature<unknown>[]
 
@@ -53,6 +54,7 @@ export async function statusOf(parts: Parts, features: Features, uptimeSeconds: 
     memory: { rssBytes: process.memoryUsage.rss() },
     warnings: [
       ...twinTexts(parts),
+      ...(needsRecovery(parts, chain.problem?.code) ? [RECOVER_WARNING] : []),
       ...warningsOf(parts, chain.operators),
       ...features.flatMap((feature) => feature.warnings?.() ?? []),
     ],
@@ -63,6 +65,11 @@ export async function statusOf(parts: Parts, features: Features, uptimeSeconds: 
 /** The value alone, without what only the sync layer has. */
 function valueOf({ t, magnitudeSquared, collapsed, nEff, falseAlarm }: CoherenceValue): CoherenceValue {
   return { t, magnitudeSquared, collapsed, nEff, falseAlarm }
+}
+
+function needsRecovery({ cell }: Parts, chainProblem = ''): boolean {
+  const hasNoQuorum = cell !== undefined && !cell.status.hasQuorum && cell.status.absent.length > 0
+  return hasNoQuorum || /^E_(MESH_NO_QUORUM|MESH_HALTED|CHAIN_RECOVERED)$/.test(chainProblem)
 }
 
 function warningsOf(parts: Parts, operators: number): string[] {

@@ -1,7 +1,7 @@
 import type { Parts } from '../../base/host/node-context.ts'
 
 export const TWIN_REMEDY =
-  'Stop one of the two permanently and delete its directory, then let that machine join with a new ticket. If neither is yours, the key is stolen: run `kairos member rm NAME`.'
+  'Run `kairos recover --copy` on the copy, and then let that machine join with a new ticket. If it is not yours, the key is stolen: run `kairos recover --stolen NAME`.'
 
 /** @returns one sentence for each key that is known to be on two machines, this node's own first */
 export function twinTexts({ network, membership }: Pick<Parts, 'network' | 'membership'>): string[] {

@@ -17,6 +17,7 @@ const run = promisify(execFile)
 /** Need a real node, ticket, epoch, glyph or journal: the tests of these run them. */
 const ELSEWHERE = [
   'kairos backup',
+  'kairos recover',
   'kairos restore',
   'kairos cat @site',
   'kairos cell recover',

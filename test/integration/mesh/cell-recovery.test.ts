@@ -67,7 +67,7 @@ describe('a cell that has lost its majority', () => {
     expect((await refused).code).to.equal(5)
     expect((await refused).stderr)
       .to.include('--stale')
-      .and.include('cell recover')
+      .and.include('kairos recover')
     await cell.end('lamp')
   })
 

@@ -23,7 +23,8 @@ const SECTIONS = new Map(
     ]),
 )
 
-describe('the commands of docs/operate/recovery.md', () => {
+describe('the commands of docs/operate/recovery.md', function () {
+  this.timeout(300_000)
   const followed = new Set()
   const nodes = {}
   let mesh
@@ -113,9 +114,22 @@ describe('the commands of docs/operate/recovery.md', () => {
   it('stop a copy', async () => {
     await nodes.new.stop()
     await cp(stage.path('new'), stage.path('copy'), { recursive: true })
+    nodes.new = await stage.run('new', PORTS)
+    const ticket = (await stage.did('new', ['invite', '--role', 'light', '-q'])).trim()
+    await stage.did('light', ['join', ticket, '--name', 'light', ...PROFILE])
+    await stage.run('light', PORTS)
     const copy = await stage.run('copy', PORTS)
+    const [address] = (await stage.json('light', ['id'])).addresses
+    await eventually('the copy is told of its twin', async () => {
+      for (const node of ['new', 'copy']) await stage.kairos(node, ['peer', 'connect', address])
+      return (await document(stage.path('copy'), 'recovery'))?.twins.length > 0
+    })
     await follow('A directory was cloned')
     expect((await copy.end).code).to.equal(0)
+    const own = (await stage.did('new', ['invite', '--role', 'light', '-q'])).trim()
+    await stage.did('copy', ['join', own, '--name', 'copy', ...PROFILE])
+    await stage.run('copy', PORTS)
+    await stage.stopAllBut([])
   })
 
   it('continue a chain without a lost operator', async () => {

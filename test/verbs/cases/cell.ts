@@ -24,6 +24,7 @@ export const CASES: Cases = {
   'member grant': { args: ['two', 'issue'], says: /two/, has: 'name' },
   'cell recover': { args: stopped, says: /voter/, has: 'generation' },
   'cell rejoin': { args: stopped, says: /join/, has: 'kept' },
+  recover: { args: ['--dry-run', '--stolen', 'two'], says: /two/, has: 'losses' },
   'cell status': { says: /leader/, has: 'stateRoot' },
   'cell voters': { args: async () => ['7'], says: /fewer than 7 voters/, has: 'most' },
   'cell transfer': { args: async (s) => (await pair(s), []), says: /lead/, has: 'leader' },

@@ -94,7 +94,7 @@ export function indexOfKey(key: Uint8Array): number {
 
 /** The only remedy for a damaged log. A node that has forgotten a vote or an entry must not vote under its old id. */
 export const REJOIN_HINT =
-  'nothing was changed, and this node does not vote. If the cell has a quorum without this node, move cell away (a ' +
+  'nothing was changed, and this node does not vote. Run `kairos recover`, or do it by hand. If the cell has a quorum without this node, move cell away (a ' +
   'directory of this node) and start again: the node then joins its cell under a new id. Otherwise, as when it is the only voter, ' +
   'run `kairos cell recover`. Do not put an older log back, because the node could vote twice'
 

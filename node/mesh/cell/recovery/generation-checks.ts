@@ -16,7 +16,7 @@ export function checkGeneration(parts: Pick<Parts, 'cell' | 'cellState' | 'membe
       warning(
         'cell generation',
         `${namesIn(rivals)} runs a later generation of this cell, which the other operators have not accepted`,
-        'if you recovered the cell there, stop this node and run kairos cell rejoin; otherwise run kairos member rm NAME',
+        'if you recovered the cell there, run `kairos recover` here; otherwise run `kairos recover --stolen NAME`',
       ),
     ]
   const { generation, leftBehind } = cell.status
@@ -28,7 +28,7 @@ export function checkGeneration(parts: Pick<Parts, 'cell' | 'cellState' | 'membe
     warning(
       'cell generation',
       `generation ${generation} left ${namesIn(leftBehind)} behind; old members can form a second cell until they learn of it${upgrade}`,
-      'for a node that is lost, run kairos member rm NAME; stop one that still exists and run kairos cell rejoin there',
+      'for a node that is lost, run `kairos recover --lost NAME`; on one that still exists, run `kairos recover`',
     ),
   ]
 }

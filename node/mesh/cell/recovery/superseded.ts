@@ -46,8 +46,8 @@ function superseded({ number, source }: Successor): CodedError {
     `the cell was recovered without this node: ${source} reports generation ${number}, so this node has stopped`,
     {
       hint:
-        'run `kairos cell rejoin` and start this node again to join that generation. To continue from this node instead, ' +
-        'run `kairos cell recover` here, with `--rm NODE` if a stolen node started the other generation',
+        'run `kairos recover` to join that generation, which `kairos cell rejoin` does without asking the cell. If a stolen ' +
+        'node started it, run `kairos recover --stolen NODE`',
     },
   )
 }

@@ -20,7 +20,7 @@ export function checkRecovery({ state, recoveries, offered, needUpgrade, generat
   }
   if (generation !== null) {
     const message = `the other operators have not accepted generation ${generation.number} of this cell, so its attestations do not count`
-    const remedy = `a validator runs \`${generation.motion}\` and the others vote for it; if the chain is halted, all run \`kairos chain recover\``
+    const remedy = `run \`kairos recover\`; by hand, a validator runs \`${generation.motion}\` and the others vote for it; if the chain is halted, all run \`kairos chain recover\``
     findings.push(bad('record generation', message, remedy))
   }
   return findings

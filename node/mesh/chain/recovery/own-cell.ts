@@ -11,6 +11,7 @@ import { includesKey, powerOf } from '../../../../consensus/chain/validators.ts'
 import { certificateCodec } from '../../../../protocols/admission/index.ts'
 import { factsOf, operatorOf } from '../attestation-proposer.ts'
 import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
+import type { ChangeDocument } from '../types.ts'
 
 /** Epochs are older than the cell's state by more than this only if they were lost or put back. */
 const OLD_EPOCHS_MS = 300_000
@@ -73,4 +74,21 @@ export function mayHaveOtherOperators(cell: string, tree: Tree, state: MeshState
   return (
     isUnrecorded(cell, tree, state) && [...certificates(tree)].some(({ certificate }) => isOfOtherCell(certificate))
   )
+}
+
+/** Whether the only operator is about to recover its chain without being asked. */
+export function healsItself(cell: string, tree: Tree, state: MeshState): boolean {
+  return needsRecovery(cell, tree, state) && !mayHaveOtherOperators(cell, tree, state)
+}
+
+/** Returns the change of this cell that the other operators must accept before its attestations count again. */
+export function changeToAccept(cell: string, tree: Tree, state: MeshState): ChangeDocument | undefined {
+  const isNew = isUnrecorded(cell, tree, state)
+  if (state.operators.length === 1 || !(isNew || lacksSigners(cell, tree, state))) return undefined
+  const entry = entryOf(cell, tree, state, [])
+  if (entry === undefined) return undefined
+  const members = entry.members.map(peerIdOf)
+  return isNew
+    ? { type: 'cell-generation', cell, generation: entry.generation, members }
+    : { type: 'cell-members', cell, members }
 }

@@ -22,6 +22,10 @@ export function absentCells({ operators }: MeshState, { isConnected, reachesCell
 
 /** What to do if the validators that are missing never come back. */
 export function wayOut(state: MeshState, naming: Naming): string {
+  return `\`kairos recover\` finds the way out; ${byHand(state, naming)}`
+}
+
+function byHand(state: MeshState, naming: Naming): string {
   const absent = absentCells(state, naming)
   if (state.operators.length === 1) {
     const lost = state.validators.find(({ key }) => !naming.isConnected(key))
@@ -48,7 +52,7 @@ export function recovering(without: readonly string[], waiting: readonly string[
 
 export function undecided(): CodedError {
   return new CodedError('E_MESH_HALTED', 'this cell was restored with old epochs, and it had invited another cell', {
-    hint: 'connect this node to a node of another operator; if there is none any more, run `kairos chain recover`',
+    hint: 'connect this node to a node of another operator; if there is none any more, run `kairos recover`',
   })
 }
 
@@ -64,10 +68,9 @@ export function leftBehind(told: Told, { height }: MeshState, { named }: Naming)
   const message =
     `${named(told.by.key).name} of cell ${told.by.cell} follows a recovery of the chain after epoch ${told.after}, ` +
     'which this operator has not signed'
-  const follow = `\`kairos chain follow ${checkpointText(told)}\``
-  const first = height < told.height ? '' : 'stop this node, move mesh/chain away, start it and '
+  const follow = height < told.height ? ` or \`kairos chain follow ${checkpointText(told)}\`` : ''
   return new CodedError('E_CHAIN_RECOVERED', message, {
-    hint: `ask the other operators whether the recovery is genuine; if it is, ${first}run ${follow}`,
+    hint: `ask the other operators whether the recovery is genuine; if it is, run \`kairos recover\`${follow}`,
   })
 }
 

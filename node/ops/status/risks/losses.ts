@@ -56,15 +56,11 @@ export function quorum(voters: number, isVoter: boolean, hasSleeper = false, awa
     )
   const remedy = 'Run three full nodes: `kairos invite --role full`.'
   if (voters === 2)
-    return warning(
-      check,
-      'the cell has two voters, so it would stop until `kairos cell recover` runs on the other',
-      remedy,
-    )
+    return warning(check, 'the cell has two voters, so it would stop until `kairos recover` runs on the other', remedy)
   if (hasSleeper)
     return warning(
       check,
-      'this is the only voter, so the cell would stop until `kairos cell recover` runs on a member that sleeps',
+      'this is the only voter, so the cell would stop until `kairos recover` runs on a member that sleeps',
       remedy,
     )
   return warning(check, 'this is the only voter, so pins and names could only come back from a backup', remedy)
@@ -91,7 +87,7 @@ export function chain({ operators, total }: Pick<ValidatorsDocument, 'operators'
           'the cell removes it or is restored',
           'A cell of four full nodes has four validators and survives the loss of one.',
         ]
-      : ['the others run `kairos chain recover`', 'Run more full nodes in this cell, or add operators to the mesh.']
+      : ['the others run `kairos recover`', 'Run more full nodes in this cell, or add operators to the mesh.']
   return warning(check, `this node ${share}, so the chain would halt until ${until}`, remedy)
 }
 

@@ -18,7 +18,7 @@ describe('what the loss of this machine would cost', () => {
 
   it('is the chain when this node has a third of the power or more', () => {
     expect(chain(withSelf(operator(4))).message).to.include('only validator')
-    expect(chain(withSelf(operator(1), operator(1), operator(1))).message).to.include('kairos chain recover')
+    expect(chain(withSelf(operator(1), operator(1), operator(1))).message).to.include('kairos recover')
     expect(chain(withSelf(operator(1, 1, 1, 1))).remedy).to.equal(undefined)
   })
 

@@ -12,7 +12,7 @@ import { showDialog } from '../../dialog.ts'
 import { chance, count, decimal, milliseconds, shortTime } from '../../format.ts'
 import { Action, Live } from '../../live.ts'
 import { outlookOf, standingOf } from '../../standing.ts'
-import { isExcluded, missing, problem, problemOfPart, Room, sentence } from '../../room.ts'
+import { isExcluded, missing, problem, problemOfPart, Room, sentence, withCommands } from '../../room.ts'
 import '../../light/panel.ts'
 import './alerts.ts'
 import './node.ts'
@@ -234,7 +234,7 @@ function unlistedIn(overview: { peers: readonly unknown[]; total: number } | und
 function words({ title, tone, notes }: Overview): TemplateResult {
   return html`<h1 class=${tone}>${title}</h1>
     <ul>
-      ${notes.map(({ tone, text }) => html`<li class=${tone}>${sentence(text)}</li>`)}
+      ${notes.map(({ tone, text }) => html`<li class=${tone}>${withCommands(sentence(text))}</li>`)}
     </ul>`
 }
 

@@ -1,0 +1,3 @@
+// What other features may import from this one.
+export { placesOf } from './places.ts'
+export { runRestore } from './run-restore.ts'

@@ -1,0 +1,272 @@
+import { isDeepStrictEqual } from 'node:util'
+import { someOf } from '../../base/cli/text.ts'
+import { foundResolution } from '../../mesh/membership/index.ts'
+import { lineOf, type Terms } from './line.ts'
+import { namesIn, namesNobody, planOf, refusal, sentence, stuck } from './plan.ts'
+import type { Change, Plan, Request, Step } from './plan.ts'
+import type { ChainFacts, RunningFacts } from './routes.ts'
+
+type Operator = ChainFacts['operators'][number]
+
+const BREAK = 'Open motions are dropped, and verifiers show a break in the chain. No final epoch is lost.'
+const REFETCH: Step = { kind: 'set-aside', store: 'chain', text: 'Set the epochs aside, and fetch them again.' }
+
+function powerOf(members: Operator['members']): number {
+  return members.reduce((sum, { power }) => sum + power, 0)
+}
+
+function isValidator({ operators }: ChainFacts): boolean {
+  return operators.some(({ members }) => members.some(({ isSelf, power }) => isSelf && power > 0))
+}
+
+/** A node that is no validator is sure to be connected only to those of its own cell, and only if it is a full node. */
+function missingValidators({ chain, self, cell }: RunningFacts): Operator['members'] {
+  const seen = chain.operators.filter((one) => isValidator(chain) || (cell !== null && one.cell === self.cell))
+  return seen.flatMap(({ members }) => members.filter(({ power, isConnected }) => power > 0 && !isConnected))
+}
+
+/** A quiet chain shows no halt for a long time, so the missing power counts too. */
+export function isHalted(facts: RunningFacts): boolean {
+  const { problem, operators } = facts.chain
+  if (/^E_(MESH_(NO_QUORUM|HALTED|WAL_AHEAD)|CHAIN_RECOVERING)$/.test(problem?.code ?? '')) return true
+  return 3 * powerOf(missingValidators(facts)) >= powerOf(operators.flatMap(({ members }) => members))
+}
+
+/** The validators of this cell that it has revoked or left behind, and that are not running. */
+function formerValidators({ chain, cell }: RunningFacts): Operator['members'] {
+  const former = cell?.members.filter(({ seat }) => seat === 'none' || seat === 'left-behind') ?? []
+  const absent = chain.operators.flatMap(({ members }) => members).filter((one) => one.power > 0 && !one.isConnected)
+  return absent.filter(({ peerId }) => former.some((one) => one.peerId === peerId))
+}
+
+/** The cell works when this is called. */
+export function diagnoseChain(facts: RunningFacts, request: Request): Plan {
+  const { chain, self } = facts
+  const own = ownCopyPlan(facts, request)
+  if (own !== undefined) return own
+  const isOperator = facts.cell !== null && chain.operators.some(({ cell }) => cell === self.cell)
+  const problem = chain.problem === null ? 'The chain has halted.' : sentence(chain.problem.message)
+  if (!isOperator && request.accept.length + request.without.length > 0)
+    throw refusal('only a full node of an operator can decide that', 'run the command on such a node')
+  if (chain.healsItself) return stuck(problem, 'The cell recovers the chain by itself while this node runs.', 'wait')
+  if (isOperator && request.accept.length > 0) return acceptancePlan(facts, request)
+  if (isOperator && (isHalted(facts) || (chain.isInFuture && namesNobody(request))))
+    return haltedPlan(facts, request, problem)
+  if (isHalted(facts)) return stuck(problem, 'Run `kairos recover` on a full node of an operator.')
+  if (chain.problem !== null) return stuck(problem, sentence(chain.problem.hint ?? 'run `kairos doctor`'))
+  return isOperator ? motionsPlan(facts, request) : planOf({})
+}
+
+/** The chain may be running, but this node does not follow it. */
+function ownCopyPlan({ chain, cell }: RunningFacts, { isFollowUp }: Request): Plan | undefined {
+  const { problem, offered } = chain
+  if (chain.isContradicted)
+    return planOf({
+      problems: ['This node took epochs from another cell, and its own cell has different ones.'],
+      steps: [REFETCH],
+      losses: ['The epochs that this node has now. A full node of its cell must be running.'],
+    })
+  if (problem?.code === 'E_CHAIN_RECOVERED' && offered !== null) {
+    const { checkpoint, by, height } = offered
+    const text = `Follow the recovery at the checkpoint ${checkpoint}. Only ${by} vouches for it, so compare it with \`kairos chain status\` at an operator whom you trust.`
+    const isPast = chain.height >= height
+    return planOf({
+      problems: [sentence(problem.message)],
+      steps: [...(isPast ? [REFETCH] : []), { kind: 'follow', checkpoint, text }],
+      losses: isPast ? ['The epochs that this node has on the old chain since the halt.'] : [],
+      advice: [
+        'If the recovery has removed this operator, the others can add it with `kairos validator move operator`.',
+      ],
+    })
+  }
+  if (problem?.code !== 'E_MESH_WAL_AHEAD' || !problem.message.includes('has only the epochs')) return undefined
+  const isAway = cell?.members.some(({ seat, isConnected }) => seat !== 'none' && !isConnected) ?? true
+  if (isAway || isFollowUp || chain.behind > 0 || chain.operators.length > 1)
+    return stuck(
+      sentence(problem.message),
+      'Start the nodes that have those epochs. If no node has them, run `kairos recover` again.',
+      'wait',
+    )
+  return planOf({
+    problems: [`${sentence(problem.message)} No other member has the later ones.`],
+    steps: [{ kind: 'set-aside', store: 'mesh', text: 'Set the epochs and the votes of this node aside.' }],
+    losses: ['The missing epochs. The chain begins again from what the other nodes have, or else from its genesis.'],
+  })
+}
+
+function haltedPlan(facts: RunningFacts, request: Request, problem: string): Plan {
+  const { chain, meshId } = facts
+  const { underWay, unaccepted, isInFuture } = chain
+  requireAbsent(chain, request.without)
+  const absent = chain.operators.filter(({ isPresent }) => !isPresent).map(({ cell }) => cell)
+  const isOwnAccident = unaccepted !== null || formerValidators(facts).length > 0 || isInFuture
+  // After an accident of its own, this cell may be the one that is cut off.
+  const presumed = underWay?.without ?? (request.isFollowUp || isOwnAccident ? [] : absent)
+  const without = (request.without.length > 0 ? request.without : presumed).toSorted()
+  const isShared = chain.operators.length - without.length > 1
+  const line = isShared ? lineOf(meshId, termsOf(facts, without)) : null
+  const problems = [isInFuture ? 'The time of the chain lies in the future.' : problem]
+  const needed = absent.filter((cell) => !without.includes(cell))
+  if (needed.length > 0) {
+    const advice = `No node of ${someOf(needed)} is connected, and every remaining operator must take part. Run \`kairos recover\` again when they are, or name all that are gone for good with --lost CELL.`
+    return planOf({ problems, advice: [advice], line, outlook: 'wait' })
+  }
+  if (underWay !== null && isDeepStrictEqual(underWay.without, without)) return waitingPlan(underWay, line)
+  const missing = missingValidators(facts)
+  const isAbstaining = chain.problem?.code === 'E_MESH_WAL_AHEAD'
+  if (without.length === 0 && !isOwnAccident && !isAbstaining && (isShared || missing.length > 0)) {
+    const who = missing.length === 0 ? 'The validators that are missing' : `The validators ${namesIn(missing)}`
+    return stuck(problem, `${who} must be started. If they are lost, their operator runs \`kairos recover\`.`)
+  }
+  const plan = recoveryPlan(chain, without, [])
+  const unknown = 'If operators have joined in epochs that this node lacks, the mesh is split.'
+  const isUnsure = chain.operators.length === 1 && chain.problem?.code === 'E_MESH_HALTED'
+  // A single operator gets here after its own accident only if a person must decide.
+  if (isUnsure && request.isFollowUp) return stuck(problem, 'If this lasts, run `kairos recover` again.', 'wait')
+  return { ...plan, problems, losses: [...plan.losses, ...(isUnsure ? [unknown] : [])], line }
+}
+
+function requireAbsent({ operators }: ChainFacts, without: readonly string[]): void {
+  const present = operators.find(({ cell, isPresent }) => isPresent && without.includes(cell))
+  if (present !== undefined)
+    throw refusal(
+      `a node of the cell ${present.cell} is connected, so that operator is not gone`,
+      'a running chain removes an operator by `kairos validator move remove-operator CELL`, and a halted one by `kairos chain recover --without CELL`',
+    )
+}
+
+function recoveryPlan({ operators }: ChainFacts, without: string[], accept: string[]): Plan {
+  const power = (some: Operator[]): number => powerOf(some.flatMap(({ members }) => members))
+  const isMinority = 2 * power(operators.filter(({ cell }) => !without.includes(cell))) <= power(operators)
+  const terms = without.length === 0 ? '' : ` without ${without.join(', ')}`
+  const text = `Sign a recovery of the chain${terms}. This cell stops voting until all remaining operators have done the same.`
+  return planOf({
+    steps: [{ kind: 'recover-chain', without, accept, text }],
+    losses: [
+      BREAK,
+      ...(without.length > 0
+        ? [`The seat of ${without.join(', ')}. If they are only cut off and recover too, the mesh is split.`]
+        : []),
+      ...(isMinority
+        ? ['The trust of verifiers, until they get the checkpoint that `kairos chain status` prints.']
+        : []),
+    ],
+  })
+}
+
+function waitingPlan({ waiting }: NonNullable<ChainFacts['underWay']>, line: string | null): Plan {
+  const obstacles = waiting.filter(({ kind }) => kind !== 'operator' && kind !== 'unsigned')
+  const advice = obstacles.map(({ kind, text }) =>
+    kind === 'unaccepted'
+      ? 'Another cell has changed its members. Pass the lines of all operators to one `kairos recover --accept`.'
+      : `The recovery is held up: ${text}.`,
+  )
+  const problems = ['This operator has asked for a recovery of the chain, which is not complete yet.']
+  return planOf({
+    problems,
+    advice,
+    line,
+    outlook: obstacles.length > 0 || !waiting.some(({ kind }) => kind === 'operator') ? 'wait' : 'fine',
+  })
+}
+
+function termsOf({ chain: { height, unaccepted }, self }: RunningFacts, without: string[]): Terms {
+  return {
+    cell: self.cell,
+    epoch: height,
+    without,
+    ...(unaccepted?.type === 'cell-generation' && { generation: unaccepted.generation }),
+    ...(unaccepted !== null && 'members' in unaccepted && { members: [...unaccepted.members] }),
+  }
+}
+
+/** A change that the operators have not made yet, in words. */
+interface Wanted {
+  change: Change
+  text: string
+}
+
+function wantedBy({ cell, without = [], generation, members, found }: Terms, { operators }: ChainFacts): Wanted[] {
+  const known = operators.find((one) => one.cell === cell)
+  const wanted = without
+    .filter((gone) => operators.some((one) => one.cell === gone))
+    .map((gone): Wanted => ({
+      change: { type: 'operator-remove', cell: gone },
+      text: `the operator ${gone} is removed`,
+    }))
+  const text = `${members?.join(', ')} speaks for the cell ${cell} from now on`
+  const listed = new Set(known?.members.map(({ peerId }) => peerId))
+  if (members !== undefined && generation !== undefined && generation > (known?.generation ?? 0))
+    wanted.push({ change: { type: 'cell-generation', cell, generation, members }, text })
+  if (members !== undefined && generation === undefined && !isDeepStrictEqual(listed, new Set(members)))
+    wanted.push({ change: { type: 'cell-members', cell, members }, text })
+  if (found !== undefined && known?.found !== found) {
+    const name = known?.members.find(({ peerId }) => peerId === found)?.name ?? found
+    const change: Change = { type: 'resolution', ...foundResolution(cell, found) }
+    wanted.push({ change, text: `${name} of the cell ${cell} may invite new operators` })
+  }
+  return wanted
+}
+
+function votingSteps(wanted: readonly Wanted[], { motions }: ChainFacts): Step[] {
+  return wanted.flatMap(({ change, text }): Step[] => {
+    const open = motions.find((motion) => isDeepStrictEqual(motion.change, change))
+    if (open === undefined) return [{ kind: 'move', change, text: `Move that ${text}.` }]
+    return open.needsOwnVote ? [{ kind: 'vote', motion: open.id, text: `Vote that ${text}.` }] : []
+  })
+}
+
+/** The chain runs, so the operators decide by motions. */
+function motionsPlan(facts: RunningFacts, request: Request): Plan {
+  const { chain, self, cell } = facts
+  requireAbsent(chain, request.without)
+  const founders = cell!.members.filter(({ rights }) => rights.includes('found'))
+  const { found: given, members } = chain.operators.find((one) => one.cell === self.cell)!
+  const hasFound = cell!.members.some(
+    (one) => one.status === 'active' && (founders.includes(one) || one.peerId === given),
+  )
+  const heir = (members.find(({ isSelf }) => isSelf) ?? members.find(({ isConnected }) => isConnected))?.peerId
+  const found = founders.length > 0 && !hasFound && chain.unaccepted === null ? heir : undefined
+  const terms = { ...termsOf(facts, request.without), found }
+  const wanted = wantedBy(terms, chain)
+  if (wanted.length === 0) return planOf({})
+  const all = chain.operators.flatMap((one) => one.members)
+  const decidesAlone = 3 * powerOf(all.filter(({ isSelf }) => isSelf)) > 2 * powerOf(all)
+  const steps = isValidator(chain) ? votingSteps(wanted, chain) : []
+  return planOf({
+    problems: wanted.map(({ text }) => `The validators have not decided yet that ${text}.`),
+    steps,
+    line: decidesAlone ? null : lineOf(facts.meshId, terms),
+    outlook: decidesAlone && steps.length === 0 ? 'wait' : 'fine',
+  })
+}
+
+function acceptancePlan(facts: RunningFacts, { accept, isFollowUp }: Request): Plan {
+  const { chain, self } = facts
+  const stranger = accept.find((terms) => !chain.operators.some(({ cell }) => cell === terms.cell))
+  if (stranger !== undefined)
+    throw refusal(`the line is from ${stranger.cell}, which is no operator`, '`kairos validators` lists the operators')
+  const wanted = accept.flatMap((terms) => wantedBy(terms, chain))
+  const isBare = ({ without, members, found, epoch }: Terms) =>
+    !without && !members && !found && epoch >= chain.recoveredAt
+  const isBareOpen = accept.some(isBare)
+  if (wanted.length === 0 && !isBareOpen) return planOf({})
+  const without = [...new Set(wanted.flatMap(({ change }) => (change.type === 'operator-remove' ? change.cell : [])))]
+  if (without.includes(self.cell)) throw refusal('the line says that this operator is gone', 'tell its sender')
+  if (!isFollowUp) requireAbsent(chain, without)
+  const asked = wanted.length === 0 ? 'the chain is recovered' : wanted.map(({ text }) => text).join(', and that ')
+  const problems = [`The cell ${someOf(accept.map(({ cell }) => cell))} asks that ${asked}.`]
+  const caution =
+    'Anybody can write such a line, also a thief. Accept it only if you have it from that operator in person.'
+  if (!isHalted(facts) && !isBareOpen) {
+    if (!isValidator(chain))
+      throw refusal('only validators vote', '`kairos validators` lists them; accept the line there')
+    const steps = votingSteps(wanted, chain)
+    const advice = ['This validator has voted. The change holds when more than two thirds of the voting power agree.']
+    return planOf(steps.length > 0 ? { problems, steps, losses: [caution] } : { advice })
+  }
+  if (isFollowUp && chain.underWay !== null) return waitingPlan(chain.underWay, null)
+  const speakers = wanted.flatMap(({ change }) => ('members' in change ? change.members : []))
+  const plan = recoveryPlan(chain, without.sort(), speakers)
+  return { ...plan, problems, losses: [...plan.losses, caution] }
+}

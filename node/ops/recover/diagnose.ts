@@ -1,0 +1,129 @@
+// Decides what `kairos recover` does. Nothing here reads or changes anything, and the driver asks again after each plan.
+import { diagnoseCell, generationPlan, restorePlan } from './diagnose-cell.ts'
+import { diagnoseChain } from './diagnose-chain.ts'
+import { isAmong, namesIn, namesNobody, planOf, refusal, sentence, stuck } from './plan.ts'
+import type { Facts, Fault, Plan, Request, StoppedFacts } from './plan.ts'
+import type { RunningFacts } from './routes.ts'
+
+const CELL_FAULT = /^E_(CELL_(SUPERSEDED|LOG_CORRUPT|STATE_CORRUPT|BLOCK_MISSING|BLOCK_CORRUPT)|STATE_DIVERGED)$/
+const CHAIN_FAULT = /^E_MESH_(STORE|WAL)_DAMAGED$/
+
+/** Whether the diagnosis has an answer to this reason why a node does not start. */
+export function isKnownFault(code: string): boolean {
+  return CELL_FAULT.test(code) || CHAIN_FAULT.test(code) || ['E_MEMBER_LEFT', 'E_MEMBERSHIP_MISSING'].includes(code)
+}
+
+/**
+ * The node comes first, then its cell, and then the chain, because each depends on the one before.
+ *
+ * @throws {CodedError} E_RECOVERY_REFUSED if the request contradicts the facts
+ */
+export function diagnose(facts: Facts, request: Request): Plan {
+  if ('fault' in facts) return diagnoseFault(facts, request)
+  if (request.isCopy) return copyPlan(facts)
+  const fault = [facts.cell?.problem, facts.chain.problem].find((one) => one && isKnownFault(one.code))
+  if (fault) return diagnoseFault({ fault, cell: facts.cell }, request)
+  const first = diagnoseClock(facts, request) ?? diagnoseCell(facts, request)
+  return withTwins(first ?? withAbsences(diagnoseChain(facts, request), facts), facts, request)
+}
+
+function diagnoseFault(facts: StoppedFacts, request: Request): Plan {
+  const { fault } = facts
+  const problem = sentence(fault.message)
+  if (CELL_FAULT.test(fault.code)) return diagnoseCellFault(facts, request)
+  if (CHAIN_FAULT.test(fault.code)) return chainFaultPlan(fault)
+  if (fault.code === 'E_MEMBER_LEFT') return stuck(problem, sentence(fault.hint ?? 'join with a new ticket'))
+  if (request.backup === undefined)
+    return stuck(
+      'There is no node in this directory.',
+      'If any member of the cell is left, run `kairos recover` there. If all are lost, run `kairos recover --backup FILE` here.',
+    )
+  const plan = restorePlan('There is no node in this directory.', request.backup)
+  const unasked =
+    'An empty directory cannot ask the cell. If a member still runs, it stops when it meets this node, and its later changes are lost.'
+  return { ...plan, losses: [...plan.losses, unasked] }
+}
+
+function chainFaultPlan({ code, message }: Fault): Plan {
+  const problems = [sentence(message)]
+  if (code === 'E_MESH_WAL_DAMAGED')
+    return planOf({
+      problems,
+      steps: [{ kind: 'set-aside', store: 'wal', text: 'Set the log of this node’s votes aside.' }],
+      losses: ['This node does not vote on the next epoch.'],
+    })
+  return planOf({
+    problems,
+    steps: [{ kind: 'set-aside', store: 'chain', text: 'Set the epochs aside, and fetch them from other nodes.' }],
+    losses: ['Epochs that no other node has.'],
+  })
+}
+
+/** The node cannot ask its cell with the stores that it has, so it first tries to rejoin without them. */
+function diagnoseCellFault({ fault, cell, supersededBy }: StoppedFacts, request: Request): Plan {
+  const problem = sentence(fault.message)
+  const gone = [...request.lost, ...request.stolen]
+  const others = cell?.members.filter(({ seat, isSelf }) => seat !== 'none' && !isSelf) ?? []
+  const isSuperseded = fault.code === 'E_CELL_SUPERSEDED'
+  // A later generation may only be stopped, and any old member may run it, so it must be named as gone.
+  const isLast = isSuperseded
+    ? gone.some(({ name }) => name === supersededBy) || (gone.length > 0 && others.every((one) => isAmong(gone, one)))
+    : others.every((one) => one.seat !== 'voter' || isAmong(gone, one))
+  const ownPlan = cell !== null && isLast ? generationPlan(problem, cell, request) : undefined
+  const fallback = request.backup === undefined ? ownPlan : restorePlan(problem, request.backup)
+  const isAlone = cell !== null && others.length === 0 && !isSuperseded
+  if (fallback !== undefined && (isAlone || request.stolen.some(({ name }) => name === supersededBy))) return fallback
+  const text = `Set this node’s copy of the cell’s state aside, and join the cell again if its leader answers.${fallback ? ' The other steps follow only if no leader answers.' : ''}`
+  return planOf({
+    problems: [problem],
+    steps: [{ kind: 'rejoin', text }, ...(fallback?.steps ?? [])],
+    losses: ['If this node joins again: changes that only this node has.', ...(fallback?.losses ?? [])],
+  })
+}
+
+function copyPlan({ twins, self }: RunningFacts): Plan {
+  if (!isAmong(twins, self))
+    throw refusal(
+      'no member sees a second machine with the key of this node, so this may be the only one',
+      'start the original too, and run the command again when `kairos status` reports both',
+    )
+  return planOf({
+    problems: ['Two machines use the key of this node.'],
+    steps: [{ kind: 'retire', text: 'Stop this copy, and set its key and its stores aside.' }],
+    losses: ['Whatever only this copy has stored.'],
+    advice: ['To add this machine to the mesh, run `kairos join TICKET --name NAME` with a name of its own.'],
+  })
+}
+
+/** The report outlasts the copy by minutes, so it does not stand in the way of another recovery. */
+function withTwins(plan: Plan, { twins }: RunningFacts, { stolen }: Request): Plan {
+  const open = twins.filter((twin) => !isAmong(stolen, twin))
+  if (open.length === 0) return plan
+  const advice =
+    'Run `kairos recover --copy` on the machine that is the copy. If that machine is not yours, run `kairos recover --stolen NAME` on another member. The report ends a few minutes after the copy has stopped.'
+  const problems = [...plan.problems, `Two machines use the key of ${namesIn(open)}.`]
+  return { ...plan, problems, advice: [...plan.advice, advice], outlook: plan.outlook === 'wait' ? 'wait' : 'stuck' }
+}
+
+function withAbsences(plan: Plan, { cell }: RunningFacts): Plan {
+  const away = cell?.members.filter(({ seat, isConnected }) => /voter|left-behind/.test(seat) && !isConnected) ?? []
+  if (away.length === 0) return plan
+  const advice = `These members are away: ${namesIn(away)}. If one is lost for good, run \`kairos recover --lost NAME\`.`
+  return { ...plan, advice: [...plan.advice, advice] }
+}
+
+function diagnoseClock({ clock }: RunningFacts, request: Request): Plan | undefined {
+  // Revoking a key cannot wait for a clock, and the chain's part of a reset comes later.
+  if (request.isFollowUp || !namesNobody(request)) return undefined
+  if (clock.isInDoubt)
+    return stuck(
+      `The clock has jumped ahead, to ${clock.system}.`,
+      'If that time is right, run `kairos time trust`. Otherwise set the clock. Then run `kairos recover` again.',
+    )
+  if (!clock.isBehindRecords) return undefined
+  return planOf({
+    problems: [`The cell or the chain has recorded a time that lies in the future. This clock shows ${clock.system}.`],
+    steps: [{ kind: 'reset-time', text: 'Take the recorded times back. The clocks of all members must be right.' }],
+    losses: ['Open tickets become void, a new journal begins, and verifiers show a break in the chain.'],
+  })
+}

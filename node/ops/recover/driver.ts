@@ -1,0 +1,155 @@
+// Looks, asks, acts, and looks again. All decisions are in diagnose.ts.
+import { isDeepStrictEqual } from 'node:util'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import { sleep } from '../../../protocols/shared/pause.ts'
+import { confirm } from '../../base/cli/confirm.ts'
+import { forThisNode, type Io } from '../../base/cli/io.ts'
+import { printable } from '../../base/cli/text.ts'
+import { EXIT } from '../../base/host/error-kinds.ts'
+import { diagnose } from './diagnose.ts'
+import { LocalNode, type Start } from './local-node.ts'
+import { planOf, refusal, type Facts, type Plan, type Request, type Step } from './plan.ts'
+import { requestOf, type RecoverFlags } from './request.ts'
+import { carryOut, needsDirectory, POLL_MS, UNTIL_DIALLED_MS, type Work } from './steps.ts'
+
+/** A node dials the members that it knows within this time after its start. */
+const UNTIL_CONNECTED_MS = 10_000
+/** A leader that has just gone is missed within this time. */
+const UNTIL_MISSED_MS = 3_000
+const PATIENCE_MS = 45_000
+/** No accident takes more plans than this: the cell, the right to invite, the chain and the motions. */
+const MAX_PLANS = 6
+/** Advice with these words is for another machine, where the path of this node would be wrong. */
+const ELSEWHERE = /\b(there|their operator|on (each|one|another|the machine|a full node))\b/
+
+/** What the command prints at its end. The fields of the plan say what is left. */
+interface Report extends Plan {
+  done: string[]
+}
+
+/** `kairos recover` */
+export async function recover(io: Io, flags: RecoverFlags, start: Start): Promise<void> {
+  const node = new LocalNode(io, start)
+  const report: Report = { ...planOf({}), done: [] }
+  try {
+    const request = requestOf(await node.facts(), flags)
+    await follow({ io, node, request }, flags, report)
+  } catch (error) {
+    if (report.done.length > 0) await print(io, node, { ...report, steps: [], losses: [], outlook: 'stuck' })
+    throw error
+  } finally {
+    await node.release()
+  }
+  if (report.outlook !== 'fine') io.exitCode = EXIT.unhealthy
+  await print(io, node, report)
+}
+
+async function follow(work: Work, { yes, dryRun }: RecoverFlags, report: Report): Promise<void> {
+  const { io, node, request } = work
+  const earlier: Step[][] = []
+  const advice: string[] = []
+  for (;;) {
+    const plan = await settledPlan(work)
+    Object.assign(report, plan, { advice: [...new Set([...advice, ...plan.advice])] })
+    if (plan.steps.length === 0 || dryRun === true) return
+    if (earlier.length >= MAX_PLANS || earlier.some((steps) => isDeepStrictEqual(steps, plan.steps)))
+      throw refusal('the steps have not ended the problem', 'run `kairos doctor`, and then this command again')
+    if (io.flags.api !== undefined && plan.steps.some(needsDirectory))
+      throw new CodedError('E_USAGE', 'this recovery changes the directory of the node, so it cannot use an API', {
+        hint: 'run it on that machine, without --api and KAIROS_API',
+      })
+    // The question must not be asked without the plan, even under --quiet.
+    if (io.flags.json === undefined && (yes === undefined || io.flags.quiet === undefined))
+      io.stderr.write(`${planText(plan).map(printable).join('\n')}\n`)
+    if (yes === undefined) await confirmed(work, plan)
+    advice.push(...(await carryOutAll(work, plan, report)))
+    earlier.push(plan.steps)
+    request.isFollowUp = true
+    if (plan.steps.some(({ kind }) => kind === 'restore')) request.backup = undefined
+    // A retired node cannot start. A restored one would stop the members that still run, so its operator starts it.
+    const last = report.done.includes(plan.steps.at(-1)!.text) ? plan.steps.at(-1)!.kind : undefined
+    if (last === 'retire') node.isLeftStopped = false
+    if (last === 'retire' || last === 'restore') return void Object.assign(report, planOf({ advice }))
+  }
+}
+
+/** A person may take long to answer, and a member may have returned meanwhile. */
+async function confirmed({ io, node, request }: Work, plan: Plan): Promise<void> {
+  await confirm(io, 'This cannot be undone.')
+  if (!isDeepStrictEqual(diagnose(await node.facts(), request).steps, plan.steps))
+    throw refusal(
+      'the situation has changed since the plan was made, so it was not carried out',
+      'run the command again',
+    )
+}
+
+/** @returns the advice that follows from the steps */
+async function carryOutAll(work: Work, { steps, advice }: Plan, { done }: Report): Promise<string[]> {
+  const all: string[] = []
+  for (const step of steps) {
+    work.io.signal.throwIfAborted()
+    const { notes, endsPlan } = await carryOut(work, step, step === steps.at(-1))
+    done.push(step.text)
+    all.push(...notes)
+    if (endsPlan === true) return all
+  }
+  return [...all, ...advice]
+}
+
+/** Watches until the facts can be believed, and until what mends itself has had its time. */
+async function settledPlan({ io, node, request }: Work): Promise<Plan> {
+  const began = performance.now()
+  for (let looks = 0; ; looks++) {
+    const facts = await node.facts()
+    const plan = diagnose(facts, request)
+    if (isSettled(plan, facts, request, performance.now() - began)) return plan
+    if (looks === 0 && !request.isFollowUp) io.note('Waiting for the other nodes to answer, which can take a minute.')
+    await sleep(POLL_MS, io.signal)
+  }
+}
+
+function isSettled(plan: Plan, facts: Facts, { isFollowUp }: Request, watchedMs: number): boolean {
+  if ('fault' in facts) return true
+  if (plan.outlook === 'wait') return watchedMs > PATIENCE_MS
+  if (isFollowUp) return true
+  const isCalm = plan.problems.length + plan.advice.length === 0
+  const givesUpOnOthers = plan.steps.some(
+    (step) =>
+      ['generation', 'restore', 'set-aside'].includes(step.kind) ||
+      (step.kind === 'remove' && !step.isStolen) ||
+      (step.kind === 'recover-chain' && step.without.length > 0),
+  )
+  const leastUptimeMs = givesUpOnOthers ? UNTIL_DIALLED_MS : UNTIL_CONNECTED_MS
+  return isCalm || (facts.uptimeMs > leastUptimeMs && watchedMs > UNTIL_MISSED_MS)
+}
+
+function section(title: string, lines: readonly string[]): string[] {
+  return lines.length === 0 ? [] : [title, ...lines.map((line) => `  ${line}`)]
+}
+
+function planText({ problems, steps, losses }: Plan): string[] {
+  const numbered = steps.map(({ text }, at) => `${at + 1}. ${text}`)
+  const stops = steps.some(needsDirectory) ? ['If the node runs, the command stops it for this.'] : []
+  return [
+    ...section('What is wrong:', problems),
+    ...section('What this command will do:', [...numbered, ...stops]),
+    ...section('What may be lost:', steps.length > 0 && losses.length === 0 ? ['Nothing.'] : losses),
+  ]
+}
+
+function print(io: Io, { isLeftStopped }: LocalNode, { outlook, ...report }: Report): Promise<void> {
+  const { done, problems, line } = report
+  const canStart = isLeftStopped && (done.length > 0 || outlook === 'fine') && report.steps.length === 0
+  const advice = [...(canStart ? ['Start this node with `kairos run`.'] : []), ...report.advice]
+  const lines = [
+    ...section('Done:', done),
+    ...(problems.length === 0 && done.length === 0 ? ['There is nothing to recover.'] : []),
+    ...planText({ ...report, outlook }),
+    ...section('What to do next:', advice).map((text) => (ELSEWHERE.test(text) ? text : forThisNode(io, text))),
+    ...section(
+      'Other validators must agree. Their operators run this line on them:',
+      line === null ? [] : [`kairos recover --accept ${line}`],
+    ),
+  ]
+  return io.document({ ...report, advice, isStopped: isLeftStopped }, () => lines.map(printable).join('\n'))
+}

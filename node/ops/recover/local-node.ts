@@ -1,0 +1,128 @@
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
+import { awaitStop } from '../../base/cli/await-stop.ts'
+import { createClient } from '../../base/cli/client.ts'
+import type { Io } from '../../base/cli/io.ts'
+import { resolvePaths } from '../../base/config/paths.ts'
+import { checkFiles } from '../../base/storage/check-files.ts'
+import { lockHolder } from '../../base/storage/lock.ts'
+import { openSurvived, readSuperseded, withStoppedCell } from '../../mesh/cell/index.ts'
+import { damagedChain, damagedWal } from '../../mesh/chain/index.ts'
+import { requireMembership } from '../../mesh/membership/index.ts'
+import { stopNode } from '../admin/index.ts'
+import { isKnownFault } from './diagnose.ts'
+import type { Facts, Fault, StoppedFacts } from './plan.ts'
+import { showFacts } from './routes.ts'
+import { storedCell } from './stored-cell.ts'
+
+const MAX_RESTARTS = 2
+
+interface Started {
+  stop(): Promise<void>
+  /** Rejects if the node had to stop. */
+  readonly stopped: Promise<void>
+}
+
+/** Starts the node of the command's directory in this process. */
+export type Start = () => Promise<Started>
+
+/** The node that the command is about. A stopped node is started for as long as the command needs it to ask its cell. */
+export class LocalNode {
+  readonly #io: Io
+  readonly #start: Start
+  #own: Started | undefined
+  #restarts = 0
+  /** Whether the node is off when the command ends. */
+  isLeftStopped = false
+
+  constructor(io: Io, start: Start) {
+    this.#io = io
+    this.#start = start
+  }
+
+  async facts(): Promise<Facts> {
+    try {
+      await this.run()
+      return await createClient(this.#io).ask(showFacts)
+    } catch (error) {
+      // A node stops by itself when it learns of a later generation, and its next start gives the reason.
+      if (/^E_(NODE_UNREACHABLE|NODE_NOT_RUNNING|STOPPING)$/.test(codeOf(error)) && (await this.#hasEnded()))
+        return this.facts()
+      if (!(error instanceof CodedError) || !isKnownFault(error.code)) throw error
+      return this.#stoppedFacts(error)
+    }
+  }
+
+  /** @throws why the node does not start */
+  async run(): Promise<void> {
+    const { flags, env } = this.#io
+    const paths = resolvePaths({ path: flags.path, env })
+    if (flags.api !== undefined || (await lockHolder(paths.lock)) !== undefined) return
+    this.isLeftStopped = true
+    // A start would make a key and a database in an empty directory.
+    if (!existsSync(paths.key)) await requireMembership(paths)
+    this.#own = await this.#start()
+    this.#own.stopped.catch(() => undefined)
+  }
+
+  /** Stops the node, whoever has started it. */
+  async stop(): Promise<void> {
+    const { flags, env } = this.#io
+    await this.release()
+    this.isLeftStopped = true
+    if ((await lockHolder(resolvePaths({ path: flags.path, env }).lock)) === undefined) return
+    const client = createClient(this.#io)
+    await client.ask(stopNode)
+    await awaitStop(this.#io, client)
+  }
+
+  /** Stops the node if this command has started it. */
+  async release(): Promise<void> {
+    await this.#own?.stop()
+    this.#own = undefined
+  }
+
+  async #hasEnded(): Promise<boolean> {
+    if (this.#io.flags.api !== undefined || this.#restarts++ >= MAX_RESTARTS) return false
+    await this.release()
+    await awaitStop(this.#io, createClient(this.#io))
+    return true
+  }
+
+  async #stoppedFacts(error: CodedError): Promise<StoppedFacts> {
+    const fault = faultOf(error)
+    if (!/^E_(CELL|STATE)_/.test(fault.code)) return { fault, cell: null }
+    return withStoppedCell(this.#io, async (stopped) => {
+      const damage = await damageOfChain(join(stopped.directory, '../mesh'))
+      if (damage !== undefined) return { fault: faultOf(damage), cell: null }
+      const supersededBy = (await readSuperseded(stopped.directory))?.source
+      // The damage may hide the state.
+      const survived = await openSurvived(stopped).catch(() => undefined)
+      try {
+        return { fault, supersededBy, cell: survived ? storedCell(survived.state.tree, stopped, () => false) : null }
+      } catch {
+        return { fault, supersededBy, cell: null }
+      } finally {
+        await survived?.close()
+      }
+    })
+  }
+}
+
+function faultOf({ code, message, hint }: CodedError): Fault {
+  return { code, message: message.replace(/^\w+ did not start: /, ''), ...(hint !== undefined && { hint }) }
+}
+
+/** A start that fails at the cell does not reach the chain, but the node needs its chain to ask the cell. */
+async function damageOfChain(mesh: string): Promise<CodedError | undefined> {
+  for (const [name, damaged] of Object.entries({ chain: damagedChain, wal: damagedWal })) {
+    try {
+      if (existsSync(join(mesh, name))) await checkFiles(join(mesh, name), { isReadOnly: true })
+    } catch (error) {
+      if (codeOf(error) !== 'E_STORAGE_CORRUPT') throw error
+      return damaged(messageOf(error))
+    }
+  }
+  return undefined
+}

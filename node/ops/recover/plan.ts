@@ -1,0 +1,104 @@
+// What goes into the diagnosis, and what comes out of it.
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import { someOf } from '../../base/cli/text.ts'
+import type { Terms } from './line.ts'
+import type { ChainFacts, RunningFacts, StoredCell } from './routes.ts'
+
+export interface Fault {
+  code: string
+  message: string
+  hint?: string
+}
+
+/** A node that does not start. */
+export interface StoppedFacts {
+  fault: Fault
+  /** Null if the node has no state that can be read. */
+  cell: StoredCell | null
+  /** Who has reported a later generation of the cell. */
+  supersededBy?: string | undefined
+}
+
+export type Facts = RunningFacts | StoppedFacts
+
+export interface Named {
+  peerId: string
+  name: string
+}
+
+/** What the operator has said. */
+export interface Request {
+  lost: Named[]
+  stolen: Named[]
+  /** The cells of operators that are gone for good. */
+  without: string[]
+  accept: Terms[]
+  backup?: string | undefined
+  isCopy: boolean
+  /**
+   * Whether an earlier plan of this command has been carried out. A later plan only finishes that one, and never takes a
+   * further node or operator for lost: `--yes` was not given for that.
+   */
+  isFollowUp: boolean
+}
+
+export type Change = NonNullable<ChainFacts['unaccepted']>
+
+type Action =
+  | { kind: 'remove'; peerId: string; isStolen: boolean }
+  | { kind: 'grant'; peerId: string }
+  /** If a leader answers, the rest of the plan is dropped. Otherwise the node gets its stores back. */
+  | { kind: 'rejoin' }
+  | { kind: 'generation'; revoke: string[] }
+  | { kind: 'restore'; file: string }
+  | { kind: 'set-aside'; store: 'chain' | 'wal' | 'mesh' }
+  | { kind: 'retire' }
+  | { kind: 'reset-time' }
+  | { kind: 'recover-chain'; without: string[]; accept: string[] }
+  | { kind: 'follow'; checkpoint: string }
+  | { kind: 'move'; change: Change }
+  | { kind: 'vote'; motion: string }
+
+export type Step = Action & { text: string }
+
+export interface Plan {
+  problems: string[]
+  steps: Step[]
+  losses: string[]
+  /** What only people can do. */
+  advice: string[]
+  /** What the other validators pass to `kairos recover --accept`. */
+  line: string | null
+  /** `wait` if the problem may pass by itself within a minute, and `stuck` if this command cannot end it here. */
+  outlook: 'fine' | 'wait' | 'stuck'
+}
+
+export function planOf(parts: Partial<Plan>): Plan {
+  return { problems: [], steps: [], losses: [], advice: [], line: null, outlook: 'fine', ...parts }
+}
+
+export function stuck(problem: string, advice: string, outlook: Plan['outlook'] = 'stuck'): Plan {
+  return planOf({ problems: [problem], advice: [advice], outlook })
+}
+
+export function refusal(message: string, hint: string): CodedError {
+  return new CodedError('E_RECOVERY_REFUSED', message, { hint })
+}
+
+export function namesIn(nodes: readonly { name: string }[]): string {
+  return someOf(nodes.map(({ name }) => name))
+}
+
+export function isAmong(nodes: readonly Named[], { peerId }: Pick<Named, 'peerId'>): boolean {
+  return nodes.some((node) => node.peerId === peerId)
+}
+
+/** Turns a message of the node into a sentence. */
+export function sentence(text: string): string {
+  return `${text.charAt(0).toUpperCase()}${text.slice(1)}.`
+}
+
+/** Whether the operator has left it to the command to find out what is wrong. */
+export function namesNobody({ lost, stolen, without, accept }: Request): boolean {
+  return [lost, stolen, without, accept].every(({ length }) => length === 0)
+}

@@ -1,0 +1,53 @@
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import { peerIdNamed } from '../../mesh/membership/index.ts'
+import { readLine } from './line.ts'
+import type { Facts, Named, Request } from './plan.ts'
+
+export interface RecoverFlags {
+  lost?: string[]
+  stolen?: string[]
+  accept?: string[]
+  backup?: string
+  copy?: true
+  yes?: true
+  dryRun?: true
+}
+
+/** Looks up the names on the command line. @throws {CodedError} E_MEMBER_UNKNOWN, E_INVALID_INPUT */
+export function requestOf(facts: Facts, flags: RecoverFlags): Request {
+  const running = 'fault' in facts ? undefined : facts
+  const members = facts.cell?.members ?? []
+  const cells = running?.chain.operators.map(({ cell }) => cell).filter((cell) => cell !== running.self.cell) ?? []
+  const memberNamed = (text: string): Named => {
+    // A name can be given again once its node has gone.
+    const active = members.filter(({ status }) => status === 'active')
+    const peerId = peerIdNamed(active, text) ?? peerIdNamed(members, text)
+    const member = members.find((one) => one.peerId === peerId)
+    if (member === undefined)
+      throw new CodedError('E_MEMBER_UNKNOWN', `this node knows no member ${text} of its cell`, {
+        hint: 'run the command on a full node of that member’s cell; `kairos members --stale` and `kairos peers` list the names, and `kairos validators` lists the cells that --lost takes too',
+      })
+    if (member.isSelf)
+      throw new CodedError('E_INVALID_INPUT', `${text} is this node`, { hint: 'run the command on another member' })
+    return { peerId: member.peerId, name: member.name }
+  }
+  const isCell = (text: string): boolean => cells.includes(text) && !members.some(({ name }) => name === text)
+  const [lost, stolen] = [wordsIn(flags.lost), wordsIn(flags.stolen)]
+  if (running === undefined && flags.accept !== undefined)
+    throw new CodedError('E_RECOVERY_REFUSED', 'this node does not start, so it cannot accept a line', {
+      hint: 'run `kairos recover` without --accept first',
+    })
+  return {
+    lost: lost.filter((text) => !isCell(text)).map(memberNamed),
+    stolen: stolen.map(memberNamed),
+    without: lost.filter(isCell).sort(),
+    accept: (flags.accept ?? []).map((line) => readLine(running!.meshId, line)),
+    backup: flags.backup,
+    isCopy: flags.copy === true,
+    isFollowUp: false,
+  }
+}
+
+function wordsIn(given: readonly string[] = []): string[] {
+  return [...new Set(given.flatMap((text) => text.split(',')))]
+}

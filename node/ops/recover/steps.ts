@@ -1,0 +1,164 @@
+// Carries out the steps of a plan with the operations that the single commands use.
+import { rm } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import { sleep } from '../../../protocols/shared/pause.ts'
+import { createClient } from '../../base/cli/client.ts'
+import type { Io } from '../../base/cli/io.ts'
+import { atWorkplace } from '../../base/cli/workplace.ts'
+import { loadConfig } from '../../base/config/node-config.ts'
+import { applyConfiguredPaths, type Paths } from '../../base/config/paths.ts'
+import { syncDirectory } from '../../base/storage/files.ts'
+import { rename } from '../../base/system/files.ts'
+import { grantRight, recoverCell, rejoinCell, removeMember, setAside } from '../../mesh/cell/index.ts'
+import { followRecovery, moveMotion, readMemory, recoverChain, voteOnMotion } from '../../mesh/chain/index.ts'
+import { resetClock } from '../../mesh/clock/index.ts'
+import { placesOf, runRestore } from '../backup/index.ts'
+import { liveLeader } from './diagnose-cell.ts'
+import type { LocalNode } from './local-node.ts'
+import type { Request, Step } from './plan.ts'
+
+/** Nodes redial a lost peer every 30 s, so every running member has connected by this time. */
+export const UNTIL_DIALLED_MS = 35_000
+export const POLL_MS = 500
+
+export interface Work {
+  io: Io
+  node: LocalNode
+  request: Request
+}
+
+interface Outcome {
+  notes: string[]
+  /** Whether the rest of the plan is not needed any more. */
+  endsPlan?: boolean
+}
+
+export function needsDirectory({ kind }: Step): boolean {
+  return ['rejoin', 'generation', 'restore', 'set-aside', 'retire'].includes(kind)
+}
+
+/** @param isLast - whether the plan has no step after this one */
+export async function carryOut(work: Work, step: Step, isLast: boolean): Promise<Outcome> {
+  const { io, node } = work
+  await (needsDirectory(step) ? node.stop() : node.run())
+  switch (step.kind) {
+    case 'rejoin':
+      return rejoin(work, isLast)
+    case 'generation':
+      return keptIn([await keptBy(io, (quiet) => recoverCell(quiet, { yes: true, rm: step.revoke }))])
+    case 'restore':
+      return restore(io, step.file)
+    case 'set-aside':
+      return setPlacesAside(io, (paths) => chainPlaces(paths, step.store))
+    case 'retire':
+      // The key goes first, so that the copy cannot start again after a crash.
+      return setPlacesAside(io, async (paths) => {
+        const { db, cell, chain, journal } = placesOf(paths)
+        return [paths.key, paths.genesis, paths.certificate, db, cell, dirname(chain), journal]
+      })
+    default:
+      return { notes: await ask(io, step) }
+  }
+}
+
+async function ask(io: Io, step: Step): Promise<string[]> {
+  const client = createClient(io)
+  if (step.kind === 'remove') {
+    const { peerId: peer, isStolen: stolen } = step
+    return (await client.ask(removeMember, { peer, stolen, reason: stolen ? 'stolen' : 'lost' })).advice ?? []
+  }
+  if (step.kind === 'reset-time') return (await client.ask(resetClock)).done
+  if (step.kind === 'grant') await client.ask(grantRight, { peer: step.peerId, right: 'issue' })
+  if (step.kind === 'recover-chain') await client.ask(recoverChain, { without: step.without, accept: step.accept })
+  if (step.kind === 'follow') await client.ask(followRecovery, { checkpoint: step.checkpoint })
+  if (step.kind === 'move') await client.ask(moveMotion, { change: step.change })
+  if (step.kind === 'vote') await client.ask(voteOnMotion, { motion: step.motion })
+  return []
+}
+
+/** Runs the work of another verb without its output. @returns where it has kept the previous stores */
+async function keptBy(io: Io, verb: (quiet: Io) => Promise<void>): Promise<string | undefined> {
+  let kept: string | undefined
+  const document = async (value: { kept?: string | null }) => void (kept = value.kept ?? undefined)
+  await verb(Object.create(io, { flags: { value: { ...io.flags, json: true } }, document: { value: document } }))
+  return kept
+}
+
+/** The notes and the exit code of the restore say what the backup lacks. */
+async function restore(io: Io, file: string): Promise<Outcome> {
+  let kept: string[] = []
+  const document = async (value: { kept: string[] }) => void ({ kept } = value)
+  const quiet: Io = Object.create(io, { document: { value: document } })
+  await runRestore(quiet, file, { yes: true })
+  io.exitCode = quiet.exitCode
+  return keptIn(kept)
+}
+
+function keptIn(places: readonly (string | undefined)[]): Outcome {
+  const kept = places.filter((place) => place !== undefined)
+  return { notes: kept.length === 0 ? [] : [`What was there before is kept in ${kept.join(', ')}.`] }
+}
+
+function atPaths<T>(io: Io, work: (paths: Paths) => Promise<T>): Promise<T> {
+  return atWorkplace(io, async ({ paths, env }) =>
+    work(applyConfiguredPaths(paths, (await loadConfig({ path: paths.config, env })).config)),
+  )
+}
+
+function setPlacesAside(io: Io, places: (paths: Paths) => Promise<string[]>): Promise<Outcome> {
+  return atPaths(io, async (paths) => {
+    const kept: (string | undefined)[] = []
+    for (const place of await places(paths)) kept.push(await setAside(place))
+    return keptIn(kept)
+  })
+}
+
+async function chainPlaces(paths: Paths, store: 'chain' | 'wal' | 'mesh'): Promise<string[]> {
+  const { chain, wal } = placesOf(paths)
+  if (store !== 'chain') return [store === 'wal' ? wal : dirname(chain)]
+  // The file that remembers recoveries reports its damage with the same code as the epochs.
+  return readMemory(dirname(chain)).then(
+    () => [chain],
+    () => [join(dirname(chain), 'recovery')],
+  )
+}
+
+async function rejoin(work: Work, isLast: boolean): Promise<Outcome> {
+  const { io, node } = work
+  const kept = await keptBy(io, (quiet) => rejoinCell(quiet, { yes: true }))
+  let hasAnswered = false
+  try {
+    hasAnswered = await leaderAnswers(work)
+  } finally {
+    if (!hasAnswered) {
+      await node.release()
+      if (kept !== undefined) await atPaths(io, (paths) => putBack(kept, placesOf(paths).cell))
+    }
+  }
+  if (hasAnswered) return { ...keptIn([kept]), endsPlan: true }
+  if (!isLast) return { notes: ['No leader has answered, so this node has its stores back.'] }
+  throw new CodedError('E_NO_QUORUM', 'no leader of the cell has answered, so this node has its stores back', {
+    hint: 'start the other members, or run `kairos recover` on one of them, and then here again. If all voters are lost, name them with --lost, or give a backup with --backup FILE',
+  })
+}
+
+async function leaderAnswers({ io, node, request }: Work): Promise<boolean> {
+  io.note('Asking the other members, which can take a minute.')
+  for (;;) {
+    const facts = await node.facts()
+    if ('fault' in facts) throw new CodedError(facts.fault.code, facts.fault.message, { hint: facts.fault.hint })
+    const { cell, self, uptimeMs } = facts
+    // A node that leads without its stores has begun an empty cell.
+    if (cell!.leader?.peerId !== self.peerId && liveLeader(cell!, request) !== undefined) return true
+    if (uptimeMs > UNTIL_DIALLED_MS) return false
+    await sleep(POLL_MS, io.signal)
+  }
+}
+
+/** The directory holds only what the node has stored while it was asking. */
+async function putBack(kept: string, directory: string): Promise<void> {
+  await rm(directory, { recursive: true, force: true })
+  await rename(kept, directory)
+  await syncDirectory(dirname(directory))
+}

@@ -1,0 +1,46 @@
+import {
+  configurationOf,
+  isLeftBehind,
+  memberOf,
+  pinCount,
+  pinsHeldBy,
+  roster,
+  stateOf,
+  type Tree,
+} from '../../../consensus/cell-state/index.ts'
+import { originOf } from '../../mesh/cell/index.ts'
+import type { Member, StoredCell } from './routes.ts'
+
+/** Reads what a recovery needs from the state of a running or a stopped node. */
+export function storedCell(
+  tree: Tree,
+  place: Parameters<typeof originOf>[0],
+  isConnected: (peerId: string) => boolean,
+): StoredCell {
+  const self = place.self.peerId
+  const { applied } = stateOf(tree)
+  return {
+    members: [...roster(tree, originOf(place))].map(({ peerId, name, status, rights }) => ({
+      peerId,
+      name: name || peerId,
+      status,
+      rights,
+      seat: seatOf(tree, peerId),
+      copies: pinsHeldBy(tree, peerId),
+      isSelf: peerId === self,
+      isConnected: peerId === self || isConnected(peerId),
+    })),
+    appliedIndex: applied.index,
+    changed: new Date(applied.time).toISOString(),
+    pinsElsewhere: pinCount(tree) - pinsHeldBy(tree, self),
+  }
+}
+
+/** A removed member keeps its vote until the cell has changed its configuration. */
+function seatOf(tree: Tree, peerId: string): Member['seat'] {
+  const member = memberOf(tree, peerId)
+  if (member === undefined) return 'none'
+  if (configurationOf(tree).voters.includes(member.id)) return 'voter'
+  if (member.status !== 'removed') return 'learner'
+  return isLeftBehind(tree, peerId) ? 'left-behind' : 'none'
+}

@@ -1,0 +1,231 @@
+import { expect } from 'chai'
+import { aheadOfEpochs } from '../../../../node/mesh/chain/wal.ts'
+import { diagnose } from '../../../../node/ops/recover/diagnose.ts'
+import { lineOf, readLine } from '../../../../node/ops/recover/line.ts'
+import { requestOf } from '../../../../node/ops/recover/request.ts'
+
+const TWO = '12D3KooWBmAwcd4PJNJvfV89HwE48nwkRmAgo8Vy3uQEyNNHBox2'
+const named = (name) => ({ name, peerId: name === 'two' ? TWO : name })
+const HALT = { code: 'E_MESH_NO_QUORUM', message: 'no epoch becomes final' }
+
+/** The node `two` in a healthy cell of three, whose founder `one` is the leader and the only validator. */
+function household({ away = [], members = {}, cell = {}, chain = {}, powers = { one: 1 }, others = {}, ...rest } = {}) {
+  const node = (name) => ({ ...named(name), isSelf: name === 'two', isConnected: !away.includes(name) })
+  const names = ['one', 'two', 'three']
+  const operator = (name, nodes) => ({
+    cell: name,
+    generation: 0,
+    found: null,
+    isPresent: !away.includes(name),
+    members: nodes.map((one) => ({ ...node(one), power: powers[one] ?? others[one] ?? 0 })),
+  })
+  const member = { status: 'active', seat: 'voter', copies: 2 }
+  return {
+    meshId: 'mesh',
+    self: { ...named('two'), cell: 'home' },
+    clock: { system: 'noon', isInDoubt: false, isBehindRecords: false },
+    twins: [],
+    cell: {
+      members: names.map((name) => ({
+        ...node(name),
+        ...member,
+        rights: name === 'one' ? ['issue', 'found'] : [],
+        ...members[name],
+      })),
+      leader: named('one'),
+      appliedIndex: 9,
+      changed: 'Monday',
+      pinsElsewhere: 3,
+      problem: null,
+      fellows: [],
+      expelled: null,
+      hasMetUnknownFellow: false,
+      ...cell,
+    },
+    chain: {
+      operators: [operator('home', names), ...Object.keys(others).map((name) => operator(name, [name]))],
+      height: 20,
+      behind: 0,
+      recoveredAt: 0,
+      motions: [],
+      problem: null,
+      unaccepted: null,
+      underWay: null,
+      offered: null,
+      ...chain,
+    },
+    ...rest,
+  }
+}
+const planFor = (facts, flags = {}, isFollowUp = false) => diagnose(facts, { ...requestOf(facts, flags), isFollowUp })
+const actions = ({ steps }) =>
+  steps.map((step) => Object.fromEntries(Object.entries(step).filter(([key]) => key !== 'text')))
+const kinds = ({ steps }) => steps.map(({ kind }) => kind)
+const fellow = (name, view) => ({ ...named(name), leader: null, appliedIndex: 9, ...view })
+const survivor = (cell = {}) => household({ away: ['one', 'three'], cell: { leader: null, ...cell } })
+const stopped = (code, more = {}) => ({ fault: { code, message: 'it is broken' }, cell: survivor().cell, ...more })
+const GONE = { status: 'revoked', seat: 'none' }
+
+describe('the diagnosis of kairos recover', () => {
+  it('finds nothing in a healthy cell, and revokes no member that is merely away', () => {
+    expect(planFor(household())).to.deep.include({ problems: [], steps: [], advice: [], outlook: 'fine' })
+    const plan = planFor(household({ away: ['three'] }))
+    expect(plan.steps).to.deep.equal([])
+    expect(plan.advice.join()).to.include('three').and.include('--lost')
+  })
+
+  it('removes a lost founder that halts the chain, and then gets both of its rights back', () => {
+    const lost = household({ away: ['one'], cell: { leader: named('two') } })
+    expect(actions(planFor(lost))).to.deep.equal([{ kind: 'remove', peerId: 'one', isStolen: false }])
+    expect(planFor(lost, {}, true).steps).to.deep.equal([])
+    const after = (rights) => household({ away: ['one'], powers: { two: 1 }, members: { one: GONE, two: { rights } } })
+    expect(actions(planFor(after([])))).to.deep.equal([{ kind: 'grant', peerId: TWO }])
+    const plan = planFor(after(['issue']))
+    expect(plan).to.include({ line: null, outlook: 'fine' })
+    expect(plan.steps[0].change).to.include({ type: 'resolution', name: 'found.home' })
+  })
+
+  it('refuses names that are connected, unknown or its own, and leaves a member that has left alone', () => {
+    expect(() => planFor(household(), { lost: ['three'] })).to.throw('three is connected')
+    expect(() => planFor(household(), { lost: ['nine'] })).to.throw('knows no member nine')
+    expect(() => planFor(household(), { stolen: ['two'] })).to.throw('is this node')
+    const left = household({ away: ['three'], members: { three: { status: 'left', seat: 'none' } } })
+    expect(planFor(left, { lost: ['three'] }).steps).to.deep.equal([])
+    expect(kinds(planFor(left, { stolen: ['three'] }))).to.deep.equal(['remove'])
+  })
+
+  it('outvotes a stolen leader where it can, and otherwise starts a generation without it', () => {
+    const stolen = { stolen: ['one'] }
+    expect(actions(planFor(household(), stolen))).to.deep.equal([{ kind: 'remove', peerId: 'one', isStolen: true }])
+    expect(actions(planFor(household({ away: ['three'] }), stolen))[0]).to.deep.equal({
+      kind: 'generation',
+      revoke: ['one'],
+    })
+  })
+
+  it('starts a generation after the loss of a majority, revokes only whom it is told, and lists the losses', () => {
+    expect(actions(planFor(survivor()))).to.deep.equal([{ kind: 'generation', revoke: [] }])
+    const plan = planFor(survivor(), { lost: ['one'] })
+    expect(actions(plan)).to.deep.equal([{ kind: 'generation', revoke: ['one'] }])
+    expect(plan.losses.join()).to.include('after Monday').and.include('3 pins').and.include('votes of three')
+  })
+
+  for (const [when, facts] of Object.entries({
+    'this node has a leader': household({ away: ['three'], members: { two: { seat: 'learner' } } }),
+    'another member has a leader': survivor({ fellows: [fellow('four', { leader: 'one' })] }),
+    'a majority is about to elect one': household({ away: ['one'], cell: { leader: null } }),
+    'another survivor has later changes': survivor({ fellows: [fellow('four', { appliedIndex: 10 })] }),
+    'this node was removed': survivor({ expelled: { ...named('one'), status: 'revoked' } }),
+    'this node has left': survivor({ expelled: { ...named('one'), status: 'left' } }),
+    'the cell may have other machines': survivor({ hasMetUnknownFellow: true }),
+    'this node has no state': survivor({ appliedIndex: 0 }),
+  }))
+    it(`starts no generation when ${when}`, () => expect(planFor(facts).steps).to.deep.equal([]))
+
+  it('restores a backup only where no leader answers', () => {
+    const flags = { backup: 'file' }
+    expect(() => planFor(household(), flags)).to.throw('one leads it')
+    expect(kinds(planFor(survivor(), flags))).to.deep.equal(['restore'])
+    expect(kinds(planFor(stopped('E_MEMBERSHIP_MISSING', { cell: null }), flags))).to.deep.equal(['restore'])
+    expect(kinds(planFor(stopped('E_CELL_STATE_CORRUPT', { cell: null }), flags))).to.deep.equal(['rejoin', 'restore'])
+  })
+
+  it('lets a node that does not start ask its cell before it continues alone', () => {
+    const damaged = stopped('E_CELL_LOG_CORRUPT')
+    expect(kinds(planFor(damaged))).to.deep.equal(['rejoin'])
+    expect(kinds(planFor(damaged, { lost: ['one,three'] }))).to.deep.equal(['rejoin', 'generation'])
+    const alone = { ...damaged, cell: { ...damaged.cell, members: [damaged.cell.members[1]] } }
+    expect(kinds(planFor(alone))).to.deep.equal(['generation'])
+    expect(planFor(stopped('E_MEMBER_LEFT'))).to.deep.include({ steps: [], outlook: 'stuck' })
+  })
+
+  it('joins a later generation, unless its source is named as stolen', () => {
+    const old = stopped('E_CELL_SUPERSEDED', { supersededBy: 'three' })
+    expect(kinds(planFor(old))).to.deep.equal(['rejoin'])
+    expect(kinds(planFor(old, { stolen: ['one'] }))).to.deep.equal(['rejoin'])
+    expect(kinds(planFor(old, { lost: ['three'] }))).to.deep.equal(['rejoin', 'generation'])
+    expect(kinds(planFor(old, { stolen: ['three'] }))).to.deep.equal(['generation', 'remove'])
+    const rival = survivor({ fellows: [fellow('four', { isOfLaterGeneration: true })] })
+    expect(kinds(planFor(rival))).to.deep.equal(['rejoin'])
+  })
+
+  it('sets aside only the store of the chain that is damaged or wrong', () => {
+    const stores = (facts) => planFor(facts).steps.map(({ store }) => store)
+    expect(stores(stopped('E_MESH_STORE_DAMAGED'))).to.deep.equal(['chain'])
+    expect(stores(stopped('E_MESH_WAL_DAMAGED'))).to.deep.equal(['wal'])
+    expect(stores(household({ chain: { isContradicted: true } }))).to.deep.equal(['chain'])
+    const chain = { problem: aheadOfEpochs(21, 30) }
+    expect(stores(household({ chain }))).to.deep.equal(['mesh'])
+    expect(stores(household({ chain, away: ['three'] }))).to.deep.equal([])
+  })
+
+  it('retires a copy only if its twin is seen', () => {
+    const cloned = household({ twins: [named('two')] })
+    expect(planFor(cloned)).to.deep.include({ steps: [], outlook: 'stuck' })
+    expect(kinds(planFor(cloned, { copy: true }))).to.deep.equal(['retire'])
+    expect(() => planFor(household(), { copy: true })).to.throw('may be the only one')
+  })
+
+  it('takes future times back, but does not vouch for a clock that has jumped', () => {
+    expect(kinds(planFor(household({ clock: { isBehindRecords: true } })))).to.deep.equal(['reset-time'])
+    expect(planFor(household({ clock: { isInDoubt: true } }))).to.deep.include({ steps: [], outlook: 'stuck' })
+  })
+
+  describe('with other operators', () => {
+    const mesh = (more = {}) => household({ powers: { two: 1 }, others: { beta: 1, gamma: 1 }, ...more })
+    const accept = (terms) => ({ accept: [lineOf('mesh', { cell: 'beta', epoch: 20, ...terms })] })
+
+    it('asks for a recovery without one that is gone, and prints the line', () => {
+      const halted = mesh({ away: ['gamma'], chain: { problem: HALT } })
+      const plan = planFor(halted)
+      expect(actions(plan)).to.deep.equal([{ kind: 'recover-chain', without: ['gamma'], accept: [] }])
+      expect(readLine('mesh', plan.line)).to.deep.equal({ cell: 'home', epoch: 20, without: ['gamma'] })
+      expect(planFor(halted, {}, true).steps).to.deep.equal([])
+      expect(() => planFor(halted, { lost: ['beta'] })).to.throw('beta is connected')
+    })
+
+    it('asks for a new generation to be accepted, and takes no operator for lost meanwhile', () => {
+      const chain = {
+        problem: HALT,
+        unaccepted: { type: 'cell-generation', cell: 'home', generation: 1, members: [TWO] },
+      }
+      const plan = planFor(mesh({ chain }))
+      expect(kinds(plan)).to.deep.equal(['recover-chain'])
+      expect(readLine('mesh', plan.line)).to.deep.include({ generation: 1, members: [TWO] })
+      expect(planFor(mesh({ chain, away: ['gamma'] })).steps).to.deep.equal([])
+    })
+
+    it('accepts a line by a recovery of a halted chain, and by a motion of a running one', () => {
+      const flags = accept({ generation: 1, members: ['heir'] })
+      expect(actions(planFor(mesh({ chain: { problem: HALT } }), flags))).to.deep.equal([
+        { kind: 'recover-chain', without: [], accept: ['heir'] },
+      ])
+      const [{ kind, change }] = planFor(mesh(), flags).steps
+      expect([kind, change.type]).to.deep.equal(['move', 'cell-generation'])
+      const moved = (needsOwnVote) => mesh({ chain: { motions: [{ id: 'ab', change, needsOwnVote }] } })
+      expect(actions(planFor(moved(true), flags))).to.deep.equal([{ kind: 'vote', motion: 'ab' }])
+      expect(planFor(moved(false), flags).steps).to.deep.equal([])
+    })
+
+    it('refuses a line that is cut, of another mesh, or against an operator who is there', () => {
+      const [line] = accept({ without: ['gamma'] }).accept
+      for (const wrong of [
+        line.slice(0, -1),
+        line.replace('gamma', 'gamm'),
+        '',
+        lineOf('other', { cell: 'beta', epoch: 1 }),
+      ])
+        expect(() => readLine('mesh', wrong)).to.throw('incomplete or mistyped')
+      expect(() => planFor(mesh(), { accept: [line] })).to.throw('gamma is connected')
+      expect(() => planFor(mesh(), accept({ without: ['home'] }))).to.throw('this operator is gone')
+      expect(planFor(mesh({ chain: { recoveredAt: 21 } }), accept({})).steps).to.deep.equal([])
+    })
+
+    it('follows a recovery that it has missed, after giving up epochs beyond it', () => {
+      const problem = { code: 'E_CHAIN_RECOVERED', message: 'beta follows a recovery' }
+      const missed = (height) => mesh({ chain: { problem, offered: { height, checkpoint: 'C', by: 'beta' } } })
+      expect(kinds(planFor(missed(30)))).to.deep.equal(['follow'])
+      expect(kinds(planFor(missed(15)))).to.deep.equal(['set-aside', 'follow'])
+    })
+  })
+})
