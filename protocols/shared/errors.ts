@@ -1,7 +1,7 @@
 /**
  * The base of every error of ours: branch on `code`, never on the message.
  *
- * @param code - stable, `E_` and capitals; listed with its meaning and exit code in `node/errors.md`
+ * @param code - stable, `E_` and capitals; listed with its meaning and exit code in `docs/reference/errors.md`
  * @param message - what happened and why, in a sentence for a person
  * @param options.hint - what to do next
  */

@@ -1,76 +1,151 @@
-import { mkdir, writeFile } from 'node:fs/promises'
+// Writes the pages of docs/reference from the definitions that the program itself uses.
+import { writeFile } from 'node:fs/promises'
 import type { Command } from 'commander'
+import { loadRoutes } from '../../node/app/start/api-document.ts'
+import { KEYS } from '../../node/app/start/configuration.ts'
+import { VERBS } from '../../node/app/start/verb-table.ts'
+import { shownVerbs } from '../../node/base/cli/help.ts'
 import { createIo } from '../../node/base/cli/io.ts'
 import { createProgram, globalFlags } from '../../node/base/cli/program.ts'
-import { shownVerbs } from '../../node/base/cli/help.ts'
-import { VERBS } from '../../node/app/start/verb-table.ts'
-import { KEYS } from '../../node/app/start/configuration.ts'
 import type { KeyInfo } from '../../node/base/config/keys.ts'
 import { variableOf } from '../../node/base/config/text.ts'
-import { errorsPage } from './errors-page.ts'
+import { EXIT, EXIT_MEANINGS } from '../../node/base/host/error-kinds.ts'
+import type { Route } from '../../node/base/http/route.ts'
+import { ERRORS } from '../../node/features.ts'
 
-const FOLDER = new URL('../../docs/generated/', import.meta.url)
-
-/** Every configuration key, from the schema that checks them. */
-function configurationPage(): string {
-  const rows = KEYS.values().filter(({ type }) => type !== 'section')
-  return page('Configuration', 'Order: flag > `KAIROS_*` variable > file > default.', [
-    '| key | variable | allowed | default | what it does |',
-    '| --- | --- | --- | --- | --- |',
-    ...rows.map(keyRow),
-  ])
+/** Returns the text of each generated page, by its path from the root of the project. */
+export async function referencePages(): Promise<Record<string, string>> {
+  return {
+    'docs/reference/commands.md': await commandsPage(),
+    'docs/reference/configuration.md': configurationPage(),
+    'docs/reference/routes.md': await routesPage(),
+    'docs/reference/errors.md': errorsPage(),
+  }
 }
 
-/** The help of every verb, as `kairos help VERB` prints it. */
 async function commandsPage(): Promise<string> {
-  const program = await wholeProgram()
-  return page('Commands', '`kairos help` lists them.', [
-    ...section('kairos', helpOf(program)),
-    ...leaves(program).flatMap((command) => section(fullName(command), helpOf(command))),
-  ])
-}
-
-async function wholeProgram(): Promise<Command> {
   const program = createProgram()
   const io = createIo(process, () => globalFlags(program), new AbortController().signal)
   for (const load of Object.values(VERBS)) await (await load()).register(program, io)
-  return program
+  const commands = sortedBy(commandsBelow(program), fullName)
+  const options = program.options.filter(({ hidden }) => !hidden)
+  return page('Commands', [
+    'Each section is what `kairos help COMMAND` prints. [The command line](../operate/command-line.md) explains the forms of values.',
+    table(
+      ['command', 'what it does'],
+      commands
+        .filter(({ parent }) => parent === program)
+        .map((verb) => [`[${verb.name()}](#kairos-${verb.name()})`, verb.summary() || verb.description()]),
+    ),
+    '## Options of every command',
+    table(
+      ['option', 'what it does'],
+      options.map(({ flags, description }) => [code(flags), description]),
+    ),
+    ...commands.flatMap((command) => [`## ${fullName(command)}`, ['```', helpOf(command), '```'].join('\n')]),
+  ])
 }
 
-/** Verbs, and the verbs below a verb, in the order of `help`. */
-function leaves(command: Command): Command[] {
-  return shownVerbs(command).flatMap((inner) => [inner, ...leaves(inner)])
+function commandsBelow(command: Command): Command[] {
+  return shownVerbs(command).flatMap((inner) => [inner, ...commandsBelow(inner)])
 }
 
 function fullName(command: Command): string {
   return command.parent === null ? command.name() : `${fullName(command.parent)} ${command.name()}`
 }
 
+/** Leaves out the global options, which the page lists once. */
 function helpOf(command: Command): string {
   let text = ''
   command.configureOutput({ writeOut: (part) => (text += part), getOutHelpWidth: () => 100 }).outputHelp()
-  return text.trim()
+  const blocks = text.trim().split('\n\n')
+  return blocks.filter((block) => !block.startsWith('Global Options:')).join('\n\n')
 }
 
-function section(title: string, text: string): string[] {
-  return [`## ${title}`, '', '```', text, '```', '']
+function configurationPage(): string {
+  const keys = [...KEYS.values()].filter(({ type }) => type !== 'section')
+  return page('Configuration keys', [
+    'A flag overrides a variable, a variable overrides the file, and the file overrides the default.\n' +
+      '[Operations](../operate/operations.md) explains how to change a key.',
+    table(['key', 'variable', 'allowed', 'default', 'what it does'], sortedBy(keys, ({ key }) => key).map(keyRow)),
+  ])
 }
 
-function keyRow({ key, allowed, default: initial, description, isIdle }: KeyInfo): string {
-  const shown = initial === undefined ? '' : `\`${JSON.stringify(initial)}\``
-  const variable = key.includes('[]') ? '' : `\`${variableOf(key)}\``
-  return `| ${[`\`${key}\``, variable, allowed, shown, isIdle ? `${description} Nothing reads it.` : description].map(cell).join(' | ')} |`
+function keyRow({ key, allowed, default: initial, description, isIdle }: KeyInfo): string[] {
+  return [
+    code(key),
+    key.includes('[]') ? '' : code(variableOf(key)),
+    allowed,
+    initial === undefined ? '' : code(JSON.stringify(initial)),
+    isIdle ? `${description} Nothing reads it.` : description,
+  ]
 }
 
-function cell(text: string): string {
-  return text.replaceAll('|', '\\|').replaceAll('\n', ' ')
+async function routesPage(): Promise<string> {
+  const routes = sortedBy(await loadRoutes(), ({ path, method }) => `${path} ${method}`)
+  return page('Routes', [
+    '[The HTTP API](../features/api.md) explains requests, errors and streams, and `/api/v1/openapi.json` gives the type of every\n' +
+      'parameter and answer. The last column names the [right](../features/access.md) that a capability token needs.',
+    table(
+      ['route', 'what it does', 'parameters', 'right'],
+      routes.map((route) => [
+        code(`${route.method} ${route.path}`),
+        route.summary,
+        Object.keys(route.params.shape).map(code).join(', '),
+        rightOf(route),
+      ]),
+    ),
+  ])
 }
 
-function page(title: string, intro: string, lines: string[]): string {
-  return [`# ${title}`, '', intro, '', ...lines, ''].join('\n')
+function rightOf({ policy, action, isOpenToTokens }: Route): string {
+  if (policy === 'none') return 'none, or as described'
+  if (action !== undefined) return code(action)
+  return isOpenToTokens ? 'any token' : 'owner only'
 }
 
-await mkdir(FOLDER, { recursive: true })
-await writeFile(new URL('configuration.md', FOLDER), configurationPage())
-await writeFile(new URL('commands.md', FOLDER), await commandsPage())
-await writeFile(new URL('errors.md', FOLDER), errorsPage())
+function errorsPage(): string {
+  return page('Error codes', [
+    'Every error has a code and a message, and most have a hint. A command prints them on stderr, and `--json` or the HTTP API\n' +
+      'gives `{"error":{"code","message","hint"}}`. Programs should branch on the code, because the wording may change.',
+    '## Exit codes',
+    table(
+      ['exit code', 'meaning'],
+      Object.entries(EXIT).map(([name, exit]) => [String(exit), EXIT_MEANINGS[name as keyof typeof EXIT]]),
+    ),
+    '## Codes',
+    table(
+      ['code', 'exit', 'HTTP', 'meaning'],
+      sortedBy(Object.entries(ERRORS), ([name]) => name).map(([name, { exit, status, meaning }]) => [
+        code(name),
+        String(exit),
+        String(status),
+        meaning,
+      ]),
+    ),
+  ])
+}
+
+/** Sorts by code units, so that neither the order of the features nor the locale changes a page. */
+function sortedBy<T>(items: readonly T[], nameOf: (item: T) => string): T[] {
+  return items.toSorted((a, b) => Number(nameOf(a) > nameOf(b)) - Number(nameOf(a) < nameOf(b)))
+}
+
+function code(text: string): string {
+  return `\`${text}\``
+}
+
+function table(header: string[], rows: string[][]): string {
+  const line = (cells: string[]) =>
+    `| ${cells.map((cell) => cell.replaceAll('|', '\\|').replaceAll('\n', ' ')).join(' | ')} |`
+  return [header, header.map(() => '---'), ...rows].map(line).join('\n')
+}
+
+function page(title: string, blocks: string[]): string {
+  const notice = '<!-- Do not edit this page. `node test/tools/reference.ts` writes it from the code. -->'
+  return `${[`# ${title}`, notice, ...blocks].join('\n\n')}\n`
+}
+
+if (import.meta.main)
+  for (const [path, text] of Object.entries(await referencePages()))
+    await writeFile(new URL(`../../${path}`, import.meta.url), text)

@@ -1,20 +1,24 @@
 import { expect } from 'chai'
-import { existsSync, globSync, readFileSync } from 'node:fs'
+import { existsSync, globSync, readFileSync, statSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
+import { referencePages } from '../tools/reference.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 const PAGES = ['*.md', '{docs,node,consensus,protocols,wasm,bootstrap,test}/**/*.md']
 const SOURCES = ['{node,consensus,protocols,wasm,bootstrap,test}/**/*.{ts,js,cjs,rs,toml}']
+const OTHER_FILES = ['*.{json,yml}', '.ci/*', 'bootstrap/**/*']
 /** Written by `npm run docs`, by builds, or handed out as they were. */
 const MADE = /(^|\/)(node_modules|generated|fixtures|modules|target)\//
 
 /** A page, then what is cited of it: `§4`, `§1–6`, `P7, P8` or `"A heading"`. */
 const CITATION = /([\w./-]+\.md)((?:,? (?:§\d+(?:–\d+)?|P\d+|"[^"]+"))*)/g
 const LINK = /\]\((?!https?:)([^)#\s]*)(?:#([^)\s]+))?\)/g
+const MANUAL_PAGE = /(?<![\w-])docs\/[a-z/-]+\.(?:md|png)/g
 const CODE_PATH = /`((?:node|consensus|protocols|wasm|bootstrap|test)\/[\w./-]+)`/g
 
 const read = (file: string): string => readFileSync(join(ROOT, file), 'utf8')
-const found = (patterns: string[]): string[] => globSync(patterns, { cwd: ROOT }).filter((file) => !MADE.test(file))
+const found = (patterns: string[]): string[] =>
+  globSync(patterns, { cwd: ROOT }).filter((file) => !MADE.test(file) && statSync(join(ROOT, file)).isFile())
 
 describe('documents', () => {
   const pages = found(PAGES)
@@ -53,6 +57,19 @@ describe('documents', () => {
       [...comments(read(file)).matchAll(CITATION)].flatMap(([, page, parts]) => missingParts(file, page!, parts!)),
     )
     expect(broken.join('\n')).to.equal('')
+  })
+
+  it('exist wherever a message, a script or a package file names one', () => {
+    const missing = [...sources, ...pages, ...found(OTHER_FILES)].flatMap((file) =>
+      [...read(file).matchAll(MANUAL_PAGE)]
+        .filter(([page]) => !existsSync(join(ROOT, page)))
+        .map(([page]) => `${file}: there is no ${page}`),
+    )
+    expect(missing.join('\n')).to.equal('')
+  })
+
+  it('include a reference that matches the code (node test/tools/reference.ts writes it)', async () => {
+    for (const [page, text] of Object.entries(await referencePages())) expect(read(page), page).to.equal(text)
   })
 
   it('give a reason for each dependency, and for no other (docs/internals/dependencies.md, "Libraries")', () => {

@@ -5,7 +5,6 @@ import { EXIT } from '../../node/base/host/error-kinds.ts'
 import { ERRORS } from '../../node/features.ts'
 import { errorBody, exitCodeOf, kindOf } from '../../node/base/host/errors.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
-import { errorsPage } from '../tools/errors-page.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 const SOURCES = ['node', 'protocols', 'consensus', 'wasm', 'bootstrap']
@@ -34,10 +33,6 @@ describe('error codes', () => {
   it('of the table are all in the sources', async () => {
     const codes = await codesInSources()
     expect(Object.keys(ERRORS).filter((code) => !codes.has(code))).to.deep.equal([])
-  })
-
-  it('have a page that is up to date (node test/tools/errors-page.ts writes it)', async () => {
-    expect(await readFile(join(ROOT, 'node/errors.md'), 'utf8')).to.equal(errorsPage())
   })
 
   it('give the exit codes that scripts rely on', () => {

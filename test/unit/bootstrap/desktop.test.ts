@@ -220,7 +220,7 @@ describe('an invitation in the desktop application', () => {
 describe('the desktop application', () => {
   it('has its own sentence for each failure that a person can mend, and only for codes that exist', () => {
     const source = readFileSync('bootstrap/desktop/controller/sentences.ts', 'utf8')
-    const known = readFileSync('node/errors.md', 'utf8')
+    const known = readFileSync('docs/reference/errors.md', 'utf8')
     for (const [code] of source.matchAll(/\bE_[A-Z_]+/g)) expect(known).to.include(`\`${code}\``)
     const codes = ['E_TICKET_EXPIRED', 'E_TICKET_ALTERED', 'E_DISK_FULL', 'E_FOLDER_PATH', 'E_PORT_TAKEN', 'E_OTHER']
     expect(new Set(codes.map((code) => sentenceFor({ code, message: '' }))).size).to.equal(codes.length)
