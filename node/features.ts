@@ -43,6 +43,7 @@ import { query } from './ops/query/feature.ts'
 import { readings } from './sensing/readings/feature.ts'
 import { recover } from './ops/recover/feature.ts'
 import { registers } from './state/registers/feature.ts'
+import { replace } from './ops/replace/feature.ts'
 import { resolutions } from './ops/resolutions/feature.ts'
 import { risks } from './ops/status/risks/feature.ts'
 import { rollups } from './sensing/rollups/feature.ts'
@@ -123,6 +124,7 @@ export const FEATURES: readonly Feature[] = [
   stable,
   update,
   quarantine,
+  replace,
   chaos,
   scale,
   page,

@@ -69,7 +69,7 @@ function redeemed(draft: Draft, ticket: Ticket, subject: string): Result | undef
   return used < uses ? undefined : { ok: false, code: 'E_TICKET_USED' }
 }
 
-function spend(draft: Draft, ticket: Ticket): void {
+export function spend(draft: Draft, ticket: Ticket): void {
   const { nonce } = ticket
   const before = usesOf(draft, ticket)
   draft.set(KEY.ticket(nonce), ticketRecord, { ...before, used: before.used + 1 })

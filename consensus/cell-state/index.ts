@@ -61,6 +61,19 @@ export {
 } from './roster.ts'
 export type { Seat } from './seats.ts'
 export { FOUNDER_RAFT_ID, initialState, stateOf } from './state.ts'
+export {
+  isOver,
+  MAX_NOTE_CHARS,
+  replacedBy,
+  replacements,
+  seniorityOf,
+  successorEnd,
+  successorIn,
+  successorInherit,
+  successorInvite,
+  successorUpdate,
+  type Replacement,
+} from './successors.ts'
 export { timeOf, timeReset, timeResetOf } from './time.ts'
 export { takeOver, takeOverPins } from './take-over.ts'
 export { decodeNode } from './tree-block.ts'

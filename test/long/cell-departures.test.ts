@@ -42,6 +42,8 @@ describe('a departure that the chain cannot follow in time', () => {
     const { code, stderr } = await cell.stage.kairos('old', ['leave', '--yes'])
     expect(stderr).to.include('the chain still needs the signature or the vote of this node')
     expect(code).to.equal(7)
+    const removal = await cell.stage.kairos('new', ['member', 'rm', 'old'])
+    expect(removal.stderr).to.include('the chain still needs the signature or the vote of old')
     await cell.stage.did('old', ['kv', 'put', 'key', 'value'])
     expect((await cell.status('new')).voters).to.have.length(2)
   })

@@ -63,7 +63,7 @@ export function create(node: NodeContext): RunningFeature {
 
 /** The member is removed first, so that it cannot issue further tokens. */
 async function remove(node: NodeContext, { peer, reason, stolen }: ParamsOf<typeof route.removeMember>) {
-  const removal = await node.operations.cell.remove(peer, reason)
+  const removal = await node.operations.cell.remove(peer, reason, stolen)
   try {
     if (stolen === true) for (const feature of allFeatures()) await feature.onStolen?.(node, removal.peerId)
   } catch (error) {

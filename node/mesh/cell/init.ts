@@ -8,9 +8,9 @@ import type { NodeLog } from '../../base/telemetry/log.ts'
 
 /** What a member's removal needs of the chain. */
 interface ChainPort {
-  readonly state: Pick<MeshState, 'operators'>
-  /** Resolves with whether the chain can do without the member. It rejects only for this node. */
-  release(peerId: string, signal: AbortSignal): Promise<boolean>
+  readonly state: Pick<MeshState, 'operators' | 'validators' | 'nextValidators'>
+  /** Resolves with whether the chain can do without the member. It rejects only for this node, or if `isRequired`. */
+  release(peerId: string, signal: AbortSignal, isRequired?: boolean): Promise<boolean>
 }
 
 export interface CellServiceInit {

@@ -24,12 +24,12 @@ export function createCellOperations(parts: CellParts): CellOperations {
   return {
     status: () => documentOf(cell().status, nameOf),
     members: async ({ stale }) => cell().members({ stale }),
-    async remove(member, reason) {
+    async remove(member, reason, isStolen) {
       const peerId = await find(cell(), parts, member)
       if (peerId === parts.membership.self.peerId) throw itself()
       const name = cell().status.leftBehind.find((node) => node.peerId === peerId)?.name ?? nameOf(peerId)
       const removal = { peerId, name, reason }
-      await cell().remove(peerId, reason)
+      await (isStolen ? cell().remove(peerId, reason, 'stolen') : cell().remove(peerId, reason))
       return removal
     },
     async grant(member) {

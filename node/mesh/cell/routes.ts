@@ -19,7 +19,10 @@ import { voterCount } from './members/voter-limit.ts'
 const removal = z.strictObject({
   peer,
   reason: lineOfText(256).default('removed by its operator').describe('Kept with the removal'),
-  stolen: z.boolean().exactOptional().describe('Also end the capability tokens that the node issued'),
+  stolen: z
+    .boolean()
+    .exactOptional()
+    .describe('Also end the capability tokens that the node issued, and remove it even if the chain needs it'),
 })
 
 export const listMembers = defineRoute({

@@ -38,7 +38,7 @@ import type { CellStatusDocument } from './schemas.ts'
 import type { CellService } from './types.ts'
 import { CellAdmin } from './admin.ts'
 import { cellStreams, createTransport } from './transport.ts'
-import { DEFAULT_VOTERS, voterLimitOf, voterLimitSet } from './members/voter-limit.ts'
+import { DEFAULT_VOTERS, heirsOfVotes, voterLimitOf, voterLimitSet } from './members/voter-limit.ts'
 
 const HAND_OVER_MS = 1_000
 const SLOW_FLUSH_MS = 500
@@ -253,7 +253,8 @@ export class NodeCell implements CellService {
   readonly transfer: CellService['transfer'] = (to) => this.#admin.transfer(to)
   readonly snapshot: CellService['snapshot'] = () => this.#admin.snapshot()
   readonly defragment: CellService['defragment'] = () => this.#admin.defragment()
-  readonly remove: CellService['remove'] = (peerId, reason) => this.#removals.remove(peerId, reason)
+  readonly remove: CellService['remove'] = (...removal) => this.#removals.remove(...removal)
+  readonly requireRoster: CellService['requireRoster'] = () => this.#removals.requireRoster()
   readonly grant: CellService['grant'] = (peerId) => this.#admin.grant(peerId)
   readonly requireMayLeave: CellService['requireMayLeave'] = () => this.#removals.requireMayLeave()
   readonly leave: CellService['leave'] = () => this.#removals.leave()
@@ -349,7 +350,8 @@ export class NodeCell implements CellService {
     // No limit is below three, and every tick of the leader comes here.
     if (members.length <= 3) return members
     const maxVoters = voterLimitOf(this.#machine.tree) ?? this.#defaultVoters() ?? Infinity
-    return members.map((member) => ({ ...member, maxVoters }))
+    const heirs = heirsOfVotes(this.#machine.tree)
+    return members.map((member) => (heirs.includes(member.id) ? member : { ...member, maxVoters }))
   }
 
   /** Without summaries only the reports of voters count, so there every member gets a vote by default. */

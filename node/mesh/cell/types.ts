@@ -15,6 +15,12 @@ import type {
   SleepsDocument,
 } from './schemas.ts'
 
+/**
+ * Decides whether a removal waits until the chain can do without the member. A `stolen` member goes in any case, one
+ * that is `removed` stays while it is a running validator that is needed, and one that is `replaced` while it is needed.
+ */
+export type Parting = 'stolen' | 'removed' | 'replaced'
+
 /** The cell as the rest of the node sees it. */
 export interface CellService extends Service {
   readonly status: CellStatusDocument
@@ -33,9 +39,11 @@ export interface CellService extends Service {
   /**
    * Removes a member and revokes its certificate, after which its connections are closed and refused.
    *
-   * @throws CodedError E_NO_QUORUM, E_OUTCOME_UNKNOWN, E_MEMBER_UNKNOWN, E_MEMBER_LAST, E_MEMBER_NEEDED
+   * @throws CodedError E_NO_QUORUM, E_OUTCOME_UNKNOWN, E_MEMBER_UNKNOWN, E_MEMBER_LAST, E_MEMBER_NEEDED, E_TIMEOUT
    */
-  remove(peerId: string, reason: string): Promise<void>
+  remove(peerId: string, reason: string, parting?: Parting): Promise<void>
+  /** Has the cell store its roster. @throws CodedError E_NO_QUORUM, E_OUTCOME_UNKNOWN, E_MEMBER_OUTDATED */
+  requireRoster(): Promise<void>
   /** Gives a member the right `issue`. @throws CodedError E_NO_QUORUM, E_OUTCOME_UNKNOWN, E_MEMBER_UNKNOWN, E_MEMBER_OUTDATED */
   grant(peerId: string): Promise<void>
   /** Checks that the cell can do without this node's vote now. @throws CodedError E_NO_QUORUM, E_MEMBER_LAST, E_MEMBER_NEEDED */
@@ -119,7 +127,7 @@ export interface CellOperations {
    *
    * @throws {CodedError} also E_MEMBER_UNKNOWN, E_MEMBER_LAST; E_INVALID_INPUT for this node, which must use `leave`
    */
-  remove(member: string, reason: string): Promise<RemovalDocument>
+  remove(member: string, reason: string, isStolen?: boolean): Promise<RemovalDocument>
   /** Gives a member the right `issue`. @throws {CodedError} also E_MEMBER_UNKNOWN, E_MEMBER_OUTDATED */
   grant(member: string): Promise<GrantDocument>
   /** @param value - null drops the label */

@@ -23,6 +23,7 @@ import {
   revocationOf,
   revocations,
   root,
+  seniorityOf,
   sharedAt,
   sleeps,
   type Mark,
@@ -250,7 +251,7 @@ function membersOf(tree: Tree, epoch: number, { members }: Operator, gone: Reado
     const isOut = member?.status === 'removed' || revocationOf(tree, peerId) !== undefined || gone.has(hex(key))
     return isOut || isExpelled(tree, peerId) || isLeaving || sleeps(tree, peerId)
       ? []
-      : [{ key, raftId: member?.id ?? Number.MAX_SAFE_INTEGER }]
+      : [{ key, raftId: member === undefined ? Number.MAX_SAFE_INTEGER : seniorityOf(tree, member) }]
   })
 }
 

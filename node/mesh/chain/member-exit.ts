@@ -72,14 +72,14 @@ function isNeeded(cell: string, state: MeshState, key: Uint8Array): boolean {
   return isSigner || [state.validators, state.nextValidators].some((set) => hasVeto(set, key))
 }
 
-/** @throws {CodedError} E_TIMEOUT if the chain or the cell's attestations would stop without this node */
-export function requireReleased(cell: string, state: MeshState, self: string): void {
-  const key = strictKeyFrom(self)
+/** @throws {CodedError} E_TIMEOUT if the chain or the cell's attestations would stop without the member */
+export function requireReleased(cell: string, state: MeshState, peerId: string, name: string): void {
+  const key = strictKeyFrom(peerId)
   if (!isOnlyMember(cell, state, key) && !isNeeded(cell, state, key)) return
-  throw new CodedError('E_TIMEOUT', 'the chain still needs the signature or the vote of this node', {
+  throw new CodedError('E_TIMEOUT', `the chain still needs the signature or the vote of ${name}`, {
     hint:
-      'keep this node running until the chain advances and the other voters have caught up with it, and run the command ' +
-      'again; `kairos doctor` shows what holds the chain up, and `member rm` on another member removes this node regardless',
+      `keep ${name} running until the chain advances and the other voters have caught up with it, and run the command ` +
+      'again; `kairos doctor` shows what holds the chain up, and `member rm --stolen` on another member does not wait',
   })
 }
 

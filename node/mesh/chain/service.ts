@@ -353,16 +353,17 @@ export class NodeMesh implements MeshService {
    * Called before a member of this node's cell leaves.
    *
    * @returns whether the chain stopped depending on the member in time
-   * @throws {CodedError} E_TIMEOUT if the member is this node, and the chain still depends on it
+   * @throws {CodedError} E_TIMEOUT if the chain still depends on the member, and it is this node or `isRequired` is set
    */
-  readonly release = async (peerId: string, signal: AbortSignal): Promise<boolean> => {
+  readonly release = async (peerId: string, signal: AbortSignal, isRequired = false): Promise<boolean> => {
     const { self } = this.#init.membership
     // The members of a single cell all connect to each other, so a missing quorum shows before the chain stalls.
     const lacksQuorum = this.state.operators.length === 1 && missingQuorum(this.state, this.#naming) !== undefined
     // If the chain is not advancing, waiting would not help.
     const isAdvancing = this.#problem === undefined && !lacksQuorum
     const isReleased = isAdvancing && ((await this.#attester?.release(peerId, signal)) ?? true)
-    if (!isReleased && peerId === self.peerId) requireReleased(self.cell, this.state, peerId)
+    const name = peerId === self.peerId ? 'this node' : (this.#init.membership.member(peerId)?.name ?? peerId)
+    if (!isReleased && (isRequired || peerId === self.peerId)) requireReleased(self.cell, this.state, peerId, name)
     return isReleased
   }
 

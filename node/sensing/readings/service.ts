@@ -101,6 +101,9 @@ function serviceOf(ports: CellPorts, site: Site): Readings {
     handIn: reader.handIn.bind(reader),
     import: async (name, batches) => site.recording(name).import(batches),
     keep: (terms, isUtc) => site.keep(terms, isUtc),
+    async handInAll(signal) {
+      for (const kept of site.signals.values()) if (kept.readings > 0) await kept.handInNow(signal)
+    },
     release: (name) => site.release(name),
     async forget(...call) {
       if (node.cellState === undefined) throw notFull()

@@ -73,6 +73,8 @@ export interface Recorder {
 export interface Readings extends ReadingsStore {
   /** @param isUtc - the sensor takes its times from GNSS or PTP */
   keep(terms: Terms, isUtc?: boolean): Promise<Recorder>
+  /** Hands in the backlog of every signal of this node. */
+  handInAll(signal: AbortSignal): Promise<void>
   /** Ends the recording. The readings that were recorded are still handed in. */
   release(name: string): Promise<void>
   /** Removes what this cell holds of one site and signal. @returns the number of blocks @throws {CodedError} E_NOT_KEPT */

@@ -67,6 +67,19 @@ export class Household {
     this.#running.set(name, await (bin ? this.stage.runApart(name, [], { env, bin }) : this.stage.run(name, env)))
   }
 
+  /** Runs a node in a process of its own, so that it can be killed. */
+  async runApart(name: string): Promise<void> {
+    this.#ports.set(name, this.#ports.get(name) ?? (await freePort()))
+    this.#running.set(
+      name,
+      await this.stage.runApart(name, [], { env: { KAIROS_NETWORK_LISTEN: this.#address(name) } }),
+    )
+  }
+
+  async kill(name: string): Promise<void> {
+    await this.#running.get(name).stop('SIGKILL')
+  }
+
   /** Gives a node that does not run the address of one that is gone. */
   move(name: string, gone: string): void {
     this.#ports.set(name, this.#ports.get(gone)!)

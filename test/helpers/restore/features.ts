@@ -363,6 +363,7 @@ export const WITHOUT_DATA = [
   'rollups',
   'update',
   'quarantine',
+  'replace',
   'chaos',
   'scale',
   'page',

@@ -21,6 +21,7 @@ export const CASES: Cases = {
   'member sleeps': { args: async (s) => [await pair(s)], says: /has no vote/, has: 'sleeps' },
   'member always-on': { args: ['two'], says: /always on/, has: 'sleeps' },
   'member rm': { args: async (s) => [await pair(s)], says: /removed/, has: 'reason' },
+  'member replace': { args: async (s) => [(s.node = await s.lone())], says: /successor/, has: 'ticket' },
   'member grant': { args: ['two', 'issue'], says: /two/, has: 'name' },
   'cell recover': { args: stopped, says: /voter/, has: 'generation' },
   'cell rejoin': { args: stopped, says: /join/, has: 'kept' },

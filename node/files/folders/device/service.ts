@@ -9,6 +9,7 @@ import { listFiles, sendFiles, settle } from './browse.ts'
 import { changeHandlers } from './change-handler.ts'
 import type { FolderContents } from './contents.ts'
 import { Folders } from './folders.ts'
+import { handOver } from './hand-over.ts'
 import { checkFolder, checkTrash, measureFolders } from './health.ts'
 import { keyHandlers } from './keys.ts'
 import { linkHandlers } from './links.ts'
@@ -26,12 +27,14 @@ import { trashHandlers } from './trash.ts'
 const PATIENCE_MS = 3000
 const FIRST_SCAN_MS = 300
 
-/** What invitations and search need from the folders of this device. */
+/** What invitations, replacements and search need from the folders of this device. */
 export interface FolderSharing {
   contents(): FolderContents[]
   /** @throws {CodedError} E_FOLDER_UNKNOWN, and E_FOLDER_DENIED unless this device owns the folder */
   idOf(name: string, signal: AbortSignal): Promise<string>
   share(id: string, peerId: string, role: Member['role'], signal: AbortSignal): Promise<void>
+  /** Makes a node an owner of all that this device owns, and sends this device's changes. */
+  handOver(peerId: string, signal: AbortSignal): Promise<void>
 }
 
 const briefly = (signal: AbortSignal): AbortSignal => AbortSignal.any([signal, AbortSignal.timeout(PATIENCE_MS)])
@@ -176,6 +179,7 @@ export async function create(node: NodeContext): Promise<RunningFeature<FolderSh
     stop: () => folders.stop(),
     provides: {
       contents: () => [...folders.joined].flatMap(({ contents }) => contents ?? []),
+      handOver: (peerId, signal) => handOver(folders, peerId, signal),
       async idOf(name, signal) {
         const { id, vault } = await folders.find(name, signal)
         requireOwner(node, (await vault.open(signal)).version.access)

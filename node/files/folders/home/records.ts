@@ -67,6 +67,11 @@ export function foldersOf(tree: Tree, peerId: string): { id: string; version: st
     .toArray()
 }
 
+/** Returns the owners of each folder that lists a node. */
+export function ownersOfFolders(tree: Tree, peerId: string): { id: string; owners: string[] }[] {
+  return foldersOf(tree, peerId).map(({ id }) => ({ id, owners: folderRoles.get(tree, id)!.owner }))
+}
+
 export interface Change {
   folder: Folder | null
   roles?: Roles

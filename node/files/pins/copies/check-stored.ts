@@ -27,6 +27,8 @@ interface StoredContent {
   roots: readonly (CID | string)[]
   /** Only these full nodes count, unless the list is absent or empty. */
   holders?: readonly string[]
+  /** The copy of a member that sleeps counts too. */
+  countsSleepers?: boolean
 }
 
 /**
@@ -35,10 +37,10 @@ interface StoredContent {
  */
 export async function checkStored(
   node: Node,
-  { cell, roots, holders: only = [] }: StoredContent,
+  { cell, roots, holders: only = [], countsSleepers = false }: StoredContent,
   signal: AbortSignal,
 ): Promise<StoredState> {
-  const holders = new Holders(node, cell)
+  const holders = new Holders(node, cell, countsSleepers)
   if (only.length > 0) holders.peerIds = holders.peerIds.filter((peerId) => only.includes(peerId))
   const seen = new Set<string>()
   const isNew = (cid: CID): boolean => !seen.has(`${cid}`) && Boolean(seen.add(`${cid}`))
@@ -66,14 +68,16 @@ class Holders {
   peerIds: string[]
   readonly #init: CopyCheckInit
   readonly #network: Node['network']
+  readonly #countsSleepers: boolean
   #failure: string
 
-  constructor(node: Node, cell: string) {
+  constructor(node: Node, cell: string, countsSleepers: boolean) {
     const { membership, content, cellState, network } = node
     const { libp2p } = network
     const here = cellState !== undefined && cell === membership.self.cell ? [membership.self.peerId] : []
     this.peerIds = [...new Set([...here, ...fullNodesOf(node, cell).map(String)])]
     this.#network = network
+    this.#countsSleepers = countsSleepers
     this.#init = { libp2p, content, sleeps: (peerId) => cellState !== undefined && sleeps(cellState.tree, peerId) }
     this.#failure = `no full node of the cell ${cell} that stays awake is known`
   }
@@ -104,6 +108,7 @@ class Holders {
     const { libp2p } = this.#init
     if (!libp2p.peerId.equals(peerId) && libp2p.getConnections(memberId(peerId)).length === 0)
       await this.#network.connect(peerId, AbortSignal.any([signal, AbortSignal.timeout(DIAL_MS)]))
-    return hashAt(this.#init, peerId, blocks, signal)
+    const answer = await hashAt(this.#init, peerId, blocks, signal)
+    return this.#countsSleepers ? { ...answer, sleeps: false } : answer
   }
 }

@@ -16,14 +16,15 @@ import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
 import type { Log } from '../../../base/telemetry/log.ts'
 import type { Commands } from '../commands.ts'
 import type { CellServiceInit } from '../init.ts'
+import type { Parting } from '../types.ts'
 import { addressees, certifiedName, hasVote, standing, unknownMember } from './membership-queries.ts'
 import type { CellRoster } from './roster.ts'
 import { comesTrue, READ_TIMEOUT_MS, until } from './waiting.ts'
 
-/** How long a command waits for the chain to stop counting on another member. A removal then goes on anyway. */
+/** How long a command waits for the chain to stop counting on a member that need not be waited for, or will sleep. */
 const RELEASE_TIMEOUT_MS = 10_000
-/** How long this node waits for the same before its own departure. After that it stays. */
-const OWN_RELEASE_TIMEOUT_MS = 30_000
+/** How long a departure waits for the same. After that the member stays. */
+const DEPARTURE_TIMEOUT_MS = 30_000
 
 export interface RemovalsInit extends Pick<CellServiceInit, 'membership' | 'chain'> {
   roster: CellRoster
@@ -36,8 +37,8 @@ export interface RemovalsInit extends Pick<CellServiceInit, 'membership' | 'chai
 }
 
 /**
- * Coordinates all that takes a member's vote: `member rm`, `leave` and `member sleeps`. The steps come in one order, and
- * each can be repeated after a crash:
+ * Coordinates all that takes a member's vote: `member rm`, `member replace`, `leave` and `member sleeps`. The steps
+ * come in one order, and each can be repeated after a crash:
  *
  * 1. The node must be of this cell, and the cell must keep a quorum without it.
  * 2. The roster starts if it is needed, so that the member's rights and certificate outlast the member.
@@ -54,7 +55,7 @@ export class Removals {
     this.#init = init
   }
 
-  async remove(peerId: string, reason: string): Promise<void> {
+  async remove(peerId: string, reason: string, parting: Parting = 'removed'): Promise<void> {
     const { membership, running, roster } = this.#init
     const { cell, commands } = running()
     await cell.read(READ_TIMEOUT_MS)
@@ -66,8 +67,15 @@ export class Removals {
     const { certificate, rights = [] } = roster.entry(peerId) ?? {}
     if (certificate !== undefined && rights.length > 0) await roster.start()
     // The reason of `leave` would pass on the rights of a key that may be stolen.
-    if (isMember) await this.#takeVote(peerId, reason === LEFT ? `removed (${reason})` : reason)
+    if (isMember) await this.#takeVote(peerId, reason === LEFT ? `removed (${reason})` : reason, parting)
     await commands.submit({ type: 'certificate-revoke', peerId, by: membership.self.peerId, reason })
+  }
+
+  async requireRoster(): Promise<void> {
+    if (await this.#init.roster.start()) return
+    throw new CodedError('E_MEMBER_OUTDATED', 'a full node of this cell may run a release before 0.6.0', {
+      hint: 'start each full node that has joined with this release, or remove it with `kairos member rm NAME`',
+    })
   }
 
   async requireMayLeave(): Promise<void> {
@@ -80,7 +88,7 @@ export class Removals {
     const { peerId } = membership.self
     await this.#requireDispensable(peerId)
     if (!(await roster.start())) await this.#grantLastIssue(peerId)
-    await this.#takeVote(peerId, LEFT)
+    await this.#takeVote(peerId, LEFT, 'removed')
   }
 
   async setSleeps(peerId: string, on: boolean): Promise<void> {
@@ -177,14 +185,16 @@ export class Removals {
     )
   }
 
-  async #takeVote(peerId: string, reason: string): Promise<void> {
-    const { membership, running, reaches, log } = this.#init
+  async #takeVote(peerId: string, reason: string, parting: Parting): Promise<void> {
+    const { running, reaches, log } = this.#init
     const { cell, commands } = running()
-    if (standing(this.#tree).length > 1 && reaches(peerId)) {
-      // Another member is removed in any case, because its key may be stolen. This node stays if the chain needs it,
-      // unless it repeats an interrupted departure and is no member any more.
-      const isReleased = await this.#release(peerId).catch((error: unknown) => {
-        if (peerId === membership.self.peerId && codeOf(error) !== 'E_MEMBER_UNKNOWN') throw error
+    if (standing(this.#tree).length > 1 && (reaches(peerId) || parting === 'replaced')) {
+      // An interrupted departure is repeated although the node is no member any more.
+      const isWaitedFor = (): boolean =>
+        memberOf(this.#tree, peerId)?.status !== 'removed' &&
+        (parting === 'replaced' || (parting === 'removed' && reaches(peerId) && this.#carriesChain(peerId)))
+      const isReleased = await this.#release(peerId, isWaitedFor()).catch((error: unknown) => {
+        if (isWaitedFor()) throw error
         return false
       })
       if (!isReleased) log.warn('a member is removed that the chain may still need', { peerId })
@@ -197,11 +207,19 @@ export class Removals {
     })
   }
 
+  /** Whether the member is a validator, or its cell's only signer. Any other may be removed because it is stuck. */
+  #carriesChain(peerId: string): boolean {
+    const { operators = [], validators = [], nextValidators = [] } = this.#init.chain()?.state ?? {}
+    const onlySigners = operators.flatMap(({ members }) => (members.length === 1 ? members : []))
+    const voting = [...validators, ...nextValidators].map(({ key }) => key)
+    return [...onlySigners, ...voting].some((key) => peerIdOf(key) === peerId)
+  }
+
   /** @returns whether the chain can do without the member */
-  async #release(peerId: string): Promise<boolean> {
+  async #release(peerId: string, isRequired = false): Promise<boolean> {
     const { membership, chain } = this.#init
-    const ms = peerId === membership.self.peerId ? OWN_RELEASE_TIMEOUT_MS : RELEASE_TIMEOUT_MS
-    return (await chain()?.release(peerId, AbortSignal.timeout(ms))) ?? true
+    const ms = isRequired || peerId === membership.self.peerId ? DEPARTURE_TIMEOUT_MS : RELEASE_TIMEOUT_MS
+    return (await chain()?.release(peerId, AbortSignal.timeout(ms), isRequired)) ?? true
   }
 
   #nameOf(peerId: string): string {

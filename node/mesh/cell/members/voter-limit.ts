@@ -5,6 +5,8 @@ import {
   defineFeatureMap,
   MAX_MEMBERS,
   memberByRaftId,
+  memberOf,
+  replacements,
   requireVersion,
   sleeps,
   type CellMember,
@@ -36,6 +38,15 @@ export const voterLimitSet = defineCommand({
     return result
   },
 })
+
+/** The Raft ids of the successors of voters. They get a vote beyond the limit, or another learner could take the place. */
+export function heirsOfVotes(tree: Tree): number[] {
+  return replacements
+    .entries(tree)
+    .filter(([old]) => memberOf(tree, old)?.status === 'voter')
+    .flatMap(([, { successor }]) => (successor === undefined ? [] : [memberOf(tree, successor)!.id]))
+    .toArray()
+}
 
 /** Whether a member stays a learner because it sleeps, or because the cell has all the voters that it may have. */
 export function isPermanentLearner(

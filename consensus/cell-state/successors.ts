@@ -1,0 +1,192 @@
+// The replacement of a member, as a durable intent beside the roster (adr/0002-one-roster.md).
+import { z } from 'zod'
+import { spend } from './certificates.ts'
+import { defineCommand } from './command-table.ts'
+import type { Draft } from './draft.ts'
+import { defineFeatureMap } from './feature-map.ts'
+import { nonceSchema, peerIdSchema, whole } from './fields.ts'
+import { generationOf } from './generation.ts'
+import { grantIssue } from './grants.ts'
+import { MAX_LABELS, MAX_MEMBERS } from './limits.ts'
+import { labelsOf, memberOf, revocationOf } from './readers.ts'
+import { KEY, memberRecord, textRecord, type Result } from './records.ts'
+import { amendEntry, rosterEntry, storedOrigin, united, type RosterEntry } from './roster.ts'
+import { entries, type Tree } from './tree.ts'
+
+export const MAX_NOTE_CHARS = 300
+const REPLACED = 'replaced by '
+const note = z.string().max(MAX_NOTE_CHARS)
+const UNKNOWN = { ok: false, code: 'E_REPLACEMENT_UNKNOWN' } as const
+
+const replacement = z.object({
+  /** The ticket whose redeemer is the successor, and the member that issued it. */
+  nonce: nonceSchema,
+  expires: whole,
+  by: peerIdSchema,
+  generation: whole,
+  /** The operator has agreed that the old member is revoked even if it does not answer. */
+  acceptsLoss: z.boolean(),
+  wasDraining: z.boolean(),
+  /** Present once the successor has the old member's rights and labels. */
+  successor: peerIdSchema.exactOptional(),
+  /** How often the successor has asked for the hand-over, and the last request that the old member has served. */
+  asked: whole,
+  served: whole,
+  /** What the successor waits for, and why the old member cannot hand over. Both are only shown to people. */
+  waiting: note,
+  obstacle: note,
+})
+export type Replacement = z.output<typeof replacement>
+
+/** By the peer id of the old member. */
+export const replacements = defineFeatureMap('successor', replacement, { maxKeys: MAX_MEMBERS, maxBytes: 262_144 })
+
+/** The rank that a successor has inherited. It ends with the incarnation that has this Raft id. */
+const ranks = defineFeatureMap('successor-rank', z.object({ id: whole, rank: whole }), {
+  maxKeys: MAX_MEMBERS,
+  maxBytes: 16_384,
+})
+
+/** The order in which members become validators: by Raft id, with a successor right after its predecessor. */
+export function seniorityOf(tree: Tree, { peerId, id }: { peerId: string; id: number }): number {
+  const inherited = ranks.get(tree, peerId)
+  return inherited?.id === id ? inherited.rank + 0.5 : id
+}
+
+/** @returns the node that has redeemed the ticket */
+export function successorIn(tree: Tree, old: string, { successor, nonce }: Replacement): string | undefined {
+  if (successor !== undefined) return successor
+  const prefix = KEY.redemption(nonce, '')
+  const [key] = entries(tree, { prefix }).next().value ?? []
+  return key === prefix + old ? undefined : key?.slice(prefix.length)
+}
+
+/** The reason with which a successor removes and revokes the old member. */
+export const replacedBy = (successor: string): string => REPLACED + successor
+
+/** Whether a replacement has nothing left to do, or must not go on. */
+export function isOver(tree: Tree, old: string, record: Replacement, time: number): boolean {
+  const successor = successorIn(tree, old, record)
+  // A state that has gone back must not revoke anybody by itself.
+  if (record.generation !== (generationOf(tree)?.number ?? 0)) return true
+  if (entryOf(tree, old)?.status !== 'active') return true
+  // A revocation voids the issuer's tickets. Unless the issuer was only replaced, a thief may have chosen the successor.
+  const revoked = revocationOf(tree, record.by)
+  if (revoked !== undefined && (successor === undefined || !revoked.reason.startsWith(REPLACED))) return true
+  return successor === undefined ? record.expires <= time : entryOf(tree, successor)?.status !== 'active'
+}
+
+function entryOf(tree: Tree, peerId: string): RosterEntry | undefined {
+  const origin = storedOrigin(tree)
+  return origin && rosterEntry(tree, origin, peerId)
+}
+
+const named = { old: peerIdSchema, nonce: nonceSchema }
+
+function recordOf({ tree }: Draft, { old, nonce }: { old: string; nonce: Uint8Array }): Replacement | undefined {
+  const record = replacements.get(tree, old)
+  return record !== undefined && Buffer.compare(record.nonce, nonce) === 0 ? record : undefined
+}
+
+/** Names the ticket of a member's successor. It voids an earlier ticket that nobody has redeemed. */
+export const successorInvite = defineCommand({
+  type: 'successor-invite',
+  since: 8,
+  schema: { ...named, expires: whole, by: peerIdSchema, acceptsLoss: z.boolean() },
+  grows: 4,
+  apply(draft, { old, nonce, expires, by, acceptsLoss }) {
+    const { tree, time } = draft
+    const [member, entry] = [memberOf(tree, old), entryOf(tree, old)]
+    if (member === undefined || entry?.status !== 'active') return { ok: false, code: 'E_MEMBER_UNKNOWN' }
+    for (const [other, record] of replacements.entries(tree)) {
+      const successor = isOver(tree, other, record, time) ? undefined : successorIn(tree, other, record)
+      if (successor !== undefined && (other === old || successor === old))
+        return { ok: false, code: 'E_REPLACEMENT_BEGUN' }
+    }
+    end(draft, old)
+    const generation = generationOf(tree)?.number ?? 0
+    const wasDraining = memberOf(draft.tree, old)?.draining === true
+    const progress = { asked: 0, served: 0, waiting: '', obstacle: '' }
+    return replacements.set(draft, old, { nonce, expires, by, generation, acceptsLoss, wasDraining, ...progress })
+  },
+})
+
+/** Gives the successor the old member's rights, labels and rank, and asks the old member to hand over what it has. */
+export const successorInherit = defineCommand({
+  type: 'successor-inherit',
+  since: 8,
+  schema: named,
+  grows: MAX_LABELS + 4,
+  returns: z.int(),
+  apply(draft, fields) {
+    const { old } = fields
+    const record = recordOf(draft, fields)
+    if (record === undefined || isOver(draft.tree, old, record, draft.time)) return UNKNOWN
+    const successor = successorIn(draft.tree, old, record)
+    const member = successor === undefined ? undefined : memberOf(draft.tree, successor)
+    if (member === undefined || member.status === 'removed') return { ok: false, code: 'E_MEMBER_UNKNOWN' }
+    const result = replacements.set(draft, old, { ...record, successor: member.peerId, asked: record.asked + 1 })
+    if (!result.ok) return result
+    inheritRights(draft, old, member.peerId)
+    inheritLabels(draft, old, member.peerId)
+    for (const peerId of ranks.keys(draft.tree).toArray())
+      if (memberOf(draft.tree, peerId)?.status === 'removed' && peerId !== old) ranks.delete(draft, peerId)
+    const rank = Math.floor(seniorityOf(draft.tree, memberOf(draft.tree, old)!))
+    if (rank < member.id) ranks.set(draft, member.peerId, { id: member.id, rank })
+    return { ok: true, value: record.asked + 1 }
+  },
+})
+
+function inheritRights(draft: Draft, old: string, successor: string): void {
+  const { rights } = entryOf(draft.tree, old)!
+  if (rights.length === 0) return
+  grantIssue(draft, successor, old)
+  amendEntry(draft, successor, (entry) => ({ rights: united(entry.rights, rights) }))
+}
+
+/** A label that the successor has already stays as it is. */
+function inheritLabels(draft: Draft, old: string, successor: string): void {
+  const room = MAX_LABELS - labelsOf(draft.tree, successor).toArray().length
+  const lacking = labelsOf(draft.tree, old).filter(({ key }) => !draft.has(KEY.label(successor, key)))
+  for (const { key, value } of lacking.take(room).toArray()) draft.set(KEY.label(successor, key), textRecord, value)
+}
+
+export const successorUpdate = defineCommand({
+  type: 'successor-update',
+  since: 8,
+  schema: {
+    ...named,
+    change: z.strictObject({
+      acceptsLoss: z.literal(true).exactOptional(),
+      served: whole.exactOptional(),
+      waiting: note.exactOptional(),
+      obstacle: note.exactOptional(),
+    }),
+  },
+  grows: 0,
+  apply(draft, fields) {
+    const record = recordOf(draft, fields)
+    return record === undefined ? UNKNOWN : replacements.set(draft, fields.old, { ...record, ...fields.change })
+  },
+})
+
+/** Forgets a replacement that is finished or cancelled. */
+export const successorEnd = defineCommand({
+  type: 'successor-end',
+  since: 8,
+  schema: named,
+  /** A void ticket adds two entries for a time, but a full state must still let a replacement end. */
+  grows: 0,
+  apply: (draft, fields) => (recordOf(draft, fields) === undefined ? { ok: true } : end(draft, fields.old)),
+})
+
+/** Voids the ticket, and lets a member that stays hold copies again. */
+function end(draft: Draft, old: string): Result {
+  const record = replacements.get(draft.tree, old)
+  if (record === undefined) return { ok: true }
+  const { nonce, expires, by, successor, wasDraining } = record
+  if (expires > draft.time && !draft.has(KEY.ticket(nonce))) spend(draft, { issuer: by, nonce, uses: 1, expires })
+  const { draining, ...member } = draft.get(KEY.member(old), memberRecord)!
+  if (draining === true && successor !== undefined && !wasDraining) draft.set(KEY.member(old), memberRecord, member)
+  return replacements.delete(draft, old)
+}

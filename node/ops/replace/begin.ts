@@ -1,0 +1,167 @@
+// What an operator can do about a replacement: begin it, look at it, and cancel it.
+import {
+  isOver,
+  memberOf,
+  pinOf,
+  replacedBy,
+  replacements,
+  requestOf,
+  roster,
+  rosterEntry,
+  successorEnd,
+  successorIn,
+  successorInvite,
+  successorUpdate,
+  type Replacement,
+  type RosterEntry,
+} from '../../../consensus/cell-state/index.ts'
+import { parseTicket } from '../../../protocols/admission/index.ts'
+import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
+import { shellWord } from '../../base/cli/text.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import type { ParamsOf } from '../../base/http/route.ts'
+import { ownersOfFolders } from '../../files/folders/index.ts'
+import { isAway, namesOf, originOf } from '../../mesh/cell/index.ts'
+import { mayNotInvite, peerIdNamed } from '../../mesh/membership/index.ts'
+import { isLostWith, sortFolders } from './decisions.ts'
+import type { Losses, ReplaceDocument, replaceMember, ReplacementRow } from './routes.ts'
+
+const DIAL_MS = 3000
+const MAX_LISTED_PINS = 20
+
+type Old = RosterEntry & { peerId: string }
+
+/** The replacements that are under way, by the peer id of the old member. */
+export function underWay({ cellState, clock }: NodeContext): Map<string, Replacement> {
+  const { tree } = cellState!
+  return new Map(replacements.entries(tree).filter(([old, record]) => !isOver(tree, old, record, clock.earliest())))
+}
+
+export function rowOf(node: NodeContext, old: string, record: Replacement | undefined): ReplacementRow {
+  const nameOf = namesOf(node)
+  const row = { peerId: old, name: nameOf(old) }
+  const peerId = record && successorIn(node.cellState!.tree, old, record)
+  if (record === undefined) return { ...row, successor: null, waiting: '' }
+  if (peerId === undefined) return { ...row, successor: null, waiting: 'no node has joined with the ticket yet' }
+  const successor = { peerId, name: nameOf(peerId) }
+  // The old member never applies its own revocation, so this is the last that it knows.
+  if (old === node.membership.self.peerId && isRemoved(node, old, record))
+    return { ...row, successor, waiting: 'stop this node once `kairos status` on the successor no longer names it' }
+  const waiting = isAway(node, peerId) ? 'the successor does not answer; start it' : record.waiting
+  return { ...row, successor, waiting: waiting || 'the successor is taking over' }
+}
+
+function isRemoved({ cellState }: NodeContext, old: string, { successor }: Replacement): boolean {
+  return successor !== undefined && memberOf(cellState!.tree, old)?.reason === replacedBy(successor)
+}
+
+export async function replaceOld(
+  node: NodeContext,
+  { peer, acceptLoss = false, dryRun = false, ...lifetime }: ParamsOf<typeof replaceMember>,
+  signal: AbortSignal,
+): Promise<ReplaceDocument> {
+  const cell = node.cellState!
+  const { peerId: old, sleeps } = await findOld(node, peer)
+  const record = underWay(node).get(old)
+  const row = rowOf(node, old, record)
+  if (row.successor === null) await requireMayBegin(node, row)
+  const plan = { ...row, ...(await survey(node, row, signal)), ticket: null, expires: null }
+  if (dryRun) return plan
+  const acceptsLoss = plan.losses !== null
+  if (acceptsLoss && !acceptLoss)
+    throw new CodedError('E_REPLACEMENT_LOSS', `${row.name} does not answer, so what only it has would be lost`, {
+      hint: `start it, or run \`kairos member replace ${shellWord(row.name)}\` again, which lists the losses and asks`,
+    })
+  if (record !== undefined && row.successor !== null) {
+    if (acceptsLoss)
+      await cell.submit(requestOf(successorUpdate, { old, nonce: record.nonce, change: { acceptsLoss } }))
+    return plan
+  }
+  await node.cell!.requireRoster()
+  const request = { role: 'full' as const, ...lifetime, ...(sleeps && { sleeps }) }
+  const { ticket, expires, warning } = await node.operations.invite(request)
+  const terms = { nonce: Uint8Array.from(parseTicket(ticket).nonce), expires: Date.parse(expires) }
+  await cell.submit(requestOf(successorInvite, { old, ...terms, by: node.membership.self.peerId, acceptsLoss }))
+  return { ...plan, ...rowOf(node, old, underWay(node).get(old)), ticket, expires, ...(warning && { warning }) }
+}
+
+export async function cancel(node: NodeContext, peer: string): Promise<Omit<ReplacementRow, 'waiting'>> {
+  const { peerId: old } = await findOld(node, peer)
+  const record = underWay(node).get(old)
+  const { waiting: _, ...row } = rowOf(node, old, record)
+  if (record === undefined)
+    throw new CodedError('E_REPLACEMENT_UNKNOWN', `${row.name} is not being replaced`, {
+      hint: '`kairos status` names the replacements that are under way',
+    })
+  if (isRemoved(node, old, record))
+    throw new CodedError('E_REPLACEMENT_BEGUN', `${row.name} has already been removed, and is about to be revoked`, {
+      hint: 'keep the successor running',
+    })
+  await node.cellState!.submit(requestOf(successorEnd, { old, nonce: record.nonce }))
+  return row
+}
+
+/** Finds a member in the present state. One that a recovery has left behind can be replaced too. */
+async function findOld(node: NodeContext, peer: string): Promise<Old> {
+  const cell = node.cellState!
+  await cell.read().catch((cause: unknown) => {
+    if (codeOf(cause) !== 'E_NO_QUORUM') throw cause
+    throw new CodedError('E_NO_QUORUM', 'the cell has no quorum, so it cannot agree on a successor', {
+      hint: 'start the voters that are away; if they are lost for good, run `kairos recover` first',
+      cause,
+    })
+  })
+  const full = roster(cell.tree, originOf(node.membership))
+    .filter(({ peerId, status }) => status === 'active' && memberOf(cell.tree, peerId) !== undefined)
+    .map((entry) => ({ ...entry, name: entry.name || namesOf(node)(entry.peerId) }))
+    .toArray()
+  const peerId = full.some((entry) => entry.peerId === peer) ? peer : peerIdNamed(full, peer)
+  const found = full.find((entry) => entry.peerId === peerId)
+  if (found !== undefined) return found
+  throw new CodedError('E_MEMBER_UNKNOWN', `${peer} is not a full node of this cell`, {
+    hint: '`kairos members` lists them; for a node of another role, run `kairos invite` and then `kairos member rm`',
+  })
+}
+
+async function requireMayBegin(node: NodeContext, { peerId, name }: ReplacementRow): Promise<void> {
+  const [cell, { self }] = [node.cellState!, node.membership]
+  if (rosterEntry(cell.tree, originOf(node.membership), self.peerId)?.rights.includes('issue') !== true)
+    throw mayNotInvite(self.name)
+  for (const [other, record] of underWay(node))
+    if (successorIn(cell.tree, other, record) === peerId)
+      throw new CodedError('E_REPLACEMENT_BEGUN', `${name} is still taking over from ${namesOf(node)(other)}`, {
+        hint: `wait for that, or end it with \`kairos member replace ${shellWord(namesOf(node)(other))} --cancel\``,
+      })
+  await cell.requireKnown(successorInvite.type)
+}
+
+async function survey(
+  node: NodeContext,
+  { peerId: old }: ReplacementRow,
+  signal: AbortSignal,
+): Promise<Pick<ReplaceDocument, 'losses' | 'unshared'>> {
+  if (isAway(node, old))
+    await node.network.connect(old, AbortSignal.any([signal, AbortSignal.timeout(DIAL_MS)])).catch(() => undefined)
+  const [{ tree }, isRunning] = [node.cellState!, !isAway(node, old)]
+  const isMember = (peerId: string): boolean =>
+    (rosterEntry(tree, originOf(node.membership), peerId)?.status ?? 'active') === 'active'
+  const folders = ownersOfFolders(tree, old).map(({ id, owners }) => ({ id, owners: owners.filter(isMember) }))
+  const { lost, unshared } = sortFolders(folders, old, isRunning)
+  if (isRunning) return { losses: null, unshared }
+  return { losses: { ...(await lostPins(node, old, signal)), folders: lost }, unshared }
+}
+
+/** Looks at all pins, because repair may have moved the allocation of one whose blocks only the old member has. */
+async function lostPins(node: NodeContext, old: string, signal: AbortSignal) {
+  const found: Omit<Losses, 'folders'> = { pinCount: 0, pins: [] }
+  // The cell pins epochs by itself, and every node has them in the chain's own store.
+  const isOfEpochs = (cid: string): boolean => pinOf(node.cellState!.tree, cid)?.metadata['kind'] === 'epochs'
+  for (let after: string | null | undefined; after !== null;) {
+    const page = { limit: 1000, local: false, ...(after !== undefined && { after }) }
+    const { statuses, next } = await node.operations.pins.statuses({}, page, signal)
+    for (const { cid, name } of statuses.filter((status) => isLostWith(old, status)))
+      if (!isOfEpochs(cid) && ++found.pinCount <= MAX_LISTED_PINS) found.pins.push({ cid, name })
+    after = next
+  }
+  return found
+}

@@ -1,0 +1,66 @@
+// The successor takes the old member's copies, and has them hashed.
+import { setImmediate } from 'node:timers/promises'
+import { CID } from 'multiformats/cid'
+import { code as RAW } from 'multiformats/codecs/raw'
+import { pinOf, pins, pinsHeldBy, type AgreedPin } from '../../../consensus/cell-state/index.ts'
+import { codeOf } from '../../../protocols/shared/errors.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import { checkStored } from '../../files/pins/index.ts'
+import { isAway } from '../../mesh/cell/index.ts'
+import { checkedAt } from './decisions.ts'
+
+const PAGE = 64
+/** The pin is gone, or repair has given it all the holders that it may have. */
+const SETTLED = new Set(['E_PIN_UNKNOWN', 'E_PIN_MAX'])
+
+/** Reads each page from the present state, because an earlier state does not stay on the disk. */
+export async function* pinPages({ cellState }: NodeContext, signal: AbortSignal): AsyncGenerator<AgreedPin[]> {
+  for (let after: string | undefined; ; await setImmediate()) {
+    signal.throwIfAborted()
+    const page = pins(cellState!.tree, after).take(PAGE).toArray()
+    if (page.length === 0) return
+    after = page.at(-1)!.cid
+    yield page
+  }
+}
+
+/** Allocates the old member's copies to this node. The old member keeps the blocks until this node has hashed them. */
+export async function takeCopies(node: NodeContext, old: string, signal: AbortSignal): Promise<void> {
+  const [cell, self] = [node.cellState!, node.membership.self.peerId]
+  const take = async (cid: string): Promise<void> => {
+    const pin = pinOf(cell.tree, cid)
+    if (pin === undefined || !pin.allocations.includes(old) || pin.allocations.includes(self)) return
+    try {
+      await cell.submit({ type: 'pin-move', cid, revision: pin.revision, add: [self], drop: [old] })
+    } catch (error) {
+      if (codeOf(error) === 'E_PIN_CHANGED') return take(cid)
+      if (!SETTLED.has(codeOf(error))) throw error
+    }
+  }
+  if (pinsHeldBy(cell.tree, old) === 0) return
+  for await (const page of pinPages(node, signal)) await Promise.all(page.map(({ cid }) => take(cid)))
+}
+
+/** @returns why the old member is still needed for a pin, or undefined if it is not */
+export async function faultOf(
+  node: NodeContext,
+  old: string,
+  pin: AgreedPin,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  const { cell, peerId: successor } = node.membership.self
+  const root = CID.parse(pin.cid)
+  // As a raw block, the root is checked without the blocks below it.
+  const top = CID.createV1(RAW, root.multihash)
+  const check = (holders: string[], cid = pin.mode === 'direct' ? top : root) =>
+    checkStored(node, { cell, roots: [cid], holders, countsSleepers: true }, signal)
+  const holders = checkedAt(pin, { old, successor })
+  if (holders.length === 0) return pin.allocations.includes(old) ? 'it has no other holder yet' : undefined
+  const found = await check(holders)
+  if (found.state === 'readable') return undefined
+  if (!isAway(node, old) && (await check([old], top)).state !== 'unreadable') return found.reason
+  // The old member has nothing to give, so only content that another member has is worth waiting for.
+  if (!holders.includes(successor)) return undefined
+  const others = pin.allocations.filter((peerId) => peerId !== old && peerId !== successor)
+  return others.length > 0 && (await check(others)).state === 'readable' ? found.reason : undefined
+}

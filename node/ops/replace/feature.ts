@@ -1,0 +1,18 @@
+import { refused } from '../../base/host/error-kinds.ts'
+import { defineFeature } from '../../base/host/feature.ts'
+
+/** Replaces the machine of a member: a successor takes over all that the member has, and then revokes it. */
+export const replace = defineFeature({
+  name: 'replace',
+  roles: ['full'],
+  subcommands: { member: () => import('./cli.ts') },
+  commands: () => import('./commands.ts'),
+  errors: {
+    E_REPLACEMENT_BEGUN: refused('The member takes part in a replacement whose successor has already joined.'),
+    E_REPLACEMENT_LOSS: refused('The member does not answer, and nobody has accepted the loss of what only it has.'),
+    E_REPLACEMENT_UNKNOWN: refused('The member is not being replaced.', 404),
+  },
+  routes: () => import('./routes.ts'),
+  service: () => import('./service.ts'),
+  onDemand: { paths: ['/api/v1/replacements'], maps: ['successor'] },
+})

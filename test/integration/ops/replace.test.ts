@@ -1,0 +1,102 @@
+import { mkdir, readFile, writeFile } from 'node:fs/promises'
+import { expect } from 'chai'
+import { Household } from '../../helpers/cell/household.ts'
+import { document, eventually } from '../../helpers/processes.ts'
+
+describe('the replacement of a member', function () {
+  this.timeout(400_000)
+  let mesh: Household
+  let cid: string
+
+  const enter = (name: string, ticket: string) =>
+    mesh.did(name, 'join', ticket.trim(), '--name', name, '--profile', 'test')
+  const underWay = async (at: string) => (await document(mesh.stage.path(at), 'replacements'))?.replacements
+  async function pin(at: string, input: string): Promise<string> {
+    const args = ['add', '-Q', '-', '--pin', '--wait', '--rmin', '1', '--rmax', '1']
+    return (await mesh.stage.did(at, args, { input })).trim().split('\n').at(-1)
+  }
+  async function finished(at: string, revoked: number): Promise<void> {
+    const look = async () => (await document(mesh.stage.path(at), 'validators'))?.revoked.length === revoked
+    await eventually('the chain lists the revocation', look, 200_000).catch(async (cause) => {
+      throw new Error(JSON.stringify(await underWay(at)), { cause })
+    })
+    await eventually('the replacement has ended', async () => (await underWay(at)).length === 0)
+  }
+
+  before(async () => {
+    mesh = await Household.open()
+    await mesh.found('old')
+    await mesh.succeeds('old', 'member', 'label', 'old', 'rack=r1')
+    cid = await pin('old', 'precious')
+    await mkdir(mesh.stage.path('photos'))
+    await writeFile(mesh.stage.path('photos', 'cat.txt'), 'a cat')
+    await mesh.did('old', 'folder', 'add', mesh.stage.path('photos'))
+    await mesh.did('old', ...'signal add heat --push --level --slot 1h --keep 1d'.split(' '))
+    await writeFile(mesh.stage.path('heat.csv'), 'time,value\n2025-01-31 10:00,21.5\n')
+    await mesh.did('old', 'signal', 'import', 'heat', mesh.stage.path('heat.csv'))
+  })
+  after(() => mesh.close())
+
+  it('voids the ticket when it is cancelled', async () => {
+    const ticket = await mesh.did('old', 'member', 'replace', 'old', '-q')
+    await mesh.did('old', 'member', 'replace', 'old', '--cancel')
+    expect((await mesh.kairos('late', 'join', ticket.trim(), '--profile', 'test')).stderr).to.include('E_TICKET_USED')
+  })
+
+  it('keeps a running only node while its folder is paused, and goes on after a kill of the successor', async () => {
+    await mesh.did('old', 'folder', 'pause', 'photos')
+    await writeFile(mesh.stage.path('photos', 'dog.txt'), 'a dog')
+    await enter('new', await mesh.did('old', 'member', 'replace', 'old', '-q'))
+    await mesh.runApart('new')
+    await eventually('it waits', async () => (await underWay('old'))[0].waiting.includes('paused'), 200_000)
+    await mesh.kill('new')
+    await mesh.did('old', 'folder', 'resume', 'photos')
+    await mesh.run('new')
+    await finished('new', 1)
+    await mesh.end('old')
+  })
+
+  it('leaves the successor with the copies, vote, rights, labels and chain of the old node', async () => {
+    const { members } = await mesh.json('new', 'members')
+    expect(members).to.have.lengthOf(1)
+    expect(members[0]).to.deep.include({ name: 'new', status: 'voter', labels: { rack: 'r1' } })
+    expect((await mesh.json('new', 'id')).rights).to.have.members(['issue', 'found'])
+    expect(await mesh.did('new', 'cat', cid)).to.equal('precious')
+    await mesh.signers('new', ['new'])
+    expect(await mesh.did('new', 'chain', 'status')).not.to.match(/recover|break/i)
+  })
+
+  it('has handed over the folder with its last change, and the readings', async () => {
+    await mesh.did('new', 'folder', 'join', 'photos', mesh.stage.path('copy'))
+    await mesh.succeeds('new', 'folder', 'status', 'photos', '--wait')
+    expect(await readFile(mesh.stage.path('copy', 'dog.txt'), 'utf8')).to.equal('a dog')
+    expect(await mesh.did('new', 'signal', 'export', 'heat')).to.include('21.5')
+  })
+
+  it('lists what a dead validator takes with it, asks, and continues the chain', async () => {
+    const only = await pin('new', 'only here')
+    await mesh.join('two', 'new')
+    await mesh.join('three', 'new')
+    await mesh.signers('two', ['new', 'two', 'three'])
+    await mesh.did('two', 'member', 'grant', 'two', 'issue')
+    await mesh.end('new')
+    await mesh.succeeds('two', 'members')
+    const asked = await mesh.kairos('two', 'member', 'replace', 'new')
+    expect(asked.code).not.to.equal(0)
+    expect(asked.stderr).to.include(only).and.include('no other owner').and.include('--yes')
+    expect(await underWay('two')).to.deep.equal([])
+    await enter('four', await mesh.did('two', 'member', 'replace', 'new', '--yes', '-q'))
+    await mesh.run('four')
+    await finished('two', 2)
+    const [{ members }] = (await mesh.json('two', 'validators')).operators
+    expect(members.filter(({ isValidator }) => isValidator).map(({ name }) => name)).to.deep.equal(['four'])
+    expect((await mesh.json('four', 'id')).rights).to.include('found')
+  })
+
+  it('points to a recovery when the cell has no quorum', async () => {
+    await Promise.all([mesh.end('three'), mesh.end('four')])
+    const { code, stderr } = await mesh.kairos('two', 'member', 'replace', 'three')
+    expect(code).to.equal(5)
+    expect(stderr).to.include('recover')
+  })
+})
