@@ -62,26 +62,37 @@ import { update } from './ops/update/feature.ts'
 import { webrtc } from './mesh/webrtc/feature.ts'
 import { witness } from './sensing/witness/feature.ts'
 
-/** The features of a node, in the order in which they start. docs/internals/adding-a-feature.md explains how to add one. */
-export const FEATURES: readonly Feature[] = [
+/** The node itself, which imports nothing optional. Features start in the order that their `needs` demand. */
+export const CORE: readonly Feature[] = [
   membership,
   admin,
   status,
   clock,
   clockApi,
   monitoring,
-  transports,
   network,
-  webrtc,
   cell,
-  backup,
   query,
-  attest,
-  https,
   content,
   pins,
-  ipfs,
   names,
+  chain,
+  coherence,
+  signals,
+  journal,
+  witness,
+  risks,
+  tasks,
+]
+
+/** What is built on the core, in the order of `kairos help`. docs/internals/features.md explains how to add one. */
+export const OPTIONAL: readonly Feature[] = [
+  transports,
+  webrtc,
+  backup,
+  attest,
+  https,
+  ipfs,
   hosting,
   folderHome,
   folders,
@@ -106,20 +117,13 @@ export const FEATURES: readonly Feature[] = [
   functions,
   search,
   suggestions,
-  chain,
   resolutions,
-  coherence,
   readings,
-  signals,
   channels,
   alerts,
   reminders,
   forecast,
-  journal,
-  witness,
-  risks,
   recover,
-  tasks,
   rollups,
   stable,
   update,
@@ -129,6 +133,8 @@ export const FEATURES: readonly Feature[] = [
   scale,
   page,
 ]
+
+export const FEATURES: readonly Feature[] = [...CORE, ...OPTIONAL]
 
 registerFeatures(FEATURES)
 

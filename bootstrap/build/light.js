@@ -1,5 +1,5 @@
 // The light node that runs in a browser (node/app/page/browser/light): the code of a node, but for what it takes of Node itself.
-import { mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { globSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { basename, join, relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { gzipSync } from 'node:zlib'
@@ -82,7 +82,10 @@ async function bundled(build, folder, main) {
     define: { VERSION: JSON.stringify(version) },
   })
   const sources = Object.keys(metafile.inputs).filter((file) => /^(node|protocols|consensus|wasm)\//.test(file))
-  const times = [...TOOLS, ...sources].map((file) => [file, statSync(join(root, file)).mtimeMs])
+  const times = [...TOOLS, ...sources, ...globSync('node/**/feature.ts', { cwd: root })].map((file) => [
+    file,
+    statSync(join(root, file)).mtimeMs,
+  ])
   return { contents: outputFiles[0].contents, times: Object.fromEntries(times) }
 }
 
@@ -102,6 +105,10 @@ const inBrowser = {
       path,
       namespace: 'left-out',
     }))
+    build.onResolve({ filter: /\/host\/catalog\.ts$/ }, ({ path, importer }) =>
+      importer.endsWith('limit-rules.ts') ? { path, namespace: 'limits' } : undefined,
+    )
+    build.onLoad({ filter: /./, namespace: 'limits' }, async () => ({ contents: await limitsModule() }))
     // As CommonJS, of which esbuild does not ask that it has each name.
     build.onLoad({ filter: /./, namespace: 'left-out' }, () => ({ contents: 'module.exports = {}' }))
     // Of a module that is imported as a whole, only what is used is kept.
@@ -113,4 +120,18 @@ const inBrowser = {
       ),
     }))
   },
+}
+
+/**
+ * A browser cannot load the features, so it gets their rules for limited members as data. It does not use the gossip
+ * topics whose rules must read a message, and refuses them.
+ */
+async function limitsModule() {
+  const { FEATURES } = await import('../../node/features.ts')
+  const rules = (kind) =>
+    JSON.stringify(
+      FEATURES.flatMap(({ limits }) => Object.entries(limits?.[kind] ?? {})).filter(([, one]) => !one.namesIn),
+    )
+  return `const RULES = { streams: new Map(${rules('streams')}), gossip: new Map(${rules('gossip')}) }
+    export const declaredLimits = (kind) => RULES[kind]`
 }

@@ -16,7 +16,6 @@ const PROBE_TIMEOUT_MS = 10_000
 export const register: Register = (program, io) => {
   const command = program
     .command('mcp')
-    .helpGroup('Programs')
     .description('offer this node to an AI assistant, as an MCP server on stdin and stdout')
     .option('--write', 'also offer tools that change something')
     .option('--only <names>', 'offer these groups or methods, such as pins,names.get', listArgument)

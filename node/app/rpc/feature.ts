@@ -4,6 +4,7 @@ import { ERRORS } from './errors.ts'
 /** Offers the routes of the API as JSON-RPC, GraphQL and MCP (docs/features/programs.md). */
 export const transports = defineFeature({
   name: 'transports',
+  helpTopic: 'Programs',
   verbs: { mcp: () => import('./cli-mcp.ts') },
   routes: () => import('./routes.ts'),
   errors: ERRORS,

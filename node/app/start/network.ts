@@ -6,6 +6,7 @@ import { announcedHeads } from '../../mesh/cell/command-versions.ts'
 import { COMMANDS } from './agreed-commands.ts'
 import { FOLDER_HEADS } from '../../../protocols/status/index.ts'
 import { version } from '../../base/host/version.ts'
+import { loadNameReaders } from '../../mesh/network/limit-rules.ts'
 import { createNetwork } from '../../mesh/network/network.ts'
 import { Refusals } from '../../mesh/network/peers/refusals.ts'
 import { networkConfig } from '../../mesh/network/settings.ts'
@@ -30,6 +31,7 @@ export interface Connected {
 export async function startNetwork(runtime: Runtime, stored: Stored): Promise<Connected> {
   const { events, metrics, log, features, late } = runtime
   const { database, membership, privateKey } = stored
+  await loadNameReaders()
   const network = await runtime.life.start('network', async () =>
     createNetwork({
       privateKey,

@@ -8,27 +8,26 @@ type Verbs = NonNullable<Feature['verbs']>
 /** These verbs start a node with all features, so no feature can declare them. Help lists `run` before `stop`. */
 const RUN: Verbs = { run: () => import('./cli-run.ts'), recover: () => import('./cli-recover.ts') }
 
-const DECLARED = FEATURES.map((feature): Verbs => ({ ...(feature === admin && RUN), ...feature.verbs }))
-
 /** Every verb. Only the one that is called gets loaded. */
 export const VERBS: Verbs = Object.fromEntries(
-  DECLARED.flatMap((verbs) => Object.entries(verbs)).map(([name, load]) => [name, () => withSubcommands(name, load)]),
+  FEATURES.flatMap((feature) =>
+    Object.entries({ ...(feature === admin && RUN), ...feature.verbs }).map(([name, load]) => [
+      name,
+      () => loadVerb(name, load, feature),
+    ]),
+  ),
 )
 
-async function withSubcommands(
-  name: string,
-  load: () => Promise<{ register: Register }>,
-): Promise<{ register: Register }> {
+/** Loads a verb with the subcommands that other features add to it. */
+async function loadVerb(name: string, load: Verbs[string], { helpTopic }: Feature): Promise<{ register: Register }> {
   const added = FEATURES.flatMap(({ subcommands }) => subcommands?.[name]?.() ?? [])
-  const [verb, ...others] = await Promise.all([load(), ...added])
+  const [own, ...others] = await Promise.all([load(), ...added])
   return {
     async register(program, io) {
-      await verb.register(program, io)
-      for (const { register } of others)
-        await register(
-          program.commands.find((one) => one.name() === name)!,
-          io,
-        )
+      await own.register(program, io)
+      const verb = program.commands.find((one) => one.name() === name)!
+      if (helpTopic !== undefined && !verb.helpGroup()) verb.helpGroup(helpTopic)
+      for (const { register } of others) await register(verb, io)
     },
   }
 }

@@ -1,21 +1,8 @@
 import { Help, type Command, type HelpConfiguration } from 'commander'
 import { EXIT, EXIT_MEANINGS } from '../host/error-kinds.ts'
 
-/**
- * The topics of `kairos help`, in order. A new verb does not need an entry here: it names an existing or a new topic
- * with commander's `.helpGroup('Content')`, and is listed under "Other" if it names none.
- */
-const TOPICS: Readonly<Record<string, readonly string[]>> = {
-  Setup: ['init', 'genesis', 'invite', 'join', 'config', 'key', 'completion'],
-  Node: ['run', 'stop', 'service', 'ui', 'backup', 'restore', 'state', 'time'],
-  Diagnostics: ['status', 'doctor', 'recover', 'log', 'id', 'version', 'query'],
-  Members: ['peer', 'member', 'cell', 'leave'],
-  Content: ['add', 'cat', 'get', 'ls', 'stat', 'pin', 'name', 'repo'],
-  Chain: ['epoch', 'validator', 'chain'],
-  Coherence: ['coherence', 'glyph'],
-  Journal: ['journal', 'memory', 'witness'],
-  State: ['kv', 'lock', 'reg', 'space', 'topic', 'schema'],
-}
+/** These topics come first. Features name the topics of their verbs, and may name others. */
+const FIRST_TOPICS = ['Setup', 'Node', 'Diagnostics', 'Members', 'Content', 'Chain', 'Coherence', 'Journal', 'State']
 
 const COMMONEST: Readonly<Record<string, string>> = {
   init: 'create a node, and a new mesh for it',
@@ -106,16 +93,8 @@ function heading(program: Command, help: Help): string[][] {
 }
 
 function byTopic(program: Command): [string, Command[]][] {
-  const verbs = shownVerbs(program)
-  const topicOf = (verb: Command) =>
-    verb.helpGroup() || (Object.keys(TOPICS).find((topic) => TOPICS[topic]!.includes(verb.name())) ?? 'Other')
-  const listed = Object.values(TOPICS).flat()
-  const rankOf = (verb: Command) => (listed.includes(verb.name()) ? listed.indexOf(verb.name()) : listed.length)
-  const groups = Map.groupBy(
-    verbs.toSorted((a, b) => rankOf(a) - rankOf(b)),
-    topicOf,
-  )
-  const order = new Set([...Object.keys(TOPICS), ...groups.keys()])
+  const groups = Map.groupBy(shownVerbs(program), (verb) => verb.helpGroup() || 'Other')
+  const order = new Set([...FIRST_TOPICS, ...groups.keys()])
   return [...order].flatMap((topic) => (groups.has(topic) ? [[topic, groups.get(topic)!]] : []))
 }
 

@@ -1,6 +1,7 @@
 import type { Role } from '../../../protocols/admission/types.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { ignore } from '../../../protocols/shared/verdict.ts'
+import { inStartOrder } from './catalog.ts'
 import type { DhtNamespace, TopicSpec } from './network-hooks.ts'
 import type { CreateFeature, Feature, RunningFeature } from './feature.ts'
 import { Lifecycle } from './lifecycle.ts'
@@ -25,7 +26,7 @@ export class FeatureHost {
   #role: Role | undefined
 
   constructor(features: readonly Feature[], life: Lifecycle) {
-    this.#features = features
+    this.#features = inStartOrder(features)
     this.#life = life
   }
 
@@ -113,7 +114,7 @@ export class FeatureHost {
       throw new CodedError('E_NOT_IN_ROLE', `a ${this.#role} node does not run ${name}`, {
         hint: `ask a node whose role is ${feature.roles?.join(' or ')}`,
       })
-    throw new RangeError(`the feature ${name} provides no service, or it comes later in node/features.ts`)
+    throw new RangeError(`the feature ${name} provides no service, or the feature that uses it lacks it in its needs`)
   }
 
   /** The feature has its own lifecycle, so that it stops in its place in the order and a late failure affects only it. */

@@ -9,6 +9,7 @@ import type { DhtNamespace, TopicSpec } from './network-hooks.ts'
 import type { ErrorTable } from './error-kinds.ts'
 import type { EventRight } from './events.ts'
 import type { Finding } from './findings.ts'
+import type { LimitRules } from './member-limit.ts'
 import type { EarlyContext, NodeContext } from './node-context.ts'
 import type { OnDemand } from './on-demand.ts'
 import type { QueryAnswer, QueryDeclaration } from './query-topic.ts'
@@ -52,6 +53,12 @@ export interface Feature<Provided = unknown> {
   name: string
   /** The roles that run the feature; the default is all. In other roles its routes answer `E_NOT_IN_ROLE`. */
   roles?: readonly Role[]
+  /** The names of the features whose services it uses. They start before it and stop after it. */
+  needs?: readonly string[]
+  /** Like `needs`, for features without which it still works. */
+  wants?: readonly string[]
+  /** The topic under which `kairos help` lists its verbs. A verb can name another with commander's `helpGroup`. */
+  helpTopic?: string
   /** In the order of `help`. */
   verbs?: Readonly<Record<string, Load<{ register: Register }>>>
   /** Adds subcommands to the verbs of other features, by verb. Here `register` gets the verb instead of the program. */
@@ -72,6 +79,8 @@ export interface Feature<Provided = unknown> {
   eventRights?: Readonly<Record<string, EventRight>>
   /** The actions that no route of the feature has as its `action`, such as those that only an `OtherNeed` names. */
   actions?: readonly string[]
+  /** What limited members may do with the feature. A topic of `queries` has its own `need`. */
+  limits?: { readonly [Kind in keyof LimitRules]?: Readonly<Record<string, LimitRules[Kind]>> }
   /** The names of its local stores that hold secrets. Their values are encrypted while the node key is sealed. */
   secretStores?: readonly string[]
   /** The topics of `kairos query` that the running feature `answers`. */

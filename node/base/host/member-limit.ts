@@ -15,6 +15,45 @@ export const NOBODY: Need = []
 /** A node owns its signals, so adding one and feeding it are the same to its peers. */
 export const SIGNAL_WRITERS = ['signal.write', 'signal.push']
 
+export interface LimitAction {
+  /** Peers can check a prefix only if each request or message names what it is about. */
+  takesPrefix?: true
+  /** The action also covers what the node knows by itself, so only its peers refuse it. */
+  isAlsoLocal?: true
+  /** The actions that allow a call of the node's own API, if the action is not the only one. */
+  allowedBy?: readonly string[]
+}
+
+export interface StreamRule {
+  /** For a stream that the limited member opens. */
+  from: Need
+  /** For a stream that another node opens to it. */
+  to: Need
+}
+
+export const both = (need: Need): StreamRule => ({ from: need, to: need })
+/** The rule of a protocol that other nodes serve to the limited member, and never open to it. */
+export const served = (need: Need): StreamRule => ({ from: need, to: NOBODY })
+
+/** Returns the names in a message, which the prefixes of its author must cover. It throws for a malformed message. */
+export type NameReader = (data: Uint8Array) => string[]
+
+export interface TopicRule {
+  hear: Need
+  publish: Need
+  namesIn?(): Promise<NameReader>
+}
+
+/** A feature's rules for limited members. They are refused whatever no feature declares. */
+export interface LimitRules {
+  /** The actions that a ticket can allow. */
+  actions: LimitAction
+  /** By protocol, with `MESH` for the mesh id. If an action takes a prefix, the handler must check each request too. */
+  streams: StreamRule
+  /** By the part of a topic's name that comes before the mesh id. */
+  gossip: TopicRule
+}
+
 /** @param resource - if it is omitted, the action for any resource is enough */
 export function holds(limit: Limit, need: Need, resource?: Resource): boolean {
   if (limit === undefined || need === EVERYBODY) return true

@@ -30,15 +30,15 @@ export interface EarlyContext {
   log: NodeLog
   metrics: Metrics
   /**
-   * Returns the service that another feature provides. In `create` and `start`, only the features that come earlier in
-   * `node/features.ts` are available. In a route's handler, all are.
+   * Returns the service that another feature provides. In `create` and `start`, only the features in
+   * `needs` are sure to be available. In a route's handler, all are.
    *
    * @throws {CodedError} E_NOT_IN_ROLE if this node's role does not run the feature
    */
   use<Provided>(feature: Feature<Provided>): Provided
   /**
-   * Like `use`, but first starts a feature that is loaded on demand. In `create` and `start`, load only features that come
-   * earlier in `node/features.ts`, so that two features never wait for each other.
+   * Like `use`, but first starts a feature that is loaded on demand. In `create` and `start`, load only features in
+   * `needs` or `wants`, so that two features never wait for each other.
    */
   load<Provided>(feature: Feature<Provided>): Promise<Provided>
   /** Returns the service of a feature that runs already, and loads nothing. */

@@ -1,4 +1,5 @@
 import type { PeerId } from '@libp2p/interface'
+import type { Need } from './member-limit.ts'
 
 /** A value in a peer's answer. It may be missing or have any type; every method then returns `-`. */
 export interface PeerValue {
@@ -19,6 +20,8 @@ export interface QueryDeclaration {
   /** The parameters of `kairos query` that apply to the topic. */
   params?: readonly ('cid' | 'history' | 'limit' | 'after' | 'from')[]
   columns: readonly QueryColumn[]
+  /** What a limited member needs to ask for the topic. Without it, they are all refused. */
+  need?: Need
   /** Whom a question to all reaches in a large mesh, for a topic that is asked too often to dial every light node. */
   inLargeMesh?: 'connected' | 'known'
 }

@@ -22,10 +22,7 @@ const sizeText = (row: route.CollectiveRow): string =>
   `${row.name} has ${counted(row.members, 'member')}${scalingText(row)}${suspensionText(row)}`
 
 export const register: Register = (program, io) => {
-  const group = program
-    .command('collective')
-    .helpGroup('Programs')
-    .description('ask many agents and reduce their answers')
+  const group = program.command('collective').description('ask many agents and reduce their answers')
   examples(
     group,
     'kairos collective start jury judge.ts --count 256',

@@ -13,10 +13,7 @@ const FOLLOW_MS = 500
 const ID_HELP = 'a message with the same id counts once within five minutes'
 
 export const register: Register = (program, io) => {
-  const agent = program
-    .command('agent')
-    .helpGroup('Programs')
-    .description('run programs with a mailbox and durable state')
+  const agent = program.command('agent').description('run programs with a mailbox and durable state')
   examples(
     agent,
     'kairos agent new counter.ts',

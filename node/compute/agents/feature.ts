@@ -1,10 +1,13 @@
 import { defineFeature } from '../../base/host/feature.ts'
+import { both, NOBODY } from '../../base/host/member-limit.ts'
 import { ERRORS } from './errors.ts'
 
 /** Named programs with a mailbox and durable state, and groups of them (docs/features/agents.md). */
 export const agents = defineFeature({
   name: 'agents',
+  needs: ['tokens', 'kv', 'topics'],
   roles: ['full'],
+  helpTopic: 'Programs',
   verbs: { agent: () => import('./cli.ts'), collective: () => import('./cli-collective.ts') },
   otherNames: { 'agent delete': 'agent rm NAME', 'agent suspend': 'agent pause NAME' },
   errors: ERRORS,
@@ -14,6 +17,7 @@ export const agents = defineFeature({
   commands: () => import('./commands.ts'),
   queries: {
     agents: {
+      need: ['agent.read'],
       columns: [
         ['OWNED', 8, (row) => row.at('owned').text()],
         ['AWAKE', 0, (row) => row.at('awake').text()],
@@ -23,4 +27,8 @@ export const agents = defineFeature({
   service: () => import('./service.ts'),
   onStolen: async (node): Promise<void> => (await import('./store.ts')).protectVault(node),
   onDemand: { paths: ['/api/v1/agents', '/api/v1/collectives'], maps: ['agents', 'collectives', 'agent-code'] },
+  limits: {
+    actions: { 'agent.read': { isAlsoLocal: true } },
+    streams: { '/kairos/agents/1.0.0': both(NOBODY) },
+  },
 })

@@ -22,10 +22,7 @@ interface Flags {
 }
 
 export const register: Register = (program, io) => {
-  const group = program
-    .command('function')
-    .helpGroup('Programs')
-    .description('publish scripts that answer HTTP requests')
+  const group = program.command('function').description('publish scripts that answer HTTP requests')
   examples(
     group,
     'kairos function dev shop.ts',

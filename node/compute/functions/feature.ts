@@ -4,7 +4,9 @@ import { ERRORS } from './errors.ts'
 /** Scripts that answer HTTP requests on the gateway of every full node (docs/features/functions.md). */
 export const functions = defineFeature({
   name: 'functions',
+  needs: ['gateway'],
   roles: ['full'],
+  helpTopic: 'Programs',
   verbs: { function: () => import('./cli.ts') },
   otherNames: { 'function delete': 'function rm NAME', 'function tail': 'function logs NAME --follow' },
   errors: ERRORS,

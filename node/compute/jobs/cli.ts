@@ -65,7 +65,7 @@ function registerNew(job: Command, io: Io): void {
 }
 
 export const register: Register = (program, io) => {
-  const job = program.command('job').helpGroup('Programs').description('run WASI modules and scripts over content')
+  const job = program.command('job').description('run WASI modules and scripts over content')
   examples(job, 'kairos job new count.ts', 'kairos job run count.ts --input book=./book.txt')
   registerRun(job, io)
   registerList(job, io)

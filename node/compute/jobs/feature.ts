@@ -1,10 +1,13 @@
 import { defineFeature } from '../../base/host/feature.ts'
+import { both, NOBODY } from '../../base/host/member-limit.ts'
 import { ERRORS } from './errors.ts'
 
 /** Programs that turn content into content, on the node that has it. */
 export const jobs = defineFeature({
   name: 'jobs',
+  needs: ['names', 'tokens'],
   roles: ['full'],
+  helpTopic: 'Programs',
   verbs: { job: () => import('./cli.ts') },
   errors: ERRORS,
   config: () => import('./config.ts'),
@@ -14,6 +17,7 @@ export const jobs = defineFeature({
   eventRights: { job: { action: 'job.read', resource: 'id' } },
   queries: {
     jobs: {
+      need: ['job.read'],
       columns: [
         ['SLOTS', 8, (row) => row.at('slots').text()],
         ['RUNNING', 0, (row) => row.at('running').text()],
@@ -22,4 +26,8 @@ export const jobs = defineFeature({
   },
   service: () => import('./service.ts'),
   onDemand: { paths: ['/api/v1/jobs/'], maps: ['jobs'] },
+  limits: {
+    actions: { 'job.read': { isAlsoLocal: true } },
+    streams: { '/kairos/jobs/1.0.0': both(NOBODY) },
+  },
 })

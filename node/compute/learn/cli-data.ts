@@ -31,10 +31,7 @@ function cellsOf({ name, path, rows, budget, spent, isExposed, isFrozen }: DataS
 }
 
 export const register: Register = (program, io) => {
-  const data = program
-    .command('data')
-    .helpGroup('Models')
-    .description('manage local data sets and their privacy budgets')
+  const data = program.command('data').description('manage local data sets and their privacy budgets')
   examples(data, 'kairos data add digits ./mine.csv --budget 8', 'kairos data ls')
   const add = data
     .command('add')

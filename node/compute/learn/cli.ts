@@ -159,10 +159,7 @@ function addStatus(learn: Command, io: Io): void {
 }
 
 export const register: Register = (program, io) => {
-  const learn = program
-    .command('learn')
-    .helpGroup('Models')
-    .description('train a model with other operators without sharing data')
+  const learn = program.command('learn').description('train a model with other operators without sharing data')
   examples(learn, 'kairos learn propose plan.yaml --with beta,gamma', 'kairos learn join digits --data digits')
   addPropose(learn, io)
   addJoin(learn, io)

@@ -24,7 +24,6 @@ export const register: Register = (program, io) => {
   const model = program
     .command('model')
     .description('download, keep and run language models, embedding models and voices')
-    .helpGroup('Models')
   examples(
     model,
     'kairos model pull Xenova/all-MiniLM-L6-v2 --name minilm',

@@ -1,4 +1,5 @@
 import { defineFeature } from '../../base/host/feature.ts'
+import { served } from '../../base/host/member-limit.ts'
 import { ERRORS } from './errors.ts'
 import type { Models } from './types.ts'
 
@@ -6,6 +7,7 @@ import type { Models } from './types.ts'
 export const models = defineFeature<Models>({
   name: 'models',
   roles: ['full', 'light'],
+  helpTopic: 'Models',
   verbs: { model: () => import('./cli.ts') },
   subcommands: { glyph: () => import('./cli-speak.ts') },
   errors: ERRORS,
@@ -13,6 +15,7 @@ export const models = defineFeature<Models>({
   routes: () => import('./routes.ts'),
   queries: {
     models: {
+      need: ['model.use', 'model.read'],
       columns: [
         ['MODEL', 32, (row) => row.at('name').text()],
         ['STATE', 0, (row) => row.at('state').text()],
@@ -24,5 +27,9 @@ export const models = defineFeature<Models>({
     paths: ['/api/v1/models/', '/v1/'],
     openPaths: ['/v1/'],
     isNeeded: async (node) => (await node.store('models').get('has-files')) !== undefined,
+  },
+  limits: {
+    actions: { 'model.read': {}, 'model.use': { takesPrefix: true } },
+    streams: { '/kairos/models/1.0.0': served(['model.use', 'model.read']) },
   },
 })

@@ -57,7 +57,6 @@ function explain(io: Io, answer: SearchDocument, { offset = 0, within }: Asked):
 export const register: Register = (program, io) => {
   const command = program
     .command('search')
-    .helpGroup('Content')
     .description('find files, names, glyphs and events')
     .argument(
       '[query...]',

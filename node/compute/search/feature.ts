@@ -4,7 +4,9 @@ import { hasStoredState } from '../../base/host/stored-state.ts'
 /** Finds names, files, glyphs and journal events by their words and their meaning (docs/features/search.md). */
 export const search = defineFeature({
   name: 'search',
+  needs: ['models', 'folders'],
   roles: ['full', 'light'],
+  helpTopic: 'Content',
   verbs: { search: () => import('./cli.ts') },
   routes: () => import('./routes.ts'),
   config: () => import('./config.ts'),

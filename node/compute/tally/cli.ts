@@ -59,10 +59,7 @@ function addAdd(tally: Command, io: Io): void {
 }
 
 export const register: Register = (program, io) => {
-  const tally = program
-    .command('tally')
-    .helpGroup('Models')
-    .description('sum counters without seeing single contributions')
+  const tally = program.command('tally').description('sum counters without seeing single contributions')
   examples(
     tally,
     'kairos tally open incidents --counters phishing,malware --trustees beta',

@@ -1,4 +1,5 @@
 import { defineFeature } from '../../base/host/feature.ts'
+import { served } from '../../base/host/member-limit.ts'
 import { hasStoredState } from '../../base/host/stored-state.ts'
 import { ERRORS } from './errors.ts'
 
@@ -7,10 +8,15 @@ export const tally = defineFeature({
   name: 'tally',
   secretStores: ['tally'],
   roles: ['full', 'light'],
+  helpTopic: 'Models',
   verbs: { tally: () => import('./cli.ts') },
   errors: ERRORS,
   routes: () => import('./routes.ts'),
-  queries: { tally: { columns: [['OPEN', 0, (row) => row.at('open').text()]] } },
+  queries: { tally: { need: ['tally.add'], columns: [['OPEN', 0, (row) => row.at('open').text()]] } },
   service: () => import('./service.ts'),
   onDemand: { paths: ['/api/v1/tally/'], isNeeded: (node) => hasStoredState(node, 'tally') },
+  limits: {
+    actions: { 'tally.add': {} },
+    streams: { '/kairos/tally/1.0.0': served(['tally.add']) },
+  },
 })

@@ -1,9 +1,11 @@
 import { defineFeature } from '../../base/host/feature.ts'
+import { both } from '../../base/host/member-limit.ts'
 import { ERRORS } from './errors.ts'
 
 /** Content-addressed files, and the store of their blocks. */
 export const content = defineFeature({
   name: 'content',
+  helpTopic: 'Content',
   verbs: {
     add: () => import('./cli/cli-add.ts'),
     cat: () => import('./cli/cli-cat.ts'),
@@ -34,4 +36,11 @@ export const content = defineFeature({
   errors: ERRORS,
   routes: () => import('./routes.ts'),
   service: () => import('./handlers.ts'),
+  limits: {
+    actions: { 'content.add': {}, 'content.read': {} },
+    streams: {
+      '/kairos/blocks/1.0.0': both(['content.read', 'content.add', 'folder.sync']),
+      '/ipfs/bitswap/1.2.0': both(['content.read']),
+    },
+  },
 })

@@ -10,6 +10,7 @@ export const ipfs = defineFeature({
   commands: () => import('./commands.ts'),
   queries: {
     outside: {
+      need: ['content.read'],
       params: ['cid'],
       inLargeMesh: 'known',
       columns: [['FROM OUTSIDE', 0, (row) => row.at('isFromOutside').flag('yes', 'no')]],

@@ -6,7 +6,9 @@ import { ERRORS } from './errors.ts'
 /** Encrypted folders that sync between devices and have copies at other operators. This is the device's side. */
 export const folders = defineFeature<FolderSharing>({
   name: 'folders',
+  needs: ['folder-home', 'hosting'],
   roles: ['full', 'light'],
+  helpTopic: 'Content',
   verbs: { folder: () => import('./device/cli.ts') },
   errors: ERRORS,
   routes: () => import('./device/routes.ts'),

@@ -7,7 +7,7 @@ import { listPublic, showGatewayUrl } from './routes.ts'
 
 export const register: Register = (program, io) => {
   const gateway = program.command('gateway').description('show public content and its addresses on the gateway')
-  examples(gateway.helpGroup('Content'), 'kairos gateway ls')
+  examples(gateway, 'kairos gateway ls')
   routeVerb(gateway, io, showGatewayUrl, {
     name: 'url',
     arguments: ['path'],

@@ -5,6 +5,8 @@ import type { FunctionPort } from './functions.ts'
 /** An IPFS gateway for public content, on a port of its own. */
 export const gateway = defineFeature<FunctionPort>({
   name: 'gateway',
+  needs: ['names', 'https'],
+  helpTopic: 'Content',
   verbs: { gateway: () => import('./cli.ts') },
   errors: ERRORS,
   routes: () => import('./routes.ts'),

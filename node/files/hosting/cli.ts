@@ -7,7 +7,7 @@ import { allowGuest, removeGuest, showHosting } from './routes.ts'
 import { allowedText, hostingText, removedText } from './text.ts'
 
 export const register: Register = (program, io) => {
-  const host = program.command('host').description('keep copies for other operators').helpGroup('Members')
+  const host = program.command('host').description('keep copies for other operators')
   examples(host, 'kairos host allow alpha --space 100GiB', 'kairos host ls')
   const allow = host
     .command('allow <cell>')

@@ -1,4 +1,5 @@
 import { defineFeature } from '../../base/host/feature.ts'
+import { both, NOBODY } from '../../base/host/member-limit.ts'
 import { ERRORS } from './errors.ts'
 import type { Hosting } from './types.ts'
 
@@ -6,12 +7,14 @@ import type { Hosting } from './types.ts'
 export const hosting = defineFeature<Hosting>({
   name: 'hosting',
   roles: ['full', 'light'],
+  helpTopic: 'Members',
   verbs: { host: () => import('./cli.ts') },
   errors: ERRORS,
   routes: () => import('./routes.ts'),
   commands: () => import('./commands.ts'),
   actions: ['pin.host'],
-  queries: { hosting: { columns: [['HOSTS OTHERS', 0, (row) => row.at('isHost').flag('yes', 'no')]] } },
+  queries: { hosting: { need: NOBODY, columns: [['HOSTS OTHERS', 0, (row) => row.at('isHost').flag('yes', 'no')]] } },
   service: () => import('./service.ts'),
   onDemand: { paths: ['/api/v1/hosting$', '/api/v1/hosting/'], maps: ['host-guests', 'host-copies'] },
+  limits: { streams: { '/kairos/host/1.0.0': both(NOBODY) } },
 })

@@ -1,10 +1,12 @@
 import { defineFeature } from '../../base/host/feature.ts'
+import { served } from '../../base/host/member-limit.ts'
 import { ERRORS } from './errors.ts'
 import { QUERIES } from './queries.ts'
 
 /** What content is called in a cell, and which version of it is the newest. */
 export const names = defineFeature({
   name: 'names',
+  helpTopic: 'Content',
   verbs: { name: () => import('./cli.ts') },
   otherNames: {
     'name resolve': 'name get NAME',
@@ -19,4 +21,8 @@ export const names = defineFeature({
   queries: QUERIES,
   dht: { ipns: async () => (await import('./ipns/record.ts')).ipnsRecords },
   service: () => import('./service.ts'),
+  limits: {
+    actions: { 'name.read': {}, 'name.set': { takesPrefix: true } },
+    streams: { '/kairos/names/1.0.0': served(['name.set']) },
+  },
 })

@@ -2,6 +2,7 @@ import type { QueryDeclaration } from '../../base/host/query-topic.ts'
 
 export const QUERIES: Record<string, QueryDeclaration> = {
   names: {
+    need: ['name.read'],
     params: ['limit', 'after'],
     columns: [
       ['NAME', 24, (name) => name.at('name').text()],

@@ -1,9 +1,11 @@
 import { defineFeature } from '../../base/host/feature.ts'
+import { both, NOBODY, served } from '../../base/host/member-limit.ts'
 import { QUERIES } from './queries.ts'
 
 /** What a cell keeps: the agreed pinset, and the copies that are observed. */
 export const pins = defineFeature({
   name: 'pins',
+  helpTopic: 'Content',
   verbs: { pin: () => import('./cli/cli.ts'), state: () => import('./cli/cli-state.ts') },
   otherNames: {
     status: 'pin status CID',
@@ -18,4 +20,12 @@ export const pins = defineFeature({
   eventRights: { pin: { action: 'pin.read' } },
   queries: QUERIES,
   service: () => import('./handlers.ts'),
+  limits: {
+    actions: { 'pin.read': {}, 'pin.write': {} },
+    streams: {
+      '/kairos/pins/1.0.0': served(['pin.read', 'pin.write']),
+      '/kairos/copies/1.0.0': served(['content.read', 'folder.sync', 'pin.write', 'signal.keep']),
+      '/kairos/audit/1.0.0': both(NOBODY),
+    },
+  },
 })

@@ -5,6 +5,7 @@ const copy = (pin: PeerValue): PeerValue => pin.at('copies', '0')
 
 export const QUERIES: Record<string, QueryDeclaration> = {
   pins: {
+    need: ['pin.read'],
     params: ['cid', 'limit', 'after'],
     columns: [
       ['CID', 60, (pin) => pin.at('cid').text()],

@@ -30,7 +30,6 @@ export const register: Register = (program, io) => {
   const command = program
     .command('attest')
     .description('check with a member’s TPM what its machine has booted')
-    .helpGroup('Members')
     .argument('<node>', 'a name or peer id')
     .option('--accept', 'accept the measurements that it has now')
     .option('--roots <file>', 'the manufacturer’s certificates in PEM; with --accept, they enrol the TPM')

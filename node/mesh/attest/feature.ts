@@ -4,6 +4,7 @@ import { defineFeature } from '../../base/host/feature.ts'
 /** Enrols the TPMs of members, and checks what their machines have booted (docs/features/sealing.md). */
 export const attest = defineFeature({
   name: 'attest',
+  helpTopic: 'Members',
   verbs: { attest: () => import('./cli.ts') },
   errors: {
     E_TPM_REQUIRED: denied('The ticket admits only a machine with a TPM.'),
@@ -14,6 +15,7 @@ export const attest = defineFeature({
   },
   queries: {
     attest: {
+      need: ['status.read'],
       columns: [
         ['TPM', 5, (row) => row.at('hasTpm').flag('yes', 'no')],
         ['CONFIDENTIAL', 0, (row) => row.at('isConfidential').flag('yes', 'no')],

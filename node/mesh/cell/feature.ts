@@ -1,9 +1,11 @@
 import { defineFeature } from '../../base/host/feature.ts'
+import { both, NOBODY } from '../../base/host/member-limit.ts'
 import { ERRORS } from './errors.ts'
 
 /** The full nodes of one operator, which agree by Raft. */
 export const cell = defineFeature({
   name: 'cell',
+  helpTopic: 'Members',
   verbs: {
     member: () => import('./members/cli-members.ts'),
     cell: () => import('./cli-cell.ts'),
@@ -24,4 +26,5 @@ export const cell = defineFeature({
   events: ['cell'],
   eventRights: { cell: { action: 'status.read' } },
   service: () => import('./handlers.ts'),
+  limits: { streams: { '/kairos/raft/1.0.0': both(NOBODY), '/kairos/links/1.0.0': both(NOBODY) } },
 })

@@ -2,6 +2,7 @@ import type { QueryDeclaration } from '../../base/host/query-topic.ts'
 
 export const QUERIES: Record<string, QueryDeclaration> = {
   epochs: {
+    need: ['chain.read'],
     params: ['limit', 'from'],
     columns: [
       ['HEIGHT', 10, (epoch) => epoch.at('height').text()],

@@ -1,4 +1,5 @@
 import { defineFeature } from '../../base/host/feature.ts'
+import { both, EVERYBODY } from '../../base/host/member-limit.ts'
 import { errors } from './errors.ts'
 import type { MeshClock } from './mesh/mesh-clock.ts'
 
@@ -9,11 +10,14 @@ export const clock = defineFeature<MeshClock>({
   commands: () => import('./commands.ts'),
   errors,
   early: () => import('./service.ts'),
+  limits: { streams: { '/kairos/time/1.0.0': both(EVERYBODY) } },
 })
 
 /** The verbs and routes of the clock, which an idle node does not load. */
 export const clockApi = defineFeature({
   name: 'time-api',
+  needs: ['time'],
+  helpTopic: 'Node',
   verbs: { time: () => import('./cli.ts') },
   otherNames: { clock: 'time', date: 'time' },
   routes: () => import('./routes.ts'),

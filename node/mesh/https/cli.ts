@@ -5,7 +5,7 @@ import { renewCertificates, showHttps, type HttpsDocument } from './routes.ts'
 
 export const register: Register = (program, io) => {
   const https = program.command('https').description('show and renew the certificates of this node')
-  examples(https.helpGroup('Upkeep'), 'kairos https status')
+  examples(https, 'kairos https status')
   routeVerb(https, io, showHttps, {
     name: 'status',
     description: 'show the public address, and when each certificate expires',

@@ -8,12 +8,14 @@ export const isSecureAddress = (address: string): boolean => /\/(wss|tls(\/sni\/
 export const https = defineFeature<Https>({
   name: 'https',
   secretStores: ['https'],
+  helpTopic: 'Upkeep',
   verbs: { https: () => import('./cli.ts') },
   errors: ERRORS,
   routes: () => import('./routes.ts'),
   config: () => import('./config.ts'),
   queries: {
     https: {
+      need: ['folder.sync'],
       columns: [
         ['ORIGIN', 32, (row) => row.at('origin').text()],
         ['WEBSOCKET', 0, (row) => row.at('address').text()],

@@ -1,15 +1,17 @@
 import { defineFeature } from '../../base/host/feature.ts'
+import { both, NOBODY } from '../../base/host/member-limit.ts'
 import { ERRORS } from './errors.ts'
 import { QUERIES } from './queries.ts'
 
 /** Who belongs to the mesh: certificates, and the tickets by which others come in. */
 export const membership = defineFeature({
   name: 'membership',
+  helpTopic: 'Setup',
   verbs: {
     init: () => import('./cli-init.ts'),
     genesis: () => import('./cli-genesis.ts'),
-    join: () => import('./cli-join.ts'),
     invite: () => import('./cli-invite.ts'),
+    join: () => import('./cli-join.ts'),
   },
   otherNames: {
     'member add': 'invite',
@@ -20,4 +22,5 @@ export const membership = defineFeature({
   events: ['peer.revoked'],
   queries: QUERIES,
   service: () => import('./handlers.ts'),
+  limits: { streams: { '/kairos/guest/1.0.0': both(NOBODY) } },
 })

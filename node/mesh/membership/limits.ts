@@ -1,60 +1,22 @@
 import { MAX_ALLOW_BYTES, type Member, type Role } from '../../../protocols/admission/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import { requireRight, SIGNAL_WRITERS } from '../../base/host/member-limit.ts'
+import { declaredLimits } from '../../base/host/catalog.ts'
+import { requireRight } from '../../base/host/member-limit.ts'
 import type { Authorizer } from '../../base/http/dispatcher.ts'
 import { parseRights, rightText } from '../../base/http/right-list.ts'
 import { ALL_RESOURCES, type OtherNeed, type Resource } from '../../base/http/rights.ts'
-
-interface LimitAction {
-  /** Peers can check a prefix only if each request or message names what it is about. */
-  takesPrefix?: true
-  /** The action also covers what the node knows by itself, so only its peers refuse it. */
-  isAlsoLocal?: true
-  /** The actions that allow a call of the node's own API, if the action is not the only one. */
-  allowedBy?: readonly string[]
-}
-
-/** The actions that a ticket can allow. `node/mesh/network/limit-rules.ts` says what each of them opens. */
-export const LIMIT_ACTIONS: ReadonlyMap<string, LimitAction> = new Map<string, LimitAction>([
-  ['agent.read', { isAlsoLocal: true }],
-  ['alert.read', { isAlsoLocal: true }],
-  ['chain.read', { isAlsoLocal: true }],
-  ['coherence.read', { isAlsoLocal: true }],
-  ['content.add', {}],
-  ['content.read', {}],
-  ['folder.sync', { takesPrefix: true }],
-  ['job.read', { isAlsoLocal: true }],
-  ['journal.read', { isAlsoLocal: true }],
-  ['kv.read', { takesPrefix: true }],
-  ['kv.write', { takesPrefix: true }],
-  ['learn.read', { isAlsoLocal: true }],
-  ['model.read', {}],
-  ['model.use', { takesPrefix: true }],
-  ['name.read', {}],
-  ['name.set', { takesPrefix: true }],
-  ['pin.read', {}],
-  ['pin.write', {}],
-  ['readings.read', { takesPrefix: true }],
-  ['reg.read', { allowedBy: ['reg.read', 'reg.write'] }],
-  ['reg.write', {}],
-  ['signal.keep', { takesPrefix: true }],
-  ['signal.push', { takesPrefix: true, allowedBy: SIGNAL_WRITERS.toReversed() }],
-  ['signal.read', { allowedBy: ['signal.read', ...SIGNAL_WRITERS] }],
-  ['signal.write', { takesPrefix: true, allowedBy: SIGNAL_WRITERS }],
-  ['status.read', { isAlsoLocal: true }],
-  ['tally.add', {}],
-  ['topic.pub', { takesPrefix: true }],
-  ['topic.sub', {}],
-])
 
 /** Checks the rights of `kairos invite --allow`. @throws {CodedError} E_INVALID_INPUT */
 export function parseLimit(role: Role, texts: readonly string[]): string[] {
   if (role !== 'light') throw invalid(`only a light node can be limited, not a ${role} node`, 'add --role light')
   const rights = parseRights(texts)
   for (const { action, prefix } of rights) {
-    const known = LIMIT_ACTIONS.get(action)
+    const known = declaredLimits('actions').get(action)
     if (known === undefined)
-      throw invalid(`a ticket cannot allow ${action}`, `the actions are ${[...LIMIT_ACTIONS.keys()].join(', ')}`)
+      throw invalid(
+        `a ticket cannot allow ${action}`,
+        `the actions are ${[...declaredLimits('actions').keys()].toSorted().join(', ')}`,
+      )
     if (prefix !== '' && known.takesPrefix !== true)
       throw invalid(`other nodes cannot enforce a prefix for ${action}`, `write ${action} alone to allow it everywhere`)
   }
@@ -75,7 +37,7 @@ export function explainLimit(self: Member): Authorizer {
     if (action === undefined) return
     const given = resources?.(params) ?? [ALL_RESOURCES]
     const check = (one: string, resource?: Resource): void => {
-      const known = LIMIT_ACTIONS.get(one)
+      const known = declaredLimits('actions').get(one)
       if (known !== undefined && known.isAlsoLocal !== true)
         requireRight(self.allow, known.allowedBy ?? [one], resource)
     }

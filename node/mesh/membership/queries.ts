@@ -1,10 +1,14 @@
 import type { QueryDeclaration } from '../../base/host/query-topic.ts'
+import { EVERYBODY } from '../../base/host/member-limit.ts'
 
 export const QUERIES: Record<string, QueryDeclaration> = {
   issuers: {
+    // A node needs this to check the certificates of its peers.
+    need: EVERYBODY,
     columns: [['GRANTED THE RIGHT ISSUE', 0, (issuer) => issuer.at('peerId').text()]],
   },
   roster: {
+    need: EVERYBODY,
     columns: [
       ['PEER', 52, (entry) => entry.at('peerId').text()],
       ['STATUS', 7, (entry) => entry.at('status').text()],
@@ -22,5 +26,5 @@ export const QUERIES: Record<string, QueryDeclaration> = {
       ['NAME', 0, (entry) => entry.at('name').text()],
     ],
   },
-  revocations: { columns: [['REVOKED', 0, (revoked) => revoked.at('peerId').text()]] },
+  revocations: { need: EVERYBODY, columns: [['REVOKED', 0, (revoked) => revoked.at('peerId').text()]] },
 }

@@ -1,10 +1,12 @@
 import { defineFeature } from '../../base/host/feature.ts'
+import { both, EVERYBODY, NOBODY, served } from '../../base/host/member-limit.ts'
 import { ERRORS } from './errors.ts'
 import { QUERIES } from './queries.ts'
 
 /** The peers that a node is connected to. */
 export const network = defineFeature({
   name: 'network',
+  helpTopic: 'Members',
   verbs: { peer: () => import('./cli.ts') },
   otherNames: {
     swarm: 'peers',
@@ -22,4 +24,21 @@ export const network = defineFeature({
   eventRights: { 'peer.connected': { action: 'status.read' }, 'peer.disconnected': { action: 'status.read' } },
   queries: QUERIES,
   service: () => import('./handlers.ts'),
+  limits: {
+    streams: {
+      '/ipfs/id/1.0.0': both(EVERYBODY),
+      '/ipfs/id/push/1.0.0': both(EVERYBODY),
+      '/ipfs/ping/1.0.0': both(EVERYBODY),
+      '/libp2p/circuit/relay/0.2.0/hop': served(EVERYBODY),
+      '/libp2p/circuit/relay/0.2.0/stop': { from: NOBODY, to: EVERYBODY },
+      '/libp2p/dcutr': both(EVERYBODY),
+      '/kairos/status/1.0.0': both(EVERYBODY),
+      '/kairos/reach/1.0.0': both(EVERYBODY),
+      // The rules for gossip topics and DHT messages decide on each message of these.
+      '/meshsub/1.0.0': both(EVERYBODY),
+      '/meshsub/1.1.0': both(EVERYBODY),
+      '/meshsub/1.2.0': both(EVERYBODY),
+      '/kairos/MESH/kad/1.0.0': served(EVERYBODY),
+    },
+  },
 })

@@ -9,7 +9,6 @@ export { createAuthorLookup, type AuthorLookup } from './gossip/author-lookup.ts
 export { delaySending, wasClosedInOrder } from './patches/connection-parts.ts'
 export type { DhtNamespace } from './dht/dht-datastore.ts'
 export { encrypterOf } from './transport/encrypter.ts'
-export { QUERY_RULES } from './limit-rules.ts'
 export { MAX_STREAM_WINDOW_BYTES } from './limits.ts'
 export { isAnswering } from './connections/liveness.ts'
 export { peerIdOf } from './operations.ts'

@@ -2,6 +2,7 @@ import type { QueryDeclaration } from '../../base/host/query-topic.ts'
 
 export const QUERIES: Record<string, QueryDeclaration> = {
   peers: {
+    need: ['status.read'],
     columns: [
       ['PEER', 53, (peer) => peer.at('peerId').text()],
       ['ITS NAME', 12, (peer) => peer.at('name').text()],

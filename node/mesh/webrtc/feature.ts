@@ -1,5 +1,6 @@
 import { denied, invalid, unreachable } from '../../base/host/error-kinds.ts'
 import { defineFeature } from '../../base/host/feature.ts'
+import { both, EVERYBODY, served } from '../../base/host/member-limit.ts'
 
 /** Lets browsers reach a hidden node without a relay (docs/operate/network.md, "WebRTC"). */
 export const webrtc = defineFeature({
@@ -11,4 +12,5 @@ export const webrtc = defineFeature({
   },
   config: () => import('./config.ts'),
   service: () => import('./service.ts'),
+  limits: { streams: { '/kairos/webrtc/1.0.0': both(EVERYBODY), '/kairos/stun/1.0.0': served(EVERYBODY) } },
 })

@@ -3,6 +3,7 @@ import { defineFeature } from '../../base/host/feature.ts'
 /** The process: running and stopping it, its configuration, its key and its log. */
 export const admin = defineFeature({
   name: 'admin',
+  helpTopic: 'Node',
   verbs: {
     stop: () => import('./cli-stop.ts'),
     service: () => import('./cli-service.ts'),

@@ -5,6 +5,8 @@ import type { Alerts } from './types.ts'
 /** Watches the node and the mesh, and tells of what has gone wrong. Its name is that of its configuration. */
 export const alerts = defineFeature<Alerts>({
   name: 'watch',
+  needs: ['signals', 'channels'],
+  helpTopic: 'Diagnostics',
   verbs: { alert: () => import('./cli.ts') },
   routes: () => import('./routes.ts'),
   config: () => import('./config.ts'),
@@ -13,6 +15,7 @@ export const alerts = defineFeature<Alerts>({
   eventRights: { alert: { action: 'alert.read' } },
   queries: {
     alerts: {
+      need: ['alert.read'],
       columns: [
         ['STATE', 8, (alert) => alert.at('state').text()],
         ['ALERT', 24, (alert) => alert.at('id').text()],
@@ -28,4 +31,5 @@ export const alerts = defineFeature<Alerts>({
     afterMs: 30_000,
     isNeeded: (node) => hasStoredState(node, 'alert-settings'),
   },
+  limits: { actions: { 'alert.read': { isAlsoLocal: true } } },
 })

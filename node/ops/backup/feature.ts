@@ -5,6 +5,7 @@ import { ERRORS } from './errors.ts'
 export const backup = defineFeature({
   name: 'backup',
   roles: ['full'],
+  helpTopic: 'Node',
   verbs: { backup: () => import('./cli-backup.ts'), restore: () => import('./cli-restore.ts') },
   otherNames: {
     'snapshot save': 'backup -o FILE',

@@ -12,7 +12,7 @@ import type { ChannelRow, Destination } from './routes.ts'
 type AddFlags = Partial<Record<Destination['kind'], string>> & Omit<Destination, 'kind' | 'url'> & { replace?: true }
 
 export const register: Register = (program, io) => {
-  const channel = program.command('channel').helpGroup('Diagnostics').description('manage notification channels')
+  const channel = program.command('channel').description('manage notification channels')
   examples(channel, 'kairos channel add ops --webhook https://hooks.example/x', 'kairos channel ls')
   registerAdd(channel, io)
   routeVerb(channel, io, listChannels, {

@@ -15,7 +15,7 @@ const FAULTS: Record<FaultKind, { description: string; by?: string }> = {
 }
 
 export const register: Register = (program, io) => {
-  const chaos = program.command('chaos').helpGroup('Upkeep').description('rehearse a fault; it needs chaos.enabled')
+  const chaos = program.command('chaos').description('rehearse a fault; it needs chaos.enabled')
   examples(chaos, 'kairos chaos isolate --for 60s', 'kairos chaos delay --by 300ms --for 2m')
   for (const kind of Object.keys(FAULTS) as FaultKind[]) {
     const { description, by } = FAULTS[kind]

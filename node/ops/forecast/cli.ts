@@ -19,7 +19,6 @@ interface Flags extends RecordingFlags {
 export const register: Register = (program, io) => {
   const command = program
     .command('forecast')
-    .helpGroup('Coherence')
     .description('forecast a signal, coherence, disk use or a file')
     .argument('[what]', 'a signal, coherence, disk, or a CSV, NDJSON or EDF file; without it, the series are listed')
     .option('--for <duration>', 'how far ahead; by default an hour, or as far as the history allows', durationArgument)

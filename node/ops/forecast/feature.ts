@@ -4,6 +4,8 @@ import { ERRORS } from './errors.ts'
 /** Forecasts of the series that a node watches, and of recordings. */
 export const forecast = defineFeature({
   name: 'forecast',
+  needs: ['watch'],
+  helpTopic: 'Coherence',
   verbs: { forecast: () => import('./cli.ts') },
   errors: ERRORS,
   routes: () => import('./routes.ts'),

@@ -34,7 +34,6 @@ interface Answer {
 export const register: Register = (program, io) => {
   const stable = program
     .command('stable')
-    .helpGroup('Upkeep')
     .description('ask whether the mesh is stable, or whether a node can be stopped')
   examples(stable, 'kairos stable', 'kairos stable --without alpha-2 --wait', 'kairos stable -o stable.proof')
   const check = defaultVerb(stable, 'check')

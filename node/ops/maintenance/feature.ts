@@ -5,6 +5,8 @@ import type { Stability } from './types.ts'
 /** Says whether the mesh is stable, and whether a node can be stopped safely (docs/operate/upkeep.md). */
 export const stable = defineFeature<Stability>({
   name: 'stable',
+  needs: ['watch'],
+  helpTopic: 'Upkeep',
   verbs: { stable: () => import('./cli.ts') },
   otherNames: { 'ok-to-stop': 'stable --without NODE' },
   errors: {
@@ -13,6 +15,7 @@ export const stable = defineFeature<Stability>({
   },
   queries: {
     stable: {
+      need: ['status.read'],
       columns: [
         ['CELL', 12, (row) => row.at('cell').text()],
         ['STABLE', 0, (row) => row.at('isStable').flag('yes', 'no')],

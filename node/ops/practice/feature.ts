@@ -25,7 +25,9 @@ export const suggestions = defineFeature({
 /** Reminds a person to practise, at a time of day in their own time zone (docs/features/practice.md). */
 export const reminders = defineFeature({
   name: 'reminders',
+  needs: ['channels'],
   roles: ['full', 'light'],
+  helpTopic: 'Coherence',
   verbs: { practice: () => import('./reminders/cli.ts') },
   errors: { E_NO_REMINDER: refused('There is no reminder with this id.', 404) },
   events: ['reminder'],

@@ -1,7 +1,6 @@
 import { createQueryHandler } from '../../../protocols/query/index.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import { NOBODY, requireRight } from '../../base/host/member-limit.ts'
-import { QUERY_RULES } from '../../mesh/network/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { serve } from '../../base/http/serve.ts'
 import { queryMesh, type QueryTarget } from './routes.ts'
@@ -14,7 +13,7 @@ export function create(node: Pick<NodeContext, 'membership' | 'network' | 'opera
     libp2p: node.network.libp2p,
     topics: Object.keys(declaredTable('queries')),
     serve(what, params, signal, peer) {
-      requireRight(node.membership.limitOf(peer), QUERY_RULES[what] ?? NOBODY)
+      requireRight(node.membership.limitOf(peer), declaredTable('queries')[what]?.need ?? NOBODY)
       return operations.answersOf(what, params, { peer, signal })
     },
     log: node.log.forComponent('kairos:query'),

@@ -4,6 +4,7 @@ import { QUERIES } from './queries.ts'
 /** How a node is: health, metrics, events, and what `doctor` finds. */
 export const status = defineFeature({
   name: 'status',
+  helpTopic: 'Diagnostics',
   verbs: {
     status: () => import('./cli-status.ts'),
     id: () => import('./cli-id.ts'),
@@ -25,4 +26,5 @@ export const status = defineFeature({
   eventRights: { node: { action: 'status.read' } },
   queries: QUERIES,
   service: () => import('./handlers.ts'),
+  limits: { actions: { 'status.read': { isAlsoLocal: true } } },
 })

@@ -2,6 +2,7 @@ import type { QueryDeclaration } from '../../base/host/query-topic.ts'
 
 export const QUERIES: Record<string, QueryDeclaration> = {
   status: {
+    need: ['status.read'],
     columns: [
       ['ROLE', 8, (status) => status.at('role').text()],
       ['CELL', 10, (status) => status.at('cell').text()],

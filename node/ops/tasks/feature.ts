@@ -4,6 +4,7 @@ import { defineFeature } from '../../base/host/feature.ts'
 /** Shows and starts the node's periodic work (docs/operate/upkeep.md). */
 export const tasks = defineFeature({
   name: 'tasks',
+  helpTopic: 'Upkeep',
   verbs: { task: () => import('./cli.ts') },
   errors: { E_TASK_UNKNOWN: invalid('The node runs no task of that name.', 404) },
   routes: () => import('./routes.ts'),

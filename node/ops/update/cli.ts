@@ -37,10 +37,7 @@ interface ApplyFlags {
 }
 
 export const register: Register = (program, io) => {
-  const update = program
-    .command('update')
-    .helpGroup('Upkeep')
-    .description('install a signed release on one node at a time')
+  const update = program.command('update').description('install a signed release on one node at a time')
   examples(update, 'kairos update trust root.json', 'kairos update apply CID', 'kairos update status')
   registerTrust(update, io)
   registerApply(update, io)

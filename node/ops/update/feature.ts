@@ -5,6 +5,8 @@ import { hasUpdates } from './places.ts'
 /** Installs signed releases on one node at a time, and goes back if a node does not return (docs/features/updates.md). */
 export const update = defineFeature({
   name: 'update',
+  needs: ['stable'],
+  helpTopic: 'Upkeep',
   verbs: { update: () => import('./cli.ts') },
   otherNames: { upgrade: 'update apply CID' },
   errors: {
@@ -23,6 +25,7 @@ export const update = defineFeature({
   events: ['update'],
   queries: {
     update: {
+      need: ['status.read'],
       columns: [
         ['VERSION', 12, (row) => row.at('version').text()],
         ['UPDATE', 12, (row) => row.at('state').text()],

@@ -1,12 +1,15 @@
 import { phaseTopic } from '../../../protocols/phase/constants.ts'
 import { summaryTopics } from '../../../protocols/summary/topics.ts'
 import { defineFeature } from '../../base/host/feature.ts'
+import { EVERYBODY, NOBODY, served, SIGNAL_WRITERS } from '../../base/host/member-limit.ts'
 import { ERRORS } from './errors.ts'
 import { QUERIES } from './queries.ts'
 
 /** The phase-locking value of this node's signal, and of the mesh. */
 export const coherence = defineFeature({
   name: 'coherence',
+  needs: ['time', 'chain'],
+  helpTopic: 'Coherence',
   verbs: { coherence: () => import('./cli.ts') },
   errors: ERRORS,
   routes: () => import('./routes.ts'),
@@ -21,4 +24,15 @@ export const coherence = defineFeature({
   manualGossip: (meshId, cell) => Object.values(summaryTopics(meshId, cell)),
   early: () => import('./reporting.ts'),
   service: () => import('./handlers.ts'),
+  limits: {
+    actions: { 'coherence.read': { isAlsoLocal: true } },
+    streams: { '/kairos/phases/1.0.0': served(SIGNAL_WRITERS) },
+    gossip: {
+      // Every member finds the reports and summaries in the chain anyway.
+      '/kairos/phase/1/': { hear: EVERYBODY, publish: SIGNAL_WRITERS },
+      '/kairos/summary/1/': { hear: EVERYBODY, publish: NOBODY },
+      '/kairos/cell-reports/1/': { hear: NOBODY, publish: SIGNAL_WRITERS },
+      '/kairos/cell-signing/1/': { hear: NOBODY, publish: NOBODY },
+    },
+  },
 })

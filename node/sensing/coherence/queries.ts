@@ -6,6 +6,7 @@ const own = (document: PeerValue): string =>
 
 export const QUERIES: Record<string, QueryDeclaration> = {
   coherence: {
+    need: ['coherence.read'],
     params: ['history'],
     columns: [
       ['|T|²', 6, (document) => document.at(own(document), 'magnitudeSquared').number(3)],

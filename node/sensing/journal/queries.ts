@@ -1,7 +1,9 @@
 import type { QueryDeclaration } from '../../base/host/query-topic.ts'
+import { EVERYBODY } from '../../base/host/member-limit.ts'
 
 export const QUERIES: Record<string, QueryDeclaration> = {
   journal: {
+    need: ['journal.read'],
     columns: [
       ['ENTRIES', 10, (journal) => journal.at('size').text()],
       ['FROM', 25, (journal) => journal.at('from').text()],
@@ -18,6 +20,8 @@ export const QUERIES: Record<string, QueryDeclaration> = {
     ],
   },
   witnesses: {
+    // Every light node of a large mesh visits witnesses.
+    need: EVERYBODY,
     inLargeMesh: 'known',
     columns: [
       ['WITNESS', 12, (witness) => witness.at('name').text()],
@@ -26,6 +30,7 @@ export const QUERIES: Record<string, QueryDeclaration> = {
     ],
   },
   witness: {
+    need: ['journal.read'],
     columns: [
       ['JOURNAL OF', 12, (journal) => journal.at('name').text()],
       ['ENTRIES', 10, (journal) => journal.at('size').text()],

@@ -6,6 +6,7 @@ import type { Readings } from './types.ts'
 /** The kept readings of signals: each site's backlog, and the signed Parquet files that its cell holds. */
 export const readings = defineFeature<Readings>({
   name: 'readings',
+  needs: ['names'],
   roles: ['full', 'light'],
   subcommands: { signal: () => import('./cli.ts') },
   routes: () => import('./read-routes.ts'),
@@ -14,6 +15,7 @@ export const readings = defineFeature<Readings>({
   errors: ERRORS,
   queries: {
     readings: {
+      need: ['readings.read'],
       columns: [
         ['SIGNAL', 24, (row) => row.at('signal').text()],
         ['SITE', 52, (row) => row.at('site').text()],
@@ -21,6 +23,7 @@ export const readings = defineFeature<Readings>({
       ],
     },
     backlog: {
+      need: ['readings.read', 'signal.keep'],
       columns: [
         ['SIGNAL', 24, (row) => row.at('signal').text()],
         ['READINGS', 10, (row) => row.at('readings').text()],
@@ -30,6 +33,10 @@ export const readings = defineFeature<Readings>({
   },
   service: () => import('./service.ts'),
   onDemand: { paths: ['/api/v1/readings'], maps: ['readings'], isNeeded },
+  limits: {
+    actions: { 'readings.read': { takesPrefix: true }, 'signal.keep': { takesPrefix: true } },
+    streams: { '/kairos/readings/1.0.0': { from: ['readings.read', 'signal.keep'], to: ['signal.keep'] } },
+  },
 })
 
 async function isNeeded(node: NodeContext): Promise<boolean> {

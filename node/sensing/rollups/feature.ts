@@ -12,6 +12,7 @@ export interface SlotRollups {
 /** Summarises past coherence and signals by the minute and by the hour (docs/operate/upkeep.md). */
 export const rollups = defineFeature<SlotRollups>({
   name: 'rollups',
+  helpTopic: 'Upkeep',
   verbs: { rollup: () => import('./cli.ts') },
   routes: () => import('./routes.ts'),
   service: () => import('./service.ts'),

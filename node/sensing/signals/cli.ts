@@ -30,10 +30,7 @@ type AddFlags = Omit<SignalSettings, 'name'> &
 type ShowFlags = { reference?: string; from?: number; to?: number; watch?: true; every: number }
 
 export const register: Register = (program, io) => {
-  const signal = program
-    .command('signal')
-    .description('add sensors, and compare their signals between sites')
-    .helpGroup('Coherence')
+  const signal = program.command('signal').description('add sensors, and compare their signals between sites')
   examples(signal, 'kairos signal ls', 'kairos signal add heat --push --level', 'kairos signal heat')
   const displaced = yieldToSignalNames(program, signal)
   registerShow(signal, io, displaced)

@@ -1,5 +1,6 @@
 import { cellSignalsTopic } from '../../../protocols/signals/topics.ts'
 import { defineFeature } from '../../base/host/feature.ts'
+import { NOBODY, SIGNAL_WRITERS, type NameReader } from '../../base/host/member-limit.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { ERRORS } from './errors.ts'
 import type { Signals } from './types.ts'
@@ -10,8 +11,10 @@ export const oscillatorsTopic = (meshId: string): string => `/kairos/oscillators
 /** Named signals, which the sites of a mesh compare on shared slots of time. */
 export const signals = defineFeature<Signals>({
   name: 'signals',
+  wants: ['readings'],
   secretStores: ['signals'],
   roles: ['full', 'light'],
+  helpTopic: 'Coherence',
   verbs: { signal: () => import('./cli.ts') },
   routes: () => import('./routes.ts'),
   errors: ERRORS,
@@ -24,10 +27,33 @@ export const signals = defineFeature<Signals>({
   manualGossip: (meshId, cell) => [cellSignalsTopic(meshId, cell)],
   service: () => import('./service.ts'),
   onDemand: { paths: ['/api/v1/signals', '/api/v2/write', '/write'], openPaths: ['/api/v2/write', '/write'], isNeeded },
+  limits: {
+    actions: {
+      'signal.push': { takesPrefix: true, allowedBy: SIGNAL_WRITERS.toReversed() },
+      'signal.read': { allowedBy: ['signal.read', ...SIGNAL_WRITERS] },
+      'signal.write': { takesPrefix: true, allowedBy: SIGNAL_WRITERS },
+    },
+    gossip: {
+      '/kairos/signals/1/': { hear: ['signal.read'], publish: SIGNAL_WRITERS, namesIn: signalsIn },
+      '/kairos/oscillators/1/': { hear: ['signal.read'], publish: SIGNAL_WRITERS, namesIn: oscillatorsIn },
+      '/kairos/cell-signals/1/': { hear: NOBODY, publish: SIGNAL_WRITERS, namesIn: signalsIn },
+    },
+  },
 })
 
 async function isNeeded(node: NodeContext): Promise<boolean> {
   if (node.config.signal.source !== 'none') return true
   for await (const _ of node.store('signals').keys({ limit: 1 })) return true
   return false
+}
+
+/** The signal `default` comes from the configuration, so it needs no prefix. */
+async function signalsIn(): Promise<NameReader> {
+  const { signalsCodec } = await import('../../../protocols/signals/index.ts')
+  return (data) => signalsCodec.decode(data).signals.flatMap(({ name }) => (name === 'default' ? [] : name))
+}
+
+async function oscillatorsIn(): Promise<NameReader> {
+  const { oscillatorsCodec } = await import('../../../protocols/oscillators/index.ts')
+  return (data) => oscillatorsCodec.decode(data).oscillators.map(({ name }) => name)
 }

@@ -15,10 +15,11 @@ const PATHS = ['/v3/', '/version$', '/health$']
  */
 export const etcd = defineFeature<CellTls>({
   name: 'etcd',
+  needs: ['kv', 'tokens'],
   roles: ['full', 'light'],
   config: () => import('./config.ts'),
   routes: () => import('./routes.ts'),
-  queries: { etcd: { columns: [['ADDRESS', 0, (row) => row.at('url').text()]] } },
+  queries: { etcd: { need: ['kv.read', 'kv.write'], columns: [['ADDRESS', 0, (row) => row.at('url').text()]] } },
   service: () => import('./service.ts'),
   onDemand: { paths: PATHS, openPaths: PATHS, isNeeded: (_, config: EtcdConfig) => config.port !== undefined },
   takesOver: 'http2',

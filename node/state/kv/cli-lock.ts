@@ -22,7 +22,6 @@ export const register: Register = (program, io) => {
   const command = program
     .command('lock <name> [command...]')
     .description('run a command while holding a lock of the cell; without a command, hold it until interrupted')
-    .helpGroup('State')
     .option('--ttl <duration>', 'how long the lock outlasts a holder that has died; 15s by default', durationArgument)
     .action(async (name: string, words: string[], { ttl = DEFAULT_TTL_SECONDS }: { ttl?: number }) => {
       if (name === '') throw new CodedError('E_USAGE', 'the name of the lock is empty')

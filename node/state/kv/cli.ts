@@ -32,7 +32,7 @@ interface Conditions {
 }
 
 export const register: Register = (program, io) => {
-  const kv = program.command('kv').description('keep keys and values that the cell agrees on').helpGroup('State')
+  const kv = program.command('kv').description('keep keys and values that the cell agrees on')
   examples(kv, 'kairos kv set app/mode fast', 'kairos kv get app/mode', 'kairos kv watch app/')
   registerPut(kv, io)
   registerGet(kv, io)

@@ -1,11 +1,14 @@
 import { defineFeature } from '../../base/host/feature.ts'
+import { served } from '../../base/host/member-limit.ts'
 import { ERRORS } from './errors.ts'
 import type { KeyService } from './types.ts'
 
 /** Keys and values that a cell agrees on, with etcd's model. */
 export const kv = defineFeature<KeyService>({
   name: 'kv',
+  needs: ['names', 'schemas'],
   roles: ['full', 'light'],
+  helpTopic: 'State',
   verbs: { kv: () => import('./cli.ts'), lock: () => import('./cli-lock.ts') },
   otherNames: {
     put: 'kv set KEY VALUE',
@@ -25,6 +28,7 @@ export const kv = defineFeature<KeyService>({
   commands: () => import('./commands.ts'),
   queries: {
     kv: {
+      need: ['kv.read', 'kv.write'],
       columns: [
         ['REVISION', 16, (row) => row.at('revision').text()],
         ['KEYS', 0, (row) => row.at('keys').text()],
@@ -33,4 +37,8 @@ export const kv = defineFeature<KeyService>({
   },
   service: () => import('./service.ts'),
   onDemand: { paths: ['/api/v1/kv/'], maps: ['kv'] },
+  limits: {
+    actions: { 'kv.read': { takesPrefix: true }, 'kv.write': { takesPrefix: true } },
+    streams: { '/kairos/kv/1.0.0': served(['kv.read', 'kv.write']) },
+  },
 })

@@ -4,7 +4,7 @@ import { humanSize, table } from '../../base/cli/text.ts'
 import { createSpace, listSpaces, removeSpace, type SpaceDocument } from './routes.ts'
 
 export const register: Register = (program, io) => {
-  const space = program.command('space').helpGroup('State').description('manage the spaces that hold registers')
+  const space = program.command('space').description('manage the spaces that hold registers')
   examples(space, 'kairos space create crew', 'kairos space ls')
   routeVerb(space, io, createSpace, {
     name: 'create',

@@ -12,10 +12,7 @@ import * as routes from './routes.ts'
 const WAS = { was: { value: 'version' } }
 
 export const register: Register = (program, io) => {
-  const reg = program
-    .command('reg')
-    .helpGroup('State')
-    .description('read and write registers, which span cells and accept writes offline')
+  const reg = program.command('reg').description('read and write registers, which span cells and accept writes offline')
   examples(reg, 'kairos reg set crew/plan north', 'kairos reg get crew/plan')
   routeVerb(reg, io, routes.setRegister, {
     name: 'set',

@@ -8,7 +8,9 @@ export const USED_KEY = 'used'
 /** Values that several cells write, also offline. Concurrent writes stay visible until somebody resolves them. */
 export const registers = defineFeature({
   name: 'registers',
+  needs: ['schemas'],
   roles: ['full', 'light'],
+  helpTopic: 'State',
   verbs: { space: () => import('./cli-space.ts'), reg: () => import('./cli.ts') },
   errors: ERRORS,
   routes: () => import('./routes.ts'),
@@ -18,5 +20,13 @@ export const registers = defineFeature({
     paths: ['/api/v1/registers', '/api/v1/spaces'],
     hasDormantGossip: true,
     isNeeded: (node) => node.store('registers').has(USED_KEY),
+  },
+  limits: {
+    actions: { 'reg.read': { allowedBy: ['reg.read', 'reg.write'] }, 'reg.write': {} },
+    streams: {
+      // A node that pulls from a replica takes over its writes.
+      '/kairos/registers/1.0.0': { from: ['reg.read', 'reg.write'], to: ['reg.write'] },
+    },
+    gossip: { '/kairos/registers/1/': { hear: ['reg.read', 'reg.write'], publish: ['reg.write'] } },
   },
 })

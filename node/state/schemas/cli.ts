@@ -17,7 +17,6 @@ const MAX_FILE_BYTES = 1_048_576
 export const register: Register = (program, io) => {
   const schema = program
     .command('schema')
-    .helpGroup('State')
     .description('manage the JSON Schemas that keys, registers and messages must match')
   examples(schema, 'kairos schema add order order.json --bind kv:orders/', 'kairos schema ls')
   registerAdd(schema, io)

@@ -6,12 +6,14 @@ import type { Schemas } from './types.ts'
 export const schemas = defineFeature<Schemas>({
   name: 'schemas',
   roles: ['full', 'light'],
+  helpTopic: 'State',
   verbs: { schema: () => import('./cli.ts') },
   errors: ERRORS,
   routes: () => import('./routes.ts'),
   commands: () => import('./commands.ts'),
   queries: {
     schemas: {
+      need: ['reg.read', 'reg.write'],
       columns: [
         ['BOUND TO', 32, (row) => row.at('target').text()],
         ['SCHEMA', 0, (row) => row.at('name').text()],

@@ -7,7 +7,7 @@ import { EXIT } from '../../base/host/error-kinds.ts'
 import { checkPolicy, MAX_POLICY_BYTES, setPolicy, showPolicy } from './routes.ts'
 
 export const register: Register = (program, io) => {
-  const policy = program.command('policy').description('forbid calls, whatever a token allows').helpGroup('Members')
+  const policy = program.command('policy').description('forbid calls, whatever a token allows')
   examples(policy, 'kairos policy set rules.cedar', 'kairos policy check shop name.set prod')
   const set = policy
     .command('set <file>')

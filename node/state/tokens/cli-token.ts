@@ -24,7 +24,7 @@ interface CreateOptions {
 }
 
 export const register: Register = (program, io) => {
-  const token = program.command('token').description('give programs limited access to the cell').helpGroup('Members')
+  const token = program.command('token').description('give programs limited access to the cell')
   examples(token, 'kairos token create shop --allow name.set:shop- --for 1h', 'kairos token ls')
   registerCreate(token, io)
   registerNarrow(token, io)

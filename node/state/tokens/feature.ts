@@ -1,4 +1,5 @@
 import { defineFeature } from '../../base/host/feature.ts'
+import { EVERYBODY } from '../../base/host/member-limit.ts'
 import { ERRORS } from './errors.ts'
 import type { Tokens } from './types.ts'
 
@@ -6,13 +7,20 @@ import type { Tokens } from './types.ts'
 export const tokens = defineFeature<Tokens>({
   name: 'tokens',
   roles: ['full', 'light'],
+  helpTopic: 'Members',
   verbs: { token: () => import('./cli-token.ts'), policy: () => import('./cli-policy.ts') },
   otherNames: { 'user add': 'token create NAME --allow ACTION', 'user list': 'token ls' },
   errors: ERRORS,
   routes: () => import('./routes.ts'),
   commands: () => import('./commands.ts'),
   events: ['token', 'policy'],
-  queries: { tokens: { columns: [['STANDING', 0, (row) => row.at('standing').text()]] } },
+  queries: {
+    tokens: {
+      // A node needs this to check the tokens of its callers.
+      need: EVERYBODY,
+      columns: [['STANDING', 0, (row) => row.at('standing').text()]],
+    },
+  },
   service: () => import('./service.ts'),
   onStolen: async (node, peerId): Promise<void> => (await node.load(tokens)).endIssuedBy(peerId),
   onDemand: { paths: ['/api/v1/tokens', '/api/v1/policy'], maps: ['tokens', 'policy'] },

@@ -11,7 +11,7 @@ import { messageFor, NEWLINE, publishLines } from './lines.ts'
 import { publishMessages, subscribe } from './routes.ts'
 
 export const register: Register = (program, io) => {
-  const topic = program.command('topic').helpGroup('State').description('send messages across the mesh, at most once')
+  const topic = program.command('topic').description('send messages across the mesh, at most once')
   examples(topic, "kairos topic sub 'sensors.>'", 'kairos topic pub sensors.kitchen 21.5')
   registerPub(topic, io)
   registerSub(topic, io)

@@ -40,7 +40,10 @@ describe('the feature that docs/internals/adding-a-feature.md adds', () => {
     checkout = await Checkout.ofToday()
     for (const [path, text] of await exampleFiles()) await checkout.write(path, text)
     await checkout.change('node/features.ts', (table) =>
-      `import { notes } from './state/notes/feature.ts'\n${table}`.replace('readonly Feature[] = [', '$&\n  notes,'),
+      `import { notes } from './state/notes/feature.ts'\n${table}`.replace(
+        'OPTIONAL: readonly Feature[] = [',
+        '$&\n  notes,',
+      ),
     )
     await checkout.write('test/helpers/here.ts', await readFile(join(ROOT, 'test/helpers/here.ts'), 'utf8'))
     here = (await import(checkout.path('test/helpers/here.ts'))) as typeof here

@@ -167,10 +167,7 @@ function shareVerbs(folder: Command, io: Io): void {
 }
 
 export const register: Register = (program, io) => {
-  const folder = program
-    .command('folder')
-    .description('sync encrypted folders, with copies at other operators')
-    .helpGroup('Content')
+  const folder = program.command('folder').description('sync encrypted folders, with copies at other operators')
   examples(folder, 'kairos folder add ~/Photos --with beta --key-file photos.key', 'kairos folder status photos')
   syncVerbs(folder, io)
   statusVerb(folder, io)

@@ -1,20 +1,24 @@
 import { defineFeature } from '../../../base/host/feature.ts'
+import { NOBODY, served } from '../../../base/host/member-limit.ts'
 import type { FolderHome } from './types.ts'
 
 /** The heads and the history of the private folders whose home is this cell, and the client with which devices reach them. */
 export const folderHome = defineFeature<FolderHome>({
   name: 'folder-home',
+  needs: ['hosting'],
   roles: ['full', 'light'],
   commands: () => import('./commands.ts'),
   actions: ['folder.sync'],
   queries: {
     folders: {
+      need: ['folder.sync'],
       columns: [
         ['FOLDER', 64, (row) => row.at('id').text()],
         ['VERSION', 0, (row) => row.at('version').text()],
       ],
     },
     'hosted-folders': {
+      need: NOBODY,
       columns: [
         ['STATE', 8, (row) => row.at('state').text()],
         ['VERSION', 0, (row) => row.at('version').text()],
@@ -23,4 +27,8 @@ export const folderHome = defineFeature<FolderHome>({
   },
   service: () => import('./service.ts'),
   onDemand: { paths: [], maps: ['folders'] },
+  limits: {
+    actions: { 'folder.sync': { takesPrefix: true } },
+    streams: { '/kairos/folders/1.0.0': served(['folder.sync']) },
+  },
 })

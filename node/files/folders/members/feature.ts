@@ -7,6 +7,7 @@ export const STORE = 'folder-invitations'
 /** Connects folders with membership: `invite --folder`, and the folders that a stolen member can still open. */
 export const folderMembers: Feature<Invitations> = defineFeature<Invitations>({
   name: 'folder-members',
+  needs: ['folders'],
   roles: ['full', 'light'],
   service: () => import('./service.ts'),
   onDemand: { paths: [], isNeeded: (node) => hasStoredState(node, STORE) },

@@ -6,7 +6,7 @@ import { peerIdFromMultihash } from '@libp2p/peer-id'
 import { decode as decodeDigest } from 'multiformats/hashes/digest'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { holds, NOBODY, requireRight, type Limit } from '../../../base/host/member-limit.ts'
-import { DHT_RULES, streamRule, topicRule } from '../limit-rules.ts'
+import { DHT_RULES, namesIn, streamRule, topicRule } from '../limit-rules.ts'
 import type { NetworkMembers } from '../types.ts'
 
 type Members = Pick<NetworkMembers, 'meshId' | 'self' | 'member' | 'limitOf'>
@@ -111,7 +111,7 @@ function isAllowed({ topic, from, data }: WireMessage, carrier: Limit, members: 
     const author = members.member(peerIdFromMultihash(decodeDigest(from)))
     if (author?.allow === undefined) return author !== undefined
     const { allow } = author
-    return holds(allow, rule.publish) && (rule.namesIn?.(data) ?? []).every((name) => holds(allow, rule.publish, name))
+    return holds(allow, rule.publish) && namesIn(rule, data).every((name) => holds(allow, rule.publish, name))
   } catch {
     return false
   }

@@ -1,7 +1,9 @@
 import type { QueryDeclaration } from '../../../base/host/query-topic.ts'
+import { NOBODY } from '../../../base/host/member-limit.ts'
 
 export const QUERIES: Record<string, QueryDeclaration> = {
   practice: {
+    need: NOBODY,
     inLargeMesh: 'connected',
     columns: [
       ['PERSON', 20, (person) => person.at('name').text()],

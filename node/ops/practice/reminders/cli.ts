@@ -24,10 +24,7 @@ interface RemindFlags {
 }
 
 export const register: Register = (program, io) => {
-  const practice = program
-    .command('practice')
-    .description('set reminders to practise with a glyph')
-    .helpGroup('Coherence')
+  const practice = program.command('practice').description('set reminders to practise with a glyph')
   examples(practice, 'kairos practice remind resonance --at 21:30', 'kairos practice ls')
   registerRemind(practice, io)
   routeVerb(practice, io, listReminders, {

@@ -37,7 +37,7 @@ describe('kairos help', () => {
   it('lists a new verb under the topic that it names, or under Other', () => {
     const program = createProgram()
     useOverview(program)
-    program.command('add')
+    program.command('add').helpGroup('Content')
     program.command('mount').helpGroup('Content')
     program.command('lock').helpGroup('Keys')
     program.command('note')

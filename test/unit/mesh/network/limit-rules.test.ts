@@ -4,9 +4,10 @@ import type { PeerId } from '@libp2p/interface'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { expect } from 'chai'
 import { FEATURES } from '../../../../node/features.ts'
-import { LIMIT_ACTIONS, parseLimit } from '../../../../node/mesh/membership/limits.ts'
+import { declaredLimits, declaredTable } from '../../../../node/base/host/catalog.ts'
+import { parseLimit } from '../../../../node/mesh/membership/limits.ts'
 import { gateGossip, streamGate } from '../../../../node/mesh/network/patches/limit-gates.ts'
-import { QUERY_RULES, streamRule, topicRule } from '../../../../node/mesh/network/limit-rules.ts'
+import { loadNameReaders, streamRule, topicRule } from '../../../../node/mesh/network/limit-rules.ts'
 import { loadRoutes } from '../../../../node/app/start/api-document.ts'
 import { certificateCodec, issueCertificate, MAX_ALLOW_BYTES } from '../../../../protocols/admission/index.ts'
 import { isSigned } from '../../../../protocols/admission/certificate.ts'
@@ -34,13 +35,13 @@ describe('the rules for limited members', () => {
       ...(one.manualGossip?.(MESH, 'alpha') ?? []),
     ])
     expect(topics.filter((topic) => topicRule(topic, MESH) === undefined)).to.deep.equal([])
-    expect(QUERY_RULES).to.have.all.keys(FEATURES.flatMap(({ queries = {} }) => Object.keys(queries)))
+    expect(Object.entries(declaredTable('queries')).filter(([, { need }]) => need === undefined)).to.deep.equal([])
   })
 
   it('use only actions that tokens have', async () => {
     const actions = (await loadRoutes(FEATURES)).flatMap(({ action, otherActions = [] }) => [action, ...otherActions])
     actions.push(...FEATURES.flatMap((feature) => feature.actions ?? []))
-    expect(actions).to.include.members([...LIMIT_ACTIONS.keys()])
+    expect(actions).to.include.members([...declaredLimits('actions').keys()])
   })
 
   it('refuse a protocol without a rule in both directions, and only to limited members', () => {
@@ -53,7 +54,7 @@ describe('the rules for limited members', () => {
     }
     for (const direction of ['inbound', 'outbound']) {
       expect(pass(undefined, direction)).to.equal(true)
-      expect(() => pass([...LIMIT_ACTIONS.keys()], direction)).to.throw('do not allow /kairos/new/1.0.0')
+      expect(() => pass([...declaredLimits('actions').keys()], direction)).to.throw('do not allow /kairos/new/1.0.0')
     }
   })
 })
@@ -61,6 +62,7 @@ describe('the rules for limited members', () => {
 describe('the gossip of a limited neighbour', () => {
   let neighbour: PeerId
   let member: PeerId
+  before(loadNameReaders)
   before(async () => ([neighbour, member] = [await newPeer(), await newPeer()]))
 
   function passed(allow: string[], rpc: object) {
