@@ -5,8 +5,16 @@ import { certificateSchema, nonceSchema, peerIdSchema, reasonSchema, text, whole
 import { dropLabels } from './labels.ts'
 import { MAX_FORGOTTEN_AT_ONCE, MAX_TICKET_USES, REDEMPTION_GRACE_MS } from './limits.ts'
 import { removeMember } from './members.ts'
-import { certificateRecord, KEY, revocationRecord, textRecord, ticketRecord, type Result } from './records.ts'
-import { amendEntry, factsIn, hasRoster, united } from './roster.ts'
+import {
+  certificateRecord,
+  counterRecord,
+  KEY,
+  revocationRecord,
+  textRecord,
+  ticketRecord,
+  type Result,
+} from './records.ts'
+import { amendEntry, factsIn, hasRoster, storedOrigin, united } from './roster.ts'
 import { markSleeper } from './sleepers.ts'
 
 /**
@@ -45,7 +53,9 @@ const certificateIssue = defineCommand({
     const known = redeemed(draft, ticket, subject)
     if (known !== undefined) return known
     if (draft.has(KEY.revocation(ticket.issuer))) return { ok: false, code: 'E_TICKET_RIGHTS' }
-    if (!takeName(draft, name, subject)) return { ok: false, code: 'E_NAME_TAKEN' }
+    const keepsName = keepsNewName(draft, subject, certificate)
+    if (!keepsName && !takeName(draft, name, subject)) return { ok: false, code: 'E_NAME_TAKEN' }
+    if (!keepsName) endRenaming(draft, subject)
     const record = { certificate, issuer, issued: draft.time }
     spend(draft, ticket)
     draft.set(KEY.redemption(ticket.nonce, subject), certificateRecord, record)
@@ -54,7 +64,7 @@ const certificateIssue = defineCommand({
       const facts = factsIn(certificate, cell)
       if (facts === undefined) return {}
       const rights = facts.role === 'full' ? united(entry.rights, facts.rights) : []
-      return { ...facts, rights, certificate, status: 'active' }
+      return { ...facts, ...(keepsName && { name: entry.name }), rights, certificate, status: 'active' }
     })
     return { ok: true, certificate }
   },
@@ -116,6 +126,7 @@ export const certificateRevoke = defineCommand({
     draft.delete(KEY.certificate(peerId))
     markSleeper(draft, peerId, false)
     freeName(draft, peerId)
+    endRenaming(draft, peerId)
     return { ok: true }
   },
 })
@@ -126,13 +137,26 @@ export const CERTIFICATE_COMMANDS = [certificateIssue, certificateRevoke] as con
  * One name for each peer, one peer for each name; a new name frees the old one.
  * @returns whether the peer now has the name
  */
-function takeName(draft: Draft, name: string, peerId: string): boolean {
+export function takeName(draft: Draft, name: string, peerId: string): boolean {
   const holder = draft.get(KEY.name(name), textRecord)
   if (holder !== undefined) return holder === peerId
   freeName(draft, peerId)
   draft.set(KEY.name(name), textRecord, peerId)
   draft.set(KEY.nameOf(peerId), textRecord, name)
   return true
+}
+
+/** A renamed node still has its first name in its configuration, and asks for that when it joins again. */
+function keepsNewName(draft: Draft, peerId: string, certificate: Uint8Array): boolean {
+  if (!draft.has(KEY.renamed(peerId))) return false
+  const [{ cell }, before] = [storedOrigin(draft.tree)!, draft.get(KEY.certificate(peerId), certificateRecord)]
+  return before === undefined || factsIn(before.certificate, cell)?.name === factsIn(certificate, cell)?.name
+}
+
+function endRenaming(draft: Draft, peerId: string): void {
+  if (!draft.has(KEY.renamed(peerId))) return
+  draft.delete(KEY.renamed(peerId))
+  draft.set(KEY.namesVersion, counterRecord, draft.index)
 }
 
 function freeName(draft: Draft, peerId: string): void {

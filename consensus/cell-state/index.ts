@@ -47,6 +47,7 @@ export type {
   RevocationRecord,
 } from './records.ts'
 export { heirOf, rosterDerive, rosterGrant } from './roster-commands.ts'
+export { MAX_RENAMED, namesVersion, newNames, rosterRename } from './renaming.ts'
 export {
   entryRecord,
   hasRoster,
@@ -56,6 +57,7 @@ export {
   roster,
   rosterEntry,
   rosterKey,
+  rosterName,
   type Origin,
   type RosterEntry,
 } from './roster.ts'

@@ -71,6 +71,8 @@ export const KEY = {
   /** Escaped, since keys are ASCII. */
   name: (name: string) => `name/${encodeURIComponent(name)}`,
   nameOf: (peerId: string) => `named/${peerId}`,
+  renamed: (peerId: string) => `renamed/${peerId}`,
+  namesVersion: 'meta/names',
   label: (peerId: string, key: string) => `label/${peerId}/${key}`,
   pin: (cid: string) => `pin/${cid}`,
   /** the peer id of the seat's permanent owner */

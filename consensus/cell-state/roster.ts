@@ -64,6 +64,11 @@ export function rosterEntry(tree: Tree, origin: Origin, peerId: string): RosterE
   return readRecord(tree, KEY.roster(peerId), entryRecord) ?? derivedEntry(tree, origin, peerId)
 }
 
+/** @returns undefined until the cell stores the node's entry */
+export function rosterName(tree: Tree, peerId: string): string | undefined {
+  return readRecord(tree, KEY.roster(peerId), entryRecord)?.name
+}
+
 /** Lists all nodes of the cell, including those that have left or were revoked. */
 export function* roster(tree: Tree, origin: Origin): Generator<RosterEntry & { readonly peerId: string }> {
   const peerIds = new Set(origin.founders.map(({ peerId }) => peerId))

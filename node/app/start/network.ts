@@ -47,6 +47,7 @@ export async function startNetwork(runtime: Runtime, stored: Stored): Promise<Co
       nextSequence: sequenceOf(stored.clock),
       heads: () => ({
         ...headsOf(runtime),
+        ...(late.cell && membership.names.heads(membership.self.cell)),
         ...(stored.clock.isInDoubt && { clock: stored.clock.jumpMs > 0 ? 'ahead' : 'behind' }),
       }),
       // Until the block store is open, no provider record is dropped.

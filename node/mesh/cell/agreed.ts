@@ -13,6 +13,7 @@ import {
   requireVersion,
   rosterDerive,
   rosterGrant,
+  rosterRename,
   type Tree,
 } from '../../../consensus/cell-state/index.ts'
 import { BOX_BYTES } from './secret-box.ts'
@@ -111,6 +112,7 @@ export const COMMANDS = [
   voterLimitSet,
   rosterDerive,
   rosterGrant,
+  rosterRename,
 ]
 
 /** The cell makes a first secret only if it has none. */

@@ -12,8 +12,9 @@ import { checkAddresses } from './invite.ts'
 import { answerIssuers, issuerNetwork } from './issuer-queries.ts'
 import { explainLimit } from './limits.ts'
 import { OlderRevocations } from './older-revocations.ts'
+import { followNames, rename } from './renaming.ts'
 import { answerRoster, rosterNetwork } from './roster-queries.ts'
-import { inviteMember, type InviteDocument } from './routes.ts'
+import { inviteMember, renameMember, type InviteDocument } from './routes.ts'
 
 export function create(node: NodeContext): RunningFeature {
   const { role } = node.membership.self
@@ -28,7 +29,7 @@ export function create(node: NodeContext): RunningFeature {
       const gated = allFeatures().find((feature) => feature.tpmGate !== undefined)
       if (gated !== undefined) node.membership.tpmGate = () => gated.tpmGate!(node)
       older?.start()
-      ends = [recordExpulsions(node), watchDepartures(node)]
+      ends = [recordExpulsions(node), watchDepartures(node), await followNames(node)]
       await guests?.start()
     },
     async stop() {
@@ -42,7 +43,10 @@ export function create(node: NodeContext): RunningFeature {
         yield* older?.answer(params) ?? []
       },
     },
-    handlers: [serve(inviteMember, ({ params, signal }) => inviteWithLink(node, params, signal))],
+    handlers: [
+      serve(inviteMember, ({ params, signal }) => inviteWithLink(node, params, signal)),
+      serve(renameMember, ({ params }) => rename(node, params.peer, params.name)),
+    ],
     checks: async () => [
       await checkAddresses(node),
       ...(older?.checks() ?? []),

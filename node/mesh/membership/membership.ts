@@ -53,6 +53,7 @@ import { folded, requireFree } from './free-name.ts'
 import { mayNotInvite, readable, requireWhole } from './invitation.ts'
 import { KnownMembers } from './known-members.ts'
 import { lineageAbove } from './lineage.ts'
+import { MemberNames } from './member-names.ts'
 import type { MeshRevocations, Revoked, Taken } from './revocations.ts'
 import { TicketLedger, type LedgerStore } from './ticket-ledger.ts'
 import { orUndefined, Verifier, type ChainView, type Credentials, type PeerNetwork, type Verdict } from './verifier.ts'
@@ -106,7 +107,9 @@ const MAX_UNSETTLED = 1024
 export class Membership extends TypedEventEmitter<MembershipEvents> {
   readonly meshId: string
   readonly genesis: Genesis
+  /** Its `name` follows a renaming. */
   readonly self: Member
+  readonly names: MemberNames
   /** The peer id of the node that issued this node's certificate. A founder has none. */
   readonly inviter: string | undefined
   /** This node's own certificate. A founder has none, unless it has joined again. */
@@ -147,13 +150,16 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     this.genesis = parseGenesis(init.genesis)
     this.meshId = meshIdOf(this.genesis)
     const peerId = peerIdFromPrivateKey(init.privateKey)
-    this.self = checkChain(this.genesis, init.chain, peerId, this.#clock.now(), ANY_ROOT)
+    const certified = checkChain(this.genesis, init.chain, peerId, this.#clock.now(), ANY_ROOT)
+    this.names = new MemberNames(init.store)
+    const name = { enumerable: true, get: () => this.names.of(certified) ?? certified.name }
+    this.self = Object.defineProperty({ ...certified }, 'name', name)
     this.#fatal = init.fatal ?? (() => undefined)
     this.#ledger = new TicketLedger(init.store, this.#fatal)
     this.revocations = init.revocations
     this.#cell = init.cell
     this.#cell?.then((record) => (this.#record = record)).catch(() => undefined)
-    this.#known = new KnownMembers([...foundersOf(this.genesis), this.self], this.self.cell)
+    this.#known = new KnownMembers([...foundersOf(this.genesis), certified], this.self.cell)
     this.#awaitsNetwork = init.asksPeers === true
     if (init.loadsChain === true) this.#loading = Promise.withResolvers()
     const own = {
@@ -202,7 +208,12 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
   /** @returns the founder or admitted member with this id; undefined for strangers, expired and revoked ones */
   member(peerId: PeerId | string): Member | undefined {
     const known = this.#known.get(peerId.toString(), this.#clock.latest())
-    return known === undefined || this.isRevoked(known.peerId, known.cell) ? undefined : known
+    return known === undefined || this.isRevoked(known.peerId, known.cell) ? undefined : this.names.renamed(known)
+  }
+
+  /** The name in the genesis or in the certificate of this node or a remembered member, whatever it is called now. */
+  certifiedNameOf(peerId: string): string | undefined {
+    return this.#known.get(peerId, 0)?.name
   }
 
   /** All that a connected peer may do; undefined if it is not limited. A peer that is not remembered may do nothing. */
@@ -224,13 +235,14 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
       this.verifier.requireStanding(peerId, chain)
       const member = checkChain(this.genesis, chain, peerIdFromString(peerId), this.#clock.latest(), isGranted)
       this.#known.add(member, optionalExpiry(chain).expires)
-      return member
+      return this.names.renamed(member)
     })
   }
 
   /** Founders and all members admitted so far that are still remembered, this node included. */
   members(): Member[] {
-    return this.#known.all(this.#clock.latest()).filter(({ peerId, cell }) => !this.isRevoked(peerId, cell))
+    const all = this.#known.all(this.#clock.latest()).filter(({ peerId, cell }) => !this.isRevoked(peerId, cell))
+    return all.map((member) => this.names.renamed(member))
   }
 
   /** Adopts the chain's revocations. It is called at the start and after each epoch. */
@@ -416,7 +428,10 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
         issued: now,
       })
     if (record !== undefined) {
-      requireFree(name, subject, this.members())
+      // A renamed node that asks for its first name again keeps the new one, and another node may have the first by now.
+      const first = founderOf(this.genesis, subject) ?? record.certificateOf(subject)
+      const kept = first?.name === name ? this.names.of({ peerId: subject, cell: ticket.cell }) : undefined
+      requireFree(kept ?? name, subject, this.members())
       const issued = await record.issue(ticket, await certificate(), folded(name))
       // The ticket with which the node once joined gives it the same certificate, and changes nothing.
       if (this.verifier.roster?.entry(subject)?.status === 'left') throw refuse('E_TICKET_USED')

@@ -1,4 +1,4 @@
-import type { RosterEntry } from '../../../consensus/cell-state/index.ts'
+import type { Origin, RosterEntry } from '../../../consensus/cell-state/index.ts'
 import type { Certificate } from '../../../protocols/admission/index.ts'
 
 /** The roster of this node's cell, as admission reads it on a full node. It needs no quorum. */
@@ -6,6 +6,9 @@ export interface OwnRoster {
   /** False on a node that has not copied its cell's state yet. */
   readonly hasState: boolean
   readonly isLeader: boolean
+  readonly origin: Origin
+  /** Starts the roster, unless a full node may run an earlier release. @returns whether the cell stores its roster */
+  start(): Promise<boolean>
   isRevoked(peerId: string): boolean
   /** A member that has left counts as active while it still votes, and while the cell does not store its roster. */
   entry(peerId: string): RosterEntry | undefined

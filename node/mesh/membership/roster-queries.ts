@@ -1,7 +1,7 @@
 // The query `roster`, by which a node without the state of a cell reads entries of its roster.
 import { peerIdFromString } from '@libp2p/peer-id'
 import { z } from 'zod'
-import { entryRecord, pathTo, peerIdSchema, root, rosterKey } from '../../../consensus/cell-state/index.ts'
+import { entryRecord, newNames, pathTo, peerIdSchema, root, rosterKey } from '../../../consensus/cell-state/index.ts'
 import { equalBytes } from '../../../consensus/light/bytes.ts'
 import { entryIn, MAX_PATH } from '../../../consensus/light/state-entry.ts'
 import { cidText } from '../../../consensus/light/text.ts'
@@ -20,12 +20,17 @@ const MAX_BLOCK_BYTES = 48_000
 /** A question names a node, and the issuers of its chain. */
 const MAX_ISSUERS = 4
 
-const question = z.object({ peer: peerIdSchema, issuers: z.string().max(256), root: z.string() }).partial()
+const question = z
+  .object({ peer: peerIdSchema, issuers: z.string().max(256), root: z.string(), renamed: z.string() })
+  .partial()
 const row = z.union([z.object({ peerId: peerIdSchema, entry: z.base64() }), z.object({ block: z.base64() })])
 const base64 = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64')
 const bytesOf = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text, 'base64'))
 
-/** Yields the entries that are asked for, or those of the full nodes. With `root`, the path to the first one follows. */
+/**
+ * Yields the entries that are asked for, or those of the full nodes. With `root`, the path to the first one follows.
+ * With `renamed`, it yields only the names that differ from the certificates.
+ */
 export async function* answerRoster(
   { cellState, membership }: Pick<NodeContext, 'cellState' | 'membership'>,
   params: unknown,
@@ -34,7 +39,8 @@ export async function* answerRoster(
   const { roster } = membership.verifier
   if (roster === undefined) return
   if (!roster.hasState) throw new CodedError('E_QUERY_BUSY', 'this node has not copied the state of its cell yet')
-  const { peer, issuers = '', root: wanted } = question.safeParse(params).data ?? {}
+  const { peer, issuers = '', root: wanted, renamed } = question.safeParse(params).data ?? {}
+  if (renamed !== undefined) return yield* newNames(cellState!.tree).map(([peerId, name]) => ({ peerId, name }))
   const peerIds = peer === undefined ? roster.fullNodes() : [peer, ...issuers.split(',').slice(0, MAX_ISSUERS)]
   for (const peerId of new Set(peerIds)) {
     const entry = peerIdSchema.safeParse(peerId).success ? roster.entry(peerId) : undefined

@@ -1,8 +1,8 @@
 import { z } from 'zod'
 import { MAX_TICKET_SECONDS, MAX_TICKET_USES } from '../../../protocols/admission/constants.ts'
-import { cellSchema, rightSchema, roleSchema } from '../../../protocols/admission/names.ts'
+import { cellSchema, nameSchema, rightSchema, roleSchema } from '../../../protocols/admission/names.ts'
 import { defineRoute } from '../../base/http/route.ts'
-import { isoTime, memberLimit } from '../../base/http/shapes.ts'
+import { isoTime, memberLimit, peer } from '../../base/http/shapes.ts'
 
 const inviteRequest = z.strictObject({
   role: roleSchema,
@@ -67,6 +67,20 @@ export const inviteMember = defineRoute({
     phone: z.boolean().exactOptional().describe('Invites a phone to the folder, through the public port of this cell'),
   }),
   answers: { document: inviteDocument },
+})
+
+const renameDocument = z
+  .object({ peerId: z.string(), name: z.string(), before: z.string().describe('The name that the node had') })
+  .meta({ id: 'RenameDocument' })
+export type RenameDocument = z.output<typeof renameDocument>
+
+export const renameMember = defineRoute({
+  method: 'POST',
+  path: '/api/v1/members/rename',
+  policy: 'admin',
+  summary: 'Gives a node of this cell another name. Its key and its certificate stay as they are.',
+  params: z.strictObject({ peer, name: nameSchema.regex(/^\S(?:.*\S)?$/u, 'begins or ends with a space') }),
+  answers: { document: renameDocument },
 })
 
 declare module '../../base/host/node-context.ts' {

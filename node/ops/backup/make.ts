@@ -71,7 +71,9 @@ function headerOf(
   tree: Tree,
   { stale, content }: Options,
 ): Omit<Header, 'index'> {
-  const { cell, name, peerId } = membership.self
+  const { cell, peerId } = membership.self
+  // A restore compares the name with the configuration, which a renaming does not change.
+  const name = membership.certifiedNameOf(peerId)!
   return {
     // Earlier releases refuse format 2. They would restore deleted keys, or misread other parts of this state.
     format: neededVersion(tree) === 0 ? 1 : 2,

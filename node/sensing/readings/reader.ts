@@ -1,6 +1,7 @@
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { memberId } from '../../../protocols/shared/peer-id.ts'
 import { Semaphore } from '../../../protocols/shared/semaphore.ts'
+import { namedNow } from './past/sites.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { knownCells } from '../../files/hosting/index.ts'
 import type { Calls } from './calls.ts'
@@ -51,7 +52,8 @@ export class Reader implements Omit<ReadingsStore, 'import'> {
       if (isStale) silent.add(cell)
       const add = async (cid: string): Promise<void> => {
         const root = await this.root(cell, cid, signal)
-        if ((name ?? root.signal) === root.signal) sites.push({ cid, root })
+        const renamed = this.#node.membership.names.of({ peerId: root.site, cell })
+        if ((name ?? root.signal) === root.signal) sites.push({ cid, root, ...(renamed && { renamed }) })
       }
       await Promise.all(cids.map((cid) => turns.run(() => add(cid), signal).catch((error) => fail(cell, error))))
     }
@@ -70,13 +72,13 @@ export class Reader implements Omit<ReadingsStore, 'import'> {
       .flatMap((peerId) => (peerId === membership.self.peerId ? membership.self : membership.member(peerId)) ?? [])
       .map(({ peerId, name: siteName, cell }) => ({ site: peerId, siteName, cell }))
       .filter(isWanted)
-    const recorded = (await this.records(name, signal)).sites.map(({ root }) => root).filter(isWanted)
+    const recorded = (await this.records(name, signal)).sites.map(namedNow).filter(isWanted)
     const asked = new Set([...recorded, ...heard].map(({ site }) => site))
     const ask = async (site: string) => opens.set(site, await this.#open(name, site, span, signal))
     await Promise.all([...asked].map((site) => turns.run(() => ask(site), signal)))
     const found = await this.records(name, signal)
     const sites: SiteView[] = []
-    for (const site of found.sites.filter(({ root }) => isWanted(root))) {
+    for (const site of found.sites.filter((one) => isWanted(namedNow(one)))) {
       const { columns, code = 'E_PEER_UNREACHABLE' } = opens.get(site.root.site) ?? {}
       const open = columns && (await this.unknownTo(site.root, columns, this.#node.clock.now(), signal))
       sites.push({ ...site, open, isBehind: code !== 'E_PEER_UNREACHABLE' })

@@ -6,6 +6,8 @@ import type { Entry } from './format/tree.ts'
 export interface SiteRecord {
   readonly cid: string
   readonly root: Root
+  /** The site's present name, if its cell has renamed it. */
+  readonly renamed?: string
 }
 
 /** A record together with what the site has not handed in yet. */

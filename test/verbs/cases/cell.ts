@@ -22,6 +22,11 @@ export const CASES: Cases = {
   'member always-on': { args: ['two'], says: /always on/, has: 'sleeps' },
   'member rm': { args: async (s) => [await pair(s)], says: /removed/, has: 'reason' },
   'member replace': { args: async (s) => [(s.node = await s.lone())], says: /successor/, has: 'ticket' },
+  'member rename': {
+    args: async (s) => ((s.node = await s.lone()), [s.node, 'cellar']),
+    says: /now called cellar/,
+    has: 'before',
+  },
   'member grant': { args: ['two', 'issue'], says: /two/, has: 'name' },
   'cell recover': { args: stopped, says: /voter/, has: 'generation' },
   'cell rejoin': { args: stopped, says: /join/, has: 'kept' },

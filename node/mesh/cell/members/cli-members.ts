@@ -5,6 +5,7 @@ import { examples, type Register } from '../../../base/cli/program.ts'
 import { routeVerb } from '../../../base/cli/route-verb.ts'
 import { printable } from '../../../base/cli/text.ts'
 import { spelled } from '../../../base/cli/typed-words.ts'
+import { renameMember } from '../../membership/routes.ts'
 import {
   drainMember,
   grantRight,
@@ -46,6 +47,13 @@ export const register: Register = (program, io) => {
     description: 'let a member invite other nodes into the cell; a majority of the cell must be running',
     examples: ['kairos member grant alpha-2 issue'],
     text: grantText,
+  })
+  routeVerb(members, io, renameMember, {
+    name: 'rename',
+    arguments: ['peer', 'name'],
+    description: 'give a node of this cell (peer id or name) another name; its readings and proofs stay valid',
+    examples: ['kairos member rename alpha-2 cellar'],
+    text: ({ before, name }) => printable(`${before} is now called ${name}`),
   })
   registerLabel(members, io)
   registerSleep(members, io)

@@ -14,6 +14,7 @@ import {
   sleeps,
   revocationOf,
   root,
+  rosterName,
   timeResetOf,
   type CellMember,
   type Origin,
@@ -189,8 +190,10 @@ export function hasVote({ voters, votersOutgoing }: Configuration, id: number): 
   return voters.includes(id) || votersOutgoing.includes(id)
 }
 
-/** Returns the name in a peer's committed certificate, or an empty string if it has none. */
+/** Returns a peer's name in the roster or else in its committed certificate, or an empty string if it has none. */
 export function certifiedName(tree: Tree, peerId: string): string {
+  const name = rosterName(tree, peerId)
+  if (name) return name
   const committed = certificateOf(tree, peerId)?.certificate
   return committed === undefined ? '' : certificateCodec.decode(committed).name
 }

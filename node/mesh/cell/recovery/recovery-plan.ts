@@ -76,7 +76,7 @@ export async function planRecovery(
 }
 
 function named(genesis: Genesis, tree: Tree, peerId: string): NamedNode {
-  return { peerId, name: founderOf(genesis, peerId)?.name ?? (certifiedName(tree, peerId) || peerId) }
+  return { peerId, name: certifiedName(tree, peerId) || (founderOf(genesis, peerId)?.name ?? peerId) }
 }
 
 function memberMeant(stopped: StoppedCell, tree: Tree, text: string): string {

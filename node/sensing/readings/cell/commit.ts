@@ -64,8 +64,9 @@ export async function commit(ports: CellPorts, request: RequestOf<'commit'>, sit
   }
 }
 
-function checkAuthor({ clock }: NodeContext, root: Root, site: Member): void {
-  if (root.site !== site.peerId || root.siteName !== site.name)
+function checkAuthor({ clock, membership }: NodeContext, root: Root, site: Member): void {
+  // A site of an earlier release never learns that it was renamed.
+  if (root.site !== site.peerId || ![site.name, membership.certifiedNameOf(site.peerId)].includes(root.siteName))
     throw new CodedError('E_FORBIDDEN', 'a site can hand in only its own readings, under its own name')
   requireRight(site.allow, ['signal.keep'], root.signal)
   if (root.hosts.length > 0) requireRight(site.allow, ['pin.host'])

@@ -6,7 +6,7 @@ import { LAST_US, NO_READINGS, type Span } from '../format/columns.ts'
 import { entriesIn, totalOf, type Entry, type GetEntries } from '../format/tree.ts'
 import type { SpanParams } from '../read-routes.ts'
 import type { ReadingsStore, SiteView } from '../types.ts'
-import { isCalled, labelled, noSuchSite, type Labelled } from './sites.ts'
+import { isCalled, labelled, namedNow, noSuchSite, type Labelled } from './sites.ts'
 import { timeText } from './text.ts'
 
 export interface Reader {
@@ -31,7 +31,7 @@ export async function select({ node, store, signal }: Reader, params: SpanParams
       hint: 'the hour before the last one is --from 2h --to 1h',
     })
   const found = await store.view(name, span, signal, (root) => wanted === undefined || isCalled(root, wanted))
-  const sites = labelled(found.sites).filter(({ root }) => wanted === undefined || isCalled(root, wanted))
+  const sites = labelled(found.sites).filter((site) => wanted === undefined || isCalled(namedNow(site), wanted))
   const isNeeded = (cell: string): boolean =>
     wanted === undefined || sites.length === 0 || sites.some(({ root }) => root.cell === cell)
   const missing = found.silentCells
