@@ -2,6 +2,7 @@ import type { Helia } from 'helia'
 import { checkConfig } from './sensing/coherence/check-config.ts'
 import { applyConfiguredPaths } from './base/config/paths.ts'
 import type { NodeContext } from './base/host/node-context.ts'
+import { requireNodeVersion } from './base/host/node-version.ts'
 import { createOperations, type Operations } from './app/start/operations.ts'
 import { Api } from './app/start/api.ts'
 import { startCell, startChain } from './app/start/consensus.ts'
@@ -36,6 +37,7 @@ export interface RunningNode {
  * @throws {CodedError} the first failure, with the name of the service. Services that had started are stopped again.
  */
 export async function startNode(init: NodeInit): Promise<RunningNode> {
+  requireNodeVersion(process.versions.node)
   checkConfig(init.config)
   const runtime = new Runtime({ ...init, paths: applyConfiguredPaths(init.paths, init.config) })
   const { features } = runtime

@@ -23,6 +23,7 @@ export const CORE_ERRORS: ErrorTable = {
   E_STOPPING: unhealthy('The node is stopping, or a part of it is not running.'),
   E_NODE_NOT_RUNNING: unreachable('No node runs on this path.', 503),
   E_NODE_UNREACHABLE: unreachable('The address of the API does not answer.', 503),
+  E_NODE_VERSION: failed('The version of Node is too old to run a node.'),
   E_EXISTS: refused('The output path already exists.'),
   E_INVALID_INPUT: invalid('A value is out of range or conflicts with another value.'),
   E_PATH_KIND: invalid('A path is neither a file nor a directory, or a directory without -r.'),
