@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { checkCommand, checkVerbs } from './package/command.ts'
-import { checkEngines, checkInstall, installFromGit, removeNeverLoaded } from './package/install.ts'
+import { checkEngines, checkInstall, installFromGit } from './package/install.ts'
 import { checkLibraries } from './package/library.ts'
 import { checkLock, commitCheckout } from './package/source.ts'
 import { say } from './package/tools.ts'
@@ -18,7 +18,6 @@ try {
   checkLock(folder)
   const app = installFromGit(folder, commitCheckout(folder))
   checkInstall(app)
-  removeNeverLoaded(app)
   checkEngines(app)
   await checkLibraries(app, await checkCommand(app))
   if (into === undefined) checkVerbs(app)

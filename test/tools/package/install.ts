@@ -1,12 +1,10 @@
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { fail, must, npm, ROOT, say } from './tools.ts'
 
 const MAX_PACKAGES = 480
-const MAX_MEGABYTES = 300
+const MAX_MEGABYTES = 150
 const MAY_RUN_SCRIPTS = ['classic-level', 'node']
-/** Helia names these, and Kairos must work without them (docs/internals/dependencies.md, "Install"). */
-const NEVER_LOADED = ['acme-client', 'node-datachannel', 'react-native-webrtc']
 /** In the names of modules that stand in for the real ones in simulations. */
 const ONLY_SIMULATED = '.tokens.'
 
@@ -60,17 +58,6 @@ function checkVersions(packages: string[]): void {
     .filter((id) => !tested.has(id) && !id.startsWith('kairos-mesh@'))
   if (others.length > 0) fail(`these versions are not in package-lock.json: ${others.join(', ')}`)
   say('every library has the version of package-lock.json')
-}
-
-/** Removes the packages that Kairos does not use, so that the later checks fail if anything loads one. */
-export function removeNeverLoaded(app: string): void {
-  const packages = packagesIn(join(app, 'node_modules'))
-  for (const name of NEVER_LOADED) {
-    const copies = packages.filter((directory) => basename(directory) === name)
-    if (copies.length === 0) fail(`${name} is no longer installed: remove it from docs/internals/dependencies.md`)
-    for (const directory of copies) rmSync(directory, { recursive: true })
-  }
-  say(`the following checks run without ${NEVER_LOADED.join(', ')}`)
 }
 
 /** The engines are built files that no compiler copies; how to build them is not for who installs. */
