@@ -17,7 +17,7 @@ export const asRoot = (program: string, ...args: string[]): string =>
   execFileSync(program, args, { encoding: 'utf8', env: { PATH: '/usr/sbin:/usr/bin:/sbin:/bin' } })
 
 export function install(): void {
-  assert.ok(process.pid === 1 || process.ppid === 1, 'these tests mount over /usr; run them with npm run test:desktop')
+  assert.ok(process.pid === 1 || process.ppid === 1, 'these tests mount over /usr; run them with npm test -- desktop')
   asRoot('ip', 'link', 'set', 'lo', 'up')
   for (const directory of [SCRATCH, SUPPLIES]) asRoot('mount', '-t', 'tmpfs', '-o', 'mode=755', 'tmpfs', directory)
   for (const directory of ['/usr', '/var']) {

@@ -2,7 +2,7 @@ import { expect } from 'chai'
 import { canCutPower } from '../helpers/cell/cell-power.ts'
 import { PinNodeKills } from '../helpers/content/pin-node-kills.ts'
 
-/** Many, and kills that leave what was not synced, in `test:long`. */
+/** Many, and kills that leave what was not synced, in `npm test -- long`. */
 describe('a real node whose power is cut while it adds, pins, unpins and sweeps', () => {
   it('keeps every acknowledged pin whole, though all that was not synced is gone, and gc takes all else', async function () {
     if (!canCutPower()) {

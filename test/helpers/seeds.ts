@@ -1,7 +1,7 @@
-/** The seed of all random tests. It is fixed, so that one commit always gives one result. `test:long` draws a new one. */
+/** The seed of all random tests. It is fixed, so that one commit always gives one result. `npm test -- long` draws a new one. */
 export const SEED = Number(process.env['TEST_SEED'] ?? 1)
 
-/** Returns how many random cases a test runs. `TEST_ROUNDS` multiplies the number, and `test:long` sets it to 100. */
+/** Returns how many random cases a test runs. `TEST_ROUNDS` multiplies the number, and `npm test -- long` sets it to 100. */
 export function rounds(few: number): number {
   return few * Number(process.env['TEST_ROUNDS'] ?? 1)
 }

@@ -17,7 +17,7 @@ const PROCESSOR = 'qemu64,+ssse3,+sse4.1,+sse4.2,+popcnt,+aes,+pclmulqdq'
 /** Emulation is slow, and far slower on a busy machine. */
 export const LONGEST_BOOT_MS = 30 * 60_000
 
-/** `npm run test:image` builds the images here, and the test keeps its machine here. */
+/** `npm test -- image` builds the images here, and the test keeps its machine here. */
 export const IMAGES = join(ROOT, '.kairos/image-test')
 
 /** The test has a network namespace of its own, in which both addresses belong to the loopback device. */

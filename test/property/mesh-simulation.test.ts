@@ -12,7 +12,7 @@ const BUDGET_MS = 60_000
 /** About one in thirty-five forks; `--mesh --faulty 2` shows more. */
 const FORKS_WITHIN = 300
 
-/** Schedules in which these were found: the search goes on from there. All that are planted are in `test:long`. */
+/** Schedules in which these were found: the search goes on from there. All that are planted are in `npm test -- long`. */
 const FORK = 57
 const MUTANTS = {
   'publish-before-durable': 1,

@@ -5,7 +5,7 @@ import { buildImage, cleanUp, missing } from '../e2e/engine.ts'
 
 /**
  * Runs the tests in containers. The exit code is 0 when all have passed, and 1 when one failed or when none could run.
- * What is given is handed to mocha: `npm run test:e2e -- -g leader`.
+ * What is given is handed to mocha: `npm test -- e2e -g leader`.
  */
 const MOCHA = createRequire(import.meta.url).resolve('mocha/bin/mocha.js')
 

@@ -4,7 +4,7 @@ import { bundle } from '../../bootstrap/build/bundle.js'
 import { missingRequirements } from '../internet/harness/index.ts'
 
 /**
- * Runs the tests that put nodes behind routers. Arguments go to mocha: `npm run test:internet -- -g relay`.
+ * Runs the tests that put nodes behind routers. Arguments go to mocha: `npm test -- internet -g relay`.
  * `--requirements` only checks the machine. The exit code is 1 if a test failed or if none could run.
  */
 const MOCHA = createRequire(import.meta.url).resolve('mocha/bin/mocha.js')

@@ -1,22 +1,33 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { bundle } from '../../bootstrap/build/bundle.js'
+import { MOCHA, runSuite, SUITES } from './suites.ts'
 import { filesOf } from './tiers.ts'
 
 /**
- * Runs the tiers or the folders of `test/` that its arguments name. Several files run at a time, except those in
- * `test/alone`. The output ends with the slowest files, the failed tests and one line of counts.
+ * Runs the tiers, the folders of `test/` or the suite that its arguments name, and hands flags to mocha. Several files run
+ * at a time, except those in `test/alone`. The output ends with the slowest files, the failed tests and one line of counts.
  */
 
 /** These tests start nine processes and depend on their timing, so nothing runs beside them. */
 const ALONE = 'test/alone/'
 /** One more than the cores of a small machine: nodes also wait for each other. */
 const JOBS = '3'
-const MOCHA = createRequire(import.meta.url).resolve('mocha/bin/mocha.js')
+
+const given = process.argv.slice(2)
+const firstFlag = given.findIndex((word) => word.startsWith('-'))
+const flags = firstFlag < 0 ? [] : given.splice(firstFlag)
+const names = given.length > 0 ? given : ['quick']
+if (names.length === 1 && Object.hasOwn(SUITES, names[0]!)) process.exit(runSuite(SUITES[names[0]!]!, flags))
+const unknown = names.find((name) => Object.hasOwn(SUITES, name) || filesOf(name).length === 0)
+if (unknown !== undefined) {
+  const suites = Object.keys(SUITES).join(', ')
+  console.error(`"${unknown}" cannot be run here. Name quick, full or folders of test/, or only one of ${suites}.`)
+  process.exit(2)
+}
 
 interface Counts {
   passes: number
@@ -49,7 +60,7 @@ async function run(files: string[], options: string[]): Promise<boolean> {
   // CI must install what a test needs, so a test that skips itself there is a failure.
   const strict = process.env.CI === 'true' ? ['--forbid-pending'] : []
   const env = { ...process.env, TEST_COUNTS: countsFile }
-  const child = spawn(process.execPath, [MOCHA, ...options, ...strict, ...new Set([...first, ...files])], {
+  const child = spawn(process.execPath, [MOCHA, ...options, ...strict, ...flags, ...new Set([...first, ...files])], {
     stdio: 'inherit',
     env,
   })
@@ -60,7 +71,7 @@ async function run(files: string[], options: string[]): Promise<boolean> {
 // Nodes in processes of their own start from it.
 await bundle()
 
-const files = process.argv.slice(2).flatMap(filesOf)
+const files = names.flatMap(filesOf)
 const isWell = [
   await run(
     files.filter((file) => !file.startsWith(ALONE)),

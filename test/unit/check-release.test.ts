@@ -18,9 +18,8 @@ describe('the check of a release', () => {
     expect(SUITES.flatMap((one) => one.folders ?? [])).to.have.members([...new Set(folders)])
     const { scripts } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
     const named = SUITES.flatMap(({ command }) => [...command.matchAll(/npm run (\S+)/g)].map(([, name]) => name))
-    const partsOfTiers = ['test:unit', 'test:property', 'test:faults', 'test:integration']
     const testing = Object.keys(scripts).filter((name) => /^(test|check):/.test(name))
-    expect([...named, ...partsOfTiers, 'check:release']).to.include.members(testing)
+    expect([...named, 'test:interop', 'check:release']).to.include.members(testing)
   })
 
   it('resumes with the suites that have not passed, and starts over on another commit', () => {

@@ -17,7 +17,7 @@ export const atHome = (...names: string[]): string => onDrive('users', USER, ...
 export const installed = (...names: string[]): string => atHome('AppData/Local/Programs/Kairos', ...names)
 
 export async function boot(): Promise<void> {
-  assert.deepEqual(networkInterfaces(), {}, 'run these tests with `npm run test:windows`')
+  assert.deepEqual(networkInterfaces(), {}, 'run these tests with `npm test -- windows`')
   rmSync(PREFIX, { recursive: true, force: true })
   for (const path of [onDrive('t'), join(PREFIX, 'streams')]) mkdirSync(path, { recursive: true })
   execFileSync('ip', ['link', 'set', 'lo', 'up'])

@@ -24,7 +24,7 @@ const LAYERS = 12
 const TOKENS = 48
 const ROUNDS = 3
 
-/** The registry needs nothing. The other figures need the models and engines of `npm run test:models`. */
+/** The registry needs nothing. The other figures need the models and engines of `npm test -- models`. */
 export async function benchModels(): Promise<Report> {
   const report: Report = { figures: [], remarks: [] }
   await onStage(async (stage) => {

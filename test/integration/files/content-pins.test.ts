@@ -1,7 +1,7 @@
 import { expect } from 'chai'
 import { PinKills } from '../../helpers/content/pin-kills.ts'
 
-/** Every second time all that no pin holds is swept. More in `test:long`. */
+/** Every second time all that no pin holds is swept. More in `npm test -- long`. */
 const KILLS = 2
 
 describe('pins of a process that is killed', () => {

@@ -11,7 +11,7 @@ export interface Suite {
   conda?: Record<string, string>
 }
 
-const mocha = (script: string): string => `npm run ${script} -- --forbid-pending`
+const mocha = (suite: string): string => `npm test -- ${suite} --forbid-pending`
 const RUST = 'npm run build:wasm -- --install'
 const FAULTS = 'curl strace mosquitto age swtpm swtpm-tools tpm2-tools openssl'
 const PROVERS = 'spin z3 gcc libc6-dev'
@@ -24,7 +24,7 @@ export const SUITES: Suite[] = [
   { name: 'docs', command: 'npm run docs' },
   { name: 'wasm', command: `${RUST} && npm run build:wasm -- --check && npm run check:wasm` },
   { name: 'proofs', command: 'npm run prove', debian: PROVERS },
-  { name: 'browser', command: mocha('test:browser'), folders: ['browser'], debian: 'chromium' },
+  { name: 'browser', command: mocha('browser'), folders: ['browser'], debian: 'chromium' },
   {
     name: 'full',
     command: 'npm run test:full',
@@ -32,10 +32,10 @@ export const SUITES: Suite[] = [
     needsRoot: true,
     debian: FAULTS,
   },
-  { name: 'page', command: mocha('test:page'), folders: ['page'], debian: 'chromium nginx-light' },
+  { name: 'page', command: mocha('page'), folders: ['page'], debian: 'chromium nginx-light' },
   {
     name: 'interop',
-    command: `${RUST} && npm run build:firmware -- --install && ${mocha('test:interop')}`,
+    command: `${RUST} && npm run build:firmware -- --install && ${mocha('interop')}`,
     folders: ['interop'],
     debian:
       'nginx-light prometheus-alertmanager chrony etcd-server etcd-client postgresql openssl openssh-client python3-venv qemu-user qemu-system-arm libstdc++6-arm64-cross',
@@ -43,14 +43,14 @@ export const SUITES: Suite[] = [
   },
   {
     name: 'models',
-    command: mocha('test:models'),
+    command: mocha('models'),
     folders: ['models'],
     debian: 'espeak-ng',
     conda: { 'llama-server': 'llama.cpp' },
   },
   {
     name: 'internet',
-    command: mocha('test:internet'),
+    command: mocha('internet'),
     folders: ['internet'],
     needsRoot: true,
     debian: 'iproute2 nftables conntrack gcc libc6-dev curl miniupnpd-nftables chromium firefox-esr unbound',
@@ -58,7 +58,7 @@ export const SUITES: Suite[] = [
   },
   {
     name: 'containers',
-    command: `test/tools/with-docker ${mocha('test:e2e')}`,
+    command: `test/tools/with-docker ${mocha('e2e')}`,
     folders: ['e2e'],
     needsRoot: true,
     debian: 'iptables',
@@ -66,7 +66,7 @@ export const SUITES: Suite[] = [
   },
   {
     name: 'desktop',
-    command: `npm run build:desktop && ${mocha('test:desktop')}`,
+    command: `npm run build:desktop && ${mocha('desktop')}`,
     folders: ['desktop'],
     needsRoot: true,
     debian:
@@ -74,18 +74,18 @@ export const SUITES: Suite[] = [
   },
   {
     name: 'windows',
-    command: `npm run build:windows && ${mocha('test:windows')}`,
+    command: `npm run build:windows && ${mocha('windows')}`,
     folders: ['windows'],
     needsRoot: true,
     debian: 'nsis mmdebstrap debian-archive-keyring iproute2',
   },
   {
     name: 'appliance',
-    command: mocha('test:image'),
+    command: mocha('image'),
     folders: ['image'],
     needsRoot: true,
     debian:
       'mmdebstrap debian-archive-keyring qemu-system-x86 ovmf swtpm swtpm-tools socat mtools openssh-client iproute2 faketime',
   },
-  { name: 'long', command: mocha('test:long'), folders: ['long'], needsRoot: true, debian: `${FAULTS} ${PROVERS}` },
+  { name: 'long', command: mocha('long'), folders: ['long'], needsRoot: true, debian: `${FAULTS} ${PROVERS}` },
 ]

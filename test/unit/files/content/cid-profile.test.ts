@@ -24,7 +24,7 @@ async function* namedFiles(lastNameLength: number): AsyncGenerator<AddEntry> {
   }
 }
 
-/** Expected CIDs, here and of a gibibyte in `test:long`: kubo, test/cli/cid_profiles_test.go and add_test.go; js-ipfs-unixfs, ipip-499-profiles.spec.ts. */
+/** Expected CIDs, here and of a gibibyte in `npm test -- long`: kubo, test/cli/cid_profiles_test.go and add_test.go; js-ipfs-unixfs, ipip-499-profiles.spec.ts. */
 describe('CIDs under the profile unixfs-v1-2025 (IPIP-499)', () => {
   it('small file: one raw block', async () => {
     const entries = stream({ path: '', content: stream(Buffer.from('hello world')) })
