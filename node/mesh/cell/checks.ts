@@ -131,7 +131,7 @@ function learners(members: CellMemberRow[], now: number): Finding {
   return bad(
     'cell learners',
     `${who.join(', ')} joined over a minute ago and has no vote yet`,
-    'start it and check its log, because it must reach the leader; if it is gone, run kairos member rm NAME',
+    'start it and check its log, because it must reach the leader; if it is lost for good, run `kairos recover --lost NAME`',
   )
 }
 

@@ -1,5 +1,5 @@
 // What other features may import from this one.
-export { finishSwap, setAside } from './recovery/directory-swap.ts'
+export { beginTrial, endTrial, finishSwap, setAside } from './recovery/directory-swap.ts'
 export { openStoredState } from './log/log-behind.ts'
 export { corruptLog } from './log/log-records.ts'
 export { byRanks, certifiedName, originOf, rosterOf, standing } from './members/membership-queries.ts'

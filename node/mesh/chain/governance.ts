@@ -139,7 +139,7 @@ function notIncluded(): CodedError {
     'E_OUTCOME_UNKNOWN',
     'it is in no epoch yet: validators with more than a third of the voting power are offline',
     {
-      hint: 'nothing is lost: it goes into the next epoch; `kairos validators` shows who is connected, and `kairos chain recover` helps if they are gone for good',
+      hint: 'nothing is lost: it goes into the next epoch; `kairos validators` shows who is connected, and `kairos recover` helps if they are gone for good',
     },
   )
 }

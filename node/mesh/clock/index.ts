@@ -2,4 +2,4 @@
 export { spanText } from './span-text.ts'
 export { TOLERATED_AHEAD_MS } from './guarded-clock.ts'
 export { requireTrustedTime } from './verdicts.ts'
-export { resetClock } from './routes.ts'
+export { resetClock, trustClock } from './routes.ts'

@@ -125,7 +125,7 @@ export function nodeFacts(node: NodeContext, config: WatchConfig, absent: Readon
     facts.push({
       id: NO_QUORUM,
       text: `the cell has no quorum${absent.size === 0 ? '' : `; not connected: ${[...absent.values()].join(', ')}`}`,
-      action: 'start the other voters; `kairos doctor` says what to do if they are lost',
+      action: 'start the other voters; if they are lost for good, run `kairos recover`',
       severity: 'critical',
       scope: 'node',
     })

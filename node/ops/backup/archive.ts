@@ -37,7 +37,7 @@ const summarySchema = z.object({
 })
 export type Summary = z.output<typeof summarySchema>
 
-const FILE_NAMES = ['genesis', 'certificate', 'config', 'key'] as const
+const FILE_NAMES = ['genesis', 'certificate', 'config', 'key', 'addresses'] as const
 export type FileName = (typeof FILE_NAMES)[number]
 
 /** The small parts of a backup. */

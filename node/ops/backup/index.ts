@@ -1,3 +1,4 @@
 // What other features may import from this one.
 export { placesOf } from './places.ts'
 export { runRestore } from './run-restore.ts'
+export { chunksOfFile, verifyBackup } from './verify.ts'

@@ -92,8 +92,9 @@ function headerOf(
   }
 }
 
-async function* filesOf({ paths, membership }: NodeContext): AsyncGenerator<Row> {
+async function* filesOf({ paths, membership, network }: NodeContext): AsyncGenerator<Row> {
   yield fileRow('genesis', Buffer.from(genesisText(membership.genesis)))
+  yield fileRow('addresses', Buffer.from(network.addresses().join('\n')))
   const certificate = await readOptional(paths.certificate)
   const config = (await mergedConfig(paths.config)) ?? (await readOptional(paths.config))
   if (certificate !== undefined) yield fileRow('certificate', certificate)

@@ -12,7 +12,7 @@ import { meshIdOf, parseGenesis, type Genesis } from '../../../protocols/admissi
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { parseNodeKey } from '../../base/storage/key-file.ts'
 import { ArchiveReader, type Contents } from './archive.ts'
-import { damaged } from './frames.ts'
+import { damaged, type Row } from './frames.ts'
 
 /** The most bytes of the agreed state that are built in memory at a time. */
 const MEMORY_BYTES = 8_388_608
@@ -30,17 +30,20 @@ export interface Verified extends Contents {
  * Checks the checksums and the signature, builds the agreed state and compares its hash with that of the header.
  *
  * @param store - moves finished parts of a large state out of memory; without it, only their hashes are kept
+ * @param onRow - sees each row of the main database, which is not verified before the call returns
  * @throws {CodedError} E_BACKUP_DAMAGED; E_DATA_VERSION or E_STATE_FORMAT for a backup of a newer release
  */
 export async function verifyBackup(
   chunks: AsyncIterable<Uint8Array>,
   store?: (subtrees: TreeNode[]) => Promise<void>,
+  onRow?: (row: Row) => void,
 ): Promise<Verified> {
   const reader = new ArchiveReader()
   const builder = new TreeBuilder()
   const format: TreeEntry[] = []
   let bytes = 0
   for await (const { section, rows } of reader.frames(chunks)) {
+    if (section === 'db') for (const row of rows) onRow?.(row)
     if (section !== 'state') continue
     for (const row of rows) {
       // The values are copied, so that the tree does not hold on to the frames.

@@ -107,7 +107,9 @@ function takeOver(problem: string, cell: CellFacts, request: Request): Plan {
       'A node that this one does not know claims to be of its cell, so the cell may have gone on with other machines.',
       'Follow the finding “known members” of `kairos doctor`. If the cell is lost all the same, name its voters with --lost.',
     )
-  return request.backup === undefined ? generationPlan(problem, cell, request) : restorePlan(problem, request.backup)
+  return request.backup === undefined
+    ? generationPlan(problem, cell, request)
+    : restorePlan(problem, request.backup, request)
 }
 
 /** Only the members that the operator has named are revoked. The others can return. */
@@ -133,10 +135,14 @@ export function generationPlan(problem: string, cell: StoredCell, { lost, stolen
   })
 }
 
-export function restorePlan(problem: string, file: string): Plan {
+export function restorePlan(problem: string, file: string, { lost, stolen }: Request): Plan {
   return planOf({
     problems: [problem],
-    steps: [{ kind: 'restore', file, text: `Restore ${file}, with this node as the only voter of a new generation.` }],
+    steps: [
+      { kind: 'restore', file, text: `Restore ${file}, with this node as the only voter of a new generation.` },
+      ...lost.map(lostStep),
+      ...stolen.map(stolenStep),
+    ],
     losses: ['Every change after the backup was made, including revocations.', VOID],
     advice: [ON_SURVIVORS, 'If the mesh has other operators, run `kairos recover` here again when this node runs.'],
   })
@@ -145,6 +151,10 @@ export function restorePlan(problem: string, file: string): Plan {
 /** A member that has left is not lost. Its key matters only if it is stolen. */
 function isToRevoke(member: Member, lost: readonly Named[], stolen: readonly Named[]): boolean {
   return isAmong(stolen, member) ? member.status !== 'revoked' : member.status === 'active' && isAmong(lost, member)
+}
+
+function lostStep({ peerId, name }: Named): Step {
+  return { kind: 'remove', peerId, isStolen: false, text: `Remove ${name} from the cell, and revoke it for good.` }
 }
 
 function stolenStep({ peerId, name }: Named): Step {
@@ -172,17 +182,7 @@ function removalPlan(facts: RunningFacts, cell: CellFacts, request: Request): Pl
       ...(stolen.length > 0 ? [`The key of ${namesIn(stolen)} is stolen.`] : []),
     ],
     // The cell needs a quorum without the stolen node, so those that are away go first.
-    steps: [
-      ...lost.map(({ peerId, name }): Step => {
-        return {
-          kind: 'remove',
-          peerId,
-          isStolen: false,
-          text: `Remove ${name} from the cell, and revoke it for good.`,
-        }
-      }),
-      ...stolen.map(stolenStep),
-    ],
+    steps: [...lost.map(lostStep), ...stolen.map(stolenStep)],
     losses: [
       `${namesIn([...lost, ...stolen])} can never connect again, and open tickets from there become void.`,
       ...(copies > 0
@@ -212,6 +212,6 @@ function rivalPlan({ fellows }: CellFacts): Plan | undefined {
   if (rivals.length === 0) return undefined
   return stuck(
     `The cell works, but ${namesIn(rivals)} runs a later generation of it.`,
-    'If that node is stolen, run `kairos recover --stolen NAME`. If it was recovered by mistake, stop it and run `kairos cell rejoin` there.',
+    'If that node is stolen, run `kairos recover --stolen NAME`. If it was recovered by mistake, stop it and run `kairos cell rejoin` there. Otherwise this node stops when the other operators have accepted that generation, and `kairos recover` then joins it.',
   )
 }

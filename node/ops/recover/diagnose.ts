@@ -2,11 +2,23 @@
 import { diagnoseCell, generationPlan, restorePlan } from './diagnose-cell.ts'
 import { diagnoseChain } from './diagnose-chain.ts'
 import { isAmong, namesIn, namesNobody, planOf, refusal, sentence, stuck } from './plan.ts'
-import type { Facts, Fault, Plan, Request, StoppedFacts } from './plan.ts'
+import type { Facts, Fault, Plan, Request, StoppedFacts, Store } from './plan.ts'
 import type { RunningFacts } from './routes.ts'
 
 const CELL_FAULT = /^E_(CELL_(SUPERSEDED|LOG_CORRUPT|STATE_CORRUPT|BLOCK_MISSING|BLOCK_CORRUPT)|STATE_DIVERGED)$/
 const CHAIN_FAULT = /^E_MESH_(STORE|WAL)_DAMAGED$/
+const EMPTY = 'There is no node in this directory.'
+
+/** What setting a damaged store aside means, and what it costs. */
+const REPLACEMENTS = {
+  db: [
+    'Set the main database aside. The node keeps its key, its content, its epochs and the state of its cell.',
+    'Bans, the addresses of peers, and the local data of features, such as named signals, roll-ups and readings that were not handed in. A light node or a witness must pin its own content again.',
+  ],
+  journal: ['Set the journal aside, and begin a new one.', 'The history of this node, unless a witness keeps it.'],
+  chain: ['Set the epochs aside, and fetch them from other nodes.', 'Epochs that no other node has.'],
+  wal: ['Set the log of this node’s votes aside.', 'This node does not vote on the next epoch.'],
+} as const satisfies Partial<Record<Store, readonly [step: string, loss: string]>>
 
 /** Whether the diagnosis has an answer to this reason why a node does not start. */
 export function isKnownFault(code: string): boolean {
@@ -31,31 +43,46 @@ function diagnoseFault(facts: StoppedFacts, request: Request): Plan {
   const { fault } = facts
   const problem = sentence(fault.message)
   if (CELL_FAULT.test(fault.code)) return diagnoseCellFault(facts, request)
-  if (CHAIN_FAULT.test(fault.code)) return chainFaultPlan(fault)
+  if (CHAIN_FAULT.test(fault.code)) return replacementPlan(fault, fault.code.includes('WAL') ? 'wal' : 'chain')
+  if (facts.damaged !== undefined) return replacementPlan(fault, facts.damaged)
   if (fault.code === 'E_MEMBER_LEFT') return stuck(problem, sentence(fault.hint ?? 'join with a new ticket'))
   if (request.backup === undefined)
     return stuck(
-      'There is no node in this directory.',
+      EMPTY,
       'If any member of the cell is left, run `kairos recover` there. If all are lost, run `kairos recover --backup FILE` here.',
     )
-  const plan = restorePlan('There is no node in this directory.', request.backup)
-  const unasked =
-    'An empty directory cannot ask the cell. If a member still runs, it stops when it meets this node, and its later changes are lost.'
-  return { ...plan, losses: [...plan.losses, unasked] }
+  return emptyDirectoryPlan(facts, request.backup, request)
 }
 
-function chainFaultPlan({ code, message }: Fault): Plan {
-  const problems = [sentence(message)]
-  if (code === 'E_MESH_WAL_DAMAGED')
+/** An empty directory is no member, so it cannot ask who leads. Any member that runs can, and has more than a backup. */
+function emptyDirectoryPlan({ backup }: StoppedFacts, file: string, request: Request): Plan {
+  if (backup?.hasKey === false)
     return planOf({
-      problems,
-      steps: [{ kind: 'set-aside', store: 'wal', text: 'Set the log of this node’s votes aside.' }],
-      losses: ['This node does not vote on the next epoch.'],
+      problems: [EMPTY],
+      steps: [{ kind: 'restore', file, text: `Restore ${file} as the first node of a new mesh.` }],
+      losses: [`Every change after ${backup.created}, and the old mesh, because the backup has no key of it.`],
     })
+  const running = backup?.answering.filter((one) => !isAmong(request.stolen, one)) ?? []
+  if (running.length > 0)
+    throw refusal(
+      `these members of the cell still run, so a restore here would split it: ${namesIn(running)}`,
+      'run `kairos recover` there, with --backup FILE if that node has lost its state, and let this machine join with a ticket; name a node that is in the wrong hands with --stolen',
+    )
+  const plan = restorePlan(EMPTY, file, request)
+  const asked =
+    backup === undefined
+      ? 'The members were not asked, because a pipe can be read only once.'
+      : `No member answers at the addresses that it had on ${backup.created}.`
+  const unseen = `${asked} If one still runs, it stops when it meets this node, and its later changes are lost.`
+  return { ...plan, losses: [...plan.losses, unseen] }
+}
+
+function replacementPlan({ message }: Fault, store: keyof typeof REPLACEMENTS): Plan {
+  const [text, loss] = REPLACEMENTS[store]
   return planOf({
-    problems,
-    steps: [{ kind: 'set-aside', store: 'chain', text: 'Set the epochs aside, and fetch them from other nodes.' }],
-    losses: ['Epochs that no other node has.'],
+    problems: [`A store is damaged: ${message}.`],
+    steps: [{ kind: 'set-aside', store, text }],
+    losses: [loss],
   })
 }
 
@@ -70,7 +97,7 @@ function diagnoseCellFault({ fault, cell, supersededBy }: StoppedFacts, request:
     ? gone.some(({ name }) => name === supersededBy) || (gone.length > 0 && others.every((one) => isAmong(gone, one)))
     : others.every((one) => one.seat !== 'voter' || isAmong(gone, one))
   const ownPlan = cell !== null && isLast ? generationPlan(problem, cell, request) : undefined
-  const fallback = request.backup === undefined ? ownPlan : restorePlan(problem, request.backup)
+  const fallback = request.backup === undefined ? ownPlan : restorePlan(problem, request.backup, request)
   const isAlone = cell !== null && others.length === 0 && !isSuperseded
   if (fallback !== undefined && (isAlone || request.stolen.some(({ name }) => name === supersededBy))) return fallback
   const text = `Set this node’s copy of the cell’s state aside, and join the cell again if its leader answers.${fallback ? ' The other steps follow only if no leader answers.' : ''}`
@@ -115,11 +142,16 @@ function withAbsences(plan: Plan, { cell }: RunningFacts): Plan {
 function diagnoseClock({ clock }: RunningFacts, request: Request): Plan | undefined {
   // Revoking a key cannot wait for a clock, and the chain's part of a reset comes later.
   if (request.isFollowUp || !namesNobody(request)) return undefined
+  const jump = `The clock has jumped ahead to ${clock.system}, or this node was off for a long time.`
+  // Only a person knows whether the time is right, and a wrong one would delete what has not expired.
+  if (clock.isInDoubt && !request.isAttended)
+    return stuck(jump, 'If that time is right, run `kairos recover` without --yes. Otherwise set the clock.')
   if (clock.isInDoubt)
-    return stuck(
-      `The clock has jumped ahead, to ${clock.system}.`,
-      'If that time is right, run `kairos time trust`. Otherwise set the clock. Then run `kairos recover` again.',
-    )
+    return planOf({
+      problems: [jump],
+      steps: [{ kind: 'trust-time', text: 'Confirm that this time is right. If it is not, say no and set the clock.' }],
+      losses: ['Pins, tickets and tokens that have expired by that time.'],
+    })
   if (!clock.isBehindRecords) return undefined
   return planOf({
     problems: [`The cell or the chain has recorded a time that lies in the future. This clock shows ${clock.system}.`],

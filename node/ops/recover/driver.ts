@@ -17,8 +17,8 @@ const UNTIL_CONNECTED_MS = 10_000
 /** A leader that has just gone is missed within this time. */
 const UNTIL_MISSED_MS = 3_000
 const PATIENCE_MS = 45_000
-/** No accident takes more plans than this: the cell, the right to invite, the chain and the motions. */
-const MAX_PLANS = 6
+/** No accident takes more plans than this: four stores, the clock, the cell, the right to invite, the chain and the motions. */
+const MAX_PLANS = 10
 /** Advice with these words is for another machine, where the path of this node would be wrong. */
 const ELSEWHERE = /\b(there|their operator|on (each|one|another|the machine|a full node))\b/
 
@@ -29,7 +29,7 @@ interface Report extends Plan {
 
 /** `kairos recover` */
 export async function recover(io: Io, flags: RecoverFlags, start: Start): Promise<void> {
-  const node = new LocalNode(io, start)
+  const node = new LocalNode(io, start, flags.backup)
   const report: Report = { ...planOf({}), done: [] }
   try {
     const request = requestOf(await node.facts(), flags)
@@ -64,7 +64,7 @@ async function follow(work: Work, { yes, dryRun }: RecoverFlags, report: Report)
     if (yes === undefined) await confirmed(work, plan)
     advice.push(...(await carryOutAll(work, plan, report)))
     earlier.push(plan.steps)
-    request.isFollowUp = true
+    request.isFollowUp ||= plan.steps[0]!.kind !== 'trust-time'
     if (plan.steps.some(({ kind }) => kind === 'restore')) request.backup = undefined
     // A retired node cannot start. A restored one would stop the members that still run, so its operator starts it.
     const last = report.done.includes(plan.steps.at(-1)!.text) ? plan.steps.at(-1)!.kind : undefined

@@ -1,16 +1,18 @@
 import { existsSync } from 'node:fs'
-import { join } from 'node:path'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { awaitStop } from '../../base/cli/await-stop.ts'
 import { createClient } from '../../base/cli/client.ts'
 import type { Io } from '../../base/cli/io.ts'
-import { resolvePaths } from '../../base/config/paths.ts'
+import { loadConfig } from '../../base/config/node-config.ts'
+import { applyConfiguredPaths, resolvePaths, type Paths } from '../../base/config/paths.ts'
 import { checkFiles } from '../../base/storage/check-files.ts'
 import { lockHolder } from '../../base/storage/lock.ts'
+import { journalRemedy, mainDatabaseRemedy } from '../../base/storage/storage-error.ts'
 import { openSurvived, readSuperseded, withStoppedCell } from '../../mesh/cell/index.ts'
-import { damagedChain, damagedWal } from '../../mesh/chain/index.ts'
 import { requireMembership } from '../../mesh/membership/index.ts'
 import { stopNode } from '../admin/index.ts'
+import { placesOf } from '../backup/index.ts'
+import { lookFromBackup } from './backup-facts.ts'
 import { isKnownFault } from './diagnose.ts'
 import type { Facts, Fault, StoppedFacts } from './plan.ts'
 import { showFacts } from './routes.ts'
@@ -31,14 +33,16 @@ export type Start = () => Promise<Started>
 export class LocalNode {
   readonly #io: Io
   readonly #start: Start
+  readonly #lookFromBackup: ReturnType<typeof lookFromBackup> | undefined
   #own: Started | undefined
   #restarts = 0
   /** Whether the node is off when the command ends. */
   isLeftStopped = false
 
-  constructor(io: Io, start: Start) {
+  constructor(io: Io, start: Start, backup?: string) {
     this.#io = io
     this.#start = start
+    this.#lookFromBackup = backup === undefined ? undefined : lookFromBackup(io, backup)
   }
 
   async facts(): Promise<Facts> {
@@ -49,7 +53,10 @@ export class LocalNode {
       // A node stops by itself when it learns of a later generation, and its next start gives the reason.
       if (/^E_(NODE_UNREACHABLE|NODE_NOT_RUNNING|STOPPING)$/.test(codeOf(error)) && (await this.#hasEnded()))
         return this.facts()
-      if (!(error instanceof CodedError) || !isKnownFault(error.code)) throw error
+      if (!(error instanceof CodedError)) throw error
+      const damaged = await damagedDatabase(this.#io, error)
+      if (damaged !== undefined) return { fault: faultOf(error), cell: null, damaged }
+      if (!isKnownFault(error.code)) throw error
       return this.#stoppedFacts(error)
     }
   }
@@ -92,10 +99,11 @@ export class LocalNode {
 
   async #stoppedFacts(error: CodedError): Promise<StoppedFacts> {
     const fault = faultOf(error)
+    if (fault.code === 'E_MEMBERSHIP_MISSING') return { fault, cell: null, ...(await this.#lookFromBackup?.()) }
     if (!/^E_(CELL|STATE)_/.test(fault.code)) return { fault, cell: null }
     return withStoppedCell(this.#io, async (stopped) => {
-      const damage = await damageOfChain(join(stopped.directory, '../mesh'))
-      if (damage !== undefined) return { fault: faultOf(damage), cell: null }
+      const damage = await laterDamage(await pathsOf(this.#io))
+      if (damage !== undefined) return damage
       const supersededBy = (await readSuperseded(stopped.directory))?.source
       // The damage may hide the state.
       const survived = await openSurvived(stopped).catch(() => undefined)
@@ -110,18 +118,33 @@ export class LocalNode {
   }
 }
 
+export async function pathsOf({ flags, env }: Io): Promise<Paths> {
+  const paths = resolvePaths({ path: flags.path, env })
+  return applyConfiguredPaths(paths, (await loadConfig({ path: paths.config, env })).config)
+}
+
+/** Several databases report their damage with one code, and only the remedy always names the directory. */
+async function damagedDatabase(io: Io, { code, hint }: CodedError): Promise<StoppedFacts['damaged']> {
+  if (code === 'E_JOURNAL_DAMAGED') return 'journal'
+  if (code !== 'E_STORAGE_CORRUPT') return undefined
+  const { data, memory } = await pathsOf(io)
+  if (hint === mainDatabaseRemedy(data)) return 'db'
+  return hint === journalRemedy(memory) ? 'journal' : undefined
+}
+
 function faultOf({ code, message, hint }: CodedError): Fault {
   return { code, message: message.replace(/^\w+ did not start: /, ''), ...(hint !== undefined && { hint }) }
 }
 
-/** A start that fails at the cell does not reach the chain, but the node needs its chain to ask the cell. */
-async function damageOfChain(mesh: string): Promise<CodedError | undefined> {
-  for (const [name, damaged] of Object.entries({ chain: damagedChain, wal: damagedWal })) {
+/** A start that fails at the cell does not reach these stores, but the node needs them to ask the cell. */
+async function laterDamage(paths: Paths): Promise<StoppedFacts | undefined> {
+  for (const damaged of ['chain', 'wal', 'journal'] as const) {
+    const directory = placesOf(paths)[damaged]
     try {
-      if (existsSync(join(mesh, name))) await checkFiles(join(mesh, name), { isReadOnly: true })
+      if (existsSync(directory)) await checkFiles(directory, { isReadOnly: true })
     } catch (error) {
       if (codeOf(error) !== 'E_STORAGE_CORRUPT') throw error
-      return damaged(messageOf(error))
+      return { fault: { code: codeOf(error), message: messageOf(error) }, cell: null, damaged }
     }
   }
   return undefined

@@ -17,6 +17,18 @@ export interface StoppedFacts {
   cell: StoredCell | null
   /** Who has reported a later generation of the cell. */
   supersededBy?: string | undefined
+  /** Which database is damaged, if the code does not say so. */
+  damaged?: Exclude<Store, 'mesh'> | undefined
+  /** Only in an empty directory, where `cell` is the state of this backup. */
+  backup?: BackupFacts
+}
+
+export interface BackupFacts {
+  created: string
+  /** Without the key of its node, a backup starts a new mesh. */
+  hasKey: boolean
+  /** The full nodes of the cell that answer at an address that the backup knows. */
+  answering: Named[]
 }
 
 export type Facts = RunningFacts | StoppedFacts
@@ -35,6 +47,8 @@ export interface Request {
   accept: Terms[]
   backup?: string | undefined
   isCopy: boolean
+  /** Whether a person reads the plan before it is carried out. */
+  isAttended: boolean
   /**
    * Whether an earlier plan of this command has been carried out. A later plan only finishes that one, and never takes a
    * further node or operator for lost: `--yes` was not given for that.
@@ -44,6 +58,8 @@ export interface Request {
 
 export type Change = NonNullable<ChainFacts['unaccepted']>
 
+export type Store = 'db' | 'journal' | 'chain' | 'wal' | 'mesh'
+
 type Action =
   | { kind: 'remove'; peerId: string; isStolen: boolean }
   | { kind: 'grant'; peerId: string }
@@ -51,9 +67,9 @@ type Action =
   | { kind: 'rejoin' }
   | { kind: 'generation'; revoke: string[] }
   | { kind: 'restore'; file: string }
-  | { kind: 'set-aside'; store: 'chain' | 'wal' | 'mesh' }
+  | { kind: 'set-aside'; store: Store }
   | { kind: 'retire' }
-  | { kind: 'reset-time' }
+  | { kind: 'trust-time' | 'reset-time' }
   | { kind: 'recover-chain'; without: string[]; accept: string[] }
   | { kind: 'follow'; checkpoint: string }
   | { kind: 'move'; change: Change }

@@ -1,7 +1,7 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { peerIdNamed } from '../../mesh/membership/index.ts'
 import { readLine } from './line.ts'
-import type { Facts, Named, Request } from './plan.ts'
+import { refusal, type Facts, type Named, type Request } from './plan.ts'
 
 export interface RecoverFlags {
   lost?: string[]
@@ -33,10 +33,12 @@ export function requestOf(facts: Facts, flags: RecoverFlags): Request {
   }
   const isCell = (text: string): boolean => cells.includes(text) && !members.some(({ name }) => name === text)
   const [lost, stolen] = [wordsIn(flags.lost), wordsIn(flags.stolen)]
-  if (running === undefined && flags.accept !== undefined)
-    throw new CodedError('E_RECOVERY_REFUSED', 'this node does not start, so it cannot accept a line', {
-      hint: 'run `kairos recover` without --accept first',
-    })
+  const hasNoNames = facts.cell === null && lost.length + stolen.length > 0
+  if ('fault' in facts && (flags.accept !== undefined || hasNoNames))
+    throw refusal(
+      `this node cannot look up names or accept a line: ${facts.fault.message}`,
+      'run `kairos recover` without --lost, --stolen and --accept first',
+    )
   return {
     lost: lost.filter((text) => !isCell(text)).map(memberNamed),
     stolen: stolen.map(memberNamed),
@@ -44,6 +46,7 @@ export function requestOf(facts: Facts, flags: RecoverFlags): Request {
     accept: (flags.accept ?? []).map((line) => readLine(running!.meshId, line)),
     backup: flags.backup,
     isCopy: flags.copy === true,
+    isAttended: flags.yes === undefined,
     isFollowUp: false,
   }
 }

@@ -1,22 +1,26 @@
 // Carries out the steps of a plan with the operations that the single commands use.
-import { rm } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { sleep } from '../../../protocols/shared/pause.ts'
 import { createClient } from '../../base/cli/client.ts'
 import type { Io } from '../../base/cli/io.ts'
 import { atWorkplace } from '../../base/cli/workplace.ts'
-import { loadConfig } from '../../base/config/node-config.ts'
-import { applyConfiguredPaths, type Paths } from '../../base/config/paths.ts'
-import { syncDirectory } from '../../base/storage/files.ts'
-import { rename } from '../../base/system/files.ts'
-import { grantRight, recoverCell, rejoinCell, removeMember, setAside } from '../../mesh/cell/index.ts'
+import type { Paths } from '../../base/config/paths.ts'
+import {
+  beginTrial,
+  endTrial,
+  grantRight,
+  recoverCell,
+  rejoinCell,
+  removeMember,
+  setAside,
+} from '../../mesh/cell/index.ts'
 import { followRecovery, moveMotion, readMemory, recoverChain, voteOnMotion } from '../../mesh/chain/index.ts'
-import { resetClock } from '../../mesh/clock/index.ts'
+import { resetClock, trustClock } from '../../mesh/clock/index.ts'
 import { placesOf, runRestore } from '../backup/index.ts'
 import { liveLeader } from './diagnose-cell.ts'
-import type { LocalNode } from './local-node.ts'
-import type { Request, Step } from './plan.ts'
+import { pathsOf, type LocalNode } from './local-node.ts'
+import type { Request, Step, Store } from './plan.ts'
 
 /** Nodes redial a lost peer every 30 s, so every running member has connected by this time. */
 export const UNTIL_DIALLED_MS = 35_000
@@ -50,7 +54,7 @@ export async function carryOut(work: Work, step: Step, isLast: boolean): Promise
     case 'restore':
       return restore(io, step.file)
     case 'set-aside':
-      return setPlacesAside(io, (paths) => chainPlaces(paths, step.store))
+      return setPlacesAside(io, (paths) => placeOf(paths, step.store).then((place) => [place]))
     case 'retire':
       // The key goes first, so that the copy cannot start again after a crash.
       return setPlacesAside(io, async (paths) => {
@@ -68,6 +72,7 @@ async function ask(io: Io, step: Step): Promise<string[]> {
     const { peerId: peer, isStolen: stolen } = step
     return (await client.ask(removeMember, { peer, stolen, reason: stolen ? 'stolen' : 'lost' })).advice ?? []
   }
+  if (step.kind === 'trust-time') await client.ask(trustClock)
   if (step.kind === 'reset-time') return (await client.ask(resetClock)).done
   if (step.kind === 'grant') await client.ask(grantRight, { peer: step.peerId, right: 'issue' })
   if (step.kind === 'recover-chain') await client.ask(recoverChain, { without: step.without, accept: step.accept })
@@ -101,9 +106,7 @@ function keptIn(places: readonly (string | undefined)[]): Outcome {
 }
 
 function atPaths<T>(io: Io, work: (paths: Paths) => Promise<T>): Promise<T> {
-  return atWorkplace(io, async ({ paths, env }) =>
-    work(applyConfiguredPaths(paths, (await loadConfig({ path: paths.config, env })).config)),
-  )
+  return atWorkplace(io, async () => work(await pathsOf(io)))
 }
 
 function setPlacesAside(io: Io, places: (paths: Paths) => Promise<string[]>): Promise<Outcome> {
@@ -114,29 +117,30 @@ function setPlacesAside(io: Io, places: (paths: Paths) => Promise<string[]>): Pr
   })
 }
 
-async function chainPlaces(paths: Paths, store: 'chain' | 'wal' | 'mesh'): Promise<string[]> {
-  const { chain, wal } = placesOf(paths)
-  if (store !== 'chain') return [store === 'wal' ? wal : dirname(chain)]
+async function placeOf(paths: Paths, store: Store): Promise<string> {
+  const { chain } = placesOf(paths)
+  if (store !== 'chain') return store === 'mesh' ? dirname(chain) : placesOf(paths)[store]
   // The file that remembers recoveries reports its damage with the same code as the epochs.
   return readMemory(dirname(chain)).then(
-    () => [chain],
-    () => [join(dirname(chain), 'recovery')],
+    () => chain,
+    () => join(dirname(chain), 'recovery'),
   )
 }
 
 async function rejoin(work: Work, isLast: boolean): Promise<Outcome> {
   const { io, node } = work
-  const kept = await keptBy(io, (quiet) => rejoinCell(quiet, { yes: true }))
+  const { cell } = placesOf(await pathsOf(io))
+  await keptBy(io, (quiet) => rejoinCell(quiet, { yes: true }, beginTrial))
   let hasAnswered = false
   try {
     hasAnswered = await leaderAnswers(work)
   } finally {
     if (!hasAnswered) {
       await node.release()
-      if (kept !== undefined) await atPaths(io, (paths) => putBack(kept, placesOf(paths).cell))
+      await atWorkplace(io, () => endTrial(cell, false))
     }
   }
-  if (hasAnswered) return { ...keptIn([kept]), endsPlan: true }
+  if (hasAnswered) return { ...keptIn([await endTrial(cell, true)]), endsPlan: true }
   if (!isLast) return { notes: ['No leader has answered, so this node has its stores back.'] }
   throw new CodedError('E_NO_QUORUM', 'no leader of the cell has answered, so this node has its stores back', {
     hint: 'start the other members, or run `kairos recover` on one of them, and then here again. If all voters are lost, name them with --lost, or give a backup with --backup FILE',
@@ -154,11 +158,4 @@ async function leaderAnswers({ io, node, request }: Work): Promise<boolean> {
     if (uptimeMs > UNTIL_DIALLED_MS) return false
     await sleep(POLL_MS, io.signal)
   }
-}
-
-/** The directory holds only what the node has stored while it was asking. */
-async function putBack(kept: string, directory: string): Promise<void> {
-  await rm(directory, { recursive: true, force: true })
-  await rename(kept, directory)
-  await syncDirectory(dirname(directory))
 }

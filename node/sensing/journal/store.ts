@@ -310,6 +310,6 @@ function raise(what: string): never {
 
 function damaged(what: string): CodedError {
   return new CodedError('E_JOURNAL_DAMAGED', `the journal on this disk is damaged: ${what}`, {
-    hint: 'nothing was changed; move the directory `memory` of the node away to begin another journal',
+    hint: 'nothing was changed; `kairos recover` sets it aside and begins another journal',
   })
 }

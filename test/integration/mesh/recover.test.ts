@@ -1,100 +1,53 @@
 import { expect } from 'chai'
 import { readdir, rm } from 'node:fs/promises'
 import { Household } from '../../helpers/cell/household.ts'
-import { eventually } from '../../helpers/processes.ts'
+import { document } from '../../helpers/processes.ts'
 
-describe('kairos recover in a household that shares its mesh with a friend', function () {
+// The accidents that must wait for absent members are in test/long/recover.test.ts.
+describe('kairos recover while the leader runs', function () {
   this.timeout(300_000)
   let mesh: Household
-  const generation = async (name) => (await mesh.json(name, 'cell', 'status')).generation
-  const chain = async (name) => JSON.parse((await mesh.kairos(name, 'chain', 'status', '--json')).stdout)
+  let backup: string
 
   before(async () => {
     mesh = await Household.open()
-    await mesh.found('desk')
-    await mesh.join('laptop', 'desk', '--sleeps')
-    await mesh.join('tablet', 'desk', '--sleeps')
-    await mesh.join('friend', 'desk', '--cell', 'friend', '--rights', 'issue')
-    await mesh.admit('friend', 'desk')
-    await mesh.signers('laptop', ['desk', 'friend'])
-    await mesh.succeeds('tablet', 'kv', 'put', 'kept', 'precious')
-    await mesh.succeeds('laptop', 'kv', 'get', 'kept')
-    await mesh.connect('laptop', 'friend')
-    await mesh.connect('laptop', 'tablet')
-  })
-  after(() => mesh.close())
-
-  it('asks the cell from a stopped node, and changes nothing while the leader answers', async () => {
-    await mesh.end('tablet')
-    expect(await mesh.json('tablet', 'recover', '--yes')).to.deep.include({ done: [], problems: [], isStopped: true })
-    const { code, stderr } = await mesh.kairos('laptop', 'recover', '--lost', 'desk', '--yes')
-    expect([code, stderr.includes('desk is connected')]).to.deep.equal([4, true])
-  })
-
-  it('replaces damaged stores of the cell and the chain', async () => {
-    for (const store of ['cell/log', 'mesh/chain'])
-      for (const name of await readdir(mesh.stage.path('tablet', store)))
-        if (name.startsWith('MANIFEST')) await rm(mesh.stage.path('tablet', store, name))
-    expect((await mesh.json('tablet', 'recover', '--yes')).done).to.have.length(2)
-    await mesh.run('tablet')
-    await mesh.succeeds('tablet', 'kv', 'get', 'kept')
-    expect(await generation('tablet')).to.equal(0)
-    await mesh.end('tablet')
-  })
-
-  it('continues the cell on the laptop after a confirmation, and the chain when the friend accepts the line', async () => {
-    await mesh.end('desk')
-    await eventually('status points to the command', async () =>
-      (await mesh.kairos('laptop', 'status')).stdout.includes('`kairos recover`'),
-    )
-    const { code, stderr } = await mesh.kairos('laptop', 'recover', '--lost', 'desk')
-    expect([code, await generation('laptop')]).to.deep.equal([128, 0])
-    expect(stderr, stderr).to.include('Start a new generation').and.include('What may be lost')
-
-    const [, line] = /kairos recover --accept (\S+)/.exec(
-      await mesh.did('laptop', 'recover', '--lost', 'desk', '--yes'),
-    )
-    await mesh.run('laptop')
-    await mesh.connect('laptop', 'friend')
-    expect(await mesh.did('laptop', 'kv', 'get', 'kept')).to.include('precious')
-    expect((await chain('friend')).recoveries).to.have.length(0)
-    await mesh.did('friend', 'recover', '--accept', line, '--yes')
-    await mesh.signers('friend', ['laptop', 'friend'])
-    expect((await chain('friend')).recoveries).to.have.length(1)
-    expect((await mesh.json('friend', 'recover', '--accept', line, '--yes')).done).to.deep.equal([])
-  })
-
-  it('gets the right to invite operators back by a second line', async () => {
-    await mesh.signers('laptop', ['laptop', 'friend'])
-    const { line } = await mesh.json('laptop', 'recover', '--yes')
-    await mesh.did('friend', 'recover', '--accept', line, '--yes')
-    await eventually('it has the right', async () => (await mesh.json('laptop', 'id')).rights.includes('found'))
-  })
-
-  it('brings the tablet into the new generation', async () => {
-    await mesh.did('tablet', 'recover', '--yes')
-    await mesh.run('tablet')
-    await mesh.succeeds('tablet', 'kv', 'put', 'back', '1')
-    expect(await generation('tablet')).to.equal(1)
-  })
-})
-
-describe('kairos recover beside a stolen leader', function () {
-  this.timeout(300_000)
-  let mesh: Household
-  before(async () => void (mesh = await Household.open()))
-  after(() => mesh.close())
-
-  it('starts a generation only when the leader is named as stolen, and shuts the thief out', async () => {
+    backup = mesh.stage.path('laptop.backup')
     await mesh.found('desk')
     await mesh.join('laptop', 'desk', '--sleeps')
     await mesh.succeeds('laptop', 'kv', 'put', 'kept', 'precious')
-    expect((await mesh.json('laptop', 'recover', '--yes')).done).to.deep.equal([])
-    await mesh.did('laptop', 'recover', '--stolen', 'desk', '--yes')
+    await mesh.did('laptop', 'backup', '--secrets', '-o', backup)
+  })
+  after(() => mesh.close())
+
+  it('restores no backup in an empty directory, and names the members that answer', async () => {
+    const { code, stderr } = await mesh.kairos('new', 'recover', '--backup', backup, '--yes')
+    expect(stderr)
+      .to.match(/still run.*desk/)
+      .and.match(/still run.*laptop/)
+    expect(code).to.equal(4)
+    expect(await readdir(mesh.stage.path('new')).catch(() => [])).not.to.include('node.key')
+  })
+
+  it('replaces a damaged database, journal, cell and chain in one run', async () => {
+    await mesh.end('laptop')
+    for (const store of ['db', 'memory', 'cell/log', 'mesh/chain'])
+      for (const name of await readdir(mesh.stage.path('laptop', store)))
+        if (name.startsWith('MANIFEST')) await rm(mesh.stage.path('laptop', store, name))
+    expect((await mesh.json('laptop', 'recover', '--yes')).done).to.have.length(4)
     await mesh.run('laptop')
-    await mesh.succeeds('laptop', 'kv', 'put', 'after', '1')
-    expect(await mesh.json('laptop', 'cell', 'status')).to.include({ generation: 1 })
-    expect(await mesh.did('laptop', 'kv', 'get', 'kept')).to.include('precious')
-    expect(await mesh.dial('laptop', 'desk')).to.include('E_CERT_REVOKED')
+    await mesh.succeeds('laptop', 'kv', 'get', 'kept')
+    expect(await mesh.json('laptop', 'cell', 'status')).to.include({ generation: 0 })
+  })
+
+  it('does not mistake another node at an old address for a member, and revokes a stolen one after the restore', async () => {
+    await mesh.end('laptop')
+    mesh.move('stranger', 'laptop')
+    await mesh.found('stranger')
+    await mesh.did('new', 'recover', '--backup', backup, '--stolen', 'desk', '--yes')
+    await mesh.run('new')
+    await mesh.succeeds('new', 'kv', 'put', 'after', '1')
+    expect(await mesh.did('new', 'kv', 'get', 'kept')).to.include('precious')
+    const { cell } = await document(mesh.stage.path('new'), 'recovery')
+    expect(cell.members.find(({ name }) => name === 'desk')).to.include({ status: 'revoked' })
   })
 })

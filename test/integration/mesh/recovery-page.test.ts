@@ -10,6 +10,7 @@ import { document, eventually } from '../../helpers/processes.ts'
 
 const PAGE = readFileSync(join(ROOT, 'docs/operate/recovery.md'), 'utf8')
 const PROFILE = ['--profile', 'test', '-q']
+const OPERATORS = ['alpha', 'beta', 'gamma']
 /** Several nodes share this machine, so each takes free ports. */
 const PORTS = { KAIROS_API_PORT: '0', KAIROS_NETWORK_LISTEN: '/ip4/127.0.0.1/tcp/0' }
 
@@ -106,6 +107,9 @@ describe('the commands of docs/operate/recovery.md', function () {
   })
 
   it('lead out of the loss of everything', async () => {
+    // A node that has just started gives nobody up for lost, so the mesh of the last test starts early.
+    await mesh.found(OPERATORS, 500)
+    await Promise.all(OPERATORS.map((name) => mesh.run(name)))
     await nodes.two.stop()
     await follow('Everything is lost')
     await works('new')
@@ -129,13 +133,10 @@ describe('the commands of docs/operate/recovery.md', function () {
     const own = (await stage.did('new', ['invite', '--role', 'light', '-q'])).trim()
     await stage.did('copy', ['join', own, '--name', 'copy', ...PROFILE])
     await stage.run('copy', PORTS)
-    await stage.stopAllBut([])
+    await stage.stopAllBut(OPERATORS)
   })
 
   it('continue a chain without a lost operator', async () => {
-    const operators = ['alpha', 'beta', 'gamma']
-    await mesh.found(operators, 500)
-    await Promise.all(operators.map((name) => mesh.run(name)))
     await chainGoesOn('alpha')
     await mesh.end('gamma')
     await follow('Operators are gone for good')

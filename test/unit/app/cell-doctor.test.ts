@@ -27,7 +27,7 @@ describe('doctor on the cell', () => {
     ['no leader', 'cell', [{ leader: null, role: 'candidate' }], /no leader/, /start the other voters/],
     ['not joined yet', 'cell', [{ leader: null, role: 'none' }], /not joined/, /start a member of the cell/],
     ['a damaged log', 'cell', [{ problem: damage }], /damaged \(E_CELL_LOG_CORRUPT\)/, /^let it join again$/],
-    ['a learner that stays one', 'cell learners', [{}, joining(90)], /alpha-2 \(70 entries behind\)/, /member rm/],
+    ['a learner that stays one', 'cell learners', [{}, joining(90)], /alpha-2 \(70 entries behind\)/, /recover --lost/],
     ['a lag of the state', 'cell state', [{ commitIndex: 20_000 }], /19981 committed entries/, /too slow/],
     [
       'a damaged store',

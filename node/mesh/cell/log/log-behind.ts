@@ -26,7 +26,7 @@ export async function openStateBeside(log: DurableLog, init: StateStoreInit, pee
     : `the stored state of the cell is at entry ${state.applied}, but its log ends at ${log.lastIndex}`
   if (state.tree === undefined || !isOnlyVoter(state.tree, peerId)) throw new CodedError('E_CELL_STATE_CORRUPT', what)
   throw new CodedError('E_CELL_LOG_CORRUPT', `the Raft log has lost entries: ${what}`, {
-    hint: 'this node is the only voter of its cell: run `kairos cell recover`, which continues from the stored state',
+    hint: 'this node is the only voter of its cell: `kairos recover` or `kairos cell recover` continues from the stored state',
   })
 }
 

@@ -1,8 +1,12 @@
 import { existsSync } from 'node:fs'
+import { rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { syncDirectory } from '../../../base/storage/files.ts'
 import { storageError } from '../../../base/storage/storage-error.ts'
 import { rename } from '../../../base/system/files.ts'
+
+/** The directories that this process is trying to do without. */
+const ON_TRIAL = new Set<string>()
 
 /** Where the stores that are to replace those of `directory` are written. */
 export function draftOf(directory: string): string {
@@ -17,24 +21,52 @@ export async function commitSwap(directory: string): Promise<string | undefined>
 }
 
 /**
- * Completes a swap that was committed, also one that a crash interrupted. Call it before the stores are opened.
+ * Completes a swap that was committed, also one that a crash interrupted. It also takes back a trial whose process
+ * has ended. Call it before the stores are opened.
  *
  * @returns where the replaced directory is kept; undefined if none was replaced
  */
 export async function finishSwap(directory: string): Promise<string | undefined> {
+  if (!ON_TRIAL.has(directory) && existsSync(trialOf(directory))) await move(trialOf(directory), readyOf(directory))
   if (!existsSync(readyOf(directory))) return undefined
   const kept = await setAside(directory)
   await move(readyOf(directory), directory)
   return kept
 }
 
+/** Moves the directory away until {@link endTrial}. If this process ends before that, the next start puts it back. */
+export async function beginTrial(directory: string): Promise<undefined> {
+  ON_TRIAL.add(directory)
+  if (existsSync(directory)) await move(directory, trialOf(directory))
+}
+
+/**
+ * @param isPassed - if false, what was stored during the trial is deleted, so the caller must hold the node's lock
+ * @returns where the directory of a passed trial is kept
+ */
+export async function endTrial(directory: string, isPassed: boolean): Promise<string | undefined> {
+  ON_TRIAL.delete(directory)
+  if (isPassed) return keepAs(trialOf(directory), directory)
+  if (!existsSync(trialOf(directory))) return undefined
+  await rm(directory, { recursive: true, force: true })
+  return finishSwap(directory)
+}
+
 /** @returns the new name of the directory; undefined if it does not exist */
-export async function setAside(directory: string): Promise<string | undefined> {
-  if (!existsSync(directory)) return undefined
+export function setAside(directory: string): Promise<string | undefined> {
+  return keepAs(directory, directory)
+}
+
+async function keepAs(source: string, directory: string): Promise<string | undefined> {
+  if (!existsSync(source)) return undefined
   let count = 1
   while (existsSync(`${directory}.old-${count}`)) count += 1
-  await move(directory, `${directory}.old-${count}`)
+  await move(source, `${directory}.old-${count}`)
   return `${directory}.old-${count}`
+}
+
+function trialOf(directory: string): string {
+  return `${directory}.trial`
 }
 
 function readyOf(directory: string): string {

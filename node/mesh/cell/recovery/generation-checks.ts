@@ -16,7 +16,7 @@ export function checkGeneration(parts: Pick<Parts, 'cell' | 'cellState' | 'membe
       warning(
         'cell generation',
         `${namesIn(rivals)} runs a later generation of this cell, which the other operators have not accepted`,
-        'if you recovered the cell there, run `kairos recover` here; otherwise run `kairos recover --stolen NAME`',
+        'run `kairos recover`; if that node is stolen, run `kairos recover --stolen NAME`',
       ),
     ]
   const { generation, leftBehind } = cell.status

@@ -55,7 +55,7 @@ async function recoverFrom(io: Io, stopped: StoppedCell, survived: Survived, fla
 }
 
 /** `kairos cell rejoin` */
-export function rejoinCell(io: Io, { yes }: { yes?: true }): Promise<void> {
+export function rejoinCell(io: Io, { yes }: { yes?: true }, moveAway = setAside): Promise<void> {
   return withStoppedCell(io, async (stopped) => {
     const { isAlone, isLeft, slept } = await lookBack(stopped)
     if (isLeft) throw hasLeft(stopped.self.cell, 'needs a new ticket')
@@ -66,7 +66,7 @@ export function rejoinCell(io: Io, { yes }: { yes?: true }): Promise<void> {
     if (yes === undefined)
       await confirm(io, 'This node gives up its copy of the cell’s state, and changes that only it has are lost.')
     if (slept) await writeSleeps(stopped, true)
-    const kept = await setAside(stopped.directory)
+    const kept = await moveAway(stopped.directory)
     const { cell } = stopped.self
     await io.document({ cell, kept: kept ?? null }, () =>
       printable(`this node joins cell ${cell} again at its next start; ${keptText(kept)}`),

@@ -60,7 +60,7 @@ export function abstaining({ height, operators }: MeshState): CodedError {
   const message = `this node may have voted on epoch ${height + 1} and has no record of it, and the other validators are too few to decide that epoch without it`
   const who = operators.length > 1 ? 'each operator runs' : 'run'
   return new CodedError('E_MESH_WAL_AHEAD', message, {
-    hint: `if this lasts, ${who} \`kairos chain recover\` on a full node; no epoch is lost`,
+    hint: `if this lasts, run \`kairos recover\`; by hand, ${who} \`kairos chain recover\` on a full node; no epoch is lost`,
   })
 }
 

@@ -130,6 +130,16 @@ describe('the diagnosis of kairos recover', () => {
     expect(kinds(planFor(stopped('E_CELL_STATE_CORRUPT', { cell: null }), flags))).to.deep.equal(['rejoin', 'restore'])
   })
 
+  it('restores in an empty directory only if no member answers, and revokes whom it is told', () => {
+    const empty = (backup) => stopped('E_MEMBERSHIP_MISSING', { backup: { hasKey: true, answering: [], ...backup } })
+    const flags = { backup: 'file' }
+    const alive = empty({ answering: [named('one')] })
+    expect(() => planFor(alive, flags)).to.throw('still run')
+    expect(() => planFor(alive, { ...flags, lost: ['one'] })).to.throw('still run')
+    expect(kinds(planFor(alive, { ...flags, stolen: ['one'] }))).to.deep.equal(['restore', 'remove'])
+    expect(planFor(empty({ hasKey: false }), flags).steps[0].text).to.include('new mesh')
+  })
+
   it('lets a node that does not start ask its cell before it continues alone', () => {
     const damaged = stopped('E_CELL_LOG_CORRUPT')
     expect(kinds(planFor(damaged))).to.deep.equal(['rejoin'])
@@ -166,9 +176,11 @@ describe('the diagnosis of kairos recover', () => {
     expect(() => planFor(household(), { copy: true })).to.throw('may be the only one')
   })
 
-  it('takes future times back, but does not vouch for a clock that has jumped', () => {
+  it('takes future times back, and lets only a person vouch for a clock that has jumped', () => {
     expect(kinds(planFor(household({ clock: { isBehindRecords: true } })))).to.deep.equal(['reset-time'])
-    expect(planFor(household({ clock: { isInDoubt: true } }))).to.deep.include({ steps: [], outlook: 'stuck' })
+    const jumped = household({ clock: { isInDoubt: true } })
+    expect(planFor(jumped, { yes: true })).to.deep.include({ steps: [], outlook: 'stuck' })
+    expect(kinds(planFor(jumped))).to.deep.equal(['trust-time'])
   })
 
   describe('with other operators', () => {
