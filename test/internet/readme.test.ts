@@ -5,14 +5,14 @@ import { dirname, join } from 'node:path'
 import { BIN, ROOT } from '../helpers/kairos.ts'
 import { withInternet, type Host } from './harness/index.ts'
 
-/** @returns the ```sh blocks between two markers of README.md */
-async function blocksOf(marker: string): Promise<string[]> {
-  const readme = await readFile(join(ROOT, 'README.md'), 'utf8')
-  const section = readme.split(`<!-- ${marker}:start -->`)[1].split(`<!-- ${marker}:end -->`)[0]
+/** @returns the ```sh blocks between two markers of a page */
+async function blocksOf(page: string, marker: string): Promise<string[]> {
+  const text = await readFile(join(ROOT, page), 'utf8')
+  const section = text.split(`<!-- ${marker}:start -->`)[1].split(`<!-- ${marker}:end -->`)[0]
   return [...section.matchAll(/```sh\n([\s\S]*?)```/g)].map(([, block]) => block)
 }
 
-/** Runs lines of the README on a host. @returns what they printed */
+/** Runs lines of a page on a host. @returns what they printed */
 async function type(host: Host, script: string, env: NodeJS.ProcessEnv = {}): Promise<string> {
   const cwd = dirname(host.path)
   const PATH = [join(cwd, 'bin'), dirname(process.execPath), process.env['PATH']].join(':')
@@ -26,7 +26,7 @@ async function type(host: Host, script: string, env: NodeJS.ProcessEnv = {}): Pr
 }
 
 describe('README.md across three hosts, two of them hidden', () => {
-  it('forms a cell with its commands as they stand, and its tour works there (short)', () =>
+  it('runs its tour in a cell that the commands of the manual have formed (short)', () =>
     withInternet(async (internet) => {
       const server = await internet.publicHost('server')
       const [desk, laptop] = [await internet.home('desk'), await internet.home('laptop')]
@@ -39,14 +39,14 @@ describe('README.md across three hosts, two of them hidden', () => {
       await writeFile(join(bin, 'npx'), `#!/bin/sh\nshift\nnode "${BIN}" "$@"\nexit $?\n`, { mode: 0o755 })
       await writeFile(join(bin, 'sleep'), '#!/bin/sh\nPATH=${PATH#*:} exec sleep 1\n', { mode: 0o755 })
 
-      const [onServer, onDesk, onLaptop] = await blocksOf('internet')
+      const [onServer, onDesk, onLaptop] = await blocksOf('docs/operate/network.md', 'internet')
       const TICKET = /^kairos1\w+$/m.exec(await type(server, onServer))![0]
       await type(desk, onDesk, { TICKET })
       const atLaptop = await type(laptop, onLaptop, { TICKET })
       expect(atLaptop).to.include('server').and.include('desk')
 
       // The tour goes on at the laptop. Its node `two` is the one on the desk, in the other home.
-      const [tour] = await blocksOf('tour')
+      const [tour] = await blocksOf('README.md', 'tour')
       const other = `ip netns exec ${desk.id} npx kairos --path "${desk.path}"`
       const rest = tour
         .slice(tour.indexOf('# Query peers'))
