@@ -1,4 +1,4 @@
-// Wraps a model in the processes that Spin runs (docs/internals/proofs.md, "Writing a model").
+// Wraps a model in the processes that Spin runs (test/proofs/README.md, "Writing a model").
 import { readFileSync } from 'node:fs'
 import type { Bounds } from './types.ts'
 

@@ -1,7 +1,7 @@
 /**
  * Where a running node reads the time of day. All times are Unix milliseconds.
  *
- * The time is in doubt while the machine's clock contradicts what the node has recorded (docs/features/time.md, "A clock in doubt").
+ * The time is in doubt while the machine's clock contradicts what the node has recorded (docs/features/time.md, "An unconfirmed clock").
  * Each caller must then use the time with which a mistake is harmless. Without a doubt, the times agree.
  */
 export interface WallClock {

@@ -45,7 +45,7 @@ export interface FetchOptions {
  * Bitswap itself asks everybody for everything, and gets a block from each holder. It is therefore used only for blocks
  * that no known holder has, such as a root; the peer that answers is then asked alone for the rest of that operation,
  * over our own protocol. Every request ends: by the caller's signal, by the silence of the peer, or by the block's
- * timeout, since bitswap itself never gives up a want (docs/internals/dependencies.md, "Bitswap").
+ * timeout, since bitswap itself never gives up a want (node/files/content/workarounds.md, "Bitswap").
  */
 export class Fetcher {
   readonly #init: FetcherInit
