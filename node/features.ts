@@ -85,7 +85,7 @@ export const CORE: readonly Feature[] = [
   tasks,
 ]
 
-/** What is built on the core, in the order of `kairos help`. docs/internals/features.md explains how to add one. */
+/** What is built on the core, in the order of `kairos help`. docs/internals/adding-a-feature.md explains how to add one. */
 export const OPTIONAL: readonly Feature[] = [
   transports,
   webrtc,
