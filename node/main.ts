@@ -2,6 +2,7 @@ import { CodedError } from '../protocols/shared/errors.ts'
 import { EXIT } from './base/host/error-kinds.ts'
 import { runProgram } from './app/start/command-line.ts'
 import { ownProcess } from './base/host/own-process.ts'
+import { withUpdates } from './ops/update/entry.ts'
 
 ownProcess()
 
@@ -15,7 +16,7 @@ process.stdout.on('error', (error: NodeJS.ErrnoException) => {
 const interrupted = new AbortController()
 const interrupt = () => interrupted.abort(new CodedError('E_INTERRUPTED', 'interrupted'))
 process.once('SIGINT', interrupt)
-const code = await runProgram(interrupted.signal)
+const code = await runProgram(interrupted.signal, withUpdates)
 process.off('SIGINT', interrupt)
 // An empty write completes after all earlier ones, so no output is lost.
 process.stdout.write('', () => process.exit(code))

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { z } from 'zod'
 import { defineCommand, requestOf } from '../../consensus/cell-state/index.ts'
 import { registerFeatures } from '../../node/base/host/catalog.ts'
-import { defineFeature, type Feature } from '../../node/base/host/feature.ts'
+import { defineFeature } from '../../node/base/host/feature.ts'
 import { afterTrial, declareFormat, ownFormats } from '../../node/base/host/trial.ts'
 import { defineRoute } from '../../node/base/http/route.ts'
 import { serve } from '../../node/base/http/serve.ts'
@@ -38,8 +38,5 @@ const feature = defineFeature({
     }),
   }),
 })
-// The API takes its routes from this list, and everything else takes its features from the catalog.
-const features = FEATURES as Feature[]
-features.push(feature)
-registerFeatures(features)
+registerFeatures([...FEATURES, feature])
 await import('../../node/main.ts')

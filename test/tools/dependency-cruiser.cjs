@@ -13,6 +13,15 @@ const GROUPS = ['base', 'mesh', 'files', 'state', 'sensing', 'compute', 'ops', '
 const PROGRAM = '^node/([^/]+$|app/start/)'
 /** These entry points pick the parts of features. If the indexes exported those parts, each would load its whole feature. */
 const ASSEMBLIES = '^node/app/(start|library|page/browser)/'
+/** The folders of the features in `CORE`, and what starts them (docs/internals/architecture.md, "The core"). */
+const CORE = [
+  'base/[^/]+',
+  'mesh/(cell|chain|clock|membership|network)',
+  'files/(content|names|pins)',
+  'sensing/(coherence|journal|signals|witness)',
+  'ops/(admin|query|status|tasks)',
+  'app/start',
+].join('|')
 
 module.exports = {
   forbidden: [
@@ -23,6 +32,12 @@ module.exports = {
         `^node/(?!(${GROUPS.slice(0, at + 1).join('|')})/)[^/]+/`,
         'move the shared code to the earlier group, or let the later feature declare what it adds',
       ),
+    ),
+    never(
+      'the-core-imports-nothing-optional',
+      `^node/(${CORE})/`,
+      `^node/(?!(${CORE})/)[^/]+/[^/]+/`,
+      'name the service with optionalService, or let the optional feature declare what it adds',
     ),
     never(
       'every-folder-is-in-a-group',

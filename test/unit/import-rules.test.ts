@@ -16,6 +16,7 @@ const PLANTED = {
       [`node/${group}/low/a.ts`, `node/${GROUPS[at + 1] ?? 'later'}/high/index.ts`],
     ]),
   ),
+  'the-core-imports-nothing-optional': ['node/sensing/signals/a.ts', 'node/state/kv/index.ts'],
   'every-folder-is-in-a-group': ['node/main.ts', 'node/stray/a.ts', 'node/mesh/loose.ts'],
   'no-feature-imports-the-program': ['node/app/rpc/a.ts', 'node/features.ts', 'node/app/start/index.ts'],
   'no-circle-joins-two-folders': ['node/mesh/left/index.ts', 'node/mesh/right/index.ts'],

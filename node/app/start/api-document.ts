@@ -1,11 +1,13 @@
 import { z } from 'zod'
-import { FEATURES } from '../../features.ts'
+// oxlint-disable-next-line import/no-unassigned-import -- it registers the features
+import '../../features.ts'
 import type { Feature } from '../../base/host/feature.ts'
 import { version } from '../../base/host/version.ts'
 import { describeApi } from '../../base/http/openapi.ts'
 import { API_DOCUMENT, defineRoute, isRoute, type Route } from '../../base/http/route.ts'
 import { nothing } from '../../base/http/shapes.ts'
 import { serve, type Handler } from '../../base/http/serve.ts'
+import { allFeatures } from '../../base/host/catalog.ts'
 
 const showApi = defineRoute({
   method: 'GET',
@@ -25,7 +27,7 @@ export async function routesOf({ routes }: Feature): Promise<Route[]> {
  * Loads the HTTP API: one route for every verb that asks a running node. Verbs that work on the files of a stopped node
  * (`init`, `genesis`, `join`, `config set`, `key`) have none.
  */
-export async function loadRoutes(features: readonly Feature[] = FEATURES): Promise<Route[]> {
+export async function loadRoutes(features: readonly Feature[] = allFeatures()): Promise<Route[]> {
   return [...(await Promise.all(features.map(routesOf))).flat(), showApi]
 }
 

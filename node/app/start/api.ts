@@ -1,14 +1,15 @@
-import { FEATURES } from '../../features.ts'
 import { hasPath } from '../../base/host/on-demand.ts'
 import type { Secure, Takeovers } from '../../base/http/first-bytes.ts'
 import type { RouteGroup } from '../../base/http/route-table.ts'
 import { ApiHost } from '../../base/http/server.ts'
+import { allFeatures } from '../../base/host/catalog.ts'
+import { optionalService } from '../../base/host/feature.ts'
 import { describeOwnApi, loadRoutes, routesOf } from './api-document.ts'
 import { createToken, removeApiFiles, writeApiFiles } from '../../base/storage/api-file.ts'
-import { etcd } from '../../state/etcd-api/feature.ts'
-import { admitTokens } from '../../state/tokens/admit.ts'
-import { tokens } from '../../state/tokens/feature.ts'
 import type { Runtime } from './runtime.ts'
+
+/** Takes the TLS connections to an API that has no certificate of its own. */
+const etcd = optionalService<{ secure: Secure }>('etcd')
 
 /** The node's HTTP API. Features register with it first, and it starts listening after they have started. */
 export class Api {
@@ -22,7 +23,8 @@ export class Api {
     this.#runtime = runtime
     this.#host = new ApiHost({ loadRoutes, token: this.#token, config, metrics, log })
     this.hooks = this.#host.hooks
-    this.hooks.admit(admitTokens(() => runtime.features.load(tokens)))
+    for (const feature of allFeatures())
+      if (feature.authenticator) this.hooks.admit(feature.authenticator(() => runtime.features.load(feature)))
   }
 
   /** @returns the URL at which the API listens */
@@ -30,7 +32,7 @@ export class Api {
     const { paths, life, features } = this.#runtime
     const handlers = [...features.running.flatMap(({ handlers = [] }) => handlers), describeOwnApi]
     const api = await life.start('api', async () => {
-      const routes = await loadRoutes(FEATURES.filter(({ onDemand }) => onDemand === undefined))
+      const routes = await loadRoutes(allFeatures().filter(({ onDemand }) => onDemand === undefined))
       const served = { routes, handlers, groups: this.#groupsOnDemand() }
       const secure: Secure = async (socket) => (await features.wake(etcd)) && (await features.load(etcd)).secure(socket)
       return this.#host.serve(served, { directory: paths.root, takeovers: this.#takeovers(), secure })
@@ -45,7 +47,7 @@ export class Api {
 
   #takeovers(): Takeovers {
     const takeovers: Takeovers = {}
-    for (const feature of FEATURES) {
+    for (const feature of allFeatures()) {
       if (feature.takesOver === undefined) continue
       takeovers[feature.takesOver] = async () => {
         const running = await this.#runtime.features.wake(feature)
@@ -57,7 +59,7 @@ export class Api {
 
   #groupsOnDemand(): RouteGroup[] {
     const { features } = this.#runtime
-    return FEATURES.flatMap((feature) => {
+    return allFeatures().flatMap((feature) => {
       const { onDemand } = feature
       if (onDemand === undefined) return []
       const load = async () => ({

@@ -9,10 +9,12 @@ import { createIo, type Io, type Streams } from '../../base/cli/io.ts'
 import { createProgram, globalFlags } from '../../base/cli/program.ts'
 import { inTypedWords, isCalled, verbIn } from '../../base/cli/typed-words.ts'
 import { declaredTable } from '../../base/host/catalog.ts'
-import { withUpdates } from '../../ops/update/entry.ts'
 
-/** Runs the command line of this process, with a later release if the node has installed one. @returns the exit code */
-export async function runProgram(interrupt: AbortSignal): Promise<number> {
+/** Calls `runHere`, or runs a later release that the node has installed. @returns the exit code */
+type Launch = (call: { path: string | undefined; isRun: boolean }, runHere: () => Promise<number>) => Promise<number>
+
+/** Runs the command line of this process. @returns the exit code */
+export async function runProgram(interrupt: AbortSignal, launch: Launch): Promise<number> {
   const args = process.argv.slice(2)
   const program = createProgram()
   const runHere = (): Promise<number> => runCommand(args, process, interrupt)
@@ -25,7 +27,7 @@ export async function runProgram(interrupt: AbortSignal): Promise<number> {
   // A service must name the installed program, which outlives the releases in the node's directory.
   if (verb === 'service') return runHere()
   const isRun = verb === 'run' && !args.some((arg) => /^(-h|--help|--version)$/.test(arg))
-  return withUpdates({ path: globalFlags(program).path, isRun }, runHere).catch((error: unknown) =>
+  return launch({ path: globalFlags(program).path, isRun }, runHere).catch((error: unknown) =>
     report(
       createIo(process, () => globalFlags(program), interrupt),
       error,

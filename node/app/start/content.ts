@@ -1,15 +1,18 @@
+import type { CID } from 'multiformats/cid'
 import { NO_CONTENT } from '../../files/content/disabled.ts'
 import type { Content } from '../../files/content/index.ts'
 import { holds, requireRight } from '../../base/host/member-limit.ts'
 import { ROLES } from '../../base/host/roles.ts'
 import { isOfCell } from '../../mesh/membership/of-cell.ts'
-import { folderHome } from '../../files/folders/home/feature.ts'
 import { names } from '../../files/names/feature.ts'
 import type { PinService } from '../../files/pins/open.ts'
 import { LevelDatastore } from '../../base/storage/datastore.ts'
+import { optionalService } from '../../base/host/feature.ts'
 import type { Agreeing } from './consensus.ts'
 import type { Runtime } from './runtime.ts'
 import type { EarlyContext } from '../../base/host/node-context.ts'
+
+const folderHome = optionalService<{ isSharedWith(peerId: string, cid: CID): Promise<boolean> }>('folder-home')
 
 /** Opens the block store. A relay keeps no content and gets a stand-in that refuses every call. */
 export async function startContent(runtime: Runtime, services: Agreeing): Promise<Content> {

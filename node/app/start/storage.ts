@@ -1,6 +1,5 @@
 import { dirname } from 'node:path'
 import type { Ed25519PrivateKey } from '@libp2p/interface'
-import { finishRestore } from '../../ops/backup/commit.ts'
 import { clockConfigOf } from '../../mesh/clock/config.ts'
 import { NodeClock } from '../../mesh/clock/node-clock.ts'
 import { prepareDirectories } from '../../base/host/preflight.ts'
@@ -15,6 +14,7 @@ import { openDatabase, type Database } from '../../base/storage/database.ts'
 import { acquireLock } from '../../base/storage/lock.ts'
 import { adjustReserves } from '../../base/storage/reserve.ts'
 import { mainDatabaseRemedy } from '../../base/storage/storage-error.ts'
+import { allFeatures } from '../../base/host/catalog.ts'
 import type { Runtime } from './runtime.ts'
 
 /** What a node reads from its directory before it talks to anybody. */
@@ -43,7 +43,8 @@ export async function openStorage(runtime: Runtime, passphrase?: AskPassphrase):
     () => prepareDirectories(paths).then(() => acquireLock(paths.lock)),
     (lock) => lock.release(),
   )
-  await life.hold('restore', () => finishRestore(paths.root), nothingToRelease)
+  for (const { name, beforeOpen } of allFeatures())
+    if (beforeOpen) await life.create(name, () => beforeOpen(paths.root))
   const database = await life.hold(
     'database',
     () =>

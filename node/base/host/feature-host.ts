@@ -107,9 +107,11 @@ export class FeatureHost {
   }
 
   /** See `NodeContext.use`. */
-  use<Provided>(feature: Feature<Provided>): Provided {
-    const { name } = feature
+  use<Provided>({ name }: Feature<Provided>): Provided {
     if (this.#services.has(name)) return this.#services.get(name) as Provided
+    const feature = this.#features.find((one) => one.name === name)
+    if (feature === undefined || (feature.service ?? feature.early) === undefined)
+      throw new CodedError('E_NOT_IN_ROLE', `this node was built without ${name}`)
     if (this.#role !== undefined && !runsIn(feature, this.#role))
       throw new CodedError('E_NOT_IN_ROLE', `a ${this.#role} node does not run ${name}`, {
         hint: `ask a node whose role is ${feature.roles?.join(' or ')}`,

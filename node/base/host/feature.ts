@@ -5,6 +5,8 @@ import type { Register } from '../cli/program.ts'
 import type { RawConnection, RawProtocol } from '../http/first-bytes.ts'
 import type { Reply } from '../http/reply.ts'
 import type { Handler } from '../http/serve.ts'
+import type { Config } from '../config/schema.ts'
+import type { Admit } from '../http/caller.ts'
 import type { DhtNamespace, TopicSpec } from './network-hooks.ts'
 import type { ErrorTable } from './error-kinds.ts'
 import type { EventRight } from './events.ts'
@@ -93,6 +95,12 @@ export interface Feature<Provided = unknown> {
   dht?: Readonly<Record<string, Load<DhtNamespace>>>
   /** The feature's part of a running node. */
   service?: Load<{ create: CreateFeature<NodeContext, Provided> }>
+  /** Checks the rules that involve several keys of the configuration. @throws {CodedError} */
+  checkConfig?(config: Config): void
+  /** Finishes interrupted work on the node's directory. It is called with the lock held, before any store opens. */
+  beforeOpen?(root: string): Promise<unknown>
+  /** Returns an authenticator that every role runs, also before the feature is loaded. */
+  authenticator?(load: () => Promise<Provided>): Admit
   /** Withdraws what a member has issued. It is called on the node that has removed the member as stolen. */
   onStolen?(node: NodeContext, peerId: string): Promise<void>
   /** Returns what a person must still do about a member that was removed as stolen. */
@@ -166,4 +174,12 @@ export interface RunningFeature<Provided = never> {
 
 export function defineFeature<Provided = never>(feature: Feature<Provided>): Feature<Provided> {
   return feature
+}
+
+/**
+ * Names the service of an optional feature for `node.load`, so that the core can use it without importing it. On a node
+ * without that feature, `load` throws E_NOT_IN_ROLE.
+ */
+export function optionalService<Provided>(name: string): Feature<Provided> {
+  return { name }
 }

@@ -3,8 +3,7 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import { mediaTypeOf } from '../../base/http/media-type.ts'
 import { CAR_TYPE, MULTIPART_TYPE, PATH_TYPE, TAR_TYPE, type ParamsOf } from '../../base/http/route.ts'
 import { serve, type Call } from '../../base/http/serve.ts'
-import { ipfs } from '../external-ipfs/index.ts'
-import { type PinningAddOptions, type PinOptions, addContent, addPublic } from '../pins/index.ts'
+import { addContent, addPublic, outsideIpfs, type PinningAddOptions, type PinOptions } from '../pins/index.ts'
 import { readHandedFile } from './by-path.ts'
 import { kuboLayout } from './layout.ts'
 import { readMultipart } from './multipart.ts'
@@ -63,7 +62,7 @@ function addOptionsOf(node: NodeContext, call: Call<AddParams>): PinningAddOptio
   const { name: _, wrap, pin, pinName, wait, waitCopies, waitTimeoutMs, public: isPublic, ...rest } = call.params
   const { cidVersion, rawLeaves, chunker, ...given } = rest
   const layout = kuboLayout({ cidVersion, rawLeaves, chunker })
-  const watchArchive = async () => (await node.load(ipfs)).watchArchive()
+  const watchArchive = async () => (await node.load(outsideIpfs)).watchArchive()
   const archive = { car: true as const, watchArchive, ...(isPublic && { isSelfContained: true as const }) }
   const added = { wrapWithDirectory: wrap, ...(layout && { layout }), ...(isOf(call, CAR_TYPE) && archive) }
   if (!pin) return added

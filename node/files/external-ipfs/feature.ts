@@ -1,8 +1,9 @@
 import { defineFeature } from '../../base/host/feature.ts'
+import type { Outside } from '../pins/index.ts'
 import { ERRORS } from './errors.ts'
 
 /** Fetches content and IPNS records from the gateways and routers outside the mesh that the operator has configured. */
-export const ipfs = defineFeature({
+export const ipfs = defineFeature<Outside>({
   name: 'ipfs',
   roles: ['full', 'light'],
   errors: ERRORS,

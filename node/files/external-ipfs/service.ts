@@ -1,11 +1,11 @@
 import type { CID } from 'multiformats/cid'
 import { parsePath } from '../../../protocols/shared/content-path.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import { MAX_BLOCK_BYTES, resolvePath, type ArchiveWatch, type GetBlock } from '../content/index.ts'
+import { MAX_BLOCK_BYTES, resolvePath, type GetBlock } from '../content/index.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import { good, warning, type Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import { current, outsideMarks } from '../pins/index.ts'
+import { current, outsideMarks, type Outside } from '../pins/index.ts'
 import { watchArchive } from './archives.ts'
 import type { IpfsConfig } from './config.ts'
 import { DagFetch } from './dag-fetch.ts'
@@ -15,23 +15,9 @@ import { Jobs } from './jobs.ts'
 import { fromMesh, MESH_FIRST_MS } from './mesh-first.ts'
 import { Origins } from './origins.ts'
 import { answerOutside, doubtAbout } from './provenance.ts'
-import { Sources, type SourceRecord } from './sources.ts'
+import { Sources } from './sources.ts'
 
 const HOUR_MS = 3_600_000
-
-/** The caller must have checked the right `pin.outside`. */
-export interface Outside {
-  /** @throws {CodedError} E_NO_SOURCES */
-  requireSources(): void
-  /** Returns the CID of `CID[/path]`. Blocks on the way that the mesh lacks come from outside. */
-  resolve(path: string, signal: AbortSignal): Promise<CID>
-  /** Tells why a root does not count as built by the cell, or undefined if it does. It asks no source, and needs no right. */
-  doubtAbout(cid: CID, signal: AbortSignal): Promise<string | undefined>
-  /** Records the blocks of one archive that is being imported. It needs no right. */
-  watchArchive(): ArchiveWatch
-  /** Asks every source for the record of an IPNS name. The caller must verify the records. */
-  records(address: string, signal: AbortSignal): Promise<SourceRecord[]>
-}
 
 function refuse(): never {
   throw new CodedError('E_NOT_IN_ROLE', 'only a full node can fetch from outside', {

@@ -2,6 +2,7 @@ import type { CID } from 'multiformats/cid'
 import { z } from 'zod'
 import { messageOf } from '../../../protocols/shared/errors.ts'
 import { JSON_TYPE } from '../../base/http/route.ts'
+import type { SourceRecord } from '../pins/index.ts'
 import type { IpfsConfig } from './config.ts'
 import { SYSTEM_WIRES, type Wires } from './public-dialer.ts'
 import { Source } from './source.ts'
@@ -96,8 +97,6 @@ export class Sources {
     return urls
   }
 }
-
-export type SourceRecord = { source: string; bytes: Uint8Array } | { source: string; error: string }
 
 function urlsIn(address: string): string[] {
   const [, host, ip6, port] = HTTPS_ADDRESS.exec(address) ?? []

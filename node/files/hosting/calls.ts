@@ -13,25 +13,6 @@ const ANSWERED = /^E_(HOST_|DAG_|CODEC_|CONTENT_|HASH_|CID_|PIN_|FEATURE_FULL|ST
 
 export const isAnswered = (error: unknown): boolean => ANSWERED.test(codeOf(error))
 
-/** The cells that this node knows of. A cell that has just joined is not in the chain yet, and the chain may be halted. */
-export function knownCells({ mesh, membership }: NodeContext): string[] {
-  const cells = [...mesh.state.operators, ...membership.members()].map(({ cell }) => cell)
-  return [...new Set(cells)].sort()
-}
-
-/** @throws {CodedError} E_HOST_UNKNOWN */
-export function requireOtherCell(node: NodeContext, cell: string): void {
-  const own = node.membership.self.cell
-  const others = knownCells(node).filter((one) => one !== own)
-  if (others.includes(cell)) return
-  throw new CodedError('E_HOST_UNKNOWN', cell === own ? `${cell} is this cell` : `the mesh has no cell ${cell}`, {
-    hint:
-      others.length === 0
-        ? 'invite another operator with `kairos invite --cell NAME`'
-        : `the other cells are ${others.slice(0, 16).join(', ')}`,
-  })
-}
-
 /** Connected nodes come first, in a fixed order, so that the node that began a fetch gets the next call too. */
 export function nodesOf(node: NodeContext, cell: string): PeerId[] {
   const met = node.membership.members().filter((member) => member.cell === cell && member.role === 'full')

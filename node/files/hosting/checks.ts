@@ -1,8 +1,8 @@
 import type { Tree } from '../../../consensus/cell-state/index.ts'
 import { counted, humanDuration, humanSize, printable } from '../../base/cli/text.ts'
 import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
+import { isFolder, isoOf, wantedCopies, type CopyRow } from '../pins/index.ts'
 import { guests } from './commands.ts'
-import { isFolder, isoOf, wantedCopies, type CopyRow } from './copies.ts'
 
 const HOUR_MS = 3_600_000
 const DAY_MS = 24 * HOUR_MS

@@ -9,6 +9,7 @@ import {
   type FeatureMap,
   type Result,
 } from '../../../consensus/cell-state/index.ts'
+import { copies, reportSchema, type Report } from '../pins/index.ts'
 
 const count = z.int().min(0)
 const text = z.string().max(512)
@@ -79,21 +80,6 @@ function write<V>(draft: Draft, map: FeatureMap<V>, entries: readonly [string, V
   }
   return undefined
 }
-
-const reportSchema = z.strictObject({
-  state: z.enum(['fetching', 'held', 'full', 'refused', 'unreachable', 'failed']),
-  message: text,
-  since: count,
-  provenAt: count.nullable(),
-  fault: z.strictObject({ at: count, message: text }).nullable(),
-})
-/** What a guest last found at a host. `fault` is the last time that the host lost or altered something. */
-export type Report = z.output<typeof reportSchema>
-
-const copySchema = z.strictObject({ isWanted: z.boolean(), created: count, report: reportSchema })
-
-/** The copies of this cell at its hosts. The key is `SUBJECT/HOST`. */
-export const copies = defineFeatureMap('host-copies', copySchema, { maxKeys: 65_536, maxBytes: 33_554_432 })
 
 /** Asks for a copy, records a report on it, ends it, or forgets it after the host has been told. */
 export const copySet = defineCommand({

@@ -1,7 +1,8 @@
 import type { KeptHead } from '../../../protocols/host/index.ts'
 import { Semaphore } from '../../../protocols/shared/semaphore.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import { askNode, knownCells, nodesOf } from './calls.ts'
+import { knownCells } from '../../mesh/membership/index.ts'
+import { askNode, nodesOf } from './calls.ts'
 import type { FoundHeads } from './types.ts'
 
 const CELLS_AT_ONCE = 16

@@ -3,10 +3,9 @@ import { requestOf, type Tree } from '../../../consensus/cell-state/index.ts'
 import type { HostedHead, KeptHead } from '../../../protocols/host/index.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
-import { ClaimEdit, claimOf, described, pinChangesOf, withAtLeast, without } from '../pins/index.ts'
+import { ClaimEdit, claimOf, described, isFolder, pinChangesOf, withAtLeast, without } from '../pins/index.ts'
 import type { DoubtedDeadline, WallClock } from '../../base/host/wall-clock.ts'
 import { guests, guestSet, heads, holds, type Guest, type Head, type Hold } from './commands.ts'
-import { isFolder } from './copies.ts'
 
 const MAX_ROUNDS = 16
 const MAX_ROOTS_OF_GUEST = 16_384

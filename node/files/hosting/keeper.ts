@@ -8,10 +8,10 @@ import { KeyedLock } from '../../../protocols/shared/keyed-lock.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { hasOlderFolders } from '../../base/host/version.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
+import { copies, isFolder, type Report } from '../pins/index.ts'
 import { drawChallenge, isProven, type Challenge } from './audit.ts'
 import { askCell, isAnswered, nodesOf } from './calls.ts'
-import { copies, copySet, type Report } from './commands.ts'
-import { isFolder } from './copies.ts'
+import { copySet } from './commands.ts'
 import type { Wanted } from './types.ts'
 
 const STATES: Readonly<Record<string, Report['state']>> = {

@@ -3,10 +3,9 @@ import { backoffMs } from '../../../protocols/shared/backoff.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
-import { claimsOn } from '../pins/index.ts'
-import { askCell, requireOtherCell } from './calls.ts'
-import { copies, type Report } from './commands.ts'
-import { isFolder, wantedCopies } from './copies.ts'
+import { claimsOn, copies, isFolder, wantedCopies, type Report } from '../pins/index.ts'
+import { requireOtherCell } from '../../mesh/membership/index.ts'
+import { askCell } from './calls.ts'
 import type { Keeper } from './keeper.ts'
 
 const MAX_HOSTS_OF_PIN = 16

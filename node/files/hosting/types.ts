@@ -1,5 +1,5 @@
 import type { HostedHead, KeptHead } from '../../../protocols/host/index.ts'
-import type { HostedCopy } from '../pins/index.ts'
+import type { HostedCopy, PinHosting } from '../pins/index.ts'
 
 /** What a host is to keep of one pin or folder. */
 export interface Wanted {
@@ -21,7 +21,7 @@ export interface FoundHeads {
 }
 
 /** The guest's side of hosting. `host` is the name of another cell. Only `find`, `copies` and `place` work on a light node. */
-export interface Hosting {
+export interface Hosting extends PinHosting {
   /** Asks a host for this cell's allowance. @throws {CodedError} E_HOST_UNKNOWN, E_HOST_DENIED, E_PEER_UNREACHABLE */
   allowance(host: string, signal: AbortSignal): Promise<{ spaceBytes: number; usedBytes: number }>
   /**
@@ -35,6 +35,4 @@ export interface Hosting {
   copies(subjects: readonly string[], signal: AbortSignal): Promise<Record<string, HostedCopy[]>>
   /** Asks every cell, this one included, for the heads that it keeps under a public recovery key. */
   find(key: Uint8Array, signal: AbortSignal): Promise<FoundHeads>
-  /** Starts and ends the copies of a pin of this cell. @throws {CodedError} E_HOST_UNKNOWN, E_HOST_DENIED, E_HOST_FULL */
-  place(cid: string, hosts: { add: readonly string[]; end: readonly string[] }, signal: AbortSignal): Promise<void>
 }

@@ -8,20 +8,21 @@ import type { Caller } from '../../base/http/caller.ts'
 import { ALL_RESOURCES, demand, mayAccess } from '../../base/http/rights.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
 import { serve, type Call } from '../../base/http/serve.ts'
-import { ipfs, requirePublishable } from '../external-ipfs/index.ts'
 import {
   cellForMarks,
-  claimsOn,
-  editClaims,
   claimDocumentOf,
+  claimsOn,
   dropEndedMarks,
+  editClaims,
   follows,
   liftLimit,
   markedPin,
   marksAskedBy,
+  outsideIpfs,
   publicMarks,
   publishesAll,
   requireOwnersRights,
+  requirePublishable,
   setMarks,
   type Vet,
 } from '../pins/index.ts'
@@ -114,7 +115,7 @@ async function follow(
   if (marks.public !== undefined || marks.outside === true) await cellForMarks(cell)
   const name = resolver.called(asked)
   if (marks.outside === true) {
-    ;(await node.load(ipfs)).requireSources()
+    ;(await node.load(outsideIpfs)).requireSources()
     await ipns.fetchOutside(asked, signal)
   }
   const [[cid]] = await resolver.read(asked, { signal })

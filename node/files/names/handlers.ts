@@ -4,7 +4,15 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Caller } from '../../base/http/caller.ts'
 import { ALL_RESOURCES, mayAccess } from '../../base/http/rights.ts'
 import { serve, type Handler } from '../../base/http/serve.ts'
-import { isWhollyPublic, namesOf, pinCidOf, publishesAll, timeOf } from '../pins/index.ts'
+import {
+  doubtAbout,
+  isWhollyPublic,
+  namesOf,
+  pinCidOf,
+  publishesAll,
+  requirePublishable,
+  timeOf,
+} from '../pins/index.ts'
 import type { Version } from './commands.ts'
 import { changingAsGuest, guestOf } from './guests.ts'
 import type { Ipns } from './ipns/service.ts'
@@ -14,7 +22,6 @@ import type { NameProofs } from './proofs.ts'
 import type { Resolver } from './resolver.ts'
 import * as route from './routes.ts'
 import { plainName } from './schemas.ts'
-import { doubtAbout, requirePublishable } from '../external-ipfs/index.ts'
 
 interface Names {
   /** @throws {CodedError} E_NOT_IN_ROLE */

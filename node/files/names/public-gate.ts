@@ -1,9 +1,8 @@
 import { warning, type Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import { follows, outsideMarkOf, publicRootOf, publishesAll } from '../pins/index.ts'
+import { doubtAbout, follows, outsideMarkOf, publicRootOf, publishesAll } from '../pins/index.ts'
 import { agreedNames } from './commands.ts'
 import { typedName } from './ipns/address.ts'
-import { doubtAbout } from '../external-ipfs/index.ts'
 
 /** A refused version is checked again this often, because the member that built it may have returned. */
 const RETRY_MS = 10_000

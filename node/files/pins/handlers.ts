@@ -3,7 +3,6 @@ import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
 import { serve, type Call } from '../../base/http/serve.ts'
-import { copiesOf, hosting } from '../hosting/index.ts'
 import { answerPins } from './answers.ts'
 import { checkPins } from './checks.ts'
 import { requireOwnersRights } from './claims/owners.ts'
@@ -16,6 +15,8 @@ import { readPinLines } from './import/import-lines.ts'
 import type { PinDocument, PinImportRow } from './schemas.ts'
 import { readsOf, type PinOperations, type PinReads } from './types.ts'
 import { pinsOf } from './unavailable.ts'
+import { copiesOf } from './copies/hosted.ts'
+import { pinHosting } from './optional.ts'
 
 /** Serves the routes of the pins, which `start.ts` has opened. */
 export function create(node: NodeContext): RunningFeature {
@@ -70,7 +71,7 @@ async function add(node: NodeContext, call: AddCall) {
   if (without.length > 0) await requireMayUnhost(node, call)
   const { wait, ...unwaited } = params
   const pin = (await addHere(node, { caller, signal, params: unwaited })) as PinDocument
-  await (await node.load(hosting)).place(pin.cid, { add: hosts, end: without }, signal)
+  await (await node.load(pinHosting)).place(pin.cid, { add: hosts, end: without }, signal)
   if (wait === undefined) return pin
   const [{ waitForMarked }, { untilHosted }] = [
     await import('./add/add-marked.ts'),
@@ -100,7 +101,7 @@ async function update(node: NodeContext, { params, signal }: Call<ParamsOf<typeo
     return []
   })
   const pin = await pins.update(params.from, params.to, { keep: params.keep }, signal)
-  if (hosts.length > 0) await (await node.load(hosting)).place(pin.cid, { add: hosts, end: [] }, signal)
+  if (hosts.length > 0) await (await node.load(pinHosting)).place(pin.cid, { add: hosts, end: [] }, signal)
   return pin
 }
 

@@ -74,3 +74,16 @@ export { pinSummaryText } from './text.ts'
 export { beginPeriod, claimUntil } from './claims/timed-claims.ts'
 export { readsOf, type PinningAddOptions, type PinOperations } from './types.ts'
 export { NO_REPO } from './unavailable.ts'
+export { doubtAbout, requirePublishable } from './marks/publishable.ts'
+export {
+  type CopyRow,
+  isFolder,
+  wantedCopies,
+  copiesOf,
+  copyDocument,
+  isoOf,
+  copies,
+  reportSchema,
+  type Report,
+} from './copies/hosted.ts'
+export { outsideIpfs, type Outside, type PinHosting, type SourceRecord } from './optional.ts'

@@ -15,11 +15,11 @@ import {
 import type { AgreedPins } from './pinset.ts'
 import type { PinMesh, PinCell, Proofs } from './ports.ts'
 import type { LocalPins } from '../content/index.ts'
-import { copiesOf } from '../hosting/index.ts'
 import { timeOf } from './documents.ts'
 import { reasonOf, type Tracker } from './tracker/index.ts'
 import { parsePath } from '../../../protocols/shared/content-path.ts'
 import type { PinOperations } from './types.ts'
+import { copiesOf } from './copies/hosted.ts'
 
 /** Pins that one page may go through when it asks all holders, and when it looks at this node alone. */
 const MAX_ASKED = 1_000

@@ -1,6 +1,7 @@
 import { defineFeature } from '../../base/host/feature.ts'
 import { ERRORS } from './errors.ts'
 import type { Https } from './types.ts'
+import { checkHttps } from './check-config.ts'
 
 export const isSecureAddress = (address: string): boolean => /\/(wss|tls(\/sni\/[^/]+)?\/ws)(\/|$)/.test(address)
 
@@ -28,4 +29,5 @@ export const https = defineFeature<Https>({
     isNeeded: ({ config: { api, network } }, { url }) =>
       (url ?? api.tls) !== undefined || network.listen.some(isSecureAddress),
   },
+  checkConfig: checkHttps,
 })

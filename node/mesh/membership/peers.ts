@@ -3,6 +3,7 @@ import { query } from '../../../protocols/query/index.ts'
 import { isUnsupported, openStream } from '../../../protocols/shared/open-stream.ts'
 import { peerOf } from '../../../protocols/shared/peer-of-key.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
 
 /** The full nodes of a cell, those that are connected first. A full node is in the list of its own cell. */
 export function fullNodesOf(
@@ -48,4 +49,23 @@ export async function openFeatureStream(
     throw missing?.(error) ?? error
   }
   return openStream(libp2p, peer, id, { signal })
+}
+
+/** The cells that this node knows of. A cell that has just joined is not in the chain yet, and the chain may be halted. */
+export function knownCells({ mesh, membership }: NodeContext): string[] {
+  const cells = [...mesh.state.operators, ...membership.members()].map(({ cell }) => cell)
+  return [...new Set(cells)].sort()
+}
+
+/** @throws {CodedError} E_HOST_UNKNOWN */
+export function requireOtherCell(node: NodeContext, cell: string): void {
+  const own = node.membership.self.cell
+  const others = knownCells(node).filter((one) => one !== own)
+  if (others.includes(cell)) return
+  throw new CodedError('E_HOST_UNKNOWN', cell === own ? `${cell} is this cell` : `the mesh has no cell ${cell}`, {
+    hint:
+      others.length === 0
+        ? 'invite another operator with `kairos invite --cell NAME`'
+        : `the other cells are ${others.slice(0, 16).join(', ')}`,
+  })
 }

@@ -16,4 +16,5 @@ export const backup = defineFeature({
   errors: ERRORS,
   routes: () => import('./routes.ts'),
   service: () => import('./service.ts'),
+  beforeOpen: async (root) => (await import('./commit.ts')).finishRestore(root),
 })

@@ -1,6 +1,6 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import { checkHttps } from '../../mesh/https/index.ts'
 import { scopeOfHost } from '../../mesh/network/index.ts'
+import { allFeatures } from '../../base/host/catalog.ts'
 import { checkSignal, type SignalConfig } from './ingest/config.ts'
 import { engineInit, sampleShapeOf, signalConfig } from './settings.ts'
 import { transducerParams, type TransducerConfig } from './transducer-params.ts'
@@ -18,7 +18,7 @@ import type { Config } from '../../base/config/schema.ts'
  */
 export function checkConfig(config: Config): void {
   checkApi(config.api)
-  checkHttps(config)
+  for (const feature of allFeatures()) feature.checkConfig?.(config)
   checkPower(config)
   const { role } = config.node
   if (config.signal.source === 'none' || !ROLES[role].emissary) return

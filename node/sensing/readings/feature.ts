@@ -37,6 +37,7 @@ export const readings = defineFeature<Readings>({
     actions: { 'readings.read': { takesPrefix: true }, 'signal.keep': { takesPrefix: true } },
     streams: { '/kairos/readings/1.0.0': { from: ['readings.read', 'signal.keep'], to: ['signal.keep'] } },
   },
+  comparePast: async (...given) => (await import('./past/cli.ts')).askPast(...given),
 })
 
 async function isNeeded(node: NodeContext): Promise<boolean> {

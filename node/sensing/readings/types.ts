@@ -1,5 +1,6 @@
+import type { Recording } from '../signals/index.ts'
 import type { Columns, Span } from './format/columns.ts'
-import type { Root, Terms } from './format/root.ts'
+import type { Root } from './format/root.ts'
 import type { Entry } from './format/tree.ts'
 
 /** The readings that one site has handed in for one signal. Its root's signature has been checked. */
@@ -61,24 +62,5 @@ export interface ReadingsStore {
   import(name: string, batches: AsyncIterable<Columns>): Promise<number>
 }
 
-/** Takes the readings of one signal of this node. */
-export interface Recorder {
-  /** @param isUntimed - the time is that of the reading's arrival */
-  add(timeUs: number, value: number, isUntimed?: boolean): void
-  /** Resolves when all readings that were added are durable. @throws {CodedError} E_READINGS_FULL, E_DISK_FULL */
-  sync(): Promise<void>
-  /** Hands in the backlog and the terms. If that fails, the site tries again by itself. */
-  drain(): Promise<void>
-}
-
 /** What other features get from `await node.load(readings)`. */
-export interface Readings extends ReadingsStore {
-  /** @param isUtc - the sensor takes its times from GNSS or PTP */
-  keep(terms: Terms, isUtc?: boolean): Promise<Recorder>
-  /** Hands in the backlog of every signal of this node. */
-  handInAll(signal: AbortSignal): Promise<void>
-  /** Ends the recording. The readings that were recorded are still handed in. */
-  release(name: string): Promise<void>
-  /** Removes what this cell holds of one site and signal. @returns the number of blocks @throws {CodedError} E_NOT_KEPT */
-  forget(name: string, site: string, signal: AbortSignal): Promise<number>
-}
+export interface Readings extends ReadingsStore, Recording {}

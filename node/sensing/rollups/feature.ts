@@ -1,13 +1,5 @@
 import { defineFeature } from '../../base/host/feature.ts'
-
-export interface SlotRollups {
-  /** Adds a slot of one of this node's signals. */
-  take(
-    signal: string,
-    timeMs: number,
-    slot: { re: number; im: number; value: number; least?: number; greatest?: number },
-  ): void
-}
+import type { SlotRollups } from '../signals/index.ts'
 
 /** Summarises past coherence and signals by the minute and by the hour (docs/operate/upkeep.md). */
 export const rollups = defineFeature<SlotRollups>({

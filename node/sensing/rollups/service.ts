@@ -3,7 +3,7 @@ import type { Slice } from '../../base/host/idle.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { demand } from '../../base/http/rights.ts'
 import { serve } from '../../base/http/serve.ts'
-import type { SlotRollups } from './feature.ts'
+import type { SlotRollups } from '../signals/index.ts'
 import { listRollups } from './routes.ts'
 import { Rollups, SignalRollups } from './store.ts'
 

@@ -18,6 +18,7 @@ import { humanDuration, humanSize, list, printable } from '../../base/cli/text.t
 import { watch } from '../../base/cli/watch.ts'
 import { parseDuration, parseRate } from '../../base/config/units.ts'
 import { timeArgument } from '../journal/index.ts'
+import { allFeatures } from '../../base/host/catalog.ts'
 import { actingText, registerWatch } from './acting/cli.ts'
 import { comparisonText, shapeText } from './comparison-text.ts'
 import { addSignal, forgetReadings, listSignals, removeSignal, showSignal } from './routes.ts'
@@ -93,8 +94,10 @@ function registerShow(signal: Command, io: Io, displaced: () => Command | undefi
       await watch(io, flags, async () => {
         if (from !== undefined || to !== undefined) {
           if (name === undefined) throw new CodedError('E_USAGE', '--from and --to need the name of a signal')
-          const { askPast } = await import('../readings/index.ts')
-          return askPast(io, name, { from, to, reference: flags.reference })
+          const comparePast = allFeatures().find((feature) => feature.comparePast)?.comparePast
+          if (comparePast === undefined)
+            throw new CodedError('E_NOT_IN_ROLE', 'this program was built without readings')
+          return comparePast(io, name, { from, to, reference: flags.reference })
         }
         if (name === undefined) {
           const document = await client.ask(listSignals)

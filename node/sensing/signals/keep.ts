@@ -1,10 +1,11 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { requireRight } from '../../base/host/member-limit.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import { requireOtherCell } from '../../files/hosting/index.ts'
-import { LAST_US, readings, type Recorder } from '../readings/index.ts'
+import { requireOtherCell } from '../../mesh/membership/index.ts'
+import { LAST_US } from '../../../protocols/readings/limits.ts'
 import type { SignalSettings } from './routes.ts'
 import { shapeOf } from './settings.ts'
+import { readings, type Recorder } from './optional.ts'
 
 /** If the clock goes back by more than this, the times follow it. */
 const SET_BACK_US = 2e6

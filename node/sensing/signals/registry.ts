@@ -5,7 +5,6 @@ import { DEFAULT_SIGNAL, MAX_SIGNALS, type Slot } from '../../../protocols/signa
 import { requireRight } from '../../base/host/member-limit.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Sublevel } from '../../base/storage/sublevel.ts'
-import { readings } from '../readings/index.ts'
 import { feedChain, requireFreeChain } from './chain.ts'
 import { defaultSignal } from './default-signal.ts'
 import { checkHosts, keeperOf, type Keeper } from './keep.ts'
@@ -14,6 +13,7 @@ import { NamedSignal, type OwnSignal } from './own-signal.ts'
 import type { SignalSettings } from './routes.ts'
 import { checkSettings } from './settings.ts'
 import type { SlotEvent } from './types.ts'
+import { readings } from './optional.ts'
 
 /** Lets people, and programs that look for leaked secrets, tell a signal's secret from a token. */
 export const SECRET_PREFIX = 'ksig_'

@@ -5,7 +5,7 @@ import { ALL_RESOURCES, type OtherNeed } from '../../base/http/rights.ts'
 import { count, lineOfText, nothing } from '../../base/http/shapes.ts'
 import { cellName } from '../../files/pins/index.ts'
 import { standing } from '../coherence/index.ts'
-import { MAX_KEEP_S } from '../readings/index.ts'
+import { MAX_KEEP_S } from '../../../protocols/readings/limits.ts'
 
 /** The largest magnitude of a reading. */
 export const MAX_READING = 1e100

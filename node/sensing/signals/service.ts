@@ -9,8 +9,6 @@ import { demand, mayAccess } from '../../base/http/rights.ts'
 import { OWNER } from '../../base/http/caller.ts'
 import { serve, type Handler } from '../../base/http/serve.ts'
 import { createAuthorLookup } from '../../mesh/network/index.ts'
-import { readings } from '../readings/index.ts'
-import { rollups } from '../rollups/index.ts'
 import { Acting } from './acting/acting.ts'
 import type { SensorSignals } from './acting/view.ts'
 import { compareSites, type Site } from './compare.ts'
@@ -34,6 +32,7 @@ import {
 import { shapeOf } from './settings.ts'
 import { PeerSites } from './sites.ts'
 import type { Signals, SlotEvent } from './types.ts'
+import { readings, rollups } from './optional.ts'
 
 /** Adding a kept signal waits this long for the cell. */
 const CELL_MS = 10_000

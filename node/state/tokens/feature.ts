@@ -2,6 +2,7 @@ import { defineFeature } from '../../base/host/feature.ts'
 import { EVERYBODY } from '../../base/host/member-limit.ts'
 import { ERRORS } from './errors.ts'
 import type { Tokens } from './types.ts'
+import { admitTokens } from './admit.ts'
 
 /** Capability tokens for programs, and the operator's policy, which limits all tokens. */
 export const tokens = defineFeature<Tokens>({
@@ -24,4 +25,5 @@ export const tokens = defineFeature<Tokens>({
   service: () => import('./service.ts'),
   onStolen: async (node, peerId): Promise<void> => (await node.load(tokens)).endIssuedBy(peerId),
   onDemand: { paths: ['/api/v1/tokens', '/api/v1/policy'], maps: ['tokens', 'policy'] },
+  authenticator: admitTokens,
 })

@@ -5,8 +5,8 @@ import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
 import { sleep } from '../../../../protocols/shared/pause.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
-import { fullNodesOf } from '../../../mesh/membership/index.ts'
-import { hosting, knownCells } from '../../hosting/index.ts'
+import { fullNodesOf, knownCells } from '../../../mesh/membership/index.ts'
+import { hosting } from '../../hosting/index.ts'
 import type { Identity } from '../format/age-keys.ts'
 import {
   bindingOf,

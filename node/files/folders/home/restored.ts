@@ -2,7 +2,7 @@
 import { generationOf, isLeftBehind, type Tree } from '../../../../consensus/cell-state/index.ts'
 import { warning, type Finding } from '../../../base/host/findings.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
-import { copiesOf } from '../../hosting/index.ts'
+import { copiesOf } from '../../pins/index.ts'
 import { folderRoles, folders } from './commands.ts'
 import { subjectOf } from './records.ts'
 

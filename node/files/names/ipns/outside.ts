@@ -2,8 +2,7 @@ import { requestOf } from '../../../../consensus/cell-state/index.ts'
 import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
 import type { CellState } from '../../../mesh/cell/index.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
-import { ipfs } from '../../external-ipfs/index.ts'
-import { outsideMarkOf, outsideMarks } from '../../pins/index.ts'
+import { outsideIpfs, outsideMarkOf, outsideMarks } from '../../pins/index.ts'
 import { addressOf, ipnsPath, keyIn } from './address.ts'
 import { imports, nameOutside, outsideImports } from './commands.ts'
 import { isNewer, readRecord, type IpnsRecord } from './record.ts'
@@ -31,7 +30,7 @@ export class OutsideRecords {
     const [written] = ipnsPath(text) ?? []
     if (written === undefined || steps === 0) return
     const key = keyIn(written)
-    const outside = await this.#node.load(ipfs)
+    const outside = await this.#node.load(outsideIpfs)
     outside.requireSources()
     const known = await this.#resolver.find(key, signal)
     let newest: IpnsRecord | undefined = known

@@ -3,7 +3,6 @@ import { isNamed } from '../../../../protocols/shared/content-path.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { sleep } from '../../../../protocols/shared/pause.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
-import { ipfs, doubtAbout, requirePublishable } from '../../external-ipfs/index.ts'
 import { names } from '../../names/index.ts'
 import { pinCidOf } from '../documents.ts'
 import { markedPin, markedStatus } from '../marks/marked-documents.ts'
@@ -18,6 +17,8 @@ import {
 import type { MarkOptions, PinDocument, PinOptions, PinStatusDocument, PinWait } from '../schemas.ts'
 import { untilPinned } from '../wait.ts'
 import { pinsOf } from '../unavailable.ts'
+import { doubtAbout, requirePublishable } from '../marks/publishable.ts'
+import { outsideIpfs } from '../optional.ts'
 
 const LOOK_MS = 20
 
@@ -89,7 +90,7 @@ async function resolveName(node: NodeContext, path: string, isConfirmed: boolean
 }
 
 async function resolveOutside(node: NodeContext, path: string, signal: AbortSignal): Promise<string> {
-  const outside = await node.load(ipfs)
+  const outside = await node.load(outsideIpfs)
   outside.requireSources()
   if (!isNamed(path)) return pinCidOf(await outside.resolve(path, signal))
   const { ipns, resolvePath } = node.use(names)

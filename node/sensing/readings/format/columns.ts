@@ -1,3 +1,5 @@
+import { LAST_US } from '../../../../protocols/readings/limits.ts'
+
 /** Readings as two columns of the same length. Times are whole Unix microseconds. */
 export interface Columns {
   readonly timesUs: Float64Array
@@ -24,8 +26,6 @@ export interface Summary {
 
 export const HOUR_US = 3_600_000_000
 export const DAY_US = 24 * HOUR_US
-/** A double holds every microsecond up to this time, in the year 2255. */
-export const LAST_US = 9e15
 const MAX_VALUE = 1e100
 export const NO_READINGS: Columns = { timesUs: new Float64Array(), values: new Float64Array() }
 

@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { defineCodec } from '../../../../protocols/shared/codec.ts'
 import { bytes } from '../../../../protocols/shared/fields.ts'
 import { SIGNAL_NAME } from '../../../../protocols/signals/index.ts'
-import { MAX_KEEP_S } from './limits.ts'
+import { MAX_KEEP_S } from '../../../../protocols/readings/limits.ts'
 import { branchEntry, link } from './tree.ts'
 
 /** The site signs `bodyOf(root)` under this domain. */

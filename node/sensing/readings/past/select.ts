@@ -2,10 +2,11 @@
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { areClocksTooCoarse, ASSUMED_ERROR_MS } from '../../coherence/index.ts'
-import { LAST_US, NO_READINGS, type Span } from '../format/columns.ts'
+import { NO_READINGS, type Span } from '../format/columns.ts'
 import { entriesIn, totalOf, type Entry, type GetEntries } from '../format/tree.ts'
 import type { SpanParams } from '../read-routes.ts'
 import type { ReadingsStore, SiteView } from '../types.ts'
+import { LAST_US } from '../../../../protocols/readings/limits.ts'
 import { isCalled, labelled, namedNow, noSuchSite, type Labelled } from './sites.ts'
 import { timeText } from './text.ts'
 

@@ -5,7 +5,7 @@ import { sleep } from '../../../../protocols/shared/pause.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { filtered, isReading, joined, NO_READINGS, type Columns, type Span } from '../format/columns.ts'
 import type { Terms } from '../format/root.ts'
-import type { Recorder } from '../types.ts'
+import type { Recorder } from '../../signals/index.ts'
 import { KINDS, type Backlog, type Kind } from './backlog.ts'
 
 /** Readings that nobody acknowledges are written this often, which spares the flash memory of a small device. */

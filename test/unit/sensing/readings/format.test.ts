@@ -2,11 +2,12 @@ import assert from 'node:assert/strict'
 import { zstdDecompressSync } from 'node:zlib'
 import * as fc from 'fast-check'
 import { parquetReadObjects } from 'hyparquet'
-import { DAY_US, joined, LAST_US, ordered, without } from '../../../../node/sensing/readings/format/columns.ts'
+import { DAY_US, joined, ordered, without } from '../../../../node/sensing/readings/format/columns.ts'
 import { merged } from '../../../../node/sensing/readings/format/merge.ts'
 import { MAX_SEGMENT_BYTES } from '../../../../node/sensing/readings/format/segment.ts'
 import { entriesIn, entryOfSegment, extended, indexCodec } from '../../../../node/sensing/readings/format/tree.ts'
 import { cutIntoSegments, readSegment, writeSegment } from '../../../../node/sensing/readings/segments.ts'
+import { LAST_US } from '../../../../protocols/readings/limits.ts'
 
 const START_US = Date.UTC(2026, 0, 1) * 1000
 const ALL = { fromUs: 0, toUs: Infinity }

@@ -1,6 +1,25 @@
-import type { Tree } from '../../../consensus/cell-state/index.ts'
-import type { HostedCopy } from '../pins/index.ts'
-import { copies, type Report } from './commands.ts'
+// The copies of a cell's pins at other operators. The status of a pin shows them, and the feature `hosting` keeps them.
+import { z } from 'zod'
+import { defineFeatureMap, type Tree } from '../../../../consensus/cell-state/index.ts'
+import type { HostedCopy } from '../hosted-copies.ts'
+
+const count = z.int().min(0)
+const text = z.string().max(512)
+
+export const reportSchema = z.strictObject({
+  state: z.enum(['fetching', 'held', 'full', 'refused', 'unreachable', 'failed']),
+  message: text,
+  since: count,
+  provenAt: count.nullable(),
+  fault: z.strictObject({ at: count, message: text }).nullable(),
+})
+/** What a guest last found at a host. `fault` is the last time that the host lost or altered something. */
+export type Report = z.output<typeof reportSchema>
+
+const copySchema = z.strictObject({ isWanted: z.boolean(), created: count, report: reportSchema })
+
+/** The copies of this cell at its hosts. The key is `SUBJECT/HOST`. */
+export const copies = defineFeatureMap('host-copies', copySchema, { maxKeys: 65_536, maxBytes: 33_554_432 })
 
 export interface CopyRow extends Report {
   subject: string

@@ -1,10 +1,10 @@
 import { CID } from 'multiformats/cid'
-import { parsePath } from '../../../protocols/shared/content-path.ts'
-import { CodedError } from '../../../protocols/shared/errors.ts'
-import { followedLinks, isInline, isLeaf } from '../content/index.ts'
-import type { NodeContext } from '../../base/host/node-context.ts'
-import { ipfs } from './feature.ts'
-import { publicRoots } from '../pins/index.ts'
+import { parsePath } from '../../../../protocols/shared/content-path.ts'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { followedLinks, isInline, isLeaf } from '../../content/index.ts'
+import type { NodeContext } from '../../../base/host/node-context.ts'
+import { outsideIpfs } from '../optional.ts'
+import { publicRoots } from './public-marks.ts'
 
 /** The search for a block within the public pins gives up after reading this many. */
 const MAX_SEARCHED = 100_000
@@ -23,7 +23,7 @@ export async function doubtAbout(node: NodeContext, path: string, signal: AbortS
   if (whole.includes(String(root))) return undefined
   const doubt = isInline(root)
     ? `${root} holds its block in the CID itself, which anybody can write`
-    : await (await node.load(ipfs)).doubtAbout(root, signal)
+    : await (await node.load(outsideIpfs)).doubtAbout(root, signal)
   return doubt === undefined || (await isBelow(node, whole, root, signal)) ? undefined : doubt
 }
 

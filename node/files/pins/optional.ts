@@ -1,0 +1,28 @@
+// What pins, content and names use of optional features. Those features implement these interfaces.
+import type { CID } from 'multiformats/cid'
+import { optionalService } from '../../base/host/feature.ts'
+import type { ArchiveWatch } from '../content/index.ts'
+
+export type SourceRecord = { source: string; bytes: Uint8Array } | { source: string; error: string }
+
+/** The caller must have checked the right `pin.outside`. */
+export interface Outside {
+  /** @throws {CodedError} E_NO_SOURCES */
+  requireSources(): void
+  /** Returns the CID of `CID[/path]`. Blocks on the way that the mesh lacks come from outside. */
+  resolve(path: string, signal: AbortSignal): Promise<CID>
+  /** Tells why a root does not count as built by the cell, or undefined if it does. It asks no source, and needs no right. */
+  doubtAbout(cid: CID, signal: AbortSignal): Promise<string | undefined>
+  /** Records the blocks of one archive that is being imported. It needs no right. */
+  watchArchive(): ArchiveWatch
+  /** Asks every source for the record of an IPNS name. The caller must verify the records. */
+  records(address: string, signal: AbortSignal): Promise<SourceRecord[]>
+}
+
+export interface PinHosting {
+  /** Starts and ends the copies of a pin of this cell. @throws {CodedError} E_HOST_UNKNOWN, E_HOST_DENIED, E_HOST_FULL */
+  place(cid: string, hosts: { add: readonly string[]; end: readonly string[] }, signal: AbortSignal): Promise<void>
+}
+
+export const outsideIpfs = optionalService<Outside>('ipfs')
+export const pinHosting = optionalService<PinHosting>('hosting')
