@@ -5,8 +5,8 @@ import { admin } from '../../ops/admin/feature.ts'
 
 type Verbs = NonNullable<Feature['verbs']>
 
-/** These verbs start a node with all features, so no feature can declare them. Help lists `run` before `stop`. */
-const RUN: Verbs = { run: () => import('./cli-run.ts'), recover: () => import('./cli-recover.ts') }
+/** `run` starts all features, so no feature can declare it. Help lists it before `stop`. */
+const RUN: Verbs = { run: () => import('./cli-run.ts') }
 
 /** Every verb. Only the one that is called gets loaded. */
 export const VERBS: Verbs = Object.fromEntries(
@@ -24,7 +24,7 @@ async function loadVerb(name: string, load: Verbs[string], { helpTopic }: Featur
   const [own, ...others] = await Promise.all([load(), ...added])
   return {
     async register(program, io) {
-      await own.register(program, io)
+      await own.register(program, io, async () => (await import('./start-quietly.ts')).startQuietly(io))
       const verb = program.commands.find((one) => one.name() === name)!
       if (helpTopic !== undefined && !verb.helpGroup()) verb.helpGroup(helpTopic)
       for (const { register } of others) await register(verb, io)

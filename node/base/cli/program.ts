@@ -5,7 +5,16 @@ import type { GlobalFlags, Io, Streams } from './io.ts'
 import { parseDuration, parseSize } from '../config/units.ts'
 
 /** A verb's file exports this; it may load its own parts. */
-export type Register = (program: Command, io: Io) => void | Promise<void>
+export type Register = (program: Command, io: Io, startNode?: Start) => void | Promise<void>
+
+/** Starts the node of the command's directory in this process. */
+export type Start = () => Promise<Started>
+
+export interface Started {
+  stop(): Promise<void>
+  /** Rejects if the node had to stop. */
+  readonly stopped: Promise<void>
+}
 
 /**
  * The program without its verbs: global flags, help, and errors that are thrown, never printed.

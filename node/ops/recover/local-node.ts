@@ -12,6 +12,7 @@ import { openSurvived, readSuperseded, withStoppedCell } from '../../mesh/cell/i
 import { requireMembership } from '../../mesh/membership/index.ts'
 import { stopNode } from '../admin/index.ts'
 import { placesOf } from '../backup/index.ts'
+import type { Start, Started } from '../../base/cli/program.ts'
 import { lookFromBackup } from './backup-facts.ts'
 import { isKnownFault } from './diagnose.ts'
 import type { Facts, Fault, StoppedFacts } from './plan.ts'
@@ -19,15 +20,6 @@ import { showFacts } from './routes.ts'
 import { storedCell } from './stored-cell.ts'
 
 const MAX_RESTARTS = 2
-
-interface Started {
-  stop(): Promise<void>
-  /** Rejects if the node had to stop. */
-  readonly stopped: Promise<void>
-}
-
-/** Starts the node of the command's directory in this process. */
-export type Start = () => Promise<Started>
 
 /** The node that the command is about. A stopped node is started for as long as the command needs it to ask its cell. */
 export class LocalNode {
