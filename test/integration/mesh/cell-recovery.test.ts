@@ -67,7 +67,7 @@ describe('a cell that has lost its majority', () => {
     expect((await refused).code).to.equal(5)
     expect((await refused).stderr)
       .to.include('--stale')
-      .and.include('kairos recover')
+      .and.match(/run `kairos .*recover`/)
     await cell.end('lamp')
   })
 

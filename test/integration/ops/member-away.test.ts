@@ -29,7 +29,7 @@ describe('a cell of three whose founder is away', () => {
     await cell.stage.did('b', ['member', 'rm', 'a'])
     await cell.run('a')
     await eventually('a knows', async () => /cell: [bc] says that this node was removed/.test(await doctor('a')))
-    expect(await doctor('a')).not.to.include('lost for good, run `kairos recover`')
+    expect(await doctor('a')).not.to.match(/lost for good, run `kairos [^`]*recover`/)
     expect((await cell.stage.kairos('a', ['status'])).stdout).to.match(/^warning: +[bc] refused this node: the node/m)
   })
 })
