@@ -123,7 +123,7 @@ describe('the cell on the command line, with real nodes', () => {
     const asked = [['members'], ['members', 'rm', 'three'], ['members', 'label', 'two', 'a=b']]
     const [read, removal, write] = await Promise.all(asked.map((args) => refused('one', args)))
     for (const error of [read, removal]) expect(error).to.include({ exit: 5, code: 'E_NO_QUORUM', stdout: '' })
-    expect(write!.exit).to.equal(5)
+    expect(write!.exit, write!.message).to.equal(5)
     expect(write!.code).to.be.oneOf(['E_NO_QUORUM', 'E_OUTCOME_UNKNOWN'])
     expect((await membersOf('one', '--stale')).map(({ name }) => name)).to.have.members(FULL)
     await eventually('it no longer believes in a leader', async () => (await cellOf('one'))?.leader === null)
