@@ -64,10 +64,12 @@ export {
 export type { Seat } from './seats.ts'
 export { FOUNDER_RAFT_ID, initialState, stateOf } from './state.ts'
 export {
+  hasHandedOver,
   isOver,
   MAX_NOTE_CHARS,
   replacedBy,
   replacements,
+  rightsBeyond,
   seniorityOf,
   successorEnd,
   successorIn,

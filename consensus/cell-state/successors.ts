@@ -26,8 +26,12 @@ const replacement = z.object({
   generation: whole,
   /** The operator has agreed that the old member is revoked even if it does not answer. */
   acceptsLoss: z.boolean(),
+  /** The old member's own operator has agreed to the successor. */
+  isAgreed: z.boolean(),
+  /** The old member acknowledges no more readings, so that its backlog can end. */
+  isClosed: z.boolean(),
   wasDraining: z.boolean(),
-  /** Present once the successor has the old member's rights and labels. */
+  /** Present once the successor has the old member's labels. */
   successor: peerIdSchema.exactOptional(),
   /** How often the successor has asked for the hand-over, and the last request that the old member has served. */
   asked: whole,
@@ -76,6 +80,17 @@ export function isOver(tree: Tree, old: string, record: Replacement, time: numbe
   return successor === undefined ? record.expires <= time : entryOf(tree, successor)?.status !== 'active'
 }
 
+/** Whether a member has made its last hand-over, so that what it stores from now on may be lost. */
+export function hasHandedOver(tree: Tree, peerId: string): boolean {
+  return replacements.get(tree, peerId)?.isClosed === true
+}
+
+/** The rights of the old member that another member lacks. */
+export function rightsBeyond(tree: Tree, old: string, other: string): RosterEntry['rights'] {
+  const has = entryOf(tree, other)?.rights ?? []
+  return (entryOf(tree, old)?.rights ?? []).filter((right) => !has.includes(right))
+}
+
 function entryOf(tree: Tree, peerId: string): RosterEntry | undefined {
   const origin = storedOrigin(tree)
   return origin && rosterEntry(tree, origin, peerId)
@@ -106,12 +121,15 @@ export const successorInvite = defineCommand({
     end(draft, old)
     const generation = generationOf(tree)?.number ?? 0
     const wasDraining = memberOf(draft.tree, old)?.draining === true
-    const progress = { asked: 0, served: 0, waiting: '', obstacle: '' }
+    const progress = { isAgreed: by === old, isClosed: false, asked: 0, served: 0, waiting: '', obstacle: '' }
     return replacements.set(draft, old, { nonce, expires, by, generation, acceptsLoss, wasDraining, ...progress })
   },
 })
 
-/** Gives the successor the old member's rights, labels and rank, and asks the old member to hand over what it has. */
+/**
+ * Gives the successor the old member's labels and rank, and asks the old member to hand over what it has. Unless the old
+ * member has agreed, the successor gets only those rights that the issuer of its ticket has too.
+ */
 export const successorInherit = defineCommand({
   type: 'successor-inherit',
   since: 8,
@@ -127,7 +145,7 @@ export const successorInherit = defineCommand({
     if (member === undefined || member.status === 'removed') return { ok: false, code: 'E_MEMBER_UNKNOWN' }
     const result = replacements.set(draft, old, { ...record, successor: member.peerId, asked: record.asked + 1 })
     if (!result.ok) return result
-    inheritRights(draft, old, member.peerId)
+    inheritRights(draft, old, member.peerId, record.isAgreed ? [] : rightsBeyond(draft.tree, old, record.by))
     inheritLabels(draft, old, member.peerId)
     for (const peerId of ranks.keys(draft.tree).toArray())
       if (memberOf(draft.tree, peerId)?.status === 'removed' && peerId !== old) ranks.delete(draft, peerId)
@@ -137,8 +155,8 @@ export const successorInherit = defineCommand({
   },
 })
 
-function inheritRights(draft: Draft, old: string, successor: string): void {
-  const { rights } = entryOf(draft.tree, old)!
+function inheritRights(draft: Draft, old: string, successor: string, withheld: readonly string[] = []): void {
+  const rights = entryOf(draft.tree, old)!.rights.filter((right) => !withheld.includes(right))
   if (rights.length === 0) return
   grantIssue(draft, successor, old)
   amendEntry(draft, successor, (entry) => ({ rights: united(entry.rights, rights) }))
@@ -158,6 +176,8 @@ export const successorUpdate = defineCommand({
     ...named,
     change: z.strictObject({
       acceptsLoss: z.literal(true).exactOptional(),
+      isAgreed: z.literal(true).exactOptional(),
+      isClosed: z.literal(true).exactOptional(),
       served: whole.exactOptional(),
       waiting: note.exactOptional(),
       obstacle: note.exactOptional(),
@@ -170,7 +190,10 @@ export const successorUpdate = defineCommand({
   },
 })
 
-/** Forgets a replacement that is finished or cancelled. */
+/**
+ * Forgets a replacement that is finished or cancelled. The successor of a lost member gets the remaining rights only now,
+ * so that nobody obtains them without the revocation, which the whole mesh sees.
+ */
 export const successorEnd = defineCommand({
   type: 'successor-end',
   since: 8,
@@ -185,6 +208,9 @@ function end(draft: Draft, old: string): Result {
   const record = replacements.get(draft.tree, old)
   if (record === undefined) return { ok: true }
   const { nonce, expires, by, successor, wasDraining } = record
+  const isReplaced = successor !== undefined && revocationOf(draft.tree, old)?.reason === replacedBy(successor)
+  if (isReplaced && (record.isAgreed || record.acceptsLoss) && entryOf(draft.tree, successor)?.status === 'active')
+    inheritRights(draft, old, successor)
   if (expires > draft.time && !draft.has(KEY.ticket(nonce))) spend(draft, { issuer: by, nonce, uses: 1, expires })
   const { draining, ...member } = draft.get(KEY.member(old), memberRecord)!
   if (draining === true && successor !== undefined && !wasDraining) draft.set(KEY.member(old), memberRecord, member)

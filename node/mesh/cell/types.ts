@@ -39,9 +39,10 @@ export interface CellService extends Service {
   /**
    * Removes a member and revokes its certificate, after which its connections are closed and refused.
    *
+   * @param settle - runs when the member can commit nothing more, but can still connect
    * @throws CodedError E_NO_QUORUM, E_OUTCOME_UNKNOWN, E_MEMBER_UNKNOWN, E_MEMBER_LAST, E_MEMBER_NEEDED, E_TIMEOUT
    */
-  remove(peerId: string, reason: string, parting?: Parting): Promise<void>
+  remove(peerId: string, reason: string, parting?: Parting, settle?: () => Promise<void>): Promise<void>
   /** Has the cell store its roster. @throws CodedError E_NO_QUORUM, E_OUTCOME_UNKNOWN, E_MEMBER_OUTDATED */
   requireRoster(): Promise<void>
   /** Gives a member the right `issue`. @throws CodedError E_NO_QUORUM, E_OUTCOME_UNKNOWN, E_MEMBER_UNKNOWN, E_MEMBER_OUTDATED */

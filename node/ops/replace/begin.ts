@@ -1,4 +1,4 @@
-// What an operator can do about a replacement: begin it, look at it, and cancel it.
+// What an operator can do about a replacement: begin it, look at it, agree to it, and cancel it.
 import {
   isOver,
   memberOf,
@@ -6,6 +6,7 @@ import {
   replacedBy,
   replacements,
   requestOf,
+  rightsBeyond,
   roster,
   rosterEntry,
   successorEnd,
@@ -24,6 +25,7 @@ import { ownersOfFolders } from '../../files/folders/index.ts'
 import { isAway, namesOf, originOf } from '../../mesh/cell/index.ts'
 import { mayNotInvite, peerIdNamed } from '../../mesh/membership/index.ts'
 import { isLostWith, sortFolders } from './decisions.ts'
+import { consent, noteConsent } from './predecessor.ts'
 import type { Losses, ReplaceDocument, replaceMember, ReplacementRow } from './routes.ts'
 
 const DIAL_MS = 3000
@@ -81,11 +83,13 @@ export async function replaceOld(
   const request = { role: 'full' as const, ...lifetime, ...(sleeps && { sleeps }) }
   const { ticket, expires, warning } = await node.operations.invite(request)
   const terms = { nonce: Uint8Array.from(parseTicket(ticket).nonce), expires: Date.parse(expires) }
-  await cell.submit(requestOf(successorInvite, { old, ...terms, by: node.membership.self.peerId, acceptsLoss }))
+  const by = node.membership.self.peerId
+  if (old === by) await noteConsent(node, terms.nonce)
+  await cell.submit(requestOf(successorInvite, { old, ...terms, by, acceptsLoss }))
   return { ...plan, ...rowOf(node, old, underWay(node).get(old)), ticket, expires, ...(warning && { warning }) }
 }
 
-export async function cancel(node: NodeContext, peer: string): Promise<Omit<ReplacementRow, 'waiting'>> {
+async function findUnderWay(node: NodeContext, peer: string) {
   const { peerId: old } = await findOld(node, peer)
   const record = underWay(node).get(old)
   const { waiting: _, ...row } = rowOf(node, old, record)
@@ -93,6 +97,21 @@ export async function cancel(node: NodeContext, peer: string): Promise<Omit<Repl
     throw new CodedError('E_REPLACEMENT_UNKNOWN', `${row.name} is not being replaced`, {
       hint: '`kairos status` names the replacements that are under way',
     })
+  return { old, record, row }
+}
+
+export async function agree(node: NodeContext, peer: string): Promise<Omit<ReplacementRow, 'waiting'>> {
+  const { old, record, row } = await findUnderWay(node, peer)
+  if (old !== node.membership.self.peerId)
+    throw new CodedError('E_FORBIDDEN', `only ${row.name} itself can agree to its replacement`, {
+      hint: `run the command on ${row.name}`,
+    })
+  await consent(node, record.nonce)
+  return row
+}
+
+export async function cancel(node: NodeContext, peer: string): Promise<Omit<ReplacementRow, 'waiting'>> {
+  const { old, record, row } = await findUnderWay(node, peer)
   if (isRemoved(node, old, record))
     throw new CodedError('E_REPLACEMENT_BEGUN', `${row.name} has already been removed, and is about to be revoked`, {
       hint: 'keep the successor running',
@@ -137,9 +156,9 @@ async function requireMayBegin(node: NodeContext, { peerId, name }: ReplacementR
 
 async function survey(
   node: NodeContext,
-  { peerId: old }: ReplacementRow,
+  { peerId: old, successor }: ReplacementRow,
   signal: AbortSignal,
-): Promise<Pick<ReplaceDocument, 'losses' | 'unshared'>> {
+): Promise<Pick<ReplaceDocument, 'losses' | 'unshared' | 'rights' | 'needsConsent'>> {
   if (isAway(node, old))
     await node.network.connect(old, AbortSignal.any([signal, AbortSignal.timeout(DIAL_MS)])).catch(() => undefined)
   const [{ tree }, isRunning] = [node.cellState!, !isAway(node, old)]
@@ -147,8 +166,13 @@ async function survey(
     (rosterEntry(tree, originOf(node.membership), peerId)?.status ?? 'active') === 'active'
   const folders = ownersOfFolders(tree, old).map(({ id, owners }) => ({ id, owners: owners.filter(isMember) }))
   const { lost, unshared } = sortFolders(folders, old, isRunning)
-  if (isRunning) return { losses: null, unshared }
-  return { losses: { ...(await lostPins(node, old, signal)), folders: lost }, unshared }
+  const { peerId: self } = node.membership.self
+  const rights = rightsBeyond(tree, old, self)
+  const isAgreed = old === self || (successor !== null && replacements.get(tree, old)?.isAgreed === true)
+  const needsConsent =
+    isRunning && !isAgreed && (rights.length > 0 || folders.some(({ owners }) => owners.includes(old)))
+  const losses = isRunning ? null : { ...(await lostPins(node, old, signal)), folders: lost }
+  return { losses, unshared, rights, needsConsent }
 }
 
 /** Looks at all pins, because repair may have moved the allocation of one whose blocks only the old member has. */

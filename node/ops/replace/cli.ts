@@ -5,12 +5,13 @@ import { advise, type Io } from '../../base/cli/io.ts'
 import { durationArgument, examples, type Register } from '../../base/cli/program.ts'
 import { printable } from '../../base/cli/text.ts'
 import { spelled } from '../../base/cli/typed-words.ts'
-import { cancelReplacement, replaceMember, type ReplaceDocument } from './routes.ts'
-import { cancelText, lossesText, progressText, stepsText } from './text.ts'
+import { agreeToReplacement, cancelReplacement, replaceMember, type ReplaceDocument } from './routes.ts'
+import { cancelText, consentText, lossesText, progressText, stepsText } from './text.ts'
 
 interface Flags {
   yes?: true
   dryRun?: true
+  agree?: true
   cancel?: true
   for?: number
 }
@@ -21,14 +22,26 @@ export const register: Register = (members, io) => {
     .option('-y, --yes', 'do not ask if the member does not answer')
     .option('--dry-run', 'only show what would be lost, or how far the replacement has got')
     .option('--for <duration>', 'the ticket expires after this long; one day by default', durationArgument)
+    .addOption(
+      new Option('--agree', 'on the member itself: let the successor have its folders and rights').conflicts([
+        'dryRun',
+        'for',
+        'cancel',
+      ]),
+    )
     .addOption(new Option('--cancel', 'end the replacement, and keep the member').conflicts(['dryRun', 'for']))
-    .action((peer: string, flags: Flags) => (flags.cancel ? cancel(io, peer) : replace(io, peer, flags)))
+    .action((peer: string, flags: Flags) => (flags.agree ? agree : flags.cancel ? cancel : replace)(io, peer, flags))
   examples(
     command,
     'kairos member replace alpha-2',
     'kairos member replace alpha-2 --dry-run',
     'kairos member replace alpha-2 --cancel',
   )
+}
+
+async function agree(io: Io, peer: string): Promise<void> {
+  const document = await createClient(io).ask(agreeToReplacement, { peer })
+  await io.document(document, () => consentText(document))
 }
 
 async function cancel(io: Io, peer: string): Promise<void> {
@@ -42,7 +55,7 @@ async function replace(io: Io, peer: string, flags: Flags): Promise<void> {
   const plan = await client.ask(replaceMember, { peer, ...lifetime, dryRun: true })
   if (flags.dryRun) return io.document(plan, () => planText(plan))
   if (plan.losses !== null) {
-    const listed = lossesText(plan.name, plan.losses)
+    const listed = lossesText(plan.name, plan.losses, plan.rights)
     // Whoever is asked must see the list, even with --quiet.
     if (flags.yes) io.note(listed)
     else await confirm(io, `${listed}\nThe successor will revoke ${printable(plan.name)} for good.`)
@@ -58,6 +71,6 @@ function planText(plan: ReplaceDocument): string {
     ...(plan.waiting === '' ? [] : [progressText(plan)]),
     plan.losses === null
       ? printable(`${plan.name} is running, so it can hand over all that it has`)
-      : lossesText(plan.name, plan.losses),
+      : lossesText(plan.name, plan.losses, plan.rights),
   ].join('\n')
 }

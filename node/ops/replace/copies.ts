@@ -41,13 +41,19 @@ export async function takeCopies(node: NodeContext, old: string, signal: AbortSi
   for await (const page of pinPages(node, signal)) await Promise.all(page.map(({ cid }) => take(cid)))
 }
 
-/** @returns why the old member is still needed for a pin, or undefined if it is not */
+interface Fault {
+  reason: string
+  /** No member that answers has the content, so waiting does not help. */
+  isLost: boolean
+}
+
+/** @returns undefined if a pin does not depend on the old member */
 export async function faultOf(
   node: NodeContext,
   old: string,
   pin: AgreedPin,
   signal: AbortSignal,
-): Promise<string | undefined> {
+): Promise<Fault | undefined> {
   const { cell, peerId: successor } = node.membership.self
   const root = CID.parse(pin.cid)
   // As a raw block, the root is checked without the blocks below it.
@@ -55,12 +61,14 @@ export async function faultOf(
   const check = (holders: string[], cid = pin.mode === 'direct' ? top : root) =>
     checkStored(node, { cell, roots: [cid], holders, countsSleepers: true }, signal)
   const holders = checkedAt(pin, { old, successor })
-  if (holders.length === 0) return pin.allocations.includes(old) ? 'it has no other holder yet' : undefined
+  if (holders.length === 0)
+    return pin.allocations.includes(old) ? { reason: 'it has no other holder yet', isLost: false } : undefined
   const found = await check(holders)
   if (found.state === 'readable') return undefined
-  if (!isAway(node, old) && (await check([old], top)).state !== 'unreadable') return found.reason
+  const { reason } = found
+  if (!isAway(node, old) && (await check([old], top)).state !== 'unreadable') return { reason, isLost: false }
   // The old member has nothing to give, so only content that another member has is worth waiting for.
-  if (!holders.includes(successor)) return undefined
+  if (!holders.includes(successor)) return { reason, isLost: true }
   const others = pin.allocations.filter((peerId) => peerId !== old && peerId !== successor)
-  return others.length > 0 && (await check(others)).state === 'readable' ? found.reason : undefined
+  return { reason, isLost: others.length === 0 || (await check(others)).state !== 'readable' }
 }

@@ -5,6 +5,8 @@ import { defineFeature } from '../../base/host/feature.ts'
 export const replace = defineFeature({
   name: 'replace',
   roles: ['full'],
+  needs: ['folders'],
+  wants: ['readings'],
   subcommands: { member: () => import('./cli.ts') },
   commands: () => import('./commands.ts'),
   errors: {

@@ -1,24 +1,61 @@
 // The old member's side of a replacement.
-import { MAX_NOTE_CHARS, requestOf, successorUpdate, type Replacement } from '../../../consensus/cell-state/index.ts'
-import { messageOf } from '../../../protocols/shared/errors.ts'
+import {
+  MAX_NOTE_CHARS,
+  requestOf,
+  rightsBeyond,
+  successorUpdate,
+  type Replacement,
+} from '../../../consensus/cell-state/index.ts'
+import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { folders } from '../../files/folders/index.ts'
+import { namesOf } from '../../mesh/cell/index.ts'
 import { readings } from '../../sensing/readings/index.ts'
+import { agreementAdvice } from './text.ts'
 
-/** Serves the successor's latest request. Call it again and again, because readings arrive until the revocation. */
+type Change = Partial<Pick<Replacement, 'served' | 'obstacle'>> & { isAgreed?: true; isClosed?: true }
+
+const CONSENT = 'consent'
+const storeOf = (node: NodeContext) => node.store('replace')
+
+function update(node: NodeContext, nonce: Replacement['nonce'], change: Change) {
+  return node.cellState!.submit(requestOf(successorUpdate, { old: node.membership.self.peerId, nonce, change }))
+}
+
+/** Any full node can write to the agreed state, so this node gives away keys only on the word of its own disk. */
+export function noteConsent(node: NodeContext, nonce: Replacement['nonce']): Promise<void> {
+  return storeOf(node).put(CONSENT, nonce)
+}
+
+export async function consent(node: NodeContext, nonce: Replacement['nonce']): Promise<void> {
+  await update(node, nonce, { isAgreed: true })
+  await noteConsent(node, nonce)
+}
+
+/** Serves the successor's latest request. Call it again and again, because sensors are read until the revocation. */
 export async function handOver(node: NodeContext, record: Replacement, signal: AbortSignal): Promise<void> {
-  const { successor, nonce, asked, served } = record
+  const { successor, nonce, asked, served, isClosed } = record
   if (successor === undefined) return
-  const update = (change: { served?: number; obstacle: string }) =>
-    node.cellState!.submit(requestOf(successorUpdate, { old: node.membership.self.peerId, nonce, change }))
   try {
-    if (served < asked) await (await node.load(folders)).handOver(successor, signal)
-    // The first request comes long before the revocation, and each hand-in costs a pin.
+    if (served < asked) await handOverKeys(node, successor, nonce, signal)
+    // The first request comes long before the revocation.
+    if (asked > 1 && !isClosed) await update(node, nonce, { isClosed: true })
     if (asked > 1) await node.ifRunning(readings)?.handInAll(signal)
   } catch (error) {
     const obstacle = messageOf(error).slice(0, MAX_NOTE_CHARS).toWellFormed()
-    if (!signal.aborted && obstacle !== record.obstacle) await update({ obstacle })
+    if (!signal.aborted && obstacle !== record.obstacle) await update(node, nonce, { obstacle })
     throw error
   }
-  if (served < asked) await update({ served: asked, obstacle: '' })
+  if (served < asked) await update(node, nonce, { served: asked, obstacle: '' })
+}
+
+async function handOverKeys(node: NodeContext, successor: string, nonce: Uint8Array, signal: AbortSignal) {
+  const { peerId } = node.membership.self
+  const noted = await storeOf(node).get(CONSENT)
+  const requireConsent = (): void => {
+    if (noted === undefined || Buffer.compare(noted, nonce) !== 0)
+      throw new CodedError('E_FORBIDDEN', agreementAdvice(namesOf(node)(peerId)))
+  }
+  if (rightsBeyond(node.cellState!.tree, peerId, successor).length > 0) requireConsent()
+  await (await node.load(folders)).handOver(successor, requireConsent, signal)
 }

@@ -24,6 +24,8 @@ const replaceDocument = replacementRow
   .extend({
     losses: losses.nullable().describe('What would be lost; null if the member answers'),
     unshared: z.array(z.string()).describe('The ids of the folders that another owner must share with the successor'),
+    rights: z.array(z.string()).describe('The rights that the successor gets and this node lacks'),
+    needsConsent: z.boolean().describe('The replacement waits for `--agree` on the member itself'),
     ticket: z.string().nullable().describe('Null in a dry run, and once the successor has joined'),
     expires: isoTime.nullable(),
     warning: z.object({ message: z.string(), remedy: z.string() }).exactOptional().describe('As for an invitation'),
@@ -53,6 +55,15 @@ export const listReplacements = defineRoute({
   summary: 'Lists the replacements that are under way, from this node’s own copy of the state.',
   params: nothing,
   answers: { document: z.object({ replacements: z.array(replacementRow) }) },
+})
+
+export const agreeToReplacement = defineRoute({
+  method: 'POST',
+  path: '/api/v1/replacements/agree',
+  policy: 'admin',
+  summary: 'Lets the successor of this node have its folders and rights, if another node has begun the replacement.',
+  params: z.strictObject({ peer }),
+  answers: { document: replacementRow.omit({ waiting: true }) },
 })
 
 export const cancelReplacement = defineRoute({

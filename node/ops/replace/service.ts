@@ -5,9 +5,9 @@ import { warning } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { ScheduledTasks } from '../../base/host/scheduler.ts'
 import { serve } from '../../base/http/serve.ts'
-import { cancel, replaceOld, rowOf, underWay } from './begin.ts'
+import { agree, cancel, replaceOld, rowOf, underWay } from './begin.ts'
 import { handOver } from './predecessor.ts'
-import { cancelReplacement, listReplacements, replaceMember } from './routes.ts'
+import { agreeToReplacement, cancelReplacement, listReplacements, replaceMember } from './routes.ts'
 import { Succession } from './successor.ts'
 import { progressText } from './text.ts'
 
@@ -42,6 +42,7 @@ export function create(node: NodeContext): RunningFeature {
     handlers: [
       serve(replaceMember, ({ params, signal }) => replaceOld(node, params, signal)),
       serve(listReplacements, () => ({ replacements: rows() })),
+      serve(agreeToReplacement, ({ params }) => agree(node, params.peer)),
       serve(cancelReplacement, ({ params }) => cancel(node, params.peer)),
     ],
     warnings: () => rows().map(progressText),

@@ -8,6 +8,7 @@ import {
   replacedBy,
   replacements,
   requestOf,
+  successorEnd,
   successorInherit,
   successorUpdate,
   type Replacement,
@@ -17,6 +18,7 @@ import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { sleep } from '../../../protocols/shared/pause.ts'
 import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import { folders } from '../../files/folders/index.ts'
 import { holdsSecrets, isAway, namesOf } from '../../mesh/cell/index.ts'
 import { faultOf, pinPages, takeCopies } from './copies.ts'
 import { absenceOf, obstacleOf, type Party, type Situation } from './decisions.ts'
@@ -31,11 +33,13 @@ type Look = () => Promise<string | undefined> | string | undefined
 /**
  * The successor's side of a replacement. The steps come in one order, and after a crash all are repeated:
  *
- * 1. It inherits the rights, the labels and the rank.
+ * 1. It inherits the labels, the rank, and the rights that need no consent.
  * 2. It takes the copies, and the old member gets no new ones.
  * 3. It waits for its vote, the cell's secret and its place in the chain, and has the copies hashed.
  * 4. The old member hands over its folders and its backlog, and the pins that this adds are hashed too.
- * 5. The coordinator of removals lets the chain release the old member, takes its vote, and revokes it.
+ * 5. The coordinator of removals lets the chain release the old member, and takes its vote.
+ * 6. The old member can add no more pins now. Its last ones are hashed, and its key is taken off its folders.
+ * 7. The coordinator revokes it.
  */
 export class Succession {
   readonly #node: NodeContext
@@ -52,7 +56,7 @@ export class Succession {
     try {
       await this.#node.cellState!.read()
       if (!this.#isHalfRemoved) await this.#takeOver(signal)
-      await this.#retire()
+      await this.#retire(signal)
     } catch (error) {
       if (!signal.aborted) await this.#tell(messageOf(error)).catch(() => undefined)
       throw error
@@ -85,7 +89,7 @@ export class Succession {
       const [{ served, obstacle }, situation] = [this.#record, this.#situation]
       if (served >= asked) return undefined
       if (!situation.isRunning) return absenceOf(situation)
-      return `${situation.name} has not handed over its folders and readings yet${obstacle && `: ${obstacle}`}`
+      return `${situation.name} has not handed over yet${obstacle && `: ${obstacle}`}`
     }, signal)
   }
 
@@ -98,8 +102,10 @@ export class Succession {
       wasAway ||= isAway(node, this.#named.old)
       const fault = pin && (await faultOf(node, this.#named.old, pin, signal))
       wasAway ||= isAway(node, this.#named.old)
+      if (fault === undefined) return undefined
       // A pin counts as lost while the old member is away, so this must be asked after the check.
-      return absenceOf(this.#situation) ?? (fault && `the copy of ${cid} is not verified yet: ${fault}`)
+      const absence = absenceOf(this.#situation)
+      return absence ?? (fault.isLost ? undefined : `the copy of ${cid} is not verified yet: ${fault.reason}`)
     }
     for await (const page of pinPages(node, signal))
       for (const { cid, revision } of page) if (revision > this.#checkedUpTo) await this.#wait(() => look(cid), signal)
@@ -107,11 +113,15 @@ export class Succession {
     if (!wasAway) this.#checkedUpTo = applied
   }
 
-  async #retire(): Promise<void> {
+  async #retire(signal: AbortSignal): Promise<void> {
     const { cell, cellState } = this.#node
     await cellState!.read()
     const parting = this.#record.acceptsLoss ? 'removed' : 'replaced'
-    await cell!.remove(this.#named.old, this.#reason, parting)
+    await cell!.remove(this.#named.old, this.#reason, parting, async () => {
+      await this.#checkCopies(signal)
+      await (await this.#node.load(folders)).takeOver(this.#named.old, signal)
+    })
+    await cellState!.submit(requestOf(successorEnd, this.#named))
   }
 
   /** Repeats `look` until it names nothing to wait for. */
@@ -134,7 +144,7 @@ export class Succession {
     return replacedBy(this.#node.membership.self.peerId)
   }
 
-  /** An earlier run has taken the old member's vote, so all that is left is to revoke it. */
+  /** An earlier run has taken the old member's vote, so only the last two steps are left. */
   get #isHalfRemoved(): boolean {
     return memberOf(this.#node.cellState!.tree, this.#named.old)?.reason === this.#reason
   }

@@ -7,7 +7,11 @@ export function progressText({ name, successor, waiting }: ReplacementRow): stri
   return printable(`${name} is being replaced${successor === null ? '' : ` by ${successor.name}`}: ${waiting}`)
 }
 
-export function lossesText(name: string, { pinCount, pins, folders }: Losses): string {
+export function agreementAdvice(name: string): string {
+  return `to let the successor have its folders and rights, run \`kairos member replace ${shellWord(name)} --agree\` on ${name}`
+}
+
+export function lossesText(name: string, { pinCount, pins, folders }: Losses, rights: readonly string[]): string {
   const lines = [
     `${name} does not answer. If it is replaced without running again, this is lost:`,
     ...pins.map((pin) => `  the pin ${pin.cid}${pin.name && ` (${pin.name})`}, which no running member has whole`),
@@ -18,17 +22,25 @@ export function lossesText(name: string, { pinCount, pins, folders }: Losses): s
     ),
     '  the readings that it has not handed in, and the changes of folders that it has not sent',
     ...(pinCount === 0 ? ['Running members have all its pins.'] : []),
+    ...rights.map((right) => `With the revocation, the successor gets the right ${right}, which this node lacks.`),
   ]
   return lines.map(printable).join('\n')
 }
 
-export function stepsText({ name, expires, unshared }: ReplaceDocument): string {
+export function stepsText({ name, expires, unshared, needsConsent }: ReplaceDocument): string {
   const lines = [
     `ticket for the successor of ${name}, one use, until ${expires}`,
     `run \`kairos join TICKET\` and \`kairos run\` on the new machine; it takes over and then revokes ${name}`,
-    ...unshared.map((id) => `an owner of the folder ${shortId(id)} must share it with the new node`),
+    ...(needsConsent ? [agreementAdvice(name)] : []),
+    ...unshared.map(
+      (id) => `an owner of the folder ${shortId(id)} must share it with the new node, and unshare ${name}`,
+    ),
   ]
   return lines.map(printable).join('\n')
+}
+
+export function consentText({ name, successor }: Omit<ReplacementRow, 'waiting'>): string {
+  return printable(`${successor?.name ?? 'the node that joins with the ticket'} gets the folders and rights of ${name}`)
 }
 
 export function cancelText({ name, successor }: Omit<ReplacementRow, 'waiting'>): string {

@@ -1,4 +1,5 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { expect } from 'chai'
 import { Household } from '../../helpers/cell/household.ts'
 import { document, eventually } from '../../helpers/processes.ts'
@@ -7,6 +8,7 @@ describe('the replacement of a member', function () {
   this.timeout(400_000)
   let mesh: Household
   let cid: string
+  let acknowledged: { pins: string[]; values: number[] }
 
   const enter = (name: string, ticket: string) =>
     mesh.did(name, 'join', ticket.trim(), '--name', name, '--profile', 'test')
@@ -23,6 +25,27 @@ describe('the replacement of a member', function () {
     await eventually('the replacement has ended', async () => (await underWay(at)).length === 0)
   }
 
+  /** Pins and pushes on the old node until it refuses both. */
+  async function writeToTheEnd(): Promise<typeof acknowledged> {
+    const read = async (file: string) => (await readFile(mesh.stage.path('old', file), 'utf8')).trim()
+    const [url, authorization] = [await read('api'), `Bearer ${await read('api.token')}`]
+    const push = async (value: number) => {
+      const headers = { authorization, 'content-type': 'application/json' }
+      const body = JSON.stringify({ values: [value] })
+      const response = await fetch(`${url}/api/v1/signals/heat/readings`, { method: 'POST', headers, body })
+      if (!response.ok) expect(await response.text()).to.include('has been replaced')
+      return response.ok
+    }
+    const written: typeof acknowledged = { pins: [], values: [] }
+    for (let value = 7000.5; await push(value); await sleep(100)) written.values.push(value++)
+    for (; ; await sleep(300)) {
+      const args = ['add', '-Q', '-', '--pin']
+      const { code, stdout } = await mesh.stage.kairos('old', args, { input: `late ${written.pins.length}` })
+      if (code !== 0) return written
+      written.pins.push(stdout.trim())
+    }
+  }
+
   before(async () => {
     mesh = await Household.open()
     await mesh.found('old')
@@ -31,6 +54,7 @@ describe('the replacement of a member', function () {
     await mkdir(mesh.stage.path('photos'))
     await writeFile(mesh.stage.path('photos', 'cat.txt'), 'a cat')
     await mesh.did('old', 'folder', 'add', mesh.stage.path('photos'))
+    await mesh.did('old', 'folder', 'key', 'add', 'photos')
     await mesh.did('old', ...'signal add heat --push --level --slot 1h --keep 1d'.split(' '))
     await writeFile(mesh.stage.path('heat.csv'), 'time,value\n2025-01-31 10:00,21.5\n')
     await mesh.did('old', 'signal', 'import', 'heat', mesh.stage.path('heat.csv'))
@@ -52,7 +76,7 @@ describe('the replacement of a member', function () {
     await mesh.kill('new')
     await mesh.did('old', 'folder', 'resume', 'photos')
     await mesh.run('new')
-    await finished('new', 1)
+    ;[acknowledged] = await Promise.all([writeToTheEnd(), finished('new', 1)])
     await mesh.end('old')
   })
 
@@ -73,6 +97,20 @@ describe('the replacement of a member', function () {
     expect(await mesh.did('new', 'signal', 'export', 'heat')).to.include('21.5')
   })
 
+  it('has all that the old node acknowledged in its last moments', async () => {
+    const exported = await mesh.did('new', 'signal', 'export', 'heat')
+    expect(acknowledged.values.filter((value) => !exported.includes(String(value)))).to.deep.equal([])
+    for (const [at, late] of acknowledged.pins.entries())
+      expect(await mesh.did('new', 'cat', late)).to.equal(`late ${at}`)
+  })
+
+  it('has taken the old key off the folder, and kept the further recovery key', async () => {
+    const { members, warnings } = await mesh.json('new', 'folder', 'status', 'photos')
+    expect([members.map(({ name }) => name), warnings]).to.deep.equal([['new'], []])
+    const { keys } = await mesh.json('new', 'folder', 'key', 'ls', 'photos')
+    expect(keys.map(({ issuerName }) => issuerName)).to.deep.equal([null, 'new'])
+  })
+
   it('lists what a dead validator takes with it, asks, and continues the chain', async () => {
     const only = await pin('new', 'only here')
     await mesh.join('two', 'new')
@@ -83,7 +121,7 @@ describe('the replacement of a member', function () {
     await mesh.succeeds('two', 'members')
     const asked = await mesh.kairos('two', 'member', 'replace', 'new')
     expect(asked.code).not.to.equal(0)
-    expect(asked.stderr).to.include(only).and.include('no other owner').and.include('--yes')
+    expect(asked.stderr).to.include(only).and.include('no other owner').and.include('right found').and.include('--yes')
     expect(await underWay('two')).to.deep.equal([])
     await enter('four', await mesh.did('two', 'member', 'replace', 'new', '--yes', '-q'))
     await mesh.run('four')
@@ -97,6 +135,6 @@ describe('the replacement of a member', function () {
     await Promise.all([mesh.end('three'), mesh.end('four')])
     const { code, stderr } = await mesh.kairos('two', 'member', 'replace', 'three')
     expect(code).to.equal(5)
-    expect(stderr).to.include('recover')
+    expect(stderr).to.match(/`kairos --path \S+ recover` first/)
   })
 })

@@ -15,6 +15,7 @@ import {
   successorEnd,
   successorInherit,
   successorInvite,
+  successorUpdate,
 } from '../../../consensus/cell-state/index.ts'
 import { heirsOfVotes } from '../../../node/mesh/cell/members/voter-limit.ts'
 import { checkedAt, isLostWith, obstacleOf, sortFolders } from '../../../node/ops/replace/decisions.ts'
@@ -46,12 +47,12 @@ class Cell extends Replica {
   }
 
   redeem(subject, nonce = NAMED.nonce) {
-    const certificate = encode({ name: subject, cell: 'home', role: 'full', rights: [] })
+    const certificate = encode({ name: subject, cell: 'home', role: 'full', rights: subject === B ? ['issue'] : [] })
     const ticket = { issuer: B, nonce, uses: 1, expires: EXPIRES }
     return this.run({ type: 'certificate-issue', ticket, subject, issuer: B, certificate, name: subject })
   }
 
-  invite = (named) => this.edit(successorInvite, { ...named, expires: EXPIRES, by: B, acceptsLoss: false })
+  invite = (named) => this.edit(successorInvite, { expires: EXPIRES, by: B, acceptsLoss: false, ...named })
   join = (peerId) => this.run({ type: 'member-join', peerId, incarnation: bytes(1) })
   label = (peerId, key, value) => this.run({ type: 'label-set', peerId, key, value })
   revoke = (peerId, reason) => this.run({ type: 'certificate-revoke', peerId, by: NEW, reason })
@@ -73,11 +74,28 @@ describe('the agreed state of a replacement', () => {
     expect(cell.edit(successorInherit, NAMED).code).to.equal('E_MEMBER_UNKNOWN')
     cell.join(NEW)
     cell.label(NEW, 'domain', 'cellar')
+    cell.edit(successorUpdate, { ...NAMED, change: { isAgreed: true } })
     expect(cell.edit(successorInherit, NAMED)).to.deep.equal({ ok: true, value: 1 })
     expect(rosterEntry(cell.tree, ORIGIN, NEW).rights).to.deep.equal(['issue', 'found'])
     expect([...labelsOf(cell.tree, NEW)].map(({ value }) => value)).to.deep.equal(['cellar', 'r1'])
     expect([OLD, NEW, B].map((one) => seniorityOf(cell.tree, memberOf(cell.tree, one)))).to.deep.equal([1, 1.5, 2])
     expect(heirsOfVotes(cell.tree)).to.deep.equal([3])
+  })
+
+  it('gives a right that the issuer lacks only with consent, or with the revocation of a member that is lost', () => {
+    const rightsAfter = (change, reason?: string) => {
+      const cell = new Cell()
+      cell.edit(successorUpdate, { ...NAMED, change })
+      cell.inherit()
+      if (reason !== undefined) cell.revoke(OLD, reason)
+      cell.edit(successorEnd, NAMED)
+      return rosterEntry(cell.tree, ORIGIN, NEW).rights.join()
+    }
+    expect(rightsAfter({}, replacedBy(NEW))).to.equal('issue')
+    expect(rightsAfter({ acceptsLoss: true })).to.equal('issue')
+    expect(rightsAfter({ acceptsLoss: true }, 'stolen')).to.equal('issue')
+    expect(rightsAfter({ acceptsLoss: true }, replacedBy(NEW))).to.equal('issue,found')
+    expect(rightsAfter({ isAgreed: true })).to.equal('issue,found')
   })
 
   it('has one successor: a new ticket voids the earlier one, and none follows a redemption', () => {

@@ -1,29 +1,68 @@
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
-import { roleOf } from '../format/index.ts'
+import { roleOf, type Access } from '../format/index.ts'
 import type { Folders } from './folders.ts'
-import { setRole } from './sharing.ts'
+import { changeAccess, setRole } from './sharing.ts'
 
 /**
  * Prepares for the end of this device: the successor becomes an owner of each folder that this device owns, and the
  * home cells get the changes that are only here. Other members read the errors, so these name a folder by its id.
+ *
+ * @param requireConsent - throws unless the successor may be given a key
  */
-export async function handOver(folders: Folders, peerId: string, signal: AbortSignal): Promise<void> {
+export async function handOver(
+  folders: Folders,
+  peerId: string,
+  requireConsent: () => void,
+  signal: AbortSignal,
+): Promise<void> {
   const { self } = folders.device.node.membership
-  const { offers, silent } = await folders.offers(true, signal)
-  if (silent.includes(self.cell)) throw new CodedError('E_NO_QUORUM', 'the cell has not listed its folders')
-  for (const { id } of [...Array.from(folders.joined, ({ record }) => record), ...offers]) {
+  for (const id of await idsOf(folders, signal)) {
+    const fail = (cause: unknown): never => {
+      throw obstacleOf(id, self.name, cause)
+    }
     const { vault } = await folders.find(id, signal)
-    const joined = folders.local(id)
+    const { access } = (await vault.open(signal).catch(fail)).version
+    const [role, joined] = [roleOf(access, self.peerId), folders.local(id)]
+    if (role === 'owner' && roleOf(access, peerId) !== role) {
+      requireConsent()
+      await setRole(folders.device, vault, { peerId, role }, signal).catch(fail)
+    }
+    if (role === 'reader' || joined === undefined) continue
+    const { state } = await joined.scanned(signal, { mayDelay: false }).catch(fail)
+    if (state !== 'in sync' && state !== 'incomplete') fail(new Error(`its state is "${state}"`))
+  }
+}
+
+/** Takes this device's predecessor off each folder that this device owns. Printed recovery keys stay valid. */
+export async function takeOver(folders: Folders, old: string, signal: AbortSignal): Promise<void> {
+  const { membership, log } = folders.device.node
+  const plan = (access: Access) =>
+    roleOf(access, old) === undefined
+      ? undefined
+      : { members: access.members.filter(({ peerId }) => peerId !== old), adoptsKeys: true as const }
+  for (const id of await idsOf(folders, signal)) {
+    const { vault } = await folders.find(id, signal)
     try {
-      const role = roleOf((await vault.open(signal)).version.access, self.peerId)
-      if (role === 'owner') await setRole(folders.device, vault, { peerId, role }, signal)
-      if (role === 'reader' || joined === undefined) continue
-      const { state } = await joined.scanned(signal, { mayDelay: false })
-      if (state !== 'in sync' && state !== 'incomplete') throw new Error(`its state is "${state}"`)
+      if (roleOf((await vault.open(signal)).version.access, membership.self.peerId) === 'owner')
+        await changeAccess(folders.device, vault, plan, signal)
     } catch (cause) {
-      const short = id.slice(0, 12)
-      const message = `run \`kairos folder status ${short}\` on ${self.name}, and mend the folder or remove it there (${messageOf(cause)})`
-      throw new CodedError(codeOf(cause), message, { cause })
+      if (vault.address.cell === membership.self.cell) throw obstacleOf(id, membership.self.name, cause)
+      // Another operator must not hold up a revocation. `folder status` goes on naming the removed node.
+      log
+        .forComponent('kairos:folders')
+        .warn('the predecessor still has the key of a folder', { id, error: messageOf(cause) })
     }
   }
+}
+
+async function idsOf(folders: Folders, signal: AbortSignal): Promise<string[]> {
+  const { offers, silent } = await folders.offers(true, signal)
+  if (silent.includes(folders.device.node.membership.self.cell))
+    throw new CodedError('E_NO_QUORUM', 'the cell has not listed its folders')
+  return [...Array.from(folders.joined, ({ record }) => record), ...offers].map(({ id }) => id)
+}
+
+function obstacleOf(id: string, name: string, cause: unknown): CodedError {
+  const message = `run \`kairos folder status ${id.slice(0, 12)}\` on ${name}, and mend the folder or remove it there (${messageOf(cause)})`
+  return new CodedError(codeOf(cause), message, { cause })
 }

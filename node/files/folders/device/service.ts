@@ -9,7 +9,7 @@ import { listFiles, sendFiles, settle } from './browse.ts'
 import { changeHandlers } from './change-handler.ts'
 import type { FolderContents } from './contents.ts'
 import { Folders } from './folders.ts'
-import { handOver } from './hand-over.ts'
+import { handOver, takeOver } from './hand-over.ts'
 import { checkFolder, checkTrash, measureFolders } from './health.ts'
 import { keyHandlers } from './keys.ts'
 import { linkHandlers } from './links.ts'
@@ -34,7 +34,9 @@ export interface FolderSharing {
   idOf(name: string, signal: AbortSignal): Promise<string>
   share(id: string, peerId: string, role: Member['role'], signal: AbortSignal): Promise<void>
   /** Makes a node an owner of all that this device owns, and sends this device's changes. */
-  handOver(peerId: string, signal: AbortSignal): Promise<void>
+  handOver(peerId: string, requireConsent: () => void, signal: AbortSignal): Promise<void>
+  /** Takes a node off the folders that this device owns. */
+  takeOver(peerId: string, signal: AbortSignal): Promise<void>
 }
 
 const briefly = (signal: AbortSignal): AbortSignal => AbortSignal.any([signal, AbortSignal.timeout(PATIENCE_MS)])
@@ -179,7 +181,8 @@ export async function create(node: NodeContext): Promise<RunningFeature<FolderSh
     stop: () => folders.stop(),
     provides: {
       contents: () => [...folders.joined].flatMap(({ contents }) => contents ?? []),
-      handOver: (peerId, signal) => handOver(folders, peerId, signal),
+      handOver: (...call) => handOver(folders, ...call),
+      takeOver: (...call) => takeOver(folders, ...call),
       async idOf(name, signal) {
         const { id, vault } = await folders.find(name, signal)
         requireOwner(node, (await vault.open(signal)).version.access)

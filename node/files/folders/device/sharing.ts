@@ -5,6 +5,7 @@ import { memberId } from '../../../../protocols/shared/peer-id.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import {
   identityOf,
+  markAgain,
   roleOf,
   writeAccess,
   type Access,
@@ -54,6 +55,11 @@ export function requireOwner({ membership }: NodeContext, access: Access, deed =
     })
 }
 
+interface Plan extends NextList, Pick<Keyring, 'syncsLinks'> {
+  /** The keys that a removed node issued stay valid, with this node as their issuer. */
+  adoptsKeys?: true
+}
+
 /**
  * Commits the list that `plan` returns, without the keys whose issuer it lacks. A removal adds an identity, so that
  * whoever was removed cannot read later changes.
@@ -64,7 +70,7 @@ export function requireOwner({ membership }: NodeContext, access: Access, deed =
 export async function changeAccess(
   device: Device,
   vault: Vault,
-  plan: (access: Access, isRepeat: boolean) => (NextList & Pick<Keyring, 'syncsLinks'>) | undefined,
+  plan: (access: Access, isRepeat: boolean) => Plan | undefined,
   signal: AbortSignal,
 ): Promise<string[]> {
   const { node } = device
@@ -81,17 +87,24 @@ export async function changeAccess(
     if (next === undefined) return warnings ?? []
     const orphans = access.keys.filter(({ issuer }) => roleOf(next, issuer) === undefined)
     const members = next.members.filter(({ peerId }) => !orphans.some((key) => key.peerId === peerId))
+    const [adopted, revoked] = next.adoptsKeys ? [orphans.map(markAgain), []] : [[], orphans]
     warnings = [
       ...(await requireRoom(device, vault.address, version, { ...next, members }, signal)),
-      ...orphans.map((key) => `The recovery key ${keyIdOf(key)} is revoked, because a removed node issued it.`),
+      ...revoked.map((key) => `The recovery key ${keyIdOf(key)} is revoked, because a removed node issued it.`),
     ]
     const isRemoval = access.members.some(({ peerId }) => roleOf({ members }, peerId) === undefined)
     const keys = isRemoval ? { ...keyring, identities: [identityOf(), ...keyring.identities] } : keyring
     const syncsLinks = next.syncsLinks ?? keyring.syncsLinks === true
-    const draft = async (blocks: Blocks) => ({
-      access: await writeAccess(blocks.put, node.privateKey, access, members, { ...keys, syncsLinks }),
-      tree: next.syncsLinks === false ? await withoutLinks(vault, opened, blocks, signal) : tree,
-    })
+    const draft = async (blocks: Blocks) => {
+      const write = (before: Access, listed: readonly Member[]) =>
+        writeAccess(blocks.put, node.privateKey, before, listed, { ...keys, syncsLinks })
+      const written = await write(access, members)
+      return {
+        // A key's issuer is the signer of the list that adds it, so an adoption takes a second list.
+        access: adopted.length === 0 ? written : await write(written, [...members, ...adopted]),
+        tree: next.syncsLinks === false ? await withoutLinks(vault, opened, blocks, signal) : tree,
+      }
+    }
     if ((await vault.amend(version, draft, signal)) !== undefined) return warnings
   }
 }

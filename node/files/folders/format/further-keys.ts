@@ -31,6 +31,10 @@ export const bindingOf = ({ secret }: Identity, folderId: string): string =>
 export const markOf = (key: Identity, folderId: string, issuedAt: number): string =>
   `recovery-key ${Math.floor(issuedAt)} ${bindingOf(key, folderId)}`
 
+/** Returns the entry that adds a known key to a list that lacks it. */
+export const markAgain = ({ peerId, issuedAt, binding }: FurtherKey) =>
+  ({ peerId, role: 'reader', mark: `recovery-key ${issuedAt} ${binding}` }) as const
+
 /** Returns the keys of a list, given the members and keys of the list before it. */
 export function keysAfter(
   before: { members: readonly { peerId: string }[]; keys: readonly FurtherKey[] },

@@ -11,7 +11,7 @@ export {
   type Member,
 } from './access.ts'
 export { formatIdentity, identityOf } from './age-keys.ts'
-export { bindingOf, markOf, peerIdOfKey } from './further-keys.ts'
+export { bindingOf, markAgain, markOf, peerIdOfKey } from './further-keys.ts'
 export { findKeys, formatKeys } from './key-text.ts'
 export { linkIdOf, linkRootCodec, openLabel, sealLabel, writeLink } from './link.ts'
 export type { Entry, FileEntry, Piece } from './listing.ts'

@@ -1,3 +1,4 @@
+import { setTimeout } from 'node:timers/promises'
 import {
   certificateOf,
   grantRequest,
@@ -18,7 +19,7 @@ import type { Commands } from '../commands.ts'
 import type { CellServiceInit } from '../init.ts'
 import type { Parting } from '../types.ts'
 import { addressees, certifiedName, hasVote, standing, unknownMember } from './membership-queries.ts'
-import type { CellRoster } from './roster.ts'
+import { LEAVING_MS, type CellRoster } from './roster.ts'
 import { comesTrue, READ_TIMEOUT_MS, until } from './waiting.ts'
 
 /** How long a command waits for the chain to stop counting on a member that need not be waited for, or will sleep. */
@@ -55,7 +56,12 @@ export class Removals {
     this.#init = init
   }
 
-  async remove(peerId: string, reason: string, parting: Parting = 'removed'): Promise<void> {
+  async remove(
+    peerId: string,
+    reason: string,
+    parting: Parting = 'removed',
+    settle?: () => Promise<void>,
+  ): Promise<void> {
     const { membership, running, roster } = this.#init
     const { cell, commands } = running()
     await cell.read(READ_TIMEOUT_MS)
@@ -68,13 +74,21 @@ export class Removals {
     if (certificate !== undefined && rights.length > 0) await roster.start()
     // The reason of `leave` would pass on the rights of a key that may be stolen.
     if (isMember) await this.#takeVote(peerId, reason === LEFT ? `removed (${reason})` : reason, parting)
+    await settle?.()
     await commands.submit({ type: 'certificate-revoke', peerId, by: membership.self.peerId, reason })
   }
 
   async requireRoster(): Promise<void> {
-    if (await this.#init.roster.start()) return
-    throw new CodedError('E_MEMBER_OUTDATED', 'a full node of this cell may run a release before 0.6.0', {
-      hint: 'start each full node that has joined with this release, or remove it with `kairos member rm NAME`',
+    const { roster } = this.#init
+    for (let waitedMs = 0; waitedMs <= LEAVING_MS; waitedMs += 1000) {
+      if (await roster.start()) return
+      // A member that has just left is in the way only until it has stopped.
+      if (roster.outdated !== undefined && memberOf(this.#tree, roster.outdated)?.status !== 'removed') break
+      await setTimeout(1000)
+    }
+    const name = roster.outdated === undefined ? 'a full node of this cell' : this.#nameOf(roster.outdated)
+    throw new CodedError('E_MEMBER_OUTDATED', `${name} may run a release before 0.6.0`, {
+      hint: 'start it with this release, or remove it with `kairos member rm NAME`',
     })
   }
 

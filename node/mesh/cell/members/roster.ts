@@ -36,7 +36,7 @@ import { hasVote, issueRequest, originOf } from './membership-queries.ts'
 /** A cell to which a full node was admitted this recently may still be waiting for nodes of an earlier release. */
 const SETTLED_MS = 86_400_000
 /** A member that leaves has stopped within this time. */
-const LEAVING_MS = 10_000
+export const LEAVING_MS = 10_000
 /** A certificate is dated by its issuer's clock, which may differ this much from that of the cell. */
 const CLOCK_MARGIN_MS = 60_000
 const MAX_ADOPTING = 4096
@@ -79,6 +79,10 @@ export class CellRoster implements OwnRoster {
 
   get isLeader(): boolean {
     return this.#init.state.isLeader
+  }
+
+  get outdated(): string | undefined {
+    return this.#outdated
   }
 
   isRevoked(peerId: string): boolean {

@@ -22,6 +22,8 @@ export interface KeptSignalInit {
   handInMs: number
   stopped: AbortSignal
   handIn(terms: Terms, kind: Kind, columns: Columns, isUtc?: boolean): Promise<Answers['head']>
+  /** Called after a write. It throws if the readings must not be acknowledged. */
+  requireOpen(): void
   compact: (from: Uint8Array, to: Uint8Array) => Promise<void>
   /** Called whenever the whole backlog has been handed in. */
   onDrained(): void
@@ -63,7 +65,7 @@ export class KeptSignal implements Recorder {
 
   add(timeUs: number, value: number, isUntimed = false): void {
     if (!isReading(timeUs, value)) throw new RangeError('the reading cannot be kept')
-    const flush = (): void => void this.sync().catch(() => undefined)
+    const flush = (): void => void this.#flush().catch(() => undefined)
     this.#timesUs.push(timeUs)
     this.#hasOtherTimes ||= isUntimed || !this.isUtc
     // The caller's own `sync` comes before the microtask, so it waits for its whole batch.
@@ -72,6 +74,11 @@ export class KeptSignal implements Recorder {
   }
 
   async sync(): Promise<void> {
+    await this.#flush()
+    this.#init.requireOpen()
+  }
+
+  async #flush(): Promise<void> {
     const columns = this.#unwritten()
     clearTimeout(this.#flushTimer)
     ;[this.#timesUs, this.#values, this.#flushTimer] = [[], [], undefined]
@@ -96,6 +103,7 @@ export class KeptSignal implements Recorder {
     try {
       const count = await this.backlog.import(batches)
       this.#init.onCount('recorded', count)
+      this.#init.requireOpen()
       return count
     } finally {
       this.plan(0)
@@ -124,7 +132,7 @@ export class KeptSignal implements Recorder {
   async handInNow(signal: AbortSignal): Promise<void> {
     for (let ms; (ms = this.#askedAt + ASKED_EVERY_MS - performance.now()) > 0;) await sleep(ms, signal)
     this.#askedAt = performance.now()
-    await this.sync()
+    await this.#flush()
     await this.drain(signal)
   }
 

@@ -1,3 +1,4 @@
+import { hasHandedOver } from '../../../../consensus/cell-state/index.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { DiskRoom, spaceAt } from '../../../base/storage/disk-room.ts'
@@ -90,6 +91,7 @@ export class Site {
           () => handIn(this.#ports, current, { columns, isImported: kind === 'imported', isUtc }, stopped),
           stopped,
         ),
+      requireOpen: () => this.#requireOpen(),
       compact: (from, to) => this.#ports.node.compact(this.#store, from, to),
       onDrained: () => void this.#changes.run(() => this.#forgetIfDone(kept)).catch(() => undefined),
     })
@@ -102,6 +104,14 @@ export class Site {
     if (kept.isRecording || !kept.backlog.isEmpty || this.signals.get(name) !== kept) return
     await this.#store.del(TERMS + name)
     this.signals.delete(name)
+  }
+
+  #requireOpen(): void {
+    const { cellState, membership } = this.#ports.node
+    if (cellState === undefined || !hasHandedOver(cellState.tree, membership.self.peerId)) return
+    throw new CodedError('E_OUTCOME_UNKNOWN', 'this node has been replaced, so the readings may not reach its cell', {
+      hint: 'send them to its successor, which `kairos status` names',
+    })
   }
 
   /** The backlog has already counted the bytes. */
