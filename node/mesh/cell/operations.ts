@@ -111,6 +111,8 @@ export function cellReasons({ cell }: Pick<Parts, 'cell'>): string[] {
 
 /** Whether this node has no connection to another one. */
 export function isAway({ membership, network }: Pick<Parts, 'membership' | 'network'>, peerId: string): boolean {
+  // A joining node hears of the leader and the voters before its state names them.
+  if (peerId.startsWith('raft id ')) return true
   return peerId !== membership.self.peerId && network.libp2p.getConnections(peerIdFromString(peerId)).length === 0
 }
 
