@@ -32,7 +32,7 @@ function partsOf(page: string): { script: string; shown: string[] } {
   for (const [, language, text = ''] of page.matchAll(/^```(\w*)\n(.*?)\n```$/gms)) {
     if (language === 'sh') commands.push(text)
     else if (language === 'js') commands.push(`cat >${/^\/\/ (\S+)/.exec(text)![1]} <<'END'\n${text}\nEND`)
-    else shown.push(...text.split('\n'))
+    else if (language === 'text') shown.push(...text.split('\n'))
   }
   return { script: commands.join('\n'), shown }
 }
