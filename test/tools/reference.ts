@@ -1,5 +1,7 @@
 // Writes the pages of docs/reference from the definitions that the program itself uses.
+import { globSync, readFileSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
 import type { Command } from 'commander'
 import { loadRoutes } from '../../node/app/start/api-document.ts'
 import { KEYS } from '../../node/app/start/configuration.ts'
@@ -13,6 +15,10 @@ import { EXIT, EXIT_MEANINGS } from '../../node/base/host/error-kinds.ts'
 import type { Route } from '../../node/base/http/route.ts'
 import { ERRORS } from '../../node/features.ts'
 
+const ROOT = join(import.meta.dirname, '../..')
+/** The name of a metric and its help, as the arguments of `counter` and `gauge` or the fields of a histogram. */
+const METRIC = /'(kairos_[a-z0-9_]+)',\s*(?:help:\s*)?'([^']* [^']*)'/g
+
 /** Returns the text of each generated page, by its path from the root of the project. */
 export async function referencePages(): Promise<Record<string, string>> {
   return {
@@ -20,6 +26,7 @@ export async function referencePages(): Promise<Record<string, string>> {
     'docs/reference/configuration.md': configurationPage(),
     'docs/reference/routes.md': await routesPage(),
     'docs/reference/errors.md': errorsPage(),
+    'docs/reference/metrics.md': metricsPage(),
   }
 }
 
@@ -126,6 +133,20 @@ function errorsPage(): string {
   ])
 }
 
+/** Reads the source, because a feature registers its metrics only once it runs. */
+function metricsPage(): string {
+  const metrics = globSync('node/**/*.ts', { cwd: ROOT })
+    .flatMap((file) => [...readFileSync(join(ROOT, file), 'utf8').matchAll(METRIC)])
+    .map(([, name, help]) => [code(name!), help!])
+  return page('Metrics', [
+    '[Operations](../operate/operations.md#metrics) explains how to scrape a node. Its answer also shows the labels.',
+    table(
+      ['metric', 'meaning'],
+      sortedBy(metrics, ([name]) => name!),
+    ),
+  ])
+}
+
 /** Sorts by code units, so that neither the order of the features nor the locale changes a page. */
 function sortedBy<T>(items: readonly T[], nameOf: (item: T) => string): T[] {
   return items.toSorted((a, b) => Number(nameOf(a) > nameOf(b)) - Number(nameOf(a) < nameOf(b)))
@@ -147,5 +168,4 @@ function page(title: string, blocks: string[]): string {
 }
 
 if (import.meta.main)
-  for (const [path, text] of Object.entries(await referencePages()))
-    await writeFile(new URL(`../../${path}`, import.meta.url), text)
+  for (const [path, text] of Object.entries(await referencePages())) await writeFile(join(ROOT, path), text)

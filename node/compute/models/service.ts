@@ -105,8 +105,11 @@ function embedderOf(inference: Inference, runHere: Inference['run']): Models['em
 }
 
 function handlersOf({ metrics }: NodeContext, inference: Inference): Handler[] {
-  const help = 'Requests for inference that this node has received, by whether an answer began'
-  const requests = metrics.counter('kairos_models_requests_total', help, ['type', 'outcome'])
+  const requests = metrics.counter(
+    'kairos_models_requests_total',
+    'Requests for inference that this node has received, by whether an answer began',
+    ['type', 'outcome'],
+  )
   const counted: Inference = {
     list: (signal) => inference.list(signal),
     ps: (signal) => inference.ps(signal),

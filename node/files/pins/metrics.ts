@@ -28,9 +28,21 @@ export function pinCounters({ counter }: Metrics): PinCounters {
     'code',
   ])
   const transfers = {
-    fetched: transferOf(counter, 'fetched', 'that came from other nodes because they were wanted'),
-    pushed: transferOf(counter, 'pushed', 'that members have pushed here'),
-    served: transferOf(counter, 'served', 'that left to other nodes that wanted them'),
+    fetched: {
+      blocks: counter('kairos_blocks_fetched_total', 'Blocks that came from other nodes because they were wanted'),
+      bytes: counter(
+        'kairos_blocks_fetched_bytes_total',
+        'Bytes of blocks that came from other nodes because they were wanted',
+      ),
+    },
+    pushed: {
+      blocks: counter('kairos_blocks_pushed_total', 'Blocks that members have pushed here'),
+      bytes: counter('kairos_blocks_pushed_bytes_total', 'Bytes of blocks that members have pushed here'),
+    },
+    served: {
+      blocks: counter('kairos_blocks_served_total', 'Blocks that left to other nodes that wanted them'),
+      bytes: counter('kairos_blocks_served_bytes_total', 'Bytes of blocks that left to other nodes that wanted them'),
+    },
   }
   return {
     event({ change, reason }) {
@@ -43,13 +55,6 @@ export function pinCounters({ counter }: Metrics): PinCounters {
       transfers[what].blocks.inc(blocks)
       transfers[what].bytes.inc(bytes)
     },
-  }
-}
-
-function transferOf(counter: Metrics['counter'], what: Transfer, which: string) {
-  return {
-    blocks: counter(`kairos_blocks_${what}_total`, `Blocks ${which}`),
-    bytes: counter(`kairos_blocks_${what}_bytes_total`, `Bytes of blocks ${which}`),
   }
 }
 

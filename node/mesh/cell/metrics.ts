@@ -23,10 +23,16 @@ export function observeCell(metrics: Metrics, cell: Pick<CellService, 'status' |
 }
 
 function observeWork({ counter, histogram }: Metrics, { observe }: Pick<CellService, 'observe'>): void {
-  const name = 'kairos_cell_commit_duration_seconds'
-  const commits = histogram({ name, help: 'A command of this node, from proposal to result', buckets: BUCKETS })
-  const flushName = 'kairos_cell_log_flush_duration_seconds'
-  const flushes = histogram({ name: flushName, help: 'Synced write of the Raft log', buckets: BUCKETS })
+  const commits = histogram({
+    name: 'kairos_cell_commit_duration_seconds',
+    help: 'A command of this node, from proposal to result',
+    buckets: BUCKETS,
+  })
+  const flushes = histogram({
+    name: 'kairos_cell_log_flush_duration_seconds',
+    help: 'Synced write of the Raft log',
+    buckets: BUCKETS,
+  })
   const written = counter('kairos_cell_log_written_bytes_total', 'Bytes flushed to the Raft log')
   const entries = counter('kairos_cell_log_entries_total', 'Entries flushed to the Raft log')
   observe.onCommit = (ms) => commits.observe(ms / 1000)

@@ -32,8 +32,11 @@ function observeWork(
   { counter, gauge, histogram }: Metrics,
   { observe, onFinal }: Pick<MeshService, 'observe' | 'onFinal'>,
 ): void {
-  const name = 'kairos_mesh_finality_duration_seconds'
-  const finality = histogram({ name, help: 'From the start of an epoch here to its decision', buckets: BUCKETS })
+  const finality = histogram({
+    name: 'kairos_mesh_finality_duration_seconds',
+    help: 'From the start of an epoch here to its decision',
+    buckets: BUCKETS,
+  })
   const refused = counter('kairos_mesh_messages_refused_total', 'Messages of peers refused, by code', ['code'])
   const round = gauge('kairos_mesh_round_count', 'Round in which the last epoch became final')
   observe.onDecided = (ms) => finality.observe(ms / 1000)

@@ -109,8 +109,11 @@ function checkListeners({ config: { network, api } }: NodeContext, { url }: Http
 }
 
 function observe({ metrics, clock }: NodeContext, keeper: Keeper): void {
-  const help = 'Time until a certificate expires; 0 if there is none'
-  const left = metrics.gauge('kairos_https_certificate_remaining_seconds', help, ['certificate'])
+  const left = metrics.gauge(
+    'kairos_https_certificate_remaining_seconds',
+    'Time until a certificate expires; 0 if there is none',
+    ['certificate'],
+  )
   metrics.beforeScrape(() => {
     for (const { name, certificate } of keeper.all)
       left.set({ certificate: name }, Math.max(0, (certificate?.notAfter ?? 0) - clock.system()) / 1000)

@@ -73,8 +73,11 @@ class ChannelService implements Channels {
 
   constructor(node: NodeContext) {
     const log = node.log.forComponent('kairos:channels')
-    const help = 'Attempts to deliver a message, and messages that were given up'
-    const attempts = node.metrics.counter('kairos_channel_messages_total', help, ['channel', 'outcome'])
+    const attempts = node.metrics.counter(
+      'kairos_channel_messages_total',
+      'Attempts to deliver a message, and messages that were given up',
+      ['channel', 'outcome'],
+    )
     this.#node = node
     this.#count = (channel, outcome) => attempts.inc({ channel, outcome })
     this.directory = new Directory(node)
