@@ -38,6 +38,7 @@ import { page } from './app/page/feature.ts'
 import { pinning } from './files/pinning-api/feature.ts'
 import { pins } from './files/pins/feature.ts'
 import { practice, reminders, suggestions } from './ops/practice/feature.ts'
+import { publicPeer } from './files/public-peer/feature.ts'
 import { quarantine } from './ops/quarantine/feature.ts'
 import { query } from './ops/query/feature.ts'
 import { readings } from './sensing/readings/feature.ts'
@@ -98,6 +99,7 @@ export const OPTIONAL: readonly Feature[] = [
   folders,
   folderMembers,
   gateway,
+  publicPeer,
   pinning,
   kubo,
   cluster,

@@ -6,7 +6,7 @@ import { expect } from 'chai'
 import { writeTree } from '../helpers/content/gateway.ts'
 import { ALL_RIGHTS, startForClients } from '../helpers/content/ipfs-clients.ts'
 import { startKubo } from '../helpers/content/kubo-daemon.ts'
-import { Stage } from '../helpers/processes.ts'
+import { eventually, Stage } from '../helpers/processes.ts'
 
 /** With names of 222 bytes, 1024 entries are exactly the largest directory that Kubo leaves unsharded. */
 const many = (folder, count) =>
@@ -97,7 +97,33 @@ describe('the `ipfs` command', () => {
     expect(await ours('name', 'resolve', name)).to.equal(`/ipfs/${raw}`)
     expect(await ours('id', '-f', '<id>')).to.equal(node.peerId)
     expect(await ours('repo', 'stat')).to.include('NumObjects')
-    expect(await ours('swarm', 'peers').catch(({ stderr }) => stderr)).to.include('kairos peers')
+  })
+
+  it('reads, measures and walks a DAG', async () => {
+    const twice = await writeTree(stage.path('twice'), { 'a/b/c': FILES.chunk, 'a/d': 'd', 'b/c': FILES.chunk, z: 'd' })
+    const shared = await same('add', '-rQ', '--cid-version=1', twice)
+    await writeFile(stage.path('doc.json'), JSON.stringify({ list: [1, { to: { '/': shared } }], text: 'ü' }))
+    const doc = await same('dag', 'put', stage.path('doc.json'))
+    for (const path of [root, `${shared}/z`, doc, `${doc}/list/1`, `${doc}/text`, `${doc}/list/1/to/a`])
+      await same('dag', 'get', path)
+    await same('dag', 'get', '--output-codec=dag-cbor', doc)
+    await same('dag', 'get', '--output-codec=raw', `${shared}/z`)
+    for (const roots of [[root], [doc, shared, `${shared}/a`]]) await same('dag', 'stat', ...roots)
+    for (const options of ['-u', '-r', '-ru', '-re', '-ru --max-depth=2', '-r --format=<src>:<linkname>:<dst>']) {
+      const args = ['refs', ...options.split(' '), shared, root, doc]
+      expect(await ours(...args), options).to.equal(await kubo.ipfs(...args))
+    }
+    expect(await ours('dag', 'stat', `${doc}/text`).catch(({ stderr }) => stderr)).to.include('ends inside a block')
+  })
+
+  it('lists the connected members', async () => {
+    expect(await ours('swarm', 'peers')).to.equal('')
+    const ticket = (await node.did('invite', '--role', 'full', '-q')).trim()
+    await stage.did('two', ['join', ticket, '--name', 'two', '--profile', 'test'])
+    await stage.run('two', { KAIROS_SIGNAL_SOURCE: 'none' })
+    const id = (await stage.json('two', ['id'])).peerId
+    await eventually('the member is connected', async () => (await ours('swarm', 'peers')).includes(id))
+    expect(await ours('swarm', 'peers', '-v')).to.match(/^\/ip4\/127\.0\.0\.1\/tcp\/\d+\S*\/p2p\/\w+ \S+ (in|out)bound/)
   })
 
   it('uses the mesh as a remote pinning service', async () => {

@@ -14,7 +14,9 @@ const ROLES = ['full', 'light', 'witness', 'relay'] as const
 const flag = (initial: boolean, description: string) => z.boolean().default(initial).describe(description)
 const count = (initial: number, min: number, max: number, description: string) =>
   z.number().int().min(min).max(max).default(initial).describe(description)
-const addresses = z.array(z.string().refine(isAddress, { error: 'a multiaddr such as /ip4/127.0.0.1/tcp/18789' }))
+export const addresses = z.array(
+  z.string().refine(isAddress, { error: 'a multiaddr such as /ip4/127.0.0.1/tcp/18789' }),
+)
 
 export const node = z
   .strictObject({

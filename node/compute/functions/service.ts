@@ -61,7 +61,7 @@ function outdatedMembers(node: NodeContext): string[] {
 
 export async function create(node: NodeContext, config: z.output<typeof section>): Promise<RunningFeature> {
   const cell = node.cellState!
-  const [tokens, gateway] = [await node.load(tokensFeature), await node.load(gatewayFeature)]
+  const [tokens, gateway] = [await node.load(tokensFeature), (await node.load(gatewayFeature)).functions]
   const [store, fetcher, isEnabled] = [
     new Store(cell, tokens),
     new Fetcher(),

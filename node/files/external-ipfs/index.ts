@@ -2,3 +2,5 @@
 export { ipfs } from './feature.ts'
 export { fetchers } from './commands.ts'
 export { dialOnlyPublic, SYSTEM_WIRES, type Wires } from './public-dialer.ts'
+export { ipfsConfigOf, type IpfsConfig } from './config.ts'
+export { DNSLINK_TTL_S, DnsLinks, isDomain, type DnsLink } from './dnslink.ts'

@@ -32,6 +32,11 @@ export class Access {
     return this.#init.servesAll
   }
 
+  /** Returns the access that a stranger has, whatever `gateway.serve` says. */
+  publicOnly(): Access {
+    return this.servesAll ? new Access({ ...this.#init, servesAll: false }) : this
+  }
+
   async isPublic(cid: CID): Promise<boolean> {
     return isInline(cid) ? cid.multihash.size <= MAX_INLINE_BYTES : this.#init.index().find(cid)
   }
@@ -40,20 +45,20 @@ export class Access {
    * A request that begins at a public block reads only public blocks, even if the gateway serves everything: other
    * websites can read its answer.
    *
-   * @throws {HttpError} 404
+   * @throws {HttpError} 404, or 412 if the request wants only stored content
    */
   async open(root: CID, request: Request): Promise<Blocks & { isPublic: boolean }> {
     const { content, index, servesAll } = this.#init
     const isPublic = await this.isPublic(root)
-    if (!isPublic && (!servesAll || isFromOtherSite(request))) throw notPublic()
+    const isOnlyIfCached = headerOf(request, 'cache-control')?.includes('only-if-cached') === true
+    if (!isPublic && (!servesAll || isFromOtherSite(request))) throw isOnlyIfCached ? notCached() : notPublic()
     let fetch: GetBlock | undefined
     const unshared = new WeakSet<ArrayBufferLike>()
     const get: GetBlock = async (cid, signal) => {
       if (isInline(cid)) return cid.multihash.digest
       if (isPublic && !index().has(cid) && !(await index().find(cid))) throw notPublic()
       let bytes = this.#recent.get(cid) ?? (await content.stored(cid, 'checksum'))
-      if (bytes === undefined && headerOf(request, 'cache-control')?.includes('only-if-cached') === true)
-        throw new HttpError(412, 'the content is not stored on this node')
+      if (bytes === undefined && isOnlyIfCached) throw notCached()
       if (bytes !== undefined && isLeaf(cid) && hasOwnBuffer(bytes)) unshared.add(bytes.buffer)
       bytes ??= await (fetch ??= content.fetching())(cid, signal)
       index().noteRead(cid, bytes)
@@ -101,6 +106,11 @@ export class Access {
     if (!isPublic && !this.#init.servesAll) throw notPublic()
     return { bytes: record.bytes, ttlS, isPublic }
   }
+}
+
+/** The answer is the same for content that is stored but not public. */
+function notCached(): HttpError {
+  return new HttpError(412, 'this gateway has no stored copy to serve')
 }
 
 /** Another website cannot read a private answer, but could tell from its timing whether the mesh has the content. */

@@ -1,7 +1,8 @@
 import { hash } from 'node:crypto'
 import { CID } from 'multiformats/cid'
-import { parseCid } from '../../../protocols/shared/content-path.ts'
+import { isCid, parseCid, type ContentPath } from '../../../protocols/shared/content-path.ts'
 import { codeOf, messageOf } from '../../../protocols/shared/errors.ts'
+import { DNSLINK_TTL_S, type DnsLinks } from '../external-ipfs/index.ts'
 import { addressOf, keyIn } from '../names/index.ts'
 import type { Access } from './access.ts'
 import { headerOf, HttpError, notPublic, pathOf, redirect, type Answer, type Headers, type Request } from './answer.ts'
@@ -9,7 +10,7 @@ import { selectionOf } from './car.ts'
 import type { GatewayConfig } from './config.ts'
 import { answerContent, segmentsOf } from './content.ts'
 import { dispositionOf, formatOf, FORMATS, isVerifiable, type Asked } from './formats.ts'
-import { Hosts, labelOf, type Namespace, type Place } from './hosts.ts'
+import { domainIn, Hosts, inlined, labelOf, unknownHost, type Namespace, type Place } from './hosts.ts'
 import { TEXT } from './media-types.ts'
 import { answerProviders } from './routing.ts'
 
@@ -34,6 +35,7 @@ const STATUS_OF_CODE: Readonly<Record<string, number>> = {
   E_NOT_UNIXFS: 501,
   E_CODEC_UNSUPPORTED: 501,
   E_CONTENT_MALFORMED: 502,
+  E_DNSLINK_FAILED: 502,
   E_PATH_UNSAFE: 502,
   E_STOPPING: 503,
 }
@@ -46,15 +48,35 @@ interface Address {
   rest: string
 }
 
+/** What the `id` of an address is: a CID, the key of an IPNS name, or a domain. */
+interface Named {
+  cid?: CID
+  key?: string
+  domain?: string
+  /** Its spelling as a subdomain, if it fits into one. */
+  label: string | undefined
+}
+
+type Resolved = ContentPath & { ttlS: number }
+
 /** Turns requests into answers. It has no route of the API, and never looks at a token or a cookie. */
 export class GatewayApp {
   readonly #hosts: Hosts
   readonly #access: Access
+  readonly #publicAccess: Access
+  readonly #dnsLinks: DnsLinks | undefined
   readonly #url: string | undefined
   readonly #onError: (error: unknown) => void
 
-  constructor(config: GatewayConfig, access: Access, onError: (error: unknown) => void) {
-    this.#hosts = new Hosts(config)
+  constructor(
+    config: GatewayConfig,
+    access: Access,
+    onError: (error: unknown) => void,
+    dns?: { links: DnsLinks; apiHosts: readonly string[] },
+  ) {
+    this.#hosts = new Hosts(config, dns?.apiHosts)
+    this.#dnsLinks = dns?.links
+    this.#publicAccess = access.publicOnly()
     this.#access = access
     this.#url = config.url
     this.#onError = onError
@@ -118,26 +140,32 @@ export class GatewayApp {
     const segments = segmentsOf(rest)
     if (segments.length > MAX_SEGMENTS) throw new HttpError(400, `the path has more than ${MAX_SEGMENTS} segments`)
     if (asked.format === 'car') selectionOf(request, asked)
-    const cid = namespace === 'ipfs' ? cidIn(id) : undefined
-    const label = cid === undefined ? nameIn(id) : labelOf(cid)
+    const named = namedBy(namespace, id)
+    const { cid, key, domain, label } = named
+    if (domain !== undefined && this.#dnsLinks === undefined)
+      throw new HttpError(400, 'this gateway does not resolve DNSLink; its operator can set ipfs.resolvers')
+    const isAtOrigin = place.site !== undefined && [label, domain].includes(place.site.label)
     // Programs that verify what they get need no origin, and may not follow redirects.
-    if (place.base !== undefined && place.site?.label !== (label ?? '') && (place.site || !isVerifiable(asked))) {
-      if (label === undefined) throw new HttpError(400, 'CID incompatible with DNS label length limit of 63 characters')
+    if (place.base !== undefined && !isAtOrigin && (place.site || !isVerifiable(asked))) {
+      if (label === undefined)
+        throw new HttpError(400, `${cid ? 'CID' : 'DNSLink'} incompatible with DNS label length limit of 63 characters`)
       return moved(`${place.scheme}://${label}.${namespace}.${place.base}${rest || '/'}${request.search}`, 301)
     }
     if (asked.format === 'ipns-record') {
-      if (cid !== undefined || segments.length > 0) throw new HttpError(400, 'only /ipns/NAME has a record')
-      return this.#record(request, label!)
+      if (key === undefined || segments.length > 0) throw new HttpError(400, 'only /ipns/KEY has a record')
+      return this.#record(request, key)
     }
     // A name that is spelled as a peer id has capitals, so it could not be used as a host name.
-    if (cid === undefined && /^[1Q]/.test(id) && !isVerifiable(asked))
-      return moved(`/ipns/${label}${rest}${request.search}`, 302)
+    if (key !== undefined && /^[1Q]/.test(id) && !isVerifiable(asked))
+      return moved(`/ipns/${key}${rest}${request.search}`, 302)
     if (place.site === undefined && rest === '' && headerOf(request, 'service-worker') === 'script')
       throw new HttpError(400, 'a service worker at this path would control all content')
-    const name = cid === undefined ? await this.#access.resolveName(label!, request.signal) : undefined
+    // Anybody can point a domain at this port and at any CID, so a domain never leads to private content.
+    const access = domain === undefined ? this.#access : this.#publicAccess
+    const name = await this.#resolve(named, place, request.signal)
     const root = cid ?? name!.root
-    const blocks = await this.#access.open(root, request)
-    const shown = { namespace, id, segments, pathHost: place.site && place.base }
+    const blocks = await access.open(root, request)
+    const shown = { namespace, id: domain ?? id, segments, place }
     const lookup = { request, asked, root, shown, blocks, isSite: place.site !== undefined }
     const answer = await answerContent({ ...lookup, segments: [...(name?.segments ?? []), ...segments] })
     const lifetime = answer.isGenerated ? GENERATED : IMMUTABLE
@@ -145,9 +173,19 @@ export class GatewayApp {
       ...answer.headers,
       ...caching(blocks.isPublic, name === undefined ? lifetime : `max-age=${name.ttlS}`),
       ...locationOf(request, asked),
-      'x-ipfs-path': `/${namespace}/${id}${pathOf(segments)}${segments.length > 0 && rest.endsWith('/') ? '/' : ''}`,
+      'x-ipfs-path': `/${namespace}/${shown.id}${pathOf(segments)}${segments.length > 0 && rest.endsWith('/') ? '/' : ''}`,
     }
     return { ...answer, headers }
+  }
+
+  /** @returns undefined for a CID */
+  async #resolve({ key, domain }: Named, { site, base }: Place, signal: AbortSignal): Promise<Resolved | undefined> {
+    if (domain === undefined) return key === undefined ? undefined : this.#access.resolveName(key, signal)
+    const link = await this.#dnsLinks!.resolve(domain)
+    if (link === undefined) throw site !== undefined && base === undefined ? unknownHost() : notPublic()
+    if (link.namespace === 'ipfs') return { root: parseCid(link.id), segments: link.segments, ttlS: DNSLINK_TTL_S }
+    const { root, segments, ttlS } = await this.#publicAccess.resolveName(nameIn(link.id), signal)
+    return { root, segments: [...segments, ...link.segments], ttlS: Math.min(ttlS, DNSLINK_TTL_S) }
   }
 
   async #record(request: Request, address: string): Promise<Answer> {
@@ -166,6 +204,17 @@ export class GatewayApp {
     const answer = await answerProviders(request, new URL(this.#url ?? `${scheme}://${host}`))
     return { ...answer, headers: { ...answer.headers, ...CORS } }
   }
+}
+
+function namedBy(namespace: Namespace, id: string): Named {
+  if (namespace === 'ipfs') {
+    const cid = cidIn(id)
+    return { cid, label: labelOf(cid) }
+  }
+  const domain = isCid(id) ? undefined : domainIn(id)
+  if (domain !== undefined) return { domain, label: inlined(domain) }
+  const key = nameIn(id)
+  return { key, label: key }
 }
 
 function cidIn(text: string): CID {

@@ -3,7 +3,12 @@ import { examples, type Register } from '../../base/cli/program.ts'
 import { routeVerb } from '../../base/cli/route-verb.ts'
 import { printable } from '../../base/cli/text.ts'
 import { contentMeant } from '../pins/index.ts'
-import { listPublic, showGatewayUrl } from './routes.ts'
+import { listPublic, showGatewayUrl, type Announcement } from './routes.ts'
+
+function announced({ peers, problem }: Announcement): string {
+  if (problem !== null) return `(${peers === 0 ? 'not announced' : 'announcement not renewed'}: ${problem})`
+  return peers === 0 ? '(not announced yet)' : `(announced to ${peers} ${peers === 1 ? 'peer' : 'peers'})`
+}
 
 export const register: Register = (program, io) => {
   const gateway = program.command('gateway').description('show public content and its addresses on the gateway')
@@ -23,9 +28,11 @@ export const register: Register = (program, io) => {
   })
   routeVerb(gateway, io, listPublic, {
     name: 'ls',
-    description: 'list the public pins that the gateway of this node serves',
+    description: 'list the public pins that this node serves, and whether its public peer has announced them',
     examples: ['kairos gateway ls --json'],
-    text: ({ cid, name, url, problem }) =>
-      io.flags.quiet === undefined ? printable([url, name, problem && `(${problem})`].filter(Boolean).join('  ')) : cid,
+    text: ({ cid, name, url, problem, announcement }) => {
+      const parts = [url, name, problem && `(${problem})`, announcement && announced(announcement)]
+      return io.flags.quiet === undefined ? printable(parts.filter(Boolean).join('  ')) : cid
+    },
   })
 }

@@ -1,9 +1,9 @@
 import { defineFeature } from '../../base/host/feature.ts'
 import { ERRORS } from './errors.ts'
-import type { FunctionPort } from './functions.ts'
+import type { GatewayService } from './published.ts'
 
 /** An IPFS gateway for public content, on a port of its own. */
-export const gateway = defineFeature<FunctionPort>({
+export const gateway = defineFeature<GatewayService>({
   name: 'gateway',
   needs: ['names', 'https'],
   helpTopic: 'Content',

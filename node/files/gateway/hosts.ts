@@ -2,6 +2,7 @@ import { isIP } from 'node:net'
 import { base36 } from 'multiformats/bases/base36'
 import type { CID } from 'multiformats/cid'
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { isDomain } from '../external-ipfs/index.ts'
 import { headerOf, HttpError, type Request } from './answer.ts'
 import type { GatewayConfig } from './config.ts'
 
@@ -24,7 +25,7 @@ export interface Place {
   host: string
   /** The host, with its port, below which sites have subdomains. It is absent where there are none. */
   base?: string
-  /** The site whose origin this is. */
+  /** The site whose origin this is. A site without a `base` is the DNSLink of its own host name. */
   site?: { namespace: Namespace; label: string }
 }
 
@@ -32,8 +33,11 @@ export interface Place {
 export class Hosts {
   readonly #domains: readonly string[]
   readonly #pathHosts: readonly string[]
+  readonly #apiHosts: readonly string[] | undefined
 
-  constructor({ domain, allow_hosts: allowed, url }: GatewayConfig) {
+  /** @param apiHosts - given if DNSLink is on. Any other domain may then be a site, unless it could set cookies for these. */
+  constructor({ domain, allow_hosts: allowed, url }: GatewayConfig, apiHosts?: readonly string[]) {
+    this.#apiHosts = apiHosts
     this.#domains = domain === undefined ? ['localhost'] : [domain, 'localhost']
     this.#pathHosts = url === undefined ? allowed : [...allowed, new URL(url).hostname]
   }
@@ -69,14 +73,34 @@ export class Hosts {
     const [, given = '', port = ''] = /^([a-z0-9.-]+|\[[0-9a-f:.]+\])(:\d{1,5})?$/i.exec(host) ?? []
     const name = given.toLowerCase()
     if (this.#domains.includes(name)) return { scheme, host, base: name + port }
-    const [, label = '', namespace, parent = ''] = /^(.+?)\.(ipfs|ipns)\.(.+)$/.exec(name) ?? []
-    if (this.#domains.includes(parent)) {
+    for (const parent of this.#domains) {
+      const below = name.endsWith(`.${parent}`) ? name.slice(0, -parent.length - 1) : ''
+      const [, label, namespace] = /^(.+)\.(ipfs|ipns)$/.exec(below) ?? []
+      if (label === undefined) continue
       const site = { namespace: namespace as Namespace, label: given.slice(0, label.length) }
       return { scheme, host, base: parent + port, site }
     }
     if (isIP(name.replace(/^\[|\]$/g, '')) !== 0 || this.#pathHosts.includes(name)) return { scheme, host }
-    throw new HttpError(421, 'this is not a host name of the gateway; its operator can add it to gateway.allow_hosts')
+    const isApart = this.#apiHosts?.every((other) => registrable(other) !== registrable(name))
+    if (isApart !== true || !isDomain(name) || name.endsWith('.localhost')) throw unknownHost()
+    return { scheme, host, site: { namespace: 'ipns', label: name } }
   }
+}
+
+export function unknownHost(): HttpError {
+  return new HttpError(421, 'this is not a host name of the gateway; its operator can add it to gateway.allow_hosts')
+}
+
+/** Spells a domain as one label, which a wildcard certificate covers. @returns undefined if it does not fit */
+export function inlined(domain: string): string | undefined {
+  const label = domain.replaceAll('-', '--').replaceAll('.', '-')
+  return label.length <= MAX_LABEL_CHARS ? label : undefined
+}
+
+/** @returns the domain that follows `/ipns/` or stands in a subdomain, plain or inlined; undefined for any other name */
+export function domainIn(id: string): string | undefined {
+  const domain = id.includes('.') ? id : id.replace(/--?/g, (dashes) => (dashes === '-' ? '.' : '-'))
+  return isDomain(domain) ? domain.toLowerCase() : undefined
 }
 
 /** Host names ignore case, so a label is in base32, or in base36 if that is too long. @returns undefined if neither fits */

@@ -1,6 +1,7 @@
 import type { CID } from 'multiformats/cid'
 import { decodeNode, traverse } from '../content/index.ts'
 import { pathOf, type Answer, type Blocks } from './answer.ts'
+import type { Place } from './hosts.ts'
 import { HTML } from './media-types.ts'
 
 const MAX_ENTRIES = 10_000
@@ -16,8 +17,7 @@ export interface Shown {
   namespace: string
   id: string
   segments: readonly string[]
-  /** At a site's own origin, the host that serves `/ipfs/CID`. */
-  pathHost: string | undefined
+  place: Place
 }
 
 function escaped(text: string): string {
@@ -37,16 +37,23 @@ function anchor(href: string, text: string): string {
 /** The links have the same form as Kubo's, because the conformance suite and other programs read them. */
 function listingOf(
   entries: readonly { name: string; cid: CID }[],
-  { namespace, id, segments, pathHost }: Shown,
+  { namespace, id, segments, place: { site, host, base: pathHost } }: Shown,
 ): string {
   const root = `/${namespace}/${id}`
-  const origin = pathHost === undefined ? '' : `//${pathHost}`
-  const here = `${pathHost === undefined ? root : ''}${pathOf(segments)}`
+  // A domain with a DNSLink has no host beside it that serves `/ipfs/CID`.
+  const isDomain = site !== undefined && pathHost === undefined
+  const origin = site === undefined ? '' : `//${pathHost ?? host}`
+  const here = `${site === undefined ? root : ''}${pathOf(segments)}`
   // Every row repeats this, so a long path would multiply the size of the page.
   const base = here.length > MAX_BASE_CHARS ? '.' : here
-  const steps = [id, ...segments].map((name, at) => anchor(origin + root + pathOf(segments.slice(0, at)), name))
+  const steps = [id, ...segments].map((name, at) => {
+    const path = pathOf(segments.slice(0, at))
+    return anchor(origin + (isDomain ? path || '/' : root + path), name)
+  })
   const rows = entries.map(({ name, cid }) => {
-    const byCid = `${origin}/ipfs/${cid}?filename=${encodeURIComponent(encodeURI(name.toWellFormed()))}`
+    const byCid = isDomain
+      ? `ipfs://${cid}`
+      : `${origin}/ipfs/${cid}?filename=${encodeURIComponent(encodeURI(name.toWellFormed()))}`
     const hash = `<a class="ipfs-hash" translate="no" href="${escaped(byCid)}"><code>${cid}</code></a>`
     return `<tr><td>${anchor(base + pathOf([name]), name)}<td>${hash}\n`
   })

@@ -20,21 +20,31 @@ export const showGatewayUrl = defineRoute({
   },
 })
 
+const announcement = z
+  .object({
+    peers: z.number().int().describe('The peers of the DHT that were sent the last record; 0 if it is not announced'),
+    problem: z.string().nullable().describe('Why the last attempt has failed, or why none is made'),
+  })
+  .meta({ id: 'Announcement' })
+export type Announcement = z.output<typeof announcement>
+
 export const listPublic = defineRoute({
   method: 'GET',
   path: '/api/v1/gateway/pins',
   policy: 'read',
   action: 'pin.public',
-  summary: 'Lists the public pins that the gateway of this node serves. The list is empty if the gateway is off.',
+  summary:
+    'Lists the public pins that the gateway or the public peer of this node serves. It is empty if both are off.',
   params: nothing,
   answers: {
     rows: z
       .object({
         cid: z.string(),
         name: z.string(),
-        url: z.string(),
+        url: z.string().describe('The address on the gateway, or ipfs://CID if only the public peer is on'),
         blocks: z.number().int().describe('The public blocks that the gateway has found so far'),
         problem: z.string().nullable().describe('Why some blocks of the pin are not served'),
+        announcement: announcement.exactOptional().describe('Present if the public peer is on'),
       })
       .meta({ id: 'PublicPinRow' }),
   },

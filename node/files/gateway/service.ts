@@ -7,29 +7,36 @@ import { good, warning, type Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { serve } from '../../base/http/serve.ts'
 import { https, publicUrlOf } from '../../mesh/https/index.ts'
+import { DnsLinks, ipfsConfigOf } from '../external-ipfs/index.ts'
 import { names } from '../names/index.ts'
-import { changesMarks, publicRoots, type PublicRoot } from '../pins/index.ts'
 import { Access } from './access.ts'
 import { GatewayApp } from './app.ts'
 import type { GatewayConfig } from './config.ts'
-import { FunctionHosts, type FunctionPort } from './functions.ts'
+import { FunctionHosts } from './functions.ts'
 import { checkDomain } from './hosts.ts'
-import { PublicIndex } from './public-index.ts'
+import type { PublicIndex } from './public-index.ts'
+import { PublicPins } from './public-pins.ts'
+import type { GatewayService } from './published.ts'
 import { listPublic, showGatewayUrl } from './routes.ts'
 import { GatewayServer } from './server.ts'
 import { baseUrlOf, urlsOf } from './urls.ts'
 
-export function create(node: NodeContext, given: GatewayConfig): RunningFeature<FunctionPort> {
+export function create(node: NodeContext, given: GatewayConfig): RunningFeature<GatewayService> {
   const config = withPublicUrl(node, given)
   const { port } = config
   const cell = node.cellState
-  const provides = new FunctionHosts(config, () => cell !== undefined && featureMapHasEntries(cell.tree, 'functions'))
+  const functions = new FunctionHosts(config, () => cell !== undefined && featureMapHasEntries(cell.tree, 'functions'))
+  const pins = new PublicPins(node)
+  const { index } = pins
+  const provides = { functions, published: () => pins.start() }
   if (port === undefined && !config.https) {
-    const handlers = [serve(showGatewayUrl, refuseOff), serve(listPublic, async function* () {})]
-    return { provides, handlers, stop: () => provides.stop() }
+    const handlers = [serve(showGatewayUrl, refuseOff), serve(listPublic, () => pins.rows((cid) => `ipfs://${cid}`))]
+    return { provides, handlers, stop: async () => void (await Promise.all([functions.stop(), pins.stop()])) }
   }
-  checkDomain(config.domain, node.config.api.allow_hosts)
-  const { index, start, stop } = followPublicPins(node)
+  const apiHosts = node.config.api.allow_hosts
+  checkDomain(config.domain, apiHosts)
+  const { resolvers } = ipfsConfigOf(node.config)
+  const dnsLinks = resolvers.length === 0 ? undefined : new DnsLinks(resolvers)
   const access = new Access({
     content: node.content,
     index,
@@ -37,26 +44,25 @@ export function create(node: NodeContext, given: GatewayConfig): RunningFeature<
     servesAll: config.serve === 'all',
   })
   const log = node.log.forComponent('kairos:gateway')
-  const app = new GatewayApp(config, access, (error) => log.error('the gateway could not answer a request', { error }))
-  const server = new GatewayServer({ ...config, port, app, divert: provides.divert, onAnswered: observe(node, index) })
+  const onError = (error: unknown): void => log.error('the gateway could not answer a request', { error })
+  const app = new GatewayApp(config, access, onError, dnsLinks && { links: dnsLinks, apiHosts })
+  const server = new GatewayServer({ ...config, port, app, divert: functions.divert, onAnswered: observe(node, index) })
   const summary = (): string => `${index().pins} public pins with ${index().blocks} blocks`
   return {
     provides,
     async start() {
-      start()
+      pins.start()
       await server.start()
       await joinHttps(node, config, server)
     },
     async stop() {
       await server.stop()
-      await stop()
+      dnsLinks?.stop()
+      await pins.stop()
     },
     handlers: [
       serve(showGatewayUrl, ({ params, signal }) => findUrls(node, config, access, params.path, signal)),
-      serve(listPublic, async function* () {
-        for (const { root, blocks, problem = limitOf(root) } of index().list())
-          yield { cid: root.cid, name: root.name, url: urlsOf(config, CID.parse(root.cid)).url, blocks, problem }
-      }),
+      serve(listPublic, () => pins.rows((cid) => urlsOf(config, CID.parse(cid)).url)),
     ],
     status: () => [{ label: 'gateway', text: `${baseUrlOf(config).origin}, ${summary()}` }],
     checks: () => check(node, config, index(), summary()),
@@ -94,49 +100,6 @@ function refuseOff(): never {
   throw new CodedError('E_GATEWAY_OFF', 'this node has no gateway', {
     hint: 'run `kairos config set gateway.port 8080`, and restart the node',
   })
-}
-
-function limitOf({ withheld }: PublicRoot): string | null {
-  if (withheld === null) return 'only blocks from outside are public, and none are confirmed yet'
-  return withheld.length === 0 ? null : `not from outside, and so not public: ${withheld.join(', ')}`
-}
-
-/** The index is brought up to date before each use, so no request sees a pin that has stopped being public. */
-function followPublicPins({ cellState: cell, content, clock }: NodeContext) {
-  const counted = new PublicIndex(() => content.fetching())
-  let isStale = false
-  let changesAtMs = Infinity
-  /** A pin that a wrong clock has hidden is public again once the clock is set back. */
-  let countedAtMs = 0
-  let unsubscribe: (() => void) | undefined
-  const index = (): PublicIndex => {
-    const now = clock.latest()
-    if (cell !== undefined && (isStale || now >= changesAtMs || now < countedAtMs)) {
-      countedAtMs = now
-      const roots = [...publicRoots(cell.tree, now)]
-      changesAtMs = roots.reduce((first, root) => Math.min(first, root.changesAtMs ?? Infinity), Infinity)
-      counted.update(roots)
-    }
-    isStale = false
-    return counted
-  }
-  const invalidate = (): void => {
-    if (!isStale) setTimeout(index, 100).unref()
-    isStale = true
-  }
-  return {
-    index,
-    start(): void {
-      unsubscribe = cell?.subscribe((keys) => changesMarks(cell.tree, keys) && invalidate(), invalidate)
-      invalidate()
-    },
-    async stop(): Promise<void> {
-      unsubscribe?.()
-      isStale = false
-      changesAtMs = Infinity
-      await counted.stop()
-    },
-  }
 }
 
 async function findUrls(node: NodeContext, config: GatewayConfig, access: Access, path: string, signal: AbortSignal) {

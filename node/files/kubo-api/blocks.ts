@@ -11,6 +11,7 @@ import { MAX_BLOCK_BYTES, readAtMost, readMultipart, resolvePath } from '../cont
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { json } from '../../base/http/answer.ts'
 import { cutOnError, jsonLines } from '../../base/http/imitation.ts'
+import type { Reply } from '../../base/http/reply.ts'
 import { ALL_RESOURCES, demand } from '../../base/http/rights.ts'
 import { serve, type Call, type Handler } from '../../base/http/serve.ts'
 import { ipfs } from '../external-ipfs/index.ts'
@@ -40,8 +41,8 @@ export function plainPath(arg: string): string {
 /** The commands for single blocks and IPLD nodes, for which the node has no routes of its own. */
 export function blockHandlers(node: NodeContext): Handler[] {
   const read = async (call: Call<{ arg: string[] }>) => {
-    const { cid } = await locate(node, call, call.params.arg[0]!)
-    return { cid, bytes: await node.content.fetching()(cid, call.signal) }
+    const { cid, rest } = await locate(node, call, call.params.arg[0]!)
+    return { cid, rest, bytes: await node.content.fetching()(cid, call.signal) }
   }
   return [
     serve(route.resolve, async (call) => {
@@ -56,11 +57,14 @@ export function blockHandlers(node: NodeContext): Handler[] {
       const { cid, bytes } = await read(call)
       return json({ Key: String(cid), Size: bytes.length })
     }),
-    serve(route.blockGet, async (call) => {
-      const chunks = (async function* () {
-        yield (await read(call)).bytes
-      })()
-      return cutOnError(call, chunks, 'text/plain', { 'x-stream-output': '1' })
+    serve(route.blockGet, async (call) => sendBytes(call, (await read(call)).bytes)),
+    serve(route.dagGet, async (call) => {
+      const to = codecNamed(call.params['output-codec'])
+      const value = valueIn(await read(call))
+      return sendBytes(
+        call,
+        orMalformed(() => to.encode(value as never)),
+      )
     }),
     serve(route.blockPut, async (call) => {
       const { format, 'cid-codec': name } = call.params
@@ -82,6 +86,26 @@ export function blockHandlers(node: NodeContext): Handler[] {
       )
     }),
   ]
+}
+
+function sendBytes(call: Call<unknown>, bytes: Uint8Array): Promise<Reply> {
+  async function* chunks(): AsyncIterable<Uint8Array> {
+    yield bytes
+  }
+  return cutOnError(call, chunks(), 'text/plain', { 'x-stream-output': '1' })
+}
+
+/** @param block.rest - a path that `locate` has found within the block */
+function valueIn({ cid, rest, bytes }: { cid: CID; rest: string[]; bytes: Uint8Array }): unknown {
+  const codec = CODECS.find(({ code }) => code === cid.code)
+  if (codec === undefined)
+    throw new CodedError('E_CODEC_UNSUPPORTED', `Kairos cannot decode the codec of ${cid}`, {
+      hint: 'use `ipfs block get`',
+    })
+  return rest.reduce(
+    (parent, name) => Reflect.get(parent as object, name),
+    orMalformed(() => codec.decode(bytes)),
+  )
 }
 
 function codecNamed(name: string): Codec {

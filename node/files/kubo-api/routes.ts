@@ -49,6 +49,13 @@ export const layoutParams = {
 
 export const version = open('version', {})
 export const id = command('id', 'status.read', { arg: args(0, 1).default([]) })
+export const swarmPeers = command('swarm/peers', 'status.read', {
+  verbose: flag(false),
+  v: flag(false),
+  latency: flag(false),
+  direction: flag(false),
+  streams: flag(false),
+})
 export const add = command('add', 'content.add', {
   ...layoutParams,
   pin: flag(true),
@@ -68,6 +75,24 @@ export const dagPut = storing('dag/put', {
   'input-codec': word.default('dag-json'),
 })
 export const dagResolve = command('dag/resolve', 'content.read', { arg: args(1, 1) })
+export const dagGet = command(
+  'dag/get',
+  'content.read',
+  { arg: args(1, 1), 'output-codec': word.default('dag-json') },
+  'text/plain',
+)
+export const dagStat = command('dag/stat', 'content.read', { arg: args(1) })
+export const refs = command('refs', 'content.read', {
+  arg: args(1),
+  format: word.default('<dst>'),
+  edges: flag(false),
+  e: flag(false),
+  unique: flag(false),
+  u: flag(false),
+  recursive: flag(false),
+  r: flag(false),
+  'max-depth': z.number().int().min(-1).default(-1),
+})
 export const dagImport = command('dag/import', 'content.add', { 'pin-roots': flag(true) })
 export const dagExport = command('dag/export', 'content.read', { arg: args(1, 1) }, CAR_TYPE)
 

@@ -10,9 +10,12 @@ import { errorSentence, jsonLines } from '../../base/http/imitation.ts'
 import type { Reply } from '../../base/http/reply.ts'
 import { demand } from '../../base/http/rights.ts'
 import { serve, type Call, type Handler } from '../../base/http/serve.ts'
+import { listPeers, withoutPeer } from '../../mesh/network/index.ts'
+import { DnsLinks, ipfsConfigOf, isDomain, type DnsLink } from '../external-ipfs/index.ts'
 import { getName, publishName, setName } from '../names/index.ts'
 import { showId } from '../../base/http/identity-routes.ts'
 import { blockHandlers, plainPath } from './blocks.ts'
+import { dagHandlers } from './dags.ts'
 import { fileHandlers } from './files.ts'
 import { pinHandlers } from './pins.ts'
 import * as route from './routes.ts'
@@ -23,17 +26,16 @@ const KUBO_VERSION = '0.40.1'
 
 /** By the whole command, or by its first word. */
 const COUNTERPARTS = new Map([
-  ['swarm', 'use `kairos peers`'],
+  ['swarm', 'use `kairos peer ls`'],
+  ['swarm/connect', 'use `kairos peer connect`'],
   ['bootstrap', 'use `kairos invite` and `kairos join`'],
   ['config', 'use `kairos config`'],
   ['key', 'use `kairos name`: each published name has its own key'],
   ['name', 'use `kairos name`'],
   ['files', 'use `kairos add -r` and `kairos name set`, since there is no MFS'],
   ['files/stat', 'use `kairos stat`'],
-  ['dag/stat', 'use `kairos stat`'],
-  ['dag/get', 'use `ipfs block get`, and decode the block'],
   ['block/rm', 'use `kairos repo gc`'],
-  ['refs', 'use `kairos ls`'],
+  ['refs/local', 'use `kairos pin ls` and `kairos repo stat`'],
   ['pubsub', 'use `kairos topic`'],
   ['pin/verify', 'use `kairos pin verify`'],
   ['pin', 'use `kairos pin`; run `ipfs pin remote` without --api'],
@@ -41,14 +43,15 @@ const COUNTERPARTS = new Map([
   ['stats', 'use `kairos status`'],
   ['diag', 'use `kairos doctor`'],
   ['log', 'use `kairos log`'],
-  ['ping', 'use `kairos ping`'],
+  ['ping', 'use `kairos peer ping`'],
   ['shutdown', 'use `kairos stop`'],
 ])
 
 export function create(node: NodeContext): RunningFeature {
-  const all = [nodeHandlers, nameHandlers, fileHandlers, blockHandlers, pinHandlers].flatMap((handlers) =>
-    handlers(node),
-  )
+  const { resolvers } = ipfsConfigOf(node.config)
+  const dnsLinks = resolvers.length === 0 ? undefined : new DnsLinks(resolvers)
+  const groups = [nodeHandlers, swarmHandlers, fileHandlers, blockHandlers, dagHandlers, pinHandlers]
+  const all = [...groups.flatMap((handlers) => handlers(node)), ...nameHandlers(node, dnsLinks)]
   const checked = (handler: Handler): Handler => ({
     route: handler.route,
     formatError,
@@ -57,7 +60,7 @@ export function create(node: NodeContext): RunningFeature {
       return handler.answer(call)
     },
   })
-  return { handlers: all.map(checked) }
+  return { handlers: all.map(checked), stop: async () => dnsLinks?.stop() }
 }
 
 /** The options of a call to one of our own routes. */
@@ -73,7 +76,7 @@ function nodeHandlers({ api, privateKey }: NodeContext): Handler[] {
       const { peerId, addresses } = (await api.call(showId, {}, from(call))).document
       if (call.params.arg.some((asked) => asked !== peerId))
         throw new CodedError('E_PARAMETER', 'Kairos describes only the node itself here', {
-          hint: 'use `kairos peers`',
+          hint: 'use `kairos peer ls`',
         })
       const key = Buffer.from(publicKeyToProtobuf(privateKey.publicKey)).toString('base64')
       return json({
@@ -105,8 +108,45 @@ function nodeHandlers({ api, privateKey }: NodeContext): Handler[] {
   ]
 }
 
+/** Lists the connected members of the mesh. The strangers that visit the public peer are not among them. */
+function swarmHandlers({ api, network }: NodeContext): Handler[] {
+  return [
+    serve(route.swarmPeers, async (call) => {
+      const { verbose, v, latency, direction, streams } = call.params
+      const isAsked = (flag: boolean): boolean => flag || verbose || v
+      const members = new Map(
+        (await api.call(listPeers, {}, from(call))).document.peers.map((one) => [one.peerId, one]),
+      )
+      const peers = network.libp2p.getConnections().flatMap((connection) => {
+        const member = members.get(String(connection.remotePeer))
+        if (member === undefined) return []
+        return {
+          Addr: String(withoutPeer(connection.remoteAddr)),
+          Peer: member.peerId,
+          ...(isAsked(latency) && { Latency: member.roundTripMs === null ? 'n/a' : `${member.roundTripMs}ms` }),
+          ...(isAsked(direction) && { Direction: connection.direction === 'inbound' ? 1 : 2 }),
+          ...(isAsked(streams) && { Streams: connection.streams.map(({ protocol }) => ({ Protocol: protocol })) }),
+        }
+      })
+      return json({ Peers: peers })
+    }),
+  ]
+}
+
+/** @throws {CodedError} E_DNSLINK_FAILED */
+async function linkOf(dnsLinks: DnsLinks | undefined, { caller }: Call<unknown>, domain: string): Promise<DnsLink> {
+  demand(caller, 'name.read', `/ipns/${domain}`)
+  const link = await dnsLinks?.resolve(domain)
+  if (link !== undefined) return link
+  const [message, hint] =
+    dnsLinks === undefined
+      ? ['this node does not resolve DNSLink', 'set ipfs.resolvers']
+      : [`${domain} has no valid DNSLink`, `check the TXT record of _dnslink.${domain}`]
+  throw new CodedError('E_DNSLINK_FAILED', message, { hint })
+}
+
 /** A key of Kubo is a name of the cell. */
-function nameHandlers({ api }: NodeContext): Handler[] {
+function nameHandlers({ api }: NodeContext, dnsLinks: DnsLinks | undefined): Handler[] {
   return [
     serve(route.namePublish, async (call) => {
       const [name, path] = [call.params.key, plainPath(call.params.arg[0]!)]
@@ -118,9 +158,10 @@ function nameHandlers({ api }: NodeContext): Handler[] {
     }),
     serve(route.nameResolve, async (call) => {
       const [key, ...below] = call.params.arg[0]?.replace(/^\/ipns\//, '').split('/') ?? []
-      const { cid } = (await api.call(getName, { name: key === undefined ? 'self' : `/ipns/${key}` }, from(call)))
-        .document
-      return json({ Path: ['/ipfs', cid, ...below].join('/') })
+      const link = key !== undefined && isDomain(key) ? await linkOf(dnsLinks, call, key) : undefined
+      const name = key === undefined ? 'self' : `/ipns/${link?.id ?? key}`
+      const cid = link?.namespace === 'ipfs' ? link.id : (await api.call(getName, { name }, from(call))).document.cid
+      return json({ Path: ['/ipfs', cid, ...(link?.segments ?? []), ...below].join('/') })
     }),
   ]
 }

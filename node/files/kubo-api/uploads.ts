@@ -28,6 +28,7 @@ const UNSUPPORTED: Readonly<Record<string, string>> = {
       'compress',
       'stats',
       'local-only',
+      'identify',
     ].map((name) => [name, 'false']),
   ),
 }

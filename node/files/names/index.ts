@@ -2,6 +2,7 @@
 export { agreedNames } from './commands.ts'
 export { names } from './feature.ts'
 export { addressOf, keyIn } from './ipns/address.ts'
+export { recordKey } from './ipns/record.ts'
 export type { IpnsNames } from './ipns/lookup.ts'
 export {
   followName,

@@ -6,8 +6,12 @@ import { promisify } from 'node:util'
 import { freePort } from '../ports.ts'
 import { eventually } from '../processes.ts'
 
-/** Starts a Kubo that listens on loopback only, and knows no peer and no router but the given one. */
-export async function startKubo(path, { router = undefined, env: more = {} } = {}) {
+/**
+ * Starts a Kubo that listens on loopback only, and knows no peer and no router but the given ones.
+ *
+ * @param options.dht - `server` or `client`, of the DHT that Kubo has for private networks
+ */
+export async function startKubo(path, { router = undefined, dht = undefined, bootstrap = [], env: more = {} } = {}) {
   const env = { ...process.env, IPFS_PATH: path, IPFS_TELEMETRY: 'off', ...more }
   const ipfs = async (...args) => (await promisify(execFile)('ipfs', args, { env, timeout: 60_000 })).stdout.trim()
   await ipfs('init', '--empty-repo', '--profile=test').catch((cause) => {
@@ -18,20 +22,22 @@ export async function startKubo(path, { router = undefined, env: more = {} } = {
   Object.assign(config, {
     AutoConf: { Enabled: false },
     AutoTLS: { Enabled: false },
-    Bootstrap: [],
+    Bootstrap: bootstrap,
     DNS: { Resolvers: {} },
     Ipns: { ...config.Ipns, DelegatedPublishers: [] },
     Provide: { Enabled: false },
     Routing: router === undefined ? { Type: 'none' } : { Type: 'delegated', DelegatedRouters: [router] },
   })
+  if (dht !== undefined) config.Routing = { Type: `dht${dht}`, LoopbackAddressesOnLanDHT: true, DelegatedRouters: [] }
   config.Addresses.Gateway = `/ip4/127.0.0.1/tcp/${port}`
   config.Gateway.PublicGateways = { localhost: { Paths: ['/ipfs'], UseSubdomains: true, DeserializedResponses: true } }
   await writeFile(join(path, 'config'), JSON.stringify(config))
-  const child = spawn('ipfs', ['daemon', ...(router === undefined ? ['--offline'] : [])], { env })
+  const child = spawn('ipfs', ['daemon', ...((router ?? dht) === undefined ? ['--offline'] : [])], { env })
   const ended = once(child, 'exit')
   let said = ''
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (said += chunk))
   await eventually('Kubo is ready', () => said.includes('Daemon is ready') || child.exitCode !== null)
   if (child.exitCode !== null) throw new Error(`Kubo did not start: ${said}`)
-  return { ipfs, port, url: `http://127.0.0.1:${port}`, stop: () => (child.kill('SIGKILL'), ended) }
+  const address = async () => (await ipfs('id', '-f', '<addrs>')).split('\n')[0]
+  return { ipfs, address, port, url: `http://127.0.0.1:${port}`, stop: () => (child.kill('SIGKILL'), ended) }
 }

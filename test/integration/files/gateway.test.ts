@@ -54,7 +54,7 @@ describe('the gateway of a cell', () => {
         [{ 'cache-control': 'only-if-cached' }],
       ]) {
         const answer = await ask(at, path.replace('#', cid), headers, method)
-        expect(answer.status, path).to.equal(404)
+        expect(answer.status, path).to.equal('cache-control' in headers && path.startsWith('/ipfs/') ? 412 : 404)
         expect(answer).to.deep.equal(await ask(at, path.replace('#', unknown), headers, method))
       }
   }

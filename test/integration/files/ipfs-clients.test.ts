@@ -126,12 +126,17 @@ describe('the APIs of other IPFS programs', () => {
       `cat?arg=${EMPTY}`,
       `block/get?arg=${EMPTY}`,
       `ls?arg=${EMPTY}`,
+      `dag/get?arg=${EMPTY}`,
+      `dag/stat?arg=${HELLO}&arg=${EMPTY}`,
+      `refs?arg=${HELLO}&arg=${EMPTY}`,
+      'swarm/peers',
       `pin/rm?arg=${HELLO}`,
       'repo/gc',
     ])
       expect((await rpc(adder, command, form('a', 'other'))).status, command).to.equal(403)
     expect((await rpc('wrong', 'version')).json).to.include({ Type: 'error', Code: 0 })
-    expect((await rpc(app, 'swarm/peers')).json.Message).to.include('kairos peers')
+    expect((await rpc(app, 'swarm/connect')).json.Message).to.include('kairos peer connect')
+    expect((await rpc(app, 'swarm/peers')).json).to.deep.equal({ Peers: [] })
     expect((await rpc(app, 'add?trickle=true', form('a', 'b'))).json.Message).to.include('trickle')
     expect((await rpc(app, 'add', form('a%2F..%2Fb', 'b'))).json.Message).to.include('..')
     expect((await rpc(app, 'block/put', form('a', Buffer.alloc(2 ** 21 + 1)))).json.Message).to.include('limit')

@@ -23,7 +23,7 @@ export function keyIn(text: string): PeerId {
   const isDomain = /^[\w-]+(\.[\w-]+)+$/.test(text)
   throw new CodedError('E_CID_INVALID', `/ipns/${text} is no key`, {
     hint: isDomain
-      ? 'this node does not resolve DNSLink: give the /ipns/k51… or /ipfs/… that the domain points to (`dig +short txt _dnslink.…`)'
+      ? 'only the gateway and `ipfs name resolve` follow DNSLink: give the /ipns/k51… or /ipfs/… that the domain points to (`dig +short txt _dnslink.…`)'
       : 'an IPNS name looks like /ipns/k51…',
   })
 }

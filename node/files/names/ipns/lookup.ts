@@ -14,12 +14,14 @@ export interface IpnsNames {
    * pin keeps until a newer one is complete. It asks nobody.
    */
   known(address: string): { versions: string[]; held: string | undefined } | undefined
+  /** Lists those addresses, each with its CID and the lowest sequence number that its newest record can have. */
+  all(): Iterable<{ address: string; cid: string; sequence: bigint }>
   /** Returns the address in `/ipns/…`, or that of a `@NAME` which the cell publishes or imports. */
   addressIn(path: string): string | undefined
   /** Turns `/ipns/KEY[/path]` into `CID[/path]`. */
   path(text: string, signal: AbortSignal): Promise<string>
-  /** Returns the newest valid record in the mesh. */
-  record(address: string, signal: AbortSignal): Promise<IpnsRecord | undefined>
+  /** Returns the newest valid record in the mesh. Unless `isFresh` is set, it may come from a cache. */
+  record(address: string, signal: AbortSignal, options?: { isFresh: boolean }): Promise<IpnsRecord | undefined>
   /** Brings the record of `/ipns/KEY` into the mesh. The caller must have checked the right `pin.outside`. */
   fetchOutside(text: string, signal: AbortSignal): Promise<void>
 }
@@ -40,6 +42,16 @@ export function createLookup(cell: CellState | undefined, resolver: IpnsResolver
       const versions = [...new Set([newest, next, held, ...past])].filter((cid) => typeof cid === 'string')
       return versions.length === 0 ? undefined : { versions, held }
     },
+    *all() {
+      if (cell === undefined) return
+      for (const entries of [publications.entries(cell.tree), imports.entries(cell.tree)])
+        for (const [, { address, cid, sequence }] of entries) yield { address, cid, sequence: BigInt(sequence) }
+      for (const name of follows.keys(cell.tree, 'ipns/')) {
+        const { held, next } = follows.get(cell.tree, name)!
+        const cid = next ?? held
+        if (typeof cid === 'string') yield { address: name.slice('ipns/'.length), cid, sequence: 0n }
+      }
+    },
     addressIn(path) {
       const [key] = ipnsPath(path) ?? []
       if (key !== undefined) return addressOf(keyIn(key))
@@ -48,7 +60,7 @@ export function createLookup(cell: CellState | undefined, resolver: IpnsResolver
       return (publications.get(cell.tree, name) ?? imports.get(cell.tree, name))?.address
     },
     path: (text, signal) => resolver.path(text, signal),
-    record: (address, signal) => resolver.find(keyIn(address), signal),
+    record: (address, signal, options) => resolver.find(keyIn(address), signal, options),
     fetchOutside: (text, signal) => outside.fetch(text, signal),
   }
 }

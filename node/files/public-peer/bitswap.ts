@@ -1,0 +1,148 @@
+// Serves public blocks by Bitswap. Helia's implementation is not used, because it also asks for blocks, dials peers, and
+// takes a block store. This one can only answer, and only on the connection that asked.
+import type { Connection, Libp2p, Stream } from '@libp2p/interface'
+import type { CID } from 'multiformats/cid'
+import { readFrames, writeFrame } from '../../../protocols/shared/frames.ts'
+import { keyOf } from '../../../protocols/shared/key-of.ts'
+import { sleep } from '../../../protocols/shared/pause.ts'
+import { Semaphore } from '../../../protocols/shared/semaphore.ts'
+import { createPace } from '../../../protocols/shared/token-bucket.ts'
+import type { Published } from '../gateway/index.ts'
+import { BITSWAP_PROTOCOL, blockMessage, MAX_MESSAGE_BYTES, presenceMessage, wantsIn, type Want } from './messages.ts'
+
+/** While a connection has this many open wants, its further ones are not read. */
+const MAX_WANTS = 1024
+/** Helia opens a stream for each message. */
+const MAX_STREAMS = 32
+/** The time to get a block from another member, and the time that a peer has to take one. */
+const READ_MS = 20_000
+const SEND_MS = 60_000
+
+export interface BitswapInit {
+  published: Pick<Published, 'index' | 'read'>
+  bytesPerSecond: number
+  onSent(connection: Connection, bytes: number): void
+  onRefused(): void
+}
+
+type Context = BitswapInit & { pauseFor(bytes: number): number }
+
+export async function serveBitswap(libp2p: Libp2p, init: BitswapInit): Promise<void> {
+  const pace = createPace(init.bytesPerSecond)
+  const context = { ...init, pauseFor: (bytes: number) => pace('all', bytes, performance.now()) }
+  const responders = new WeakMap<Connection, Responder>()
+  const onStream = (stream: Stream, connection: Connection): Promise<void> => {
+    if (!responders.has(connection)) responders.set(connection, new Responder(connection, context))
+    return responders.get(connection)!.read(stream)
+  }
+  await libp2p.handle(BITSWAP_PROTOCOL, onStream, { maxInboundStreams: MAX_STREAMS })
+}
+
+/** Answers the wants of one connection, one block at a time. A want is forgotten once it is answered. */
+class Responder {
+  readonly #connection: Connection
+  readonly #context: Context
+  readonly #wants = new Map<string, Want>()
+  readonly #room = new Semaphore(MAX_WANTS)
+  readonly #closed = new AbortController()
+  #stream: Stream | undefined
+  #isAnswering = false
+
+  constructor(connection: Connection, context: Context) {
+    this.#connection = connection
+    this.#context = context
+    connection.addEventListener('close', () => this.#closed.abort())
+  }
+
+  /** Kubo keeps one stream for as long as it is connected, so an idle stream has no time limit. */
+  async read(stream: Stream): Promise<void> {
+    try {
+      for await (const message of readFrames(stream, { maxFrameBytes: MAX_MESSAGE_BYTES })) {
+        for (const want of wantsIn(message)) await this.#note(want)
+        this.#wake()
+      }
+      await stream.close()
+    } catch (error) {
+      stream.abort(error as Error)
+    }
+  }
+
+  async #note(want: Want): Promise<void> {
+    if (want.isCancel) return this.#forget(want.cid)
+    if (this.#room.used >= MAX_WANTS) this.#wake()
+    await this.#room.take(this.#closed.signal)
+    const earlier = this.#wants.get(keyOf(want.cid.bytes))
+    if (earlier !== undefined) this.#room.give()
+    // A probe does not replace a request for the block itself.
+    if (earlier?.isProbe !== false) this.#wants.set(keyOf(want.cid.bytes), want)
+  }
+
+  #forget(cid: CID): void {
+    if (this.#wants.delete(keyOf(cid.bytes))) this.#room.give()
+  }
+
+  #wake(): void {
+    if (this.#isAnswering) return
+    this.#isAnswering = true
+    this.#answerAll().catch((error: Error) => this.#connection.abort(error))
+  }
+
+  async #answerAll(): Promise<void> {
+    while (this.#wants.size > 0) {
+      const index = this.#context.published.index()
+      const presences: { cid: CID; isHeld: boolean }[] = []
+      let next: Want | undefined
+      for (const want of this.#wants.values()) {
+        const isHeld = index.has(want.cid)
+        if (isHeld && !want.isProbe) {
+          if (next === undefined || want.priority > next.priority) next = want
+          continue
+        }
+        this.#forget(want.cid)
+        if (!isHeld) this.#context.onRefused()
+        if (isHeld || want.wantsRefusal) presences.push({ cid: want.cid, isHeld })
+      }
+      if (presences.length > 0) await this.#send(await this.#open(), presenceMessage(presences))
+      if (next !== undefined) await this.#sendBlock(next)
+      // Helia resets a stream that stays idle for some seconds, and the next message on it could be lost.
+      if (this.#wants.size === 0) await this.#closeStream()
+    }
+    this.#isAnswering = false
+  }
+
+  async #sendBlock({ cid, wantsRefusal }: Want): Promise<void> {
+    const { published, pauseFor, onSent } = this.#context
+    const bytes = await published.read(cid, this.#within(READ_MS)).catch(() => undefined)
+    const pauseMs = bytes === undefined ? 0 : pauseFor(bytes.length)
+    if (pauseMs > 1000) await this.#closeStream()
+    if (pauseMs > 0) await sleep(pauseMs, this.#closed.signal)
+    const stream = await this.#open()
+    // The peer may have cancelled the want in the meantime, and the pin may have stopped being public.
+    if (!this.#wants.has(keyOf(cid.bytes))) return
+    this.#forget(cid)
+    if (bytes !== undefined && published.index().has(cid)) {
+      onSent(this.#connection, bytes.length)
+      await this.#send(stream, blockMessage(cid, bytes))
+    } else if (wantsRefusal) await this.#send(stream, presenceMessage([{ cid, isHeld: false }]))
+  }
+
+  async #open(): Promise<Stream> {
+    if (this.#stream?.writeStatus !== 'writable')
+      this.#stream = await this.#connection.newStream(BITSWAP_PROTOCOL, { signal: this.#within(SEND_MS) })
+    return this.#stream
+  }
+
+  #send(stream: Stream, message: Uint8Array): Promise<void> {
+    return writeFrame(stream, message, this.#within(SEND_MS))
+  }
+
+  async #closeStream(): Promise<void> {
+    const stream = this.#stream
+    this.#stream = undefined
+    await stream?.close({ signal: this.#within(SEND_MS) })
+  }
+
+  #within(ms: number): AbortSignal {
+    return AbortSignal.any([this.#closed.signal, AbortSignal.timeout(ms)])
+  }
+}

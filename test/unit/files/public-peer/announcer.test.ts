@@ -1,0 +1,102 @@
+import { setImmediate as turn } from 'node:timers/promises'
+import { generateKeyPair } from '@libp2p/crypto/keys'
+import { multiaddr } from '@multiformats/multiaddr'
+import { expect } from 'chai'
+import { base36 } from 'multiformats/bases/base36'
+import { PublicIndex } from '../../../../node/files/gateway/public-index.ts'
+import { AddressRules } from '../../../../node/files/public-peer/addresses.ts'
+import { Announcer } from '../../../../node/files/public-peer/announcer.ts'
+import { subjectsOf } from '../../../../node/files/public-peer/subjects.ts'
+import { block } from '../../../helpers/content/gateway.ts'
+
+const HOUR_MS = 3_600_000
+const newKey = async () => (await generateKeyPair('Ed25519')).publicKey
+
+describe('the announcements of the public peer', () => {
+  let now, sent, index, announcer, dht, names, records
+  const publish = (...cids) => index.update(cids.map((cid) => ({ cid: `${cid}`, mode: 'recursive', withheld: [] })))
+  const newCid = async (text) => String((await block(text)).cid)
+  async function sentAfter(ms) {
+    now += ms
+    const lookup = { all: () => names, record: async (address) => records.get(address) }
+    announcer.update(subjectsOf({ published: { index: () => index }, names: lookup, dht, now: () => now }), true)
+    await turn()
+    return sent.splice(0)
+  }
+
+  beforeEach(() => {
+    ;[now, sent, names, records] = [0, [], [], new Map()]
+    index = new PublicIndex(() => undefined)
+    announcer = new Announcer(() => now)
+    dht = { addresses: 'here', provide: async (cid) => sent.push(`${cid}`), put: async (_, bytes) => sent.push(bytes) }
+  })
+
+  it('repeats a root before it expires and when the addresses change, until it is withdrawn', async () => {
+    const cid = await newCid('root')
+    publish(cid)
+    expect([await sentAfter(0), await sentAfter(11 * HOUR_MS), await sentAfter(HOUR_MS)]).to.deep.equal([
+      [cid],
+      [],
+      [cid],
+    ])
+    dht.addresses = 'elsewhere'
+    expect(await sentAfter(1)).to.deep.equal([cid])
+    publish()
+    expect(await sentAfter(48 * HOUR_MS)).to.deep.equal([])
+  })
+
+  it('reports a failure, and tries again after a growing pause', async () => {
+    const cid = await newCid('root')
+    publish(cid)
+    dht.provide = async () => Promise.reject(new Error(`failure ${sent.push('tried')}`))
+    const attempts = [await sentAfter(0), await sentAfter(2000), await sentAfter(2000), await sentAfter(2000)]
+    expect(attempts.map(({ length }) => length)).to.deep.equal([1, 1, 0, 1])
+    expect(announcer.stateOf(cid)).to.deep.equal({ peers: 0, problem: 'failure 1' })
+    dht.provide = async () => 20
+    await sentAfter(HOUR_MS)
+    expect(announcer.stateOf(cid)).to.deep.equal({ peers: 20, problem: null })
+  })
+
+  it('sends eight records at once, and none for a root that was withdrawn while it waited', async () => {
+    const cids = await Promise.all(Array.from({ length: 20 }, (_, at) => newCid(`root ${at}`)))
+    const slow = Promise.withResolvers()
+    dht.provide = (cid) => (sent.push(`${cid}`), slow.promise)
+    publish(...cids)
+    expect(await sentAfter(0)).to.deep.equal(cids.slice(0, 8))
+    publish(...cids.slice(0, 10))
+    slow.resolve(1)
+    await turn()
+    expect(sent).to.deep.equal(cids.slice(8, 10))
+  })
+
+  it('sends the record of a name only if it is current and names public content', async () => {
+    const [open, secret] = [await newCid('public'), await newCid('private')]
+    publish(open)
+    await sentAfter(0)
+    for (const [bytes, cid, value, sequence] of [
+      ['current', open, `/ipfs/${open}`, 5n],
+      ['older', open, `/ipfs/${open}`, 4n],
+      ['private', secret, `/ipfs/${secret}`, 5n],
+      ['below a private root', open, `/ipfs/${secret}/open`, 5n],
+      ['newer and private', open, `/ipfs/${secret}`, 6n],
+    ]) {
+      const address = (await newKey()).toCID().toString(base36)
+      names.push({ address, cid, sequence: 5n })
+      records.set(address, { bytes, value, sequence, expires: HOUR_MS })
+    }
+    expect([await sentAfter(0), await sentAfter(HOUR_MS / 2)]).to.deep.equal([['current'], ['current']])
+  })
+
+  it('dials no private address and no stranger’s host name if its DHT is on the internet', async () => {
+    const [known, stranger] = [await newKey(), await newKey()]
+    const allowed = (bootstrap, hosts, peer) => {
+      const rules = new AddressRules([multiaddr(`${bootstrap}/p2p/${known}`)])
+      return hosts.filter((host) => rules.mayDial(multiaddr(`${host}/tcp/4001/p2p/${peer}`)))
+    }
+    const [open, lan, named] = ['/ip4/192.0.2.1', '/ip4/10.0.0.1', '/dns4/peer.test']
+    const hosts = [open, lan, named, '/ip4/127.0.0.1', '/ip4/0.0.0.0', '/ip6/::', '/ip6/::ffff:7f00:1', '/ip6/fe80::1']
+    expect(allowed('/dnsaddr/bootstrap.test', hosts, stranger)).to.deep.equal([open])
+    expect(allowed('/dnsaddr/bootstrap.test', hosts, known)).to.deep.equal([open, named])
+    expect(allowed('/ip4/10.0.0.2/tcp/4001', hosts, stranger)).to.deep.equal([open, lan, '/ip6/fe80::1'])
+  })
+})

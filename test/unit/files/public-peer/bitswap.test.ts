@@ -1,0 +1,129 @@
+import { randomBytes } from 'node:crypto'
+import { noise } from '@chainsafe/libp2p-noise'
+import { generateKeyPair } from '@libp2p/crypto/keys'
+import { tcp } from '@libp2p/tcp'
+import { yamux } from '@libp2p/yamux'
+import { expect } from 'chai'
+import { createLibp2p } from 'libp2p'
+import { CID } from 'multiformats/cid'
+import { section } from '../../../../node/files/external-ipfs/config.ts'
+import { serveBitswap } from '../../../../node/files/public-peer/bitswap.ts'
+import { ConnectionLimits } from '../../../../node/files/public-peer/connections.ts'
+import { BITSWAP_PROTOCOL } from '../../../../node/files/public-peer/messages.ts'
+import { createPeer } from '../../../../node/files/public-peer/peer.ts'
+import { readFrames, sendFrame } from '../../../../protocols/shared/frames.ts'
+import { block } from '../../../helpers/content/gateway.ts'
+import { until } from '../../../helpers/until.ts'
+
+/** Helia's codec checks ours. Its package does not export it. */
+const { BitswapMessage } = await import(new URL('pb/message.js', import.meta.resolve('@helia/bitswap')).href)
+
+describe('the Bitswap server of the public peer', () => {
+  let peer, visitors, open, reads, sent, onRead
+
+  async function start(bytesPerSecond = Infinity) {
+    ;[visitors, open, reads, sent, onRead] = [[], new Map(), [], [], () => undefined]
+    const config = section.parse({ peer: { listen: ['/ip4/127.0.0.1/tcp/0'] } }).peer
+    peer = await createPeer(config, await generateKeyPair('Ed25519'))
+    const read = async (cid) => {
+      const bytes = open.get(`${cid}`)
+      reads.push(`${cid}`)
+      onRead(cid)
+      return bytes
+    }
+    const published = { index: () => ({ has: (cid) => open.has(`${cid}`) }), read }
+    await serveBitswap(peer.libp2p, {
+      published,
+      bytesPerSecond,
+      onSent: (_, bytes) => sent.push(bytes),
+      onRefused() {},
+    })
+    await peer.start()
+  }
+  afterEach(() => Promise.all([peer.libp2p, ...visitors].map((one) => one.stop())))
+
+  async function offer(content) {
+    const { cid, bytes } = await block(content)
+    open.set(`${cid}`, bytes)
+    return cid
+  }
+
+  async function visit() {
+    const libp2p = await createLibp2p({ transports: [tcp()], connectionEncrypters: [noise()], streamMuxers: [yamux()] })
+    visitors.push(libp2p)
+    const answers = []
+    await libp2p.handle(BITSWAP_PROTOCOL, async (stream) => {
+      for await (const frame of readFrames(stream, { maxFrameBytes: 2 ** 22 })) {
+        const { blocks, blockPresences } = BitswapMessage.decode(frame)
+        for (const { cid, type } of blockPresences) answers.push(`${CID.decode(cid)} ${type}`)
+        for (const { data } of blocks) answers.push(`${(await block(data)).cid} block`)
+      }
+      await stream.close()
+    })
+    const stream = await libp2p.dialProtocol(peer.libp2p.getMultiaddrs(), BITSWAP_PROTOCOL)
+    const want = (cids, more = {}) => {
+      const entries = cids.map((cid) => ({ cid: cid.bytes, priority: 1, sendDontHave: true, ...more }))
+      sendFrame(stream, BitswapMessage.encode({ wantlist: { entries } }))
+    }
+    return { stream, answers, want }
+  }
+
+  it('answers more wants than it queues, and reads no block that is not public', async () => {
+    await start()
+    const { answers, want } = await visit()
+    const [cid, secret] = [await offer('public'), (await block('private')).cid]
+    const absent = await Promise.all(Array.from({ length: 2500 }, async (_, at) => (await block(`${at}`)).cid))
+    want([cid, secret], { wantType: 'WantHave' })
+    await until(() => answers.length === 2)
+    expect(answers).to.deep.equal([`${cid} HaveBlock`, `${secret} DoNotHaveBlock`])
+    want([...absent, secret, cid])
+    await until(() => answers.length === 2504)
+    expect([answers.at(-1), reads]).to.deep.equal([`${cid} block`, [`${cid}`]])
+  })
+
+  it('does not send a block that was withdrawn while it was read', async () => {
+    await start()
+    const { answers, want } = await visit()
+    const cid = await offer('public')
+    onRead = () => open.clear()
+    want([cid])
+    await until(() => answers.length === 1)
+    expect(answers).to.deep.equal([`${cid} DoNotHaveBlock`])
+  })
+
+  it('holds blocks back beyond the upload rate, for all peers together', async () => {
+    await start(100)
+    const [first, second] = [await visit(), await visit()]
+    const cids = [await offer(randomBytes(100_000)), await offer('small')]
+    first.want([cids[0]])
+    await until(() => first.answers.length === 1)
+    second.want([cids[1]])
+    await until(() => reads.length === 2)
+    first.want([cids[1]], { wantType: 'WantHave' })
+    await until(() => first.answers.length === 2)
+    expect(sent).to.deep.equal([100_000])
+  })
+
+  it('resets the stream of a malformed or oversized message, and goes on serving', async () => {
+    await start()
+    for (const message of [Uint8Array.of(0x0a, 0x7f, 1), Uint8Array.of(0x0b), new Uint8Array(300_000)]) {
+      const { stream } = await visit()
+      sendFrame(stream, message)
+      await until(() => stream.status === 'reset')
+    }
+    const { answers, want } = await visit()
+    want([await offer('public')])
+    await until(() => answers.length === 1)
+  })
+
+  it('refuses a connection beyond its limit while the others are in use', async () => {
+    await start()
+    const limits = new ConnectionLimits(peer.libp2p, 1)
+    const { answers, want } = await visit()
+    await visit().catch(() => undefined)
+    await until(() => limits.accepted === 2)
+    expect(peer.libp2p.getConnections().filter(({ status }) => status === 'open')).to.have.length(1)
+    want([await offer('public')])
+    await until(() => answers.length === 1)
+  })
+})
