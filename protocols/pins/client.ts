@@ -5,6 +5,9 @@ import { openStream } from '../shared/open-stream.ts'
 import { pinsAnswerCodec, pinsRequestCodec, type PinsRequest } from './codec.ts'
 import { ANSWER_TIMEOUT_MS, MAX_ANSWER_BYTES, PINS_PROTOCOL } from './constants.ts'
 
+/** A node that hangs is given up early, so that the caller can ask another. */
+const OPEN_TIMEOUT_MS = 10_000
+
 /**
  * Asks a full node of the own cell.
  *
@@ -16,13 +19,17 @@ export async function askPins(
   peer: PeerId,
   request: PinsRequest,
   outer: AbortSignal,
+  beforeSending?: () => void,
 ): Promise<unknown> {
   const deadline = AbortSignal.timeout(ANSWER_TIMEOUT_MS)
   const signal = AbortSignal.any([outer, deadline])
   const body = pinsRequestCodec.encode(request)
   let stream: Stream | undefined
   try {
-    stream = await openStream(libp2p, peer, PINS_PROTOCOL, { signal })
+    stream = await openStream(libp2p, peer, PINS_PROTOCOL, {
+      signal: AbortSignal.any([signal, AbortSignal.timeout(OPEN_TIMEOUT_MS)]),
+    })
+    beforeSending?.()
     const frames = readFrames(stream, { maxFrameBytes: MAX_ANSWER_BYTES, signal })
     const first = frames.next()
     first.catch(() => {})

@@ -4,7 +4,7 @@ import { askOnce } from './peers.ts'
 import { embedded, type Job, type ModelRow, type Origin, type PsDocument } from './schemas.ts'
 
 /** Another member would refuse the request for the same reason. */
-const FINAL = ['E_MODEL_INPUT', 'E_MODEL_CONTEXT']
+export const FINAL = /^E_(MODEL_INPUT|MODEL_CONTEXT)$/
 
 export interface Answer {
   origin: Origin
@@ -31,7 +31,7 @@ export async function failOver<T>(
         return await attempt()
       } catch (error) {
         signal.throwIfAborted()
-        const isFinal = FINAL.includes(codeOf(error))
+        const isFinal = FINAL.test(codeOf(error))
         if (isFinal || first === undefined) first = error
         if (isFinal) break
       }

@@ -2,23 +2,18 @@ import type { PeerId } from '@libp2p/interface'
 import { z } from 'zod'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import { fullNodesOf } from '../../mesh/membership/index.ts'
-import { begun, failOver, type Inference } from './inference.ts'
+import { askCell, type AskRules } from '../../mesh/membership/index.ts'
+import { begun, FINAL, type Inference } from './inference.ts'
 import { askOnce, askPeer, checked } from './peers.ts'
 import { modelRow, origin, psDocument } from './schemas.ts'
 
-const MAX_ASKED = 3
+const ASKING: AskRules = { final: FINAL, maxAsked: 3 }
 const listed = z.object({ models: z.array(modelRow) })
 
 /** A light node passes each request to a full node of its cell, which routes it. */
 export function createRelay(node: NodeContext): Inference {
   const viaFullNode = <T>(signal: AbortSignal, ask: (peer: PeerId) => Promise<T>): Promise<T> =>
-    failOver(
-      fullNodesOf(node, node.membership.self.cell)
-        .slice(0, MAX_ASKED)
-        .map((peer) => () => ask(peer)),
-      signal,
-    )
+    askCell(node, ASKING, { cell: node.membership.self.cell, signal }, ask)
   return {
     list: (signal) =>
       viaFullNode(

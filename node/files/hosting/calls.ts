@@ -4,17 +4,31 @@ import { ANSWERS, HOST, type AnswerTo, type HostRequest } from '../../../protoco
 import { callPeer } from '../../../protocols/shared/call.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import { fullNodesOf, openFeatureStream } from '../../mesh/membership/index.ts'
+import {
+  askCell,
+  fullNodesOf,
+  openFeatureStream,
+  unreachable,
+  type AskRules,
+  type PeerNode,
+} from '../../mesh/membership/index.ts'
 
 const CALL_MS = 60_000
-const MAX_TRIED_NODES = 4
 /** These codes answer the request. After any other, another node of the cell may do better. */
 const ANSWERED = /^E_(HOST_|DAG_|CODEC_|CONTENT_|HASH_|CID_|PIN_|FEATURE_FULL|STATE_FULL|MEMBER_OUTDATED)/
+
+const ASKING: AskRules = {
+  final: ANSWERED,
+  maxAsked: 4,
+  nodes: nodesOf,
+  failure: (cell, [first]) =>
+    unreachable(`${cell} does not answer: ${first ? messageOf(first.error) : 'none of its nodes is known'}`),
+}
 
 export const isAnswered = (error: unknown): boolean => ANSWERED.test(codeOf(error))
 
 /** Connected nodes come first, in a fixed order, so that the node that began a fetch gets the next call too. */
-export function nodesOf(node: NodeContext, cell: string): PeerId[] {
+export function nodesOf(node: PeerNode, cell: string): PeerId[] {
   const met = node.membership.members().filter((member) => member.cell === cell && member.role === 'full')
   const ids = new Set([...fullNodesOf(node, cell).map(String), ...met.map(({ peerId }) => peerId)])
   ids.delete(node.membership.self.peerId)
@@ -40,22 +54,11 @@ export async function askNode<R extends HostRequest>(
 }
 
 /** Asks the full nodes of a cell in turn. @throws {CodedError} the cell's refusal, or E_PEER_UNREACHABLE */
-export async function askCell<R extends HostRequest>(
+export async function askHost<R extends HostRequest>(
   node: NodeContext,
   cell: string,
   request: R,
   signal: AbortSignal,
 ): Promise<AnswerTo<R['op']>> {
-  let reason: string | undefined
-  for (const peer of nodesOf(node, cell).slice(0, MAX_TRIED_NODES)) {
-    try {
-      return await askNode(node, peer, request, signal)
-    } catch (error) {
-      if (signal.aborted || isAnswered(error)) throw error
-      reason ??= messageOf(error)
-    }
-  }
-  throw new CodedError('E_PEER_UNREACHABLE', `${cell} does not answer: ${reason ?? 'none of its nodes is known'}`, {
-    hint: '`kairos peers` lists the connections',
-  })
+  return askCell(node, ASKING, { cell, signal }, (peer) => askNode(node, peer, request, signal))
 }

@@ -8,7 +8,7 @@ import type { CellState } from '../../mesh/cell/index.ts'
 import { copies, copiesOf, copyDocument, wantedCopies } from '../pins/index.ts'
 import { requireOtherCell } from '../../mesh/membership/index.ts'
 import { answerCalls, type Parts } from './answer.ts'
-import { askCell } from './calls.ts'
+import { askHost } from './calls.ts'
 import { checkCopies, checkGuests, MORE_ROOM, shortageOf, troublesOf, type CheckTimes } from './checks.ts'
 import { guests as guestMap } from './commands.ts'
 import { findHeads } from './find.ts'
@@ -73,7 +73,7 @@ function hostingOf({ node, state, host, pinCopies }: Parts, keeper: Keeper): Hos
   return {
     async allowance(cell, signal) {
       requireOtherCell(node, cell)
-      return askCell(node, cell, { op: 'allowance' }, signal)
+      return askHost(node, cell, { op: 'allowance' }, signal)
     },
     async keep(cell, wanted, signal) {
       const key = `${wanted.subject}/${cell}`
@@ -117,7 +117,7 @@ function hostsOf(node: NodeContext, state: CellState, ended: AbortSignal): Promi
       const problem = troublesOf(rows, timesOf(node))[0]?.message ?? null
       const known = { cell, copies: rows.length, held, problem }
       try {
-        return { ...known, ...(await askCell(node, cell, { op: 'allowance' }, signal)) }
+        return { ...known, ...(await askHost(node, cell, { op: 'allowance' }, signal)) }
       } catch (error) {
         const reason = signal.aborted ? `${cell} does not answer` : messageOf(error)
         return { ...known, spaceBytes: null, usedBytes: null, problem: problem ?? reason }

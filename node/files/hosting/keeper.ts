@@ -10,7 +10,7 @@ import { hasOlderFolders } from '../../base/host/version.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
 import { copies, isFolder, type Report } from '../pins/index.ts'
 import { drawChallenge, isProven, type Challenge } from './audit.ts'
-import { askCell, isAnswered, nodesOf } from './calls.ts'
+import { askHost, isAnswered, nodesOf } from './calls.ts'
 import { copySet } from './commands.ts'
 import type { Wanted } from './types.ts'
 
@@ -91,7 +91,7 @@ export class Keeper {
     const key = `${subject}/${host}`
     await this.#locks.run(key, signal, async () => {
       if (copies.get(this.#state.tree, key)?.isWanted !== false) return
-      await askCell(this.#node, host, { op: 'release', subject }, signal)
+      await askHost(this.#node, host, { op: 'release', subject }, signal)
       await this.#node.store('host-confirmed').del(key)
       await this.change(key, 'forget')
     })
@@ -100,11 +100,11 @@ export class Keeper {
   async #look(visit: Visit): Promise<[Report['state'], string]> {
     const { host, wanted, signal } = visit
     const { subject, roots, head = null } = wanted
-    let holding = await askCell(this.#node, host, { op: 'status', subject, roots }, signal)
+    let holding = await askHost(this.#node, host, { op: 'status', subject, roots }, signal)
     this.#compare(visit, holding)
     if (!isComplete(holding, wanted)) {
       try {
-        holding = await askCell(this.#node, host, { op: 'hold', subject, roots, head }, signal)
+        holding = await askHost(this.#node, host, { op: 'hold', subject, roots, head }, signal)
         this.#compare(visit, holding)
       } catch (error) {
         if (codeOf(error) !== 'E_HOST_FULL') throw error
@@ -125,14 +125,14 @@ export class Keeper {
   async #confirmPart({ host, wanted, signal }: Visit): Promise<void> {
     const { subject } = wanted
     if (wanted.headAt === undefined || !isOlderCell(this.#node, host)) return
-    const holding = await askCell(this.#node, host, { op: 'status', subject, roots: wanted.roots }, signal)
+    const holding = await askHost(this.#node, host, { op: 'status', subject, roots: wanted.roots }, signal)
     const roots = wanted.roots.slice(0, holding.holds.length)
     const isPrefix = holding.holds.every(({ cid }) => roots.includes(cid))
     // The host would release every root that is not named.
     if (roots.length === 0 || !isPrefix || holding.others > 0) return
     const head = await wanted.headAt(roots.at(-1)!)
     if (head.sequence > (holding.head?.sequence ?? 0))
-      await askCell(this.#node, host, { op: 'hold', subject, roots, head }, signal)
+      await askHost(this.#node, host, { op: 'hold', subject, roots, head }, signal)
   }
 
   /** Notes what the host no longer has, and remembers what it has now. */

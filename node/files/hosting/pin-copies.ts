@@ -5,7 +5,7 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
 import { claimsOn, copies, isFolder, wantedCopies, type Report } from '../pins/index.ts'
 import { requireOtherCell } from '../../mesh/membership/index.ts'
-import { askCell } from './calls.ts'
+import { askHost } from './calls.ts'
 import type { Keeper } from './keeper.ts'
 
 const MAX_HOSTS_OF_PIN = 16
@@ -55,7 +55,7 @@ export class PinCopies {
       else {
         // A cell that was restored from a backup may have forgotten the copy.
         requireOtherCell(this.#node, host)
-        await askCell(this.#node, host, { op: 'release', subject: cid }, signal)
+        await askHost(this.#node, host, { op: 'release', subject: cid }, signal)
       }
     }
     const refusals: unknown[] = []
@@ -137,7 +137,7 @@ export class PinCopies {
     const others = wantedCopies(this.#state.tree, cid).filter((copy) => copy.host !== host)
     if (others.toArray().length >= MAX_HOSTS_OF_PIN)
       throw new CodedError('E_FEATURE_FULL', `${cid} has ${MAX_HOSTS_OF_PIN} hosts already`)
-    await askCell(this.#node, host, { op: 'allowance' }, signal).catch((error: unknown) => {
+    await askHost(this.#node, host, { op: 'allowance' }, signal).catch((error: unknown) => {
       if (codeOf(error) !== 'E_PEER_UNREACHABLE') throw error
     })
     await this.#keeper.change(`${cid}/${host}`, 'want')

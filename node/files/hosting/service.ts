@@ -3,7 +3,7 @@ import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { serve } from '../../base/http/serve.ts'
 import { copyDocument } from '../pins/index.ts'
-import { askCell } from './calls.ts'
+import { askHost } from './calls.ts'
 import { findHeads } from './find.ts'
 import { allowGuest, removeGuest, showHosting } from './routes.ts'
 import type { Hosting } from './types.ts'
@@ -27,9 +27,9 @@ function onLightNode(node: NodeContext): RunningFeature<Hosting> {
       allowance: refuse,
       keep: refuse,
       release: refuse,
-      place: async (cid, hosts, signal) => void (await askCell(node, cell, { op: 'place', cid, ...hosts }, signal)),
+      place: async (cid, hosts, signal) => void (await askHost(node, cell, { op: 'place', cid, ...hosts }, signal)),
       async copies(subjects, signal) {
-        const { copies } = await askCell(node, cell, { op: 'copies', subjects }, signal)
+        const { copies } = await askHost(node, cell, { op: 'copies', subjects }, signal)
         const of = (subject: string) => copies.filter((copy) => copy.subject === subject).map(copyDocument)
         return Object.fromEntries(subjects.map((subject) => [subject, of(subject)]))
       },

@@ -1,5 +1,4 @@
 // A light node changes names through a full node of its cell.
-import type { Stream } from '@libp2p/interface'
 import { NAMES, type NameChange } from '../../../protocols/names/index.ts'
 import { callPeer, serveCalls } from '../../../protocols/shared/call.ts'
 import { parsePath } from '../../../protocols/shared/content-path.ts'
@@ -9,7 +8,7 @@ import { callerWithin, requireRight } from '../../base/host/member-limit.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Caller } from '../../base/http/caller.ts'
 import { serve, type Handler } from '../../base/http/serve.ts'
-import { fullNodesOf, isOfCell } from '../../mesh/membership/index.ts'
+import { askCell, isOfCell, unreachable, type AskRules } from '../../mesh/membership/index.ts'
 import { pinCidOf } from '../pins/index.ts'
 import { requireModelRights } from './model-names.ts'
 import { removeName, setName } from './routes.ts'
@@ -17,6 +16,16 @@ import { nameDocument, nameSetDocument } from './schemas.ts'
 
 const MAX_ANSWER_BYTES = 65_536
 const OPEN_TIMEOUT_MS = 10_000
+const ASKING: AskRules = {
+  final: /^E_(NAME_.*|FORBIDDEN)$/,
+  failure(cell, failures) {
+    const outdated = failures.filter(({ error }) => isUnsupported(error)).map(({ name }) => name)
+    if (outdated.length === 0) return unreachable(`no full node of cell ${cell} can be reached`)
+    return new CodedError('E_MEMBER_OUTDATED', `${outdated.join(', ')} cannot change names for a light node`, {
+      hint: 'upgrade a full node of the cell, or run the command there',
+    })
+  },
+}
 
 const guests = new WeakMap<Caller, string>()
 
@@ -48,11 +57,16 @@ export function serveGuests({ network, membership, api }: NodeContext, stopped: 
 }
 
 export function changingAsGuest(node: NodeContext): Handler[] {
-  async function ask(change: NameChange, signal: AbortSignal): Promise<unknown> {
-    const stream = await openToFullNode(node, signal)
-    const answer = await callPeer(async () => stream, NAMES, change, { signal, maxBytes: MAX_ANSWER_BYTES })
-    return JSON.parse(Buffer.from(answer).toString())
-  }
+  const { network, membership } = node
+  const ask = (change: NameChange, ended: AbortSignal): Promise<unknown> =>
+    askCell(node, ASKING, { cell: membership.self.cell, signal: ended }, async (peer, sending) => {
+      const signal = AbortSignal.any([ended, AbortSignal.timeout(OPEN_TIMEOUT_MS)])
+      if (network.libp2p.getConnections(peer).length === 0) await network.connect(peer.toString(), signal)
+      const stream = await openStream(network.libp2p, peer, NAMES.id, { signal })
+      sending()
+      const answer = await callPeer(async () => stream, NAMES, change, { signal: ended, maxBytes: MAX_ANSWER_BYTES })
+      return JSON.parse(Buffer.from(answer).toString())
+    })
   return [
     serve(setName, async ({ params: { name, cid: path, was }, caller, signal }) => {
       const cid = pinCidOf(await node.content.resolve(path, signal))
@@ -63,26 +77,4 @@ export function changingAsGuest(node: NodeContext): Handler[] {
       nameDocument.parse(await ask({ name, cid: null, ...(was !== undefined && { was }) }, signal)),
     ),
   ]
-}
-
-async function openToFullNode(node: NodeContext, ended: AbortSignal): Promise<Stream> {
-  const { network, membership } = node
-  const outdated: string[] = []
-  for (const peer of fullNodesOf(node, membership.self.cell)) {
-    const signal = AbortSignal.any([ended, AbortSignal.timeout(OPEN_TIMEOUT_MS)])
-    try {
-      if (network.libp2p.getConnections(peer).length === 0) await network.connect(peer.toString(), signal)
-      return await openStream(network.libp2p, peer, NAMES.id, { signal })
-    } catch (error) {
-      ended.throwIfAborted()
-      if (isUnsupported(error)) outdated.push(membership.member(peer)?.name ?? peer.toString())
-    }
-  }
-  if (outdated.length > 0)
-    throw new CodedError('E_MEMBER_OUTDATED', `${outdated.join(', ')} cannot change names for a light node`, {
-      hint: 'upgrade a full node of the cell, or run the command there',
-    })
-  throw new CodedError('E_PEER_UNREACHABLE', `no full node of cell ${membership.self.cell} can be reached`, {
-    hint: '`kairos peers` shows the connections',
-  })
 }

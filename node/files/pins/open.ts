@@ -11,7 +11,7 @@ import { certifiedName, standing, type CellState } from '../../mesh/cell/index.t
 import type { Config } from '../../base/config/schema.ts'
 import type { Content, GcRow } from '../content/index.ts'
 import type { Scheduler } from '../../base/host/scheduler.ts'
-import { type Membership, peerIdNamed, isOfCell } from '../../mesh/membership/index.ts'
+import { isOfCell, peerIdNamed, type Membership, type PeerNode } from '../../mesh/membership/index.ts'
 import type { PinOperations } from './types.ts'
 import type { PinDocument, PinOptions, PinStatusDocument, PinSummary } from './schemas.ts'
 import type { Service } from '../../base/host/service.ts'
@@ -26,7 +26,7 @@ import { askDrained, createCopiesHandler, hashAt, type CopyCheckInit } from './c
 import { CopyGuard } from './copies/guard.ts'
 import type { Drain } from './drain.ts'
 import { Handovers } from './handovers.ts'
-import { GuestPins, noHost, type GuestInit } from './remote-pins.ts'
+import { askingFullNodes, GuestPins } from './remote-pins.ts'
 import { claims } from './status.ts'
 import type { PinHealth } from './health.ts'
 import type { PinsetIndex } from './pinset-index.ts'
@@ -40,6 +40,8 @@ const recovered = z.object({ recovered: z.int().min(0) })
 
 export interface PinsInit {
   libp2p: Libp2p
+  /** A light node asks its cell through this. */
+  node: PeerNode
   membership: Pick<Membership, 'self' | 'member' | 'members' | 'limitOf'>
   /** Undefined on a node that is in no cell. */
   cell: { readonly state: CellState; readonly pinsetIndex: PinsetIndex } | undefined
@@ -199,12 +201,7 @@ function cellPinService({ content, membership }: PinsInit, { pins, audit, remova
 function guestPins(init: PinsInit): PinService {
   const { libp2p, membership } = init
   const own = ownOf(init)
-  const host = (): PeerId => {
-    const found = libp2p.getPeers().find((peer) => isOfCell(membership, peer, ['full']))
-    if (found === undefined) throw noHost(membership.self.cell)
-    return found
-  }
-  const ask: GuestInit['ask'] = async (op, args, signal) => askPins(libp2p, host(), { op, args: jsonOf(args) }, signal)
+  const ask = askingFullNodes(init.node)
   const { local } = init.content
   // The status tells which holders sleep.
   const guard = guardOf(init, { libp2p, content: init.content, sleeps: () => false })
@@ -296,11 +293,6 @@ function peerIdOf({ membership, cell }: PinsInit, text: string): string {
   throw new CodedError('E_MEMBER_UNKNOWN', `no member of cell ${self.cell} is named ${text}`, {
     hint: '`kairos members` lists them',
   })
-}
-
-/** Drops undefined values, which dag-cbor cannot encode. */
-function jsonOf(args: readonly unknown[]) {
-  return JSON.parse(JSON.stringify(args)) as []
 }
 
 declare module '../../base/host/node-context.ts' {

@@ -1,7 +1,8 @@
-import type { PinOp } from '../../../protocols/pins/index.ts'
+import { askPins, type PinOp } from '../../../protocols/pins/index.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { machineTime } from '../../base/host/wall-clock.ts'
 import { callerOf } from '../../base/http/call-signals.ts'
+import { askCell, type AskRules, isOfCell, type PeerNode } from '../../mesh/membership/index.ts'
 import { claimantFor, withClaim, withoutClaims, type ClaimedPin } from './claims/claims.ts'
 import { requireOwnersRights } from './claims/owners.ts'
 import { claimedPinOf, pinRequestOf } from './documents.ts'
@@ -23,6 +24,22 @@ import { untilPinned } from './wait.ts'
 
 /** The limit on rows in one page that is requested from a full node. */
 const MAX_ROWS = 100
+const WRITES: readonly PinOp[] = ['add', 'remove', 'update']
+const ASKING: AskRules = {
+  final:
+    /^(?!E_(PEER_UNREACHABLE|TIMEOUT|PINS_PROTOCOL|STREAM_CLOSED|FRAME_TRUNCATED|NO_QUORUM|OUTCOME_UNKNOWN|STOPPING)$)/,
+  maxAsked: 3,
+  // A node that is offline says so at once, instead of dialling its whole cell.
+  nodes: ({ network, membership }) => network.libp2p.getPeers().filter((peer) => isOfCell(membership, peer, ['full'])),
+  failure: (cell, failures) => (failures.length === 0 ? noHost(cell) : undefined),
+}
+
+export function askingFullNodes(node: PeerNode): GuestInit['ask'] {
+  return (op, args, signal) =>
+    askCell(node, ASKING, { cell: node.membership.self.cell, signal }, (peer, sending) =>
+      askPins(node.network.libp2p, peer, { op, args: jsonOf(args) }, signal, WRITES.includes(op) ? sending : undefined),
+    )
+}
 
 export interface GuestInit {
   /** What this node keeps itself. */
@@ -206,8 +223,13 @@ function short(page: PinPage): PinPage {
   return { ...page, limit: Math.min(page.limit, MAX_ROWS) }
 }
 
-export function noHost(cell: string): CodedError {
+function noHost(cell: string): CodedError {
   return new CodedError('E_PEER_UNREACHABLE', `no full node of cell ${cell} is connected: a light node asks one`, {
     hint: '`kairos peers` shows which peers are connected; to pin on this node only, use --local',
   })
+}
+
+/** Drops undefined values, which dag-cbor cannot encode. */
+function jsonOf(args: readonly unknown[]) {
+  return JSON.parse(JSON.stringify(args)) as []
 }

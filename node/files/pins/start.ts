@@ -15,6 +15,7 @@ export function openPins(node: EarlyContext, { content, database, pinsetIndex, c
   const { network, membership, cellState, clock, scheduler, config, log, events, judge } = node
   return createPins({
     libp2p: network.libp2p,
+    node,
     membership,
     cell: cellState && { state: cellState, pinsetIndex: pinsetIndex! },
     content,

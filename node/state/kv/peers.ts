@@ -1,12 +1,9 @@
 import type { PeerId, Stream } from '@libp2p/interface'
 import { KV_PROTOCOL } from '../../../protocols/kv/index.ts'
-import type { NodeContext } from '../../base/host/node-context.ts'
-import { fullNodesOf as allFullNodesOf, openFeatureStream } from '../../mesh/membership/index.ts'
+import { fullNodesOf as allFullNodesOf, openFeatureStream, type PeerNode } from '../../mesh/membership/index.ts'
 
 const MAX_ASKED = 4
 const OPEN_TIMEOUT_MS = 5_000
-
-export type PeerNode = Pick<NodeContext, 'mesh' | 'network' | 'membership'>
 
 /** A few full nodes of a cell, those that are connected first. */
 export function fullNodesOf(node: PeerNode, cell: string): PeerId[] {

@@ -2,21 +2,30 @@ import * as dagCbor from '@ipld/dag-cbor'
 import type { Stream } from '@libp2p/interface'
 import { askKeys } from '../../../protocols/kv/index.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
+import { askCell, type AskRules, askLast, outcomeUnknown, type PeerNode } from '../../mesh/membership/index.ts'
 import { checkRange, checkRequest, encodeRequest, isOperation, kvError, needsVersion6 } from './check.ts'
 import { isPageable, pagedRange } from './listing.ts'
-import { fullNodesOf, openKeyStream, type PeerNode } from './peers.ts'
+import { fullNodesOf, openKeyStream } from './peers.ts'
 import { MAX_ANSWER_BYTES } from './responses.ts'
 import type { Answers, Call, Store, Watch, WatchRequest, WatchResponse } from './types.ts'
 
 const READS = new Set(['range', 'timeToLive', 'leases', 'status'])
 const BROKEN = new Set(['E_KV_BROKEN', 'E_TIMEOUT', 'E_STREAM_CLOSED', 'E_FRAME_TRUNCATED', 'E_STOPPING'])
+const ASKING: AskRules = {
+  final: /^E_FORBIDDEN$/,
+  nodes: fullNodesOf,
+  failure(cell, failures) {
+    const why = failures.length === 0 ? 'none is known' : messageOf(failures.at(-1)!.error)
+    return new CodedError('E_PEER_UNREACHABLE', `no full node of the cell ${cell} serves keys: ${why}`, {
+      hint: '`kairos peers` shows who is connected; the full nodes must run this release',
+    })
+  },
+}
 
 /** The keys of the cell on a light node, which asks a full node of the cell. */
 export class RemoteStore implements Store {
   readonly #node: PeerNode
   readonly #stopped: AbortSignal
-  /** The full node that failed last is asked last. */
-  #failed = ''
 
   constructor(node: PeerNode, stopped: AbortSignal) {
     this.#node = node
@@ -33,12 +42,7 @@ export class RemoteStore implements Store {
     } catch (cause) {
       if (mayList && call.type === 'range' && codeOf(cause) === 'E_KV_TOO_LARGE' && isPageable(call))
         return (await pagedRange(call, (page) => this.call({ ...page, type: 'range' }, subject))) as Answers[C['type']]
-      if (READS.has(call.type) || !BROKEN.has(codeOf(cause))) throw cause
-      const hint = 'look whether it took effect before you try again'
-      throw new CodedError('E_OUTCOME_UNKNOWN', 'the full node did not answer: the request may have been applied', {
-        hint,
-        cause,
-      })
+      throw READS.has(call.type) || !BROKEN.has(codeOf(cause)) ? cause : outcomeUnknown(cause)
     }
   }
 
@@ -86,7 +90,8 @@ export class RemoteStore implements Store {
         yield dagCbor.decode<T>(message)
     } catch (error) {
       if (codeOf(error) === 'E_INVALID_INPUT' && needsVersion6(call, question.body)) throw this.#tooLargeFor(asked.peer)
-      if (BROKEN.has(codeOf(error)) || /^E_(NO_QUORUM|OUTCOME_UNKNOWN)$/.test(codeOf(error))) this.#failed = asked.peer
+      if (BROKEN.has(codeOf(error)) || /^E_(NO_QUORUM|OUTCOME_UNKNOWN)$/.test(codeOf(error)))
+        askLast(this.#node, ASKING, this.#node.membership.self.cell, asked.peer)
       throw error
     }
   }
@@ -97,23 +102,10 @@ export class RemoteStore implements Store {
     return kvError('E_KV_TOO_LARGE', `${name} accepts values of at most 1 MiB`, `upgrade ${name}, and try again`)
   }
 
-  async #open(asked: { peer: string }, signal: AbortSignal): Promise<Stream> {
-    const { cell } = this.#node.membership.self
-    const peers = fullNodesOf(this.#node, cell)
-    peers.sort((a, b) => Number(a.toString() === this.#failed) - Number(b.toString() === this.#failed))
-    let why = 'none is known'
-    for (const peer of peers) {
-      try {
-        asked.peer = peer.toString()
-        return await openKeyStream(this.#node, peer, signal)
-      } catch (error) {
-        if (codeOf(error) === 'E_FORBIDDEN') throw error
-        this.#failed = asked.peer
-        why = messageOf(error)
-      }
-    }
-    throw new CodedError('E_PEER_UNREACHABLE', `no full node of the cell ${cell} serves keys: ${why}`, {
-      hint: '`kairos peers` shows who is connected; the full nodes must run this release',
+  #open(asked: { peer: string }, signal: AbortSignal): Promise<Stream> {
+    return askCell(this.#node, ASKING, { cell: this.#node.membership.self.cell, signal }, (peer) => {
+      asked.peer = peer.toString()
+      return openKeyStream(this.#node, peer, signal)
     })
   }
 }

@@ -7,8 +7,9 @@ import { decodeBounded, defineCodec } from '../../../protocols/shared/codec.ts'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { bytes } from '../../../protocols/shared/fields.ts'
 import { keyOf } from '../../../protocols/shared/key-of.ts'
+import type { PeerNode } from '../../mesh/membership/index.ts'
 import { checkRange, encodeRequest, kvError } from './check.ts'
-import { fullNodesOf, openKeyStream, type PeerNode } from './peers.ts'
+import { fullNodesOf, openKeyStream } from './peers.ts'
 import { Responder } from './responses.ts'
 
 const MAX_PROOF_BYTES = 6_291_456

@@ -5,7 +5,7 @@ import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.
 import { Semaphore } from '../../../protocols/shared/semaphore.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { QueryAnswer } from '../../base/host/query-topic.ts'
-import { fullNodesOf, isOfCell } from '../../mesh/membership/index.ts'
+import { askCell, isOfCell, type AskRules } from '../../mesh/membership/index.ts'
 import type { Grant } from './blocks.ts'
 import { policyParts, records } from './commands.ts'
 import { policyOf, type Policy } from './policy.ts'
@@ -25,6 +25,14 @@ const head = z.object({
 })
 const part = z.object({ part: z.string() })
 const MAX_ROWS = 17
+const ASKING: AskRules = {
+  maxAsked: MAX_ASKED,
+  failure(_cell, failures) {
+    if (failures.length === 0) return unchecked('it knows no full node of its cell')
+    const { name, error } = failures.at(-1)!
+    return codeOf(error) === 'E_QUERY_UNKNOWN' ? outdated(name) : unchecked(`${name}: ${messageOf(error)}`)
+  },
+}
 
 export interface Verdict {
   standing: Standing
@@ -54,7 +62,6 @@ export class StandingAsker {
   /** Callers share a question only until it is sent, so each gets an answer that is newer than its call. */
   readonly #unsent = new Map<string, Promise<Verdict>>()
   #known: { hash: string; policy: Policy | undefined } = { hash: '', policy: undefined }
-  #answeredLast: string | undefined
 
   constructor(node: NodeContext) {
     this.#node = node
@@ -69,29 +76,11 @@ export class StandingAsker {
       const send = (): Promise<Verdict> => {
         this.#unsent.delete(name)
         if (performance.now() - queuedAt > MAX_ASKED * ASK_MS) throw unchecked('the cell answers too slowly')
-        return this.#askAny(grant)
+        return askCell(this.#node, ASKING, this.#node.membership.self, (peer) => this.#askOne(`${peer}`, grant))
       }
       this.#unsent.set(name, this.#slots.run(send))
     }
     return this.#unsent.get(name)!
-  }
-
-  async #askAny(grant: Grant): Promise<Verdict> {
-    const { membership } = this.#node
-    const peers = fullNodesOf(this.#node, membership.self.cell).map(String)
-    peers.sort((a, b) => Number(b === this.#answeredLast) - Number(a === this.#answeredLast))
-    let failure = unchecked('it knows no full node of its cell')
-    for (const peer of peers.slice(0, MAX_ASKED)) {
-      try {
-        const verdict = await this.#askOne(peer, grant)
-        this.#answeredLast = peer
-        return verdict
-      } catch (error) {
-        const name = membership.member(peer)?.name ?? peer
-        failure = codeOf(error) === 'E_QUERY_UNKNOWN' ? outdated(name) : unchecked(`${name}: ${messageOf(error)}`)
-      }
-    }
-    throw failure
   }
 
   async #askOne(peer: string, { subject, id, key }: Grant): Promise<Verdict> {

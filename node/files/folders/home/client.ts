@@ -8,25 +8,28 @@ import {
   type FolderRequest,
 } from '../../../../protocols/folders/index.ts'
 import { callPeer } from '../../../../protocols/shared/call.ts'
-import { asError, CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
+import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { KeyedLock } from '../../../../protocols/shared/keyed-lock.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
-import { fullNodesOf, openFeatureStream } from '../../../mesh/membership/index.ts'
+import { askCell, fullNodesOf, reachFeature, unreachable, type AskRules } from '../../../mesh/membership/index.ts'
 import type { HomeServer } from './server.ts'
 import type { FolderHome } from './types.ts'
 
-/** These are the cell's answer. After any other failure the next full node is asked, as every request can be repeated. */
-const FINAL = /^E_(FOLDER_.*|HOST_.*|FORBIDDEN)$/
+/** Every request can be repeated. */
+const ASKING: AskRules = {
+  final: /^E_(FOLDER_.*|HOST_.*|FORBIDDEN)$/,
+  failure: (cell, failures) =>
+    failures.some(({ error }) => codeOf(error) !== 'E_PEER_UNREACHABLE')
+      ? undefined
+      : unreachable(`no full node of the folder's home cell ${cell} can be reached`),
+}
 const REPORTS_FROM_LEVEL = 3
 const OTHERS_MS = 1500
-
-class Unreached extends Error {}
 
 /** Sends requests to the home cell: to this node if it is one of its full nodes, else to the one that answered last. */
 class HomeCalls {
   readonly #node: NodeContext
   readonly #server: HomeServer | undefined
-  readonly #preferred = new Map<string, string>()
 
   constructor(node: NodeContext, server: HomeServer | undefined) {
     this.#node = node
@@ -48,25 +51,10 @@ class HomeCalls {
         peerId: self.peerId,
       }
     }
-    const rank = (peer: PeerId): number => Number(peer.toString() !== this.#preferred.get(cell))
-    let failure: unknown
-    for (const peer of fullNodesOf(this.#node, cell).sort((a, b) => rank(a) - rank(b))) {
-      try {
-        const answer = answerIn<Op>(await this.#call(peer, request, signal), request.op)
-        this.#preferred.set(cell, peer.toString())
-        return { answer, peerId: peer.toString() }
-      } catch (error) {
-        signal.throwIfAborted()
-        if (FINAL.test(codeOf(error))) throw error
-        if (this.#preferred.get(cell) === peer.toString()) this.#preferred.delete(cell)
-        if (failure === undefined || failure instanceof Unreached) failure = error
-      }
-    }
-    if (failure !== undefined && !(failure instanceof Unreached)) throw failure
-    throw new CodedError('E_PEER_UNREACHABLE', `no full node of the folder's home cell ${cell} can be reached`, {
-      hint: '`kairos peers` shows the connections',
-      cause: failure,
-    })
+    return askCell(this.#node, ASKING, { cell, signal }, async (peer) => ({
+      answer: answerIn<Op>(await this.#call(peer, request, signal), request.op),
+      peerId: peer.toString(),
+    }))
   }
 
   /** Returns the answers of the other connected full nodes. */
@@ -95,20 +83,8 @@ class HomeCalls {
   }
 
   async #call(peer: PeerId, request: FolderRequest, signal: AbortSignal): Promise<Partial<FolderAnswers>> {
-    const name = this.#node.membership.member(peer)?.name ?? peer.toString()
-    const missing = (cause: unknown) =>
-      codeOf(cause) === 'E_QUERY_UNKNOWN'
-        ? new CodedError('E_MEMBER_OUTDATED', `${name} does not serve folders`, { hint: `upgrade ${name}` })
-        : asError(cause)
-    const stream = await openFeatureStream(
-      this.#node,
-      peer,
-      { id: FOLDERS.id, topic: 'folders', missing },
-      signal,
-    ).catch((cause: unknown) => {
-      if (/^E_(MEMBER_OUTDATED|FORBIDDEN)$/.test(codeOf(cause))) throw cause
-      throw new Unreached(messageOf(cause), { cause })
-    })
+    const protocol = { id: FOLDERS.id, topic: 'folders', lacks: 'does not serve folders' }
+    const stream = await reachFeature(this.#node, peer, protocol, signal)
     const bytes = await callPeer(async () => stream, FOLDERS, request, { signal, maxBytes: folderAnswerCodec.maxBytes })
     return folderAnswerCodec.decode(bytes) as Partial<FolderAnswers>
   }
