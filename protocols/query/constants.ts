@@ -15,5 +15,5 @@ export const MAX_QUERIES_PER_PEER = 8
 export const MAX_QUERY_STREAMS = 16
 /** Answers under way to all peers together. */
 export const MAX_QUERIES = 64
-/** Peers asked at the same time by one `queryAll`. */
+/** Peers asked at the same time by one `queryEach`. */
 export const QUERY_CONCURRENCY = 16

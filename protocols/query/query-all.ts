@@ -1,7 +1,5 @@
-import type { Libp2p, PeerId } from '@libp2p/interface'
+import type { PeerId } from '@libp2p/interface'
 import { CodedError, codeOf, messageOf } from '../shared/errors.ts'
-import { query, type QueryOptions } from './client.ts'
-import type { QueryRequest } from './codec.ts'
 import { QUERY_CONCURRENCY } from './constants.ts'
 
 export interface QueryPeer {
@@ -18,48 +16,53 @@ export interface PeerAnswer {
   error?: { code: string; message: string; hint?: string }
 }
 
-type Answers = AsyncGenerator<PeerAnswer>
-
 /**
- * Asks many peers, QUERY_CONCURRENCY at a time, and yields their rows as they come, taking turns
- * when several are ready. A peer that fails is a row with its error, after the rows it sent.
+ * Asks many peers, QUERY_CONCURRENCY at a time, and yields their rows as they come. A peer that fails is a row with its
+ * error, after the rows it sent.
  */
-export async function* queryAll(
-  libp2p: Libp2p,
-  peers: Iterable<QueryPeer>,
-  request: QueryRequest,
-  options: QueryOptions,
+export function queryEach<Peer extends QueryPeer>(
+  peers: readonly Peer[],
+  ask: (peer: Peer) => AsyncIterable<unknown>,
 ): AsyncGenerator<PeerAnswer> {
-  const waiting = [...peers].reverse()
-  const active = new Map<Answers, Promise<{ answers: Answers; result: IteratorResult<PeerAnswer> }>>()
-  const advance = (answers: Answers): void => {
-    active.set(
-      answers,
-      answers.next().then((result) => ({ answers, result })),
-    )
+  return interleave(
+    peers.map((peer) => answersOf(peer, ask)),
+    QUERY_CONCURRENCY,
+  )
+}
+
+/** Reads so many sources at a time, taking turns when several are ready. */
+export async function* interleave<T>(sources: readonly AsyncGenerator<T>[], concurrency: number): AsyncGenerator<T> {
+  const waiting = sources.toReversed()
+  const active = new Map<AsyncGenerator<T>, Promise<{ source: AsyncGenerator<T>; result: IteratorResult<T> }>>()
+  const advance = (source: AsyncGenerator<T>): void => {
+    const step = source.next().then((result) => ({ source, result }))
+    // A source may fail while nobody waits for it.
+    step.catch(() => undefined)
+    active.set(source, step)
   }
   try {
     for (;;) {
-      while (active.size < QUERY_CONCURRENCY && waiting.length > 0) {
-        advance(answersOf(libp2p, waiting.pop()!, request, options))
-      }
+      while (active.size < concurrency && waiting.length > 0) advance(waiting.pop()!)
       if (active.size === 0) return
-      const { answers, result } = await Promise.race(active.values())
+      const { source, result } = await Promise.race(active.values())
       // Set again at the end of the map: the next race prefers the others.
-      active.delete(answers)
+      active.delete(source)
       if (result.done === true) continue
-      advance(answers)
+      advance(source)
       yield result.value
     }
   } finally {
-    for (const answers of active.keys()) void answers.return(undefined)
+    for (const source of active.keys()) source.return(undefined).catch(() => undefined)
   }
 }
 
-async function* answersOf(libp2p: Libp2p, to: QueryPeer, request: QueryRequest, options: QueryOptions): Answers {
+async function* answersOf<Peer extends QueryPeer>(
+  to: Peer,
+  ask: (peer: Peer) => AsyncIterable<unknown>,
+): AsyncGenerator<PeerAnswer> {
   const peerId = to.peer.toString()
   try {
-    for await (const data of query(libp2p, to.peer, request, options)) yield { peerId, name: to.name, data }
+    for await (const data of ask(to)) yield { peerId, name: to.name, data }
   } catch (error) {
     const document = { code: codeOf(error), message: messageOf(error) }
     const hint = error instanceof CodedError ? error.hint : undefined

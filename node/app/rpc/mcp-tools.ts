@@ -7,6 +7,9 @@ const USUAL: Readonly<Record<string, string>> = {
   doctor: 'Runs the health checks of the node. Each finding that is not ok comes with its remedy.',
   members: 'Lists the members of the cell with their roles, and says which of them vote.',
   peers: 'Lists the nodes to which this node is connected.',
+  query:
+    'Asks nodes of the mesh. The topic (what) host gives disk, memory and load, doctor what is wrong, and block who holds a CID. Set all, role, label or peers to choose nodes, and where to filter rows. A node that does not answer is a row with an error.',
+  'query.topics': 'Lists the topics of query, and the fields that its where, columns and sort accept.',
   search:
     'Finds files, names, glyphs and journal events from a question or words. Each hit has a snippet and an address; cat reads those that begin with a CID or @.',
   ls: 'Lists a stored directory. The path is a CID, CID/sub/path or @NAME.',

@@ -87,7 +87,7 @@ export type {
   PinningContentOperations,
   PinOperations,
 } from '../../files/pins/types.ts'
-export type { QueryParams, QueryRow, QueryTarget, QueryTopic } from '../../ops/query/routes.ts'
+export type { QueryFilter, QueryParams, QueryRow, QueryTarget, QueryTopic } from '../../ops/query/routes.ts'
 export type { NodeDocument, ReadinessDocument, StatusDocument, VersionDocument } from '../../ops/status/schemas.ts'
 
 /**
@@ -114,10 +114,10 @@ export function createOperations(
     peers: () => peersOf(parts),
     ping: (peer, count, signal) => ping(network, meant(peer), { count, signal }),
     connect: (address, signal) => connectTo(parts, meant(address), signal),
-    query(what, given, signal, params = {}) {
+    query(what, given, signal, params = {}, filter = {}) {
       const peer = 'peer' in given ? meant(given.peer) : undefined
       const target = peer === undefined ? given : peer === membership.self.peerId ? { local: true as const } : { peer }
-      return askMesh(operations, parts, { what, target, signal, params })
+      return askMesh(operations, parts, { ...filter, what, target, signal, params })
     },
     async *answersOf(topic, params = {}, asker = { signal: new AbortController().signal }) {
       await wakeForQuery?.(topic)

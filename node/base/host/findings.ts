@@ -1,5 +1,8 @@
 import { z } from 'zod'
 
+/** With less free disk space, the node may soon be unable to write. */
+export const LEAST_FREE_BYTES = 1_073_741_824
+
 export const finding = z
   .object({
     check: z.string(),

@@ -12,8 +12,12 @@ export interface PeerValue {
   list(): PeerValue[]
 }
 
-/** A column of the table that `kairos query` prints. The last column may have the width 0. */
-export type QueryColumn = readonly [title: string, width: number, show: (row: PeerValue) => string]
+/**
+ * A column of the table that `kairos query` prints, and a field for conditions. The last column may have the width 0.
+ * The value is given by a function, or by a path such as `disk.freeBytes`. A path that ends in `Bytes`, `Seconds` or
+ * `Percent` is shown and compared in that unit.
+ */
+export type QueryColumn = readonly [title: string, width: number, value: string | ((row: PeerValue) => string)]
 
 /** A topic of `kairos query`. Its name has up to 32 lower-case letters and hyphens. */
 export interface QueryDeclaration {
@@ -22,6 +26,10 @@ export interface QueryDeclaration {
   columns: readonly QueryColumn[]
   /** What a limited member needs to ask for the topic. Without it, they are all refused. */
   need?: Need
+  /** Further fields, which the table shows only on request. */
+  moreColumns?: readonly QueryColumn[]
+  /** For a topic with pages: the key of a row whose value, given as `after`, continues after that row. */
+  cursor?: string
   /** Whom a question to all reaches in a large mesh, for a topic that is asked too often to dial every light node. */
   inLargeMesh?: 'connected' | 'known'
 }

@@ -4,8 +4,9 @@ export const QUERIES: Record<string, QueryDeclaration> = {
   names: {
     need: ['name.read'],
     params: ['limit', 'after'],
+    cursor: 'name',
     columns: [
-      ['NAME', 24, (name) => name.at('name').text()],
+      ['NAME', 24, 'name'],
       ['CID', 60, (name) => name.at('cid').text()],
       ['SINCE', 0, (name) => name.at('time').text()],
     ],

@@ -7,9 +7,10 @@ export const QUERIES: Record<string, QueryDeclaration> = {
   pins: {
     need: ['pin.read'],
     params: ['cid', 'limit', 'after'],
+    cursor: 'cid',
     columns: [
       ['CID', 60, (pin) => pin.at('cid').text()],
-      ['NAME', 20, (pin) => pin.at('name').text()],
+      ['NAME', 20, 'name'],
       ['STATUS', 22, (pin) => copy(pin).at('status').text()],
       ['SINCE', 25, (pin) => copy(pin).at('since').text()],
       ['PROVEN', 25, (pin) => copy(pin).at('proven').text()],

@@ -14,6 +14,7 @@ import { gossipService } from './gossip/gossip.ts'
 import { baseServices, libp2pOptions } from './libp2p-options.ts'
 import { gateDht, gateGossip, streamGate } from './patches/limit-gates.ts'
 import { reusePeerIds } from './patches/libp2p.ts'
+import { PeerTraffic } from './peers/peer-traffic.ts'
 import type { OwnAddresses } from './reach/own-addresses.ts'
 import { relayServer, relayTransport } from './patches/relay.ts'
 import type { SocketHooks } from './patches/tcp.ts'
@@ -28,7 +29,13 @@ export interface Parts {
   score(peerId: string): number
 }
 
-export type MeshLibp2p = Libp2p<{ pubsub: GossipSub; dht: KadDHT; identify: Identify; relay?: CircuitRelayService }>
+export type MeshLibp2p = Libp2p<{
+  pubsub: GossipSub
+  dht: KadDHT
+  identify: Identify
+  relay?: CircuitRelayService
+  traffic: PeerTraffic
+}>
 
 /** Builds libp2p for a role: what the role does not use is not imported. */
 export async function assembleLibp2p(
@@ -57,6 +64,7 @@ export async function assembleLibp2p(
     peerDiscovery: config.mdns ? [await mdnsDiscovery(membership.meshId)] : [],
     services: {
       limits: streamGate(membership),
+      traffic: () => new PeerTraffic(),
       ...baseServices(),
       pubsub: gossipService({
         topics: init.topics,
@@ -73,6 +81,7 @@ export async function assembleLibp2p(
   gateGossip(libp2p.services.pubsub, membership)
   gateDht(libp2p.services.dht, membership)
   parts.own.attach(libp2p)
+  libp2p.services.traffic.attach(libp2p)
   reusePeerIds(libp2p)
   return { libp2p, datastore, addressBook: cacheAddressBook(libp2p.peerStore) }
 }

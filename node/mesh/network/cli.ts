@@ -5,8 +5,9 @@ import type { Io } from '../../base/cli/io.ts'
 import { examples, type Register } from '../../base/cli/program.ts'
 import { routeFlags, routeVerb } from '../../base/cli/route-verb.ts'
 import { narrowTable } from '../../base/cli/narrow.ts'
-import { humanDuration, printable } from '../../base/cli/text.ts'
+import { humanDuration, humanSize, printable } from '../../base/cli/text.ts'
 import { EXIT } from '../../base/host/error-kinds.ts'
+import { machineTime } from '../../base/host/wall-clock.ts'
 import { MAX_LISTED_PEERS, peerSumsText } from './peers/peer-pages.ts'
 import { connectPeer, listPeers, pingPeer } from './routes.ts'
 import type { PeerRow, PingRow } from './schemas.ts'
@@ -62,9 +63,24 @@ function registerPing(peers: Command, io: Io): void {
   examples(command, `kairos peer ping ${PEER} -n 2`)
 }
 
-const HEADER = ['PEER', 'NAME', 'ROLE', 'CELL', 'VERSION', 'LINK', 'RTT ms', 'SCORE', 'REPORT', 'KIND', 'REACH']
+const HEADER = [
+  'PEER',
+  'NAME',
+  'ROLE',
+  'CELL',
+  'VERSION',
+  'LINK',
+  'RTT ms',
+  'SCORE',
+  'REPORT',
+  'KIND',
+  'REACH',
+  'IN',
+  'OUT',
+  'SEEN',
+]
 
-const NARROW = { ids: ['PEER'], drop: ['VERSION', 'SCORE', 'REPORT', 'PEER', 'RTT ms', 'REACH'] }
+const NARROW = { ids: ['PEER'], drop: ['VERSION', 'SCORE', 'REPORT', 'PEER', 'REACH', 'RTT ms', 'KIND'] }
 
 function peersText(peers: PeerRow[], width: number | undefined): string {
   const limits = peers.flatMap(({ name, allow }) =>
@@ -88,7 +104,14 @@ function columns(peer: PeerRow): string[] {
     // A node of an older release reports neither the link nor the reachability.
     peer.link ?? '-',
     peer.connected ? (peer.reachability ?? 'unknown') : '-',
+    ...[peer.receivedBytes, peer.sentBytes].map((bytes) => (bytes === undefined ? '-' : humanSize(bytes))),
+    seenText(peer),
   ]
+}
+
+function seenText({ connected, lastSeen }: PeerRow): string {
+  if (connected) return 'now'
+  return lastSeen ? `${humanDuration((machineTime() - Date.parse(lastSeen)) / 1000)} ago` : '-'
 }
 
 function pingText({ peerId, sequence, roundTripMs, error }: PingRow): string {

@@ -374,7 +374,7 @@ class MeshNetwork implements Network {
 
   peers({ role, cell }: { role?: string; cell?: string } = {}): Promise<NetworkPeer[]> {
     return listPeers({
-      libp2p: this.libp2p,
+      ...this.#made,
       members: () =>
         this.#members().filter((one) => one.role === (role ?? one.role) && one.cell === (cell ?? one.cell)),
       status: (peerId) => this.#status.latest(peerId),

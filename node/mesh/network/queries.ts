@@ -4,11 +4,20 @@ export const QUERIES: Record<string, QueryDeclaration> = {
   peers: {
     need: ['status.read'],
     columns: [
-      ['PEER', 53, (peer) => peer.at('peerId').text()],
-      ['ITS NAME', 12, (peer) => peer.at('name').text()],
+      ['PEER', 53, 'peerId'],
+      ['ITS NAME', 12, 'name'],
       ['ROLE', 8, (peer) => peer.at('role').text()],
       ['CELL', 10, (peer) => peer.at('cell').text()],
       ['CONNECTED', 10, (peer) => peer.at('connected').flag('yes', 'no')],
+    ],
+    moreColumns: [
+      ['VERSION', 9, 'version'],
+      ['LINK', 8, 'link'],
+      ['RTT', 8, 'roundTripMs'],
+      ['SCORE', 7, 'score'],
+      ['RECEIVED', 10, 'receivedBytes'],
+      ['SENT', 10, 'sentBytes'],
+      ['LAST SEEN', 25, 'lastSeen'],
     ],
   },
 }

@@ -34,6 +34,13 @@ export const peerRow = z
     addresses: z.array(z.string()),
     roundTripMs: z.number().nullable(),
     score: z.number(),
+    receivedBytes: count.exactOptional().describe('From this peer, since the node started'),
+    sentBytes: count.exactOptional().describe('To this peer, since the node started'),
+    lastSeen: z
+      .string()
+      .nullable()
+      .exactOptional()
+      .describe('When the node last heard from it; null if that is not known'),
     reportAgeSeconds: z.number().nullable().describe('Since its last phase report; null when there was none'),
   })
   .meta({ id: 'PeerRow' })

@@ -1,102 +1,147 @@
-import { MAX_NODES, queryMesh, type QueryRow } from './routes.ts'
+import { MAX_NODES, queryMesh } from './routes.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { sleep } from '../../../protocols/shared/pause.ts'
 import { createClient, type Client } from '../../base/cli/client.ts'
 import { widthOf, type Io } from '../../base/cli/io.ts'
-import { examples, longFlag, type Register } from '../../base/cli/program.ts'
+import { durationArgument, examples, longFlag, repeatedArgument, type Register } from '../../base/cli/program.ts'
 import { routeFlags } from '../../base/cli/route-verb.ts'
 import type { GivenParams } from '../../base/http/route.ts'
 import { isNamed } from '../../../protocols/shared/content-path.ts'
 import { getName } from '../../files/names/index.ts'
 import { contentMeant } from '../../files/pins/index.ts'
-import { queryHeader, queryLine } from './rows.ts'
-import { QuerySums } from './sums.ts'
-import { MAX_LISTED_PEERS } from '../../mesh/network/index.ts'
+import { fieldNamed } from './fields.ts'
+import { Report } from './report.ts'
 import { declaredTable } from '../../base/host/catalog.ts'
 
 type Params = GivenParams<typeof queryMesh>
 
+interface Flags {
+  peer?: string[]
+  sum?: true
+  watch?: true
+  every: number
+}
+
 const FLAGS = {
   peer: { value: 'id' },
   cell: { value: 'name' },
+  role: { value: 'roles' },
+  label: { value: 'key=value' },
+  where: { value: 'condition' },
+  columns: { value: 'fields' },
+  sort: { value: 'fields' },
   from: { value: 'height' },
   after: { value: 'cursor' },
   afterNode: { value: 'cursor' },
 }
+/** The values of these flags may contain commas. */
+const REPEATED = ['--peer', '--label', '--where']
+const CLEAR_SCREEN = '\u001b[H\u001b[2J'
 
 export const register: Register = (program, io) => {
   const command = program
     .command('query')
     .description('query members of the mesh; a member that does not answer is listed with its error')
-    .option('--sum', 'ask all members, sum their answers by cell, and name those that fail or differ')
+  const typedRoute = { ...queryMesh, params: queryMesh.params.omit({ peers: true, asText: true }) }
+  const paramsOf = routeFlags(command, typedRoute, { arguments: ['what', 'cid'], flags: FLAGS })
+  for (const option of command.options) if (REPEATED.includes(option.long!)) option.argParser(repeatedArgument)
+  command
+    .option('--sum', 'sum the answers by cell, and name the nodes that fail, differ or are in a bad state')
+    .option('--watch', 'ask again and again until interrupted')
+    .option('--every <duration>', 'the pause between two rounds of --watch, by default 2s', durationArgument)
   longFlag(command, io)
-  const paramsOf = routeFlags(command, queryMesh, { arguments: ['what', 'cid'], flags: FLAGS })
   command.action(async (...given: unknown[]) => {
     const client = createClient(io)
-    const typed = paramsOf(given)
-    refuseForeign(typed, command.opts().sum === true)
-    const cid = typed.cid === undefined ? undefined : await cidMeant(client, typed.cid)
-    const params = { ...typed, cid }
-    if (command.opts().sum !== true) return printRows(io, params, client.rows(queryMesh, params))
-    const sums = new QuerySums(params.what)
-    // Only the rows of a page name their cells.
-    for await (const row of client.rows(queryMesh, { nodes: MAX_NODES, ...params })) sums.add(row)
-    await io.document(sums.document(), (width) => sums.text(width))
+    const flags = { every: 2, ...command.opts() } as Flags
+    const typed = withPeers(paramsOf(given), flags)
+    refuseForeign(typed, flags)
+    const params = { ...typed, cid: typed.cid === undefined ? undefined : await cidMeant(client, typed) }
+    const ask = (to: Io): Promise<void> => askOnce(to, client, params, flags)
+    await (flags.watch ? repeat(io, flags.every, ask) : ask(io))
   })
   examples(
     command,
     'kairos query status --all',
     'kairos query status --cell alpha',
     'kairos query status --sum',
-    'kairos query status --all --nodes 50',
+    'kairos query status --all --where ready=no --strict',
+    'kairos query host --role full --sort free --columns free,disk,load',
+    'kairos query doctor --all',
+    'kairos query pins --all --where status=pin_error',
     'kairos query coherence --all --json',
-    'kairos query pins --all --limit 10',
-    'kairos query epochs --all --json',
   )
 }
 
-/** A table of the whole mesh ends after some nodes, and sums of all nodes follow it. JSON always has every row. */
-async function printRows(io: Io, { what, cell, nodes }: Params, rows: AsyncIterable<QueryRow>): Promise<void> {
-  const sums = io.flags.json || (cell ?? nodes) !== undefined ? undefined : new QuerySums(what)
-  let header = io.flags.json ? '' : `${queryHeader(what, widthOf(io))}\n`
-  // A query that is refused has no table.
-  const head = async () => {
-    if (header !== '') await io.write(header)
-    header = ''
-  }
-  let isSummed = false
-  for await (const row of rows) {
-    await head()
-    sums?.add(row)
-    if (isSummed) continue
-    isSummed = sums !== undefined && sums.nodes > MAX_LISTED_PEERS + 1
-    if (isSummed) io.note('The remaining nodes are not listed. The sums of all nodes follow.')
-    else await io.row(row, (width) => queryLine(what, row, width))
-  }
-  await head()
-  if (isSummed) await io.write(`\n${sums!.text(widthOf(io))}\n`)
+/** One name alone is dialled directly. Anything else chooses among the members. */
+function withPeers({ peer: _peer, ...params }: Params, { peer, sum }: Flags): Params {
+  if (peer === undefined) return params
+  const isAlone = peer.length === 1 && (sum ?? params.cell ?? params.nodes ?? params.afterNode) === undefined
+  return isAlone ? { ...params, peer: peer[0] } : { ...params, peers: peer }
 }
 
-/** Resolves names locally, because other nodes may not know them. */
-async function cidMeant(client: Client, text: string): Promise<string> {
-  const path = await contentMeant(client, text)
-  return isNamed(path) ? (await client.ask(getName, { name: path })).cid : path
+async function askOnce(io: Io, client: Client, params: Params, flags: Flags): Promise<void> {
+  const { what, columns, limit, after, where } = params
+  if (flags.sum) {
+    const isPaged = declaredTable('queries')[what]?.cursor !== undefined
+    // Only the rows of a page name their cells.
+    const whole = { nodes: MAX_NODES, ...(isPaged && (limit ?? after) === undefined && { allRows: true }), ...params }
+    return new Report(io, whole).printSums(client.rows(queryMesh, whole))
+  }
+  const fields = columns?.map((name) => fieldNamed(what, name))
+  const report = new Report(io, params)
+  await report.printRows(client.rows(queryMesh, { ...params, columns: io.flags.json ? columns : undefined }), fields)
+  if (!report.isEmpty || flags.watch) return
+  const { all, cell, role, label, nodes, afterNode } = params
+  const isLocal = (flags.peer ?? all ?? cell ?? role ?? label ?? nodes ?? afterNode) === undefined
+  if (what === 'block' && where === undefined) io.note('None of the asked nodes holds the block.')
+  else if (isLocal && what !== 'block' && where) io.note('No row of this node matches; --all asks the whole mesh.')
+  else if (where ?? role ?? label) io.note('Nothing matches.')
 }
 
-function refuseForeign(params: Params, isSummed: boolean): void {
-  const { what, peer, all, cell, nodes, afterNode, cid, history, limit, after, from } = params
-  const wide = { '--all': all, '--cell': cell, '--nodes': nodes, '--after-node': afterNode, '--sum': isSummed }
-  const flag = Object.entries(wide).find(([, value]) => value)?.[0]
-  if (flag !== undefined && peer !== undefined)
-    throw new CodedError('E_USAGE', `${flag} and --peer do not go together`, {
-      hint: 'ask one member, or the whole mesh',
-    })
+/** A terminal shows each round in place once it is complete. Elsewhere the rounds follow each other. */
+async function repeat(io: Io, everySeconds: number, ask: (io: Io) => Promise<void>): Promise<never> {
+  const isInPlace = io.stdout.isTTY === true && !io.flags.json
+  for (;;) {
+    let screen = ''
+    const write = async (text: string | Uint8Array): Promise<void> => void (screen += `${text}`.replace(/\n?$/, '\n'))
+    const print: Io['row'] = (_value, text) => write(text(widthOf(io)))
+    const buffer: Io = Object.assign(Object.create(io), { write, row: print, document: print, stderr: { write } })
+    try {
+      // Each sum takes one line of JSON, as any other stream does.
+      await ask(isInPlace ? buffer : Object.assign(Object.create(io), { document: io.row }))
+    } finally {
+      if (screen !== '' && !io.signal.aborted) await io.write(`${CLEAR_SCREEN}${screen}`)
+    }
+    await sleep(everySeconds * 1000, io.signal)
+  }
+}
+
+/** Resolves names locally, because other nodes may not know them. The node itself resolves the path to a block. */
+async function cidMeant(client: Client, { what, cid = '' }: Params): Promise<string> {
+  const path = await contentMeant(client, cid)
+  return isNamed(path) && what !== 'block' ? (await client.ask(getName, { name: path })).cid : path
+}
+
+function refuseForeign(params: Params, { peer, sum }: Flags): void {
+  const { what, all, cid, history, limit, after, from, allRows, columns, sort } = params
+  if (all && peer) throw usage('--all and --peer do not go together', 'ask some members, or the whole mesh')
+  if (sum && (columns ?? sort)) throw usage('a sum has no --columns and no --sort', 'leave out --sum to get a table')
+  if (allRows && limit) throw usage('--all-rows and --limit do not go together', 'ask for all rows, or for one page')
+  if (what === 'block' && cid === undefined) throw usage('the topic block needs a CID', 'kairos query block CID[/path]')
   const given = { 'a CID': cid, '--history': history, '--limit': limit, '--after': after, '--from': from }
-  const own = (declaredTable('queries')[what]?.params ?? []).map((name) => (name === 'cid' ? 'a CID' : `--${name}`))
-  const foreign = Object.entries(given).find(([name, value]) => value !== undefined && !own.includes(name))
+  const { params: names = [], cursor } = declaredTable('queries')[what] ?? {}
+  const own = [...names.map((name) => (name === 'cid' ? 'a CID' : `--${name}`)), ...(cursor ? ['--all-rows'] : [])]
+  const foreign = Object.entries({ ...given, '--all-rows': allRows }).find(
+    ([name, value]) => value !== undefined && !own.includes(name),
+  )
   if (foreign === undefined) return
   const hint =
     own.length === 0
-      ? `${what} takes only the flags that choose members, such as --peer, --all, --cell and --nodes`
+      ? `${what} takes only the flags that choose members and rows, such as --peer, --all, --cell and --where`
       : `with ${what} go ${own.join(', ')}`
-  throw new CodedError('E_USAGE', `${foreign[0]} says nothing about ${what}`, { hint })
+  throw usage(`${foreign[0]} says nothing about ${what}`, hint)
+}
+
+function usage(message: string, hint: string): CodedError {
+  return new CodedError('E_USAGE', message, { hint })
 }

@@ -1,4 +1,4 @@
 import type { Endpoint } from '../../base/http/route.ts'
 
 /** The address of `queryMesh`. Other features cannot import the route, because its schema needs the table of features. */
-export const QUERY = { method: 'GET', path: '/api/v1/query', accepts: [] } satisfies Endpoint
+export const QUERY = { method: 'GET', path: '/api/v1/query', accepts: [], repeatsLists: true } satisfies Endpoint

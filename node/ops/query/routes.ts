@@ -1,11 +1,17 @@
 import { z } from 'zod'
 import { defineRoute } from '../../base/http/route.ts'
-import { errorDocument } from '../../base/http/shapes.ts'
+import { errorDocument, nothing } from '../../base/http/shapes.ts'
+import { roleSchema } from '../../../protocols/admission/names.ts'
+import { MAX_CONDITIONS, MAX_LABELS } from './conditions.ts'
 import { QUERY } from './endpoint.ts'
 import { declaredTable } from '../../base/host/catalog.ts'
 import type { Asker, QueryAnswer } from '../../base/host/query-topic.ts'
 
 export const MAX_NODES = 1_000_000
+/** The rows of one node in a page, unless `limit` is given. */
+export const USUAL_ROWS = 100
+
+const texts = (most: number) => z.array(z.string().min(1).max(200)).min(1).max(most).exactOptional()
 
 const queryRow = z
   .object({
@@ -22,7 +28,7 @@ export type QueryRow = z.output<typeof queryRow>
 /** The parameters of a topic. */
 const topicParams = {
   history: z.number().int().min(1).max(100).exactOptional().describe('For coherence: the number of past points'),
-  cid: z.string().min(1).max(256).exactOptional().describe('For pins: only this pin. For outside: the block'),
+  cid: z.string().min(1).max(256).exactOptional().describe('For pins: only this pin. For block and outside: the block'),
   after: z
     .string()
     .min(1)
@@ -53,29 +59,76 @@ export interface QueryPage {
   /** `next` of the previous page. */
   after?: string | undefined
 }
-export type QueryTarget = { peer: string } | { all: true; cell?: string; page?: QueryPage } | { local: true }
+/** With `all`, the other fields narrow the members down. `peers` holds names, peer ids and patterns. */
+export type QueryTarget =
+  | { peer: string }
+  | { all: true; cell?: string; page?: QueryPage; peers?: readonly string[]; roles?: readonly string[] }
+  | { local: true }
+export interface QueryFilter {
+  /** Conditions such as `ready=no`, all of which a row must meet. */
+  where?: readonly string[] | undefined
+  /** Labels such as `region=eu`, all of which a member must have. They apply to a target with `all`. */
+  labels?: readonly string[] | undefined
+  /** Reads all pages of each node. */
+  allRows?: boolean | undefined
+}
 /** A topic that a feature declares in its `queries`. */
 export type QueryTopic = string
 
 export const queryMesh = defineRoute({
   ...QUERY,
   policy: 'read',
-  summary: 'Asks this node, one peer, or the whole mesh; a peer that does not answer is a row with its error.',
+  summary: 'Asks this node, chosen peers, or the whole mesh; a peer that does not answer is a row with its error.',
   params: z.strictObject({
     what: z.enum(Object.keys(declaredTable('queries'))),
-    peer: z.string().min(1).max(128).exactOptional().describe('Peer id or name; this node by default'),
+    peer: z
+      .string()
+      .min(1)
+      .max(128)
+      .exactOptional()
+      .describe('Peer id, name or pattern such as web-*; this node by default'),
+    peers: texts(64).describe('Several peer ids, names or patterns'),
     all: z.boolean().default(false).describe('The whole mesh'),
     cell: z.string().min(1).max(128).exactOptional().describe('All members of this cell'),
+    role: z.array(roleSchema).min(1).max(4).exactOptional().describe('The members with one of these roles'),
+    label: texts(MAX_LABELS).describe('The members with this label, as KEY=VALUE; all labels must match'),
+    where: texts(MAX_CONDITIONS).describe(
+      'Only the rows that meet this: a field, one of = != < <= > >= ~ (contains) !~, and a value, such as free<10GiB',
+    ),
+    columns: texts(32).describe('Only these fields of each row'),
+    sort: texts(8).describe('Order the rows by these fields; a - before a field reverses its order'),
+    asText: z.boolean().exactOptional().describe('Give the fields as the table shows them, such as 1.5 GiB'),
+    strict: z.boolean().exactOptional().describe('Fail after the last row if a node gave no answer'),
     nodes: z.number().int().min(1).max(MAX_NODES).exactOptional().describe('Ask one page of this many members'),
     afterNode: z.string().min(1).max(300).exactOptional().describe('`next` of the previous page of members'),
     ...topicParams,
+    allRows: z.boolean().exactOptional().describe('For pins and names: all rows of each node instead of one page'),
   }),
   answers: { rows: queryRow },
 })
 
+export const listQueryTopics = defineRoute({
+  method: 'GET',
+  path: '/api/v1/query/topics',
+  policy: 'read',
+  summary: 'Lists the topics of a query, with their parameters and the fields for conditions, columns and sorting.',
+  params: nothing,
+  answers: {
+    document: z.object({
+      topics: z.array(z.object({ name: z.string(), params: z.array(z.string()), fields: z.array(z.string()) })),
+    }),
+  },
+})
+
 declare module '../../base/host/node-context.ts' {
   interface Operations {
-    query(what: QueryTopic, target: QueryTarget, signal: AbortSignal, params?: QueryParams): AsyncIterable<QueryRow>
+    query(
+      what: QueryTopic,
+      target: QueryTarget,
+      signal: AbortSignal,
+      params?: QueryParams,
+      filter?: QueryFilter,
+    ): AsyncIterable<QueryRow>
     /** This node's answer to a query. It is empty if this node's role does not run the topic's feature. */
     answersOf(topic: string, params?: Parameters<QueryAnswer>[0], asker?: Asker): AsyncIterable<unknown>
   }

@@ -1,37 +1,84 @@
-import { createQueryHandler } from '../../../protocols/query/index.ts'
+import { createQueryHandler, type QueryRequest } from '../../../protocols/query/index.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import { NOBODY, requireRight } from '../../base/host/member-limit.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import type { ParamsOf } from '../../base/http/route.ts'
 import { serve } from '../../base/http/serve.ts'
-import { queryMesh, type QueryTarget } from './routes.ts'
+import { createAnswers } from './answers.ts'
+import { parseConditions, parseLabels } from './conditions.ts'
+import { fieldsOf } from './fields.ts'
+import { present } from './present.ts'
+import { listQueryTopics, queryMesh, type QueryRow, type QueryTarget } from './routes.ts'
+import { answerSelection, SELECT, selectionIn } from './select.ts'
 import { declaredTable } from '../../base/host/catalog.ts'
 
+type Params = ParamsOf<typeof queryMesh>
+
 /** Sends the queries of local callers to other members, and answers those members' queries. */
-export function create(node: Pick<NodeContext, 'membership' | 'network' | 'operations' | 'log'>): RunningFeature {
-  const { operations } = node
+export function create(node: NodeContext): RunningFeature {
+  const declared = declaredTable('queries')
   const protocol = createQueryHandler({
     libp2p: node.network.libp2p,
-    topics: Object.keys(declaredTable('queries')),
-    serve(what, params, signal, peer) {
-      requireRight(node.membership.limitOf(peer), declaredTable('queries')[what]?.need ?? NOBODY)
-      return operations.answersOf(what, params, { peer, signal })
+    topics: [...Object.keys(declared), SELECT],
+    async *serve(what, params, signal, peer) {
+      const source = (asked: QueryRequest) => node.operations.answersOf(asked.what, asked.params, { peer, signal })
+      const selection = what === SELECT ? selectionIn(params) : undefined
+      requireRight(node.membership.limitOf(peer), declared[selection?.what ?? what]?.need ?? NOBODY)
+      yield* selection === undefined ? source({ what, params }) : answerSelection(node, source, selection)
     },
     log: node.log.forComponent('kairos:query'),
   })
   return {
     start: () => protocol.start(),
     stop: () => protocol.stop(),
+    answers: createAnswers(node),
     handlers: [
-      serve(queryMesh, ({ params: { what, peer, all, cell, nodes, afterNode: after, ...params }, signal }) => {
-        const page = (nodes ?? after) === undefined ? undefined : { nodes, after }
-        const isWide = all || cell !== undefined || (page !== undefined && peer === undefined)
-        const target = isWide ? { all: true as const, ...(cell && { cell }), ...(page && { page }) } : targetOf(peer)
-        return operations.query(what, target, signal, params)
+      serve(queryMesh, ({ params, signal }) => {
+        // A mistake is refused here, instead of by every node.
+        parseConditions(params.what, params.where ?? [])
+        parseLabels(params.label ?? [])
+        return present(params.what, params, () => ask(node, params, signal))
       }),
+      serve(listQueryTopics, () => ({
+        topics: Object.entries(declared).map(([name, { params = [] }]) => ({
+          name,
+          params: [...params],
+          fields: fieldsOf(name).map((field) => field.name),
+        })),
+      })),
     ],
   }
 }
 
-function targetOf(peer: string | undefined): QueryTarget {
-  return peer === undefined ? { local: true } : { peer }
+async function* ask(
+  { operations, content }: NodeContext,
+  given: Params,
+  signal: AbortSignal,
+): AsyncGenerator<QueryRow> {
+  const { what, where, label, allRows, history, after, from, limit } = given
+  let { cid } = given
+  if (what === 'block') {
+    if (cid === undefined)
+      throw new CodedError('E_PARAMETER', 'the topic block needs a CID', { hint: 'kairos query block CID[/path]' })
+    cid = (await content.resolve(cid, signal)).toString()
+  }
+  const entries = Object.entries({ history, cid, after, from, limit }).filter(([, value]) => value !== undefined)
+  const filter = { where, labels: label, allRows }
+  yield* operations.query(what, targetOf(given), signal, Object.fromEntries(entries) as Record<string, string>, filter)
+}
+
+function targetOf({ what, peer, peers, role, label, all, cell, nodes, afterNode: after }: Params): QueryTarget {
+  const page = (nodes ?? after) === undefined ? undefined : { nodes, after }
+  const hasChoice = (peers ?? role ?? label) !== undefined || /[*?]/.test(peer ?? '')
+  const isToAll = peer === undefined && (page !== undefined || what === 'block')
+  if (!hasChoice && !isToAll && !all && cell === undefined) return peer === undefined ? { local: true } : { peer }
+  const named = hasChoice && peer !== undefined ? [peer, ...(peers ?? [])] : peers
+  return {
+    all: true,
+    ...(cell && { cell }),
+    ...(page && { page }),
+    ...(named && { peers: named }),
+    ...(role && { roles: role }),
+  }
 }

@@ -1,11 +1,13 @@
 import type { Libp2p } from '@libp2p/interface'
-import { queryAll, type QueryRequest } from '../../../protocols/query/index.ts'
+import { interleave } from '../../../protocols/query/index.ts'
 import { errorDocument } from '../../base/host/errors.ts'
 import { askForMembers, noteAddresses, peerIdOf, type Introduction } from '../../mesh/network/index.ts'
-import type { QueryPage, QueryRow } from './routes.ts'
+import { MAX_NODES, type QueryPage, type QueryRow } from './routes.ts'
 
 /** The connections to light nodes are closed after this many members, so that a walk cannot use up all connections. */
 const BATCH = 256
+/** Cells are asked side by side, so that a silent member of one does not hold back the rows of the others. */
+const CELLS_AT_ONCE = 4
 /** Twice the signal sites that a cell may have. */
 const MAX_OF_CELL = 4096
 
@@ -15,6 +17,8 @@ export interface WalkInit {
   known: readonly Introduction[]
   /** Returns further members of a cell from one of its full nodes. A small mesh does not need it. */
   membersOf?: ((fullNode: Introduction) => Promise<Introduction[]>) | undefined
+  /** By default every member is asked. */
+  isChosen?(member: Introduction): boolean
   ask(members: readonly Introduction[]): AsyncIterable<QueryRow>
 }
 
@@ -23,22 +27,35 @@ export async function* walk(init: WalkInit, { nodes = Infinity, after = '' }: Qu
   const slash = after.lastIndexOf('/')
   const [afterCell, afterPeer] = [after.slice(0, Math.max(0, slash)), after.slice(slash + 1)]
   const cells = [...Map.groupBy(init.known, ({ cell }) => cell)].sort(([a], [b]) => (a < b ? -1 : 1))
+  if (nodes >= MAX_NODES && after === '') {
+    const batch = Math.floor(BATCH / Math.min(CELLS_AT_ONCE, cells.length))
+    async function* whole([cell, known]: (typeof cells)[number]): AsyncGenerator<QueryRow> {
+      const { members, failures } = await rosterOf(init, known)
+      yield* failures
+      yield* askCell(init, cell, members, batch)
+    }
+    return yield* interleave(cells.map(whole), CELLS_AT_ONCE)
+  }
   let [room, next] = [nodes, after]
   for (const [cell, known] of cells.filter(([name]) => name >= afterCell)) {
     const { members, failures } = room > 0 ? await rosterOf(init, known) : { members: known, failures: [] }
     const left = members.filter(({ peerId }) => cell > afterCell || peerId > afterPeer)
     const asked = left.slice(0, room)
     yield* failures
-    for (let at = 0; at < asked.length; at += BATCH)
-      for await (const row of init.ask(asked.slice(at, at + BATCH))) yield { ...row, cell }
+    yield* askCell(init, cell, asked, BATCH)
     room -= asked.length
     if (asked.length > 0) next = `${cell}/${asked.at(-1)!.peerId}`
     if (asked.length < left.length) return yield { peerId: init.self.peerId, name: init.self.name, next }
   }
 }
 
+async function* askCell({ ask }: WalkInit, cell: string, members: readonly Introduction[], batch: number) {
+  for (let at = 0; at < members.length; at += batch)
+    for await (const row of ask(members.slice(at, at + batch))) yield { ...row, cell }
+}
+
 /** A light node of a large mesh is known only to the full nodes of its cell that it is connected to. */
-async function rosterOf({ self, membersOf }: WalkInit, known: readonly Introduction[]) {
+async function rosterOf({ self, membersOf, isChosen = () => true }: WalkInit, known: readonly Introduction[]) {
   const all = new Map(known.map((member) => [member.peerId, member]))
   const failures: QueryRow[] = []
   const askOne = async (fullNode: Introduction): Promise<void> => {
@@ -61,7 +78,7 @@ async function rosterOf({ self, membersOf }: WalkInit, known: readonly Introduct
     }
   }
   await Promise.all(known.filter(({ role, peerId }) => role === 'full' && peerId !== self.peerId).map(askOne))
-  return { members: [...all.values()].sort((a, b) => (a.peerId < b.peerId ? -1 : 1)), failures }
+  return { members: [...all.values()].filter(isChosen).sort((a, b) => (a.peerId < b.peerId ? -1 : 1)), failures }
 }
 
 export function membersThrough(libp2p: Libp2p, signal: AbortSignal): NonNullable<WalkInit['membersOf']> {
@@ -73,14 +90,13 @@ export function membersThrough(libp2p: Libp2p, signal: AbortSignal): NonNullable
 export async function* visit(
   libp2p: Libp2p,
   members: readonly Introduction[],
-  request: QueryRequest,
-  signal: AbortSignal,
+  ask: WalkInit['ask'],
 ): AsyncGenerator<QueryRow> {
   const asked = members.map((member) => ({ ...member, peer: peerIdOf(member.peerId) }))
   const away = asked.filter(({ peer }) => libp2p.getConnections(peer).length === 0)
   await Promise.allSettled(away.map((member) => noteAddresses(libp2p, member)))
   try {
-    yield* queryAll(libp2p, asked, request, { signal })
+    yield* ask(members)
   } finally {
     await Promise.allSettled(away.filter(({ role }) => role === 'light').map(({ peer }) => libp2p.hangUp(peer)))
   }

@@ -7,7 +7,7 @@ import { CodedError } from '../../../protocols/shared/errors.ts'
 import {
   createQueryHandler,
   query,
-  queryAll,
+  queryEach,
   QUERY_PROTOCOL,
   type QueryHandler,
   type QueryHandlerInit,
@@ -241,7 +241,9 @@ describe('/kairos/query/1.0.0', () => {
       { peer: answerer.peerId, name: 'here' },
       { peer: gone.peerId, name: 'gone' },
     ]
-    const rows = await collectAll(queryAll(asker, peers, STATUS, { signal, timeoutMs: 5000 }))
+    const rows = await collectAll(
+      queryEach(peers, ({ peer }) => query(asker, peer, STATUS, { signal, timeoutMs: 5000 })),
+    )
     const of = (name: string): unknown[] => rows.filter((row) => row.name === name)
     expect(of('here')).to.deep.equal(
       ['a', 'b'].map((data) => ({ peerId: answerer.peerId.toString(), name: 'here', data })),

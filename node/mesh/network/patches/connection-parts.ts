@@ -4,9 +4,17 @@ import { Uint8ArrayList } from 'uint8arraylist'
 
 type Send = (data: Uint8ArrayList) => { sentBytes: number; canSendMore: boolean }
 
+type Sized = { byteLength: number }
+
 /** The internals of a libp2p connection, which its types do not expose. */
 interface Parts {
-  muxer?: { localGoAway?: number; remoteGoAway?: number; ping(): Promise<number> }
+  muxer?: {
+    localGoAway?: number
+    remoteGoAway?: number
+    ping(): Promise<number>
+    onData(data: Sized): void
+    send(data: Sized): boolean
+  }
   maConn?: MessageStream & { sendData: Send; socket?: Socket }
   rtt?: number
 }
@@ -17,6 +25,24 @@ export const partsOf = (connection: Connection): Parts => connection as Parts
 const NORMAL_TERMINATION = 0
 /** libp2p allows its other connections as much when it stops. */
 const CLOSE_MS = 500
+
+/** Reports the bytes that the muxer of a connection receives and sends. */
+export function countTraffic(
+  connection: Connection,
+  count: Record<'received' | 'sent', (bytes: number) => void>,
+): void {
+  const { muxer } = partsOf(connection)
+  if (muxer === undefined) return
+  const { onData, send } = muxer
+  muxer.onData = (data) => {
+    count.received(data.byteLength)
+    onData.call(muxer, data)
+  }
+  muxer.send = (data) => {
+    count.sent(data.byteLength)
+    return send.call(muxer, data)
+  }
+}
 
 /** Whether one end announced that it would close the connection, as a node does when it stops. */
 export function wasClosedInOrder(connection: Connection): boolean {

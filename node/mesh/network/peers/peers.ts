@@ -3,10 +3,13 @@ import { memberId } from '../../../../protocols/shared/peer-id.ts'
 import type { PeerStatus } from '../../../../protocols/status/index.ts'
 import { unlessNotFound } from '../patches/address-book.ts'
 import { isRelayed } from '../addresses/address-range.ts'
+import type { PeerMemory } from './peer-memory.ts'
+import type { PeerTraffic, Traffic } from './peer-traffic.ts'
 import type { Link, ListedMember, NetworkPeer, PeerCounts } from '../types.ts'
 
 export interface PeersInit {
-  libp2p: Libp2p
+  libp2p: Libp2p<{ traffic: PeerTraffic }>
+  memory: Pick<PeerMemory, 'all'>
   members(): ListedMember[]
   status(peerId: string): PeerStatus | undefined
   link(peerId: string): Link | undefined
@@ -22,6 +25,7 @@ export async function listPeers(init: PeersInit): Promise<NetworkPeer[]> {
     others.map(({ peerId }) => libp2p.peerStore.get(memberId(peerId)).catch(unlessNotFound)),
   )
   const score = init.scores()
+  const remembered = new Map(init.memory.all().map(({ peerId, seen }) => [peerId, seen]))
   const open = Map.groupBy(libp2p.getConnections(), ({ remotePeer }) => remotePeer.toString())
   return others.map((member, at) =>
     row(member, {
@@ -30,6 +34,8 @@ export async function listPeers(init: PeersInit): Promise<NetworkPeer[]> {
       score: score(member.peerId),
       connections: open.get(member.peerId) ?? [],
       stored: stored[at],
+      traffic: libp2p.services.traffic.of(member.peerId),
+      rememberedAt: remembered.get(member.peerId),
     }),
   )
 }
@@ -52,10 +58,14 @@ interface Known {
   score: number
   connections: Connection[]
   stored: Peer | undefined
+  traffic: Traffic | undefined
+  /** When the peer was last seen according to the store, which outlasts a restart. */
+  rememberedAt: number | undefined
 }
 
 function row({ peerId, name, role, cell, allow }: ListedMember, known: Known): NetworkPeer {
-  const { status, link, score, connections, stored } = known
+  const { status, link, score, connections, stored, traffic } = known
+  const seenAt = traffic?.heardAt ?? known.rememberedAt
   // A direct connection says more than a relayed one.
   const best = connections.find(({ direct }) => direct) ?? connections[0]
   return {
@@ -73,5 +83,8 @@ function row({ peerId, name, role, cell, allow }: ListedMember, known: Known): N
     addresses: stored?.addresses.map(({ multiaddr }) => multiaddr.toString()) ?? [],
     roundTripMs: best?.rtt ?? null,
     score,
+    receivedBytes: traffic?.receivedBytes ?? 0,
+    sentBytes: traffic?.sentBytes ?? 0,
+    lastSeen: seenAt === undefined ? null : new Date(seenAt).toISOString(),
   }
 }

@@ -8,7 +8,7 @@ import { loadConfig } from '../../../base/config/node-config.ts'
 import { applyConfiguredPaths, resolvePaths, type Paths } from '../../../base/config/paths.ts'
 import type { Config } from '../../../base/config/schema.ts'
 import { checkConfiguredAddresses, requireMembership } from '../../../mesh/membership/index.ts'
-import type { Finding } from '../../../base/host/findings.ts'
+import { LEAST_FREE_BYTES, type Finding } from '../../../base/host/findings.ts'
 import { ensureDirectory, readSecretFile } from '../../../base/storage/files.ts'
 import { peerIdOfKey, sealOf } from '../../../base/sealing/node-key.ts'
 import { lockHolder } from '../../../base/storage/lock.ts'
@@ -17,8 +17,6 @@ import type { Io } from '../../../base/cli/io.ts'
 import { readAccess } from '../../../base/system/access-lists.ts'
 import { IS_WINDOWS } from '../../../base/system/system.ts'
 
-/** Under this the node may soon be unable to write. */
-const LEAST_FREE_BYTES = 1_073_741_824
 const UNKNOWN_ACCESS = 'Windows does not tell who else can read it'
 
 /** What can be seen from outside, then what the node says of itself when it runs. Never throws for what it finds. */

@@ -1,0 +1,115 @@
+// The questions that operators ask first. Other operators and limited members learn no path, and no text of a check.
+import { statfs } from 'node:fs/promises'
+import os from 'node:os'
+import type { PeerId } from '@libp2p/interface'
+import { parseCid } from '../../../protocols/shared/content-path.ts'
+import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
+import { counted, humanSize } from '../../base/cli/text.ts'
+import { bad, good, LEAST_FREE_BYTES, type Finding } from '../../base/host/findings.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import type { QueryAnswer } from '../../base/host/query-topic.ts'
+
+/** The checks read the disk, so questions that follow each other closely share one run. */
+const CHECKS_SHARED_MS = 1000
+/** The names of these checks end in a name that the operator chose. */
+const CHECK_WITH_NAME = /^(certificate|channel|folder|readings|reminder|signal)\b/
+const WITHHELD = 'only the nodes of its own cell are told the details'
+
+type Node = Pick<NodeContext, 'membership' | 'operations' | 'paths' | 'content'>
+
+export function createAnswers(node: Node): Record<string, QueryAnswer> {
+  const startedMs = performance.now()
+  let last: { endedMs: number; findings: Promise<Finding[]> } | undefined
+  const examine = (): Promise<Finding[]> => {
+    if (last !== undefined && performance.now() - last.endedMs < CHECKS_SHARED_MS) return last.findings
+    const run = { endedMs: Infinity, findings: findingsOf(node).finally(() => (run.endedMs = performance.now())) }
+    last = run
+    return run.findings
+  }
+  const answer = (rows: (isOwn: boolean, cid: unknown) => Promise<unknown[]>): QueryAnswer =>
+    async function* ({ cid }, { peer }) {
+      const isOwn = isOfOperator(node, peer)
+      yield* await rows(isOwn, cid).catch((cause: unknown) => {
+        // The message of a failed system call names its path.
+        throw isOwn ? cause : new CodedError(codeOf(cause), `the node could not answer; ${WITHHELD}`, { cause })
+      })
+    }
+  return {
+    host: answer(async () => [await hostOf(node, (performance.now() - startedMs) / 1000)]),
+    doctor: answer(async (isOwn) => doctorRows(await examine(), isOwn)),
+    block: answer((isOwn, cid) => blockRows(node, String(cid), isOwn)),
+  }
+}
+
+function isOfOperator({ membership }: Node, peer: PeerId | undefined): boolean {
+  if (peer === undefined) return true
+  return membership.member(peer)?.cell === membership.self.cell && membership.limitOf(peer) === undefined
+}
+
+function percent(used: number, total: number): number {
+  return total === 0 ? 0 : Math.round((1000 * used) / total) / 10
+}
+
+/** The disk of the blocks. A relay has no such directory. The share is that of `df`, which leaves out reserved space. */
+async function diskOf({ paths }: Node) {
+  const { bsize, blocks, bfree, bavail } = await statfs(paths.blocks).catch(() => statfs(paths.data))
+  const used = blocks - bfree
+  return { totalBytes: blocks * bsize, freeBytes: bavail * bsize, usedPercent: percent(used, used + bavail) }
+}
+
+async function hostOf(node: Node, uptimeSeconds: number) {
+  const { role, cell } = node.membership.self
+  const [disk, { usedBytes, quotaBytes }] = await Promise.all([diskOf(node), node.content.usage()])
+  // A container may have less memory than its machine.
+  const totalBytes = Math.min(os.totalmem(), process.constrainedMemory() || Infinity)
+  const freeBytes = Math.min(totalBytes, process.availableMemory())
+  const rssBytes = process.memoryUsage.rss()
+  const [oneMinute, fiveMinutes, fifteenMinutes] = os.loadavg()
+  return {
+    role,
+    cell,
+    version: node.operations.version().version,
+    uptimeSeconds,
+    disk,
+    store: { usedBytes, quotaBytes, usedPercent: percent(usedBytes, quotaBytes) },
+    memory: { totalBytes, freeBytes, usedPercent: percent(totalBytes - freeBytes, totalBytes), rssBytes },
+    // Windows has no load average, and reports zeros.
+    load: process.platform === 'win32' ? null : { oneMinute, fiveMinutes, fifteenMinutes },
+    system: {
+      name: `${process.platform}/${process.arch}`,
+      release: os.release(),
+      cpus: os.availableParallelism(),
+      uptimeSeconds: os.uptime(),
+    },
+  }
+}
+
+/** `kairos doctor` looks at the disk from outside the node, so that check is added here. */
+async function findingsOf(node: Node): Promise<Finding[]> {
+  const [findings, { freeBytes }] = await Promise.all([node.operations.doctor(), diskOf(node)])
+  const free = `${humanSize(freeBytes)} are free`
+  return [...findings, freeBytes < LEAST_FREE_BYTES ? bad('disk', free, 'make room on the disk') : good('disk', free)]
+}
+
+/** Returns a row for each problem, or one row that says that there is none. */
+export function doctorRows(findings: readonly Finding[], isOwn: boolean): object[] {
+  const problems = findings.filter(({ ok, remedy }) => !ok || remedy !== undefined)
+  if (problems.length === 0) return [{ verdict: 'ok', ...good('all', `${counted(findings.length, 'check')} passed`) }]
+  return problems
+    .sort((a, b) => Number(a.ok) - Number(b.ok))
+    .map((finding) => {
+      const { ok, check } = finding
+      const verdict = ok ? 'warn' : 'bad'
+      if (isOwn) return { verdict, ...finding }
+      const kind = CHECK_WITH_NAME.exec(check) ?? /^[a-z]+( [a-z]+)*(?= |$)/i.exec(check)
+      return { verdict, check: kind?.[0] ?? 'other', ok, message: WITHHELD }
+    })
+}
+
+/** Nothing is fetched. A node that lacks the block has no row, and only its own cell learns what it pins. */
+async function blockRows({ content }: Node, text: string, isOwn: boolean): Promise<object[]> {
+  const cid = parseCid(text)
+  const sizeBytes = (await content.has(cid)) ? await content.sizeOf(cid) : undefined
+  if (sizeBytes === undefined) return []
+  return [{ cid: cid.toString(), sizeBytes, ...(isOwn && { isPinned: await content.local.isPinned(cid) }) }]
+}

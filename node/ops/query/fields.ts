@@ -1,0 +1,137 @@
+// The fields of a topic are its columns. The table, the conditions, the order and the sums all read rows through them.
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import { humanDuration, humanSize, printable } from '../../base/cli/text.ts'
+import { declaredTable } from '../../base/host/catalog.ts'
+import type { PeerValue, QueryColumn } from '../../base/host/query-topic.ts'
+
+/** One row of an answer, with the name of the node that gave it. */
+export interface Answer {
+  name: string
+  data?: unknown
+}
+
+/** Null stands for a value that is missing, or that is neither text, a number nor a flag. */
+export type FieldValue = string | number | boolean | null
+
+const UNITS = ['Bytes', 'Seconds', 'Percent'] as const
+
+export interface Field {
+  /** The column's title in lower case, with hyphens for spaces. */
+  name: string
+  title: string
+  width: number
+  /** Whether the table has the column unless others are chosen. */
+  isUsual: boolean
+  /** The value's place in the JSON document, which names the field too. */
+  path?: string
+  unit?: (typeof UNITS)[number] | undefined
+  value(answer: Answer): FieldValue
+  text(answer: Answer): string
+}
+
+/** A peer's document, in which any field may be missing or have another type. */
+export class Loose implements PeerValue {
+  readonly #value: unknown
+
+  constructor(value: unknown) {
+    this.#value = value
+  }
+
+  at(...path: string[]): Loose {
+    const inner = path.reduce<unknown>(
+      (value, key) =>
+        value !== null && typeof value === 'object' ? (value as Record<string, unknown>)[key] : undefined,
+      this.#value,
+    )
+    return new Loose(inner)
+  }
+
+  value(): FieldValue {
+    return ['string', 'number', 'boolean'].includes(typeof this.#value) ? (this.#value as FieldValue) : null
+  }
+
+  text(): string {
+    return typeof this.#value === 'string' || typeof this.#value === 'number' ? printable(String(this.#value)) : '-'
+  }
+
+  number(digits: number): string {
+    return typeof this.#value === 'number' ? this.#value.toFixed(digits) : '-'
+  }
+
+  exponential(digits: number): string {
+    return typeof this.#value === 'number' ? this.#value.toExponential(digits) : '-'
+  }
+
+  flag(yes: string, no: string): string {
+    return typeof this.#value === 'boolean' ? (this.#value ? yes : no) : '-'
+  }
+
+  list(): Loose[] {
+    return Array.isArray(this.#value) ? this.#value.map((item) => new Loose(item)) : []
+  }
+}
+
+const NODE: Field = {
+  name: 'node',
+  title: 'NODE',
+  width: 12,
+  isUsual: true,
+  value: ({ name }) => name,
+  text: ({ name }) => printable(name),
+}
+
+/** The first field is always `node`. */
+export function fieldsOf(topic: string): Field[] {
+  const { columns = [], moreColumns = [] } = declaredTable('queries')[topic] ?? {}
+  return [NODE, ...columns.map((one) => fieldOf(one, true)), ...moreColumns.map((one) => fieldOf(one, false))]
+}
+
+/** @throws {CodedError} E_INVALID_INPUT, with the list of the topic's fields */
+export function fieldNamed(topic: string, given: string): Field {
+  const fields = fieldsOf(topic)
+  const field = fields.find(({ name }) => name === nameOf(given)) ?? fields.find(({ path }) => path === given.trim())
+  if (field !== undefined) return field
+  throw new CodedError('E_INVALID_INPUT', `the topic ${topic} has no field "${printable(given.trim())}"`, {
+    hint: `its fields are ${fields.map(({ name }) => name).join(', ')}`,
+  })
+}
+
+/** Returns the cursor of the row with which a node says that it has more rows. */
+export function cursorIn(data: unknown): string | undefined {
+  const next = new Loose(data).at('next').value()
+  return typeof next === 'string' && Object.keys(data as object).length === 1 ? next : undefined
+}
+
+export function numberIn(text: string): number | undefined {
+  return /^-?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i.test(text) && text.length < 40 ? Number(text) : undefined
+}
+
+function nameOf(title: string): string {
+  return title.trim().toLowerCase().replace('|t|²', 't2').replaceAll(/[ _]/g, '-')
+}
+
+function fieldOf([title, width, source]: QueryColumn, isUsual: boolean): Field {
+  const column = { name: nameOf(title), title, width, isUsual }
+  if (typeof source === 'function') {
+    const text = ({ data }: Answer): string => source(new Loose(data))
+    return { ...column, text, value: (answer) => valueShownAs(text(answer)) }
+  }
+  const unit = UNITS.find((suffix) => source.endsWith(suffix))
+  const keys = source.split('.')
+  const value = ({ data }: Answer): FieldValue => new Loose(data).at(...keys).value()
+  return { ...column, path: source, unit, value, text: (answer) => textOf(value(answer), unit) }
+}
+
+function valueShownAs(text: string): FieldValue {
+  if (text === 'yes' || text === 'no') return text === 'yes'
+  return text === '-' ? null : (numberIn(text) ?? text)
+}
+
+export function textOf(value: FieldValue, unit?: Field['unit']): string {
+  if (typeof value === 'boolean') return value ? 'yes' : 'no'
+  if (typeof value !== 'number') return value === null ? '-' : printable(value)
+  if (unit === 'Bytes') return humanSize(value)
+  if (unit === 'Seconds') return humanDuration(value)
+  if (unit === 'Percent') return `${Math.round(value)}%`
+  return Number.isInteger(value) ? String(value) : value.toFixed(2)
+}

@@ -1,0 +1,111 @@
+import { codeOf } from '../../../protocols/shared/errors.ts'
+import { widthOf, type Io } from '../../base/cli/io.ts'
+import { printable, shellWord, someOf } from '../../base/cli/text.ts'
+import type { GivenParams } from '../../base/http/route.ts'
+import { MAX_LISTED_PEERS } from '../../mesh/network/index.ts'
+import { cursorIn, Loose, type Field } from './fields.ts'
+import { USUAL_ROWS, type queryMesh, type QueryRow } from './routes.ts'
+import { queryHeader, queryLine } from './rows.ts'
+import { QuerySums } from './sums.ts'
+
+type Params = GivenParams<typeof queryMesh>
+
+/** Prints the answers to one query, and tells on stderr where they are cut. */
+export class Report {
+  readonly #io: Io
+  readonly #params: Params
+  /** By peer id. */
+  readonly #nodes = new Map<string, { name: string; rows: number; last?: unknown; next?: string }>()
+  readonly #cuts: string[] = []
+  /** The error of `--strict`, which follows the output. */
+  #failure: unknown
+
+  constructor(io: Io, params: Params) {
+    this.#io = io
+    this.#params = params
+  }
+
+  get isEmpty(): boolean {
+    return this.#nodes.size === 0
+  }
+
+  async printSums(rows: AsyncIterable<QueryRow>): Promise<void> {
+    const sums = new QuerySums(this.#params.what)
+    for await (const row of this.#watched(rows)) sums.add(row)
+    for (const { name } of this.#cutNodes()) sums.markPartial(name)
+    await this.#io.document(sums.document(), (width) => sums.text(width))
+    this.#end()
+  }
+
+  /** A table of the whole mesh ends after some nodes, and sums of all nodes follow it. JSON always has every row. */
+  async printRows(rows: AsyncIterable<QueryRow>, columns: readonly Field[] | undefined): Promise<void> {
+    const io = this.#io
+    const { what, cell, nodes } = this.#params
+    const sums = io.flags.json || (cell ?? nodes) !== undefined ? undefined : new QuerySums(what)
+    let header = io.flags.json ? '' : `${queryHeader(what, widthOf(io), columns)}\n`
+    // A query that is refused has no table.
+    const head = async () => {
+      if (header !== '') await io.write(header)
+      header = ''
+    }
+    let isSummed = false
+    for await (const row of this.#watched(rows)) {
+      await head()
+      sums?.add(row)
+      isSummed = sums !== undefined && this.#nodes.size > MAX_LISTED_PEERS + 1
+      if (!isSummed) await io.row(row, (width) => queryLine(what, row, width, columns))
+    }
+    await head()
+    if (isSummed) {
+      for (const { name } of this.#cutNodes()) sums!.markPartial(name)
+      await io.write(`\n${sums!.text(widthOf(io))}\n`)
+      const { size } = this.#nodes
+      this.#cuts.push(`The table is cut after ${MAX_LISTED_PEERS + 1} of ${size} nodes; --json or --nodes N lists all.`)
+    }
+    this.#end()
+  }
+
+  async *#watched(rows: AsyncIterable<QueryRow>): AsyncGenerator<QueryRow> {
+    try {
+      for await (const row of rows) {
+        this.#note(row)
+        yield row
+      }
+    } catch (error) {
+      if (codeOf(error) !== 'E_QUERY_INCOMPLETE') throw error
+      this.#failure = error
+    }
+  }
+
+  #note({ peerId, name, data, next }: QueryRow): void {
+    if (next !== undefined)
+      return void this.#cuts.push(`More nodes follow; --after-node ${shellWord(next)} asks the next page.`)
+    const node = this.#nodes.get(peerId) ?? { name: name || peerId, rows: 0 }
+    this.#nodes.set(peerId, node)
+    const cursor = cursorIn(data)
+    if (cursor !== undefined) node.next = cursor
+    else if (data !== undefined) Object.assign(node, { rows: node.rows + 1, last: data })
+  }
+
+  /** A plain answer about names does not mark a full page, so such a page may also be the last one. */
+  #cutNodes(): { name: string; next: string }[] {
+    const { what, where, allRows, limit = USUAL_ROWS } = this.#params
+    const isUnmarked = what === 'names' && where === undefined && allRows !== true
+    return [...this.#nodes.values()].flatMap(({ name, rows, last, next }) => {
+      if (next !== undefined) return { name, next }
+      return isUnmarked && rows === limit ? { name, next: new Loose(last).at('name').text() } : []
+    })
+  }
+
+  #end(): void {
+    const cut = this.#cutNodes()
+    if (cut.length > 0) {
+      const names = someOf(cut.map(({ name }) => name))
+      const page = cut.length === 1 ? `, and --after ${shellWord(cut[0]!.next)} the next page` : ''
+      this.#cuts.push(`The answer of ${names} is cut at the end of a page; --all-rows gives all rows${page}.`)
+    }
+    // A script must learn that its data is incomplete, so `-q` does not silence this.
+    for (const text of this.#cuts) this.#io.stderr.write(`${printable(text)}\n`)
+    if (this.#failure !== undefined) throw this.#failure
+  }
+}

@@ -1,0 +1,130 @@
+// Conditions travel to the asked node in the topic `select` (protocols/query/spec.md). A node of an earlier release refuses
+// that topic, so the asker puts the plain question and applies the conditions itself.
+import { labelsOf } from '../../../consensus/cell-state/index.ts'
+import type { QueryParams, QueryRequest } from '../../../protocols/query/index.ts'
+import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
+import { declaredTable } from '../../base/host/catalog.ts'
+import type { Parts } from '../../base/host/node-context.ts'
+import { MAX_CONDITIONS, MAX_LABELS, parseConditions, parseLabels } from './conditions.ts'
+import { cursorIn, Loose } from './fields.ts'
+import { USUAL_ROWS, type QueryFilter } from './routes.ts'
+
+export const SELECT = 'select'
+
+const PAGE_ROWS = 1000
+/** An asked node looks through this many pages, and then returns a cursor with which the asker continues. */
+const MAX_PAGES_FOR_PEER = 10
+/** A peer could send pages for ever. */
+const MAX_PAGES = 10_000
+
+export interface Selection extends QueryFilter {
+  what: string
+  params: QueryParams
+}
+
+type Source = (request: QueryRequest) => AsyncIterable<unknown>
+
+/** Only a full node knows labels, and only those of its own cell. */
+export function labelsAt({ cellState }: Pick<Parts, 'cellState'>, peerId: string): Map<string, string> {
+  const labels = cellState === undefined ? [] : [...labelsOf(cellState.tree, peerId)]
+  return new Map(labels.map(({ key, value }) => [key, value]))
+}
+
+/** Applies the conditions to the plain answers of the node with this name. */
+export function selectRows(source: Source, name: string, selection: Selection, maxPages = MAX_PAGES) {
+  const { what, where = [] } = selection
+  const meets = parseConditions(what, where)
+  return fillPage(selection, (params) => source({ what, params }), { keeps: (data) => meets({ name, data }), maxPages })
+}
+
+/** Asks a peer for the rows that meet the conditions. */
+export async function* selectAt(source: Source, name: string, selection: Selection): AsyncGenerator<unknown> {
+  const { what, where = [], labels = [] } = selection
+  const conditions = Object.fromEntries([
+    ...where.map((text, at) => [`where${at}`, text]),
+    ...labels.map((text, at) => [`label${at}`, text]),
+  ])
+  const ask = (params: QueryParams) => source({ what: SELECT, params: { ...params, ...conditions, topic: what } })
+  let hasRows = false
+  try {
+    for await (const row of fillPage(selection, ask, { maxPages: MAX_PAGES })) {
+      hasRows = true
+      yield row
+    }
+  } catch (error) {
+    if (hasRows || codeOf(error) !== 'E_QUERY_UNKNOWN') throw error
+    if (labels.length > 0)
+      throw new CodedError('E_QUERY_UNKNOWN', 'the peer cannot compare its labels and needs an upgrade', {
+        hint: 'ask at a full node of its cell, which knows them',
+      })
+    yield* selectRows(source, name, selection)
+  }
+}
+
+/** Reads a peer's request for `select`. */
+export function selectionIn(given: QueryParams): Selection {
+  const what = String(given['topic'])
+  const declared = declaredTable('queries')
+  if (!Object.hasOwn(declared, what)) throw new CodedError('E_QUERY_UNKNOWN', `this node answers no "${what}"`)
+  const texts = (prefix: string, length: number): string[] =>
+    Array.from({ length }, (_, at) => given[`${prefix}${at}`]).filter((text) => typeof text === 'string')
+  const params = Object.fromEntries(Object.entries(given).filter(([name]) => !/^(topic|where\d|label\d)$/.test(name)))
+  return { what, params, where: texts('where', MAX_CONDITIONS), labels: texts('label', MAX_LABELS) }
+}
+
+/** Answers a peer's request for `select`. */
+export function answerSelection(
+  node: Pick<Parts, 'cellState' | 'membership'>,
+  source: Source,
+  selection: Selection,
+): AsyncIterable<unknown> | [] {
+  const { peerId, name } = node.membership.self
+  try {
+    if (!parseLabels(selection.labels ?? [])(labelsAt(node, peerId))) return []
+    return selectRows(source, name, selection, MAX_PAGES_FOR_PEER)
+  } catch (cause) {
+    // A later release may know more fields. This code makes it apply the conditions itself.
+    throw new CodedError('E_QUERY_UNKNOWN', messageOf(cause), { cause })
+  }
+}
+
+/**
+ * Reads pages until the wanted number of rows is reached. If rows may remain, the last row is `{ next }`.
+ *
+ * @param keeps - omitted if the source has applied the conditions, and marks its own last page
+ */
+async function* fillPage(
+  { what, params, allRows }: Selection,
+  fetch: (params: QueryParams) => AsyncIterable<unknown>,
+  { keeps, maxPages }: { keeps?: (data: unknown) => boolean; maxPages: number },
+): AsyncGenerator<unknown> {
+  const key = declaredTable('queries')[what]?.cursor
+  if (key === undefined || params['cid'] !== undefined) {
+    for await (const row of fetch(params)) if (keeps?.(row) ?? true) yield row
+    return
+  }
+  let room =
+    allRows === true ? Infinity : Math.min(PAGE_ROWS, Math.max(1, Math.trunc(Number(params['limit'])) || USUAL_ROWS))
+  let after = params['after']
+  for (let pages = 0; pages < maxPages; pages++) {
+    const limit = keeps === undefined ? Math.min(room, PAGE_ROWS) : PAGE_ROWS
+    let [next, last, count] = [undefined as typeof after, after, 0]
+    for await (const row of fetch({ ...params, limit, ...(after !== undefined && { after }) })) {
+      next = cursorIn(row)
+      if (next !== undefined) continue
+      if (keeps?.(row) ?? true) {
+        if (room-- === 0) return yield { next: last }
+        yield row
+      }
+      last = new Loose(row).at(key).value()
+      count++
+    }
+    // The plain answers of some topics do not mark a full page.
+    if (keeps !== undefined && count >= limit) next ??= last
+    if (next === undefined) return
+    if (next === after) throw new CodedError('E_QUERY_PROTOCOL', 'the peer sent the same page twice')
+    after = next
+    if (room === 0 && keeps === undefined) break
+  }
+  yield { next: after }
+}
