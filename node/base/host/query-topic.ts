@@ -28,7 +28,10 @@ export interface QueryDeclaration {
   need?: Need
   /** Further fields, which the table shows only on request. */
   moreColumns?: readonly QueryColumn[]
-  /** For a topic with pages: the key of a row whose value, given as `after`, continues after that row. */
+  /**
+   * For a topic with pages: the key whose value, given as `after`, continues the answer. Every row has that key, unless
+   * it is `next`, which a page that is not the last has in a last row of its own.
+   */
   cursor?: string
   /** Whom a question to all reaches in a large mesh, for a topic that is asked too often to dial every light node. */
   inLargeMesh?: 'connected' | 'known'

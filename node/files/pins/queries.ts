@@ -7,7 +7,7 @@ export const QUERIES: Record<string, QueryDeclaration> = {
   pins: {
     need: ['pin.read'],
     params: ['cid', 'limit', 'after'],
-    cursor: 'cid',
+    cursor: 'next',
     columns: [
       ['CID', 60, (pin) => pin.at('cid').text()],
       ['NAME', 20, 'name'],

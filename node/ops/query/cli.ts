@@ -3,7 +3,7 @@ import { CodedError } from '../../../protocols/shared/errors.ts'
 import { sleep } from '../../../protocols/shared/pause.ts'
 import { createClient, type Client } from '../../base/cli/client.ts'
 import { widthOf, type Io } from '../../base/cli/io.ts'
-import { durationArgument, examples, longFlag, repeatedArgument, type Register } from '../../base/cli/program.ts'
+import { examples, limitArgument, longFlag, repeatedArgument, type Register } from '../../base/cli/program.ts'
 import { routeFlags } from '../../base/cli/route-verb.ts'
 import type { GivenParams } from '../../base/http/route.ts'
 import { isNamed } from '../../../protocols/shared/content-path.ts'
@@ -48,11 +48,11 @@ export const register: Register = (program, io) => {
   command
     .option('--sum', 'sum the answers by cell, and name the nodes that fail, differ or are in a bad state')
     .option('--watch', 'ask again and again until interrupted')
-    .option('--every <duration>', 'the pause between two rounds of --watch, by default 2s', durationArgument)
+    .option('--every <duration>', 'the pause between two rounds of --watch', limitArgument, 2)
   longFlag(command, io)
   command.action(async (...given: unknown[]) => {
     const client = createClient(io)
-    const flags = { every: 2, ...command.opts() } as Flags
+    const flags = command.opts<Flags>()
     const typed = withPeers(paramsOf(given), flags)
     refuseForeign(typed, flags)
     const params = { ...typed, cid: typed.cid === undefined ? undefined : await cidMeant(client, typed) }

@@ -2,6 +2,7 @@ import type { QueryDeclaration } from '../../base/host/query-topic.ts'
 
 export const QUERIES: Record<string, QueryDeclaration> = {
   host: {
+    need: ['status.read'],
     columns: [
       ['DISK', 5, 'disk.usedPercent'],
       ['FREE', 9, 'disk.freeBytes'],
@@ -29,6 +30,7 @@ export const QUERIES: Record<string, QueryDeclaration> = {
     ],
   },
   doctor: {
+    need: ['status.read'],
     columns: [
       ['VERDICT', 8, 'verdict'],
       ['CHECK', 16, 'check'],
@@ -40,6 +42,7 @@ export const QUERIES: Record<string, QueryDeclaration> = {
     ],
   },
   block: {
+    need: ['content.read'],
     params: ['cid'],
     columns: [
       ['SIZE', 10, 'sizeBytes'],

@@ -103,28 +103,37 @@ async function* fillPage(
     for await (const row of fetch(params)) if (keeps?.(row) ?? true) yield row
     return
   }
-  let room =
-    allRows === true ? Infinity : Math.min(PAGE_ROWS, Math.max(1, Math.trunc(Number(params['limit'])) || USUAL_ROWS))
+  const wanted = Math.min(PAGE_ROWS, Math.max(1, Math.trunc(Number(params['limit'])) || USUAL_ROWS))
+  let room = allRows === true ? Infinity : wanted
   let after = params['after']
+  const page = (limit: number) => fetch({ ...params, limit, ...(after !== undefined && { after }) })
   for (let pages = 0; pages < maxPages; pages++) {
     const limit = keeps === undefined ? Math.min(room, PAGE_ROWS) : PAGE_ROWS
-    let [next, last, count] = [undefined as typeof after, after, 0]
-    for await (const row of fetch({ ...params, limit, ...(after !== undefined && { after }) })) {
+    let next: typeof after
+    let count = 0
+    for await (const row of page(limit)) {
       next = cursorIn(row)
       if (next !== undefined) continue
       if (keeps?.(row) ?? true) {
-        if (room-- === 0) return yield { next: last }
+        if (room-- === 0) return yield { next: count === 0 ? after : await cursorAfter(page(count), key) }
         yield row
       }
-      last = new Loose(row).at(key).value()
-      count++
+      // The plain answers of some topics do not mark a full page.
+      if (++count === limit && keeps !== undefined) next = new Loose(row).at(key).value() ?? undefined
     }
-    // The plain answers of some topics do not mark a full page.
-    if (keeps !== undefined && count >= limit) next ??= last
     if (next === undefined) return
     if (next === after) throw new CodedError('E_QUERY_PROTOCOL', 'the peer sent the same page twice')
     after = next
     if (room === 0 && keeps === undefined) break
   }
   yield { next: after }
+}
+
+/** Only the end of a page is sure to have a cursor, so a place within a page is found by asking for a shorter one. */
+async function cursorAfter(page: AsyncIterable<unknown>, key: string): Promise<string> {
+  let last: unknown
+  for await (const row of page) last = row
+  const cursor = new Loose(last).at(key).value()
+  if (typeof cursor === 'string') return cursor
+  throw new CodedError('E_QUERY_BUSY', 'the rows changed while they were read', { hint: 'ask again' })
 }

@@ -1,4 +1,5 @@
 import { createQueryHandler, type QueryRequest } from '../../../protocols/query/index.ts'
+import { isCid } from '../../../protocols/shared/content-path.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import { NOBODY, requireRight } from '../../base/host/member-limit.ts'
@@ -61,7 +62,7 @@ async function* ask(
   if (what === 'block') {
     if (cid === undefined)
       throw new CodedError('E_PARAMETER', 'the topic block needs a CID', { hint: 'kairos query block CID[/path]' })
-    cid = (await content.resolve(cid, signal)).toString()
+    if (!isCid(cid)) cid = (await content.resolve(cid, signal)).toString()
   }
   const entries = Object.entries({ history, cid, after, from, limit }).filter(([, value]) => value !== undefined)
   const filter = { where, labels: label, allRows }

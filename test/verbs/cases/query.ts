@@ -1,5 +1,5 @@
 import type { Cases } from '../scene.ts'
 
 export const CASES: Cases = {
-  query: { args: ['status', '--peer', 'two'], says: /two/, has: 'data' },
+  query: { args: ['status', '--peer', 'tw*', '--where', 'role=full'], says: /two/, has: 'data' },
 }

@@ -1,0 +1,160 @@
+import { randomBytes } from 'node:crypto'
+import { mkdir, readFile, writeFile } from 'node:fs/promises'
+import { expect } from 'chai'
+import { kairosHere, type NodeHere } from '../../helpers/here.ts'
+import { eventually, LONGEST_START_MS, Stage } from '../../helpers/processes.ts'
+
+const PROFILE = ['--profile', 'test', '-q']
+const MEMBERS = {
+  'web-1': ['--role', 'full'],
+  'web-2': ['--role', 'light'],
+  lamp: ['--role', 'light', '--allow', 'status.read'],
+}
+/** Nobody has these blocks. */
+const MISSING = [
+  'bafkreifzjut3te7nhyekklss27nh3k72ysco7y32koao5eei66wof36n5e',
+  'bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy',
+]
+
+describe('kairos query in a mesh of four nodes', () => {
+  let stage: Stage
+  const running: Record<string, NodeHere> = {}
+  const query = (node: string, line: string) => stage.kairos(node, ['query', ...line.split(' ')])
+  const rows = async (node: string, line: string): Promise<any[]> =>
+    (await stage.did(node, ['query', ...line.split(' '), '--json']))
+      .split('\n')
+      .flatMap((row) => (row ? JSON.parse(row) : []))
+  const names = async (node: string, line: string) => (await rows(node, line)).map(({ name }) => name).sort()
+  const api = async (path: string, init: RequestInit) => {
+    const [url, token] = await Promise.all(
+      ['api', 'api.token'].map((file) => readFile(stage.path('one', file), 'utf8')),
+    )
+    return fetch(`${url.trim()}${path}`, {
+      ...init,
+      headers: { ...init.headers, authorization: `Bearer ${token.trim()}` },
+    })
+  }
+
+  before(async function () {
+    this.timeout(2 * LONGEST_START_MS)
+    stage = await Stage.open()
+    await stage.did('one', ['init', '--name', 'one', ...PROFILE])
+    await stage.run('one')
+    for (const [name, flags] of Object.entries(MEMBERS)) {
+      const ticket = await stage.did('one', ['invite', ...flags, '-q'])
+      await stage.did(name, ['join', ticket.trim(), '--name', name, ...PROFILE])
+      running[name] = await stage.run(name)
+    }
+    await eventually('all answer', async () => (await rows('one', 'status --all --where ready=yes')).length === 4)
+  })
+  after(() => stage?.close())
+
+  it('chooses nodes by name, pattern and role', async () => {
+    expect(await names('one', 'status --peer web-*')).to.eql(['web-1', 'web-2'])
+    expect(await names('one', 'status --peer one --peer lamp')).to.eql(['lamp', 'one'])
+    expect(await names('one', 'status --role light --peer web-?')).to.eql(['web-2'])
+    expect(await names('one', 'status --role full --nodes 5')).to.eql(['one', 'web-1'])
+    expect((await query('one', 'status --peer one --peer db-*')).stderr).to.include('is called db-*')
+  })
+
+  it('chooses nodes by label, also where the asker knows no labels', async () => {
+    await eventually(
+      'the label is set',
+      async () => (await stage.kairos('one', ['member', 'label', 'web-1', 'region=eu-west'])).code === 0,
+    )
+    for (const asker of ['one', 'web-2'])
+      await eventually(`${asker} finds it`, async () => `${await names(asker, 'host --label region=eu-*')}` === 'web-1')
+    expect(await query('one', 'host --label region=us')).to.include({ code: 0, stderr: 'Nothing matches.\n' })
+  })
+
+  it('filters, sorts and picks columns', async () => {
+    const { stdout } = await query(
+      'one',
+      'host --all --where free>1KiB --where node!=lamp --sort -role,node --columns role,cpus',
+    )
+    expect(stdout).to.match(/^NODE +ROLE +CPUS\nweb-2 +light +\d+\none +full +\d+\nweb-1 +full +\d+\n$/)
+    const [{ data }] = await rows('one', 'host --peer web-1 --columns free,quota')
+    expect(data).to.have.keys('free', 'quota')
+    expect(data.free).to.be.above(0)
+    for (const flag of ['--where colour=red', '--sort colour', '--columns colour']) {
+      const refused = await query('one', `host --all ${flag}`)
+      expect(refused).to.include({ code: 3, stdout: '' })
+      expect(refused.stderr).to.include('its fields are node, disk, free')
+    }
+  })
+
+  it('offers the same to GraphQL', async () => {
+    const text = '{ query(what: "status", role: ["light"], where: ["node~web"], columns: ["ready"]) { name data } }'
+    const init = {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify({ query: text }),
+    }
+    const answer = await (await api('/api/v1/graphql', init)).json()
+    expect(answer).to.eql({ data: { query: [{ name: 'web-2', data: { ready: true } }] } })
+  })
+
+  it('repeats a question until it is interrupted', async () => {
+    const line = ['--path', stage.path('one'), 'query', 'host', '--watch', '--every', '10ms', '--json']
+    await eventually('two rounds are printed', async () => {
+      const { stdout } = await kairosHere(line, {}, AbortSignal.timeout(500))
+      return stdout.split('"name":"one"').length > 2
+    })
+  })
+
+  it('gives the details of a check only to the operator, and nothing without the right', async () => {
+    const own = await rows('web-2', 'doctor --peer one --where verdict!=ok')
+    expect(own[0].data).to.include.keys('check', 'message', 'remedy')
+    for (const line of ['doctor --peer one', 'doctor --peer one --where verdict!=ok']) {
+      const [{ data }] = await rows('lamp', line)
+      expect(data).to.have.keys('verdict', 'check', 'ok', 'message')
+      expect(data.message).to.include('own cell')
+    }
+    for (const line of [`block ${MISSING[0]} --peer one`, 'pins --peer one --where name=x'])
+      expect((await rows('lamp', line))[0].error.code).to.equal('E_FORBIDDEN')
+  })
+
+  it('says who holds a block inside a directory, and counts the traffic', async () => {
+    await mkdir(stage.path('folder'))
+    await writeFile(stage.path('folder', 'file'), randomBytes(300_000))
+    const root = (await stage.did('one', ['add', '-r', stage.path('folder'), '-q'])).trim().split('\n').at(-1)
+    await eventually(
+      'both full nodes hold it',
+      async () => `${await names('one', `block ${root}/file`)}` === 'one,web-1',
+    )
+    const [{ data }] = await rows('one', `block ${root}/file --peer one`)
+    expect(data).to.include({ sizeBytes: 300_000, isPinned: true })
+    expect((await query('one', `block ${MISSING[0]}`)).stderr).to.include('None of the asked nodes holds')
+    const traffic = async (node: string, other: string) =>
+      (await stage.json<any>(node, ['peers'])).peers.find(({ name }: any) => name === other)
+    expect((await traffic('one', 'web-1')).sentBytes).to.be.above(300_000)
+    expect((await traffic('web-1', 'one')).receivedBytes).to.be.above(300_000)
+  })
+
+  it('names the bad state of most pins in a sum, and says when an answer is cut', async () => {
+    const body = MISSING.map((cid) => `${JSON.stringify({ cid })}\n`).join('')
+    await (
+      await api('/api/v1/state/import', { method: 'POST', headers: { 'content-type': 'application/x-ndjson' }, body })
+    ).text()
+    expect((await query('one', 'pins --peer one --sum')).stdout).to.match(/status (pinning|pin_queued|pin_error): one/)
+    expect((await query('one', 'pins --peer one --sum --limit 1')).stdout).to.include('partial: one')
+    const cut = await query('one', 'pins --limit 1 --where status!=pinned -q')
+    const [, cursor] = /--after (\S+) the next page/.exec(cut.stderr)!
+    const rest = await query('one', `pins --where status!=pinned --after ${cursor}`)
+    for (const cid of MISSING) expect(`${cut.stdout}${rest.stdout}`.split(cid)).to.have.length(2)
+  })
+
+  it('fails for an absent node only if it is strict, and says when that node was last seen', async () => {
+    await running['web-2'].stop()
+    expect((await query('one', 'status --all --where ready=no')).stdout).to.match(/web-2 +E_/)
+    for (const line of ['status --all --strict', 'status --sum --strict']) {
+      const { code, stdout, stderr } = await query('one', line)
+      expect([code, stdout.includes('web-2')]).to.eql([2, true])
+      expect(stderr).to.include('1 node gave no answer: web-2')
+    }
+    expect((await query('one', 'status --role full --strict')).code).to.equal(0)
+    await eventually('it is absent', async () =>
+      /web-2 .*not connected .*s ago\n/.test(await stage.did('one', ['peers'])),
+    )
+  })
+})

@@ -1,0 +1,137 @@
+import { expect } from 'chai'
+import '../../../../node/features.ts'
+import { doctorRows } from '../../../../node/ops/query/answers.ts'
+import { matchesPattern, parseConditions, parseOrder } from '../../../../node/ops/query/conditions.ts'
+import { answerSelection, selectAt, selectionIn, selectRows } from '../../../../node/ops/query/select.ts'
+import { QuerySums } from '../../../../node/ops/query/sums.ts'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
+
+describe('query: conditions', () => {
+  const hosts = [
+    { name: 'web-10', data: { version: '0.10.0', uptimeSeconds: 90, disk: { freeBytes: 2 ** 30, usedPercent: 95 } } },
+    { name: 'web-2', data: { version: '0.9.0', uptimeSeconds: 9e4, disk: { freeBytes: 2 ** 40, usedPercent: 5 } } },
+    { name: 'odd', data: { disk: 'none' } },
+  ]
+  const meeting = (...where: string[]) => hosts.filter(parseConditions('host', where)).map(({ name }) => name)
+
+  it('compare sizes, shares, times, versions and text', () => {
+    const cases = {
+      'free<10GiB': ['web-10'],
+      'disk.freeBytes = 1GiB': ['web-10'],
+      'DISK>=95%': ['web-10'],
+      'disk<=5': ['web-2'],
+      'uptime>1d': ['web-2'],
+      'version<0.10.0': ['web-2'],
+      'version!=0.9.0': ['web-10', 'odd'],
+      'free=-': ['odd'],
+      'node=web-?|odd': ['web-2', 'odd'],
+      'node~WEB': ['web-10', 'web-2'],
+      'node!~web': ['odd'],
+      'node=web*,disk>50': ['web-10'],
+    }
+    for (const [where, names] of Object.entries(cases)) expect(meeting(where), where).to.eql(names)
+  })
+
+  it('are refused if they cannot be understood, with the fields of the topic', () => {
+    for (const where of ['free', '=1', 'free<', 'free=>1', 'free<much', 'constructor=1'])
+      expect(() => meeting(where), where).to.throw(CodedError)
+    expect(() => meeting('colour=red'))
+      .to.throw('has no field "colour"')
+      .with.property('hint')
+      .that.includes('node, disk, free')
+  })
+
+  it('order rows by value, with missing values last', () => {
+    const by = (field: string) => hosts.toSorted(parseOrder('host', [field])).map(({ name }) => name)
+    expect(by('free')).to.eql(['web-10', 'web-2', 'odd'])
+    expect(by('-free')).to.eql(['web-2', 'web-10', 'odd'])
+    expect(by('node')).to.eql(['odd', 'web-2', 'web-10'])
+  })
+
+  it('match a pattern with many stars without trying every split', () => {
+    expect(matchesPattern('a'.repeat(5000), `${'*a'.repeat(99)}b`)).to.equal(false)
+    expect(matchesPattern('a.b', 'a.*b*')).to.equal(true)
+  })
+})
+
+describe('query: a filter over many pages', () => {
+  const pins = Array.from({ length: 25_000 }, (_, at) => ({
+    cid: `c${at}`,
+    copies: [{ status: at % 6000 === 5999 ? 'pin_error' : 'pinned' }],
+  }))
+  async function* plain({ what, params: { after = 'at 0', limit } }: any) {
+    if (what !== 'pins') throw new CodedError('E_QUERY_UNKNOWN', 'unknown')
+    const start = Number(after.slice(3))
+    yield* pins.slice(start, start + limit)
+    if (start + limit < pins.length) yield { next: `at ${start + limit}` }
+  }
+  let travelled = 0
+  async function* current({ params }: any) {
+    for await (const row of answerSelection({ membership: { self: {} } } as never, plain, selectionIn(params))) {
+      travelled++
+      yield row
+    }
+  }
+  const failed = (source: any, params = {}, more = {}): Promise<any[]> =>
+    Array.fromAsync(selectAt(source, 'one', { what: 'pins', params, where: ['status=pin_error'], ...more }))
+
+  for (const [title, source] of Object.entries({ 'this release': current, 'an earlier release': plain }))
+    it(`goes on until its page is full, at a node of ${title}`, async () => {
+      const first = await failed(source, { limit: 3 })
+      expect(first.map(({ cid }) => cid)).to.eql(['c5999', 'c11999', 'c17999', undefined])
+      expect(await failed(source, { after: first[3].next })).to.eql([pins[23_999]])
+      expect(await failed(source, {}, { where: [], allRows: true })).to.have.length(pins.length)
+    })
+
+  it('sends only the matches and a cursor for every ten pages', async () => {
+    travelled = 0
+    expect(await failed(current)).to.have.length(4)
+    expect(travelled).to.equal(4 + 2)
+  })
+
+  it('does not guess the labels of a node of an earlier release', async () => {
+    const error = await failed(plain, {}, { labels: ['region=eu'] }).catch((thrown) => thrown)
+    expect(error.message).to.include('needs an upgrade')
+  })
+
+  it('continues a topic whose pages have no mark', async () => {
+    const names = Array.from({ length: 2000 }, (_, at) => ({ name: `n${1000 + at}` }))
+    async function* source({ params: { after = '', limit } }: any) {
+      yield* names.filter(({ name }) => name > after).slice(0, limit)
+    }
+    const rows = selectRows(source, 'one', { what: 'names', params: { limit: 1 }, where: ['name=n25*'] })
+    expect(await Array.fromAsync(rows)).to.eql([{ name: 'n2500' }, { next: 'n2500' }])
+  })
+
+  it('gives up on a peer that repeats its page', async () => {
+    async function* stuck() {
+      yield { next: 'same' }
+    }
+    expect(await failed(stuck).catch(({ code }) => code)).to.equal('E_QUERY_PROTOCOL')
+  })
+})
+
+describe('query: sums and findings', () => {
+  it('names a bad state that every node has, and says when rows are left out', () => {
+    const sums = new QuerySums('pins')
+    for (const data of [{ copies: [{ status: 'pin_error' }] }, { copies: [{ status: 'pin_error' }] }, { next: 'x' }])
+      sums.add({ peerId: 'p', name: 'one', data })
+    expect(sums.text(80)).to.include('status pin_error: one (2 rows)\npartial: one may have more rows')
+    expect(sums.document()).to.include({ isPartial: true })
+  })
+
+  it('tells another operator only which kind of check failed', () => {
+    const findings = [
+      { check: 'store', ok: false, message: '/srv/secret is not writable', remedy: 'chmod /srv/secret' },
+      { check: 'channel secret', ok: true, message: 'https://secret.example fails', remedy: 'mend it' },
+      { check: 'mount /srv/secret', ok: false, message: 'gone' },
+    ]
+    const rows = doctorRows(findings, false)
+    expect(JSON.stringify(rows)).not.to.include('secret')
+    expect(rows.map(({ verdict, check }: any) => `${verdict} ${check}`)).to.eql([
+      'bad store',
+      'bad mount',
+      'warn channel',
+    ])
+  })
+})
