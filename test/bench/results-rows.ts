@@ -182,6 +182,7 @@ export const SECTIONS: Record<string, Section> = {
       ['a validator among 10 000 nodes: CPU; peak memory; traffic; connections', fed('validator')],
       ['the same for a site', fed('site')],
       ['an epoch among 10 000 nodes', ['fed: time for an epoch']],
+      ['a query with a condition that 5 of 100 whole nodes meet', ['whole nodes: a condition that 5 of 100 meet*']],
     ],
     method:
       'The validator and the site are whole nodes, which a simulated crowd feeds over loopback with real signatures. The crowd sends no attestations and no named signals. CPU time and traffic are those of one epoch, and are too high if it takes over a second. Traffic is the TCP payload in both directions. [Scale](../../docs/operate/scale.md) has the details.',

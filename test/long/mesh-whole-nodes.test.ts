@@ -27,6 +27,10 @@ describe('a mesh of 100 whole nodes in four cells', function () {
     expect(outcome.answered).to.equal(100)
   })
 
+  it('returns only the rows of the five nodes that meet a condition', () => {
+    expect(outcome.selected.rows).to.equal(5)
+  })
+
   it('costs a site at most five connections and 10 kB/s', () => {
     expect(outcome.counts.site!.connections).to.be.within(2, 5)
     expect(outcome.counts.site!.bytes).to.be.within(1, 10_000)

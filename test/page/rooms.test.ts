@@ -60,6 +60,17 @@ describe('the page, on a mesh of two nodes', function () {
     await looking.inspect('mesh')
   })
 
+  it('asks the nodes a question with a condition', async () => {
+    const { page } = looking
+    await page.getByText('Ask the nodes').click()
+    await page.getByLabel('Conditions').fill('free>1KiB, node=t*')
+    await page.getByRole('button', { name: 'Ask now' }).click()
+    await sees('Rows: 1. Nodes without an answer: 0.')
+    assert.match(await page.locator('mesh-question tbody').innerText(), /^two\s+\d+%\s+[\d.]+ .iB/)
+    await looking.inspect('question')
+    await page.getByText('Ask the nodes').click()
+  })
+
   it('shows coherence over time, and what a moment says', async () => {
     await enter('Coherence')
     await looking.page.locator('coherence-chart canvas').waitFor()

@@ -100,7 +100,9 @@ export class QuerySums {
         printable(`${what}: ${someOf(names, nodes)}${count > nodes ? ` (${count} rows)` : ''}`),
       ),
       ...(cut ? [printable(`partial: ${someOf(cut, this.#cut.size)} may have more rows; --all-rows counts all`)] : []),
-      `${counted(this.nodes, 'node')} in ${counted(cells.length, 'cell')}; list them with --cell NAME or --nodes N`,
+      cells.length === 0
+        ? 'no node has a row'
+        : `${counted(this.nodes, 'node')} in ${counted(cells.length, 'cell')}; list them with --cell NAME or --nodes N`,
       ...(next === undefined ? [] : [`partial: more nodes follow`, `more: --after-node ${printable(next)}`]),
     ].join('\n')
   }

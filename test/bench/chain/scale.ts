@@ -38,14 +38,23 @@ const WHOLE_MESHES: Shape[] = [
 ]
 
 async function wholeFigures(shape: Shape): Promise<Figure[]> {
-  const { nodes, counts } = await runWholeMesh(shape)
-  return Object.entries(counts).map(([role, { messages, bytes, checks, syncs, connections }]) => ({
+  const { nodes, counts, selected } = await runWholeMesh(shape)
+  if (selected.rows !== 5) throw new Error(`a condition that 5 nodes meet returned ${selected.rows} rows`)
+  const traffic = Object.entries(counts).map(([role, { messages, bytes, checks, syncs, connections }]) => ({
     name: `whole nodes: a ${role} among ${nodes} in ${shape.cells} cells, ${shape.summaries ? 'with' : 'without'} summaries`,
     value: bytes / 1000,
     unit: 'kB/s',
     ...(role === 'site' && shape.summaries && nodes > 32 && { target: '≤ 10' }),
     beside: { 'messages/s': messages, 'signature checks/s': checks, 'syncs/s': syncs, connections },
   }))
+  const query: Figure = {
+    name: `whole nodes: a condition that 5 of ${nodes} meet, ${shape.summaries ? 'with' : 'without'} summaries`,
+    value: selected.ms / 1000,
+    unit: 's',
+    target: '≤ 2',
+    beside: { 'kB at the asker': selected.bytes / 1000, 'kB without the condition': selected.unfilteredBytes / 1000 },
+  }
+  return [...traffic, query]
 }
 
 export async function benchScale(): Promise<Report> {

@@ -117,7 +117,7 @@ describe('kairos query in a mesh of four nodes', () => {
   it('says who holds a block inside a directory, and counts the traffic', async () => {
     await mkdir(stage.path('folder'))
     await writeFile(stage.path('folder', 'file'), randomBytes(300_000))
-    const root = (await stage.did('one', ['add', '-r', stage.path('folder'), '-q'])).trim().split('\n').at(-1)
+    const root = (await stage.did('one', ['add', '-r', '--pin', stage.path('folder'), '-q'])).trim().split('\n').at(-1)
     await eventually(
       'both full nodes hold it',
       async () => `${await names('one', `block ${root}/file`)}` === 'one,web-1',
@@ -138,9 +138,9 @@ describe('kairos query in a mesh of four nodes', () => {
     ).text()
     expect((await query('one', 'pins --peer one --sum')).stdout).to.match(/status (pinning|pin_queued|pin_error): one/)
     expect((await query('one', 'pins --peer one --sum --limit 1')).stdout).to.include('partial: one')
-    const cut = await query('one', 'pins --limit 1 --where status!=pinned -q')
+    const cut = await query('one', 'pins --limit 1 --where status!=pinned --columns cid -q')
     const [, cursor] = /--after (\S+) the next page/.exec(cut.stderr)!
-    const rest = await query('one', `pins --where status!=pinned --after ${cursor}`)
+    const rest = await query('one', `pins --where status!=pinned --columns cid --after ${cursor}`)
     for (const cid of MISSING) expect(`${cut.stdout}${rest.stdout}`.split(cid)).to.have.length(2)
   })
 

@@ -43,7 +43,7 @@ describe('kairos query beside a node of 0.5.0', () => {
     let cid = ''
     for (const name of ['a', 'b', 'c']) {
       await writeFile(stage.path(name), name)
-      cid = (await stage.did('new', ['add', stage.path(name), '--name', name, '-q'])).trim()
+      cid = (await stage.did('new', ['add', stage.path(name), '--pin', '--name', name, '-q'])).trim()
     }
     await eventually('it holds all', async () =>
       /home +1 +0 +3/.test(await query('pins --peer old --where name=a|b|c,status=pinned --sum')),

@@ -104,6 +104,20 @@ async function ask(name: string, ...args: string[]): Promise<{ name: string; dat
   return rows.map((row) => JSON.parse(row))
 }
 
+async function selectFive(): Promise<WholeOutcome['selected']> {
+  const meter = meters.get(founders[0]!)!
+  const measure = async (...flags: string[]) => {
+    meter.reset()
+    // The virtual clock leaves this one alone.
+    const began = process.hrtime.bigint()
+    const rows = (await ask(founders[0]!, 'status', '--all', ...flags)).length
+    return { rows, ms: Number(process.hrtime.bigint() - began) / 1e6, bytes: meter.counts.bytes }
+  }
+  const unfiltered = await measure()
+  const five = [...meters.keys()].slice(-5)
+  return { ...(await measure('--where', `name=${five.join('|')}`)), unfilteredBytes: unfiltered.bytes }
+}
+
 async function startWitness(): Promise<void> {
   const ticket = await stage.did(founders[0]!, ['invite', '--role', 'witness', '-q'])
   await stage.did('witness', ['join', ticket.trim(), '--name', 'witness', ...PROFILE])
@@ -148,6 +162,7 @@ async function run(): Promise<WholeOutcome> {
     reports,
     read: await pinAndRead(),
     answered: (await ask(founders[0]!, 'status', '--all')).filter(({ data }) => data !== undefined).length,
+    selected: await selectFive(),
     ...(shape.hasWitness === true && { witnessedSites: await countWitnessed() }),
   }
 }

@@ -29,6 +29,8 @@ export interface WholeOutcome {
   read: string[]
   /** The number of nodes that answered a validator's query to all. */
   answered: number
+  /** A validator's query to all, with a condition that five nodes meet. The time is real, and all nodes share one thread. */
+  selected: { rows: number; ms: number; bytes: number; unfilteredBytes: number }
   /** The number of sites whose journal the witness has signed. */
   witnessedSites?: number
 }

@@ -1,5 +1,18 @@
 /** The German texts of the Mesh room. */
 export const deMesh = {
+  'Ask the nodes': 'Die Knoten befragen',
+  'Ask about': 'Frage nach',
+  'Node names': 'Namen der Knoten',
+  'Any role': 'Jede Rolle',
+  'With the labels': 'Mit den Labels',
+  Conditions: 'Bedingungen',
+  'Columns to show': 'Angezeigte Spalten',
+  'Sort by': 'Sortieren nach',
+  'Keep asking': 'Immer wieder fragen',
+  'Ask now': 'Jetzt fragen',
+  'The fields are {0}.': 'Die Felder sind {0}.',
+  'Rows: {0}. Nodes without an answer: {1}.': 'Zeilen: {0}. Knoten ohne Antwort: {1}.',
+  'These nodes have more rows: {0}.': 'Diese Knoten haben weitere Zeilen: {0}.',
   '{0} of {1}': '{0} von {1}',
   '{0}: something is wrong': '{0}: etwas stimmt nicht',
   '{0}, nearly all is well': '{0}, fast alles ist in Ordnung',

@@ -15,6 +15,7 @@ import { outlookOf, standingOf } from '../../standing.ts'
 import { isExcluded, missing, problem, problemOfPart, Room, sentence, withCommands } from '../../room.ts'
 import '../../light/panel.ts'
 import './alerts.ts'
+import './ask.ts'
 import './node.ts'
 import './picture.ts'
 import type { NodeDialog } from './node.ts'
@@ -124,6 +125,7 @@ export default class MeshRoom extends Room {
           ${this.canChange && status.allow === undefined ? html`<button @click=${this.#invite}>${t('Invite a machine')}</button>` : nothing}
         </header>
         ${problem(this.#inviting.error)} ${this.#table(listed, unlistedIn(found ?? this.#peers.value))}
+        <mesh-question></mesh-question>
       </section>
       <light-panel .canChange=${this.canChange}></light-panel>
       <node-dialog
