@@ -92,7 +92,7 @@ async function featuresOf(
     },
     network: {
       libp2p,
-      events: { on: () => undefined },
+      events: { on: () => undefined, off: () => undefined },
       expectMembers: () => undefined,
       reachSummary: () => FAKE_REACH,
       peers: async () => [],
@@ -111,6 +111,7 @@ async function featuresOf(
       genesis: { name: 'mesh' },
       host: {},
       members: () => [],
+      names: { load: async () => undefined, versionOf: () => undefined },
       useNetwork: () => undefined,
       member: () => undefined,
       verifier: { signersOf: () => [], isCutOff: () => false },
