@@ -20,6 +20,12 @@ export function powerOf(validators: readonly Validator[], key: Uint8Array): numb
   return validators.find((each) => equalBytes(each.key, key))?.power ?? 0
 }
 
+/** Whether the other validators are no quorum without this one. */
+export function hasVeto(validators: readonly Validator[], key: Uint8Array): boolean {
+  const [power, total] = [powerOf(validators, key), totalPower(validators)]
+  return power > 0 && !isQuorum(total - power, total)
+}
+
 const MASK = (1n << 64n) - 1n
 
 /** One step of SplitMix64 (Steele, Lea and Flood 2014): spreads heights over the whole range. */

@@ -17,7 +17,7 @@ import type {
 
 /**
  * Decides whether a removal waits until the chain can do without the member. A `stolen` member goes in any case, one
- * that is `removed` stays while it is a running validator that is needed, and one that is `replaced` while it is needed.
+ * that is `removed` stays while it runs and the chain would halt without it, and one that is `replaced` while it is needed.
  */
 export type Parting = 'stolen' | 'removed' | 'replaced'
 

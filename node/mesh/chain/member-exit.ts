@@ -1,4 +1,4 @@
-import { isQuorum, powerOf, totalPower, type MeshState } from '../../../consensus/chain/index.ts'
+import { hasVeto, type MeshState } from '../../../consensus/chain/index.ts'
 import { equalBytes } from '../../../consensus/light/bytes.ts'
 import { strictKeyFrom } from '../../../protocols/admission/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
@@ -81,9 +81,4 @@ export function requireReleased(cell: string, state: MeshState, peerId: string, 
       `keep ${name} running until the chain advances and the other voters have caught up with it, and run the command ` +
       'again; `kairos doctor` shows what holds the chain up, and `member rm --stolen` on another member does not wait',
   })
-}
-
-export function hasVeto(validators: MeshState['validators'], key: Uint8Array): boolean {
-  const [power, total] = [powerOf(validators, key), totalPower(validators)]
-  return power > 0 && !isQuorum(total - power, total)
 }

@@ -10,6 +10,7 @@ import {
   sleeps,
   type Tree,
 } from '../../../../consensus/cell-state/index.ts'
+import { hasVeto } from '../../../../consensus/chain/validators.ts'
 import type { Cell } from '../../../../consensus/raft/index.ts'
 import { certificateCodec } from '../../../../protocols/admission/index.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
@@ -221,11 +222,13 @@ export class Removals {
     })
   }
 
-  /** Whether the member is a validator, or its cell's only signer. Any other may be removed because it is stuck. */
+  /** Whether the chain would halt without the member, or its cell has no other signer. Others may be removed while stuck. */
   #carriesChain(peerId: string): boolean {
     const { operators = [], validators = [], nextValidators = [] } = this.#init.chain()?.state ?? {}
     const onlySigners = operators.flatMap(({ members }) => (members.length === 1 ? members : []))
-    const voting = [...validators, ...nextValidators].map(({ key }) => key)
+    const voting = [validators, nextValidators].flatMap((set) =>
+      set.map(({ key }) => key).filter((key) => hasVeto(set, key)),
+    )
     return [...onlySigners, ...voting].some((key) => peerIdOf(key) === peerId)
   }
 
