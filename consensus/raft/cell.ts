@@ -7,6 +7,8 @@ import { LostEntries } from './lost-entries.ts'
 import { Departures, nextChanges, successor } from './reconcile.ts'
 
 const READ_RETRY_TICKS = 3
+/** A leader counts as silent after this many election timeouts. */
+const SILENT_ELECTIONS = 4
 /** Half of the engine's input limit. The other half leaves room for the envelopes of many small messages. */
 const STEP_BYTES = 1 << 20
 /** An upper bound on the encoding overhead of one message. */
@@ -26,6 +28,8 @@ export class Cell {
   #isStopped = false
   /** Undefined while no tick is due. */
   #cancelTick: (() => void) | undefined
+  /** The ticks since the last message of the leader. */
+  #silentTicks = 0
   /** Called when another member becomes the leader, or when this member stops. */
   #onSucceeded = () => {}
 
@@ -55,6 +59,11 @@ export class Cell {
     await cell.#driver.begin()
     cell.#tickLater()
     return cell
+  }
+
+  /** A learner starts no election, so its status names a leader for however long that leader has been silent. */
+  get isLeaderSilent(): boolean {
+    return this.status.role !== 'leader' && this.#silentTicks > SILENT_ELECTIONS * this.#options.electionTicks
   }
 
   get status(): EngineStatus {
@@ -205,6 +214,7 @@ export class Cell {
     this.#proposals.expire(now)
     this.#reads.expire(now)
     if (!this.#driver.isRunning) return
+    this.#silentTicks += 1
     // A member that has lost entries gets no ticks, so that it cannot start an election.
     if (!this.hasLostEntries) this.#driver.give({ type: 'tick' })
     this.#proposals.retry(now, retryMs)
@@ -262,6 +272,7 @@ export class Cell {
 
   #step(messages: readonly InMessage[]): void {
     const hadLost = this.hasLostEntries
+    if (messages.some(({ from }) => from === this.status.leader)) this.#silentTicks = 0
     const admitted = messages.flatMap((message) => this.#lost.admit(message, this.status) ?? [])
     if (admitted.length > 0) this.#driver.give({ type: 'step', messages: admitted })
     if (!hadLost && this.hasLostEntries) this.#init.events.onLost?.()
@@ -271,6 +282,7 @@ export class Cell {
     this.#init.events.onStatus?.(status)
     if (before !== undefined) this.#tickLater()
     if (status.leader === 0 || status.leader === before?.leader) return
+    this.#silentTicks = 0
     if (status.leader !== this.#init.id) this.#onSucceeded()
     // Requests that were forwarded to the previous leader may be lost, so they are sent again.
     this.#proposals.retry(this.#init.clock.now(), 0)

@@ -24,6 +24,8 @@ export interface JoinHostInit {
 export interface Joined {
   genesis: Genesis
   chain: Certificate[]
+  /** Where other members listen, by the word of the redeemer. */
+  addresses?: string[]
 }
 
 /**
@@ -87,7 +89,8 @@ function checkWelcome(
   // A founder that joins again is what the genesis says, whatever the ticket gives.
   if (founderOf(genesis, given.peerId) === undefined && !isGrantOf(ticket, given))
     throw refuse('E_ADMISSION_MALFORMED', 'the certificate is not what the ticket gives')
-  return { admission: { member, ...optionalExpiry(chain) }, mine: { genesis, chain: hello.welcome.certificate } }
+  const mine = { genesis, chain: hello.welcome.certificate, ...(hello.addresses && { addresses: hello.addresses }) }
+  return { admission: { member, ...optionalExpiry(chain) }, mine }
 }
 
 function isGrantOf({ cell, role, rights, allow }: Ticket, given: Member): boolean {

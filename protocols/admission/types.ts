@@ -139,6 +139,8 @@ export interface Hello {
   tpm?: TpmEvidence
   /** Only in the answer to a ticket. */
   welcome?: Welcome
+  /** Only with a welcome: where other members listen, each as `ADDRESS/p2p/PEER`. */
+  addresses?: string[]
 }
 
 /** What a successful check of a hello gives. */
@@ -148,6 +150,8 @@ export interface Admission {
   expires?: number
   /** When a ticket was redeemed: the redeemer's new chain, and the genesis that it may not know yet. */
   welcome?: Welcome
+  /** With a welcome: the addresses of other members. */
+  addresses?: string[]
 }
 
 export interface Welcome {

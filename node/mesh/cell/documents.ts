@@ -34,7 +34,7 @@ export function cellDocument(
   // A removed member has no entry for its Raft id, but it can still have a vote.
   const peerOf = (id: number): string =>
     (memberByRaftId(tree, id) ?? members(tree).find((member) => member.id === id))?.peerId ?? `raft id ${id}`
-  const leader = cell?.status.leader ?? 0
+  const leader = cell === undefined || cell.isLeaderSilent ? 0 : cell.status.leader
   const absent = voters.map(peerOf).filter((peerId) => peerId !== self.peerId && !connected.has(peerId))
   const sleepers = learners.map(peerOf).filter((peerId) => sleeps(tree, peerId))
   return {
@@ -85,7 +85,7 @@ export function memberRows(
       raftId: id,
       status: isPermanentLearner(tree, { id, peerId, status }) ? 'learner' : status,
       counts: voters.includes(id) ? 'voter' : learners.includes(id) ? 'learner' : 'none',
-      isLeader: cell?.status.leader === id,
+      isLeader: cell?.status.leader === id && !cell.isLeaderSilent,
       isSelf: peerId === self,
       behind: progress === undefined ? null : Math.max(0, cell!.status.lastIndex - progress.match),
       isActive: progress?.active ?? null,

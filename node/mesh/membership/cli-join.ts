@@ -78,13 +78,15 @@ async function join(io: Io, pasted: string, flags: Flags): Promise<void> {
     const { config, changes } = await setup.planConfig(place, wanted)
     const peerId = await setup.ensureKey(place)
     const key = await openNodeKey(place.paths.key, passphraseFrom(io))
-    const [{ name }, { transport }] = [config, config.security]
+    const { name } = config
+    const transports = config.security.transport === 'tls' ? (['tls', 'noise'] as const) : (['noise', 'tls'] as const)
     const tpm = parsed.tpm === undefined ? undefined : await joiningTpm(io, flags.tpm, peerId)
-    const joined = await redeemTicket({ privateKey: key, name, ticket, transport, at, tpm, signal: io.signal })
+    const joined = await redeemTicket({ privateKey: key, name, ticket, transports, at, tpm, signal: io.signal })
     const { genesis, chain } = joined
     const bootstrap = [...new Set([...config.network.bootstrap, ...joined.bootstrap])]
     // Write the configuration first, because the membership files mark the join as complete.
-    await writeConfig(place, { ...changes, 'network.bootstrap': bootstrap.join(',') })
+    const shared = await setup.meshSettings(place, joined)
+    await writeConfig(place, { ...changes, ...shared.changes, 'network.bootstrap': bootstrap.join(',') })
     const leftovers = await leftoverStores(place.paths, mesh)
     await writeTicketCheckpoint(place.paths, checkpointOf(parsed))
     await writeSleeps(place.paths, isForSleeper(parsed))
@@ -97,6 +99,7 @@ async function join(io: Io, pasted: string, flags: Flags): Promise<void> {
         ['peer', peerId],
       ]),
     )
+    for (const note of shared.notes) io.note(note)
     if (opensUp) io.note('The node will listen on port 18789 of all addresses. Only members can connect to it.')
     if (leftovers.length > 0)
       io.note(

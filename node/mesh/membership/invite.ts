@@ -3,6 +3,8 @@ import { multiaddr, type Multiaddr } from '@multiformats/multiaddr'
 import { grantees, memberSleeps, rosterGrant, seats } from '../../../consensus/cell-state/index.ts'
 import {
   brokenBy,
+  MAX_ADDRESS_CHARS,
+  MAX_TICKET_ADDRESSES,
   parseTicket,
   routesOf,
   type Grant,
@@ -17,7 +19,7 @@ import { isRelayed, withoutPeer } from '../network/index.ts'
 import { addressAdvice, findingOf } from './address-advice.ts'
 import { parseLimit } from './limits.ts'
 import type { InviteDocument, InviteRequest } from './routes.ts'
-import { chooseRoutes, type Helper, type RouteChoice } from './ticket-routes.ts'
+import { chooseRoutes, MAX_HELPERS, mixFamilies, takeTurns, type Helper, type RouteChoice } from './ticket-routes.ts'
 
 const MAX_NAMED = 8
 
@@ -159,6 +161,25 @@ async function currentRoutes(node: Inviter, grant: Grant): Promise<RouteChoice> 
     helpers.push({ peerId, kind, addresses: await addressesOf(node, peerId) })
   }
   return chooseRoutes(directOnes(announced), network.reachability, helpers)
+}
+
+/** The addresses with which a new node finds the mesh when its inviter is away. This cell's full nodes come first. */
+export async function otherAddresses(node: Inviter, joiner: string): Promise<string[]> {
+  const { network, membership } = node
+  const rank = ({ role, cell }: Member): number => Number(cell !== membership.self.cell) + 2 * Number(role !== 'full')
+  const members = network.libp2p
+    .getPeers()
+    .flatMap((peer) => membership.member(peer) ?? [])
+    .filter(({ peerId, role }) => peerId !== joiner && (role === 'full' || role === 'relay'))
+    .toSorted((a, b) => rank(a) - rank(b))
+  const lists: string[][] = []
+  for (const { peerId } of members) {
+    const usable = mixFamilies(await addressesOf(node, peerId))
+      .map((address) => `${address}/p2p/${peerId}`)
+      .filter(({ length }) => length <= MAX_ADDRESS_CHARS)
+    if (usable.length > 0 && lists.push(usable) === MAX_HELPERS) break
+  }
+  return takeTurns(lists).slice(0, MAX_TICKET_ADDRESSES)
 }
 
 /** @returns the addresses at which this node has dialled the member, then those that it announces unless it is hidden */

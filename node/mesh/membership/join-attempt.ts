@@ -18,11 +18,15 @@ import { isRelayed, encrypterOf, MAX_STREAM_WINDOW_BYTES, patchedYamux } from '.
 
 const DIAL_TIMEOUT_MS = 15_000
 
+export type Transport = 'noise' | 'tls'
+export type Admitted = Joined & { transport: Transport }
+
 export interface Joiner {
   privateKey: Ed25519PrivateKey
   name: string
   ticket: Ticket
-  transport: 'noise' | 'tls'
+  /** The encryption protocols that are offered, the preferred one first. The mesh speaks one of them. */
+  transports: readonly Transport[]
   /** For a ticket that requires a TPM. */
   tpm?: JoiningTpm | undefined
 }
@@ -42,7 +46,7 @@ export function firstHopOf(route: Multiaddr): Multiaddr {
  *
  * @throws {CodedError} the refusal, or else the error of the dial
  */
-export async function attemptJoin(joiner: Joiner, route: Multiaddr, signal: AbortSignal): Promise<Joined> {
+export async function attemptJoin(joiner: Joiner, route: Multiaddr, signal: AbortSignal): Promise<Admitted> {
   if (joiner.tpm === undefined) return showTicket(joiner, route, signal)
   const { evidence, answer } = joiner.tpm
   let challenge: Uint8Array | undefined
@@ -65,14 +69,23 @@ async function showTicket(
   route: Multiaddr,
   signal: AbortSignal,
   tpm?: JoinHostInit['tpm'],
-): Promise<Joined> {
-  const { privateKey, name, ticket, transport } = joiner
-  const { host, joined } = joinHost({ ticket, self: peerIdFromPrivateKey(privateKey), name, ...(tpm && { tpm }) })
-  const encrypter = await encrypterOf(transport, isRelayed(route) ? { ...host, via: viaOf(ticket, route) } : host)
+): Promise<Admitted> {
+  const { privateKey, name, ticket, transports } = joiner
+  const offers = await Promise.all(
+    transports.map(async (transport) => {
+      const { host, joined } = joinHost({ ticket, self: peerIdFromPrivateKey(privateKey), name, ...(tpm && { tpm }) })
+      const encrypter = await encrypterOf(transport, isRelayed(route) ? { ...host, via: viaOf(ticket, route) } : host)
+      return { transport, joined, encrypter: encrypter as (components: unknown) => ConnectionEncrypter }
+    }),
+  )
+  const joined = (): Admitted | undefined => {
+    const taken = offers.find((offer) => offer.joined() !== undefined)
+    return taken && { ...taken.joined()!, transport: taken.transport }
+  }
   const libp2p = await createLibp2p({
     privateKey,
     transports: [tcp(), webSockets()],
-    connectionEncrypters: [encrypter as (components: unknown) => ConnectionEncrypter],
+    connectionEncrypters: offers.map(({ encrypter }) => encrypter),
     streamMuxers: [patchedYamux({ streamOptions: { maxStreamWindowSize: MAX_STREAM_WINDOW_BYTES } })],
     // By default, libp2p in a browser dials neither private addresses nor WebSockets without TLS.
     connectionGater: { denyDialMultiaddr: () => false },

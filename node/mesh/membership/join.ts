@@ -1,9 +1,9 @@
 import type { Ed25519PrivateKey } from '@libp2p/interface'
 import { multiaddr, type Multiaddr } from '@multiformats/multiaddr'
-import { parseTicket, routesOf, type Joined, type Ticket } from '../../../protocols/admission/index.ts'
+import { parseTicket, routesOf, type Ticket } from '../../../protocols/admission/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { isRelayed, scopeOf } from '../network/index.ts'
-import { attemptJoin, firstHopOf, type Joiner, type JoiningTpm } from './join-attempt.ts'
+import { attemptJoin, firstHopOf, type Admitted, type Joiner, type JoiningTpm } from './join-attempt.ts'
 import { SERVER_LISTEN } from './listen-addresses.ts'
 import { rankOf, widestScope } from './ticket-routes.ts'
 
@@ -30,14 +30,14 @@ export interface RedeemInit {
   name: string
   /** The text that `kairos invite` printed. */
   ticket: string
-  transport: 'noise' | 'tls'
+  transports: Joiner['transports']
   /** Full nodes of the issuer's cell that are asked instead of those that the ticket names. */
   at: readonly Multiaddr[]
   tpm?: JoiningTpm | undefined
   signal: AbortSignal
 }
 
-type Outcome = { route: Multiaddr; joined: Joined } | { route: Multiaddr; error: unknown }
+type Outcome = { route: Multiaddr; joined: Admitted } | { route: Multiaddr; error: unknown }
 
 /**
  * Trades a ticket for a certificate at its issuer or at a full node of its cell. The same key always gets the same
@@ -47,14 +47,18 @@ type Outcome = { route: Multiaddr; joined: Joined } | { route: Multiaddr; error:
  * @throws {CodedError} the refusal with its own code, E_TICKET_ALTERED for a text that is no ticket, E_ISSUER_UNREACHABLE
  *   when no address answers
  */
-export async function redeemTicket(init: RedeemInit): Promise<Joined & { bootstrap: string[] }> {
+export async function redeemTicket(init: RedeemInit): Promise<Admitted & { bootstrap: string[] }> {
   const ticket = parseTicket(init.ticket)
   const ofTicket = parsedRoutes(ticket)
   // Only keys that the user or the ticket named are shown the ticket.
   const routes = init.at.length === 0 ? ofTicket : init.at
   const outcomes = await tryRoutes({ ...init, ticket }, routes, init.signal)
   const success = outcomes.find((outcome) => 'joined' in outcome)
-  if (success !== undefined) return { ...success.joined, bootstrap: bootstrapOf(success.route, ofTicket) }
+  if (success !== undefined)
+    return {
+      ...success.joined,
+      bootstrap: bootstrapOf(success.route, [...ofTicket, ...parsed(success.joined.addresses ?? [])]),
+    }
   init.signal.throwIfAborted()
   const failures = outcomes.filter((outcome) => 'error' in outcome)
   const refusals = failures.flatMap(({ route, error }) => {
@@ -72,16 +76,19 @@ export function isLoopbackOnly(ticket: Ticket, at: readonly Multiaddr[]): boolea
 /** @returns the addresses of a ticket in the order in which they are tried: the widest scope first, relays last in it */
 function parsedRoutes(ticket: Ticket): Multiaddr[] {
   const orderOf = (route: Multiaddr): number => 2 * rankOf(scopeOf(route)) + Number(isRelayed(route))
-  return routesOf(ticket)
-    .flatMap((route) => {
-      try {
-        return [multiaddr(route)]
-      } catch {
-        // A later release may name a transport that this one does not know.
-        return []
-      }
-    })
-    .toSorted((a, b) => orderOf(a) - orderOf(b))
+  return parsed(routesOf(ticket)).toSorted((a, b) => orderOf(a) - orderOf(b))
+}
+
+function parsed(addresses: readonly string[]): Multiaddr[] {
+  return addresses.flatMap((address) => {
+    try {
+      // The configuration separates addresses by commas.
+      return address.includes(',') ? [] : [multiaddr(address)]
+    } catch {
+      // A later release may name a transport that this one does not know.
+      return []
+    }
+  })
 }
 
 /** Starts one attempt after the other, without waiting long for any, until one of them settles the matter. */
@@ -111,9 +118,9 @@ async function tryRoutes(joiner: Joiner, routes: readonly Multiaddr[], cancelled
   return Promise.all(attempts)
 }
 
-/** A node that joined over the internet leaves out the private addresses, which belong to somebody else's network. */
-function bootstrapOf(used: Multiaddr, ofTicket: Multiaddr[]): string[] {
-  const kept = [used, ...ofTicket.filter((route) => scopeOf(used) !== 'internet' || scopeOf(route) === 'internet')]
+/** A node leaves out the addresses of a narrower scope than the one it joined at, because they are somebody else's. */
+function bootstrapOf(used: Multiaddr, others: Multiaddr[]): string[] {
+  const kept = [used, ...others.filter((route) => rankOf(scopeOf(route)) <= rankOf(scopeOf(used)))]
   return [...new Set(kept.flatMap((route) => [firstHopOf(route), route]).map(String))]
 }
 

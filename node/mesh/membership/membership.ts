@@ -118,6 +118,8 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
   readonly verifier: Verifier
   /** Until a running node has set this, no ticket that requires a TPM is made or redeemed. */
   tpmGate = (): Promise<TpmGate> => Promise.reject(refuse('E_ADMISSION_UNAVAILABLE'))
+  /** A running node sets this. It lists the addresses of other members for a node that has redeemed a ticket. */
+  addressesFor = async (_joiner: string): Promise<string[]> => []
   readonly #key: Ed25519PrivateKey
   readonly #chain: Certificate[]
   readonly #name: string
@@ -388,7 +390,8 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     const issued = await this.#redeem(ticket, remote, { ...hello, name: founder?.name ?? hello.name })
     const certificate = [...this.#authority.chainAbove(issued, ticket), issued]
     const member = checkChain(this.genesis, certificate, remote, this.#clock.latest(), ANY_ROOT)
-    return { member, ...optionalExpiry(certificate), welcome: { certificate, genesis: this.genesis } }
+    const [welcome, addresses] = [{ certificate, genesis: this.genesis }, await this.addressesFor(peerId)]
+    return { member, ...optionalExpiry(certificate), welcome, ...(addresses.length > 0 && { addresses }) }
   }
 
   async #verify(remote: PeerId, { chain = [], lineage = [] }: Credentials): Promise<Member> {

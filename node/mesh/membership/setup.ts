@@ -6,6 +6,7 @@ import { loadConfig } from '../../base/config/node-config.ts'
 import { applyConfiguredPaths } from '../../base/config/paths.ts'
 import type { Config } from '../../base/config/schema.ts'
 import { isMeshOfOne, readMembership, type MembershipFiles } from './files.ts'
+import type { Admitted } from './join-attempt.ts'
 import { hasRedemptions } from './ticket-ledger.ts'
 import { peerIdOfKey } from '../../base/sealing/node-key.ts'
 import { createNodeKey } from '../../base/storage/key-file.ts'
@@ -37,6 +38,33 @@ export async function planConfig(
   const changes = { 'content.quota_bytes': quota, ...wanted, name }
   const { config } = await loadConfig({ path: paths.config, env, flags: changes })
   return { config, changes }
+}
+
+/**
+ * Plans the settings that a node shares with the mesh that it has joined. It cannot connect with another transport. It
+ * keeps a rhythm or a threshold that its user has chosen, because sites may differ in those.
+ */
+export async function meshSettings(
+  { paths, env }: Workplace,
+  { genesis, transport }: Pick<Admitted, 'genesis' | 'transport'>,
+): Promise<{ changes: Changes; notes: string[] }> {
+  const { sources, config } = await loadConfig({ path: paths.config, env })
+  const settings = [
+    ['security.transport', config.security.transport, transport],
+    ['kairos.omega', config.kairos.omega, genesis.omega],
+    ['kairos.coherence_threshold', config.kairos.coherence_threshold, genesis.collapseThreshold],
+  ] as const
+  const [changes, notes]: [Changes, string[]] = [{}, []]
+  for (const [key, own, ofMesh] of settings) {
+    if (own === ofMesh) continue
+    const isNeeded = key === 'security.transport'
+    if (isNeeded || sources[key] === 'default') changes[key] = String(ofMesh)
+    if (isNeeded && env['KAIROS_SECURITY_TRANSPORT'] !== undefined)
+      notes.push(`The mesh uses ${ofMesh}. Unset KAIROS_SECURITY_TRANSPORT, or this node will reach nobody.`)
+    else if (key in changes) notes.push(`${key} is now ${ofMesh}, as in the mesh.`)
+    else notes.push(`${key} stays ${own}, but the mesh was founded with ${ofMesh}.`)
+  }
+  return { changes, notes }
 }
 
 /** @returns whether the configuration file or the environment sets this key */

@@ -3,7 +3,7 @@ import { MAX_ADDRESS_CHARS, MAX_TICKET_ADDRESSES } from '../../../protocols/admi
 import { scopeOf, type Scope, type Reachability } from '../network/index.ts'
 
 /** A ticket names at most this many other members. */
-const MAX_HELPERS = 3
+export const MAX_HELPERS = 3
 /** Widest first. */
 const SCOPES: readonly Scope[] = ['internet', 'lan', 'machine']
 
@@ -71,14 +71,14 @@ function isLoopback(address: string): boolean {
 }
 
 /** Sorts by scope. Within a scope IPv4 and IPv6 alternate, so that a short list keeps both. */
-function mixFamilies(addresses: string[]): string[] {
+export function mixFamilies(addresses: string[]): string[] {
   return SCOPES.flatMap((scope) => {
     const ofScope = [...new Set(addresses)].filter((address) => scopeOfText(address) === scope)
     return takeTurns([...Map.groupBy(ofScope, (address) => /^\/(ip6|dns6)/.test(address)).values()])
   })
 }
 
-function takeTurns(lists: string[][]): string[] {
+export function takeTurns(lists: string[][]): string[] {
   const rounds = Math.max(0, ...lists.map((list) => list.length))
   return Array.from({ length: rounds }, (_, round) => lists.flatMap((list) => list[round] ?? [])).flat()
 }

@@ -19,6 +19,7 @@ import type { Membership } from '../membership/index.ts'
 import { TwinWatch } from './peers/twins.ts'
 
 const SWEEP_MS = 5_000
+const OPEN_TIMEOUT_MS = 10_000
 /** The peer passed admission, so it was a member, and its certificate has expired since. */
 const EXPIRED: StatusRefusal = { code: 'E_CERT_EXPIRED', message: 'your certificate has expired: join again' }
 
@@ -123,7 +124,9 @@ export class StatusService implements Service {
     for (const connection of this.#init.libp2p.getConnections()) {
       const ageMs = machineTime() - (this.#heardMs.get(connection) ?? connection.timeline.open)
       const isAsker = connection.direction === 'outbound' && this.#init.isLowPower !== true
-      const dueMs = isAsker ? STATUS_INTERVAL_MS : 2 * STATUS_INTERVAL_MS
+      // Commands wait for a member's version, so a first exchange that has failed is repeated soon.
+      const intervalMs = this.#heardMs.has(connection) ? STATUS_INTERVAL_MS : SWEEP_MS
+      const dueMs = isAsker ? intervalMs : 2 * intervalMs
       // The age is negative after the clock was set back.
       if (Math.abs(ageMs) >= dueMs) void this.#ask(connection)
     }
@@ -135,7 +138,9 @@ export class StatusService implements Service {
     this.#asking.add(connection)
     try {
       const { signal } = this.#stopped
-      const stream = await connection.newStream(STATUS_PROTOCOL, { runOnLimitedConnection: true, signal })
+      // With a signal, libp2p sets no time limit of its own, and one lost answer would end the exchanges for good.
+      const opening = AbortSignal.any([signal, AbortSignal.timeout(OPEN_TIMEOUT_MS)])
+      const stream = await connection.newStream(STATUS_PROTOCOL, { runOnLimitedConnection: true, signal: opening })
       await this.#settle(connection, await askStatus(stream, this.#port(peerId), signal))
     } catch (error) {
       await this.#failed(connection, error)

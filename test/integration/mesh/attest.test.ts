@@ -45,7 +45,7 @@ describe('attestation', () => {
     const evidence = await identify(tpm.name, signal)
     const answer = (challenge: Uint8Array) => answerChallenge(tpm.name, 'another node', challenge, signal)
     const codeWith = (shown?: Parameters<typeof redeemTicket>[0]['tpm']) =>
-      redeemTicket({ ...joiner, transport: 'noise', tpm: shown }).catch(({ code }) => code)
+      redeemTicket({ ...joiner, transports: ['noise'], tpm: shown }).catch(({ code }) => code)
     expect(await codeWith()).to.equal('E_TPM_REQUIRED')
     expect(await codeWith({ evidence, answer })).to.equal('E_TPM_UNTRUSTED')
 

@@ -42,7 +42,15 @@ function siteAndCell() {
     fetch: () => async (cid) => blocks.get(`${cid}`),
   }
   const network = { libp2p: { getPeers: () => [] } }
-  const membership = { self, meshId: 'mesh', isRevoked: () => false, members: () => [] }
+  const names = { of: () => undefined }
+  const membership = {
+    self,
+    meshId: 'mesh',
+    isRevoked: () => false,
+    members: () => [],
+    names,
+    certifiedNameOf: () => self.name,
+  }
   const log = { forComponent: () => ({ debug() {} }) }
   const [mesh, sitesOfSignal] = [{ state: { operators: [] } }, () => [self.peerId]]
   const node = { membership, privateKey: KEY, clock, cellState, content, network, log, mesh, sitesOfSignal }
@@ -147,7 +155,7 @@ describe('handing in readings', () => {
   it('takes a segment for lost if no holder confirms it, although the site can read it', async () => {
     const { handIn, blocks } = siteAndCell()
     await handIn(series(100))
-    const membership = { self: { cell: 'alpha', peerId: 'site' } }
+    const membership = { self: { cell: 'alpha', peerId: 'site' }, names: { of: () => undefined } }
     const [mesh, network] = [{ state: { operators: [] } }, { libp2p: { getPeers: () => [] } }]
     const node = { mesh, membership, network, content: { fetch: () => async (cid) => blocks.get(`${cid}`) } }
     assert.equal(await isLostInCell(node, [...blocks.keys()], NEVER), true)

@@ -79,7 +79,7 @@ class LightWorker {
       privateKey,
       name,
       ticket,
-      transport: 'noise',
+      transports: ['noise'],
       at: at.map(readPeerAddress),
       signal: AbortSignal.timeout(JOIN_MS),
     }).catch((error: unknown) => {

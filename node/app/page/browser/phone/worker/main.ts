@@ -89,7 +89,7 @@ async function join(ticket: string): Promise<void> {
   const privateKey = privateKeyFromRaw(key) as Ed25519PrivateKey
   const name = `phone-${privateKey.publicKey.toString().slice(-6)}`
   const [at, signal] = [bootstrap.toReversed().map((address) => multiaddr(address)), AbortSignal.timeout(ASK_MS)]
-  const { genesis, chain } = await redeemTicket({ privateKey, name, ticket, transport: 'noise', at, signal })
+  const { genesis, chain } = await redeemTicket({ privateKey, name, ticket, transports: ['noise'], at, signal })
   await stop()
   await forgetAll()
   await writePlace({ key, name, genesis, chain, bootstrap, checkpoint: checkpointOf(parsed) ?? null })

@@ -2,7 +2,7 @@ import { expect } from 'chai'
 import { Household } from '../../helpers/cell/household.ts'
 import { eventually } from '../../helpers/processes.ts'
 
-describe('a mesh that uses TLS, and whose members are renamed', function () {
+describe('a mesh that uses TLS', function () {
   this.timeout(240_000)
   let home: Household
   const isCalled = (at: string, name: string) =>
@@ -12,11 +12,19 @@ describe('a mesh that uses TLS, and whose members are renamed', function () {
 
   before(async () => {
     home = await Household.open()
-    await home.did('one', 'init', '--name', 'one', '--profile', 'test')
+    const init = ['init', '--name', 'one', '--profile', 'test']
+    await home.stage.did('one', init, { env: { KAIROS_KAIROS_OMEGA: '3' } })
+    await home.did('one', 'config', 'set', 'security.transport', 'tls')
     await home.run('one')
     await home.join('site', 'one', '--role', 'light')
   })
   after(() => home.close())
+
+  it('gives a joining node its transport and its rhythm', async () => {
+    expect(await home.did('site', 'config', 'get', 'security.transport')).to.include('tls')
+    expect((await home.did('site', 'config', 'get', 'kairos.omega')).trim()).to.equal('3')
+    await sees('site', 'one')
+  })
 
   it('shows the new names of a founder and of a light node on both', async () => {
     expect(await home.did('one', 'member', 'rename', 'one', 'cellar')).to.include('one is now called cellar')
@@ -39,5 +47,20 @@ describe('a mesh that uses TLS, and whose members are renamed', function () {
     await home.end('site')
     await home.join('site', 'one', '--role', 'light')
     await Promise.all([isCalled('site', 'roof'), sees('one', 'roof')])
+  })
+
+  it('tells a joining node of other members, so that it finds them while its inviter is off', async () => {
+    await home.join('laptop', 'one', '--sleeps')
+    await home.succeeds('laptop', 'members')
+    const ticket = (await home.did('one', 'invite', '--role', 'light', '-q')).trim()
+    await home.did('late', 'join', ticket, '--name', 'late', '--profile', 'test')
+    await Promise.all([home.end('one'), home.end('site')])
+    await home.run('late')
+    await sees('late', 'laptop')
+  })
+
+  it('has a sleeping member that stops naming a leader that is off', async () => {
+    const status = async () => JSON.parse((await home.kairos('laptop', 'status', '--json')).stdout)
+    await eventually('it names none', async () => (await status()).cells[0].leader === null)
   })
 })
