@@ -63,7 +63,9 @@ const certificateIssue = defineCommand({
     amendEntry(draft, subject, (entry, cell) => {
       const facts = factsIn(certificate, cell)
       if (facts === undefined) return {}
-      const rights = facts.role === 'full' ? united(entry.rights, facts.rights) : []
+      // A node that has left has only what its new ticket gives. One that was merely away keeps its rights.
+      const kept = entry.status === 'left' ? [] : entry.rights
+      const rights = facts.role === 'full' ? united(kept, facts.rights) : []
       return { ...facts, ...(keepsName && { name: entry.name }), rights, certificate, status: 'active' }
     })
     return { ok: true, certificate }

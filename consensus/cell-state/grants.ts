@@ -38,9 +38,10 @@ export function grantRequest(tree: Tree, peerId: string, by: string): FeatureReq
 export function grantIssue(draft: Draft, peerId: string, by: string, limit = Infinity): Result {
   const member = draft.get(KEY.member(peerId), memberRecord)
   if (member === undefined || member.status === 'removed') return { ok: false, code: 'E_MEMBER_UNKNOWN' }
-  if (isGranted(draft.tree, peerId)) return { ok: true }
-  if (grantees(draft.tree).length >= limit) return { ok: false, code: 'E_GRANTS_FULL' }
-  draft.set(PREFIX + peerId, grantRecord, { by, time: draft.time })
+  if (!isGranted(draft.tree, peerId)) {
+    if (grantees(draft.tree).length >= limit) return { ok: false, code: 'E_GRANTS_FULL' }
+    draft.set(PREFIX + peerId, grantRecord, { by, time: draft.time })
+  }
   amendEntry(draft, peerId, ({ rights }) => ({ rights: united(rights, ['issue']) }))
   return { ok: true }
 }

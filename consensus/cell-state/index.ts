@@ -49,6 +49,7 @@ export type {
 export { heirOf, rosterDerive, rosterGrant } from './roster-commands.ts'
 export { MAX_RENAMED, namesVersion, newNames, rosterRename } from './renaming.ts'
 export {
+  changesMembers,
   entryRecord,
   hasRoster,
   isRosterWhole,

@@ -85,6 +85,11 @@ export function memberChangedBy(key: string): string | undefined {
   return /^(?:roster|member|cert|revoked|sleeper|grant)\/(.+)/.exec(key)?.[1]
 }
 
+/** Whether a change of this key of the state can add a member, remove one or revoke a node. */
+export function changesMembers(key: string): boolean {
+  return key.startsWith(KEY.member('')) || key.startsWith(KEY.revocation(''))
+}
+
 /** @returns undefined for a certificate of another cell, and for bytes that are no certificate */
 export function factsIn(certificate: Uint8Array, cell: string): Pick<RosterEntry, keyof typeof described> | undefined {
   try {

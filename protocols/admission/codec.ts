@@ -128,7 +128,13 @@ const helloSchema = z.object({
     .strictObject({ certificate: atMost(2560), key: atMost(256), proof: exactly(32).exactOptional() })
     .exactOptional(),
   welcome: z.strictObject({ certificate: chainSchema, genesis: genesisSchema }).exactOptional(),
-  addresses: z.array(z.string().max(MAX_ADDRESS_CHARS)).max(MAX_TICKET_ADDRESSES).exactOptional(),
+  hints: z
+    .object({
+      addresses: z.array(z.string().max(MAX_ADDRESS_CHARS)).max(MAX_TICKET_ADDRESSES),
+      omega: z.number().positive(),
+      threshold: z.number().gt(0).lt(1),
+    })
+    .exactOptional(),
 }) satisfies z.ZodType<Hello>
 
 const forwardSchema = z.strictObject({

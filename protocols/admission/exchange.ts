@@ -35,8 +35,8 @@ export async function receive(line: MessageChannel, host: AdmissionHost, remote:
   if (hello.welcome !== undefined) throw refuse('E_ADMISSION_MALFORMED', 'a dialer welcomes nobody')
   const admission = await line.until(host.admit(remote, hello))
   const { ticket: _, ...own } = host.hello()
-  const { welcome, addresses } = admission
-  await line.send({ hello: { ...own, ...(welcome && { welcome }), ...(addresses && { addresses }) } })
+  const { welcome, hints } = admission
+  await line.send({ hello: { ...own, ...(welcome && { welcome }), ...(hints && { hints }) } })
   if (!('accepted' in (await line.receive()))) throw refuse('E_ADMISSION_MALFORMED', 'a second hello')
   return admission
 }

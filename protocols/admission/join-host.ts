@@ -4,7 +4,17 @@ import { ADMISSION_VERSION, CHAIN_VERSION, MIN_ADMISSION_VERSION } from './const
 import { ticketCodec } from './codec.ts'
 import { founderOf, meshIdOf, parseGenesis } from './genesis.ts'
 import { refuse } from './refusals.ts'
-import type { Admission, AdmissionHost, Certificate, Genesis, Hello, Member, Ticket, TpmEvidence } from './types.ts'
+import type {
+  Admission,
+  AdmissionHost,
+  Certificate,
+  Genesis,
+  Hello,
+  Hints,
+  Member,
+  Ticket,
+  TpmEvidence,
+} from './types.ts'
 import { ANY_ROOT, checkChain, expiryOf, type IsGranted } from './verify-chain.ts'
 
 export interface JoinHostInit {
@@ -24,8 +34,8 @@ export interface JoinHostInit {
 export interface Joined {
   genesis: Genesis
   chain: Certificate[]
-  /** Where other members listen, by the word of the redeemer. */
-  addresses?: string[]
+  /** Earlier releases give none. */
+  hints?: Hints
 }
 
 /**
@@ -89,7 +99,7 @@ function checkWelcome(
   // A founder that joins again is what the genesis says, whatever the ticket gives.
   if (founderOf(genesis, given.peerId) === undefined && !isGrantOf(ticket, given))
     throw refuse('E_ADMISSION_MALFORMED', 'the certificate is not what the ticket gives')
-  const mine = { genesis, chain: hello.welcome.certificate, ...(hello.addresses && { addresses: hello.addresses }) }
+  const mine = { genesis, chain: hello.welcome.certificate, ...(hello.hints && { hints: hello.hints }) }
   return { admission: { member, ...optionalExpiry(chain) }, mine }
 }
 

@@ -139,8 +139,18 @@ export interface Hello {
   tpm?: TpmEvidence
   /** Only in the answer to a ticket. */
   welcome?: Welcome
-  /** Only with a welcome: where other members listen, each as `ADDRESS/p2p/PEER`. */
-  addresses?: string[]
+  /** Only with a welcome. */
+  hints?: Hints
+}
+
+/** What a redeemer tells the new node. It is only the redeemer's word, and proves nothing. */
+export interface Hints {
+  /** Where other members listen, each as `ADDRESS/p2p/PEER`. */
+  addresses: string[]
+  /** The redeemer's `kairos.omega`. */
+  omega: number
+  /** The redeemer's `kairos.coherence_threshold`. */
+  threshold: number
 }
 
 /** What a successful check of a hello gives. */
@@ -150,8 +160,7 @@ export interface Admission {
   expires?: number
   /** When a ticket was redeemed: the redeemer's new chain, and the genesis that it may not know yet. */
   welcome?: Welcome
-  /** With a welcome: the addresses of other members. */
-  addresses?: string[]
+  hints?: Hints
 }
 
 export interface Welcome {

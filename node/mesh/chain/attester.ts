@@ -15,7 +15,7 @@ import {
 } from '../../../consensus/chain/index.ts'
 import { asReport, summariesIn } from '../../../consensus/chain/summary.ts'
 import { equalBytes, compareBytes } from '../../../consensus/light/bytes.ts'
-import { attestedOf, type Mark } from '../../../consensus/cell-state/index.ts'
+import { changesMembers, attestedOf, type Mark } from '../../../consensus/cell-state/index.ts'
 import { strictKeyOf } from '../../../protocols/admission/index.ts'
 import { sign, verify } from '../../../protocols/shared/signature.ts'
 import { ACCEPT, ignore, reject, type Verdict } from '../../../protocols/shared/verdict.ts'
@@ -175,7 +175,7 @@ export class Attester implements Service {
   #changed(keys: readonly string[]): void {
     if (keys.includes('meta/attested')) this.#build()
     if (keys.some((key) => key.startsWith('member/'))) this.#init.newcomers?.watch()
-    if (keys.some((key) => /^(member|revoked)\/|^meta\/shared$/.test(key) || key.startsWith(signalSites.keyOf(''))))
+    if (keys.some((key) => changesMembers(key) || key === 'meta/shared' || key.startsWith(signalSites.keyOf(''))))
       this.#proposer.propose()
   }
 

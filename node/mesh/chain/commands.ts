@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import {
+  changesMembers,
   defineCommand,
   defineFeatureMap,
   memberOf,
@@ -90,8 +91,9 @@ export function listedSites(tree: Tree): string[] {
 
 /** Whether a change of this key of the cell's state can change `listedSites`. */
 export function changesSites(key: string): boolean {
-  return ['member/', 'sleeper/', 'revoked/', signalSites.keyOf(''), lightSites.keyOf('')].some((prefix) =>
-    key.startsWith(prefix),
+  return (
+    changesMembers(key) ||
+    ['sleeper/', signalSites.keyOf(''), lightSites.keyOf('')].some((prefix) => key.startsWith(prefix))
   )
 }
 

@@ -46,15 +46,19 @@ export class Authority {
 
   /** Adds the rights that the cell has given. @param member - a member of this node's cell */
   withGrant(member: Member): Member {
-    const given = [...this.#givenRights(member.peerId), ...(this.#verifier.roster?.entry(member.peerId)?.rights ?? [])]
+    const entry = this.#verifier.roster?.entry(member.peerId)
+    // A founder that has left and returned no longer has the rights of the genesis.
+    if (entry?.certificate !== undefined) return { ...member, rights: entry.rights }
+    const given = [...this.#givenRights(member.peerId), ...(entry?.rights ?? [])]
     return { ...member, rights: RIGHTS.filter((right) => member.rights.includes(right) || given.includes(right)) }
   }
 
   /** The rights with which a chain may start at a member of this node's cell. */
   #givenRights(peerId: string): Right[] {
-    const { rights = [] } = this.#verifier.roster?.entry(peerId) ?? {}
-    if (rights.includes('found')) return rights
-    return this.#record()?.isGranted(peerId) === true ? ['issue'] : []
+    const { rights } = this.#verifier.roster?.entry(peerId) ?? {}
+    if (rights?.includes('found') === true) return rights
+    // The record of a grant outlives the right, for the sake of the certificates that start from it.
+    return rights?.includes('issue') !== false && this.#record()?.isGranted(peerId) === true ? ['issue'] : []
   }
 
   /**
@@ -113,9 +117,12 @@ export class Authority {
   /** Also checks that this node is still a member, because a former member's signature is worthless. */
   requireToGive(grant: Grant): void {
     checkChain(this.#genesis, this.#chain, peerIdFromString(this.#self.peerId), this.#clock.now(), ANY_ROOT)
+    const isJoined = grant.cell !== this.#self.cell && this.#verifier.isOperator(grant.cell)
+    if (isJoined) throw refuse('E_TICKET_RIGHTS', `${grant.cell} is an operator, and only its own nodes invite to it`)
     const given = { ...granteeIn(this.#self.cell), rights: this.#givenRights(this.#self.peerId) }
     if (brokenBy(this.#genesis, given, grant) === undefined) return
-    if (brokenBy(this.#genesis, this.#self, grant) !== undefined) throw refuse('E_TICKET_RIGHTS')
+    const isDenied = (member: Member): boolean => brokenBy(this.#genesis, member, grant) !== undefined
+    if (isDenied(this.#self) || isDenied(this.withGrant(this.#self))) throw refuse('E_TICKET_RIGHTS')
     if (this.#chain.length >= MAX_CHAIN_DEPTH) throw refuse('E_CERT_DEPTH')
   }
 }

@@ -8,7 +8,7 @@ import { serve } from '../../base/http/serve.ts'
 import { checkReturn, watchDepartures } from './departures.ts'
 import { checkExpulsion, recordExpulsions } from './expulsions.ts'
 import { Guests } from './guests.ts'
-import { checkAddresses, otherAddresses } from './invite.ts'
+import { checkAddresses, hintsFor } from './invite.ts'
 import { answerIssuers, issuerNetwork } from './issuer-queries.ts'
 import { explainLimit } from './limits.ts'
 import { OlderRevocations } from './older-revocations.ts'
@@ -28,7 +28,7 @@ export function create(node: NodeContext): RunningFeature {
       node.membership.useNetwork({ ...issuerNetwork(node), ...rosterNetwork(node) })
       const gated = allFeatures().find((feature) => feature.tpmGate !== undefined)
       if (gated !== undefined) node.membership.tpmGate = () => gated.tpmGate!(node)
-      node.membership.addressesFor = (joiner) => otherAddresses(node, joiner)
+      node.membership.hintsFor = (joiner) => hintsFor(node, joiner)
       older?.start()
       ends = [recordExpulsions(node), watchDepartures(node), await followNames(node)]
       await guests?.start()

@@ -7,6 +7,7 @@ import {
   MAX_TICKET_ADDRESSES,
   parseTicket,
   routesOf,
+  type Admission,
   type Grant,
   type Member,
   type Right,
@@ -163,8 +164,13 @@ async function currentRoutes(node: Inviter, grant: Grant): Promise<RouteChoice> 
   return chooseRoutes(directOnes(announced), network.reachability, helpers)
 }
 
+export async function hintsFor(node: Inviter, joiner: string): Promise<NonNullable<Admission['hints']>> {
+  const { omega, coherence_threshold: threshold } = node.config.kairos
+  return { addresses: await otherAddresses(node, joiner), omega, threshold }
+}
+
 /** The addresses with which a new node finds the mesh when its inviter is away. This cell's full nodes come first. */
-export async function otherAddresses(node: Inviter, joiner: string): Promise<string[]> {
+async function otherAddresses(node: Inviter, joiner: string): Promise<string[]> {
   const { network, membership } = node
   const rank = ({ role, cell }: Member): number => Number(cell !== membership.self.cell) + 2 * Number(role !== 'full')
   const members = network.libp2p

@@ -57,7 +57,7 @@ export async function redeemTicket(init: RedeemInit): Promise<Admitted & { boots
   if (success !== undefined)
     return {
       ...success.joined,
-      bootstrap: bootstrapOf(success.route, [...ofTicket, ...parsed(success.joined.addresses ?? [])]),
+      bootstrap: bootstrapOf(success.route, [...ofTicket, ...parsed(success.joined.hints?.addresses ?? [])]),
     }
   init.signal.throwIfAborted()
   const failures = outcomes.filter((outcome) => 'error' in outcome)

@@ -118,8 +118,8 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
   readonly verifier: Verifier
   /** Until a running node has set this, no ticket that requires a TPM is made or redeemed. */
   tpmGate = (): Promise<TpmGate> => Promise.reject(refuse('E_ADMISSION_UNAVAILABLE'))
-  /** A running node sets this. It lists the addresses of other members for a node that has redeemed a ticket. */
-  addressesFor = async (_joiner: string): Promise<string[]> => []
+  /** A running node sets this. It returns what a node is told when it has redeemed a ticket. */
+  hintsFor = async (_joiner: string): Promise<Admission['hints']> => undefined
   readonly #key: Ed25519PrivateKey
   readonly #chain: Certificate[]
   readonly #name: string
@@ -278,7 +278,8 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     stored.catch(this.#fatal)
     for (const detail of added) {
       const { cell = detail.cell } = this.#known.get(detail.peerId, this.#clock.now()) ?? {}
-      if (cell === detail.cell) this.safeDispatchEvent('revoked', { detail })
+      const isWithdrawn = this.verifier.crossings.isWithdrawn(this.#unsettled.get(detail.peerId)?.chain ?? [])
+      if (cell === detail.cell || isWithdrawn) this.safeDispatchEvent('revoked', { detail })
     }
   }
 
@@ -390,8 +391,8 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     const issued = await this.#redeem(ticket, remote, { ...hello, name: founder?.name ?? hello.name })
     const certificate = [...this.#authority.chainAbove(issued, ticket), issued]
     const member = checkChain(this.genesis, certificate, remote, this.#clock.latest(), ANY_ROOT)
-    const [welcome, addresses] = [{ certificate, genesis: this.genesis }, await this.addressesFor(peerId)]
-    return { member, ...optionalExpiry(certificate), welcome, ...(addresses.length > 0 && { addresses }) }
+    const [welcome, hints] = [{ certificate, genesis: this.genesis }, await this.hintsFor(peerId)]
+    return { member, ...optionalExpiry(certificate), welcome, ...(hints && { hints }) }
   }
 
   async #verify(remote: PeerId, { chain = [], lineage = [] }: Credentials): Promise<Member> {

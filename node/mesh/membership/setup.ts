@@ -46,23 +46,23 @@ export async function planConfig(
  */
 export async function meshSettings(
   { paths, env }: Workplace,
-  { genesis, transport }: Pick<Admitted, 'genesis' | 'transport'>,
+  { hints, transport }: Pick<Admitted, 'hints' | 'transport'>,
 ): Promise<{ changes: Changes; notes: string[] }> {
   const { sources, config } = await loadConfig({ path: paths.config, env })
   const settings = [
     ['security.transport', config.security.transport, transport],
-    ['kairos.omega', config.kairos.omega, genesis.omega],
-    ['kairos.coherence_threshold', config.kairos.coherence_threshold, genesis.collapseThreshold],
+    ['kairos.omega', config.kairos.omega, hints?.omega],
+    ['kairos.coherence_threshold', config.kairos.coherence_threshold, hints?.threshold],
   ] as const
   const [changes, notes]: [Changes, string[]] = [{}, []]
   for (const [key, own, ofMesh] of settings) {
-    if (own === ofMesh) continue
+    if (ofMesh === undefined || own === ofMesh) continue
     const isNeeded = key === 'security.transport'
     if (isNeeded || sources[key] === 'default') changes[key] = String(ofMesh)
-    if (isNeeded && env['KAIROS_SECURITY_TRANSPORT'] !== undefined)
+    if (isNeeded && sources[key] === 'variable')
       notes.push(`The mesh uses ${ofMesh}. Unset KAIROS_SECURITY_TRANSPORT, or this node will reach nobody.`)
-    else if (key in changes) notes.push(`${key} is now ${ofMesh}, as in the mesh.`)
-    else notes.push(`${key} stays ${own}, but the mesh was founded with ${ofMesh}.`)
+    else if (key in changes) notes.push(`${key} is now ${ofMesh}, as on the inviting node.`)
+    else notes.push(`${key} stays ${own}, but the inviting node has ${ofMesh}.`)
   }
   return { changes, notes }
 }

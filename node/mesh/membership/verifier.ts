@@ -17,6 +17,7 @@ import {
 import { codeOf } from '../../../protocols/shared/errors.ts'
 import type { WallClock } from '../../base/host/wall-clock.ts'
 import type { CellRecord } from './cell-record.ts'
+import { Crossings } from './crossings.ts'
 import { foundResolutionName } from './found-resolution.ts'
 import { Issuers, until, type IssuerNetwork } from './issuers.ts'
 import { LearnedEntries, type Entry, type RosterNetwork } from './learned-entries.ts'
@@ -35,7 +36,7 @@ const DOUBTS = new Set(['E_CERT_REVOKED', 'E_CERT_NOT_FROM_GENESIS', 'E_CERT_RIG
 
 export type PeerNetwork = IssuerNetwork & RosterNetwork
 export type Credentials = Pick<Hello, 'chain' | 'lineage'>
-export type ChainView = MeshView & { policy?: Partial<Policy>; resolutions?: readonly Resolution[] }
+export type ChainView = MeshView & { height?: number; policy?: Partial<Policy>; resolutions?: readonly Resolution[] }
 type Entries = (peerId: string) => Entry | undefined
 
 /** `basis` is `unchecked` if no signer of the peer's cell could be asked whether it has left. */
@@ -64,6 +65,7 @@ export class Verifier {
   roster: OwnRoster | undefined
   /** Whether a node that this one could not verify has claimed to be a full node of its cell. */
   hasMetUnknownFellow = false
+  readonly crossings: Crossings
   readonly #init: VerifierInit
   readonly #issuers: Issuers
   readonly #learned: LearnedEntries
@@ -93,10 +95,21 @@ export class Verifier {
       signersOf: (cell) => this.signersOf(cell),
       mayIssue: (peerId, cell) => this.#issuers.mayIssue(peerId, cell),
     })
+    this.crossings = new Crossings({
+      genesis,
+      chain,
+      isRevoked,
+      now: () => init.clock.latest(),
+      cellOf: (peerId) => this.#cellOfIssuer(peerId),
+      isOperator: (cell) => this.isOperator(cell),
+      knowsAny: (cell, peerIds) => this.#knowsAny(cell, peerIds),
+    })
     void network?.then((peers) => (this.#network = { peers, since: performance.now() }))
   }
 
   noteRecord(view: ChainView): void {
+    if (this.#view?.height !== undefined && view.height === this.#view.height + 1)
+      for (const { cell } of view.operators) if (!this.isOperator(cell)) this.crossings.noteAdmitted(cell, view.time)
     this.#view = view
     this.#issuers.noteRecord(view)
   }
@@ -136,7 +149,7 @@ export class Verifier {
   /** @throws {CodedError} E_CERT_REVOKED if the peer was revoked, or a certificate of its chain is void */
   requireStanding(peerId: string, chain: readonly Certificate[]): void {
     const isOut = this.isRevoked(peerId, this.#cellOf(peerId, chain)) || chain.some((_, at) => this.#isVoid(chain, at))
-    if (isOut) throw refuse('E_CERT_REVOKED')
+    if (isOut || this.crossings.isWithdrawn(chain)) throw refuse('E_CERT_REVOKED')
   }
 
   /** @throws {CodedError} as `checkChain`; E_CERT_REVOKED, E_MEMBER_LEFT */
@@ -162,7 +175,9 @@ export class Verifier {
       if (vouched === undefined) throw error
       verdict = vouched
     }
-    const isChecked = await this.#requireNotLeft(verdict.member, chain)
+    const isAccepted = await this.crossings.requireAccepted(chain)
+    const isChecked = (await this.#requireNotLeft(verdict.member, chain)) && isAccepted
+    if (verdict.basis !== 'lineage') this.#requireIssuerEntitled(verdict.member, chain)
     await this.#requireInviterNotLeft(chain)
     this.#noteFounding([...lineage, ...chain])
     if (this.#isFellow(verdict.member)) this.hasMetUnknownFellow = false
@@ -223,18 +238,38 @@ export class Verifier {
 
   /** Whether the chain is the certificate of a cell that is no operator yet, from a member that was given `found`. */
   async #isFounded(chain: readonly Certificate[], isVoid: boolean): Promise<boolean> {
-    const { genesis, self, member, record } = this.#init
+    const { genesis, self, record } = this.#init
     const [first] = chain
     if (first === undefined || chain.length > 1 || this.isOperator(first.cell)) return false
     if (first.cell !== self.cell && record()?.isCommitted(first) === true) return true
     const { issuer } = first
-    const listed = this.#view?.operators.find(({ cell }) => this.signersOf(cell).includes(issuer))
-    const cell = listed?.cell ?? member(issuer)?.cell
+    const cell = this.#cellOfIssuer(issuer)
     if (isVoid || cell === undefined || cell === first.cell) return false
     await this.#confirm(cell, issuer)
     const entry = this.#entriesOf(cell)(issuer)
     const isEntitled = entry?.status === 'active' && brokenBy(genesis, { ...entry, cell }, first) === undefined
     return isEntitled && !this.isRevoked(issuer, cell) && this.#holdsFound(cell)
+  }
+
+  #cellOfIssuer(issuer: string): string | undefined {
+    const listed = this.#view?.operators.find(({ cell }) => this.signersOf(cell).includes(issuer))
+    return (listed ?? this.#init.member(issuer))?.cell
+  }
+
+  async #knowsAny(cell: string, peerIds: string[]): Promise<boolean | undefined> {
+    const entries = this.#entriesOf(cell)
+    if (peerIds.some((one) => this.signersOf(cell).includes(one) || entries(one) !== undefined)) return true
+    if (this.#hasStateOf(cell)) return false
+    const answer = this.#network && (await this.#learned.check(this.#network.peers, cell, peerIds))
+    return answer && answer.entries.size > 0
+  }
+
+  /** A node that has left and returned may have kept a certificate with rights that it no longer has. */
+  #requireIssuerEntitled({ peerId, cell }: Member, chain: readonly Certificate[]): void {
+    if (!this.#hasStateOf(cell) || this.roster!.entry(peerId) !== undefined) return
+    const issuer = chain.map((link) => this.roster!.entry(link.issuer)).findLast(Boolean)
+    if (issuer?.status === 'active' && issuer.certificate !== undefined && !issuer.rights.includes('issue'))
+      throw refuse('E_CERT_RIGHTS', 'its issuer may no longer invite, and the cell does not know it')
   }
 
   /** A cell can write anything into its roster, so the roster only says which member has a right that the cell holds. */

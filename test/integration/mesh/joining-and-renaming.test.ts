@@ -12,8 +12,8 @@ describe('a mesh that uses TLS', function () {
 
   before(async () => {
     home = await Household.open()
-    const init = ['init', '--name', 'one', '--profile', 'test']
-    await home.stage.did('one', init, { env: { KAIROS_KAIROS_OMEGA: '3' } })
+    await home.did('one', 'init', '--name', 'one', '--profile', 'test')
+    await home.did('one', 'config', 'set', 'kairos.omega', '3')
     await home.did('one', 'config', 'set', 'security.transport', 'tls')
     await home.run('one')
     await home.join('site', 'one', '--role', 'light')

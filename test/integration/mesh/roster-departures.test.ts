@@ -49,6 +49,11 @@ describe('a founder that has left its cell', function () {
     await mesh.signers('new', ['old', 'new'])
     expect(await mesh.did('old', 'kv', 'get', 'later')).to.include('2')
     await mesh.connect('sensor', 'old')
+    expect((await mesh.json('old', 'id')).rights).to.deep.equal([])
+    expect((await mesh.kairos('old', 'invite')).stderr).to.include('member grant old issue')
+    await mesh.did('new', 'member', 'grant', 'old', 'issue')
+    await mesh.succeeds('old', 'invite')
+    expect((await mesh.kairos('old', 'invite', '--cell', 'gamma')).stderr).to.include('E_TICKET_RIGHTS')
     await mesh.leave('old')
     await mesh.did('new', 'member', 'rm', 'old')
     expect(await mesh.did('sensor', 'query', 'roster', '--peer', 'new')).to.match(/revoked .* old$/m)
@@ -65,5 +70,19 @@ describe('a founder that has left its cell', function () {
   it('leaves a successor that cannot revoke the other operator’s nodes', async () => {
     for (const name of ['beta', 'beta-light'])
       expect((await mesh.kairos('new', 'member', 'rm', name)).stderr).to.include('only a node’s own cell can revoke it')
+  })
+
+  it('leaves a successor that can no longer invite to the other operator’s cell', async () => {
+    expect((await mesh.kairos('new', 'invite', '--cell', 'beta')).stderr).to.include('only its own nodes invite to it')
+  })
+
+  it('leaves a mesh in which only the inviting cell removes the first node of a cell that is no operator', async () => {
+    await mesh.join('gamma', 'new', '--cell', 'gamma')
+    await mesh.connect('gamma', 'beta')
+    expect((await mesh.kairos('beta', 'member', 'rm', 'gamma')).stderr).to.include(
+      'only a node’s own cell can revoke it',
+    )
+    await mesh.succeeds('new', 'member', 'rm', 'gamma')
+    await eventually('beta refuses it', async () => (await mesh.dial('gamma', 'beta')).includes('E_CERT_REVOKED'))
   })
 })

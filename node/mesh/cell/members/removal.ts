@@ -123,7 +123,7 @@ export class Removals {
     if (on) await until(() => !hasVote(cell.configuration, member.id), 'the vote was not handed over yet')
   }
 
-  /** A cell that is no operator has no agreed state, so any cell may refuse its nodes. @throws {CodedError} E_MEMBER_UNKNOWN */
+  /** Every cell may refuse the nodes of a former operator, because nobody else can. @throws {CodedError} E_MEMBER_UNKNOWN */
   #requireOwn(peerId: string): void {
     const { membership, roster, chain } = this.#init
     const operators = chain()?.state.operators ?? []
@@ -140,6 +140,14 @@ export class Removals {
         {
           hint: `run the command on a full node of ${cell}; to remove that whole operator, run \`kairos validator move remove-operator ${cell}\``,
         },
+      )
+    const isInvited =
+      cell !== undefined && cell !== membership.self.cell && membership.verifier.crossings.isInvited(cell)
+    if (isInvited && committed === undefined && !roster.isRevoked(peerId))
+      throw new CodedError(
+        'E_MEMBER_UNKNOWN',
+        `${this.#nameOf(peerId)} belongs to the cell ${cell}, and only a node’s own cell can revoke it`,
+        { hint: `${cell} is no operator yet, so the cell that has invited its first node can remove that node` },
       )
     // The node may not have connected since this one started, and a removal that was interrupted is repeated.
     if (cell === undefined && roster.entry(peerId) === undefined && !roster.isRevoked(peerId))

@@ -100,6 +100,29 @@ describe('admission: the roster of another cell', () => {
     for (const cell of ['alpha', 'beta']) expect(await founds(cell)).to.equal('E_CERT_NOT_FROM_GENESIS')
   })
 
+  it('decides who belongs to a later operator, whatever a holder of `found` has signed', async () => {
+    const { m, gamma, guest, two, says, record, start } = await scene()
+    const first = (who, issued = NOW) => certify(m, m.alpha, who, { cell: 'gamma', rights: ['issue'], issued })
+    const [intruder, own] = [
+      [await first(guest)],
+      [await first(gamma), await certify(m, gamma, two, { cell: 'gamma' })],
+    ]
+    const { beta, verdict } = await start()
+    expect(await verdict(guest, intruder)).to.equal('none')
+    says.set(gamma.id, {})
+    expect(await codeThrownBy(() => beta.review(guest.peerId, 'gamma'))).to.equal('E_CERT_CROSSES_CELLS')
+    expect(await verdict(guest, intruder)).to.equal('E_CERT_CROSSES_CELLS')
+    expect(await verdict(two, own)).to.equal('none')
+    says.set(gamma.id, { [guest.id]: entryOf(intruder[0]) })
+    expect(await verdict(guest, intruder)).to.equal('none')
+
+    says.set(gamma.id, {})
+    const witness = await start(record({ height: 1, operators: record().operators.slice(0, 1) }))
+    witness.beta.noteRecord(record({ height: 2 }))
+    expect(await witness.verdict(guest, intruder), 'invited before the vote').to.equal('none')
+    expect(await witness.verdict(guest, [await first(guest, NOW + 2)])).to.equal('E_CERT_CROSSES_CELLS')
+  })
+
   it('is the only one that revokes its nodes, whatever an earlier release has committed here', async () => {
     const { m, start } = await scene()
     const { beta, verdict } = await start()
