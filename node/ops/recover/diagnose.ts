@@ -66,7 +66,7 @@ function emptyDirectoryPlan({ backup }: StoppedFacts, file: string, request: Req
   if (running.length > 0)
     throw refusal(
       `these members of the cell still run, so a restore here would split it: ${namesIn(running)}`,
-      'run `kairos recover` there, with --backup FILE if that node has lost its state, and let this machine join with a ticket; name a node that is in the wrong hands with --stolen',
+      'run this command there, with --backup only if that node has lost its state, and let this machine join with a ticket; name a node that is in the wrong hands with --stolen',
     )
   const plan = restorePlan(EMPTY, file, request)
   const asked =

@@ -125,7 +125,7 @@ async function damagedDatabase(io: Io, { code, hint }: CodedError): Promise<Stop
 }
 
 function faultOf({ code, message, hint }: CodedError): Fault {
-  return { code, message: message.replace(/^\w+ did not start: /, ''), ...(hint !== undefined && { hint }) }
+  return { code, message: message.replace(/^[\w ]+ did not start: /, ''), ...(hint !== undefined && { hint }) }
 }
 
 /** A start that fails at the cell does not reach these stores, but the node needs them to ask the cell. */
