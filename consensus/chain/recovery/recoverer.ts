@@ -127,7 +127,8 @@ export class Recoverer {
 
   /** Whether a step may have something to do. */
   get isActive(): boolean {
-    return this.without !== undefined || this.#memory.stopped !== null || this.told.length > 0
+    const isAsked = this.without !== undefined || this.#newestRequest !== this.#memory.request
+    return isAsked || this.#memory.stopped !== null || this.told.length > 0
   }
 
   get standing(): Standing {

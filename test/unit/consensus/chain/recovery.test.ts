@@ -251,6 +251,16 @@ describe('the statement of a recovery', () => {
     }
   })
 
+  it('gives a member something to do when its operator has asked on another node of the cell', () => {
+    const [asked, member] = mesh.cell('b')
+    const request = { without: ['c'], accept: [], at: 3, issued: mesh.state.time, isWithdrawn: false }
+    for (const isFellow of [true, false]) {
+      const recoverer = recovererOf(member, { speaksForCell: () => isFellow })
+      recoverer.hear(asked, { request, pledge: null, followed: [] })
+      expect(recoverer.isActive).to.equal(isFellow)
+    }
+  })
+
   it('takes one node for its whole cell only when the operator accepts it', () => {
     const thief = mesh.cell('b')[0]!
     for (const generation of [0, 1]) {
