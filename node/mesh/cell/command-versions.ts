@@ -1,5 +1,6 @@
 import type { CommandTable, Tree } from '../../../consensus/cell-state/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { Pause } from '../../../protocols/shared/pause.ts'
 import { writableVersion } from '../../base/host/trial.ts'
 import type { Sublevel } from '../../base/storage/sublevel.ts'
 import { certifiedName, standing } from './members/membership-queries.ts'
@@ -11,6 +12,7 @@ const MEMBERS_HEAD = 'member-commands'
 const MAX_HEAD_CHARS = 128
 /** The version that is assumed for a member that announces none. */
 const UNANNOUNCED = 2
+const LOOK_MS = 50
 
 /** A release on trial counts as the one that it has replaced, because that one may have to read the log again. */
 const ownVersion = (version: number): number => writableVersion('commands', version)
@@ -30,6 +32,8 @@ export interface CommandVersionsInit {
   self: string
   /** The name of a known peer. The tree lacks the names of founders. */
   nameOf?: (peerId: string) => string | undefined
+  /** How long commands wait, once for each member, for a version that has not been heard yet. */
+  patienceMs?: number
 }
 
 /**
@@ -41,6 +45,7 @@ export class CommandVersions {
   readonly #known = new Map<string, number>()
   /** What the store has for each peer. Every proposal asks for the versions, and must not wait for the database. */
   readonly #stored = new Map<string, number | undefined>()
+  readonly #missedSince = new Map<string, number>()
   readonly #othersIn = new WeakMap<Tree, { id: number; peerId: string }[]>()
 
   constructor(init: CommandVersionsInit) {
@@ -97,7 +102,11 @@ export class CommandVersions {
    */
   async require(version: number, type: string): Promise<void> {
     if (version <= UNANNOUNCED) return
-    const lacks = await this.#lacks(version)
+    let lacks = await this.#lacks(version)
+    while (lacks.length > 0 && lacks.every((lack) => this.#mayTellSoon(lack))) {
+      await new Pause().for(LOOK_MS)
+      lacks = await this.#lacks(version)
+    }
     if (lacks.length > 0) throw this.#outdated(lacks, type, version)
   }
 
@@ -110,6 +119,13 @@ export class CommandVersions {
   hasAnnouncedBelow(version: number): boolean {
     if (ownVersion(version) < version) return true
     return this.#others().some(({ peerId }) => (this.#known.get(peerId) ?? version) < version)
+  }
+
+  /** The entry that adds a member reaches the others before its status does. */
+  #mayTellSoon({ peerId, known }: Lack): boolean {
+    if (known !== undefined) return false
+    if (!this.#missedSince.has(peerId)) this.#missedSince.set(peerId, performance.now())
+    return performance.now() - this.#missedSince.get(peerId)! < (this.#init.patienceMs ?? 0)
   }
 
   async #lacks(version: number): Promise<Lack[]> {

@@ -23,7 +23,7 @@ const table = createCommandTable([...CORE_COMMANDS, greet])
 const [SELF, OTHER] = [peer('A'), peer('B')]
 
 /** A member of a cell of two, whose other member announces what `heads` say; undefined while it is away. */
-function member(kept = new Map<string, Uint8Array>()) {
+function member(kept = new Map<string, Uint8Array>(), patienceMs = 0) {
   const replica = new Replica()
   for (const peerId of [SELF, OTHER]) replica.run({ type: 'member-join', peerId, incarnation: bytes(1) })
   const other: { heads: Record<string, string> | undefined } = { heads: {} }
@@ -31,7 +31,13 @@ function member(kept = new Map<string, Uint8Array>()) {
     get: async (key: unknown) => kept.get(key as string),
     put: async (key: unknown, value: Uint8Array) => void kept.set(key as string, value),
   }
-  const versions = new CommandVersions({ store, headsOf: () => other.heads, tree: () => replica.tree, self: SELF })
+  const versions = new CommandVersions({
+    store,
+    headsOf: () => other.heads,
+    tree: () => replica.tree,
+    self: SELF,
+    patienceMs,
+  })
   const proposed: Uint8Array[] = []
   const cell = {
     applied: 2,
@@ -46,6 +52,14 @@ function member(kept = new Map<string, Uint8Array>()) {
 }
 
 describe('cell: commands of a later version', () => {
+  it('wait for the version of a member that has just joined', async () => {
+    const { versions, other } = member(undefined, 60_000)
+    other.heads = undefined
+    const required = versions.require(3, 'greet')
+    setImmediate(() => (other.heads = announcedHeads(table)))
+    await required
+  })
+
   it('do not wait for the database once the versions are known, and still notice a downgrade', async () => {
     const { commands, other, proposed, store } = member()
     const greeting = requestOf(greet, { name: 'you' })
