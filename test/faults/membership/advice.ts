@@ -58,10 +58,10 @@ async function type(world: World, machine: Machine, words: string[], lines: Map<
   if (typeof json.line !== 'string') return
   lines.set(machine.cell, json.line)
   const accept = (other: Machine) => world.run(other, ['recover', '--accept', ...lines.values(), '--yes'])
-  const others = await validators(world)
-  // A cell that was recovered has no validator yet.
-  const unheard = world.cells.filter((cell) => !others.some((one) => one.cell === cell))
-  const all = [...others, ...unheard.flatMap((cell) => world.voters(cell).slice(0, 1))]
+  // A recovery of the chain needs one full node of each other cell, and a motion needs the validators.
+  const isRecovery = /recovery of the chain/.test(String([json.problems, json.done]))
+  const cells = world.cells.filter((cell) => cell !== machine.cell)
+  const all = isRecovery ? cells.flatMap((cell) => world.voters(cell).slice(0, 1)) : await validators(world)
   await Promise.all(all.filter((one) => one !== machine).map(accept))
 }
 
