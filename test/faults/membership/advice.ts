@@ -24,7 +24,11 @@ function commandsIn(text: string): string[][] {
 }
 
 /** @returns the first command of a remedy that changes something, and whose blanks the operator can fill */
-function commandFor(world: World, machine: Machine, { ok, message, remedy = '' }: Finding): string[] | undefined {
+function commandFor(
+  world: World,
+  machine: Machine,
+  { check, ok, message, remedy = '' }: Finding,
+): string[] | undefined {
   const named = new Set(message.split(/[\s,;:]+/))
   const lost = world.machines.filter(({ state, name, id }) => state === 'gone' && (named.has(name) || named.has(id)))
   const fellow = world.voters(machine.cell).find((one) => one !== machine)
@@ -34,7 +38,11 @@ function commandFor(world: World, machine: Machine, { ok, message, remedy = '' }
   }
   // A warning asks for a decision, and the operators only make those about machines that are lost.
   return commandsIn(remedy)
-    .filter((words) => (ok ? words.includes('--lost') : !/^(status|doctor|validators|peers|run)$/.test(words.at(-1)!)))
+    .filter((words) =>
+      ok
+        ? words.includes('--lost') || (check === 'cell' && machine.cell.isAtRisk)
+        : !/^(status|doctor|validators|peers|run)$/.test(words.at(-1)!),
+    )
     .filter((words) => words.every((word) => !/^[A-Z:]+$/.test(word) || blanks[word]?.length))
     .map((words) => words.flatMap((word) => blanks[word] ?? word))[0]
 }
