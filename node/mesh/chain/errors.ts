@@ -149,7 +149,7 @@ export const ERRORS: ErrorTable = {
   E_GOVERNANCE_BUSY: unhealthy('Too many commands are waiting for the next epochs; try again after a few epochs.'),
   E_GOVERNANCE_HEIGHT: invalid('The motion expires before the next epoch, or it or its effect lies too far ahead.'),
   E_GOVERNANCE_MOTIONS: refused(
-    'The limit of open motions, in total or for one operator, is reached; wait until some have ended.',
+    'The limit of motions, in total or for one operator, is reached. A motion counts for 256 epochs, even after it has ended. Wait, or let another operator move this one.',
   ),
   E_GOVERNANCE_MOTION: refused('There is no such motion.', 404),
   E_GOVERNANCE_CLOSED: refused('The motion has passed or expired and accepts no more votes.'),
