@@ -5,7 +5,8 @@ import { Checkout } from '../helpers/checkout.ts'
 import { SEED } from '../helpers/seeds.ts'
 
 const MINUTES = Number(process.env['MEMBERSHIP_MINUTES'] ?? 10)
-const STEPS = 12
+/** Each step needs a motion, and an operator may make only four in 256 epochs. */
+const STEPS = 5
 
 describe('the members of a mesh under random operations and kills', function () {
   this.timeout((MINUTES + 20) * 60_000)

@@ -178,9 +178,9 @@ export const ACTIONS: Record<string, Action> = {
     )
     if (old === undefined || !takeCell(turn)) return undefined
     return async () => {
-      const survivors = world.voters(cell).filter((one) => one !== old)
-      for (const cid of cell.files.keys()) await world.insist(survivors[0]!, ['cat', cid])
-      await world.insist(cell, ['member', 'grant', survivors[0]!.name, 'issue'])
+      const survivor = world.voters(cell).find((one) => one !== old)!
+      for (const cid of cell.files.keys()) await world.insist(survivor, ['cat', cid])
+      await world.insist(cell, ['member', 'grant', survivor.name, 'issue'])
       // The operator has decided on a replacement, and would not follow advice to remove the member.
       old.state = 'new'
       await world.stop(old, 'SIGKILL')

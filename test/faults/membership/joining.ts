@@ -72,8 +72,11 @@ export async function validators(world: World, more: Machine[] = []): Promise<Ma
 export async function decide(world: World, motion: string[], holds: () => Promise<boolean>, more: Machine[] = []) {
   await world.until(`the validators decide ${motion.join(' ')}`, async () => {
     if (await holds()) return true
-    const [mover, ...others] = await validators(world, more)
-    const { code, json, stderr } = mover ? await world.run(mover, ['validator', 'move', ...motion]) : ({} as any)
+    // An operator may make only four motions in 256 epochs, so the newest operator that has made the fewest goes first.
+    const [mover, ...others] = (await validators(world, more)).reverse().sort((a, b) => a.cell.motions - b.cell.motions)
+    if (mover === undefined) return false
+    const { code, json, stderr } = await world.run(mover, ['validator', 'move', ...motion])
+    mover.cell.motions++
     if (code !== 0) throw new NotYet(stderr)
     for (const other of others) await world.run(other, ['validator', 'vote', json.id])
     return holds()

@@ -22,6 +22,7 @@ export interface Cell {
   /** A revoked member's rights go to nobody, so only then may the operator have to get a right back. */
   mayLackRights: boolean
   isLost: boolean
+  motions: number
 }
 
 export interface Machine {
@@ -83,7 +84,7 @@ export class World {
   }
 
   newCell(name: string): Cell {
-    return { name, keys: new Map(), files: new Map(), isAtRisk: false, mayLackRights: false, isLost: false }
+    return { name, keys: new Map(), files: new Map(), isAtRisk: false, mayLackRights: false, isLost: false, motions: 0 }
   }
 
   async newMachine(cell: Cell, kind: Kind): Promise<Machine> {
