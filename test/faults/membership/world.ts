@@ -109,7 +109,7 @@ export class World {
     return machine.process === undefined ? Promise.resolve(undefined) : document(this.stage.path(machine.id), route)
   }
 
-  /** Starts a node unless it runs. It may refuse with a reason, which `doctor` must then explain. */
+  /** Starts a node unless it runs. It may refuse if it has left or its cell has gone on without it. */
   start(machine: Machine, where: 'apart' | 'here' = 'apart'): Promise<void> {
     return this.#locks.run(machine.id, this.#end.signal, async () => {
       if (machine.process !== undefined || machine.state === 'away') return
@@ -125,7 +125,8 @@ export class World {
         })
       } catch (error) {
         this.note(`${machine.id} does not start: ${oneLine(String(error)).slice(-600)}`)
-        if (!/\bE_(?!INTERNAL)/.test(`${String(error)} ${(error as { code?: string }).code}`)) throw error
+        if (!/E_CELL_SUPERSEDED|E_MEMBER_LEFT/.test(`${String(error)} ${(error as { code?: string }).code}`))
+          throw error
       }
     })
   }
