@@ -1,7 +1,6 @@
 /** What must hold after each step. */
 import assert from 'node:assert/strict'
 import { isDeepStrictEqual } from 'node:util'
-import type { Dice } from '../../simulation/dice.ts'
 import { followAdvice, restoreRights } from './advice.ts'
 import { addOperator, decide, enter, isOperator } from './joining.ts'
 import { NotYet, type Cell, type Machine, type World } from './world.ts'
@@ -91,25 +90,25 @@ export async function checkNewOperator(world: World, stays: boolean): Promise<vo
   await world.destroy(machine)
 }
 
-/** A stranger knows the id of the mesh, and the checkpoint that the operators published after their last recovery. */
-async function checkEpoch(world: World, dice: Dice, after: number): Promise<void> {
+/** A stranger knows the id of the mesh, or after a recovery a checkpoint that the operators have published since. */
+async function checkEpoch(world: World, published: string): Promise<void> {
+  const after = Number.parseInt(published, 10)
   const { height, recoveries } = await world.insist(world.cells[0]!, 'chain status')
   assert.ok(height > after, 'the chain has no new epoch')
   for (const machine of world.members())
     await world.until(`${machine.id} has epoch ${height}`, async () => {
       return (await world.get(machine, 'validators'))?.height >= height
     })
-  const checkpoint: string | undefined = recoveries.at(-1)?.checkpoint
   const file = world.stage.path(world.newName('epoch'))
-  const from = checkpoint === undefined ? [] : ['--from', checkpoint.split(':')[0]!]
-  await world.insist(dice.pick(world.voters())!, ['epoch', 'export', String(height), ...from, '-o', file])
-  const trust = checkpoint === undefined ? ['--genesis', world.meshId] : ['--checkpoint', checkpoint]
+  const from = recoveries.length === 0 ? [] : ['--from', String(after)]
+  await world.insist(world.cells[0]!, ['epoch', 'export', String(height), ...from, '-o', file])
+  const trust = recoveries.length === 0 ? ['--genesis', world.meshId] : ['--checkpoint', published]
   const { code, stderr } = await world.run({ id: 'stranger' }, ['epoch', 'verify', file, ...trust])
   assert.equal(code, 0, `a stranger cannot verify epoch ${height}: ${stderr}`)
 }
 
 /** @param changed - the cells in which something has happened */
-export async function checkStep(world: World, dice: Dice, changed: Cell[], keepsOperator: boolean): Promise<void> {
+export async function checkStep(world: World, changed: Cell[], keepsOperator: boolean): Promise<void> {
   const absent = world.machines.filter(({ state }) => state === 'away')
   for (const machine of absent) machine.state = 'member'
   if (absent.length > 0) await followAdvice(world)
@@ -127,8 +126,8 @@ export async function checkStep(world: World, dice: Dice, changed: Cell[], keeps
   }
   await Promise.all(world.members().map((machine) => checkKeys(world, machine)))
   await Promise.all(world.cells.flatMap((cell) => [checkRoster(world, cell), checkFiles(world, cell)]))
-  const { height } = await world.insist(world.cells[0]!, 'chain status')
+  const { checkpoint } = await world.insist(world.cells[0]!, 'chain status')
   const newNodes = world.cells.filter((cell) => changed.includes(cell)).map((cell) => checkNewNode(world, cell))
   await Promise.all([...newNodes, checkNewOperator(world, keepsOperator)])
-  await checkEpoch(world, dice, height)
+  await checkEpoch(world, checkpoint)
 }

@@ -68,7 +68,7 @@ async function step(world: World, dice: Dice, given: Choice[] | undefined): Prom
   world.note('the actions have ended')
   const keepsOperator = given === undefined && world.cells.length < 3 && dice.chance(0.3)
   const changed = planned.map(({ cell }) => cell)
-  await checkStep(world, dice.fork(), changed, keepsOperator)
+  await checkStep(world, changed, keepsOperator)
   world.note('the step has passed')
 }
 
