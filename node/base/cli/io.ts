@@ -88,8 +88,9 @@ export function colours(io: Pick<Io, 'env'>, stream: { isTTY?: boolean }): boole
   return stream.isTTY === true && (NO_COLOR === undefined || NO_COLOR === '') && TERM !== 'dumb'
 }
 
-/** Advice that names these is for no node, or for somebody else's: who invites, founds or proves. */
-const OF_OTHERS = 'help|id|invite|genesis|init --founder|epoch ls -l|(epoch|journal) export|(journal|name) prove'
+/** Advice that names these is for no node, or for somebody else's: who invites, founds, proves or is a copy. */
+const OF_OTHERS =
+  'help|id|invite|genesis|init --founder|epoch ls -l|(epoch|journal) export|(journal|name) prove|recover --copy'
 /** The program's name where any other verb follows. */
 const OWN_COMMAND = new RegExp(`(?<=^|[ \`(])kairos(?= [a-z])(?! (${OF_OTHERS})\\b)`, 'g')
 
