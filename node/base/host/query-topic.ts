@@ -33,6 +33,8 @@ export interface QueryDeclaration {
    * it is `next`, which a page that is not the last has in a last row of its own.
    */
   cursor?: string
+  /** An answer ends after this many rows, whatever `limit` says. */
+  maxRows?: number
   /** Whom a question to all reaches in a large mesh, for a topic that is asked too often to dial every light node. */
   inLargeMesh?: 'connected' | 'known'
 }

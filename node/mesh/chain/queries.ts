@@ -4,6 +4,7 @@ export const QUERIES: Record<string, QueryDeclaration> = {
   epochs: {
     need: ['chain.read'],
     params: ['limit', 'from'],
+    maxRows: 100,
     columns: [
       ['HEIGHT', 10, (epoch) => epoch.at('height').text()],
       ['TIME', 25, (epoch) => epoch.at('time').text()],

@@ -26,5 +26,11 @@ export const QUERIES: Record<string, QueryDeclaration> = {
       ['NAME', 0, (entry) => entry.at('name').text()],
     ],
   },
-  revocations: { need: EVERYBODY, columns: [['REVOKED', 0, (revoked) => revoked.at('peerId').text()]] },
+  revocations: {
+    need: EVERYBODY,
+    params: ['after'],
+    cursor: 'peerId',
+    maxRows: 4096,
+    columns: [['REVOKED', 0, (revoked) => revoked.at('peerId').text()]],
+  },
 }

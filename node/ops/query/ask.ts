@@ -32,8 +32,9 @@ export async function* askMesh(operations: Operations, node: Node, question: Que
   const askPeers = (members: readonly Asked[]) => peerRows(node, question, choice, members)
   const known = await network.peers(cell === undefined ? {} : { cell })
   if ('peer' in target) {
-    const member = known.find(({ peerId }) => peerId === target.peer) ?? membership.member(target.peer)
-    return yield* askPeers([{ peerId: target.peer, name: member?.name ?? '', cell: member?.cell ?? '' }])
+    // A full node that has been absent since this node started is known only from the agreed state.
+    const member = known.find(({ peerId, name }) => [peerId, name].includes(target.peer))
+    return yield* askPeers([{ peerId: target.peer, name: '', ...member, cell: member?.cell ?? '' }])
   }
   requireKnownCell(known, membership.self.cell, cell)
   const inLargeMesh = declaredTable('queries')[what]?.inLargeMesh

@@ -1,5 +1,5 @@
 import { MAX_NODES, queryMesh } from './routes.ts'
-import { CodedError } from '../../../protocols/shared/errors.ts'
+import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { sleep } from '../../../protocols/shared/pause.ts'
 import { createClient, type Client } from '../../base/cli/client.ts'
 import { widthOf, type Io } from '../../base/cli/io.ts'
@@ -82,10 +82,15 @@ function withPeers({ peer: _peer, ...params }: Params, { peer, sum }: Flags): Pa
 async function askOnce(io: Io, client: Client, params: Params, flags: Flags): Promise<void> {
   const { what, columns, limit, after, where } = params
   if (flags.sum) {
-    const isPaged = declaredTable('queries')[what]?.cursor !== undefined
+    const isWhole = declaredTable('queries')[what]?.cursor !== undefined && (limit ?? after) === undefined
     // Only the rows of a page name their cells.
-    const whole = { nodes: MAX_NODES, ...(isPaged && (limit ?? after) === undefined && { allRows: true }), ...params }
-    return new Report(io, whole).printSums(client.rows(queryMesh, whole))
+    const sum = (asked: Params) =>
+      new Report(io, asked).printSums(client.rows(queryMesh, { nodes: MAX_NODES, ...asked }))
+    if (!isWhole) return sum(params)
+    // A node that still runs an earlier release gives only one page, and the sum then says that it is partial.
+    return sum({ ...params, allRows: true }).catch((error: unknown) =>
+      codeOf(error) === 'E_PARAMETER' ? sum(params) : Promise.reject(error),
+    )
   }
   const fields = columns?.map((name) => fieldNamed(what, name))
   const report = new Report(io, params)

@@ -1,6 +1,7 @@
 import { codeOf } from '../../../protocols/shared/errors.ts'
 import { widthOf, type Io } from '../../base/cli/io.ts'
 import { printable, shellWord, someOf } from '../../base/cli/text.ts'
+import { declaredTable } from '../../base/host/catalog.ts'
 import type { GivenParams } from '../../base/http/route.ts'
 import { MAX_LISTED_PEERS } from '../../mesh/network/index.ts'
 import { cursorIn, Loose, type Field } from './fields.ts'
@@ -87,13 +88,14 @@ export class Report {
     else if (data !== undefined) Object.assign(node, { rows: node.rows + 1, last: data })
   }
 
-  /** A plain answer about names does not mark a full page, so such a page may also be the last one. */
+  /** A plain answer of some topics does not mark a full page, so such a page may also be the last one. */
   #cutNodes(): { name: string; next: string }[] {
     const { what, where, allRows, limit = USUAL_ROWS } = this.#params
-    const isUnmarked = what === 'names' && where === undefined && allRows !== true
+    const { cursor = 'next', maxRows = limit } = declaredTable('queries')[what] ?? {}
+    const isUnmarked = cursor !== 'next' && where === undefined && allRows !== true
     return [...this.#nodes.values()].flatMap(({ name, rows, last, next }) => {
       if (next !== undefined) return { name, next }
-      return isUnmarked && rows === limit ? { name, next: new Loose(last).at('name').text() } : []
+      return isUnmarked && rows === maxRows ? { name, next: new Loose(last).at(cursor).text() } : []
     })
   }
 
@@ -104,6 +106,9 @@ export class Report {
       const page = cut.length === 1 ? `, and --after ${shellWord(cut[0]!.next)} the next page` : ''
       this.#cuts.push(`The answer of ${names} is cut at the end of a page; --all-rows gives all rows${page}.`)
     }
+    const { what, limit = 0 } = this.#params
+    const { maxRows = Infinity } = declaredTable('queries')[what] ?? {}
+    if (limit > maxRows) this.#cuts.push(`A node gives at most ${maxRows} ${what} at a time; --from chooses others.`)
     // A script must learn that its data is incomplete, so `-q` does not silence this.
     for (const text of this.#cuts) this.#io.stderr.write(`${printable(text)}\n`)
     if (this.#failure !== undefined) throw this.#failure

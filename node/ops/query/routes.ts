@@ -34,7 +34,7 @@ const topicParams = {
     .min(1)
     .max(256)
     .exactOptional()
-    .describe('For pins: `next` of the previous response; for names: the last name received'),
+    .describe('For pins: `next` of the previous response; otherwise the last name or peer id received'),
   from: z
     .number()
     .int()
@@ -102,7 +102,10 @@ export const queryMesh = defineRoute({
     nodes: z.number().int().min(1).max(MAX_NODES).exactOptional().describe('Ask one page of this many members'),
     afterNode: z.string().min(1).max(300).exactOptional().describe('`next` of the previous page of members'),
     ...topicParams,
-    allRows: z.boolean().exactOptional().describe('For pins and names: all rows of each node instead of one page'),
+    allRows: z
+      .boolean()
+      .exactOptional()
+      .describe('For pins, names and revocations: all rows of each node instead of one page'),
   }),
   answers: { rows: queryRow },
 })

@@ -110,16 +110,18 @@ async function* fillPage(
   for (let pages = 0; pages < maxPages; pages++) {
     const limit = keeps === undefined ? Math.min(room, PAGE_ROWS) : PAGE_ROWS
     let next: typeof after
+    let last: typeof after
     let count = 0
     for await (const row of page(limit)) {
       next = cursorIn(row)
       if (next !== undefined) continue
       if (keeps?.(row) ?? true) {
-        if (room-- === 0) return yield { next: count === 0 ? after : await cursorAfter(page(count), key) }
+        if (room-- === 0) return yield { next: count === 0 ? after : (last ?? (await cursorAfter(page(count)))) }
         yield row
       }
+      last = new Loose(row).at(key).value() ?? undefined
       // The plain answers of some topics do not mark a full page.
-      if (++count === limit && keeps !== undefined) next = new Loose(row).at(key).value() ?? undefined
+      if (++count >= limit && keeps !== undefined) next = last
     }
     if (next === undefined) return
     if (next === after) throw new CodedError('E_QUERY_PROTOCOL', 'the peer sent the same page twice')
@@ -129,11 +131,11 @@ async function* fillPage(
   yield { next: after }
 }
 
-/** Only the end of a page is sure to have a cursor, so a place within a page is found by asking for a shorter one. */
-async function cursorAfter(page: AsyncIterable<unknown>, key: string): Promise<string> {
+/** Where only the end of a page has a cursor, a place within the page is found by asking for a shorter one. */
+async function cursorAfter(page: AsyncIterable<unknown>): Promise<string> {
   let last: unknown
   for await (const row of page) last = row
-  const cursor = new Loose(last).at(key).value()
-  if (typeof cursor === 'string') return cursor
+  const cursor = cursorIn(last)
+  if (cursor !== undefined) return cursor
   throw new CodedError('E_QUERY_BUSY', 'the rows changed while they were read', { hint: 'ask again' })
 }

@@ -18,6 +18,7 @@ const MISSING = [
 
 describe('kairos query in a mesh of four nodes', () => {
   let stage: Stage
+  let root: string
   const running: Record<string, NodeHere> = {}
   const query = (node: string, line: string) => stage.kairos(node, ['query', ...line.split(' ')])
   const rows = async (node: string, line: string): Promise<any[]> =>
@@ -117,7 +118,7 @@ describe('kairos query in a mesh of four nodes', () => {
   it('says who holds a block inside a directory, and counts the traffic', async () => {
     await mkdir(stage.path('folder'))
     await writeFile(stage.path('folder', 'file'), randomBytes(300_000))
-    const root = (await stage.did('one', ['add', '-r', '--pin', stage.path('folder'), '-q'])).trim().split('\n').at(-1)
+    root = (await stage.did('one', ['add', '-r', '--pin', stage.path('folder'), '-q'])).trim().split('\n').at(-1)
     await eventually(
       'both full nodes hold it',
       async () => `${await names('one', `block ${root}/file`)}` === 'one,web-1',
@@ -142,6 +143,13 @@ describe('kairos query in a mesh of four nodes', () => {
     const [, cursor] = /--after (\S+) the next page/.exec(cut.stderr)!
     const rest = await query('one', `pins --where status!=pinned --columns cid --after ${cursor}`)
     for (const cid of MISSING) expect(`${cut.stdout}${rest.stdout}`.split(cid)).to.have.length(2)
+  })
+
+  it('says when the names are cut, and sums them all', async () => {
+    for (const name of ['a', 'b']) await stage.did('one', ['name', 'set', name, root])
+    expect((await query('one', 'names --limit 1 -q')).stderr).to.include('--after a the next page')
+    expect(await query('one', 'names --all-rows')).to.include({ code: 0, stderr: '' })
+    expect((await query('one', 'names --peer one --sum')).stdout).to.match(/home +1 +0 +2\n1 node/)
   })
 
   it('fails for an absent node only if it is strict, and says when that node was last seen', async () => {

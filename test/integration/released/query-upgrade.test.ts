@@ -1,6 +1,7 @@
 import { writeFile } from 'node:fs/promises'
 import { expect } from 'chai'
 import { Checkout } from '../../helpers/checkout.ts'
+import { kairosHere } from '../../helpers/here.ts'
 import { eventually, LONGEST_START_MS, Stage } from '../../helpers/processes.ts'
 
 const PROFILE = ['--profile', 'test', '-q']
@@ -54,6 +55,11 @@ describe('kairos query beside a node of 0.5.0', () => {
     )
     expect(`${first}${rest}`.match(/(?<=^old +)\w$/gm)).to.have.members(['a', 'c'])
     expect(await query(`block ${cid} --peer old`)).to.match(new RegExp(`old .*${cid}`))
+  })
+
+  it('sums the pins with the new command line at the old node', async () => {
+    const { stdout } = await kairosHere(['--path', stage.path('old'), 'query', 'pins', '--sum'])
+    expect(stdout).to.match(/home +2 +0 +\d/)
   })
 
   it('says that the old node must be upgraded for a new topic', async () => {

@@ -67,9 +67,12 @@ export function peerSumsText(peers: readonly PeerRow[], width: number | undefine
     .sort((a, b) => b.roundTripMs! - a.roundTripMs!)
     .slice(0, 3)
   const penalised = peers.filter(({ score }) => score < 0).sort((a, b) => a.score - b.score)
+  // Only a node that was connected before is missed: in a large mesh, most are never dialled.
+  const absent = peers.filter(({ role, connected, lastSeen }) => role === 'full' && !connected && lastSeen)
   const others = versions.slice(1).flatMap(([, some]) => some)
   return [
     narrowTable(['CELL', 'KNOWN', 'FULL', 'CONNECTED'], rows, width, { ids: [], drop: [] }).trimEnd(),
+    ...outliers('absent full nodes', absent, ({ lastSeen }) => `last seen ${lastSeen}`),
     ...outliers('negative score', penalised, ({ score }) => score.toFixed(1)),
     ...outliers('another version than most', others, ({ version }) => version ?? 'unknown'),
     ...outliers('slowest', slowest, ({ roundTripMs }) => `${roundTripMs!.toFixed(1)} ms`),
