@@ -258,7 +258,10 @@ function acceptancePlan(facts: RunningFacts, { accept, isFollowUp }: Request): P
   const problems = [`The cell ${someOf(accept.map(({ cell }) => cell))} asks that ${asked}.`]
   const caution =
     'Anybody can write such a line, also a thief. Accept it only if you have it from that operator in person.'
-  if (!isHalted(facts) && !isBareOpen) {
+  // The sender's validators may be connected and yet not vote, and the silence shows that only a minute later.
+  const power = (some: Operator[]): number => powerOf(some.flatMap(({ members }) => members))
+  const stopped = chain.operators.filter((one) => one.hasStopped && accept.some(({ cell }) => cell === one.cell))
+  if (!isHalted(facts) && !isBareOpen && 3 * power(stopped) < power(chain.operators)) {
     if (!isValidator(chain))
       throw refusal('only validators vote', '`kairos validators` lists them; accept the line there')
     const steps = votingSteps(wanted, chain)

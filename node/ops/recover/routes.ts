@@ -51,6 +51,7 @@ const chain = z.object({
     z.object({
       cell: z.string(),
       generation: count,
+      hasStopped: z.boolean().describe('Whether the cell has stopped voting, because it has asked for a recovery'),
       isPresent: z.boolean().describe('Whether a full node of the cell is connected'),
       members: z.array(named.extend({ power: z.number(), isSelf: z.boolean(), isConnected: z.boolean() })),
       found: z.string().nullable().describe('The member to which a resolution gives the right `found`'),

@@ -107,6 +107,7 @@ async function chainFacts(node: NodeContext): Promise<ChainFacts> {
     operators: operators.map((one) => ({
       cell: one.cell,
       generation: state.operators.find((operator) => operator.cell === one.cell)?.generation ?? 0,
+      hasStopped: mesh.recovery.pledgedCells().includes(one.cell),
       isPresent: one.cell === cell || connectedFullNodes(node, one.cell).length > 0,
       members: one.members.map(({ peerId, name, power, isValidator, isSelf, isConnected }) => {
         return {

@@ -228,6 +228,11 @@ export class RecoveryOperations {
     })
   }
 
+  /** The cells in which a node has stopped voting for a recovery, apart from this node. */
+  pledgedCells(): string[] {
+    return [...new Set(this.#init.recovery.recoverer.pledges.map(({ cell }) => cell))]
+  }
+
   get #state(): MeshState {
     return this.#init.record.state
   }

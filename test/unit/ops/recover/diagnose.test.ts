@@ -219,6 +219,13 @@ describe('the diagnosis of kairos recover', () => {
       expect(planFor(moved(false), flags).steps).to.deep.equal([])
     })
 
+    it('accepts a line by a recovery if its sender has stopped voting, although all validators are connected', () => {
+      const facts = mesh()
+      facts.chain.operators.find(({ cell }) => cell === 'beta').hasStopped = true
+      expect(kinds(planFor(facts, accept({ generation: 1, members: ['heir'] })))).to.deep.equal(['recover-chain'])
+      expect(planFor(facts).steps).to.deep.equal([])
+    })
+
     it('refuses a line that is cut, of another mesh, or against an operator who is there', () => {
       const [line] = accept({ without: ['gamma'] }).accept
       for (const wrong of [
