@@ -180,4 +180,5 @@ export const RECOVERY = {
   cancel: running,
   follow: running,
   rewind: async () => undefined,
+  pledgedCells: () => [],
 }
