@@ -11,7 +11,7 @@ let bufferBytes = 0
 
 const isGiven = (name: string): boolean => process.execArgv.some((flag) => flag.includes(name))
 
-/** Tunes V8's garbage collector, unless Node was started with these flags (docs/internals/dependencies.md, "Node"). */
+/** Tunes V8's garbage collector, unless Node was started with these flags (workarounds.md). */
 export function tuneHeap(): void {
   // V8 would let the heap grow by a factor of 1.1 (too little to move blocks) to 4 (too much to load a large state).
   if (!isGiven('heap-growing-percent')) v8.setFlagsFromString('--heap-growing-percent=100')
