@@ -17,6 +17,8 @@ const MAX_STREAMS = 32
 /** The time to get a block from another member, and the time that a peer has to take one. */
 const READ_MS = 20_000
 const SEND_MS = 60_000
+/** Helia resets a stream that stays idle for some seconds, and the next message on it could be lost. */
+const IDLE_STREAM_MS = 2000
 
 export interface BitswapInit {
   published: Pick<Published, 'index' | 'read'>
@@ -25,11 +27,19 @@ export interface BitswapInit {
   onRefused(): void
 }
 
-type Context = BitswapInit & { pauseFor(bytes: number): number }
+type Context = BitswapInit & { takeTurn(bytes: number, signal: AbortSignal): Promise<void> }
 
 export async function serveBitswap(libp2p: Libp2p, init: BitswapInit): Promise<void> {
   const pace = createPace(init.bytesPerSecond)
-  const context = { ...init, pauseFor: (bytes: number) => pace('all', bytes, performance.now()) }
+  const turns = new Semaphore(1)
+  // Bytes count only when their turn has come, so peers that ask and leave cannot use up the rate for later ones.
+  const takeTurn: Context['takeTurn'] = (bytes, signal) =>
+    turns.run(async () => {
+      const pauseMs = pace('all', 0, performance.now())
+      if (pauseMs > 0) await sleep(pauseMs, signal)
+      pace('all', bytes, performance.now())
+    }, signal)
+  const context = { ...init, takeTurn }
   const responders = new WeakMap<Connection, Responder>()
   const onStream = (stream: Stream, connection: Connection): Promise<void> => {
     if (!responders.has(connection)) responders.set(connection, new Responder(connection, context))
@@ -46,6 +56,7 @@ class Responder {
   readonly #room = new Semaphore(MAX_WANTS)
   readonly #closed = new AbortController()
   #stream: Stream | undefined
+  #sentAt = 0
   #isAnswering = false
 
   constructor(connection: Connection, context: Context) {
@@ -104,18 +115,15 @@ class Responder {
       }
       if (presences.length > 0) await this.#send(await this.#open(), presenceMessage(presences))
       if (next !== undefined) await this.#sendBlock(next)
-      // Helia resets a stream that stays idle for some seconds, and the next message on it could be lost.
       if (this.#wants.size === 0) await this.#closeStream()
     }
     this.#isAnswering = false
   }
 
   async #sendBlock({ cid, wantsRefusal }: Want): Promise<void> {
-    const { published, pauseFor, onSent } = this.#context
+    const { published, takeTurn, onSent } = this.#context
     const bytes = await published.read(cid, this.#within(READ_MS)).catch(() => undefined)
-    const pauseMs = bytes === undefined ? 0 : pauseFor(bytes.length)
-    if (pauseMs > 1000) await this.#closeStream()
-    if (pauseMs > 0) await sleep(pauseMs, this.#closed.signal)
+    if (bytes !== undefined) await takeTurn(bytes.length, this.#closed.signal)
     const stream = await this.#open()
     // The peer may have cancelled the want in the meantime, and the pin may have stopped being public.
     if (!this.#wants.has(keyOf(cid.bytes))) return
@@ -127,19 +135,21 @@ class Responder {
   }
 
   async #open(): Promise<Stream> {
+    if (performance.now() - this.#sentAt > IDLE_STREAM_MS) await this.#closeStream()
     if (this.#stream?.writeStatus !== 'writable')
       this.#stream = await this.#connection.newStream(BITSWAP_PROTOCOL, { signal: this.#within(SEND_MS) })
     return this.#stream
   }
 
-  #send(stream: Stream, message: Uint8Array): Promise<void> {
-    return writeFrame(stream, message, this.#within(SEND_MS))
+  async #send(stream: Stream, message: Uint8Array): Promise<void> {
+    await writeFrame(stream, message, this.#within(SEND_MS))
+    this.#sentAt = performance.now()
   }
 
   async #closeStream(): Promise<void> {
     const stream = this.#stream
     this.#stream = undefined
-    await stream?.close({ signal: this.#within(SEND_MS) })
+    if (stream?.writeStatus === 'writable') await stream.close({ signal: this.#within(SEND_MS) })
   }
 
   #within(ms: number): AbortSignal {

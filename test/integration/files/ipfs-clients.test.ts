@@ -1,6 +1,7 @@
 import { readFile } from 'node:fs/promises'
 import { expect } from 'chai'
 import { RealCell } from '../../helpers/cell/cell.ts'
+import { startDnsServer } from '../../helpers/content/dns-server.ts'
 import { block, startSource, writeTree } from '../../helpers/content/gateway.ts'
 import { ALL_RIGHTS, startForClients } from '../../helpers/content/ipfs-clients.ts'
 import { eventually, Stage } from '../../helpers/processes.ts'
@@ -18,7 +19,7 @@ function form(name, content, type = '') {
 }
 
 describe('the APIs of other IPFS programs', () => {
-  let stage, node, source, ann, bob, app
+  let stage, node, source, dns, ann, bob, app
   async function send(token, method, url, body = undefined) {
     const isJson = body !== undefined && !(body instanceof FormData)
     const headers = { authorization: `Bearer ${token}`, ...(isJson && { 'content-type': 'application/json' }) }
@@ -34,12 +35,13 @@ describe('the APIs of other IPFS programs', () => {
 
   before(async () => {
     ;[stage, source] = [await Stage.open(), await startSource()]
-    node = await startForClients(stage, { KAIROS_IPFS_GATEWAYS: source.url })
+    dns = await startDnsServer(new Map([['site.test', [`dnslink=/ipfs/${HELLO}/docs`]]]))
+    node = await startForClients(stage, { KAIROS_IPFS_GATEWAYS: source.url, KAIROS_IPFS_RESOLVERS: dns.address })
     ann = await node.token('ann', 'pin.read:requests', 'pin.write:requests')
     bob = await node.token('bob', 'pin.read', 'pin.write', 'pin.outside')
     app = await node.token('app', ...ALL_RIGHTS)
   })
-  after(() => stage.close().finally(() => source.close()))
+  after(() => stage.close().finally(() => [source, dns].forEach((server) => server.close())))
 
   it('keeps a CID until its last request and the owner have released it, and hides requests from other holders', async () => {
     const cid = (await rpc(app, 'add', form('a', 'shared'))).json.Hash
@@ -140,6 +142,13 @@ describe('the APIs of other IPFS programs', () => {
     expect((await rpc(app, 'add?trickle=true', form('a', 'b'))).json.Message).to.include('trickle')
     expect((await rpc(app, 'add', form('a%2F..%2Fb', 'b'))).json.Message).to.include('..')
     expect((await rpc(app, 'block/put', form('a', Buffer.alloc(2 ** 21 + 1)))).json.Message).to.include('limit')
+  })
+
+  it('resolves a DNSLink for a caller who may read names', async () => {
+    expect((await rpc(ann, 'name/resolve?arg=site.test')).status).to.equal(403)
+    expect(dns.asked).to.deep.equal([])
+    expect((await rpc(app, 'name/resolve?arg=/ipns/site.test/a')).json.Path).to.equal(`/ipfs/${HELLO}/docs/a`)
+    expect((await rpc(app, 'name/resolve?arg=none.test')).json.Message).to.include('_dnslink.none.test')
   })
 
   it('serves Cluster’s API on its own port, under the same rights', async () => {
