@@ -1,5 +1,4 @@
 import { defineFeature } from '../../base/host/feature.ts'
-import { ipfsConfigOf } from '../external-ipfs/index.ts'
 
 /** A second libp2p identity that announces and serves the public pins to any IPFS node (docs/features/public-peer.md). */
 export const publicPeer = defineFeature({
@@ -7,5 +6,11 @@ export const publicPeer = defineFeature({
   needs: ['gateway', 'names'],
   secretStores: ['public-peer'],
   service: () => import('./service.ts'),
-  onDemand: { paths: [], isNeeded: ({ config }) => ipfsConfigOf(config).peer.listen.length > 0 },
+  onDemand: {
+    paths: [],
+    async isNeeded({ config }) {
+      const { ipfsConfigOf } = await import('../external-ipfs/index.ts')
+      return ipfsConfigOf(config).peer.listen.length > 0
+    },
+  },
 })
