@@ -83,7 +83,10 @@ export const MUTANTS: Readonly<Record<string, Readonly<Record<string, readonly M
       inFile('node/files/pins/copies/release.ts')('if (pinned === 0) return false', 'return true'),
     ],
     ANSWERS_FOR_A_LEAVING_COPY: [
-      inFile('node/files/pins/status.ts')('pin.allocations.filter((peerId) => peerId === self)', '[self]'),
+      inFile('node/files/pins/status.ts')(
+        'allocations.filter((peerId) => !local || peerId === mesh.self)',
+        '(local ? [mesh.self] : allocations)',
+      ),
     ],
     IGNORES_A_NEW_REVISION: [reconciler('this.#pin(cid)?.revision === revision && ', '')],
   },

@@ -11,7 +11,7 @@ const sources = globSync('{node,protocols,consensus}/**/*.ts', { cwd: ROOT })
 /** These files run only in verbs or in the sandbox, or default to the machine's clock for verbs. */
 const OUTSIDE_A_NODE = [
   'node/mesh/cell/recovery/start-generation.ts',
-  'node/sensing/journal/time-argument.ts',
+  'node/base/cli/time-argument.ts',
   'node/compute/sandbox/runtime/console.ts',
   'node/compute/sandbox/runtime/forms.ts',
   'node/compute/sandbox/runtime/intl.ts',

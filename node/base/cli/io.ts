@@ -1,6 +1,6 @@
 import type { Readable, Writable } from 'node:stream'
 import { once } from 'node:events'
-import { shellWord } from './text.ts'
+import { printable, shellWord } from './text.ts'
 
 /** Flags that every verb takes; each also has a `KAIROS_` variable. */
 export interface GlobalFlags {
@@ -98,6 +98,11 @@ const OWN_COMMAND = new RegExp(`(?<=^|[ \`(])kairos(?= [a-z])(?! (${OF_OTHERS})\
 export function forThisNode({ flags: { path }, env }: Pick<Io, 'flags' | 'env'>, advice: string): string {
   if (path === undefined || path === env['KAIROS_PATH']) return advice
   return advice.replace(OWN_COMMAND, () => `kairos --path ${shellWord(path)}`)
+}
+
+/** Says that a list is not whole, and how to get the rest. `-q` does not silence this, because a script must learn it too. */
+export function noteCut({ stderr }: Pick<Io, 'stderr'>, text: string): void {
+  stderr.write(`${printable(text)}\n`)
 }
 
 /** A note that names a command for the same node. */

@@ -5,7 +5,7 @@ import { advise, colours, type Io } from '../../base/cli/io.ts'
 import { examples, type Register } from '../../base/cli/program.ts'
 import { routeFlags } from '../../base/cli/route-verb.ts'
 import { counted, humanSize, list, printable } from '../../base/cli/text.ts'
-import { timeArgument } from '../../sensing/journal/index.ts'
+import { timeArgument } from '../../base/cli/time-argument.ts'
 import { deleteSearchIndex, findContent, showSearchIndex } from './routes.ts'
 import type { Hit, IndexDocument, SearchDocument } from './routes.ts'
 

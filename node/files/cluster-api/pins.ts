@@ -12,6 +12,7 @@ import {
   addPin,
   getPin,
   listPins,
+  listPinStatuses,
   pinStatus,
   recoverPins,
   removePin,
@@ -30,7 +31,7 @@ const GROUPS = new Map<string, readonly string[]>([
   ['sharded', []],
   ['undefined', pinStatus.options],
 ])
-const ASKED_AT_ONCE = 32
+const PAGE_PINS = 500
 
 const from = ({ caller, signal }: Call<unknown>) => ({ caller, signal })
 const pathOf = (rest: string): string => (rest.startsWith('ipns/') ? `/${rest}` : rest.replace(/^ip(fs|ld)\//, ''))
@@ -60,7 +61,7 @@ export function pinHandlers(node: NodeContext): Handler[] {
       async function* rows() {
         const { filter } = call.params
         if (filter.length > 0 && !filter.includes('pin') && !filter.includes('all')) return
-        for await (const page of pages(node, call)) yield* page.map((pin) => clusterPin(pin))
+        for await (const { pins } of pages(node, call)) yield* pins.map((pin) => clusterPin(pin))
       }
       return jsonLines(call, rows())
     }),
@@ -111,12 +112,15 @@ async function add(node: NodeContext, call: Call<ParamsOf<typeof endpoint.add>>)
   return params['stream-channels'] ? jsonLines(call, added) : json(added)
 }
 
-async function* pages({ api }: NodeContext, call: Call<unknown>): AsyncGenerator<PinDocument[]> {
+async function* pages(
+  { api }: NodeContext,
+  call: Call<unknown>,
+): AsyncGenerator<{ pins: PinDocument[]; place: { limit: number; after?: string } }> {
   let after: string | null = null
   do {
-    const page: { limit: number; after?: string } = { limit: ASKED_AT_ONCE, ...(after !== null && { after }) }
+    const page: { limit: number; after?: string } = { limit: PAGE_PINS, ...(after !== null && { after }) }
     const { document } = await api.call(listPins, page, from(call))
-    yield document.pins
+    yield { pins: document.pins, place: page }
     after = document.next
   } while (after !== null)
 }
@@ -159,6 +163,12 @@ async function* statuses(
   }
   for (const cid of cids) yield* filtered(await statusOf(node, call, cid))
   if (cids.length > 0) return
-  for await (const page of pages(node, call))
-    yield* (await Promise.all(page.map((pin) => statusOf(node, call, listedCid(pin), pin)))).flatMap(filtered)
+  for await (const { pins, place } of pages(node, call)) {
+    const page = call.params.local ? undefined : await node.api.call(listPinStatuses, place, from(call))
+    const seen = new Map(page?.document.statuses.map(({ cid, copies }) => [cid, copies]))
+    for (const pin of pins) {
+      const [path, copies] = [listedCid(pin), seen.get(pin.cid)]
+      yield* filtered(copies ? clusterStatus(path, copies, pin) : await statusOf(node, call, path, pin))
+    }
+  }
 }

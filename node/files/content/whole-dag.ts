@@ -5,6 +5,7 @@ import type { StatDocument } from './schemas.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { keyOf } from '../../../protocols/shared/key-of.ts'
 import { traverse, type Visitor } from './dag.ts'
+import { PIN_LIMITS } from './pins/constants.ts'
 import { checkWalkable, isInline, isLeaf, writtenLinksOf } from './pins/links.ts'
 import type { TreeOptions } from './tree.ts'
 import { decodeNode } from './unixfs-node.ts'
@@ -12,17 +13,25 @@ import { decodeNode } from './unixfs-node.ts'
 /** Stand for the bytes of a block that is not there, and of a leaf that is there and need not be read. */
 const [ABSENT, UNREAD] = [new Uint8Array(), new Uint8Array()]
 
+interface Visited {
+  cid: CID
+  bytes: Uint8Array
+  depth: number
+  links: number
+}
+
 /** Yields each block of a DAG once, parents before children. */
-function blocksOf(root: CID, options: TreeOptions): AsyncGenerator<{ cid: CID; bytes: Uint8Array }> {
+function blocksOf(root: CID, options: TreeOptions): AsyncGenerator<Visited> {
   checkWalkable(root)
   const seen = new Set<string>()
-  const visit: Visitor<undefined, { cid: CID; bytes: Uint8Array }> = (bytes, { cid }) => ({
-    output: [{ cid, bytes }],
-    children: (bytes === ABSENT ? [] : writtenLinksOf(cid, bytes))
-      .filter((link) => isNew(seen, link))
-      .map((link) => ({ cid: link, context: undefined })),
-  })
-  return traverse({ cid: root, context: undefined }, { ...options, visit })
+  const visit: Visitor<number, Visited> = (bytes, { cid, context: depth }) => {
+    const links = bytes === ABSENT ? [] : writtenLinksOf(cid, bytes)
+    return {
+      output: [{ cid, bytes, depth, links: links.length }],
+      children: links.filter((link) => isNew(seen, link)).map((link) => ({ cid: link, context: depth + 1 })),
+    }
+  }
+  return traverse({ cid: root, context: 0 }, { ...options, visit })
 }
 
 /**
@@ -58,8 +67,8 @@ export interface HeldBlocks {
   get(cid: CID): Promise<Uint8Array | undefined>
 }
 
-/** @throws {CodedError} E_CAR_INCOMPLETE, or E_CODEC_UNSUPPORTED, unless this node has the whole DAG */
-export async function checkWhole(root: CID, held: HeldBlocks, signal: AbortSignal): Promise<void> {
+/** @throws {CodedError} E_CAR_INCOMPLETE, E_CODEC_UNSUPPORTED or E_DAG_TOO_LARGE, unless this node could pin the whole DAG */
+export async function checkWhole(root: CID, held: HeldBlocks, signal: AbortSignal, limits = PIN_LIMITS): Promise<void> {
   const get = async (cid: CID): Promise<Uint8Array> => {
     signal.throwIfAborted()
     if (isInline(cid)) return cid.multihash.digest
@@ -68,8 +77,16 @@ export async function checkWhole(root: CID, held: HeldBlocks, signal: AbortSigna
   }
   let first: CID | undefined
   let missing = 0
+  let followed = 0
   try {
-    for await (const { cid, bytes } of blocksOf(root, { get, signal })) {
+    for await (const { cid, bytes, depth, links } of blocksOf(root, { get, signal })) {
+      followed += links
+      if (depth > limits.depth || followed > limits.links) {
+        const limit = `${limits.depth} links deep, with ${limits.links} links in all`
+        throw new CodedError('E_DAG_TOO_LARGE', `no node could pin ${root}, because one pin is at most ${limit}`, {
+          hint: 'its blocks are stored, and nothing is pinned: pin its parts separately',
+        })
+      }
       if (bytes !== ABSENT) continue
       first ??= cid
       missing += 1

@@ -2,7 +2,7 @@ import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { QueryAnswer } from '../../base/host/query-topic.ts'
 import { isOfCell } from '../../mesh/membership/index.ts'
-import { localStatuses } from './status.ts'
+import { localStatuses } from './holders.ts'
 import { pinsOf } from './unavailable.ts'
 
 /** Answers `kairos query pins`, but only within the node's own cell. */

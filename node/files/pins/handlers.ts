@@ -10,6 +10,8 @@ import { claimedPinOf } from './documents.ts'
 import { marksAskedBy } from './marks/mark-rights.ts'
 import { markedPin, markedStatus } from './marks/marked-documents.ts'
 import { observePins } from './metrics.ts'
+import { requirePinnableHere } from './pinnable.ts'
+import { withSizes } from './sizes.ts'
 import * as route from './routes.ts'
 import { readPinLines } from './import/import-lines.ts'
 import type { PinDocument, PinImportRow } from './schemas.ts'
@@ -27,13 +29,12 @@ export function create(node: NodeContext): RunningFeature {
   return {
     answers: { pins: answerPins(node) },
     handlers: [
-      serve(route.listPins, async ({ params: { limit, after, order, local, stale, ...filter }, signal }) => {
-        const page = await reads(stale).list(
-          local ? { ...filter, local } : filter,
-          pageOf({ limit, after, order }),
-          signal,
-        )
-        return { ...page, pins: page.pins.map((pin) => markedPin(node, pin)) }
+      serve(route.listPins, async ({ params: { limit, after, order, local, stale, sizes, ...given }, signal }) => {
+        const [filter, where] = [local ? { ...given, local } : given, pageOf({ limit, after, order })]
+        const page = await reads(stale).list(filter, where, signal)
+        const found = page.pins.map((pin) => markedPin(node, pin))
+        const statuses = (until: AbortSignal) => reads(stale).statuses(filter, { ...where, local }, until)
+        return { ...page, pins: sizes ? await withSizes(found, node.content.local, statuses) : found }
       }),
       serve(route.getPin, async ({ params, signal }) =>
         markedPin(node, await reads(params.stale).get(params.path, signal)),
@@ -118,6 +119,11 @@ async function addHere(node: NodeContext, { params, caller, signal }: Pick<AddCa
   const pins = pinsOf(node)
   const { path, wait, public: isPublic, confirmPublic, outside, maxBytes, ...options } = params
   const marks = marksAskedBy(caller, { public: isPublic, confirmPublic, outside, maxBytes })
+  await requirePinnableHere(node.content, path, options.mode).catch(async (error: unknown) => {
+    // A request without a mode leaves a direct pin as it is.
+    const before = options.mode === undefined ? await pins.get(path, signal).catch(() => undefined) : undefined
+    if (before?.mode !== 'direct') throw error
+  })
   if (marks.public === undefined && outside !== true)
     return wait === undefined
       ? markedPin(node, await pins.add(path, options, signal))

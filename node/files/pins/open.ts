@@ -27,7 +27,7 @@ import { CopyGuard } from './copies/guard.ts'
 import type { Drain } from './drain.ts'
 import { Handovers } from './handovers.ts'
 import { askingFullNodes, GuestPins } from './remote-pins.ts'
-import { claims } from './status.ts'
+import { claims } from './holders.ts'
 import type { PinHealth } from './health.ts'
 import type { PinsetIndex } from './pinset-index.ts'
 import type { PinMesh } from './ports.ts'
@@ -271,6 +271,8 @@ function meshOf(init: PinsInit): PinMesh & Recovering {
     peerIdOf: (member) => peerIdOf(init, member),
     isConnected: (peerId) => libp2p.getConnections(peerIdFromString(peerId)).length > 0,
     ask: boundedAsk((peer, params, signal) => query(libp2p, peer, { what: 'pins', params }, { signal })),
+    askCopies: (peerId, cids, signal) =>
+      askPins(libp2p, peerIdFromString(peerId), { op: 'status', args: [cids] }, signal),
     async recoverAt(peerId, cid, signal) {
       const request = { op: 'recover' as const, args: [cid ?? null, { local: true }] }
       const document = await askPins(libp2p, peerIdFromString(peerId), request, signal)

@@ -91,22 +91,24 @@ export class AgreedPins {
     return { pins: found.map((pin) => this.#document(pin)), next }
   }
 
-  async page(filter: PinFilter, page: PinPage): Promise<{ found: AgreedPin[]; next: string | null }> {
+  async page(filter: PinFilter, page: PinPage): Promise<FoundPins> {
     await this.#init.cell.read()
     const matches = matcher(
       filter,
       filter.allocatedTo === undefined ? undefined : this.#init.mesh.peerIdOf(filter.allocatedTo),
     )
-    const found: AgreedPin[] = []
+    const [found, cursors] = [[] as AgreedPin[], [] as string[]]
     let looked = 0
     let cursor: string | undefined
     for await (const candidate of this.#candidates(filter, page)) {
-      if (found.length === page.limit || looked === MAX_LOOKED_AT) return { found, next: cursor ?? null }
+      if (found.length === page.limit || looked === MAX_LOOKED_AT) return { found, cursors, next: cursor ?? null }
       looked += 1
       cursor = candidate.cursor
-      if (candidate.pin !== undefined && matches(candidate.pin)) found.push(candidate.pin)
+      if (candidate.pin === undefined || !matches(candidate.pin)) continue
+      found.push(candidate.pin)
+      cursors.push(cursor)
     }
-    return { found, next: null }
+    return { found, cursors, next: null }
   }
 
   async *export(): AsyncGenerator<PinExportRow> {
@@ -171,6 +173,13 @@ export class AgreedPins {
       for await (const { cid, cursor } of pinsetIndex.find(index, page.after)) yield { pin: pinOf(tree, cid), cursor }
     }
   }
+}
+
+interface FoundPins {
+  found: AgreedPin[]
+  /** For each pin, the cursor that continues after it. */
+  cursors: string[]
+  next: string | null
 }
 
 interface Candidate {

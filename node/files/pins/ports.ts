@@ -34,6 +34,8 @@ export interface PinMesh {
   isConnected(peerId: string): boolean
   /** Rows of the topic `pins` of a peer. @throws {CodedError} as the query */
   ask(peer: PeerId, params: Record<string, string | number>, signal: AbortSignal): AsyncIterable<unknown>
+  /** Asks a peer about its own copies of many pins at once. @throws {CodedError} as `askPins` */
+  askCopies?(peerId: string, cids: string[], signal: AbortSignal): Promise<unknown>
 }
 
 /** What audits have found out about copies; observed, not agreed on. */

@@ -62,7 +62,13 @@ export const listPins = defineRoute({
   policy: 'read',
   action: 'pin.read',
   summary: 'One page of the pins that were agreed on.',
-  params: z.strictObject({ ...pinFilter, local: local.describe('What this node keeps itself'), ...page, stale }),
+  params: z.strictObject({
+    ...pinFilter,
+    local: local.describe('What this node keeps itself'),
+    sizes: z.boolean().default(false).describe('Add `bytes` to each pin, which may ask its holders'),
+    ...page,
+    stale,
+  }),
   answers: { document: pinListDocument },
 })
 

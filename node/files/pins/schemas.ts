@@ -168,6 +168,7 @@ export const pinDocument = z
     owner: z.string().describe('Peer id of the node that received the request'),
     priority: z.number(),
     created: isoTime,
+    bytes: count.nullable().exactOptional().describe('With `sizes`: the size of its blocks; null if no holder told it'),
     names,
     stale: staleMark,
     public: publicMark,
@@ -260,6 +261,7 @@ const pinCopy = z
     attempts: count,
     since: isoTime,
     progress: pinProgress.nullable(),
+    bytes: count.exactOptional().describe('The size of its blocks, once the copy is whole'),
     sleeps: z
       .literal(true)
       .exactOptional()

@@ -4,6 +4,7 @@ import { CodedError } from '../../../protocols/shared/errors.ts'
 import { callerWithin, requireRight, type Limit } from '../../base/host/member-limit.ts'
 import { withCaller } from '../../base/http/call-signals.ts'
 import type { Caller } from '../../base/http/caller.ts'
+import { MAX_ASKED_CIDS, ownCopies } from './holders.ts'
 import { pinFilter, pinPage } from './routes.ts'
 import { cidPath } from '../../base/http/shapes.ts'
 import { pinOptions, pinRemoval, pinStatus, pinUpdate, replicationOrder } from './schemas.ts'
@@ -21,6 +22,7 @@ const options = z.strictObject(pinOptions).refine(...replicationOrder)
 const page = pinPage.extend({ limit: z.number().int().min(1).max(MAX_ROWS) })
 const filter = z.strictObject(pinFilter)
 const seen = filter.extend({ statuses: z.array(pinStatus).max(pinStatus.options.length).exactOptional() })
+const manyCids = z.tuple([z.array(z.string().max(256)).max(MAX_ASKED_CIDS)])
 
 /** What each operation is given: the arguments of `PinOperations` as JSON. */
 const ARGS = {
@@ -49,6 +51,8 @@ const READS: Readonly<Record<'list' | 'get' | 'status' | 'statuses', Serve<PinRe
 
 const SERVE: Readonly<Record<PinOp, Serve<PinOperations>>> = {
   ...READS,
+  status: (args, pins, signal) =>
+    Array.isArray(args[0]) ? ownCopies(pins, ...manyCids.parse(args), signal) : READS.status(args, pins, signal),
   add: (args, pins, signal) => pins.add(...ARGS.add.parse(args), signal),
   remove(args, pins, signal) {
     const [path, which] = ARGS.remove.parse(args)

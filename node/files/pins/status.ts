@@ -1,36 +1,22 @@
-import { peerIdFromString } from '@libp2p/peer-id'
 import { CID } from 'multiformats/cid'
-import { z } from 'zod'
 import { seats, sleeps, type AgreedPin } from '../../../consensus/cell-state/index.ts'
-import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
+import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { machineTime } from '../../base/host/wall-clock.ts'
 import type { PinFilter, PinPage } from './routes.ts'
-import {
-  pinStatus,
-  type PinStatus,
-  type PinStatusDocument,
-  type PinStatusListDocument,
-  type PinCopy,
-} from './schemas.ts'
+import { type PinStatus, type PinStatusDocument, type PinStatusListDocument, type PinCopy } from './schemas.ts'
 import type { AgreedPins } from './pinset.ts'
 import type { PinMesh, PinCell, Proofs } from './ports.ts'
 import type { LocalPins } from '../content/index.ts'
 import { timeOf } from './documents.ts'
 import { reasonOf, type Tracker } from './tracker/index.ts'
-import { parsePath } from '../../../protocols/shared/content-path.ts'
-import type { PinOperations } from './types.ts'
+import { askHolder, MAX_ASKED_CIDS, type Said, type Seen, type SilentHolders } from './holders.ts'
 import { copiesOf } from './copies/hosted.ts'
 
-/** Pins that one page may go through when it asks all holders, and when it looks at this node alone. */
-const MAX_ASKED = 1_000
-const MAX_LOOKED_AT = 10_000
-/** A node that does not answer in this time is shown as unreachable. */
-const ASK_MS = 5_000
-/** Pins whose holders are asked at the same time. */
-const ASKED_AT_ONCE = 16
-/** The default size of a page that another node requests. */
-const DEFAULT_ROWS = 100
-const MAX_ROWS = 1000
+/** A filter looks at so many pins in one step, and answers with a short page only after this long. */
+const FILTER_STEP = MAX_ASKED_CIDS
+const MAX_SEARCH_MS = 15_000
+/** The pages that continue a list within this time do not wait again for a holder that was silent. */
+const SILENCE_KEPT_MS = 20_000
 
 export interface StatusPagesInit {
   mesh: Pick<PinMesh, 'self' | 'peerIdOf'>
@@ -64,24 +50,22 @@ export class StatusPages {
     const isHere = local || given.local === true
     const filter = isHere ? this.#here(given) : given
     if (filter === undefined) return { statuses: [], next: null }
-    const seen: PinStatusDocument[] = []
-    let { after } = page
-    for (let looked = 0; ;) {
-      const limit = page.limit - seen.length
-      const { found, next } = await this.#page(filter, { ...page, limit, ...(after !== undefined && { after }) }, local)
-      const documents = await this.#init.observer.statuses(found, { local }, signal)
-      seen.push(...documents.filter((document) => isOneOf(document, statuses)))
-      looked += found.length
-      // A short page is fine, since it says where the next one begins; an empty one would look like the end.
-      const isEnough = seen.length * 2 > page.limit || looked >= (local ? MAX_LOOKED_AT : MAX_ASKED)
-      if (next === null || isEnough || signal.aborted) return { statuses: seen, next }
+    const { agreed, applied, observer } = this.#init
+    const [seen, endsAt] = [[] as PinStatusDocument[], performance.now() + MAX_SEARCH_MS]
+    const limit = statuses === undefined ? page.limit : Math.max(page.limit, FILTER_STEP)
+    for (let { after } = page; ;) {
+      const step = { ...page, limit, ...(after !== undefined && { after }) }
+      const { found, cursors, next } = await (local ? applied : agreed).page(filter, step)
+      const documents = await observer.statuses(found, { local, isContinued: after !== undefined }, signal)
+      for (const [at, document] of documents.entries()) {
+        if (!isOneOf(document, statuses)) continue
+        if (seen.length === page.limit) return { statuses: seen, next: cursors[at - 1] ?? after! }
+        seen.push(document)
+      }
+      if (next === null || seen.length === page.limit || performance.now() > endsAt) return { statuses: seen, next }
+      signal.throwIfAborted()
       after = next
     }
-  }
-
-  #page(filter: PinFilter, page: PinPage, local: boolean): Promise<{ found: AgreedPin[]; next: string | null }> {
-    const { agreed, applied } = this.#init
-    return (local ? applied : agreed).page(filter, page)
   }
 
   /** @returns undefined where another node's pins were asked for */
@@ -95,31 +79,6 @@ export class StatusPages {
 function isOneOf({ copies }: PinStatusDocument, wanted: readonly PinStatus[] | undefined): boolean {
   return wanted === undefined || copies.some(({ status }) => wanted.includes(status))
 }
-
-/** What another node says of its copy; other fields are dropped. */
-const copySchema = z.object({
-  peerId: z.string().max(128),
-  status: pinStatus,
-  reason: z
-    .object({
-      code: z.string().max(32),
-      message: z.string().max(1024),
-      missing: z.string().max(128).optional(),
-      lastBlockSecondsAgo: z.number().optional(),
-    })
-    .nullable(),
-  attempts: z.number(),
-  since: z.string().max(40),
-  progress: z
-    .object({
-      blocks: z.number(),
-      bytes: z.number(),
-      totalBytes: z.number().nullable(),
-      bytesPerSecond: z.number(),
-    })
-    .nullable(),
-})
-const rowSchema = z.object({ cid: z.string().max(256), copies: z.array(copySchema).max(64) })
 
 export interface ObserverInit {
   cell: Pick<PinCell, 'tree'>
@@ -136,33 +95,53 @@ export interface ObserverInit {
 /** Finds out which copies of a pin there are, here and at the other nodes that are to hold one. */
 export class Observer {
   readonly #init: ObserverInit
+  #lastList = { silent: new Map() as SilentHolders, beganAt: -Infinity }
 
   constructor(init: ObserverInit) {
     this.#init = init
   }
 
   async status(pin: AgreedPin, { local }: { local: boolean }, signal: AbortSignal): Promise<PinStatusDocument> {
-    const { self } = this.#init.mesh
-    const holders = local ? pin.allocations.filter((peerId) => peerId === self) : pin.allocations
-    const copies = await Promise.all(holders.map((peerId) => this.#copy(pin, peerId, signal)))
-    return this.#document(pin, copies, local)
+    return (await this.statuses([pin], { local }, signal))[0]!
   }
 
-  /** Observes many pins, a few at a time. */
-  async statuses(found: readonly AgreedPin[], options: { local: boolean }, signal: AbortSignal) {
-    const documents: PinStatusDocument[] = []
-    for (let at = 0; at < found.length; at += ASKED_AT_ONCE) {
-      const some = found.slice(at, at + ASKED_AT_ONCE)
-      documents.push(...(await Promise.all(some.map((pin) => this.status(pin, options, signal)))))
+  /** Asks each holder once about all of its pins. `isContinued` says that they are a further page of a list. */
+  async statuses(
+    found: readonly AgreedPin[],
+    { local, isContinued }: { local: boolean; isContinued?: boolean },
+    signal: AbortSignal,
+  ): Promise<PinStatusDocument[]> {
+    const { cell, mesh } = this.#init
+    const silent = local || isContinued === undefined ? new Map() : this.#silentInList(isContinued)
+    const holdersOf = ({ allocations }: AgreedPin) => allocations.filter((peerId) => !local || peerId === mesh.self)
+    const copies = found.flatMap((pin) => holdersOf(pin).map((peerId) => ({ peerId, cid: pin.cid })))
+    const answers = new Map<string, Map<string, Said>>()
+    const asked = [...Map.groupBy(copies, ({ peerId }) => peerId)].map(async ([peerId, held]) => {
+      // A member that sleeps is not dialled.
+      if (peerId === mesh.self || (sleeps(cell.tree, peerId) && !mesh.isConnected(peerId))) return
+      const cids = held.map(({ cid }) => cid)
+      answers.set(peerId, await askHolder({ mesh, peerId, silent, signal }, cids))
+    })
+    await Promise.all(asked)
+    const documentOf = async (pin: AgreedPin): Promise<PinStatusDocument> => {
+      const seen = holdersOf(pin).map((peerId) => this.#copy(pin, peerId, answers.get(peerId)?.get(pin.cid)))
+      return this.#document(pin, await Promise.all(seen), local)
     }
-    return documents
+    return Promise.all(found.map(documentOf))
   }
 
-  async #copy(pin: AgreedPin, peerId: string, signal: AbortSignal): Promise<PinCopy> {
+  #silentInList(isContinued: boolean): SilentHolders {
+    const now = performance.now()
+    if (!isContinued || now - this.#lastList.beganAt > SILENCE_KEPT_MS)
+      this.#lastList = { silent: new Map(), beganAt: now }
+    return this.#lastList.silent
+  }
+
+  async #copy(pin: AgreedPin, peerId: string, said: Said | undefined): Promise<PinCopy> {
     const { mesh, proofs } = this.#init
     const proven = proofs.provenAt(pin.cid, peerId)
     const mark = sleeps(this.#init.cell.tree, peerId) && { sleeps: true as const }
-    const copy = peerId === mesh.self ? await this.#own(pin) : await this.#ofOther(pin.cid, peerId, signal)
+    const copy = peerId === mesh.self ? await this.#own(pin) : this.#ofOther(peerId, said)
     const isBad = copy.status === 'pinned' && proofs.badCopies(pin.cid).includes(peerId)
     const shown = isBad ? { ...copy, status: 'pin_error' as const, reason: UNPROVEN } : copy
     return {
@@ -182,32 +161,20 @@ export class Observer {
     const rest = { attempts: 0, since, progress: null }
     if (held === undefined && this.#init.hasBacklog?.() === true) return { ...rest, status: 'pin_queued', reason: null }
     if (held === undefined) return { ...rest, status: 'unexpectedly_unpinned', reason: LOST }
-    if (held.state === 'pinned') return { ...rest, status: 'pinned', reason: null }
+    if (held.state === 'pinned') return { ...rest, status: 'pinned', reason: null, bytes: held.bytes }
     if (held.state === 'pinning' || held.error === undefined) return { ...rest, status: 'pin_queued', reason: null }
     const { code, message } = held.error
     return { ...rest, status: 'pin_error', reason: reasonOf(new CodedError(code, message)) }
   }
 
-  /** A member that sleeps is not dialled, and its silence is no error. */
-  async #ofOther(cid: string, peerId: string, signal: AbortSignal): Promise<Seen> {
-    const { cell, mesh, system = machineTime } = this.#init
-    if (!sleeps(cell.tree, peerId)) return this.#asked(cid, peerId, signal)
-    const seen = mesh.isConnected(peerId) ? await this.#asked(cid, peerId, signal) : undefined
-    if (seen !== undefined && seen.status !== 'cluster_error') return seen
-    return { ...unseen('it sleeps, and fetches what it lacks when it is back', system()), status: 'remote' }
-  }
-
-  async #asked(cid: string, peerId: string, signal: AbortSignal): Promise<Seen> {
-    const { mesh, system = machineTime } = this.#init
-    try {
-      const until = AbortSignal.any([signal, AbortSignal.timeout(ASK_MS)])
-      return (await copyAt(mesh, { cid, peerId, signal: until })) ?? unseen('it does not know of the pin yet', system())
-    } catch (error) {
-      signal.throwIfAborted()
-      // The cell has agreed on the pin, but that node has not applied it yet.
-      if (codeOf(error) === 'E_PIN_UNKNOWN') return unseen('it does not know of the pin yet', system())
-      return { ...unseen(messageOf(error), system()), status: 'cluster_error' }
-    }
+  /** The silence of a member that sleeps is no error. @param said - undefined if the holder was not asked */
+  #ofOther(peerId: string, said: Said | undefined): Seen {
+    if (said?.copy !== undefined) return said.copy
+    const { cell, system = machineTime } = this.#init
+    if (said !== undefined && !('failure' in said)) return unseen('it does not know of the pin yet', system())
+    if (said === undefined || sleeps(cell.tree, peerId))
+      return { ...unseen('it sleeps, and fetches what it lacks when it is back', system()), status: 'remote' }
+    return { ...unseen(messageOf(said.failure), system()), status: 'cluster_error' }
   }
 
   #document(pin: AgreedPin, copies: PinCopy[], isLocal: boolean): PinStatusDocument {
@@ -230,68 +197,10 @@ export class Observer {
   }
 }
 
-type Seen = Omit<PinCopy, 'peerId' | 'name' | 'proven'>
-
 const LOST: PinCopy['reason'] = { code: 'storage', message: 'this node is to hold it and does not' }
 const UNPROVEN: PinCopy['reason'] = { code: 'proof_failed', message: 'it says that it has it and could not prove it' }
 
 function unseen(message: string, now: number): Seen {
   const reason = { code: 'unreachable' as const, message }
   return { status: 'pin_queued', reason, attempts: 0, since: timeOf(now), progress: null }
-}
-
-interface CopyOf {
-  cid: string
-  peerId: string
-  signal: AbortSignal
-}
-
-/** What a node tells of its copy of a pin. @throws {CodedError} as the query */
-async function copyAt(mesh: Pick<PinMesh, 'ask'>, { cid, peerId, signal }: CopyOf): Promise<Seen | undefined> {
-  for await (const row of mesh.ask(peerIdFromString(peerId), { cid }, signal)) {
-    const copy = rowSchema.parse(row).copies.find((one) => one.peerId === peerId)
-    if (copy !== undefined) return copy as Seen
-  }
-  return undefined
-}
-
-/** Whether a node says that it has all of a pin. @throws {CodedError} as the query */
-export async function claims(mesh: Pick<PinMesh, 'ask'>, copy: CopyOf): Promise<boolean> {
-  return (await copyAt(mesh, copy))?.status === 'pinned'
-}
-
-/** After the rows of a page: where the next one begins. */
-export interface MoreRow {
-  next: string
-}
-
-/**
- * What this node itself observes of its pins, for other nodes: one row per pin (protocols/query/spec.md, `pins`).
- *
- * @param params - the peer's parameters: `cid`, or `after` and `limit`
- * @throws {CodedError} E_CID_INVALID, E_PARAMETER, E_PIN_UNKNOWN
- */
-export async function* localStatuses(
-  pins: PinOperations,
-  { cid, after, limit = DEFAULT_ROWS }: Readonly<Record<string, unknown>>,
-  signal: AbortSignal,
-): AsyncGenerator<PinStatusDocument | MoreRow> {
-  if (cid !== undefined) {
-    yield await pins.status(bareCid(cid), { local: true }, signal)
-    return
-  }
-  if (!Number.isInteger(limit) || Number(limit) < 1 || Number(limit) > MAX_ROWS)
-    throw new CodedError('E_PARAMETER', `limit: give a whole number from 1 to ${MAX_ROWS}`)
-  const page = { limit: Number(limit), local: true, ...(after === undefined ? {} : { after: String(after) }) }
-  const { statuses, next } = await pins.statuses({}, page, signal)
-  yield* statuses
-  if (next !== null) yield { next }
-}
-
-/** A path below a CID is resolved by fetching: a peer must not make this node fetch what it likes. */
-function bareCid(given: unknown): string {
-  const { root, segments } = parsePath(String(given))
-  if (segments.length > 0)
-    throw new CodedError('E_CID_INVALID', 'a path is not resolved for others', { hint: 'ask for the CID itself' })
-  return root.toString()
 }

@@ -22,9 +22,9 @@ export function pinSummaryText({ agreed, pinned, underWay, failed }: PinSummary)
 
 /** The limit on holders that are named in one line. */
 const MAX_SHOWN_HOLDERS = 3
-const LIST_HEADER = ['CID', 'NAME', 'MODE', 'COPIES', 'AT', 'EXPIRES', 'CREATED', 'METADATA']
+const LIST_HEADER = ['CID', 'NAME', 'MODE', 'COPIES', 'AT', 'EXPIRES', 'CREATED', 'SIZE', 'METADATA']
 
-const NARROW_LIST = { ids: ['CID'], drop: ['METADATA', 'CREATED', 'EXPIRES', 'MODE', 'AT'] }
+const NARROW_LIST = { ids: ['CID'], drop: ['METADATA', 'CREATED', 'EXPIRES', 'MODE', 'AT', 'SIZE'] }
 
 export function pinsText(pins: PinDocument[], header = true, width?: number): string {
   return narrowTable(LIST_HEADER, pins.map(listColumns), width, { ...NARROW_LIST, isContinued: !header })
@@ -39,6 +39,7 @@ function listColumns(pin: PinDocument): string[] {
     holdersText(pin),
     pin.expires ?? 'never',
     pin.created,
+    typeof pin.bytes === 'number' ? humanSize(pin.bytes) : '-',
     metadataText(pin.metadata),
   ]
 }

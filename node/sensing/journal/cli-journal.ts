@@ -11,7 +11,7 @@ import { registerProve } from './cli-prove.ts'
 import { registerExport, registerVerify } from './cli-verify.ts'
 import { journalStatus, listJournal, orderEntries, renewJournal } from './routes.ts'
 import type { JournalHead, JournalRow, OrderDocument } from './schemas.ts'
-import { timeArgument } from './time-argument.ts'
+import { timeArgument } from '../../base/cli/time-argument.ts'
 
 const PEER = ['--peer <peer>', 'use the local copy of another node’s journal (name or peer id)'] as const
 const KINDS = ['phase', 'event', 'call', 'seen']

@@ -3,7 +3,7 @@ import { examples, type Register } from '../../base/cli/program.ts'
 import { list } from '../../base/cli/text.ts'
 import { showMemory, takeSnapshot } from './routes.ts'
 import type { MemoryDocument } from './schemas.ts'
-import { timeArgument } from './time-argument.ts'
+import { timeArgument } from '../../base/cli/time-argument.ts'
 
 export const register: Register = (program, io) => {
   const command = program

@@ -8,7 +8,7 @@ import { examples } from '../../base/cli/program.ts'
 import { printable, shellWord } from '../../base/cli/text.ts'
 import { isStdout, STDOUT, writeOutput } from '../../base/cli/output.ts'
 import { fixedBy, proveEntry, showMemory } from './routes.ts'
-import { timeArgument } from './time-argument.ts'
+import { timeArgument } from '../../base/cli/time-argument.ts'
 
 interface Flags {
   output?: string

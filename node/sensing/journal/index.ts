@@ -2,4 +2,3 @@
 export { originOf } from './origin.ts'
 export { journalHistory, journalStatus, listJournal, listWitnessed } from './routes.ts'
 export type { HistoryRow, JournalHead, JournalRow, WitnessRow } from './schemas.ts'
-export { timeArgument } from './time-argument.ts'

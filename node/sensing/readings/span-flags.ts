@@ -2,7 +2,7 @@ import type { Command } from 'commander'
 import { codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import type { Io } from '../../base/cli/io.ts'
 import { printable } from '../../base/cli/text.ts'
-import { timeArgument } from '../journal/index.ts'
+import { timeArgument } from '../../base/cli/time-argument.ts'
 
 export interface SpanFlags {
   from?: number

@@ -3,7 +3,7 @@ import { createClient } from '../../base/cli/client.ts'
 import { advise } from '../../base/cli/io.ts'
 import { examples, type Register } from '../../base/cli/program.ts'
 import type { GivenParams, RowOf } from '../../base/http/route.ts'
-import { timeArgument } from '../journal/index.ts'
+import { timeArgument } from '../../base/cli/time-argument.ts'
 import { listRollups } from './routes.ts'
 
 const HEADER = 'FROM                      VALUES       MEAN      LEAST   GREATEST  MEAN PHASOR\n'

@@ -101,7 +101,11 @@ async function featuresOf(
     content: {
       ...GLYPH_CONTENT,
       repo: { stat: async () => EMPTY_REPO },
-      local: { ...GLYPH_CONTENT.local, stat: async () => ({ bytes: 0 }) },
+      local: {
+        ...GLYPH_CONTENT.local,
+        stat: async () => ({ bytes: 0 }),
+        get: async () => ({ state: 'pinned', bytes: 5 }),
+      },
     },
     pins: { operations: node.operations.pins, counts: {} },
     cellState: NAMED.cell,

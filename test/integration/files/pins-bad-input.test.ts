@@ -12,12 +12,12 @@ import { eventually } from '../../helpers/processes.ts'
 const MIB = 1_048_576
 const QUOTA = 12 * MIB
 const UNKNOWN_CODEC = 0x9999
-const TOO_DEEP = 1_030
+const CHAIN_BLOCKS = 1_030
 
 /** Blocks that no `add` makes. */
 const strange = block(randomBytes(1000), UNKNOWN_CODEC)
 const huge = block(randomBytes(2 * MIB + 1))
-const chain = Array.from({ length: TOO_DEEP }).reduce<Block[]>(
+const chain = Array.from({ length: CHAIN_BLOCKS }).reduce<Block[]>(
   (below) => [node('link', below.slice(0, 1)), ...below],
   [block(randomBytes(10))],
 )
@@ -87,19 +87,22 @@ describe('bad input for pins, at real nodes', () => {
 
   it('a codec without known links is not pinned with what is below it, but its own block is', async () => {
     const cid = strange.cid.toString()
-    await nodes.pin('a', cid, on('b'))
-    expect((await failed(cid, 'invalid')).reason?.message)
-      .to.contain('0x9999')
-      .and.to.contain(cid)
+    const { error } = await nodes.ask('a', 'pins/add', { path: cid })
+    expect(error?.code).to.equal('E_CODEC_UNSUPPORTED')
+    expect(error?.message).to.contain('0x9999').and.to.contain(cid)
+    const imported = await cell.stage.kairos('a', ['state', 'import', '-'], { input: `{"cid":"${cid}"}\n` })
+    expect(imported.stdout + imported.stderr).to.contain('0x9999')
+    expect(imported.code).not.to.equal(0)
     await nodes.pin('a', cid, { ...on('a'), mode: 'direct' })
     await nodes.held('b', cid, 1)
+    await nodes.pin('a', cid, { name: 'still direct' })
     await nodes.unpin('b', cid)
   })
 
-  it('a DAG that goes deeper than the limit is given up', async () => {
+  it('holds a chain of more than a thousand blocks', async () => {
     const cid = chain[0]!.cid.toString()
     await nodes.pin('a', cid, on('b'))
-    expect((await failed(cid, 'too_large')).reason?.message).to.match(/links deep/)
+    await nodes.held('b', cid, 1)
     await nodes.unpin('b', cid)
   })
 

@@ -13,9 +13,10 @@ export const BACKGROUND_PIN_REST_MS = 40
 /**
  * The limit on links from the root to a block. Depth costs the walk no memory, but an endless chain must be stopped.
  */
-export const MAX_DAG_DEPTH = 1024
+const MAX_DAG_DEPTH = 1_048_576
 /** Links that one pin follows, repeated ones too, so its blocks and its rows on disk are fewer than this. */
-export const MAX_DAG_LINKS = 16_777_216
+const MAX_DAG_LINKS = 16_777_216
+export const PIN_LIMITS = { depth: MAX_DAG_DEPTH, links: MAX_DAG_LINKS }
 /** Links of one block. A block of 2 MiB has room for 52 000 links with a sha2-256 digest. */
 export const MAX_BLOCK_LINKS = 65_536
 /** Bytes of a digest: twice that of the longest hash in use. A digest is a part of the index's keys. */

@@ -4,7 +4,7 @@ import { keyOf } from '../../../../protocols/shared/key-of.ts'
 import { machineTime } from '../../../base/host/wall-clock.ts'
 import type { GcRow, VerifyRow } from '../schemas.ts'
 import type { Sublevel } from '../../../base/storage/sublevel.ts'
-import { MAX_DAG_DEPTH, MAX_DAG_LINKS } from './constants.ts'
+import { PIN_LIMITS } from './constants.ts'
 import { discard } from './discard.ts'
 import { ExpectedRoots, Sparing, storedBlocks } from './gc-roots.ts'
 import { collectGarbage } from './gc.ts'
@@ -70,7 +70,7 @@ class PinIndex implements LocalPins {
     this.#store = init.store
     this.#onSettled = init.onSettled ?? (() => {})
     this.#now = init.now ?? machineTime
-    this.#limits = { depth: MAX_DAG_DEPTH, links: MAX_DAG_LINKS, ...init.limits }
+    this.#limits = { ...PIN_LIMITS, ...init.limits }
     this.#ledger = new Ledger(init.sublevel)
     const [store, now] = [init.store, this.#now]
     this.#sweeps = new GcWhenFull({

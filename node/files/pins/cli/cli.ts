@@ -8,6 +8,7 @@ import {
   sizeArgument,
   type Register,
 } from '../../../base/cli/program.ts'
+import { timeArgument } from '../../../base/cli/time-argument.ts'
 import {
   addPin,
   removePin,
@@ -32,7 +33,7 @@ import type {
   PinStatus,
 } from '../schemas.ts'
 import { createClient, type Client } from '../../../base/cli/client.ts'
-import { advise, widthOf, type Io } from '../../../base/cli/io.ts'
+import { advise, noteCut, widthOf, type Io } from '../../../base/cli/io.ts'
 import { pinText, pinsText, remainingText, statusText, planText } from '../text.ts'
 import { optionsOf, pinFlags, waitFlags, waitOf, metadataOption, type PinFlags, type WaitFlags } from './cli-flags.ts'
 import { showWaiting } from './cli-waiting.ts'
@@ -41,7 +42,7 @@ import { followName, unfollowName } from '../../names/index.ts'
 import { contentMeant } from '../meant.ts'
 import type { GivenParams } from '../../../base/http/route.ts'
 import { staleFlag } from '../../../base/cli/stale.ts'
-import { printable } from '../../../base/cli/text.ts'
+import { printable, shellWord } from '../../../base/cli/text.ts'
 import { spelled } from '../../../base/cli/typed-words.ts'
 import { showVerify } from '../../content/index.ts'
 
@@ -233,6 +234,7 @@ async function told(io: Io, pin: PinDocument, show: Show): Promise<void> {
 }
 
 const LARGEST_PAGE = 1000
+const USUAL_PAGE = 100
 
 interface LookFlags {
   name?: string
@@ -240,6 +242,8 @@ interface LookFlags {
   mode?: PinMode
   type?: PinMode | 'all'
   allocatedTo?: string
+  createdAfter?: number
+  createdBefore?: number
   order?: PinPage['order']
   limit?: number
   after?: string
@@ -255,6 +259,12 @@ function lookFlags(command: Command, io: Io): Command {
     .addOption(new Option('--mode <mode>', 'only pins of this mode').choices(['recursive', 'direct']))
     .addOption(new Option('--type <mode>', 'same as --mode, as in Kubo').choices(['recursive', 'direct', 'all']))
     .option('--allocated-to <peer>', 'only pins allocated to this node (peer id or name)')
+    .option(
+      '--created-after <time>',
+      'only pins made since this time, or since this long ago, such as 7d',
+      timeArgument,
+    )
+    .option('--created-before <time>', 'only pins made before this time, or before this long ago', timeArgument)
     .addOption(new Option('--order <order>', 'by this').choices(['cid', 'name', 'created']))
     .option('--limit <n>', 'how many to list, up to 1000; 100 by default', countArgument(1))
     .option('--after <cursor>', 'continue from the cursor that the previous page printed')
@@ -273,7 +283,12 @@ function registerLs(pin: Command, io: Io): void {
       return io.document(document, (width) => textOf(io, [document], () => pinText(document, width)))
     }
     return pages(io, flags, {
-      load: (page) => client.ask(listPins, page),
+      load: (page) =>
+        client.ask(listPins, io.flags.quiet ? page : { ...page, sizes: true }).catch((error: unknown) => {
+          // A node of 0.5.0 knows no sizes.
+          if (codeOf(error) !== 'E_PARAMETER') throw error
+          return client.ask(listPins, page)
+        }),
       rowsOf: ({ pins }: PinListDocument) => pins,
       text: (pins, isFirst) => textOf(io, pins, () => pinsText(pins, isFirst, widthOf(io))),
     })
@@ -282,7 +297,7 @@ function registerLs(pin: Command, io: Io): void {
     command,
     'kairos pin ls',
     'kairos pin ls --name hello --metadata team=sky --order created',
-    'kairos pin ls --local',
+    'kairos pin ls --local --created-after 7d',
     'kairos pin ls --all --json',
   )
 }
@@ -351,10 +366,18 @@ async function pages<D extends { next: string | null }, R>(
 ): Promise<void> {
   const query = queryOf(flags)
   if (flags.all === undefined) {
+    const limit = flags.limit ?? USUAL_PAGE
     const document = await load(query)
-    await io.document(document, () => text(rowsOf(document), true))
+    const rows = rowsOf(document)
+    // A node answers with a short page when its search takes long, and a light node always does above 100 pins.
+    while (document.next !== null && rows.length < limit) {
+      const more = await load({ ...query, limit: limit - rows.length, after: document.next })
+      rows.push(...rowsOf(more))
+      document.next = more.next
+    }
+    await io.document(document, () => text(rows, true))
     if (document.next !== null && !io.flags.json)
-      io.note(`there are more: --after ${printable(document.next)}, or --all`)
+      noteCut(io, `there are more: --after ${shellWord(document.next)}, or --all`)
     return
   }
   let after = flags.after
@@ -367,10 +390,18 @@ async function pages<D extends { next: string | null }, R>(
   }
 }
 
-function queryOf({ filter, type, all: _all, ...given }: LookFlags): GivenParams<typeof listPinStatuses> {
+function queryOf({
+  filter,
+  type,
+  all: _all,
+  createdAfter,
+  createdBefore,
+  ...given
+}: LookFlags): GivenParams<typeof listPinStatuses> {
   const { long: _long, ...flags } = given as typeof given & { long?: true }
   const mode = flags.mode ?? (type === 'all' ? undefined : type)
-  return { ...flags, mode, statuses: filter }
+  const isoOf = (ms: number | undefined) => (ms === undefined ? undefined : new Date(ms).toISOString())
+  return { ...flags, mode, statuses: filter, createdAfter: isoOf(createdAfter), createdBefore: isoOf(createdBefore) }
 }
 
 function registerRecover(pin: Command, io: Io): void {

@@ -82,7 +82,7 @@ function ofCluster(pin: Fields): Fields {
 /** Turns a document of `pin ls` into a line of an export. In a document, `owner` and `names` speak of nodes, not of claims. */
 function ofOurDocument(pin: unknown): unknown {
   if (!isObject(pin) || !('owner' in pin && 'names' in pin) || Array.isArray(pin['owner'])) return pin
-  const { owner: _owner, names: _names, stale: _stale, claims, ...row } = pin
+  const { owner: _owner, names: _names, stale: _stale, bytes: _bytes, claims, ...row } = pin
   return claims === undefined ? row : { ...row, owner: claims }
 }
 

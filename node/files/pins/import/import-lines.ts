@@ -2,6 +2,7 @@ import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/erro
 import { parserOf } from '../../../../protocols/shared/schema-parser.ts'
 import { encodingOf } from '../../../base/storage/encoding.ts'
 import { importedRows } from './import-formats.ts'
+import { requirePinnable } from '../pinnable.ts'
 import { pinExportRow, type PinRefusedRow } from '../schemas.ts'
 import type { PinImportLine } from '../types.ts'
 
@@ -56,7 +57,14 @@ function* pinsOf(line: number, text: string, leftOut: LeftOut): Generator<PinImp
 
 function pinOf(line: number, row: unknown): PinImportLine {
   const parsed = parseRow(row)
-  if (parsed.success) return { type: 'pin', line, pin: parsed.data }
+  if (parsed.success) {
+    try {
+      requirePinnable(parsed.data.cid, parsed.data.mode)
+      return { type: 'pin', line, pin: parsed.data }
+    } catch (error) {
+      return { ...refused(line, codeOf(error), messageOf(error)), cid: parsed.data.cid }
+    }
+  }
   const [issue] = parsed.error.issues
   const where = issue?.path.join('.') ?? ''
   const message = `${where === '' ? '' : `${where}: `}${issue?.message ?? 'not valid'}`

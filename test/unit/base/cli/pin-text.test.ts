@@ -17,8 +17,8 @@ describe('pins in text', () => {
       pinDocument({ name: '', replicationMin: -1, replicationMax: -1 }),
     ]
     const [header, first, second] = pinsText(pins).split('\n')
-    expect(header).to.match(/^CID +NAME +MODE +COPIES +AT +EXPIRES +CREATED +METADATA$/)
-    expect(first).to.match(/photos +recursive +2 to 3 +alpha-1 +never +2026-01-01T00:00:00.000Z +team=sky$/)
+    expect(header).to.match(/^CID +NAME +MODE +COPIES +AT +EXPIRES +CREATED +SIZE +METADATA$/)
+    expect(first).to.match(/photos +recursive +2 to 3 +alpha-1 +never +2026-01-01T00:00:00.000Z +- +team=sky$/)
     expect(second).to.match(/ - +recursive +every member +alpha-1 +never /)
     expect(pinsText([pinDocument()], false)).not.to.contain('NAME')
   })

@@ -135,15 +135,17 @@ describe('verbs of pins', () => {
     it('show a page, and say on stderr where the next one is', async () => {
       const { run, calls } = await start()
       const { stdout, stderr } = await run(
-        'pin ls --name p --metadata k=v --mode direct --allocated-to a --limit 5 --order name',
+        'pin ls --name p --metadata k=v --mode direct --allocated-to a --limit 1 --order name',
       )
       expect(stdout.split('\n')).to.have.length(3)
       expect(stderr).to.equal('there are more: --after two, or --all\n')
       expect(calls).to.deep.equal([
-        'pins.list {"name":"p","metadata":{"k":"v"},"mode":"direct","allocatedTo":"a"} {"limit":5,"order":"name"}',
+        'pins.list {"name":"p","metadata":{"k":"v"},"mode":"direct","allocatedTo":"a"} {"limit":1,"order":"name"}',
       ])
       expect((await run('pin ls --after two')).stderr).to.equal('')
-      const page = await run('pin ls', json)
+      expect((await run('pin ls --limit 1 -q')).stderr).to.equal('there are more: --after two, or --all\n')
+      expect(JSON.parse((await run('pin ls', json)).stdout).next, 'a short page is filled').to.equal(null)
+      const page = await run('pin ls --limit 1', json)
       expect([JSON.parse(page.stdout).next, page.stderr]).to.deep.equal(['two', ''])
     })
 
@@ -167,13 +169,13 @@ describe('verbs of pins', () => {
       const { run, calls } = await start()
       await run(`pin ls ${FAKE_CID}`)
       await run(`pin status ${FAKE_CID} --local`)
-      await run('pin ls --local')
-      await run('pin status --filter pinning,pin_error --local')
+      await run('pin ls --local --limit 1')
+      await run('pin status --filter pinning,pin_error --local --limit 1')
       expect(calls).to.deep.equal([
         `pins.get "${FAKE_CID}"`,
         `pins.status "${FAKE_CID}" {"local":true}`,
-        'pins.list {"local":true} {"limit":100}',
-        'pins.statuses {"statuses":["pinning","pin_error"]} {"limit":100,"local":true}',
+        'pins.list {"local":true} {"limit":1}',
+        'pins.statuses {"statuses":["pinning","pin_error"]} {"limit":1,"local":true}',
       ])
       expect(exitCodeOf((await run('pin status --filter bogus')).code!)).to.equal(3)
     })

@@ -6,6 +6,7 @@ import { CID } from 'multiformats/cid'
 import { identity } from 'multiformats/hashes/identity'
 import { sha256 } from 'multiformats/hashes/sha2'
 import type { AddEntry } from '../../../../node/files/content/types.ts'
+import { checkWhole } from '../../../../node/files/content/whole-dag.ts'
 import {
   bytesOf,
   codeThrown,
@@ -38,6 +39,14 @@ describe('CAR archives', () => {
     const entries = stream({ path: 'x', content: stream(bytes.subarray(0, 50), bytes.subarray(50)) })
     return collectAll(to.content.add(entries, { wrapWithDirectory: false, car: true }, signal))
   }
+
+  it('refuses a DAG that is deeper, or has more links, than one pin may', async () => {
+    const held = { has: (cid) => from.content.has(cid), get: (cid) => from.content.stored(cid) }
+    const check = (limits) => checkWhole(CID.parse(root), held, signal, limits)
+    await check({ depth: 1, links: 2 })
+    expect(await codeThrown(() => check({ depth: 0, links: 2 }))).to.equal('E_DAG_TOO_LARGE')
+    expect(await codeThrown(() => check({ depth: 1, links: 1 }))).to.equal('E_DAG_TOO_LARGE')
+  })
 
   it('give another node all that one has, links too, under the same CID', async () => {
     expect((await importing(archive)).map(({ cid }) => cid)).to.deep.equal([root])

@@ -21,7 +21,12 @@ function nodeA(count: number, failed: readonly number[]) {
       calls[from] += 1
       calls.filters.push(filter)
       const end = Number(after) + limit
-      return { found: all.slice(Number(after), end), next: end < all.length ? String(end) : null }
+      const found = all.slice(Number(after), end)
+      return {
+        found,
+        cursors: found.map((_, at) => String(Number(after) + at + 1)),
+        next: end < all.length ? String(end) : null,
+      }
     },
   })
   const status = async ({ cid, name, min, max }: AgreedPin) => {
@@ -63,10 +68,12 @@ describe('pins: looking at many', () => {
     expect(found).to.deep.equal(failed.map(cidOf))
   })
 
-  it('what nobody has is not sought through all at once', async () => {
-    const { look, calls } = nodeA(5_000, [])
-    const { statuses, next } = await look.statuses(wanted, { limit: 100, local: false }, signal)
-    expect([statuses, next, calls.asked]).to.deep.equal([[], '1000', 1000])
+  it('goes on until the page is full or the pins end', async () => {
+    const { look } = nodeA(2_000, [3, 1_500, 1_999])
+    const first = await look.statuses(wanted, { limit: 2, local: false }, signal)
+    const rest = await look.statuses(wanted, { limit: 2, local: false, after: first.next! }, signal)
+    const cids = [first, rest].map(({ statuses }) => statuses.map(({ cid }) => cid))
+    expect([cids, rest.next]).to.deep.equal([[[cidOf(3), cidOf(1_500)], [cidOf(1_999)]], null])
   })
 
   it('of this node alone: what is allocated to it, as it is here, without asking the cell', async () => {

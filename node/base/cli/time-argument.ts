@@ -1,5 +1,5 @@
 import { InvalidArgumentError } from 'commander'
-import { parseDuration } from '../../base/config/units.ts'
+import { parseDuration } from '../config/units.ts'
 
 /** commander's argument parser for a time of the past: `2026-03-01`, `2026-03-01T12:00Z`, or how long ago: `90m`, `7d`. */
 export function timeArgument(text: string): number {

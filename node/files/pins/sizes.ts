@@ -1,0 +1,26 @@
+import { CID } from 'multiformats/cid'
+import type { LocalPins } from '../content/index.ts'
+import type { PinDocument, PinStatusListDocument } from './schemas.ts'
+
+/** A list does not wait longer for the other holders, because it is of use without their sizes. */
+const HOLDERS_WAIT_MS = 2000
+
+/**
+ * Adds the size of each pin that some holder has whole. The holders are asked only if this node lacks one of the pins.
+ *
+ * @param statuses - loads the status of the same page
+ */
+export async function withSizes(
+  pins: readonly PinDocument[],
+  local: Pick<LocalPins, 'get'>,
+  statuses: (signal: AbortSignal) => Promise<PinStatusListDocument>,
+): Promise<PinDocument[]> {
+  const held = await Promise.all(pins.map(({ cid }) => local.get(CID.parse(cid))))
+  const sizes = new Map(held.flatMap((pin, at) => (pin?.state === 'pinned' ? [[pins[at]!.cid, pin.bytes]] : [])))
+  if (sizes.size < pins.length) {
+    const others = await statuses(AbortSignal.timeout(HOLDERS_WAIT_MS)).catch(() => undefined)
+    for (const { cid, copies } of others?.statuses ?? [])
+      for (const { bytes } of copies) if (bytes !== undefined && !sizes.has(cid)) sizes.set(cid, bytes)
+  }
+  return pins.map((pin) => ({ ...pin, bytes: sizes.get(pin.cid) ?? null }))
+}
