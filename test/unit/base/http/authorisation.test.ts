@@ -42,6 +42,7 @@ const PARAMETERS: Record<string, Record<string, unknown>> = {
   '/api/v1/members/rm': { peer: 'alpha-2' },
   '/api/v1/peers/rm': { peer: FAKE_PEER, reason: 'stolen' },
   '/api/v1/members/label': { peer: 'alpha-2', key: 'rack', value: null },
+  '/api/v1/members/rename': { peer: 'alpha-2', name: 'cellar' },
   '/api/v1/members/grant': { peer: 'alpha-2', right: 'issue' },
   '/api/v1/backup/stored': { created: '2026-01-01T00:00:00Z', secrets: false, content: false },
   '/api/v1/chain/follow': { checkpoint: `7:${FAKE_CID}` },
