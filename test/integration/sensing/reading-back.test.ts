@@ -245,6 +245,20 @@ describe('kept readings, read back in a mesh of two cells', function () {
       expect(old.recordedByMs).to.be.below(whole.recordedByMs)
       expect(whole.recordedByMs).to.be.at.least(whole.sites[1].handedInMs - 250)
     })
+
+    it('stays valid when a site is renamed, whose readings other cells then find under the new name', async () => {
+      const read = async (site) => readingsIn((await tried('beta', `signal export heat --site ${site}`)).stdout, site)
+      async function rename(from, to, readings) {
+        await did('alpha', `member rename ${from} ${to}`)
+        await eventually(`beta reads ${to}`, async () => (await read(to)).length === readings)
+        await eventually(`it calls itself ${to}`, async () => (await json('east', 'id')).name === to)
+      }
+      const { length } = await read('east')
+      await rename('east', 'attic', length)
+      await importInto(mesh.stage, 'east', 'heat', series(START + 250 * HOUR, 60_000, 1, Number))
+      await rename('attic', 'east', length + 1)
+      expect((await verified(file)).sites.map(({ readings }) => readings)).to.deep.equal([2160, 1800])
+    })
   })
 
   describe('while others are away', () => {
@@ -255,7 +269,7 @@ describe('kept readings, read back in a mesh of two cells', function () {
       expect([refused.code === 0, existsSync(out)]).to.deep.equal([false, false])
       expect(refused.stderr).to.match(/east did not answer[^]*--partial/)
       expect((await json('beta', `signal export heat --partial -o ${out}`)).missing).to.contain('east did not answer')
-      expect(readingsIn(await readFile(out, 'utf8'), 'east')).to.have.length(5414)
+      expect(readingsIn(await readFile(out, 'utf8'), 'east')).to.have.length(5415)
       expect(await did('beta', 'signal heat --from 1h')).to.contain('incomplete: east did not answer')
     })
 

@@ -153,8 +153,8 @@ describe('API authorisation: every route of the table', () => {
       expect(faults).to.deep.equal([])
     })
 
-    // These need real stores, so backup.test.ts and mesh-sites.test.ts in test/integration/ test their answers.
-    const answers = !['/api/v1/backup', '/api/v1/validators/remove-site'].includes(route.path)
+    // These need real stores, so the tests in test/integration/ check their answers.
+    const answers = !['/api/v1/backup', '/api/v1/members/rename', '/api/v1/validators/remove-site'].includes(route.path)
 
     if (answers)
       check(`answers the right token`, async () => {
