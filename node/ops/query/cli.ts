@@ -64,7 +64,7 @@ export const register: Register = (program, io) => {
     'kairos query status --all',
     'kairos query status --cell alpha',
     'kairos query status --sum',
-    'kairos query status --all --where ready=no --strict',
+    'kairos query status --all --where ready=no',
     'kairos query host --role full --sort free --columns free,disk,load',
     'kairos query doctor --all',
     'kairos query pins --all --where status=pin_error',

@@ -17,7 +17,7 @@ const MAX_PAGES_FOR_PEER = 10
 /** A peer could send pages for ever. */
 const MAX_PAGES = 10_000
 
-export interface Selection extends QueryFilter {
+interface Selection extends QueryFilter {
   what: string
   params: QueryParams
 }
