@@ -101,8 +101,8 @@ export function forThisNode({ flags: { path }, env }: Pick<Io, 'flags' | 'env'>,
 }
 
 /** Says that a list is not whole, and how to get the rest. `-q` does not silence this, because a script must learn it too. */
-export function noteCut({ stderr }: Pick<Io, 'stderr'>, text: string): void {
-  stderr.write(`${printable(text)}\n`)
+export function noteCut({ stderr }: Pick<Io, 'stderr'>, text: string | undefined): void {
+  if (text !== undefined) stderr.write(`${printable(text)}\n`)
 }
 
 /** A note that names a command for the same node. */

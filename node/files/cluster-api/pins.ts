@@ -161,7 +161,7 @@ async function* statuses(
     const peers = Object.entries(one.peer_map).filter(([, { status }]) => wanted.includes(status))
     return peers.length === 0 ? [] : [{ ...one, peer_map: Object.fromEntries(peers) }]
   }
-  for (const cid of cids) yield* filtered(await statusOf(node, call, cid))
+  for (const one of await Promise.all(cids.map((cid) => statusOf(node, call, cid)))) yield* filtered(one)
   if (cids.length > 0) return
   for await (const { pins, place } of pages(node, call)) {
     const page = call.params.local ? undefined : await node.api.call(listPinStatuses, place, from(call))

@@ -36,15 +36,15 @@ export class Statuses {
     for (let at = 0; at < all.length; at += ASKED_AT_ONCE) {
       signal.throwIfAborted()
       documents.push(
-        ...(await Promise.all(all.slice(at, at + ASKED_AT_ONCE).map((one) => this.#document(one, signal)))),
+        ...(await Promise.all(all.slice(at, at + ASKED_AT_ONCE).map((one) => this.#document(one, at > 0, signal)))),
       )
     }
     return documents
   }
 
-  async #document(request: HeldRequest, signal: AbortSignal): Promise<PinningStatus> {
+  async #document(request: HeldRequest, isContinued: boolean, signal: AbortSignal): Promise<PinningStatus> {
     const { id, cid, name, origins, meta, created } = request
-    const [status, details] = await this.#progress(request, signal)
+    const [status, details] = await this.#progress(request, isContinued, signal)
     return {
       requestid: id,
       status,
@@ -56,12 +56,12 @@ export class Statuses {
     }
   }
 
-  async #progress(request: HeldRequest, signal: AbortSignal): Promise<Progress> {
+  async #progress(request: HeldRequest, isContinued: boolean, signal: AbortSignal): Promise<Progress> {
     const node = this.#node
     if (!isClaimed(node.cellState!.tree, request)) return REMOVED
     if (this.#pinned.has(request.id)) return PINNED
     try {
-      const status = await node.operations.pins.status(request.pinCid, { local: false }, signal)
+      const status = await node.operations.pins.status(request.pinCid, { local: false, isContinued }, signal)
       const progress = progressOf(markedStatus(node, status))
       if (progress === PINNED) this.#pinned.add(request.id)
       return progress

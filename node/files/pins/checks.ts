@@ -71,11 +71,12 @@ function repair({ isRepairing, isLeader, away }: CellPinHealth): Finding {
   return isLeader ? bad('pin repair', message, remedy) : warning('pin repair', message, remedy)
 }
 
-function proofs({ unproven }: CellPinHealth): Finding {
-  if (unproven === 0) return good('pin proofs', 'no copy has failed its last audit')
+function proofs({ unproven, agreed, short: { looked } }: CellPinHealth): Finding {
+  const among = looked < agreed ? `, among the first ${looked} pins` : ''
+  if (unproven === 0) return good('pin proofs', `no copy has failed its last audit${among}`)
   return bad(
     'pin proofs',
-    `${counted(unproven)} with a copy that failed its audit`,
+    `${counted(unproven)} with a copy that failed its audit${among}`,
     'kairos pin status --filter pin_error names the nodes; there: kairos repo verify --repair, and look at the disk',
   )
 }

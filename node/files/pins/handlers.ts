@@ -33,7 +33,8 @@ export function create(node: NodeContext): RunningFeature {
         const [filter, where] = [local ? { ...given, local } : given, pageOf({ limit, after, order })]
         const page = await reads(stale).list(filter, where, signal)
         const found = page.pins.map((pin) => markedPin(node, pin))
-        const statuses = (until: AbortSignal) => reads(stale).statuses(filter, { ...where, local }, until)
+        const statuses = (waitMs: number, until: AbortSignal) =>
+          reads(stale).statuses(filter, { ...where, local, waitMs }, until)
         return { ...page, pins: sizes ? await withSizes(found, node.content.local, statuses) : found }
       }),
       serve(route.getPin, async ({ params, signal }) =>
@@ -51,7 +52,7 @@ export function create(node: NodeContext): RunningFeature {
       }),
       serve(route.recoverPins, ({ params: { path, local }, signal }) => pins.recover(path, { local }, signal)),
       serve(route.verifyPin, ({ params: { path, repair }, signal }) => pins.verify(path, { repair }, signal)),
-      serve(route.planRepairs, ({ params }) => reads(params.stale).plan()),
+      serve(route.planRepairs, ({ params }) => reads(params.stale).plan(params.limit)),
       serve(route.exportPins, ({ params, signal }) => reads(params.stale).export(signal)),
       serve(route.importPins, (call) => importOf(pins, call)),
     ],

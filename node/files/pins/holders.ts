@@ -8,7 +8,7 @@ import { pinStatus, type PinCopy, type PinStatusDocument } from './schemas.ts'
 import type { PinOperations } from './types.ts'
 
 /** A node that does not answer in this time is shown as unreachable. */
-const ASK_MS = 5_000
+export const ASK_MS = 5_000
 /** A node of 0.5.0 is asked about one pin at a time, with so many questions under way. */
 const ASKED_AT_ONCE = 16
 /** The CIDs of one question, which keep it and its answer within the frames of protocols/pins. */
@@ -54,12 +54,13 @@ export interface Said {
 }
 
 /** The holders that did not answer, with the error. They are not asked again, so each costs one wait. */
-export type SilentHolders = Map<string, unknown>
+type SilentHolders = Map<string, unknown>
 
 interface Question {
   mesh: Pick<PinMesh, 'ask' | 'askCopies'>
   peerId: string
   silent: SilentHolders
+  waitMs?: number
   signal: AbortSignal
 }
 
@@ -118,14 +119,15 @@ async function askSingly(question: Question, cids: readonly string[]): Promise<S
   return answers
 }
 
-async function inTime<T>({ peerId, silent, signal }: Question, ask: (signal: AbortSignal) => Promise<T>): Promise<T> {
+async function inTime<T>(question: Question, ask: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  const { peerId, silent, signal, waitMs = ASK_MS } = question
   if (silent.has(peerId)) throw silent.get(peerId)
-  const deadline = AbortSignal.timeout(ASK_MS)
+  const deadline = AbortSignal.timeout(waitMs)
   try {
     return await ask(AbortSignal.any([signal, deadline]))
   } catch (error) {
     if (!deadline.aborted) throw error
-    silent.set(peerId, new CodedError('E_TIMEOUT', `the node did not answer within ${ASK_MS / 1000} s`))
+    silent.set(peerId, new CodedError('E_TIMEOUT', `the node did not answer within ${waitMs / 1000} s`))
     throw silent.get(peerId)
   }
 }

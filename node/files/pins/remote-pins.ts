@@ -161,7 +161,7 @@ export class GuestPins implements PinOperations {
 
   async statuses(
     { local: isOwn, ...filter }: PinFilter & { statuses?: readonly PinStatus[] },
-    { local, ...page }: PinPage & { local: boolean },
+    { local, waitMs: _waitMs, ...page }: PinPage & { local: boolean; waitMs?: number },
     signal: AbortSignal,
   ): Promise<PinStatusListDocument> {
     const { own, ask } = this.#init

@@ -170,19 +170,21 @@ export class Repairer {
   }
 
   /** What `step` would do on all pages of the state as it is applied here, without a limit to its pace. */
-  async plan(signal: AbortSignal): Promise<RepairPlanDocument> {
+  async plan(signal: AbortSignal, limit = MAX_SHOWN): Promise<RepairPlanDocument> {
     const document: RepairPlanDocument = { moves: [], short: [], more: 0 }
     const { cell } = this.#init
     this.watch()
     for (let after: string | undefined; ;) {
       const page = take(pins(cell.tree, after), PAGE)
-      const { moves, short } = await this.#plan(page, signal)
+      const { moves, short } = await this.#plan(page, signal, after !== undefined)
       for (const { cid, name, add, drop, reason } of moves) {
-        if (document.moves.length < MAX_SHOWN)
-          document.moves.push({ cid, name, add: [...add], drop: [...drop], reason })
+        if (document.moves.length < limit) document.moves.push({ cid, name, add: [...add], drop: [...drop], reason })
         else document.more += 1
       }
-      document.short.push(...short.slice(0, MAX_SHOWN - document.short.length))
+      for (const pin of short) {
+        if (document.short.length < limit) document.short.push(pin)
+        else document.moreShort = (document.moreShort ?? 0) + 1
+      }
       if (page.length < PAGE) return document
       after = page.at(-1)!.cid
       await setImmediate()
@@ -203,13 +205,13 @@ export class Repairer {
   }
 
   /** Asks which copies are pinned, but only of pins that would be moved. */
-  async #plan(page: readonly AgreedPin[], signal: AbortSignal): Promise<RepairPlan> {
+  async #plan(page: readonly AgreedPin[], signal: AbortSignal, isContinued = false): Promise<RepairPlan> {
     const { observer } = this.#init
     const first = this.#planned(page, (pin) => pin.allocations)
     const named = new Set(first.moves.map(({ cid }) => cid))
     const affected = page.filter(({ cid }) => named.has(cid))
     if (affected.length === 0) return first
-    const statuses = await observer.statuses(affected, { local: false }, signal)
+    const statuses = await observer.statuses(affected, { local: false, isContinued }, signal)
     const pinned = new Map(
       statuses.map(({ cid, copies }) => [
         cid,

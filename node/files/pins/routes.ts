@@ -175,7 +175,10 @@ export const planRepairs = defineRoute({
   policy: 'read',
   action: 'pin.read',
   summary: 'What repair and rebalance would move now; nothing is changed.',
-  params: z.strictObject({ stale }),
+  params: z.strictObject({
+    limit: z.int().min(1).max(1_000_000).default(1000).describe('The most moves, and the most short pins'),
+    stale,
+  }),
   answers: { document: repairPlanDocument },
 })
 

@@ -315,6 +315,7 @@ const repairPlan = z.object({
     .array(z.object({ cid: z.string(), name: z.string(), wants: count, has: count }))
     .describe('Pins that are below their minimum number of copies and have no member to take more'),
   more: count.describe('Moves beyond those shown'),
+  moreShort: count.exactOptional().describe('Short pins beyond those shown, if there are any'),
 })
 export type RepairPlanDocument = z.output<typeof repairPlan>
 export const repairPlanDocument = repairPlan.extend({ names, stale: staleMark }).meta({ id: 'RepairPlanDocument' })

@@ -272,7 +272,7 @@ export class NodePins implements PinOperations, Service {
       get: (path, signal) => applied.get(path, signal),
       status: (path, options, signal) => pages.status(path, options, signal),
       statuses: (filter, page, signal) => pages.statuses(filter, page, signal),
-      plan: () => this.#plan(),
+      plan: (limit) => this.#plan(limit),
       export: () => applied.export(),
     }
   }
@@ -322,13 +322,13 @@ export class NodePins implements PinOperations, Service {
     await this.#reconciler.settled()
   }
 
-  async plan() {
+  async plan(limit?: number) {
     await this.#init.cell.read()
-    return this.#plan()
+    return this.#plan(limit)
   }
 
-  async #plan() {
-    const plan = await this.#repairer.plan(this.#stopped.signal)
+  async #plan(limit?: number) {
+    const plan = await this.#repairer.plan(this.#stopped.signal, limit)
     const peers = plan.moves.flatMap(({ add, drop }) => [...add, ...drop])
     return { ...plan, names: namesOf(new Set(peers), (peerId) => this.#init.mesh.nameOf(peerId)) }
   }

@@ -2,8 +2,10 @@ import { CID } from 'multiformats/cid'
 import type { LocalPins } from '../content/index.ts'
 import type { PinDocument, PinStatusListDocument } from './schemas.ts'
 
-/** A list does not wait longer for the other holders, because it is of use without their sizes. */
-const HOLDERS_WAIT_MS = 2000
+/** A list does not wait longer for another holder, because it is of use without that holder's sizes. */
+const HOLDER_WAIT_MS = 1500
+/** This is longer, so that one silent holder does not cost the sizes that the others have told. */
+const ALL_WAIT_MS = 2500
 
 /**
  * Adds the size of each pin that some holder has whole. The holders are asked only if this node lacks one of the pins.
@@ -13,12 +15,12 @@ const HOLDERS_WAIT_MS = 2000
 export async function withSizes(
   pins: readonly PinDocument[],
   local: Pick<LocalPins, 'get'>,
-  statuses: (signal: AbortSignal) => Promise<PinStatusListDocument>,
+  statuses: (waitMs: number, signal: AbortSignal) => Promise<PinStatusListDocument>,
 ): Promise<PinDocument[]> {
   const held = await Promise.all(pins.map(({ cid }) => local.get(CID.parse(cid))))
   const sizes = new Map(held.flatMap((pin, at) => (pin?.state === 'pinned' ? [[pins[at]!.cid, pin.bytes]] : [])))
   if (sizes.size < pins.length) {
-    const others = await statuses(AbortSignal.timeout(HOLDERS_WAIT_MS)).catch(() => undefined)
+    const others = await statuses(HOLDER_WAIT_MS, AbortSignal.timeout(ALL_WAIT_MS)).catch(() => undefined)
     for (const { cid, copies } of others?.statuses ?? [])
       for (const { bytes } of copies) if (bytes !== undefined && !sizes.has(cid)) sizes.set(cid, bytes)
   }

@@ -9,7 +9,8 @@ import type { PinMesh, PinCell, Proofs } from './ports.ts'
 import type { LocalPins } from '../content/index.ts'
 import { timeOf } from './documents.ts'
 import { reasonOf, type Tracker } from './tracker/index.ts'
-import { askHolder, MAX_ASKED_CIDS, type Said, type Seen, type SilentHolders } from './holders.ts'
+import { ASK_MS, askHolder, MAX_ASKED_CIDS, type Said, type Seen } from './holders.ts'
+import type { Observing } from './types.ts'
 import { copiesOf } from './copies/hosted.ts'
 
 /** A filter looks at so many pins in one step, and answers with a short page only after this long. */
@@ -37,14 +38,14 @@ export class StatusPages {
     this.#init = init
   }
 
-  async status(path: string, { local }: { local: boolean }, signal: AbortSignal): Promise<PinStatusDocument> {
+  async status(path: string, options: Observing, signal: AbortSignal): Promise<PinStatusDocument> {
     const { agreed, applied, observer } = this.#init
-    return observer.status(await (local ? applied : agreed).pin(path, signal), { local }, signal)
+    return observer.status(await (options.local ? applied : agreed).pin(path, signal), options, signal)
   }
 
   async statuses(
     { statuses, ...given }: StatusFilter,
-    { local, ...page }: PinPage & { local: boolean },
+    { local, waitMs = ASK_MS, ...page }: PinPage & Omit<Observing, 'isContinued'>,
     signal: AbortSignal,
   ): Promise<PinStatusListDocument> {
     const isHere = local || given.local === true
@@ -56,7 +57,7 @@ export class StatusPages {
     for (let { after } = page; ;) {
       const step = { ...page, limit, ...(after !== undefined && { after }) }
       const { found, cursors, next } = await (local ? applied : agreed).page(filter, step)
-      const documents = await observer.statuses(found, { local, isContinued: after !== undefined }, signal)
+      const documents = await observer.statuses(found, { local, waitMs, isContinued: after !== undefined }, signal)
       for (const [at, document] of documents.entries()) {
         if (!isOneOf(document, statuses)) continue
         if (seen.length === page.limit) return { statuses: seen, next: cursors[at - 1] ?? after! }
@@ -95,24 +96,20 @@ export interface ObserverInit {
 /** Finds out which copies of a pin there are, here and at the other nodes that are to hold one. */
 export class Observer {
   readonly #init: ObserverInit
-  #lastList = { silent: new Map() as SilentHolders, beganAt: -Infinity }
+  /** The holders that did not answer their last question. Lists run side by side, so none of them clears this. */
+  readonly #silences = new Map<string, { error: unknown; waitMs: number; untilMs: number }>()
 
   constructor(init: ObserverInit) {
     this.#init = init
   }
 
-  async status(pin: AgreedPin, { local }: { local: boolean }, signal: AbortSignal): Promise<PinStatusDocument> {
-    return (await this.statuses([pin], { local }, signal))[0]!
+  async status(pin: AgreedPin, options: Observing, signal: AbortSignal): Promise<PinStatusDocument> {
+    return (await this.statuses([pin], options, signal))[0]!
   }
 
-  /** Asks each holder once about all of its pins. `isContinued` says that they are a further page of a list. */
-  async statuses(
-    found: readonly AgreedPin[],
-    { local, isContinued }: { local: boolean; isContinued?: boolean },
-    signal: AbortSignal,
-  ): Promise<PinStatusDocument[]> {
-    const { cell, mesh } = this.#init
-    const silent = local || isContinued === undefined ? new Map() : this.#silentInList(isContinued)
+  /** Asks each holder once about all of its pins. */
+  async statuses(found: readonly AgreedPin[], options: Observing, signal: AbortSignal): Promise<PinStatusDocument[]> {
+    const [{ cell, mesh }, { local }] = [this.#init, options]
     const holdersOf = ({ allocations }: AgreedPin) => allocations.filter((peerId) => !local || peerId === mesh.self)
     const copies = found.flatMap((pin) => holdersOf(pin).map((peerId) => ({ peerId, cid: pin.cid })))
     const answers = new Map<string, Map<string, Said>>()
@@ -120,7 +117,7 @@ export class Observer {
       // A member that sleeps is not dialled.
       if (peerId === mesh.self || (sleeps(cell.tree, peerId) && !mesh.isConnected(peerId))) return
       const cids = held.map(({ cid }) => cid)
-      answers.set(peerId, await askHolder({ mesh, peerId, silent, signal }, cids))
+      answers.set(peerId, await this.#ask(peerId, cids, options, signal))
     })
     await Promise.all(asked)
     const documentOf = async (pin: AgreedPin): Promise<PinStatusDocument> => {
@@ -130,11 +127,15 @@ export class Observer {
     return Promise.all(found.map(documentOf))
   }
 
-  #silentInList(isContinued: boolean): SilentHolders {
-    const now = performance.now()
-    if (!isContinued || now - this.#lastList.beganAt > SILENCE_KEPT_MS)
-      this.#lastList = { silent: new Map(), beganAt: now }
-    return this.#lastList.silent
+  async #ask(peerId: string, cids: string[], { isContinued, waitMs = ASK_MS }: Observing, signal: AbortSignal) {
+    const last = isContinued ? this.#silences.get(peerId) : undefined
+    const isKnown = last !== undefined && last.waitMs >= waitMs && last.untilMs > performance.now()
+    const silent = new Map(isKnown ? [[peerId, last.error]] : [])
+    const said = await askHolder({ mesh: this.#init.mesh, peerId, silent, waitMs, signal }, cids)
+    if (!silent.has(peerId)) this.#silences.delete(peerId)
+    else if (!isKnown)
+      this.#silences.set(peerId, { error: silent.get(peerId), waitMs, untilMs: performance.now() + SILENCE_KEPT_MS })
+    return said
   }
 
   async #copy(pin: AgreedPin, peerId: string, said: Said | undefined): Promise<PinCopy> {

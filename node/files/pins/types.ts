@@ -47,11 +47,11 @@ export interface PinOperations {
   /** Returns one pin. @throws {CodedError} E_PIN_UNKNOWN */
   get(path: string, signal: AbortSignal): Promise<PinDocument>
   /** Observed status of one pin at every node that it is allocated to; with `local` at this node alone. */
-  status(path: string, options: { local: boolean }, signal: AbortSignal): Promise<PinStatusDocument>
+  status(path: string, options: Observing, signal: AbortSignal): Promise<PinStatusDocument>
   /** As `status` of one page of pins; `statuses` keeps those that have a copy in one of these. */
   statuses(
     filter: PinFilter & { statuses?: readonly PinStatus[] },
-    page: PinPage & { local: boolean },
+    page: PinPage & Omit<Observing, 'isContinued'>,
     signal: AbortSignal,
   ): Promise<PinStatusListDocument>
   /**
@@ -65,7 +65,7 @@ export interface PinOperations {
   /** Reads every block of a pin here, checks its hash; `repair` fetches what is damaged or missing from other copies. */
   verify(path: string, options: { repair: boolean }, signal: AbortSignal): AsyncIterable<VerifyRow>
   /** What repair and rebalance would move now, nothing is changed. */
-  plan(): Promise<RepairPlanDocument & Named>
+  plan(limit?: number): Promise<RepairPlanDocument & Named>
   /** Every pin, oldest first, as it goes into a file. */
   export(signal: AbortSignal): AsyncIterable<PinExportRow>
   /**
@@ -76,6 +76,14 @@ export interface PinOperations {
   import(lines: AsyncIterable<PinImportLine>, rewrite: PinRewrite, signal: AbortSignal): AsyncIterable<PinImportRow>
   /** The same reads without a quorum. Absent where no read needs one. */
   stale?(): PinReads
+}
+
+export interface Observing {
+  local: boolean
+  /** The question continues a list, so it does not wait again for a holder that was silent a moment ago. */
+  isContinued?: boolean
+  /** How long a holder may take to answer, if that is to be shorter than usual. */
+  waitMs?: number
 }
 
 export type PinReads = Pick<PinOperations, 'list' | 'get' | 'status' | 'statuses' | 'plan' | 'export'>

@@ -65,7 +65,7 @@ export class Removals {
     const isPinned = ({ cid }: Removal): boolean => pinOf(tree, cid) !== undefined
     const all = await this.#change([], (one) => one.until <= now || (one.at < now - PROPOSED_MS && isPinned(one)))
     const byOwner = Map.groupBy(all.filter((one) => !isPinned(one)).toReversed(), ({ by }) => by.split('/')[0]!)
-    return [...byOwner].slice(0, MAX_FINDINGS).map(([by, removals]) => {
+    const findings = [...byOwner].slice(0, MAX_FINDINGS).map(([by, removals]) => {
       const [{ what, cost }, { cid, at }] = [ownerOf(by), removals[0]!]
       const pins = removals.length === 1 ? 'a pin was' : `${removals.length} pins were`
       return (at > now - DAY_MS ? bad : warning)(
@@ -74,6 +74,9 @@ export class Removals {
         `kairos pin add ${cid} --wait brings the last one back if a node still has it; kairos journal ls --kind call lists the removals`,
       )
     })
+    if (byOwner.size <= MAX_FINDINGS) return findings
+    const rest = `pins of ${byOwner.size - MAX_FINDINGS} more owners were removed`
+    return [...findings, warning('removed pins', rest, 'kairos journal ls --kind call lists the removals')]
   }
 
   /** @returns the removals that remain */

@@ -235,6 +235,7 @@ async function told(io: Io, pin: PinDocument, show: Show): Promise<void> {
 
 const LARGEST_PAGE = 1000
 const USUAL_PAGE = 100
+const PAGING = ['limit', 'after', 'order', 'stale']
 
 interface LookFlags {
   name?: string
@@ -376,8 +377,10 @@ async function pages<D extends { next: string | null }, R>(
       document.next = more.next
     }
     await io.document(document, () => text(rows, true))
+    // Pins follow the cursor, but nobody has checked that a filter matches one of them.
+    const isFiltered = Object.entries(query).some(([key, value]) => value !== undefined && !PAGING.includes(key))
     if (document.next !== null && !io.flags.json)
-      noteCut(io, `there are more: --after ${shellWord(document.next)}, or --all`)
+      noteCut(io, `there ${isFiltered ? 'may be' : 'are'} more: --after ${shellWord(document.next)}, or --all`)
     return
   }
   let after = flags.after
@@ -434,9 +437,14 @@ function registerVerify(pin: Command, io: Io): void {
 function registerPlan(pin: Command, io: Io): void {
   const command = staleFlag(longFlag(pin.command('plan'), io), io)
     .description('show which copies repair and rebalancing would move, and why; nothing is changed')
-    .action(async () => {
-      const document = await createClient(io).ask(planRepairs)
+    .option('--limit <n>', 'how many moves and short pins to list; 1000 of each by default', countArgument(1))
+    .action(async ({ limit }: { limit?: number }) => {
+      const document = await createClient(io).ask(planRepairs, { limit })
       await io.document(document, (width) => planText(document, width))
+      const { moves, short, more, moreShort = 0 } = document
+      if (more + moreShort === 0 || io.flags.json) return
+      const all = Math.max(moves.length + more, short.length + moreShort)
+      noteCut(io, `there are ${more} more moves and ${moreShort} more short pins: --limit ${all}`)
     })
   examples(command, 'kairos pin plan', 'kairos pin plan --json')
 }

@@ -138,7 +138,7 @@ describe('verbs of pins', () => {
         'pin ls --name p --metadata k=v --mode direct --allocated-to a --limit 1 --order name',
       )
       expect(stdout.split('\n')).to.have.length(3)
-      expect(stderr).to.equal('there are more: --after two, or --all\n')
+      expect(stderr).to.equal('there may be more: --after two, or --all\n')
       expect(calls).to.deep.equal([
         'pins.list {"name":"p","metadata":{"k":"v"},"mode":"direct","allocatedTo":"a"} {"limit":1,"order":"name"}',
       ])
