@@ -35,7 +35,13 @@ export function createProgram(stdout: Streams['stdout'] = process.stdout): Comma
         .env('KAIROS_TIMEOUT')
         .argParser(limitArgument),
     )
-    .addOption(switchOf('-q, --quiet', 'print only data, without notes', 'KAIROS_QUIET'))
+    .addOption(
+      switchOf(
+        '-q, --quiet',
+        'print only data, without notes; a list that is cut still says so on stderr',
+        'KAIROS_QUIET',
+      ),
+    )
     .addOption(switchOf('--no-progress', 'no progress bar', 'KAIROS_NO_PROGRESS'))
     .addOption(switchOf('--debug', 'show stack traces of errors', 'KAIROS_DEBUG'))
     .configureHelp(HELP)

@@ -6,7 +6,7 @@ import { kindOfParam } from '../http/query-text.ts'
 import type { DocumentOf, GivenParams, Route, RowOf } from '../http/route.ts'
 import { createClient, type Client } from './client.ts'
 import { confirm } from './confirm.ts'
-import type { Io } from './io.ts'
+import { noteCut, type Io } from './io.ts'
 import { countArgument, defaultVerb, examples, listArgument, longFlag, pairArgument } from './program.ts'
 import { staleFlag } from './stale.ts'
 
@@ -36,6 +36,8 @@ interface RouteVerb<R extends Route> extends Typed<R> {
   isTable?: true
   /** One document, or one row of many, for people; the width is that of a terminal, undefined where nothing is cut. */
   text(answer: DocumentOf<R> | RowOf<R>, width: number | undefined): string
+  /** Says how to get the rest of a list that is cut. It is given the document, or the last row and the number of rows. */
+  cut?(answer: DocumentOf<R> | RowOf<R>, given: GivenParams<R>, rowCount: number): string | undefined
   /** Of a document that is bad news. */
   exitCode?(document: DocumentOf<R>): ExitCode
 }
@@ -57,12 +59,17 @@ export function routeVerb<R extends Route>(parent: Command, io: Io, route: R, ve
       await confirm(io, verb.warning(typed))
     const params = (await verb.meant?.(typed, client)) ?? typed
     if (route.answers.document === undefined) {
-      for await (const row of client.rows(route, params)) await io.row(row, (width) => text(row, width))
-      return
+      let [last, count] = [undefined as RowOf<R> | undefined, 0]
+      for await (const row of client.rows(route, params)) {
+        await io.row(row, (width) => text(row, width))
+        ;[last, count] = [row, count + 1]
+      }
+      return noteCut(io, last && verb.cut?.(last, params, count))
     }
     const document = await client.ask(route, params)
     io.exitCode = verb.exitCode?.(document) ?? EXIT.ok
     await io.document(document, (width) => text(document, width))
+    noteCut(io, verb.cut?.(document, params, 1))
   })
   return examples(command, ...verb.examples)
 }

@@ -144,10 +144,13 @@ async function itemsOf(io: Io, file: string): Promise<unknown[]> {
 function verdictText({ vote, isDecided, answer, asked, votes, tally, answers, missing }: route.Verdict): string {
   const who = ({ member, item }: { member: string; item?: number }): string =>
     item === undefined ? member : `item ${item + 1} (${member})`
-  const absent = [...Map.groupBy(missing, ({ message }) => message)].slice(0, 10).map(([message, some]) => {
+  const reasons = [...Map.groupBy(missing, ({ message }) => message)]
+  const absent = reasons.slice(0, 10).map(([message, some]) => {
     const names = some.slice(0, 8).map(who).join(', ') + (some.length > 8 ? ` and ${some.length - 8} more` : '')
     return printable(`missing: ${names}: ${message}`)
   })
+  const others = reasons.slice(absent.length).flatMap(([, some]) => some)
+  if (others.length > 0) absent.push(`missing: ${others.length} more for other reasons, which --json lists`)
   if (vote === 'all') return [...answers.map((one) => `${who(one)}: ${parts.shown(one.answer)}`), ...absent].join('\n')
   const counts = tally.map((one) => `${String(one.votes).padStart(6)}  ${parts.shown(one.answer)}`)
   const needs =

@@ -1,7 +1,7 @@
 import { Option } from 'commander'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { createClient } from '../../base/cli/client.ts'
-import { advise, colours, type Io } from '../../base/cli/io.ts'
+import { advise, colours, noteCut, type Io } from '../../base/cli/io.ts'
 import { examples, type Register } from '../../base/cli/program.ts'
 import { routeFlags } from '../../base/cli/route-verb.ts'
 import { counted, humanSize, list, printable } from '../../base/cli/text.ts'
@@ -49,8 +49,8 @@ function explain(io: Io, answer: SearchDocument, { offset = 0, within }: Asked):
   if (corrected) io.note('no word matched as typed, so words that differ by one letter were searched')
   if (searched === 0 && within !== undefined)
     io.note(`check --within ${printable(within)}: an address begins with @NAME, folder:NAME or the CID of a pin`)
-  if (more) io.note(`--offset ${offset + hits.length} shows more`)
-  if (!complete) io.note('the index is still being built, so hits may be missing; --wait waits for it')
+  if (more) noteCut(io, `--offset ${offset + hits.length} shows more`)
+  if (!complete) noteCut(io, 'the index is still being built, so hits may be missing; --wait waits for it')
   if (notice !== null) advise(io, printable(notice))
 }
 

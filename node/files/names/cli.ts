@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
 import { createClient } from '../../base/cli/client.ts'
-import { widthOf, type Io } from '../../base/cli/io.ts'
+import { noteCut, widthOf, type Io } from '../../base/cli/io.ts'
 import { narrowTable } from '../../base/cli/narrow.ts'
 import { countArgument, examples, longFlag, type Register } from '../../base/cli/program.ts'
 import { routeVerb } from '../../base/cli/route-verb.ts'
@@ -103,7 +103,7 @@ function registerLs(name: Command, io: Io): void {
       if (all === undefined) {
         const document = await load(after)
         await io.document(document, (width) => listText(document, width))
-        if (document.next !== null && !io.flags.json) io.note(`there are more: --after ${document.next}, or --all`)
+        if (document.next !== null && !io.flags.json) noteCut(io, `there are more: --after ${document.next}, or --all`)
         return
       }
       let next: string | null | undefined = after

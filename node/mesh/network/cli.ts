@@ -29,6 +29,13 @@ export const register: Register = (program, io) => {
       const more = next === undefined ? '' : `\n${peers.length} of ${total}; more: --after ${printable(next)}`
       return `${peersText(peers, width).trimEnd()}${more}`
     },
+    cut({ peers, total, next }) {
+      // The text says this too, so a person at a terminal has read it already.
+      if (io.flags.json || (io.stdout.isTTY && io.stderr.isTTY)) return undefined
+      if (next !== undefined) return `there are more: --after ${next}`
+      const isSummed = total === undefined && peers.length > MAX_LISTED_PEERS
+      return isSummed ? `${peers.length} peers are summed by cell: --limit N or --json lists them` : undefined
+    },
   })
   registerPing(peers, io)
   routeVerb(peers, io, connectPeer, {

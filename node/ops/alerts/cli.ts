@@ -7,7 +7,16 @@ import { routeVerb } from '../../base/cli/route-verb.ts'
 import { folded, humanDuration, printable, table } from '../../base/cli/text.ts'
 import type { DocumentOf } from '../../base/http/route.ts'
 import { registerReplay } from './cli-replay.ts'
-import { listAlerts, listChanges, relearnSeries, routeAlerts, silenceAlert, unsilenceAlert } from './routes.ts'
+import {
+  listAlerts,
+  listChanges,
+  relearnSeries,
+  routeAlerts,
+  silenceAlert,
+  unsilenceAlert,
+  MAX_HISTORY,
+  USUAL_HISTORY,
+} from './routes.ts'
 
 export const register: Register = (program, io) => {
   const alerts = program.command('alert').alias('alerts').description('show what is wrong, and say who is told')
@@ -24,6 +33,10 @@ export const register: Register = (program, io) => {
     description: 'list what has fired, resolved or been silenced',
     examples: ['kairos alert history --limit 200'],
     flags: { limit: { short: '-n' } },
+    cut: ({ changes }, { limit = USUAL_HISTORY }) =>
+      changes.length === limit && limit < MAX_HISTORY
+        ? `there may be earlier changes: --limit ${MAX_HISTORY} lists all that are kept`
+        : undefined,
     text: ({ changes }) =>
       changes.length === 0
         ? 'No alert has been raised on this node.'

@@ -3,6 +3,7 @@ import { defineRoute } from '../../base/http/route.ts'
 import { count, isoTime, lineOfText, nothing } from '../../base/http/shapes.ts'
 
 export const MAX_HISTORY = 1000
+export const USUAL_HISTORY = 50
 
 export const alert = z
   .object({
@@ -64,7 +65,9 @@ export const listChanges = defineRoute({
   ...read,
   path: '/api/v1/alerts/history',
   summary: 'Lists the latest changes of alerts on this node, oldest first.',
-  params: z.strictObject({ limit: z.int().min(1).max(MAX_HISTORY).default(50).describe('How many to show') }),
+  params: z.strictObject({
+    limit: z.int().min(1).max(MAX_HISTORY).default(USUAL_HISTORY).describe('How many to show'),
+  }),
   answers: { document: z.object({ changes: z.array(change) }) },
 })
 

@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { createClient } from '../../base/cli/client.ts'
-import { advise, type Io } from '../../base/cli/io.ts'
+import { advise, noteCut, type Io } from '../../base/cli/io.ts'
 import { countArgument, durationArgument, examples } from '../../base/cli/program.ts'
 import { writeOutput } from '../../base/cli/output.ts'
 import { printable, table } from '../../base/cli/text.ts'
@@ -40,6 +40,7 @@ export function registerHistory(coherence: Command, io: Io): void {
       if (flags.from !== undefined || flags.to !== undefined || flags.peer !== undefined) return showRange(io, range)
       const document = await createClient(io).ask(coherenceHistory, { since: begin, limit })
       await io.document(document, () => table(['TIME', '|T|²', '', 'MESH |T|²', ''], document.points.map(pointColumns)))
+      noteCut(io, restOf(document.points, limit, begin))
     })
   examples(
     command,
@@ -47,6 +48,15 @@ export function registerHistory(coherence: Command, io: Io): void {
     'kairos coherence history --from 30d --points 60',
     'kairos coherence history --from 7d --svg week.svg',
   )
+}
+
+/** The node's memory begins at its start and drops old points, so it may not reach back as far as was asked. */
+function restOf(points: readonly CoherencePoint[], limit: number, beginMs: number | undefined): string | undefined {
+  if (points.length === limit) return 'there may be earlier points: a higher --limit, or --from TIME'
+  const [first, second] = points
+  if (beginMs === undefined || first === undefined || second === undefined) return undefined
+  if (first.time - beginMs <= 2 * (second.time - first.time)) return undefined
+  return `there may be earlier points in the journal: --from ${new Date(beginMs).toISOString()}`
 }
 
 const DAY_MS = 86_400_000

@@ -2,7 +2,7 @@ import type { Command } from 'commander'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { createClient } from '../../base/cli/client.ts'
 import { confirm } from '../../base/cli/confirm.ts'
-import { advise, type Io } from '../../base/cli/io.ts'
+import { advise, noteCut, type Io } from '../../base/cli/io.ts'
 import { clipped } from '../../base/cli/narrow.ts'
 import { countArgument, defaultVerb, examples, type Register } from '../../base/cli/program.ts'
 import { routeVerb } from '../../base/cli/route-verb.ts'
@@ -75,12 +75,15 @@ function registerList(journal: Command, io: Io): void {
     .option(...PEER)
     .action(async (flags: ListFlags) => {
       requireKind(flags.kind)
-      let count = 0
+      const indexes: number[] = []
       for await (const row of createClient(io).rows(listJournal, flags)) {
         await io.row(row, (width) => rowText(row, width))
-        count += 1
+        indexes.push(row.index)
       }
-      if (count === 0) advise(io, 'no such entry; `kairos journal head` tells when the journal begins')
+      if (indexes.length === 0) advise(io, 'no such entry; `kairos journal head` tells when the journal begins')
+      if (indexes.length < flags.limit) return
+      if ((flags.from ?? flags.after) !== undefined) noteCut(io, `there may be more: --after ${indexes.at(-1)}`)
+      else if (indexes[0]! > 0) noteCut(io, 'there may be earlier entries: --from TIME, or a higher --limit')
     })
   examples(command, 'kairos journal ls --from 2026-03-01 --to 2026-03-02', 'kairos journal ls --kind call --json')
 }

@@ -2,7 +2,7 @@ import { isUtf8 } from 'node:buffer'
 import { Option, type Command } from 'commander'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { createClient, type Client } from '../../base/cli/client.ts'
-import type { Io } from '../../base/cli/io.ts'
+import { noteCut, type Io } from '../../base/cli/io.ts'
 import { countArgument, examples, longFlag } from '../../base/cli/program.ts'
 import { staleFlag } from '../../base/cli/stale.ts'
 import { printable, shortened } from '../../base/cli/text.ts'
@@ -98,6 +98,7 @@ async function listAll(client: Client, io: Io, prefix: string, flags: LsFlags): 
           hint: 'give --limit or a longer prefix, or list the keys in ascending order of their names',
         },
       )
+    if (left === 0) noteCut(io, `there are more: ${isSorted ? 'give a higher' : 'leave out'} --limit`)
     revision ??= page.revision
     after = page.entries.at(-1)!.key
   }

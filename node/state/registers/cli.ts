@@ -6,7 +6,7 @@ import type { Io } from '../../base/cli/io.ts'
 import { examples, type Register } from '../../base/cli/program.ts'
 import { readText } from '../../base/cli/read-text.ts'
 import { routeVerb } from '../../base/cli/route-verb.ts'
-import { printable, printableLines } from '../../base/cli/text.ts'
+import { printable, printableLines, shellWord } from '../../base/cli/text.ts'
 import * as routes from './routes.ts'
 
 const WAS = { was: { value: 'version' } }
@@ -32,6 +32,7 @@ export const register: Register = (program, io) => {
     description: 'list the registers of a space, or those under a prefix',
     examples: ['kairos reg ls crew', 'kairos reg ls crew --conflicts'],
     text: lineOf,
+    cut: ({ key }, { limit }, count) => (count === limit ? `there may be more: --after ${shellWord(key)}` : undefined),
   })
   routeVerb(reg, io, routes.removeRegister, {
     name: 'rm',

@@ -6,7 +6,7 @@ import type { Ended } from '../kairos.ts'
 
 /** Runs a command against an API that gives the same answer to every request. */
 export async function answeredWith(status: number, document: object, line: string): Promise<Ended> {
-  const server = createServer((_, response) => response.writeHead(status).end(JSON.stringify(document)))
+  const server = createServer((_, response) => response.writeHead(status).end(`${JSON.stringify(document)}\n`))
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
   try {

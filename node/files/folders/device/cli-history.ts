@@ -1,6 +1,7 @@
 import type { Command } from 'commander'
+import { MAX_HISTORY_ROWS } from '../../../../protocols/folders/index.ts'
 import { createClient } from '../../../base/cli/client.ts'
-import type { Io } from '../../../base/cli/io.ts'
+import { noteCut, type Io } from '../../../base/cli/io.ts'
 import { examples } from '../../../base/cli/program.ts'
 import { counted, humanSize, printable, table } from '../../../base/cli/text.ts'
 import type { FolderChange, FolderChanges } from './change-routes.ts'
@@ -17,13 +18,18 @@ const rowOf = ({ at, change, writer, size, path, movedTo, version }: FolderChang
     version,
   ].map(printable)
 
-function notesOf(found: FolderChanges): string[] {
-  const { name, changes, next, isCut, unreadable } = found
+function gapsOf({ next, isCut, unreadable }: FolderChanges): string[] {
   return [
-    ...staleLines(found),
     ...(unreadable > 0 ? [`${counted(unreadable, 'version')} could not be read, so changes may be missing.`] : []),
     ...(isCut ? ['The list is cut short. Name a directory to see all of its changes.'] : []),
     ...(next === null ? [] : [`Older versions were not searched. Add --at ${next} to go on.`]),
+  ]
+}
+
+function notesOf(found: FolderChanges): string[] {
+  const { name, changes } = found
+  return [
+    ...staleLines(found),
     ...(changes.length > 0
       ? [`To get a file back, run: kairos folder restore ${name} PATH --at VERSION --beside`]
       : []),
@@ -47,6 +53,8 @@ export function historyVerb(folder: Command, io: Io): void {
       const client = createClient(io)
       if (path === undefined && deleted === undefined) {
         const listed = await client.ask(folderHistory, { name, at })
+        if (listed.versions.length >= MAX_HISTORY_ROWS)
+          noteCut(io, `There may be older versions. Add --at ${listed.versions.at(-1)!.at} to go on.`)
         return io.document(listed, () => {
           for (const line of staleLines(listed)) io.note(line)
           return table(
@@ -57,6 +65,7 @@ export function historyVerb(folder: Command, io: Io): void {
       }
       const found = await client.ask(listFolderChanges, { name, path, deleted, at })
       return io.document(found, () => {
+        for (const line of gapsOf(found)) noteCut(io, line)
         for (const line of notesOf(found)) io.note(line)
         return changesText(found, deleted === true)
       })

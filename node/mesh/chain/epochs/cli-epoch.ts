@@ -8,7 +8,7 @@ import { createClient, type Client } from '../../../base/cli/client.ts'
 import { epochsText, epochText, resolutionPairs } from '../text.ts'
 import { STDOUT } from '../../../base/cli/output.ts'
 import { usualCid } from '../../../../protocols/shared/content-path.ts'
-import { widthOf, type Io } from '../../../base/cli/io.ts'
+import { noteCut, widthOf, type Io } from '../../../base/cli/io.ts'
 import { countArgument, defaultVerb, examples, longFlag, type Register } from '../../../base/cli/program.ts'
 import type { VerifiedEpoch } from './epoch-file.ts'
 import { list, printable } from '../../../base/cli/text.ts'
@@ -41,8 +41,16 @@ function registerLs(epoch: Command, io: Io): void {
       if (!io.flags.json) await io.write(epochsText(shown, widthOf(io)))
       if (shown.length === 0)
         io.note(`no epoch${flags.from === undefined ? '' : ` from ${flags.from} on`} is final yet`)
+      if (shown.length === flags.limit) noteCut(io, restOf(shown.at(-1)!.height, flags))
     })
   examples(command, 'kairos epoch ls --limit 5', 'kairos epoch ls --from 1 --limit 5')
+}
+
+/** Says how to get the epochs beyond the last one of a full page. A node may not keep the earliest ones. */
+function restOf(last: number, { from, limit }: { from?: number; limit: number }): string | undefined {
+  if (from !== undefined) return `there may be more: --from ${last + 1}`
+  if (last === 1) return undefined
+  return `there may be earlier epochs: --from ${Math.max(1, last - limit)}, or a higher --limit`
 }
 
 function registerShow(epoch: Command, io: Io): void {

@@ -55,10 +55,12 @@ class ContentTop extends Room {
 
   #links(): TemplateResult | typeof nothing {
     const sites = this.#sites.value?.slice(0, MAX_SITES) ?? []
+    const more = (this.#sites.value?.length ?? 0) - sites.length
     if (sites.length === 0) return problemOfPart(this.#sites.error)
     return html`<p class="line sites">
       ${t('Public on the gateway:')}
       ${sites.map(({ cid, name, url }) => html`<a href=${url} target="_blank" rel="noreferrer">${name || shortCid(cid)}</a>`)}
+      ${more > 0 ? t('{0} more', count(more)) : nothing}
     </p>`
   }
 

@@ -20,6 +20,8 @@ export interface Known {
   validators: ValidatorsDocument | undefined
   /** Pins that lack a copy. */
   lacking: readonly PinStatusDocument[] | undefined
+  /** Whether further pins may lack a copy. */
+  isLackingCut?: boolean
   firing: readonly Alert[]
   /** The epoch from which this page has verified the chain, unless that is the genesis. */
   believed: VerifiedEpoch['since']
@@ -176,7 +178,7 @@ function absencesOf({ status, validators, isLarge }: Known, nodes: readonly Mesh
 
 /** A copy that is still being made is not reported. */
 function pinNotes({ lacking = [] }: Known): Note[] {
-  const failed = lacking.filter(({ copies }) => copies.some(({ status }) => status.endsWith('_error')))
+  const failed = lacking.filter(({ copies }) => copies.some(({ status }) => /_error$|^unexpectedly/.test(status)))
   const names = failed.slice(0, 3).map(({ cid, name }) => name || cid)
   if (failed.length > names.length) names.push(t('{0} more', count(failed.length - names.length)))
   return names.length === 0 ? [] : [{ tone: 'watch', text: t('Pins with too few copies: {0}', list(names)) }]

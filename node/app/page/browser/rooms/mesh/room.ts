@@ -101,6 +101,7 @@ export default class MeshRoom extends Room {
       isLarge: this.#peers.value?.isLarge,
       validators: this.#validators.value,
       lacking: this.#lacking.value?.statuses,
+      isLackingCut: typeof this.#lacking.value?.next === 'string',
       firing: this.#alerts.value?.alerts.filter(({ state }) => state === 'firing') ?? [],
       believed: this.#epoch.value?.since ?? null,
       recovery: this.#epoch.value?.recovery,
@@ -270,7 +271,7 @@ function phase({ status: { global }, coherence }: Known): TemplateResult | typeo
 }
 
 function held(
-  { status: { pins, cell }, lacking = [] }: Known,
+  { status: { pins, cell }, lacking = [], isLackingCut }: Known,
   error: ApiError | undefined,
 ): TemplateResult | typeof nothing {
   if (pins?.pinned === 0 && isExcluded(error)) return nothing
@@ -279,7 +280,7 @@ function held(
   if (pins.agreed === 0) return figure(t('Pins held'), t('None yet'), t('Nothing is pinned in the cell {0}', cell))
   if (error !== undefined)
     return figure(t('Pins agreed'), count(pins.agreed), t('Their status is unknown: {0}', error.message))
-  const held = `${lacking.length === MAX_LACKING ? '< ' : ''}${count(pins.agreed - lacking.length)}`
+  const held = `${isLackingCut ? '≤ ' : ''}${count(pins.agreed - lacking.length)}`
   return figure(
     t('Pins held'),
     t('{0} of {1}', held, count(pins.agreed)),
