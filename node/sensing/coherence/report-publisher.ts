@@ -27,6 +27,7 @@ import { quantise } from './global/quantise.ts'
 import { OwnReports, type OwnReportsInit } from './own-reports.ts'
 import type { ReportPool } from './reports.ts'
 import type { CoherenceService } from './service.ts'
+import type { LaterFields } from './report-generations.ts'
 
 /** The minimum time between epochs, whatever the policy says. */
 const LEAST_EPOCH_MS = 25
@@ -54,14 +55,8 @@ export interface ReportPublisherInit {
   paceMs: () => number
   /** The chain's policy, which limits the age of reports. */
   policy?: () => Policy | undefined
-  /** The ω that this node's reports carry. It is undefined while the mesh uses reports of version 1. */
-  omega?: () => number | undefined
-  /** The reference that the chain asks for. */
-  reference?: () => Reference
-  /** What this node's reports of version 3 say beside their T. It is undefined for the other versions. */
-  besideT?: () => Omit<SiteValue, 't'> | undefined
-  /** Whether all peers can read a report of this version. Until then it is not forwarded, because peers would punish that. */
-  isReadable?: (report: PhaseReport) => boolean
+  /** Follows the generation of reports that the chain uses. The default is version 1. */
+  generation?: { fields(): LaterFields; reference(): Reference; isReadable(report: PhaseReport): boolean }
   /** Whether this node's reports count in the chain. If so, it makes one per epoch. */
   byEpoch: boolean
   /** Where reports go in a mesh with summaries. */
@@ -126,7 +121,7 @@ export class ReportPublisher implements Service {
       isLightSite: () => this.#isByEpoch,
       now: this.#now,
       policy: () => init.policy?.(),
-      reference: init.reference,
+      reference: init.generation?.reference,
       present: () => this.#present,
       make: (stamp) => reportOf(init, { ...stamp, mesh: this.#mesh, periodMs: this.#rateMs, time: this.#now() }),
       sign: (report) => signReport(privateKey, report),
@@ -150,7 +145,7 @@ export class ReportPublisher implements Service {
 
   get #present(): SiteValue {
     const { re, im } = this.#init.coherence.engine.own.t
-    return { t: q30([re, im]), ...this.#init.besideT?.() }
+    return { t: q30([re, im]), ...this.#init.generation?.fields().besideT }
   }
 
   #validateInCell(message: GossipMessage): Verdict {
@@ -200,7 +195,7 @@ export class ReportPublisher implements Service {
     const timing = { nowMs: this.#now(), isOpen, maxAgeMs: policy && maxAgeMs(policy) }
     const report = openReport(data, { mesh: this.#mesh, from: key.raw, ...timing })
     if (!isReport(report)) return report
-    if (this.#init.isReadable?.(report) === false) return ignore('E_REPORT_EPOCH')
+    if (this.#init.generation?.isReadable(report) === false) return ignore('E_REPORT_EPOCH')
     this.#opened = { data, report }
     return ACCEPT
   }
@@ -277,16 +272,16 @@ function ownReport(bytes: Uint8Array, mesh: Uint8Array, author: Uint8Array): Pha
 }
 
 function reportOf(
-  { coherence, privateKey, heads, omega: omegaOf, besideT }: ReportPublisherInit,
+  { coherence, privateKey, heads, generation }: ReportPublisherInit,
   stamp: Pick<PhaseReport, 'mesh' | 'periodMs' | 'seq' | 'epoch' | 'time'>,
 ): PhaseReport {
   const { own } = coherence.engine
   const { emissary, master, sync } = coherence.engine.document()
-  const omega = omegaOf?.()
+  const { omega, besideT } = generation?.fields() ?? {}
   return {
     ...stamp,
     ...(omega !== undefined && { omega }),
-    ...besideT?.(),
+    ...besideT,
     author: privateKey.publicKey.raw,
     emissary: q30(emissary?.t ?? [0, 0]),
     master: master === null ? null : q30(master.t),

@@ -1,18 +1,16 @@
 import { isQuiet, moveJudge, valueJudge } from '../../../consensus/chain/pace.ts'
-import { knowsReferences, nextReference } from '../../../consensus/chain/reference.ts'
-import { countsSites, hasSummaries, knowsSites } from '../../../consensus/chain/sites.ts'
+import { nextReference } from '../../../consensus/chain/reference.ts'
+import { hasSummaries } from '../../../consensus/chain/sites.ts'
 import type { Reference } from '../../../consensus/chain/types.ts'
-import { roundedOmega } from '../../../protocols/phase/index.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { EarlyContext } from '../../base/host/node-context.ts'
 import { ROLES } from '../../base/host/roles.ts'
 import { ReportProofs } from '../../mesh/chain/index.ts'
 import { createAuthorLookup, type AuthorLookup } from '../../mesh/network/index.ts'
-import { besideT } from './compared.ts'
 import type { Contact } from './cut-off.ts'
 import { FirstReference } from './first-reference.ts'
 import { createHistory, type History } from './history.ts'
-import type { MeshComparison } from './mesh-reading.ts'
+import type { MeshComparison, MeshReading } from './mesh-reading.ts'
 import { outlookOf, type HeardSites } from './outlook.ts'
 import { ReportPublisher } from './report-publisher.ts'
 import { reportTime } from './report-time.ts'
@@ -23,6 +21,7 @@ import type { CoherenceDocument } from './schemas.ts'
 import { CoherenceService } from './service.ts'
 import { hearsSummaries, mayBeSite, SummaryExchange } from './summaries/exchange.ts'
 import { warningsOf } from './warnings.ts'
+import { isReadable, laterFields } from './report-generations.ts'
 
 /** The first epoch lets a site sign again, the votes for the second name the report, and the third counts it. */
 const EPOCHS_TO_COUNT = 3
@@ -138,12 +137,7 @@ function followReference(node: EarlyContext, coherence: CoherenceService) {
       isComparable: comparison?.reading() !== undefined,
     }),
   }
-  function beside(): ReturnType<typeof besideT> | undefined {
-    const reading =
-      knowsReferences(node.mesh.state) && countsSites(node.mesh.state.policy) ? comparison?.reading() : undefined
-    return reading && besideT(reading, reference(), coherence.feed?.omega ?? 0)
-  }
-  return { first, provides, beside }
+  return { first, provides, reading: () => comparison?.reading() }
 }
 
 function createCoherence(node: EarlyContext, onAttached: () => void): CoherenceService {
@@ -222,7 +216,7 @@ function createPublisher(
     heads: readonly Head[]
     authors: AuthorLookup
     summaries: SummaryExchange
-    beside: () => ReturnType<typeof besideT> | undefined
+    reading: () => MeshReading | undefined
   },
 ): ReportPublisher {
   const { membership, network, mesh } = node
@@ -240,11 +234,11 @@ function createPublisher(
     height: () => mesh.state.height,
     paceMs: () => mesh.state.policy.epochMs,
     policy: () => mesh.state.policy,
-    omega: () => (countsSites(mesh.state.policy) ? roundedOmega(parts.coherence.feed?.omega ?? 0) : undefined),
-    reference: () => nextReference(mesh.state),
-    besideT: parts.beside,
-    isReadable: ({ omega, reference }) =>
-      reference === undefined ? omega === undefined || knowsSites(mesh.state) : knowsReferences(mesh.state),
+    generation: {
+      fields: () => laterFields(mesh.state, { omega: parts.coherence.feed?.omega ?? 0, reading: parts.reading }),
+      reference: () => nextReference(mesh.state),
+      isReadable: (report) => isReadable(mesh.state, report),
+    },
     byEpoch: ROLES[membership.self.role].meshConsensus === 'validator',
     heads: () => parts.heads.flatMap((head) => head() ?? []),
     cell: {

@@ -1,4 +1,5 @@
 /** Delays the files that keep changing, such as logs, because each version stores at least one whole piece. */
+import { backoffMs } from '../../../../protocols/shared/backoff.ts'
 import { IGNORE_FILE } from './names.ts'
 import { stemOf } from './open-files.ts'
 import type { RemoteStep, Trees } from './plan.ts'
@@ -96,7 +97,7 @@ export class BusyFiles {
     if (hash !== streak.hash) Object.assign(streak, { hash, changedMs: now })
     const prompt = Math.max(PROMPT.least, Math.min(PROMPT.most, Math.floor(PROMPT.bytes / size)))
     if (streak.sent < prompt) return now
-    const waitMs = Math.min(FIRST_WAIT_MS * 2 ** (streak.sent - prompt), LAST_WAIT_MS)
+    const waitMs = backoffMs(streak.sent - prompt, FIRST_WAIT_MS, LAST_WAIT_MS)
     return Math.min(streak.sentMs + waitMs, streak.changedMs + waitMs * QUIET_SHARE)
   }
 }
