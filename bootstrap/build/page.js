@@ -32,6 +32,7 @@ export async function buildPage() {
 
 /** @param beside - files that share the folder, and that the service worker does not keep */
 async function buildOne(build, source, folder, further = [], beside = []) {
+  const { FEATURES } = await import('../../node/features.ts')
   const { outputFiles, metafile } = await build({
     entryPoints: ['main.ts', 'page.css'].map((name) => ({ in: join(source, name), out: 'page' })),
     outdir: folder,
@@ -46,6 +47,7 @@ async function buildOne(build, source, folder, further = [], beside = []) {
     write: false,
     metafile: true,
     plugins: [withoutNode, directImports],
+    define: { DECLARED_ROOMS: JSON.stringify(FEATURES.flatMap(({ rooms = [] }) => rooms)) },
   })
   const made = [
     ...ICONS.map((name) => [name, readFileSync(join(SOURCE, name))]),

@@ -1,7 +1,9 @@
 import type { Register } from '../../base/cli/program.ts'
 import type { Feature } from '../../base/host/feature.ts'
-import { FEATURES } from '../../features.ts'
+// oxlint-disable-next-line import/no-unassigned-import -- it registers the features
+import '../../features.ts'
 import { admin } from '../../ops/admin/feature.ts'
+import { allFeatures } from '../../base/host/catalog.ts'
 
 type Verbs = NonNullable<Feature['verbs']>
 
@@ -10,7 +12,7 @@ const RUN: Verbs = { run: () => import('./cli-run.ts') }
 
 /** Every verb. Only the one that is called gets loaded. */
 export const VERBS: Verbs = Object.fromEntries(
-  FEATURES.flatMap((feature) =>
+  allFeatures().flatMap((feature) =>
     Object.entries({ ...(feature === admin && RUN), ...feature.verbs }).map(([name, load]) => [
       name,
       () => loadVerb(name, load, feature),
@@ -20,7 +22,7 @@ export const VERBS: Verbs = Object.fromEntries(
 
 /** Loads a verb with the subcommands that other features add to it. */
 async function loadVerb(name: string, load: Verbs[string], { helpTopic }: Feature): Promise<{ register: Register }> {
-  const added = FEATURES.flatMap(({ subcommands }) => subcommands?.[name]?.() ?? [])
+  const added = allFeatures().flatMap(({ subcommands }) => subcommands?.[name]?.() ?? [])
   const [own, ...others] = await Promise.all([load(), ...added])
   return {
     async register(program, io) {

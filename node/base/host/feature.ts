@@ -65,6 +65,8 @@ export interface Feature<Provided = unknown> {
   verbs?: Readonly<Record<string, Load<{ register: Register }>>>
   /** Adds subcommands to the verbs of other features, by verb. Here `register` gets the verb instead of the program. */
   subcommands?: Readonly<Record<string, Load<{ register: Register }>>>
+  /** The paths of the page's rooms that show the feature. The menu lists a room only if some feature declares it. */
+  rooms?: readonly string[]
   /** Maps verbs of Kubo, IPFS Cluster and etcdctl to ours. */
   otherNames?: Readonly<Record<string, string>>
   /** A module whose exports are routes. */

@@ -5,6 +5,7 @@ import { ERRORS } from './errors.ts'
 /** Named programs with a mailbox and durable state, and groups of them (docs/features/agents.md). */
 export const agents = defineFeature({
   name: 'agents',
+  rooms: ['programs'],
   needs: ['tokens', 'kv', 'topics'],
   roles: ['full'],
   helpTopic: 'Programs',

@@ -4,6 +4,7 @@ import { ERRORS } from './errors.ts'
 /** Scripts that answer HTTP requests on the gateway of every full node (docs/features/functions.md). */
 export const functions = defineFeature({
   name: 'functions',
+  rooms: ['programs'],
   needs: ['gateway'],
   roles: ['full'],
   helpTopic: 'Programs',

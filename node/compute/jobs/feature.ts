@@ -5,6 +5,7 @@ import { ERRORS } from './errors.ts'
 /** Programs that turn content into content, on the node that has it. */
 export const jobs = defineFeature({
   name: 'jobs',
+  rooms: ['programs'],
   needs: ['names', 'tokens'],
   roles: ['full'],
   helpTopic: 'Programs',

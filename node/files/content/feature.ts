@@ -5,6 +5,7 @@ import { ERRORS } from './errors.ts'
 /** Content-addressed files, and the store of their blocks. */
 export const content = defineFeature({
   name: 'content',
+  rooms: ['content'],
   helpTopic: 'Content',
   verbs: {
     add: () => import('./cli/cli-add.ts'),

@@ -7,6 +7,7 @@ import { QUERIES } from './queries.ts'
 /** The epochs that validators of all operators agree on. */
 export const chain = defineFeature({
   name: 'chain',
+  rooms: ['chain'],
   needs: ['time'],
   helpTopic: 'Chain',
   verbs: {

@@ -6,6 +6,7 @@ import { QUERIES } from './queries.ts'
 /** The peers that a node is connected to. */
 export const network = defineFeature({
   name: 'network',
+  rooms: ['mesh'],
   helpTopic: 'Members',
   verbs: { peer: () => import('./cli.ts') },
   otherNames: {

@@ -7,6 +7,7 @@ import { QUERIES } from './company/queries.ts'
 /** People who practise at the same time, and want others of the mesh to see how it goes. */
 export const practice = defineFeature({
   name: 'practice',
+  rooms: ['practice'],
   routes: () => import('./company/routes.ts'),
   queries: QUERIES,
   service: () => import('./company/service.ts'),

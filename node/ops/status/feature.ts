@@ -4,6 +4,7 @@ import { QUERIES } from './queries.ts'
 /** How a node is: health, metrics, events, and what `doctor` finds. */
 export const status = defineFeature({
   name: 'status',
+  rooms: ['node'],
   helpTopic: 'Diagnostics',
   verbs: {
     status: () => import('./cli-status.ts'),

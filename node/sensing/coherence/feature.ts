@@ -8,6 +8,7 @@ import { QUERIES } from './queries.ts'
 /** The phase-locking value of this node's signal, and of the mesh. */
 export const coherence = defineFeature({
   name: 'coherence',
+  rooms: ['coherence'],
   needs: ['time', 'chain'],
   helpTopic: 'Coherence',
   verbs: { coherence: () => import('./cli.ts') },

@@ -4,6 +4,7 @@ import { ERRORS } from './errors.ts'
 /** Small described pieces of content that people practise with, such as a breathing rhythm with a picture. */
 export const glyphs = defineFeature({
   name: 'glyphs',
+  rooms: ['palace'],
   helpTopic: 'Coherence',
   verbs: { glyph: () => import('./cli.ts') },
   errors: ERRORS,

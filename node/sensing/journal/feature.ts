@@ -6,6 +6,7 @@ import { QUERIES } from './queries.ts'
 /** A node's ordered, tamper-evident log of what happened. */
 export const journal = defineFeature({
   name: 'journal',
+  rooms: ['journal'],
   helpTopic: 'Journal',
   verbs: {
     journal: () => import('./cli-journal.ts'),

@@ -6,6 +6,7 @@ import type { KeyService } from './types.ts'
 /** Keys and values that a cell agrees on, with etcd's model. */
 export const kv = defineFeature<KeyService>({
   name: 'kv',
+  rooms: ['data'],
   needs: ['names', 'schemas'],
   roles: ['full', 'light'],
   helpTopic: 'State',

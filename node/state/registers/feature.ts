@@ -8,6 +8,7 @@ export const USED_KEY = 'used'
 /** Values that several cells write, also offline. Concurrent writes stay visible until somebody resolves them. */
 export const registers = defineFeature({
   name: 'registers',
+  rooms: ['data'],
   needs: ['schemas'],
   roles: ['full', 'light'],
   helpTopic: 'State',

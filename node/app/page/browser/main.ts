@@ -10,6 +10,9 @@ import { problem, type Room } from './room.ts'
 import { loadRoom, ROOMS, SEARCH } from './rooms.ts'
 import { locale, t } from './words.ts'
 
+/** The paths that the features declare as their `rooms`. The build fills them in. */
+declare const DECLARED_ROOMS: readonly string[]
+const MENU = ROOMS.filter(({ path }) => DECLARED_ROOMS.includes(path))
 const AGAIN_MS = 2000
 const RENEW_MS = 86_400_000
 /** The start of the fragment in an address that signs a browser in. The address of a room may follow the code. */
@@ -128,7 +131,7 @@ class KairosPage extends LitElement {
       <header class="bar">
         <a class="brand" href="#/">${mark}Kairos</a>
         <nav aria-label=${t('Rooms')}>
-          ${ROOMS.map(
+          ${MENU.map(
             ({ path, title }) =>
               html`<a href="#/${path}" aria-current=${path === this.#path ? 'page' : nothing}>${title}</a>`,
           )}
