@@ -39,6 +39,7 @@ export async function startCell(runtime: Runtime, services: Stored & Connected):
       libp2p: network.libp2p,
       membership,
       log: runtime.log,
+      scheduler: runtime.scheduler,
       directory: resolve(runtime.paths.data, '../cell'),
       root: runtime.paths.root,
       store: database.sublevel('cell'),
@@ -89,6 +90,7 @@ export async function startChain(runtime: Runtime, services: Stored & Connected 
       cell: cell?.state,
       judge: services.judge,
       log: runtime.log,
+      scheduler: runtime.scheduler,
       onFatal: runtime.fatal,
     })
   })

@@ -55,6 +55,7 @@ export async function startNetwork(runtime: Runtime, stored: Stored): Promise<Co
       started: runtime.started.promise,
       onVerdict: gossipCounter(metrics),
       logger: log,
+      scheduler: runtime.scheduler,
       userAgent: `kairos/${version().version}`,
       version: version().version,
     }),

@@ -1,6 +1,5 @@
 import { memberOf } from '../../../consensus/cell-state/index.ts'
 import { AGENTS_PROTOCOL, serveAgents } from '../../../protocols/agents/index.ts'
-import { messageOf } from '../../../protocols/shared/errors.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
 import { secretsOf } from '../../mesh/cell/index.ts'
@@ -8,6 +7,7 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Route } from '../../base/http/route.ts'
 import { parseRights, type Right } from '../../base/http/right-list.ts'
 import { tokens as tokensFeature } from '../../state/tokens/index.ts'
+import { ticker } from '../../base/host/task.ts'
 import { Batcher, sharedBarrier } from './batcher.ts'
 import { answerCall, callSchema, type Call } from './calls.ts'
 import { collectiveHandlers } from './collectives.ts'
@@ -58,6 +58,11 @@ export async function create(node: NodeContext): Promise<RunningFeature> {
     hosting.host?.update(keys)
     void dealer.deal()
   }
+  const rounds = [
+    ticker(node, 'ping the hosts of agents', 2 * TICK_MS, () => supervisor.ping()),
+    ticker(node, 'supervise agents', TICK_MS, () => supervisor.supervise().finally(() => void dealer.deal())),
+    ticker(node, 'host agents', TICK_MS, () => enabled && agentRecords.use(cell.tree).keys > 0 && hosting.open()),
+  ]
   const own = () => ({ owned: hosting.host?.size ?? 0, awake: engine.awake })
   measure(context, own)
   tokens.retain(() => tokensInUse(cell.tree, tokens))
@@ -69,16 +74,13 @@ export async function create(node: NodeContext): Promise<RunningFeature> {
         answer: async (json) => JSON.stringify(await answer(callSchema.parse(JSON.parse(json)))),
       })
       void relay.run(stopping.signal)
-      ends.push(
-        cell.subscribe(onChange, onChange),
-        every(node, 2 * TICK_MS, async () => supervisor.ping()),
-        every(node, TICK_MS, () => supervisor.supervise().finally(() => void dealer.deal())),
-        every(node, TICK_MS, async () => enabled && agentRecords.use(cell.tree).keys > 0 && hosting.open()),
-      )
+      ends.push(cell.subscribe(onChange, onChange))
+      for (const task of rounds) task.start()
     },
     async stop() {
       stopping.abort()
       for (const end of ends.splice(0)) end()
+      for (const task of rounds) void task.stop()
       hosting.stop()
       await engine.stop()
       await node.network.libp2p.unhandle(AGENTS_PROTOCOL)
@@ -92,21 +94,6 @@ export async function create(node: NodeContext): Promise<RunningFeature> {
     },
     checks: () => checkAgents(context),
   }
-}
-
-/** Failover must not wait for the scheduler, which slows all tasks down on low power. @returns a function that stops it */
-function every({ log }: NodeContext, ms: number, run: () => Promise<unknown>): () => void {
-  let isRunning = false
-  const timer = setInterval(() => {
-    if (isRunning) return
-    isRunning = true
-    void run()
-      .catch((error: unknown) =>
-        log.forComponent('kairos:agents').debug('a round failed', { reason: messageOf(error) }),
-      )
-      .then(() => (isRunning = false))
-  }, ms)
-  return () => clearInterval(timer)
 }
 
 /** The host needs the key of the vault, which a new member gets only after some seconds. */

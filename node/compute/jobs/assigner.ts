@@ -1,5 +1,6 @@
 import { requestOf, type FeatureRequest } from '../../../consensus/cell-state/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import { ticker, type Task } from '../../base/host/task.ts'
 import type { Book, Entry } from './book.ts'
 import { jobAssign, jobForget, jobReport, MAX_JOBS } from './commands.ts'
 import { place, type Candidate } from './placement.ts'
@@ -19,35 +20,32 @@ function failure({ id, turn }: Entry, how: 'final' | 'accident', cause: string, 
 
 /** The leader's part: it assigns waiting jobs, takes jobs from lost nodes, and forgets old ones. */
 export class Assigner {
+  /** It rests until it is woken. Its runs never overlap, so no slot is given twice. */
+  readonly task: Task
   readonly #node: NodeContext
   readonly #book: Book
   readonly #roster: Roster
   readonly #submitters: Submitters
   #firstJobAt: number | undefined
-  #isBusy = false
-  #isStale = false
 
   constructor(node: NodeContext, book: Book, roster: Roster, submitters: Submitters) {
     this.#node = node
     this.#book = book
     this.#roster = roster
     this.#submitters = submitters
+    this.task = ticker(
+      node,
+      'assign jobs',
+      1000,
+      () => this.#assign(),
+      () => false,
+    )
   }
 
-  /** Plans never overlap, so that no slot is given twice. A failed proposal is planned again at the next call. */
-  async wake(): Promise<void> {
+  /** A failed proposal is planned again in the next run. */
+  async #assign(): Promise<void> {
     const cell = this.#node.cellState!
-    this.#isStale = true
-    if (this.#isBusy) return
-    this.#isBusy = true
-    try {
-      while (this.#isStale && cell.isLeader) {
-        this.#isStale = false
-        await Promise.allSettled(this.#plan().map((request) => cell.submit(request)))
-      }
-    } finally {
-      this.#isBusy = false
-    }
+    if (cell.isLeader) await Promise.allSettled(this.#plan().map((request) => cell.submit(request)))
   }
 
   #plan(): FeatureRequest[] {

@@ -92,7 +92,7 @@ export function create(node: NodeContext, config: JobsConfig): RunningFeature {
     offer()
     executor.reconcile()
     submitters.cancelWithdrawn().catch(() => {})
-    void assigner.wake()
+    if (cell.isLeader) assigner.task.wake()
   }
   function tick(signal: AbortSignal): Promise<void> {
     executor.tick()
@@ -108,12 +108,14 @@ export function create(node: NodeContext, config: JobsConfig): RunningFeature {
   return {
     async start() {
       await submitters.start()
+      assigner.task.start()
       unfollow = book.follow()
       await servePeers(parts, guests)
     },
     async stop() {
       unfollow?.()
       unfollow = undefined
+      void assigner.task.stop()
       await node.network.libp2p.unhandle(JOBS_PROTOCOL)
       await Promise.all([executor.stop(), guests.stop()])
     },

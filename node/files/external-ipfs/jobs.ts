@@ -17,6 +17,7 @@ import {
   unclaimedMarks,
   type OutsideMark,
 } from '../pins/index.ts'
+import { Task } from '../../base/host/task.ts'
 import { Job, type JobParts } from './job.ts'
 
 const ATTEMPTS_AT_ONCE = 4
@@ -37,36 +38,33 @@ export class Jobs {
   readonly #attempts = new Set<Promise<unknown>>()
   readonly #absentSince = new Map<string, number>()
   #unsubscribe: (() => void) | undefined
-  #timer: NodeJS.Timeout | undefined
+  readonly #task: Task
   /** Whether a mark may need work although the agreed state does not change. */
   #isPending = true
 
   constructor(parts: JobParts) {
     this.#parts = parts
     this.#self = parts.node.membership.self.peerId
+    const task = { name: 'outside pins', everyMs: 2000, run: () => this.#reconcile(), isNeeded: () => this.#isPending }
+    this.#task = new Task(task, parts.node.scheduler)
   }
 
   start(): void {
     const { cell } = this.#parts
-    const changed = (): void => {
-      this.#isPending = true
-      this.#timer ??= setTimeout(() => void this.reconcile().catch(() => undefined), 0)
-    }
+    const changed = (): void => this.#task.wake()
+    this.#task.start()
     this.#unsubscribe = cell.subscribe((keys) => changesMarks(cell.tree, keys) && changed(), changed)
   }
 
   async stop(): Promise<void> {
     this.#unsubscribe?.()
-    this.#unsubscribe = undefined
-    clearTimeout(this.#timer)
+    const stopped = this.#task.stop()
     for (const { ended } of this.#running.values()) ended.abort()
-    await Promise.all(this.#ends)
+    await Promise.all([stopped, ...this.#ends])
   }
 
   /** Makes the jobs match the agreed marks, and proposes the changes of marks that are due. */
-  async reconcile(): Promise<void> {
-    this.#timer = undefined
-    if (!this.#isPending || this.#unsubscribe === undefined) return
+  async #reconcile(): Promise<void> {
     const { cell } = this.#parts
     const { tree } = cell
     const marks = [...outsideMarks.entries(tree)]
@@ -119,8 +117,7 @@ export class Jobs {
       .finally(() => {
         this.#ends.delete(end)
         this.#running.delete(cid)
-        this.#isPending = true
-        void this.reconcile().catch(() => undefined)
+        this.#task.wake()
       })
     this.#ends.add(end)
   }

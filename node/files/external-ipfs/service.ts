@@ -54,7 +54,7 @@ export function create(node: NodeContext, config: IpfsConfig): RunningFeature<Ou
       records: (address, signal) => sources.records(address, signal),
     },
     answers,
-    tasks: [{ name: 'outside pins', everyMs: 2000, run: () => jobs.reconcile() }, sweep],
+    tasks: [sweep],
     checks: () => check(parts),
   }
 }

@@ -5,6 +5,7 @@ import type { Verdict } from '../../../protocols/shared/verdict.ts'
 import type { CellRecord, Membership } from '../membership/index.ts'
 import type { Sublevel } from '../../base/storage/sublevel.ts'
 import type { NodeLog } from '../../base/telemetry/log.ts'
+import type { Scheduled } from '../../base/host/task.ts'
 
 /** What a member's removal needs of the chain. */
 interface ChainPort {
@@ -13,7 +14,7 @@ interface ChainPort {
   release(peerId: string, signal: AbortSignal, isRequired?: boolean): Promise<boolean>
 }
 
-export interface CellServiceInit {
+export interface CellServiceInit extends Scheduled {
   libp2p: Libp2p
   membership: Pick<
     Membership,

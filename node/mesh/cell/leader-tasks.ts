@@ -1,8 +1,8 @@
 import { requestOf, sleeps, type FeatureRequest } from '../../../consensus/cell-state/index.ts'
 import type { Cell } from '../../../consensus/raft/index.ts'
 import { messageOf } from '../../../protocols/shared/errors.ts'
-import { repeatShared } from '../../base/host/ticker.ts'
 import type { Log } from '../../base/telemetry/log.ts'
+import { ticker, type Scheduled, type Task } from '../../base/host/task.ts'
 import type { Commands, Request } from './commands.ts'
 import type { CellMachine } from './state/machine.ts'
 import { standing } from './members/membership-queries.ts'
@@ -11,7 +11,7 @@ import { voterLimitOf, voterLimitSet } from './members/voter-limit.ts'
 /** The leader retries its uncommitted commands at this interval. */
 const RETRY_MS = 5_000
 
-export interface LeaderTasksInit {
+export interface LeaderTasksInit extends Scheduled {
   machine: Pick<CellMachine, 'tree' | 'markedIndex' | 'markedRoot'>
   commands: Pick<Commands, 'submit'>
   log: Pick<Log, 'debug'>
@@ -33,7 +33,7 @@ export class LeaderTasks {
   #isLimiting = false
   #haveMembersChanged = false
   #checkpointed = 0
-  #cancel: (() => void) | undefined
+  #task: Task | undefined
 
   constructor(init: LeaderTasksInit) {
     this.#init = init
@@ -47,11 +47,12 @@ export class LeaderTasks {
   /** Runs the tasks now and periodically, because nothing else would trigger a retry in an idle cell. */
   start(cell: Leading, everyMs = RETRY_MS): void {
     this.run(cell)
-    this.#cancel = repeatShared(everyMs, () => this.run(cell))
+    this.#task = ticker(this.#init, 'tend the cell', everyMs, () => this.run(cell))
+    this.#task.start()
   }
 
   stop(): void {
-    this.#cancel?.()
+    void this.#task?.stop()
   }
 
   run({ status, configuration }: Leading): void {

@@ -95,7 +95,7 @@ export class NodeCell implements CellService {
       self: membership.self.peerId,
       nameOf: (peerId) => membership.member(peerId)?.name,
     })
-    this.#memberDialer = createMemberDialer({ libp2p: init.libp2p, members: () => this.#peers.others() })
+    this.#memberDialer = createMemberDialer({ ...init, members: () => this.#peers.others() })
     this.roster = new CellRoster({ ...init, state: this.state, versions: this.#versions, log: this.#log })
     this.#sleepMark = new SleepMark(init)
     this.#removals = new Removals({
@@ -331,6 +331,7 @@ export class NodeCell implements CellService {
     const { peerId } = this.#init.membership.self
     const founder = id === FOUNDER_RAFT_ID ? { peerId, incarnation: log.incarnation } : undefined
     this.#leaderTasks = new LeaderTasks({
+      scheduler: this.#init.scheduler,
       machine: this.#machine,
       commands: this.#commands,
       log: this.#log,

@@ -1,4 +1,5 @@
 import type { z } from 'zod'
+import type { Scheduled } from '../../base/host/task.ts'
 import type { Gaps } from './gaps.ts'
 import type { Ed25519PrivateKey, Libp2p, PeerId } from '@libp2p/interface'
 import type { SignedSummary } from '../../../consensus/chain/summary.ts'
@@ -119,7 +120,7 @@ export interface MotionRow {
 export type ChangeDocument = z.output<typeof changeDocument>
 export type MotionDocument = z.output<typeof motionDocument>
 
-export interface MeshServiceInit {
+export interface MeshServiceInit extends Scheduled {
   libp2p: Libp2p
   privateKey: Ed25519PrivateKey
   membership: Membership

@@ -28,7 +28,7 @@ import { DhtDiscovery } from './dht/dht-discovery.ts'
 import { DIAL_TIMEOUT_MS } from './limits.ts'
 import { PeerMemory } from './peers/peer-memory.ts'
 import { closeListeners } from './patches/listeners.ts'
-import { PeerStoreSweep } from './peers/peer-store-sweep.ts'
+import { peerStoreSweep } from './peers/peer-store-sweep.ts'
 import { countPeers, listPeers } from './peers/peers.ts'
 import { componentsOf, skipRedials } from './patches/libp2p.ts'
 import { OwnAddresses } from './reach/own-addresses.ts'
@@ -138,7 +138,8 @@ class MeshNetwork implements Network {
 
   constructor(init: NetworkInit, made: Made) {
     const { libp2p, ledger, share, memory } = made
-    const { logger, membership } = init
+    const { logger, membership, scheduler } = init
+    const shared = { libp2p, logger, scheduler, isLowPower: init.config.isLowPower }
     this.libp2p = libp2p
     this.knowsPeers = memory.all().length > 0 || init.config.bootstrap.length > 0
     this.records = new ValueRecords(libp2p, libp2p.services.dht, this.knowsPeers, made.datastore)
@@ -146,40 +147,35 @@ class MeshNetwork implements Network {
     this.#made = made
     this.#now = init.now ?? machineTime
     this.#status = new StatusService({
-      libp2p,
-      logger,
+      ...shared,
       member: (peerId) => membership.member(peerId),
       own: () => this.#ownStatus(),
-      isLowPower: init.config.isLowPower,
       onStatus: (peerId, status) => this.#onStatus(peerId, status),
       onRefused: (peerId, { side, refusal }) => this.events.emit('refused', { peerId, side, ...refusal }),
     })
     this.reach = new Reach({ ...init, libp2p, own: made.own, status: this.#status })
     this.#watchdog = new Watchdog({
+      ...shared,
       pubsub: this.pubsub,
       share,
       ledger,
       connected: () => libp2p.getPeers().map(String),
       ban: (peerId, score) => this.#ban(peerId, score),
-      isLowPower: init.config.isLowPower,
     })
     this.#reconnect = new Reconnect({
-      libp2p,
-      logger,
+      ...shared,
       bootstrap: init.config.bootstrap,
       remembered: memory.all(),
-      isLowPower: init.config.isLowPower,
       isSite: () => this.#isSite,
       isBanned: (peerId) => ledger.isBanned(peerId),
       isUnwanted: (peerId) => this.#isOtherSite(peerId),
       dial: (peerId, signal) => libp2p.dial(peerId, { signal }),
     })
     this.#roots = new ProviderRecords({
-      libp2p,
+      ...shared,
       dht: libp2p.services.dht,
       meshId: membership.meshId,
       records: made.datastore,
-      logger,
     })
     this.#few = this.#createFewPeers()
     this.#parts = [...this.#inOrderOfStart(), this.#few]
@@ -190,6 +186,7 @@ class MeshNetwork implements Network {
     skipRedials(this.libp2p, (peerId) => this.#isSite || this.#isOtherSite(peerId))
     offerToSites(this.pubsub, (peerId) => this.#isOtherSite(peerId))
     return new FewPeers({
+      scheduler: this.#init.scheduler,
       libp2p: this.libp2p,
       keepsEpochs: (peerId) => ['full', 'witness'].includes(this.#init.membership.member(peerId)?.role ?? ''),
       relays: () => this.relays(),
@@ -231,8 +228,9 @@ class MeshNetwork implements Network {
       ask: (peer, signal) => askForNeighbours(libp2p.services.dht, libp2p.peerId, peer, signal),
       wanted: () => this.#reconnect.wantsPeers(),
     })
-    const sweep = new PeerStoreSweep(libp2p, logger)
+    const sweep = peerStoreSweep(libp2p, this.#init)
     const recovery = recoveryServices({
+      scheduler: this.#init.scheduler,
       libp2p,
       logger,
       membership,

@@ -12,10 +12,10 @@ import {
   type StatusRefusal,
 } from '../../../protocols/status/index.ts'
 import { codeOf } from '../../../protocols/shared/errors.ts'
-import { repeatShared } from '../../base/host/ticker.ts'
 import type { Service } from '../../base/host/service.ts'
 import { machineTime } from '../../base/host/wall-clock.ts'
 import type { Membership } from '../membership/index.ts'
+import { ticker, type Scheduled, type Task } from '../../base/host/task.ts'
 import { TwinWatch } from './peers/twins.ts'
 
 const SWEEP_MS = 5_000
@@ -23,7 +23,7 @@ const OPEN_TIMEOUT_MS = 10_000
 /** The peer passed admission, so it was a member, and its certificate has expired since. */
 const EXPIRED: StatusRefusal = { code: 'E_CERT_EXPIRED', message: 'your certificate has expired: join again' }
 
-export interface StatusServiceInit {
+export interface StatusServiceInit extends Scheduled {
   libp2p: Libp2p
   logger: ComponentLogger
   member: Membership['member']
@@ -44,7 +44,7 @@ export class StatusService implements Service {
   readonly #outdated = new WeakSet<Connection>()
   readonly #twins = new TwinWatch()
   readonly #stopped = new AbortController()
-  #cancel: (() => void) | undefined
+  #task: Task | undefined
 
   constructor(init: StatusServiceInit) {
     this.#init = init
@@ -59,11 +59,14 @@ export class StatusService implements Service {
     })
     libp2p.addEventListener('connection:open', this.#onConnection)
     libp2p.addEventListener('peer:disconnect', this.#onDisconnect)
-    this.#cancel = repeatShared(this.#init.isLowPower ? 2 * STATUS_INTERVAL_MS : SWEEP_MS, () => this.#sweep())
+    this.#task = ticker(this.#init, 'exchange status', this.#init.isLowPower ? 2 * STATUS_INTERVAL_MS : SWEEP_MS, () =>
+      this.#sweep(),
+    )
+    this.#task.start()
   }
 
   async stop(): Promise<void> {
-    this.#cancel?.()
+    void this.#task?.stop()
     this.#stopped.abort()
     const { libp2p } = this.#init
     libp2p.removeEventListener('connection:open', this.#onConnection)

@@ -7,6 +7,7 @@ import type { z } from 'zod'
 import type { AdmissionHost, Member, Role } from '../../../protocols/admission/index.ts'
 import type { PeerStatus } from '../../../protocols/status/index.ts'
 import type { Verdict } from '../../../protocols/shared/verdict.ts'
+import type { Scheduled } from '../../base/host/task.ts'
 import type { linkKind, PeerRow, PingRow, reachability, ReachSummary } from './schemas.ts'
 import type { Service } from '../../base/host/service.ts'
 import type { Sublevel } from '../../base/storage/sublevel.ts'
@@ -52,7 +53,7 @@ export interface NetworkMembers {
   isRevoked(peerId: string, cell: string | undefined): boolean
 }
 
-export interface NetworkInit {
+export interface NetworkInit extends Scheduled {
   privateKey: Ed25519PrivateKey
   membership: NetworkMembers
   datastore: Datastore

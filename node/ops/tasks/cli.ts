@@ -35,7 +35,7 @@ export const register: Register = (program, io) => {
 function columns(task: TaskRow, now: number): string[] {
   const { lastRun, nextRun, state } = task
   const span = (ms: number): string => humanDuration(Math.max(0, ms) / 1000)
-  const unscheduled = state === 'waiting' ? 'when idle' : 'running'
+  const unscheduled = state === 'running' ? state : task.isIdleWork ? 'when idle' : 'when needed'
   return [
     task.name,
     span(task.everyMs),

@@ -5,7 +5,7 @@ import { count, isoTime, nothing } from '../../base/http/shapes.ts'
 const taskRow = z
   .object({
     name: z.string(),
-    state: z.enum(['scheduled', 'waiting', 'running']).describe('`waiting` while heavy work waits for an idle node'),
+    state: z.enum(['scheduled', 'waiting', 'running']).describe('`waiting` for an idle node, or for work to do'),
     everyMs: z.number(),
     isIdleWork: z.boolean(),
     isOverdue: z.boolean(),

@@ -1,10 +1,11 @@
 import { featureMapKeys } from '../../../consensus/cell-state/index.ts'
-import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { isOnTrial } from '../../base/host/trial.ts'
 import { isOwnerOnSocket, serve, type Call, type Handler } from '../../base/http/serve.ts'
+import { Task } from '../../base/host/task.ts'
 import { applyRelease, type Updates } from './apply.ts'
 import { openBoard } from './board.ts'
 import { updateSet } from './commands.ts'
@@ -13,7 +14,6 @@ import { Driver } from './driver.ts'
 import { expiryFindings } from './expiry.ts'
 import { Follower } from './follow.ts'
 import { failTrial, readLaunchState, type LaunchState } from './launch-state.ts'
-import { Loop } from './loop.ts'
 import { confirmsAt, rollBack, stateOf, STATES } from './rollout.ts'
 import { followRoot } from './rotation.ts'
 import { applyUpdate, rollBackUpdate, showUpdate, trustRoot, type UpdateDocument } from './routes.ts'
@@ -35,15 +35,12 @@ export async function create(node: NodeContext, config: UpdateConfig): Promise<R
   const driver = new Driver(node, config, board, await launchStateOf(root), await Trust.open(root, config))
   const updates = { node, board, driver }
   const follower = new Follower(updates, config.follow)
-  const log = node.log.forComponent('kairos:update')
-  const onError = (error: unknown): void =>
-    log.debug('a step of the update is tried again', { reason: messageOf(error) })
-  const driving = new Loop((signal) => driver.step(signal), STEP_MS, onError)
+  const driving = stepping(node, 'drive the update', STEP_MS, (signal) => driver.step(signal))
   // Outside a cell's consensus, nothing else tells the driver that the follower has begun a rollout.
   const loops = [
     driving,
-    new Loop((signal) => follower.step(signal).finally(driving.wake), FOLLOW_MS, onError),
-    new Loop((signal) => followRoot(updates, signal).then(() => false), FOLLOW_MS, onError),
+    stepping(node, 'follow releases', FOLLOW_MS, (signal) => follower.step(signal).finally(() => driving.wake())),
+    stepping(node, 'follow the root of trust', FOLLOW_MS, (signal) => followRoot(updates, signal).then(() => false)),
   ]
   const wake = (): void => loops.forEach((loop) => loop.wake())
   const subscriptions: (() => void)[] = []
@@ -56,7 +53,7 @@ export async function create(node: NodeContext, config: UpdateConfig): Promise<R
       }
       if (node.cellState !== undefined) subscriptions.push(node.cellState.subscribe(onKeys, wake))
       if (config.follow !== undefined) subscriptions.push(node.mesh.onFinal(() => follower.onEpoch(wake)))
-      wake()
+      for (const loop of loops) loop.start()
     },
     async stop() {
       for (const unsubscribe of subscriptions.splice(0)) unsubscribe()
@@ -81,6 +78,21 @@ export async function create(node: NodeContext, config: UpdateConfig): Promise<R
       ...expiryFindings(board.view(), await driver.trust.newest(), driver.running.version, node.clock.latest()),
     ],
   }
+}
+
+/** Runs a step when it is woken, and again after each pause while the step returns true. */
+function stepping(
+  node: NodeContext,
+  name: string,
+  everyMs: number,
+  step: (signal: AbortSignal) => Promise<boolean>,
+): Task {
+  let isNeeded = false
+  const run = async (signal: AbortSignal) => (isNeeded = await step(signal))
+  return new Task(
+    { name, everyMs, maxRetryMs: 10_000, isPunctual: true, run, isNeeded: () => isNeeded },
+    node.scheduler,
+  )
 }
 
 /** A program that embeds a node starts it without the launcher, so it is not the release that was to be tried. */

@@ -5,6 +5,7 @@ import type { CellState } from '../../../mesh/cell/index.ts'
 import type { Content, Lease } from '../../content/index.ts'
 import type { Service } from '../../../base/host/service.ts'
 import type { Log } from '../../../base/telemetry/log.ts'
+import { ticker, type Scheduled, type Task } from '../../../base/host/task.ts'
 import { bytesOf, EpochPins, oldestOf, type EpochPinsInit, type SegmentPin } from './epoch-pins.ts'
 import { blocksOf, isSegmentRoot, rootOf, SEGMENT_EPOCHS, segmentOf, type Block } from './epoch-segments.ts'
 import type { NodeMesh } from '../../../mesh/chain/index.ts'
@@ -24,7 +25,7 @@ const SPARE_COPY_EPOCHS = 4 * SEGMENT_EPOCHS
 /** A writer that finds the store full is given this much room at a time. */
 const EVICTED_BYTES = 16 * 1_048_576
 
-export interface EpochContentInit extends Pick<EpochPinsInit, 'pins' | 'agreed'> {
+export interface EpochContentInit extends Pick<EpochPinsInit, 'pins' | 'agreed'>, Scheduled {
   mesh: Pick<NodeMesh, 'state' | 'onFinal' | 'oldest' | 'gaps' | 'block' | 'keep'>
   content: Pick<Content, 'put' | 'local' | 'stored' | 'yieldRoom'>
   cell: Pick<CellState, 'isLeader'>
@@ -67,17 +68,23 @@ export class EpochContent implements Service {
   #next = 1
   #segment: Segment | undefined
   #unpinned: Segment[] = []
-  #wake = (): void => {}
   #unlisten = (): void => {}
-  #timer: NodeJS.Timeout | undefined
   /** True while a completed segment waits out its random delay. */
   #isSpreading = false
-  #running: Promise<void> = Promise.resolve()
-  #looking: Promise<void> | undefined
+  readonly #storing: Task
+  readonly #pinning: Task
 
   constructor(init: EpochContentInit) {
     this.#init = init
     this.#pins = new EpochPins({ ...init, signal: this.#stopped.signal })
+    this.#storing = ticker(
+      init,
+      'store epochs',
+      LOOK_MS,
+      () => this.#storeNew(),
+      () => false,
+    )
+    this.#pinning = ticker(init, 'pin epochs', LOOK_MS, () => this.#look())
   }
 
   async start(): Promise<void> {
@@ -92,19 +99,17 @@ export class EpochContent implements Service {
       yieldableBytes: () => (mesh.keep === 0 ? 0 : this.#pinnedBytes),
       free: () => (this.#evicting ??= this.#evict().finally(() => (this.#evicting = undefined))),
     })
-    this.#unlisten = mesh.onFinal(() => this.#wake())
-    this.#lookIn(LOOK_MS)
+    this.#unlisten = mesh.onFinal(() => this.#storing.wake())
+    this.#pinning.start()
     this.#next = this.#first()
-    this.#running = this.#run()
+    this.#storing.start(0)
   }
 
   async stop(): Promise<void> {
     this.#stopped.abort()
-    clearTimeout(this.#timer)
     this.#unlisten()
-    this.#wake()
-    await this.#running
-    await Promise.all([this.#looking, this.#evicting, this.#discarding])
+    await Promise.all([this.#storing.stop(), this.#pinning.stop()])
+    await Promise.all([this.#evicting, this.#discarding])
     for (const { lease } of [...this.#unpinned, ...(this.#segment === undefined ? [] : [this.#segment])])
       lease.release()
   }
@@ -118,16 +123,13 @@ export class EpochContent implements Service {
     return mesh.oldest <= from ? from : segmentOf(mesh.oldest + SEGMENT_EPOCHS - 1).from
   }
 
-  async #run(): Promise<void> {
+  async #storeNew(): Promise<void> {
     const { mesh, log } = this.#init
     while (!this.#stopped.signal.aborted) {
       const { height } = mesh.state
       if (this.#next < Math.max(mesh.oldest, this.#back(MAX_BACKLOG))) this.#skip()
       this.#crossGap()
-      if (this.#next > height) {
-        await new Promise<void>((resolve) => (this.#wake = resolve))
-        continue
-      }
+      if (this.#next > height) return
       try {
         await this.#put(this.#next)
       } catch (error) {
@@ -259,19 +261,9 @@ export class EpochContent implements Service {
     if (this.#unpinned.length > MAX_UNPINNED) this.#drop(this.#unpinned.shift()!)
     this.#isTrimDue = true
     // A node that is catching up completes segments quickly, and delaying each one would queue too many.
-    if (this.#isSpreading) return this.#look()
+    if (this.#isSpreading) return void this.#pinning.runNow()
     this.#isSpreading = true
-    this.#lookIn(Math.random() * (this.#init.spreadMs ?? SPREAD_MS))
-  }
-
-  #lookIn(ms: number): void {
-    clearTimeout(this.#timer)
-    if (this.#stopped.signal.aborted) return
-    this.#timer = setTimeout(() => {
-      this.#isSpreading = false
-      this.#lookIn(LOOK_MS)
-      this.#look()
-    }, ms)
+    this.#pinning.wake(Math.random() * (this.#init.spreadMs ?? SPREAD_MS))
   }
 
   #skip(): void {
@@ -279,10 +271,11 @@ export class EpochContent implements Service {
     this.#next = this.#first()
   }
 
-  #look(): void {
-    this.#looking ??= this.#pin()
-      .catch((error: unknown) => this.#init.log.debug('epochs are not pinned yet', { reason: messageOf(error) }))
-      .finally(() => (this.#looking = undefined))
+  async #look(): Promise<void> {
+    this.#isSpreading = false
+    await this.#pin().catch((error: unknown) =>
+      this.#init.log.debug('epochs are not pinned yet', { reason: messageOf(error) }),
+    )
   }
 
   async #pin(): Promise<void> {

@@ -1,9 +1,8 @@
 import type { PeerId } from '@libp2p/interface'
 import { LINKS_PROTOCOL, serveLinks } from '../../../../protocols/links/index.ts'
-import { messageOf } from '../../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
-import { sharedPauseMs } from '../../../base/host/ticker.ts'
 import type { CellService } from '../types.ts'
+import { ticker } from '../../../base/host/task.ts'
 import { HandOver } from './hand-over.ts'
 import type { LinkMap } from './link-map.ts'
 import { LinkSurvey } from './survey.ts'
@@ -32,23 +31,16 @@ export function createCellLinks(node: NodeContext, cell: CellService): CellLinks
   const survey = new LinkSurvey(libp2p, isOfCell)
   const handOver = new HandOver({ cell, survey, log, isLeader: () => cellState?.isLeader === true })
   const stopped = new AbortController()
-  let timer: NodeJS.Timeout | undefined
-
-  async function look(): Promise<void> {
-    await handOver.look(stopped.signal).catch((error: unknown) => {
-      log.debug('the links of the cell could not be checked', { reason: messageOf(error) })
-    })
-    if (!stopped.signal.aborted) timer = setTimeout(() => void look(), sharedPauseMs(LOOK_EVERY_MS))
-  }
+  const task = ticker(node, 'check the links of the cell', LOOK_EVERY_MS, (signal) => handOver.look(signal))
 
   return {
     async start() {
       await serveLinks(libp2p, { mayAsk: isOfCell, links: () => survey.own(), judge: node.judge })
-      timer = setTimeout(() => void look(), LOOK_EVERY_MS)
+      task.start()
     },
     async stop() {
       stopped.abort()
-      clearTimeout(timer)
+      void task.stop()
       await libp2p.unhandle(LINKS_PROTOCOL)
     },
     survey: () => survey.take(cell.status.voters, stopped.signal),

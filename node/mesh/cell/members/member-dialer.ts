@@ -1,7 +1,7 @@
 import type { Libp2p } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import type { Service } from '../../../base/host/service.ts'
-import { Ticker } from '../../../base/host/ticker.ts'
+import { ticker, type Scheduled } from '../../../base/host/task.ts'
 
 const LOOK_EVERY_MS = 500
 const DIAL_TIMEOUT_MS = 10_000
@@ -10,7 +10,7 @@ const RETRY_SOON_MS = 1_000
 const RETRY_AFTER_MS = 5_000
 const RECENT_MS = 15_000
 
-export interface MemberDialerInit {
+export interface MemberDialerInit extends Scheduled {
   libp2p: Pick<Libp2p, 'getPeers' | 'dial'>
   /** Peer ids of the other members, as the agreed state has them. */
   members: () => string[]
@@ -20,10 +20,14 @@ export interface MemberDialerInit {
  * Keeps all members of a cell connected to each other. Members that joined through the same node know only that node,
  * and could not elect a leader if it failed.
  */
-export function createMemberDialer({ libp2p, members }: MemberDialerInit): Service & { membersChanged(): void } {
+export function createMemberDialer({
+  libp2p,
+  members,
+  scheduler,
+}: MemberDialerInit): Service & { membersChanged(): void } {
   const abort = new AbortController()
   const absences = new Map<string, { since: number; triedAt: number }>()
-  const ticker = new Ticker(LOOK_EVERY_MS, look, () => members().length > 0)
+  const task = ticker({ scheduler }, 'dial members', LOOK_EVERY_MS, look, () => members().length > 0)
 
   function look(): void {
     const now = performance.now()
@@ -41,10 +45,10 @@ export function createMemberDialer({ libp2p, members }: MemberDialerInit): Servi
 
   return {
     name: 'acquaintance',
-    start: async () => ticker.start(),
-    membersChanged: ticker.wake,
+    start: async () => task.start(),
+    membersChanged: () => task.resume(),
     stop: async () => {
-      ticker.stop()
+      await task.stop()
       abort.abort()
     },
   }

@@ -14,7 +14,6 @@ import {
 import { parseCheckpoint } from '../../../../consensus/light/text.ts'
 import { strictKeyOf } from '../../../../protocols/admission/index.ts'
 import { MAX_FOLLOWED, RecoveryWire } from '../../../../protocols/recovery/index.ts'
-import { rest } from '../../../../protocols/shared/pause.ts'
 import { sign } from '../../../../protocols/shared/signature.ts'
 import { machineTime } from '../../../base/host/wall-clock.ts'
 import type { EpochRecord } from '../epochs/epoch-record.ts'
@@ -25,6 +24,7 @@ import { peerIdOf, peerOf } from '../../../../protocols/shared/peer-of-key.ts'
 import { syncClient } from '../sync/sync.ts'
 import type { MeshServiceInit } from '../types.ts'
 import type { Validating } from '../validating.ts'
+import { Task } from '../../../base/host/task.ts'
 import { writeMemory } from './memory-file.ts'
 import { entryOf, mayHaveOtherOperators, needsRecovery } from './own-cell.ts'
 
@@ -60,7 +60,9 @@ export class ChainRecovery {
   readonly #startedAt = performance.now()
   /** When this node first saw that a peer is ahead of its present height. */
   #behindSince: { readonly height: number; readonly at: number } | undefined
-  #running: Promise<void> | undefined
+  readonly #rounds: Task
+  /** Whether the recoverer has taken the step with which each series of rounds begins. */
+  #hasBegun = false
   #ends: (() => void)[] = []
 
   constructor(init: ChainRecoveryInit) {
@@ -68,6 +70,19 @@ export class ChainRecovery {
     this.#init = init
     this.#cell = membership.self.cell
     this.recoverer = new Recoverer(this.#ports(), init.memory)
+    const { recoverer } = this
+    this.#rounds = new Task(
+      {
+        name: 'recover the chain',
+        get everyMs() {
+          return recoverer.without === undefined ? TOLD_ROUND_MS : PLEDGED_ROUND_MS
+        },
+        isPunctual: true,
+        run: () => this.#run().catch(init.onFatal),
+        isNeeded: () => recoverer.isActive,
+      },
+      init.scheduler,
+    )
     this.#wire = new RecoveryWire({
       libp2p,
       isMember: (peer) => membership.member(peer) !== undefined,
@@ -85,14 +100,13 @@ export class ChainRecovery {
       void (keys.some((key) => memberChangedBy(key) !== undefined) && wake())
     this.#ends = [record.onFinal(wake), ...(cell === undefined ? [] : [cell.subscribe(onKeys, wake)])]
     await this.#wire.start()
-    wake()
+    this.#rounds.start()
   }
 
   async stop(): Promise<void> {
     this.#stopped.abort()
     for (const end of this.#ends.splice(0)) end()
-    await this.#wire.stop()
-    await this.#running
+    await Promise.all([this.#rounds.stop(), this.#wire.stop()])
     await this.recoverer.settled()
   }
 
@@ -154,10 +168,7 @@ export class ChainRecovery {
 
   /** Starts the rounds if there is something to do. */
   wake(): void {
-    if (this.#running !== undefined || this.#stopped.signal.aborted || !this.recoverer.isActive) return
-    this.#running = this.#run()
-      .catch(this.#init.onFatal)
-      .finally(() => (this.#running = undefined))
+    if (this.recoverer.isActive) this.#rounds.resume(0)
   }
 
   /** Runs one round: asks the other nodes for their state, and acts on the answers. */
@@ -174,12 +185,9 @@ export class ChainRecovery {
   }
 
   async #run(): Promise<void> {
-    const { signal } = this.#stopped
-    await this.recoverer.step()
-    while (!signal.aborted && this.recoverer.isActive) {
-      await this.round()
-      await rest(this.recoverer.without === undefined ? TOLD_ROUND_MS : PLEDGED_ROUND_MS, signal)
-    }
+    if (!this.#hasBegun && this.recoverer.isActive) await this.recoverer.step()
+    if (!this.#stopped.signal.aborted && this.recoverer.isActive) await this.round()
+    this.#hasBegun = this.recoverer.isActive
   }
 
   #hear(peer: PeerId, standing: Standing): void {

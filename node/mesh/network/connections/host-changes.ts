@@ -1,13 +1,13 @@
 import { networkInterfaces } from 'node:os'
 import type { Service } from '../../../base/host/service.ts'
-import { sharedPauseMs } from '../../../base/host/ticker.ts'
 import { machineTime } from '../../../base/host/wall-clock.ts'
+import { ticker, type Scheduled, type Task } from '../../../base/host/task.ts'
 
 const LOOK_EVERY_MS = 1_000
 /** When two checks are this far apart by the wall clock, the machine has slept. */
 const SLEEP_MS = 10_000
 
-export interface HostChangesInit {
+export interface HostChangesInit extends Scheduled {
   everyMs?: number
   /** @param lost - the IP addresses that the machine no longer has */
   onChange(lost: ReadonlySet<string>): void
@@ -18,23 +18,24 @@ export interface HostChangesInit {
 /** Notices that the machine has other addresses than before, or has woken from sleep. Node has no event for either. */
 export class HostChanges implements Service {
   readonly name = 'host-changes'
-  readonly #init: Required<HostChangesInit>
+  readonly #init: Required<Omit<HostChangesInit, 'scheduler'>>
   #addresses = new Set<string>()
   #lookedAt = 0
-  #timer: NodeJS.Timeout | undefined
+  readonly #task: Task
 
   constructor(init: HostChangesInit) {
     this.#init = { addresses: interfaceAddresses, now: machineTime, everyMs: LOOK_EVERY_MS, ...init }
+    this.#task = ticker(init, 'watch addresses', this.#init.everyMs, () => this.look())
   }
 
   async start(): Promise<void> {
     this.#addresses = this.#read()
     this.#lookedAt = this.#init.now()
-    this.#lookLater()
+    this.#task.start()
   }
 
   async stop(): Promise<void> {
-    clearTimeout(this.#timer)
+    await this.#task.stop()
   }
 
   look(): void {
@@ -45,13 +46,6 @@ export class HostChanges implements Service {
     this.#addresses = this.#read()
     const lost = new Set([...before].filter((address) => !this.#addresses.has(address)))
     if (hasSlept || lost.size > 0 || this.#addresses.size !== before.size) this.#init.onChange(lost)
-  }
-
-  #lookLater(): void {
-    this.#timer = setTimeout(() => {
-      this.#lookLater()
-      this.look()
-    }, sharedPauseMs(this.#init.everyMs))
   }
 
   #read(): Set<string> {

@@ -2,8 +2,8 @@ import type { Identify } from '@libp2p/identify'
 import type { Connection, ComponentLogger, Libp2p, PeerId } from '@libp2p/interface'
 import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
 import type { Service } from '../../../base/host/service.ts'
-import { Ticker } from '../../../base/host/ticker.ts'
 import { partsOf } from '../patches/connection-parts.ts'
+import { ticker, type Scheduled, type Task } from '../../../base/host/task.ts'
 import { isOutlived, isSuspect, judgeLink, type LinkHealth } from './link-health.ts'
 
 const TICK_MS = 500
@@ -28,7 +28,7 @@ export function isAnswering(connection: Connection): boolean {
   return connection.status === 'open' && !suspects.has(connection)
 }
 
-export interface LivenessInit {
+export interface LivenessInit extends Scheduled {
   libp2p: Libp2p<{ identify: Identify }>
   logger: ComponentLogger
   /** Whether the node depends on this peer so much that a broken connection must be replaced within seconds. */
@@ -53,11 +53,13 @@ export class Liveness implements Service {
   readonly #stopped = new AbortController()
   /** Counts ticks, so a stall of this process is never held against a peer. */
   #now = 0
-  readonly #ticker: Ticker
+  readonly #ticker: Task
 
   constructor(init: LivenessInit) {
     this.#init = init
-    this.#ticker = new Ticker(
+    this.#ticker = ticker(
+      init,
+      'ping connections',
       init.tickEveryMs ?? TICK_MS,
       () => this.#tick(),
       () => this.#links.size > 0,
@@ -74,7 +76,7 @@ export class Liveness implements Service {
   }
 
   async stop(): Promise<void> {
-    this.#ticker.stop()
+    void this.#ticker.stop()
     this.#init.libp2p.removeEventListener('connection:open', this.#onOpen)
     this.#init.libp2p.removeEventListener('connection:close', this.#onClose)
     this.#stopped.abort()
@@ -107,7 +109,7 @@ export class Liveness implements Service {
   }
 
   #track(connection: Connection): void {
-    this.#ticker.wake()
+    this.#ticker.resume()
     const times = { heardAt: this.#now, pingedAt: this.#now, outlivedAt: undefined, roundTripMs: 0, roundTrips: [] }
     const link: Tracked = { connection, ...times, isPingOpen: false, isInDoubt: false, isSpare: false }
     this.#links.set(connection, link)

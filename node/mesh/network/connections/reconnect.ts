@@ -3,10 +3,10 @@ import { peerIdFromString } from '@libp2p/peer-id'
 import { multiaddr, type Multiaddr } from '@multiformats/multiaddr'
 import { codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import type { Service } from '../../../base/host/service.ts'
-import { Ticker } from '../../../base/host/ticker.ts'
 import { machineTime } from '../../../base/host/wall-clock.ts'
 import { isRelayed, parsedAddress } from '../addresses/address-range.ts'
 import { withoutPeer } from '../addresses/address-scope.ts'
+import { ticker, type Scheduled, type Task } from '../../../base/host/task.ts'
 import { redialMs } from './backoff.ts'
 import { PEERS_OF_SITE } from '../peers/few-peers.ts'
 import { DIAL_TIMEOUT_MS, LOW_POWER_PEERS, LOW_POWER_SLOWDOWN } from '../limits.ts'
@@ -43,7 +43,7 @@ interface Target {
   dialling: boolean
 }
 
-export interface ReconnectInit {
+export interface ReconnectInit extends Scheduled {
   libp2p: Libp2p
   logger: ComponentLogger
   bootstrap: string[]
@@ -67,13 +67,15 @@ export class Reconnect implements Service {
   readonly #init: ReconnectInit
   readonly #targets = new Map<string, Target>()
   readonly #stopped = new AbortController()
-  readonly #ticker: Ticker
+  readonly #ticker: Task
   #isNeeded: (peerId: string) => boolean = () => false
 
   constructor(init: ReconnectInit) {
     this.#init = init
     const everyMs = TICK_MS * (init.isLowPower ? LOW_POWER_SLOWDOWN : 1)
-    this.#ticker = new Ticker(
+    this.#ticker = ticker(
+      init,
+      'redial peers',
       everyMs,
       () => this.#tick(),
       () => init.isLowPower === true || this.#lacksTarget(),
@@ -94,7 +96,7 @@ export class Reconnect implements Service {
   }
 
   async stop(): Promise<void> {
-    this.#ticker.stop()
+    void this.#ticker.stop()
     this.#stopped.abort()
     this.#init.libp2p.removeEventListener('peer:discovery', this.#onDiscovery)
     this.#init.libp2p.removeEventListener('peer:disconnect', this.#onDisconnect)
@@ -152,7 +154,7 @@ export class Reconnect implements Service {
   readonly #onDisconnect = ({ detail }: CustomEvent<PeerId>): void => {
     const target = this.#targets.get(detail.toString())
     if (target !== undefined) postpone(target, 0)
-    this.#ticker.wake()
+    this.#ticker.resume()
   }
 
   #add(kind: Target['kind'], peerId: PeerId | undefined, addresses: Multiaddr[]): void {
@@ -161,7 +163,7 @@ export class Reconnect implements Service {
     const isAddress = peerId === undefined
     const waiting = { attempt: 0, dueMs: 0, dialling: false }
     this.#targets.set(key, { kind, peerId, isAddress, addresses: [...addresses, ...known], ...waiting })
-    this.#ticker.wake()
+    this.#ticker.resume()
   }
 
   /** Dials only as many peers as are missing, and first those that the node depends on. */

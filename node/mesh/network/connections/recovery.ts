@@ -10,7 +10,7 @@ const LOW_POWER_TICK_MS = 3000
 /** This must stay below the time that is taken for a sleep of the machine. */
 const LOW_POWER_LOOK_MS = 7500
 
-export interface RecoveryInit extends Pick<LivenessInit, 'libp2p' | 'logger'> {
+export interface RecoveryInit extends Pick<LivenessInit, 'libp2p' | 'logger' | 'scheduler'> {
   membership: Pick<Membership, 'self' | 'member'>
   reconnect: Pick<Reconnect, 'hurry' | 'dependOn'>
   /** The peer ids of the members through which this node is reached. */
@@ -26,13 +26,15 @@ export function recoveryServices({
   reconnect,
   relays,
   isLowPower,
+  scheduler,
 }: RecoveryInit): Service[] {
   const isWatched = (peerId: string): boolean =>
     dependsOn(membership.self, membership.member(peerId)) || relays().includes(peerId)
   reconnect.dependOn(isWatched)
   const pace = isLowPower === true ? { isWatched: () => false, tickEveryMs: LOW_POWER_TICK_MS } : { isWatched }
-  const liveness = new Liveness({ libp2p, logger, ...pace })
+  const liveness = new Liveness({ libp2p, logger, scheduler, ...pace })
   const changes = new HostChanges({
+    scheduler,
     ...(isLowPower === true && { everyMs: LOW_POWER_LOOK_MS }),
     onChange(lost) {
       liveness.hostChanged(lost)

@@ -6,8 +6,8 @@ import { drained } from '../../../../protocols/shared/drain.ts'
 import { codeOf } from '../../../../protocols/shared/errors.ts'
 import { sendFrames } from '../../../../protocols/shared/frames.ts'
 import { openStream } from '../../../../protocols/shared/open-stream.ts'
-import { repeatShared } from '../../../base/host/ticker.ts'
 import type { Service } from '../../../base/host/service.ts'
+import { ticker, type Scheduled, type Task } from '../../../base/host/task.ts'
 import { BUCKET_SIZE, dhtProtocol } from './dht.ts'
 import type { DhtDatastore } from './dht-datastore.ts'
 import { providerMessage } from './provider-message.ts'
@@ -34,7 +34,7 @@ const MAX_BURST_RESTS = 40
 /** Roots that are looked up at once, where the mesh is too large for a stream to each peer. */
 const LOOKUPS_AT_ONCE = 4
 
-export interface ProviderRecordsInit {
+export interface ProviderRecordsInit extends Scheduled {
   libp2p: Libp2p
   dht: Pick<KadDHT, 'provide' | 'getClosestPeers'>
   meshId: string
@@ -54,14 +54,15 @@ export class ProviderRecords implements Service {
   readonly #waiting = new Map<string, CID>()
   readonly #told = new ToldRoots()
   readonly #stopped = new AbortController()
-  #cancel: (() => void) | undefined
+  readonly #task: Task
   #resting: NodeJS.Timeout | undefined
   #isTelling = false
   #pausedUntil = 0
   /** The number of roots since the start. Its growth reveals a burst. */
   #provided = 0
 
-  constructor({ libp2p, dht, meshId, records, logger }: ProviderRecordsInit) {
+  constructor({ libp2p, dht, meshId, records, logger, scheduler }: ProviderRecordsInit) {
+    this.#task = ticker({ scheduler }, 'announce content', RETRY_MS, () => void this.#next())
     this.#libp2p = libp2p
     this.#dht = dht
     this.#meshId = meshId
@@ -72,12 +73,12 @@ export class ProviderRecords implements Service {
   async start(): Promise<void> {
     this.#libp2p.addEventListener('peer:identify', this.#onPeer)
     this.#libp2p.addEventListener('peer:disconnect', this.#onGone)
-    this.#cancel = repeatShared(RETRY_MS, this.#next)
+    this.#task.start()
     void this.#resume().catch((error: unknown) => this.#log('reading the roots failed: %s', codeOf(error)))
   }
 
   async stop(): Promise<void> {
-    this.#cancel?.()
+    void this.#task.stop()
     clearTimeout(this.#resting)
     this.#stopped.abort()
     this.#libp2p.removeEventListener('peer:identify', this.#onPeer)

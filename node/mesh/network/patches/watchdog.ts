@@ -1,9 +1,9 @@
 import type { GossipSub } from '@libp2p/gossipsub'
 import type { Service } from '../../../base/host/service.ts'
-import { Ticker } from '../../../base/host/ticker.ts'
 import { GRAYLIST_THRESHOLD, INVALID_MESSAGE_WEIGHT } from '../gossip/gossip.ts'
 import type { PeerScores } from '../peers/peer-score.ts'
 import { LOW_POWER_SLOWDOWN, WATCHDOG_INTERVAL_MS } from '../limits.ts'
+import { ticker, type Scheduled, type Task } from '../../../base/host/task.ts'
 
 /** gossipsub's class has these beyond its interface. */
 export interface ScoredGossip {
@@ -41,7 +41,7 @@ export class LedgerShare {
   }
 }
 
-export interface WatchdogInit {
+export interface WatchdogInit extends Scheduled {
   isLowPower?: boolean | undefined
   pubsub: GossipSub
   share: LedgerShare
@@ -59,12 +59,14 @@ export class Watchdog implements Service {
   readonly #init: WatchdogInit
   /** The scores that were negative at the last check. */
   readonly #last = new Map<string, number>()
-  readonly #ticker: Ticker
+  readonly #ticker: Task
 
   constructor(init: WatchdogInit) {
     this.#init = init
     const everyMs = WATCHDOG_INTERVAL_MS * (init.isLowPower ? LOW_POWER_SLOWDOWN : 1)
-    this.#ticker = new Ticker(
+    this.#ticker = ticker(
+      init,
+      'score peers',
       everyMs,
       () => this.#look(),
       () => [...init.connected()].length > 0,
@@ -76,7 +78,7 @@ export class Watchdog implements Service {
   }
 
   async stop(): Promise<void> {
-    this.#ticker.stop()
+    void this.#ticker.stop()
   }
 
   /** @returns a lookup of current scores, including the ledger, that uses one snapshot for all peers */
@@ -87,7 +89,7 @@ export class Watchdog implements Service {
 
   /** To be called when a peer connects, because the watchdog rests while there is none. */
   joined(): void {
-    this.#ticker.wake()
+    this.#ticker.resume()
   }
 
   /** To be called when a peer leaves: gossipsub forgets its score when it comes back, the ledger does not. */

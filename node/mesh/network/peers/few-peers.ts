@@ -1,9 +1,9 @@
 import type { Connection, Libp2p, PeerId } from '@libp2p/interface'
 import { sha256 } from '../../../../protocols/shared/sha256.ts'
 import type { Service } from '../../../base/host/service.ts'
-import { Ticker } from '../../../base/host/ticker.ts'
 import { machineTime } from '../../../base/host/wall-clock.ts'
 import type { OwnCell } from '../types.ts'
+import { ticker, type Scheduled, type Task } from '../../../base/host/task.ts'
 
 /** A site keeps this many full nodes, so that no single one can silence it. */
 export const PEERS_OF_SITE = 2
@@ -15,7 +15,7 @@ const REDIAL_MS = 60_000
 /** These streams stay open while nothing happens, and move to another peer by themselves. */
 const STANDING = /^\/(meshsub|kairos\/(sync|time))\//
 
-export interface FewPeersInit {
+export interface FewPeersInit extends Scheduled {
   libp2p: Pick<Libp2p, 'peerId' | 'getPeers' | 'getConnections' | 'hangUp'>
   /** Whether the peer serves the chain. */
   keepsEpochs(peerId: string): boolean
@@ -28,16 +28,19 @@ export interface FewPeersInit {
 export class FewPeers implements Service {
   readonly name = 'few peers'
   readonly #init: FewPeersInit
-  readonly #ticker = new Ticker(
-    TICK_MS,
-    () => this.tick(),
-    () => this.#cell !== undefined,
-  )
+  readonly #ticker: Task
   #cell: OwnCell | undefined
   #dialledAt = -Infinity
 
   constructor(init: FewPeersInit) {
     this.#init = init
+    this.#ticker = ticker(
+      init,
+      'keep few peers',
+      TICK_MS,
+      () => this.tick(),
+      () => this.#cell !== undefined,
+    )
   }
 
   async start(): Promise<void> {
@@ -45,13 +48,13 @@ export class FewPeers implements Service {
   }
 
   async stop(): Promise<void> {
-    this.#ticker.stop()
+    await this.#ticker.stop()
   }
 
   /** @param cell - undefined lets the node keep any peers */
   keepTo(cell: OwnCell | undefined): void {
     this.#cell = cell
-    if (cell !== undefined) this.#ticker.wake()
+    if (cell !== undefined) this.#ticker.resume()
   }
 
   tick(): void {

@@ -1,33 +1,12 @@
-import type { ComponentLogger, Libp2p, Peer } from '@libp2p/interface'
-import { messageOf } from '../../../../protocols/shared/errors.ts'
+import type { Libp2p, Peer } from '@libp2p/interface'
 import type { Service } from '../../../base/host/service.ts'
 import { MAX_ADDRESSES_PER_PEER, MAX_PEER_STORE_PEERS, PEER_STORE_SWEEP_MS } from '../limits.ts'
+import { ticker, type Scheduled } from '../../../base/host/task.ts'
 
 /** libp2p's peer store grows with everything that DHT and identify say: cut back every ten minutes. */
-export class PeerStoreSweep implements Service {
-  readonly name = 'peer-store-sweep'
-  readonly #libp2p: Libp2p
-  readonly #log: ReturnType<ComponentLogger['forComponent']>
-  #timer: NodeJS.Timeout | undefined
-  #sweeping: Promise<void> = Promise.resolve()
-
-  constructor(libp2p: Libp2p, logger: ComponentLogger) {
-    this.#libp2p = libp2p
-    this.#log = logger.forComponent('kairos:peer-store')
-  }
-
-  async start(): Promise<void> {
-    this.#timer = setInterval(() => {
-      this.#sweeping = sweepPeerStore(this.#libp2p).catch((error: unknown) => {
-        this.#log.error('sweep failed: %s', messageOf(error))
-      })
-    }, PEER_STORE_SWEEP_MS)
-  }
-
-  async stop(): Promise<void> {
-    clearInterval(this.#timer)
-    await this.#sweeping
-  }
+export function peerStoreSweep(libp2p: Libp2p, scheduled: Scheduled): Service {
+  const task = ticker(scheduled, 'sweep the peer store', PEER_STORE_SWEEP_MS, () => sweepPeerStore(libp2p))
+  return { name: 'peer-store-sweep', start: async () => task.start(), stop: () => task.stop() }
 }
 
 /** Keeps at most 5000 peers of at most 16 addresses; those never reached go first, connected and tagged ones stay. */

@@ -1,7 +1,6 @@
 import { setMaxListeners, type Connection, type IdentifyResult, type Libp2p, type PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { memberId } from '../../../../protocols/shared/peer-id.ts'
-import { repeatShared } from '../../../base/host/ticker.ts'
 import type { Service } from '../../../base/host/service.ts'
 import { hostOf, isRelayed } from '../addresses/address-range.ts'
 import { scopeOf, withoutPeer } from '../addresses/address-scope.ts'
@@ -10,6 +9,7 @@ import { reachability, type ReachSummary } from '../schemas.ts'
 import type { StatusService } from '../status-service.ts'
 import type { SocketHooks } from '../patches/tcp.ts'
 import type { Link, NetworkInit, PortMappingState, Reachability } from '../types.ts'
+import { ticker, type Scheduled, type Task } from '../../../base/host/task.ts'
 import { DialBack } from './dial-back.ts'
 import { raceDials } from './dial-race.ts'
 import { choosePunchPort, DCUTR_PROTOCOL, HolePunch } from './hole-punch.ts'
@@ -27,7 +27,7 @@ const UPDATE_EVERY_MS = 2_000
 const BATCH_MS = 20
 const MAX_DETOURS = 6
 
-export interface ReachInit extends Pick<NetworkInit, 'membership' | 'config' | 'logger'> {
+export interface ReachInit extends Pick<NetworkInit, 'membership' | 'config' | 'logger'>, Scheduled {
   libp2p: Libp2p
   own: OwnAddresses
   status: Pick<StatusService, 'latest' | 'refresh'>
@@ -50,7 +50,7 @@ export class Reach implements Service, SocketHooks {
   #reachability: Reachability = 'unknown'
   #wasTested = false
   #published: string | undefined
-  #cancel: (() => void) | undefined
+  #task: Task | undefined
   #soon: NodeJS.Timeout | undefined
 
   constructor(init: ReachInit) {
@@ -112,7 +112,8 @@ export class Reach implements Service, SocketHooks {
   }
 
   async start(): Promise<void> {
-    this.#cancel = repeatShared(UPDATE_EVERY_MS, () => this.#update())
+    this.#task = ticker(this.#init, 'check reachability', UPDATE_EVERY_MS, () => this.#update())
+    this.#task.start()
     this.#update()
     const { config, logger, own } = this.#init
     if (config.upnp !== true) return
@@ -123,7 +124,7 @@ export class Reach implements Service, SocketHooks {
 
   async stop(): Promise<void> {
     this.#stopped.abort()
-    this.#cancel?.()
+    void this.#task?.stop()
     clearTimeout(this.#soon)
     await this.#mapping?.stop()
     await this.#dialBack.stop()
@@ -132,7 +133,7 @@ export class Reach implements Service, SocketHooks {
 
   /** Something has happened that may change this node's reachability, relays or addresses. */
   readonly changed = (): void => {
-    if (this.#cancel === undefined || this.#stopped.signal.aborted) return
+    if (this.#task === undefined || this.#stopped.signal.aborted) return
     this.#soon ??= setTimeout(() => this.#update(), BATCH_MS)
   }
 

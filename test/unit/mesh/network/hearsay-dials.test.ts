@@ -11,7 +11,7 @@ const newPeers = (length: number): Promise<PeerId[]> =>
   Promise.all(Array.from({ length }, async () => peerIdFromPrivateKey(await generateKeyPair('Ed25519'))))
 
 describe('a node that lacks peers and hears of six', () => {
-  beforeEach(() => mock.timers.enable({ apis: ['setInterval', 'Date'] }))
+  beforeEach(() => mock.timers.enable({ apis: ['setTimeout', 'Date'] }))
   afterEach(() => mock.timers.reset())
 
   /** @returns who was dialled in so many ms, by the order in which they were heard of */
