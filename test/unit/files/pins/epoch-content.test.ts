@@ -165,7 +165,7 @@ describe('epochs as content', () => {
     await service.start()
     isFull = true
     final(2)
-    await until(() => told.length > 0)
+    await until(() => warnings.length > 0)
     isFull = false
     final(600)
     await until(() => isStored(600) && pinned.size > 0)
