@@ -104,8 +104,9 @@ interface Part {
 function partOf(operator: Operator, alike: readonly Pledged[], init: PlanInit): Part | Obstacle[] {
   const { cell } = operator
   const { state } = init
-  const groups = groupsOf(alike.filter((one) => one.cell === cell))
-  const entry = entryOf(operator, groups, init)
+  const ofCell = alike.filter((one) => one.cell === cell)
+  const groups = groupsOf(ofCell)
+  const entry = entryOf(operator, ofCell, init)
   if (entry === undefined) {
     const claimant = groups.find((group) => isMajority(group, group[0]!.pledge.entry.members))?.[0]
     return [claimant === undefined ? { kind: 'operator', cell } : { kind: 'unaccepted', cell, key: claimant.key }]
@@ -128,10 +129,15 @@ function partOf(operator: Operator, alike: readonly Pledged[], init: PlanInit): 
 }
 
 /** Another cell speaks through a majority of the members that the chain has, or through a node that the operator accepts. */
-function entryOf(operator: Operator, groups: readonly Pledged[][], { own, accept }: PlanInit): CellEntry | undefined {
+function entryOf(operator: Operator, ofCell: readonly Pledged[], { own, accept }: PlanInit): CellEntry | undefined {
   if (operator.cell === own.cell) return own.pledge.entry
-  const isKnown = (group: readonly Pledged[]): boolean =>
-    group[0]!.pledge.entry.generation === (operator.generation ?? 0) && isMajority(group, operator.members)
+  // A member that is about to leave names the others without itself, and its word counts as in an attestation.
+  const isKnown = ([first]: readonly Pledged[]): boolean => {
+    const { entry } = first!.pledge
+    const agreeing = ofCell.filter(({ pledge }) => nameOf(pledge.entry) === nameOf(entry))
+    return entry.generation === (operator.generation ?? 0) && isMajority(agreeing, operator.members)
+  }
+  const groups = groupsOf(ofCell)
   const accepted = groups.find((group) => group.some(({ key }) => includesKey(accept, key)))
   return (accepted ?? groups.find(isKnown))?.[0]!.pledge.entry
 }

@@ -261,6 +261,14 @@ describe('the statement of a recovery', () => {
     }
   })
 
+  it('counts the word of a member that is about to leave for those that remain', () => {
+    const [heir, leaving] = mesh.cell('b')
+    const entry = { generation: 0, members: [heir.key], validators: [heir.key] }
+    const planned = plan([pledged(heir, { entry }), pledged(leaving, { entry })]) as MeshState
+    expect(planned.operators[1]!.members).to.deep.equal([heir.key])
+    expect(kinds([pledged(heir, { entry }), pledged(leaving)])).to.deep.equal(['unaccepted'])
+  })
+
   it('takes one node for its whole cell only when the operator accepts it', () => {
     const thief = mesh.cell('b')[0]!
     for (const generation of [0, 1]) {
