@@ -68,6 +68,7 @@ export {
   hasHandedOver,
   isOver,
   MAX_NOTE_CHARS,
+  mayReturn,
   replacedBy,
   replacements,
   rightsBeyond,

@@ -24,7 +24,7 @@ const replacement = z.object({
   expires: whole,
   by: peerIdSchema,
   generation: whole,
-  /** The operator has agreed that the old member is revoked even if it does not answer. */
+  /** The operator has agreed that the old member is revoked even if it does not answer. Its return takes that back. */
   acceptsLoss: z.boolean(),
   /** The old member's own operator has agreed to the successor. */
   isAgreed: z.boolean(),
@@ -83,6 +83,14 @@ export function isOver(tree: Tree, old: string, record: Replacement, time: numbe
 /** Whether a member has made its last hand-over, so that what it stores from now on may be lost. */
 export function hasHandedOver(tree: Tree, peerId: string): boolean {
   return replacements.get(tree, peerId)?.isClosed === true
+}
+
+/**
+ * Whether a member that was taken for lost can still take that back. After the request for its last hand-over the
+ * successor may be revoking it, and gets the remaining rights only because of the accepted loss.
+ */
+export function mayReturn({ acceptsLoss, asked }: Replacement): boolean {
+  return acceptsLoss && asked <= 1
 }
 
 /** The rights of the old member that another member lacks. */
@@ -175,7 +183,7 @@ export const successorUpdate = defineCommand({
   schema: {
     ...named,
     change: z.strictObject({
-      acceptsLoss: z.literal(true).exactOptional(),
+      acceptsLoss: z.boolean().exactOptional(),
       isAgreed: z.literal(true).exactOptional(),
       isClosed: z.literal(true).exactOptional(),
       served: whole.exactOptional(),
@@ -186,7 +194,9 @@ export const successorUpdate = defineCommand({
   grows: 0,
   apply(draft, fields) {
     const record = recordOf(draft, fields)
-    return record === undefined ? UNKNOWN : replacements.set(draft, fields.old, { ...record, ...fields.change })
+    if (record === undefined) return UNKNOWN
+    if (fields.change.acceptsLoss === false && !mayReturn(record)) return { ok: true }
+    return replacements.set(draft, fields.old, { ...record, ...fields.change })
   },
 })
 

@@ -21,6 +21,14 @@ import type {
  */
 export type Parting = 'stolen' | 'removed' | 'replaced'
 
+/** What the caller of a removal does between its steps. If one of them throws, the removal stops there. */
+export interface RemovalHooks {
+  /** Runs after the wait for the chain, while the member still has its vote. */
+  confirm(): Promise<void>
+  /** Runs when the member can commit nothing more, but can still connect. */
+  settle(): Promise<void>
+}
+
 /** The cell as the rest of the node sees it. */
 export interface CellService extends Service {
   readonly status: CellStatusDocument
@@ -39,10 +47,9 @@ export interface CellService extends Service {
   /**
    * Removes a member and revokes its certificate, after which its connections are closed and refused.
    *
-   * @param settle - runs when the member can commit nothing more, but can still connect
    * @throws CodedError E_NO_QUORUM, E_OUTCOME_UNKNOWN, E_MEMBER_UNKNOWN, E_MEMBER_LAST, E_MEMBER_NEEDED, E_TIMEOUT
    */
-  remove(peerId: string, reason: string, parting?: Parting, settle?: () => Promise<void>): Promise<void>
+  remove(peerId: string, reason: string, parting?: Parting, hooks?: RemovalHooks): Promise<void>
   /** Has the cell store its roster. @throws CodedError E_NO_QUORUM, E_OUTCOME_UNKNOWN, E_MEMBER_OUTDATED */
   requireRoster(): Promise<void>
   /** Gives a member the right `issue`. @throws CodedError E_NO_QUORUM, E_OUTCOME_UNKNOWN, E_MEMBER_UNKNOWN, E_MEMBER_OUTDATED */

@@ -1,6 +1,7 @@
 // The old member's side of a replacement.
 import {
   MAX_NOTE_CHARS,
+  mayReturn,
   requestOf,
   rightsBeyond,
   successorUpdate,
@@ -13,7 +14,7 @@ import { namesOf } from '../../mesh/cell/index.ts'
 import { readings } from '../../sensing/readings/index.ts'
 import { agreementAdvice } from './text.ts'
 
-type Change = Partial<Pick<Replacement, 'served' | 'obstacle'>> & { isAgreed?: true; isClosed?: true }
+type Change = Partial<Pick<Replacement, 'served' | 'obstacle' | 'acceptsLoss'>> & { isAgreed?: true; isClosed?: true }
 
 const CONSENT = 'consent'
 const storeOf = (node: NodeContext) => node.store('replace')
@@ -35,6 +36,8 @@ export async function consent(node: NodeContext, nonce: Replacement['nonce']): P
 /** Serves the successor's latest request. Call it again and again, because sensors are read until the revocation. */
 export async function handOver(node: NodeContext, record: Replacement, signal: AbortSignal): Promise<void> {
   const { successor, nonce, asked, served, isClosed } = record
+  // The operator has accepted the loss of a dead machine, not that of one which is off when its successor starts.
+  if (mayReturn(record)) await update(node, nonce, { acceptsLoss: false })
   if (successor === undefined) return
   try {
     if (served < asked) await handOverKeys(node, successor, nonce, signal)

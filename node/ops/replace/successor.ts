@@ -117,9 +117,16 @@ export class Succession {
     const { cell, cellState } = this.#node
     await cellState!.read()
     const parting = this.#record.acceptsLoss ? 'removed' : 'replaced'
-    await cell!.remove(this.#named.old, this.#reason, parting, async () => {
-      await this.#checkCopies(signal)
-      await (await this.#node.load(folders)).takeOver(this.#named.old, signal)
+    await cell!.remove(this.#named.old, this.#reason, parting, {
+      // The chain can take many seconds to release the old member, and the replacement may be cancelled meanwhile.
+      confirm: async () => {
+        await cellState!.read()
+        this.#requireUnderWay()
+      },
+      settle: async () => {
+        await this.#checkCopies(signal)
+        await (await this.#node.load(folders)).takeOver(this.#named.old, signal)
+      },
     })
     await cellState!.submit(requestOf(successorEnd, this.#named))
   }
@@ -149,8 +156,12 @@ export class Succession {
     return memberOf(this.#node.cellState!.tree, this.#named.old)?.reason === this.#reason
   }
 
-  /** @throws {CodedError} E_REPLACEMENT_UNKNOWN once the replacement has ended, which stops every step */
   get #record(): Replacement {
+    return this.#requireUnderWay()
+  }
+
+  /** @throws {CodedError} E_REPLACEMENT_UNKNOWN once the replacement has ended, which stops every step */
+  #requireUnderWay(): Replacement {
     const [{ tree }, { old, nonce }] = [this.#node.cellState!, this.#named]
     const record = replacements.get(tree, old)
     if (record !== undefined && Buffer.compare(record.nonce, nonce) === 0 && !isOver(tree, old, record, 0))

@@ -11,6 +11,10 @@ export function agreementAdvice(name: string): string {
   return `to let the successor have its folders and rights, run \`kairos member replace ${shellWord(name)} --agree\` on ${name}`
 }
 
+function leftoverAdvice(name: string): string {
+  return `save no more files in the folders of ${name}, because later changes stay on its disk, like the files that \`kairos folder status\` lists there as skipped`
+}
+
 export function lossesText(name: string, { pinCount, pins, folders }: Losses, rights: readonly string[]): string {
   const lines = [
     `${name} does not answer. If it is replaced without running again, this is lost:`,
@@ -20,6 +24,7 @@ export function lossesText(name: string, { pinCount, pins, folders }: Losses, ri
       (id) =>
         `  the folder ${shortId(id)}, which has no other owner; \`kairos folder recover\` needs its recovery key and a host`,
     ),
+    '  any folder of another cell that has no other owner, which this node cannot list',
     '  the readings that it has not handed in, and the changes of folders that it has not sent',
     ...(pinCount === 0 ? ['Running members have all its pins.'] : []),
     ...rights.map((right) => `With the revocation, the successor gets the right ${right}, which this node lacks.`),
@@ -27,10 +32,11 @@ export function lossesText(name: string, { pinCount, pins, folders }: Losses, ri
   return lines.map(printable).join('\n')
 }
 
-export function stepsText({ name, expires, unshared, needsConsent }: ReplaceDocument): string {
+export function stepsText({ name, expires, losses, unshared, needsConsent }: ReplaceDocument): string {
   const lines = [
     `ticket for the successor of ${name}, one use, until ${expires}`,
     `run \`kairos join TICKET\` and \`kairos run\` on the new machine; it takes over and then revokes ${name}`,
+    ...(losses === null ? [leftoverAdvice(name)] : []),
     ...(needsConsent ? [agreementAdvice(name)] : []),
     ...unshared.map(
       (id) => `an owner of the folder ${shortId(id)} must share it with the new node, and unshare ${name}`,

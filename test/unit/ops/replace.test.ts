@@ -98,6 +98,18 @@ describe('the agreed state of a replacement', () => {
     expect(rightsAfter({ isAgreed: true })).to.equal('issue,found')
   })
 
+  it('lets a member that was taken for lost return, until its successor has asked for the last hand-over', () => {
+    const acceptsLossAfter = (requests: number) => {
+      const cell = new Cell()
+      cell.edit(successorUpdate, { ...NAMED, change: { acceptsLoss: true } })
+      cell.inherit()
+      if (requests > 1) cell.edit(successorInherit, NAMED)
+      cell.edit(successorUpdate, { ...NAMED, change: { acceptsLoss: false } })
+      return replacements.get(cell.tree, OLD).acceptsLoss
+    }
+    expect([1, 2].map(acceptsLossAfter)).to.deep.equal([false, true])
+  })
+
   it('has one successor: a new ticket voids the earlier one, and none follows a redemption', () => {
     const cell = new Cell()
     expect(cell.invite({ old: OLD, nonce: bytes(8) }).ok).to.equal(true)

@@ -18,7 +18,7 @@ import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
 import type { Log } from '../../../base/telemetry/log.ts'
 import type { Commands } from '../commands.ts'
 import type { CellServiceInit } from '../init.ts'
-import type { Parting } from '../types.ts'
+import type { Parting, RemovalHooks } from '../types.ts'
 import { addressees, certifiedName, hasVote, standing, unknownMember } from './membership-queries.ts'
 import { LEAVING_MS, type CellRoster } from './roster.ts'
 import { comesTrue, READ_TIMEOUT_MS, until } from './waiting.ts'
@@ -57,12 +57,7 @@ export class Removals {
     this.#init = init
   }
 
-  async remove(
-    peerId: string,
-    reason: string,
-    parting: Parting = 'removed',
-    settle?: () => Promise<void>,
-  ): Promise<void> {
+  async remove(peerId: string, reason: string, parting: Parting = 'removed', hooks?: RemovalHooks): Promise<void> {
     const { membership, running, roster } = this.#init
     const { cell, commands } = running()
     await cell.read(READ_TIMEOUT_MS)
@@ -74,8 +69,8 @@ export class Removals {
     const { certificate, rights = [] } = roster.entry(peerId) ?? {}
     if (certificate !== undefined && rights.length > 0) await roster.start()
     // The reason of `leave` would pass on the rights of a key that may be stolen.
-    if (isMember) await this.#takeVote(peerId, reason === LEFT ? `removed (${reason})` : reason, parting)
-    await settle?.()
+    if (isMember) await this.#takeVote(peerId, reason === LEFT ? `removed (${reason})` : reason, parting, hooks)
+    await hooks?.settle()
     await commands.submit({ type: 'certificate-revoke', peerId, by: membership.self.peerId, reason })
   }
 
@@ -208,7 +203,7 @@ export class Removals {
     )
   }
 
-  async #takeVote(peerId: string, reason: string, parting: Parting): Promise<void> {
+  async #takeVote(peerId: string, reason: string, parting: Parting, hooks?: RemovalHooks): Promise<void> {
     const { running, reaches, log } = this.#init
     const { cell, commands } = running()
     if (standing(this.#tree).length > 1 && (reaches(peerId) || parting === 'replaced')) {
@@ -222,6 +217,7 @@ export class Removals {
       })
       if (!isReleased) log.warn('a member is removed that the chain may still need', { peerId })
     }
+    await hooks?.confirm()
     const { raftId } = await commands.submit({ type: 'member-remove', peerId, reason })
     if (await comesTrue(() => raftId === undefined || !hasVote(cell.configuration, raftId))) return
     const name = this.#nameOf(peerId)

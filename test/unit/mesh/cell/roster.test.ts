@@ -59,8 +59,8 @@ describe('the leader of a cell', () => {
 })
 
 describe('the removal of another member', () => {
-  it('never counts as a departure, which would pass on its rights', async () => {
-    const [self, other] = ['a', 'b'].map(peer)
+  const [self, other] = ['a', 'b'].map(peer)
+  function cellOfTwo(chain?) {
     const replica = new Replica()
     for (const peerId of [self, other]) replica.run({ type: 'member-join', peerId, incarnation: bytes(1) })
     replica.configure({ voters: [1] })
@@ -68,12 +68,28 @@ describe('the removal of another member', () => {
     const cell = { read() {}, configuration: configurationOf(replica.tree) }
     const removals = new Removals({
       membership: { self: { peerId: self }, member() {} },
-      chain() {},
+      chain: () => chain,
       roster: { entry: () => ({ status: 'active' }) },
       tree: () => replica.tree,
       running: () => ({ cell, commands: { submit: (request) => replica.run(request) } }),
       reaches: () => true,
     })
+    return { replica, removals }
+  }
+
+  it('keeps a member whose replacement is cancelled while the chain releases it', async () => {
+    let isCancelled = false
+    const { replica, removals } = cellOfTwo({ state: {}, release: async () => (isCancelled = true) })
+    const confirm = async () => {
+      if (isCancelled) throw new Error('the replacement has ended')
+    }
+    const error = await removals.remove(other, 'replaced', 'replaced', { confirm, settle() {} }).catch((cause) => cause)
+    expect(error.message).to.equal('the replacement has ended')
+    expect(memberOf(replica.tree, other).status).not.to.equal('removed')
+  })
+
+  it('never counts as a departure, which would pass on its rights', async () => {
+    const { replica, removals } = cellOfTwo()
     await removals.remove(other, LEFT)
     expect(memberOf(replica.tree, other)).to.include({ status: 'removed', reason: 'removed (left)' })
   })
