@@ -59,10 +59,11 @@ export function checkCopies(tree: Tree, times: CheckTimes): Finding[] {
   const check = 'hosted copies'
   const rows = wantedCopies(tree).toArray()
   if (rows.length === 0) return []
-  const troubles = troublesOf(rows, times).slice(0, 4)
+  const troubles = troublesOf(rows, times)
   const [worst] = troubles
-  if (worst !== undefined)
-    return [(worst.isBad ? bad : warning)(check, troubles.map(({ message }) => message).join('; '), worst.remedy)]
+  const named = troubles.slice(0, 4).map(({ message }) => message)
+  if (troubles.length > named.length) named.push(`and ${troubles.length - named.length} more`)
+  if (worst !== undefined) return [(worst.isBad ? bad : warning)(check, named.join('; '), worst.remedy)]
   const held = rows.filter(({ state }) => state === 'held').length
   return [good(check, `${held} of ${rows.length} held at ${[...new Set(rows.map(({ host }) => host))].join(', ')}`)]
 }

@@ -5,6 +5,8 @@ export const QUERIES: Record<string, QueryDeclaration> = {
   issuers: {
     // A node needs this to check the certificates of its peers.
     need: EVERYBODY,
+    maxRows: 1000,
+    rest: 'only the oldest grants of removed members are left out',
     columns: [['GRANTED THE RIGHT ISSUE', 0, (issuer) => issuer.at('peerId').text()]],
   },
   roster: {

@@ -1,6 +1,6 @@
 import { codeOf } from '../../../protocols/shared/errors.ts'
-import { widthOf, type Io } from '../../base/cli/io.ts'
-import { printable, shellWord, someOf } from '../../base/cli/text.ts'
+import { noteCut, widthOf, type Io } from '../../base/cli/io.ts'
+import { shellWord, someOf } from '../../base/cli/text.ts'
 import { declaredTable } from '../../base/host/catalog.ts'
 import type { GivenParams } from '../../base/http/route.ts'
 import { MAX_LISTED_PEERS } from '../../mesh/network/index.ts'
@@ -107,10 +107,12 @@ export class Report {
       this.#cuts.push(`The answer of ${names} is cut at the end of a page; --all-rows gives all rows${page}.`)
     }
     const { what, limit = 0 } = this.#params
-    const { maxRows = Infinity } = declaredTable('queries')[what] ?? {}
+    const { maxRows = Infinity, rest } = declaredTable('queries')[what] ?? {}
+    const full = [...this.#nodes.values()].filter(({ rows }) => rows === maxRows).map(({ name }) => name)
+    if (rest !== undefined && full.length > 0)
+      this.#cuts.push(`The answer of ${someOf(full)} may be cut at ${maxRows} rows; ${rest}.`)
     if (limit > maxRows) this.#cuts.push(`A node gives at most ${maxRows} ${what} at a time; --from chooses others.`)
-    // A script must learn that its data is incomplete, so `-q` does not silence this.
-    for (const text of this.#cuts) this.#io.stderr.write(`${printable(text)}\n`)
+    for (const text of this.#cuts) noteCut(this.#io, text)
     if (this.#failure !== undefined) throw this.#failure
   }
 }

@@ -23,6 +23,8 @@ export const QUERIES: Record<string, QueryDeclaration> = {
     // Every light node of a large mesh visits witnesses.
     need: EVERYBODY,
     inLargeMesh: 'known',
+    maxRows: 64,
+    rest: '`kairos peers --json` there lists all',
     columns: [
       ['WITNESS', 12, (witness) => witness.at('name').text()],
       ['PEER', 53, (witness) => witness.at('peerId').text()],

@@ -183,7 +183,7 @@ export class HomeServer {
     const measured = this.#sizes.of(id).catch(() => null)
     let whole: string[] | undefined
     for (const { cid } of rootsOfHead(rootsOf(this.#cell.tree, id))) {
-      const holders = await holdersOf(this.#node, cid, signal)
+      const holders = await holdersOf(this.#node, cid, signal, whole !== undefined)
       whole = whole?.filter((peerId) => holders.includes(peerId)) ?? holders
     }
     const subject = subjectOf(id)

@@ -17,9 +17,14 @@ const SETTLED_PAUSE_MS = 60_000
 const FIRST_PAUSE_MS = 500
 
 /** Returns the members that have a whole copy of a pin now. */
-export async function holdersOf(node: NodeContext, cid: string, signal: AbortSignal): Promise<string[]> {
+export async function holdersOf(
+  node: NodeContext,
+  cid: string,
+  signal: AbortSignal,
+  isContinued = false,
+): Promise<string[]> {
   if (pinOf(node.cellState!.tree, cid) === undefined) return []
-  const { copies } = await node.operations.pins.status(cid, { local: false }, signal)
+  const { copies } = await node.operations.pins.status(cid, { local: false, isContinued }, signal)
   return copies.filter(({ status }) => status === 'pinned').map(({ peerId }) => peerId)
 }
 

@@ -1,4 +1,6 @@
 import { expect } from 'chai'
+import { MAX_GRANTS } from '../../../../consensus/cell-state/index.ts'
+import { MAX_LISTED_WITNESSES } from '../../../../node/sensing/journal/visits.ts'
 import { answeredWith } from '../../../helpers/api/canned-api.ts'
 import { EPOCH_ROW } from '../../../helpers/chain/fake-record.ts'
 
@@ -10,6 +12,7 @@ const REGISTER = { key: 'crew/a b', values: [] }
 const ALERTS = { changes: [{ time: TIME, change: 'fired', id: 'a', text: '' }] }
 const POINTS = { points: [point(1e12), point(1e12 + 1000)] }
 const versions = (length: number) => ({ versions: Array.from({ length }, () => ({ at: TIME, version: 'v' })) })
+const answers = (length: number) => Array.from({ length }, () => ({ peerId: 'p', name: 'one', data: {} }))
 const PLAN = { moves: [], short: [], names: {} }
 
 /** A command, the node's answer, and the note; an empty note says that the list is whole. */
@@ -39,6 +42,9 @@ const CASES: [line: string, answer: object, note: string][] = [
   ['folder history a --deleted', { changes: [], next: 'v', unreadable: 0 }, 'Add --at v'],
   ['pin plan', { ...PLAN, more: 2, moreShort: 3 }, 'there are 2 more moves and 3 more short pins: --limit 3'],
   ['pin plan', { ...PLAN, more: 0 }, ''],
+  ['query issuers', answers(MAX_GRANTS), 'The answer of one may be cut at 1000 rows'],
+  ['query witnesses', answers(MAX_LISTED_WITNESSES), 'The answer of one may be cut at 64 rows'],
+  ['query witnesses', answers(2), ''],
 ]
 
 describe('a list says on stderr whether it is cut, also with -q', () => {
