@@ -1,6 +1,6 @@
 import { resolve } from 'node:path'
 import type { NodeCell } from '../../mesh/cell/service.ts'
-import type { NodeMesh } from '../../mesh/chain/service.ts'
+import type { NodeChain } from '../../mesh/chain/service.ts'
 import { readTicketCheckpoint } from '../../mesh/membership/files.ts'
 import { COMMANDS } from './agreed-commands.ts'
 import { LOW_POWER_TICK_MS } from '../../base/config/power.ts'
@@ -20,7 +20,7 @@ interface InCell {
 }
 
 /** The services that run once the chain has started. */
-export type Agreeing = Stored & Connected & InCell & { chain: NodeMesh }
+export type Agreeing = Stored & Connected & InCell & { chain: NodeChain }
 
 /** Starts Raft with the other full nodes of this node's cell. */
 export async function startCell(runtime: Runtime, services: Stored & Connected): Promise<InCell> {
@@ -70,11 +70,11 @@ function disconnectFormerMembers({ roster }: NodeCell, { membership, hangUp }: S
 }
 
 /** Starts the chain of epochs between cells, and connects it to this node's cell. */
-export async function startChain(runtime: Runtime, services: Stored & Connected & InCell): Promise<NodeMesh> {
+export async function startChain(runtime: Runtime, services: Stored & Connected & InCell): Promise<NodeChain> {
   const { membership, network, clock, cell } = services
   const chain = await runtime.life.start('mesh', async () => {
-    const { NodeMesh } = await import('../../mesh/chain/service.ts')
-    return new NodeMesh({
+    const { NodeChain } = await import('../../mesh/chain/service.ts')
+    return new NodeChain({
       libp2p: network.libp2p,
       privateKey: services.privateKey,
       membership,

@@ -75,7 +75,7 @@ export async function startPins(
     const { EpochContent } = await import('../../files/pins/epochs/epoch-content.ts')
     const agreed = (await import('../../files/pins/epochs/epoch-pins.ts')).agreedPins(pinsetIndex!, cell.state)
     const { quota_bytes, epoch_share } = config.content
-    const parts = { mesh: chain, content, pins: pins.operations, agreed, cell: cell.state, scheduler: node.scheduler }
+    const parts = { chain, content, pins: pins.operations, agreed, cell: cell.state, scheduler: node.scheduler }
     return new EpochContent({ ...parts, budgetBytes: quota_bytes * epoch_share, log: log.forComponent('kairos:mesh') })
   })
   return pins

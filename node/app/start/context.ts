@@ -30,7 +30,7 @@ export function earlyContext(runtime: Runtime, services: Agreeing): EarlyContext
     refusals,
     cell,
     cellState: cell?.state,
-    mesh: chain,
+    chain,
     events,
     log,
     metrics,

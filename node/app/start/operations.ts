@@ -1,6 +1,6 @@
 import { timeOf } from '../../../consensus/cell-state/index.ts'
 import { createCellOperations } from '../../mesh/cell/operations.ts'
-import { createMeshOperations } from '../../mesh/chain/operations.ts'
+import { createChainOperations } from '../../mesh/chain/operations.ts'
 import { requireTrustedTime } from '../../mesh/clock/verdicts.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { Operations, Parts } from '../../base/host/node-context.ts'
@@ -130,7 +130,7 @@ export function createOperations(
       return invite(parts, request)
     },
     cell: createCellOperations(parts),
-    mesh: createMeshOperations(parts),
+    mesh: createChainOperations(parts),
     content: pinningContent(parts),
     pins: pins?.operations ?? NO_PINS,
     repo: pins === undefined ? content.repo : { ...content.repo, gc: (signal) => pins.gc(signal) },

@@ -1,5 +1,5 @@
 import type { NodeCell } from '../../mesh/cell/service.ts'
-import type { NodeMesh } from '../../mesh/chain/service.ts'
+import type { NodeChain } from '../../mesh/chain/service.ts'
 import type { Paths } from '../../base/config/paths.ts'
 import { applyPower, LOW_POWER_TICK_MS } from '../../base/config/power.ts'
 import type { Config } from '../../base/config/schema.ts'
@@ -29,7 +29,7 @@ export interface NodeInit {
 interface LateServices {
   clock?: WallClock
   cell?: NodeCell
-  chain?: NodeMesh
+  chain?: NodeChain
   content?: Content
 }
 

@@ -22,7 +22,7 @@ export class Peers<Request> {
 
   /** The cells that operators' names or cell names stand for, without repetitions. */
   cellsNamed(names: readonly string[]): string[] {
-    const { operators } = this.#node.mesh.state
+    const { operators } = this.#node.chain.state
     const cells = names.map((name) => {
       const found = operators.find(({ cell }) => cell === name) ?? operators.find((one) => one.name === name)
       if (found !== undefined) return found.cell
@@ -36,7 +36,7 @@ export class Peers<Request> {
   cellOf(peer: PeerId): string | undefined {
     const member = this.#node.membership.member(peer)
     if (member !== undefined) return member.role === 'full' ? member.cell : undefined
-    return this.#node.mesh.state.operators.find(({ members }) => members.some((key) => peerOf(key).equals(peer)))?.cell
+    return this.#node.chain.state.operators.find(({ members }) => members.some((key) => peerOf(key).equals(peer)))?.cell
   }
 
   /** The full nodes of a cell other than this node, those that are connected first. */

@@ -53,7 +53,7 @@ async function pathIn(rows: AsyncIterable<unknown>): Promise<readonly Uint8Array
   return pathCodec.decode(Uint8Array.from(Buffer.concat(parts)))
 }
 
-type ProofNode = Pick<NodeContext, 'mesh' | 'network' | 'membership'>
+type ProofNode = Pick<NodeContext, 'chain' | 'network' | 'membership'>
 
 /** Asks a cell for one entry of the state that it has attested. */
 export interface Question {
@@ -79,7 +79,7 @@ export class NameProofs {
   }
 
   isCell(cell: string): boolean {
-    return this.#node.mesh.state.operators.some((operator) => operator.cell === cell)
+    return this.#node.chain.state.operators.some((operator) => operator.cell === cell)
   }
 
   /** @returns undefined where the cell has no such name @throws {CodedError} E_CELL_UNKNOWN, E_NAME_UNPROVEN */
@@ -111,7 +111,7 @@ export class NameProofs {
         const isEarly = NOT_YET.test(codeOf(error)) || (own !== undefined && codeOf(error) === 'E_NAME_UNPROVEN')
         if (!isEarly) throw error
         if (performance.now() > until) throw NOT_YET.test(codeOf(error)) ? unproven(cell, messageOf(error)) : error
-        this.#node.mesh.pace.wake()
+        this.#node.chain.pace.wake()
       })
       if (newest && (own === undefined || newest.index >= changedAt || own.isCurrent(name, newest.versions)))
         return newest.versions === undefined ? refuseUnknown(cell, name) : encodeNameProof({ cell, name, ...newest })
@@ -125,13 +125,13 @@ export class NameProofs {
 
   async #newest(cell: string, name: string, signal: AbortSignal, from: number | undefined) {
     this.#operator(cell)
-    const epoch = await this.#node.mesh.exportEpoch('latest', from)
+    const epoch = await this.#node.chain.exportEpoch('latest', from)
     const { root, index } = attestedIn(decodeExport(epoch), cell)
     return { epoch, index, ...(await this.#prove(cell, name, root, signal)) }
   }
 
   #operator(cell: string): Operator {
-    const { operators } = this.#node.mesh.state
+    const { operators } = this.#node.chain.state
     const found = operators.find((one) => one.cell === cell)
     if (found !== undefined) return found
     throw new CodedError('E_CELL_UNKNOWN', `the mesh has no cell ${cell}`, {

@@ -50,7 +50,7 @@ export interface ProposerInit {
   name: string
   /** `attested` is the state that the cell last attested, if this member still has it in memory. */
   cell: Pick<CellState, 'tree' | 'isLeader' | 'submit'> & { readonly attested?: Mark | undefined }
-  mesh: { readonly state: MeshState }
+  chain: { readonly state: MeshState }
   newcomers?: Pick<Newcomers, 'holdBack'>
   log: Pick<Log, 'debug'>
 }
@@ -87,12 +87,12 @@ export class AttestationProposer {
 
   /** Whether the chain lacks a change of the cell, or leaves out a member until a later epoch. */
   get isWaiting(): boolean {
-    const { cell, mesh, name } = this.#init
-    const operator = operatorOf(name, mesh.state)
-    const facts = cell.isLeader ? factsOf(name, cell.tree, mesh.state) : undefined
+    const { cell, chain, name } = this.#init
+    const operator = operatorOf(name, chain.state)
+    const facts = cell.isLeader ? factsOf(name, cell.tree, chain.state) : undefined
     if (operator === undefined || facts === undefined) return false
     const isLeftOut = ({ peerId }: { peerId: string }) =>
-      (memberOf(cell.tree, peerId)?.leaving ?? 0) > mesh.state.height && !heldBack(cell.tree).includes(peerId)
+      (memberOf(cell.tree, peerId)?.leaving ?? 0) > chain.state.height && !heldBack(cell.tree).includes(peerId)
     return (
       !hasAttestedFacts(operator, facts) || this.#unattestedChange(operator) > 0 || standing(cell.tree).some(isLeftOut)
     )
@@ -126,8 +126,8 @@ export class AttestationProposer {
 
   /** @returns undefined if the chain is up to date, or an attestation that updates it is in flight */
   #due(): Proposed | undefined {
-    const { cell, mesh, name } = this.#init
-    const { state } = mesh
+    const { cell, chain, name } = this.#init
+    const { state } = chain
     const t = this.#meanOf(state.height)
     const operator = operatorOf(name, state)
     const facts = factsOf(name, cell.tree, state)

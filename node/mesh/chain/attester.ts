@@ -29,7 +29,7 @@ import { signalSites } from './commands.ts'
 import { Newcomers } from './newcomers.ts'
 import { syncClient } from './sync/sync.ts'
 import { release } from './member-exit.ts'
-import type { MeshService, MeshServiceInit } from './types.ts'
+import type { ChainService, ChainServiceInit } from './types.ts'
 import type { Naming } from './documents.ts'
 import { countedReport } from './epochs/epoch-ports.ts'
 import type { EpochRecord } from './epochs/epoch-record.ts'
@@ -49,7 +49,7 @@ export interface AttestInit {
   name: string
   key: Ed25519PrivateKey
   cell: Pick<CellState, 'tree' | 'isLeader' | 'submit' | 'subscribe'> & { readonly attested: Mark | undefined }
-  mesh: Pick<MeshService, 'state' | 'onFinal'>
+  chain: Pick<ChainService, 'state' | 'onFinal'>
   newcomers?: Newcomers
   openReport: OpenReport
   /** Sends this node's signature to the other members of the cell. */
@@ -86,10 +86,10 @@ export class Attester implements Service {
   }
 
   async start(): Promise<void> {
-    const { mesh, cell } = this.#init
-    this.#remember(mesh.state)
+    const { chain, cell } = this.#init
+    this.#remember(chain.state)
     this.#ends = [
-      mesh.onFinal((final, state) => this.#final(final, state)),
+      chain.onFinal((final, state) => this.#final(final, state)),
       cell.subscribe(
         (keys) => this.#changed(keys),
         // A snapshot carries no attested state, so the attester waits for the next `epoch-attest` entry.
@@ -121,17 +121,17 @@ export class Attester implements Service {
 
   /** Handles an attestation that another member has signed. */
   take(peer: PeerId, bytes: Uint8Array): Verdict {
-    const { mesh, name } = this.#init
-    const opened = openAttestation(mesh.state.mesh, bytes)
+    const { chain, name } = this.#init
+    const opened = openAttestation(chain.state.mesh, bytes)
     if (typeof opened === 'string') return reject(opened)
     const { attestation, body, signatures } = opened
     const [share] = signatures
     if (share === undefined || signatures.length > 1 || attestation.cell !== name)
       return reject('E_ATTESTATION_MALFORMED')
     const sender = strictKeyOf(peer)
-    const isOfOther = mesh.state.operators.some((one) => one.cell !== name && isAmong(one.members, sender))
+    const isOfOther = chain.state.operators.some((one) => one.cell !== name && isAmong(one.members, sender))
     if (isOfOther) return reject('E_ATTESTATION_STRANGER')
-    const operator = operatorOf(name, mesh.state)
+    const operator = operatorOf(name, chain.state)
     // A new member may have seen the epoch that names it before this node has.
     if (operator === undefined || !isAmong(operator.members, share[0])) return ignore('E_ATTESTATION_STRANGER')
     if (!isNewer(attestation, operator.attested)) return ignore('E_ATTESTATION_STALE')
@@ -186,7 +186,7 @@ export class Attester implements Service {
     const state = mark && this.#states.get(attestedOf(mark.tree)?.epoch ?? -1)
     if (mark === undefined || state === undefined || this.#own.some(isAt(mark))) return
     const attestation = attestationOf(name, mark, state)
-    const operator = operatorOf(name, this.#init.mesh.state)
+    const operator = operatorOf(name, this.#init.chain.state)
     if (attestation === undefined || !isNewer(attestation, operator?.attested)) return
     const own = { attestation, body: attestationCodec.encode(attestation), isSubmitted: false }
     this.#own = [...this.#own, own].slice(-KEPT_OWN)
@@ -205,14 +205,14 @@ export class Attester implements Service {
   #share(own: OwnAttestation): void {
     const { key, share } = this.#init
     const [signature] = this.#signatures.of(own.body, [key.publicKey.raw])
-    const isOnChain = isAmong(operatorOf(this.#init.name, this.#init.mesh.state)?.members, key.publicKey.raw)
+    const isOnChain = isAmong(operatorOf(this.#init.name, this.#init.chain.state)?.members, key.publicKey.raw)
     if (signature !== undefined && isOnChain) share(signedAttestationCodec.encode({ a: own.body, s: [signature] }))
     own.isSubmitted = false
     this.#submit()
   }
 
   #submit(): void {
-    const { members, attested } = operatorOf(this.#init.name, this.#init.mesh.state) ?? { members: [] }
+    const { members, attested } = operatorOf(this.#init.name, this.#init.chain.state) ?? { members: [] }
     for (const own of this.#own) {
       const signatures = this.#signatures.of(own.body, members)
       const isWhole = signatures.length * 2 > members.length
@@ -241,8 +241,8 @@ function isAmong(keys: readonly Uint8Array[] = [], key: Uint8Array): boolean {
   return keys.some((one) => equalBytes(one, key))
 }
 
-interface AttestingInit extends Pick<MeshServiceInit, 'libp2p' | 'membership' | 'privateKey' | 'log'> {
-  cell: NonNullable<MeshServiceInit['cell']>
+interface AttestingInit extends Pick<ChainServiceInit, 'libp2p' | 'membership' | 'privateKey' | 'log'> {
+  cell: NonNullable<ChainServiceInit['cell']>
   record: EpochRecord
   transport: BftTransport
   isSelf: Naming['isSelf']
@@ -260,11 +260,11 @@ export function createAttester(init: AttestingInit): Attester {
   }
   const oldest = (): number => record.chain.head.oldest
   return new Attester({
-    newcomers: new Newcomers({ name, self: membership.self.peerId, cell, mesh: record, oldest, heightOf }),
+    newcomers: new Newcomers({ name, self: membership.self.peerId, cell, chain: record, oldest, heightOf }),
     name,
     key: privateKey,
     cell,
-    mesh: record,
+    chain: record,
     // Signatures are not checked again: the reports are in a final epoch.
     openReport(envelope) {
       const [summary] = summariesIn(record.state.mesh, [envelope])

@@ -3,7 +3,7 @@ import type { Confidence } from './catch-up/trust.ts'
 import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
 import { heldBack } from './newcomers.ts'
 import { entryOf, isUnrecorded, lacksSigners } from './recovery/own-cell.ts'
-import type { MeshService } from './types.ts'
+import type { ChainService } from './types.ts'
 import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
 import { TOLERATED_AHEAD_MS } from '../clock/index.ts'
 import type { ChainSummary, ValidatorsDocument } from './schemas.ts'
@@ -24,21 +24,21 @@ const FIRST_REFUSED = 100
  *
  * @param now - the time that the node trusts; the finding `clock` reports a jump of the machine's clock
  */
-export async function checkMesh(parts: Pick<Parts, 'mesh' | 'membership'>, now: number): Promise<Finding[]> {
-  const { mesh, membership } = parts
-  const chain = mesh.summary()
-  const who = await mesh.validators().catch(() => undefined)
-  const isWaiting = chain.role === 'follower' && chain.problem?.code === 'E_MESH_NO_QUORUM'
+export async function checkChain(parts: Pick<Parts, 'chain' | 'membership'>, now: number): Promise<Finding[]> {
+  const { chain, membership } = parts
+  const summary = chain.summary()
+  const who = await chain.validators().catch(() => undefined)
+  const isWaiting = summary.role === 'follower' && summary.problem?.code === 'E_MESH_NO_QUORUM'
   return [
-    growth(chain),
+    growth(summary),
     // The first finding names the validators for which a follower waits.
-    ...(who === undefined || isWaiting ? [] : [quorum(chain, who)]),
+    ...(who === undefined || isWaiting ? [] : [quorum(summary, who)]),
     ...(who === undefined ? [] : [own(membership.self.peerId, who)]),
-    operators(chain),
-    clock(chain, mesh, now),
-    trust(chain, await mesh.trust.confidence()),
-    engine(chain),
-    messages(chain),
+    operators(summary),
+    clock(summary, chain, now),
+    trust(summary, await chain.trust.confidence()),
+    engine(summary),
+    messages(summary),
   ]
 }
 
@@ -87,7 +87,7 @@ function operators({ operators, toleratedFaults }: ChainSummary): Finding {
 }
 
 /** The time of an epoch is the median of its validators' clocks. */
-function clock({ time, behind, problem }: ChainSummary, { state }: MeshService, now: number): Finding {
+function clock({ time, behind, problem }: ChainSummary, { state }: ChainService, now: number): Finding {
   if (time === null) return good('record clock', 'nothing to compare with yet')
   const age = now - Date.parse(time)
   const remedy = 'set the clock of this machine by NTP (chronyc tracking, timedatectl)'
@@ -125,10 +125,10 @@ function trust({ trust }: ChainSummary, confidence: Confidence): Finding {
 export function checkSigners({
   cellState,
   membership,
-  mesh,
-}: Pick<Parts, 'cellState' | 'membership' | 'mesh'>): Finding[] {
-  if (cellState === undefined || !mesh.isCurrent) return []
-  const [{ tree }, { cell }, { state }] = [cellState, membership.self, mesh]
+  chain,
+}: Pick<Parts, 'cellState' | 'membership' | 'chain'>): Finding[] {
+  if (cellState === undefined || !chain.isCurrent) return []
+  const [{ tree }, { cell }, { state }] = [cellState, membership.self, chain]
   // A single operator recovers its chain by itself.
   if (state.operators.length > 1 && lacksSigners(cell, tree, state) && !isUnrecorded(cell, tree, state)) {
     const message = `the chain still needs the signatures of members that the cell ${cell} has removed, so its summaries and attestations do not count`

@@ -4,21 +4,21 @@ import type { FinalEpoch, MeshState, Motion } from '../../../consensus/chain/typ
 import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
 import type { EventLog } from '../../base/host/events.ts'
 import { reportCount } from './reports/summary-rows.ts'
-import type { MeshService } from './types.ts'
+import type { ChainService } from './types.ts'
 
 /** 2³⁰: T of an epoch is in Q1.30. */
 const ONE = 2 ** 30
 
-type Watched = Pick<MeshService, 'state' | 'onFinal' | 'epoch'>
+type Watched = Pick<ChainService, 'state' | 'onFinal' | 'epoch'>
 
 /** Publishes events for final epochs, equivocations and motions. */
-export function publishMeshEvents(mesh: Watched, events: Pick<EventLog, 'publish'>): void {
-  let last = mesh.state
-  mesh.onFinal((final, state) => {
+export function publishChainEvents(chain: Watched, events: Pick<EventLog, 'publish'>): void {
+  let last = chain.state
+  chain.onFinal((final, state) => {
     events.publish('epoch', epochOf(final, state))
     for (const change of motionChanges(last, state)) events.publish('motion', { height: state.height, ...change })
     last = state
-    if (final.block.evidence.length > 0) void publishEvidence(mesh, events, state.height)
+    if (final.block.evidence.length > 0) void publishEvidence(chain, events, state.height)
   })
 }
 
@@ -40,8 +40,8 @@ function epochOf({ block, certificate }: FinalEpoch, { height, head }: MeshState
 }
 
 /** No event is published if the epoch can no longer be read. */
-async function publishEvidence(mesh: Watched, events: Pick<EventLog, 'publish'>, height: number): Promise<void> {
-  const epoch = await mesh.epoch(height).catch(() => undefined)
+async function publishEvidence(chain: Watched, events: Pick<EventLog, 'publish'>, height: number): Promise<void> {
+  const epoch = await chain.epoch(height).catch(() => undefined)
   for (const row of epoch?.evidenceRows ?? []) {
     events.publish('equivocation', { peerId: row.key, kind: row.kind, height: row.height, epoch: height })
   }

@@ -2,9 +2,9 @@ import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { serve } from '../../base/http/serve.ts'
 import { answerEpochs } from './answers.ts'
-import { checkMesh, checkSigners } from './checks.ts'
-import { publishMeshEvents } from './events.ts'
-import { observeMesh } from './metrics.ts'
+import { checkChain, checkSigners } from './checks.ts'
+import { publishChainEvents } from './events.ts'
+import { observeChain } from './metrics.ts'
 import { keyOfMember } from './operations.ts'
 import { keepTrust, trustOfNode } from './proofs/node-trust.ts'
 import { checkRecovery } from './recovery/checks.ts'
@@ -14,9 +14,9 @@ import { checkSites, registerSite, removeSite } from './reports/sites.ts'
 /** Serves the chain's routes, metrics, events and checks. The chain itself is started by `node.ts`. */
 export function create(node: NodeContext): RunningFeature {
   const { mesh } = node.operations
-  const { recovery } = node.mesh
-  observeMesh(node.metrics, node.mesh)
-  publishMeshEvents(node.mesh, node.events)
+  const { recovery } = node.chain
+  observeChain(node.metrics, node.chain)
+  publishChainEvents(node.chain, node.events)
   const stopRegistering = registerSite(node)
   const stopKeeping = keepTrust(node)
   return {
@@ -33,8 +33,8 @@ export function create(node: NodeContext): RunningFeature {
       ),
       serve(route.showTrust, async ({ params: { height } }) => {
         // The node's cell may be able to confirm its epochs by now.
-        await node.mesh.trust.confidence()
-        return trustOfNode(node, height === undefined ? undefined : await node.mesh.cidAt(height))
+        await node.chain.trust.confidence()
+        return trustOfNode(node, height === undefined ? undefined : await node.chain.cidAt(height))
       }),
       serve(route.showValidators, () => mesh.validators()),
       serve(route.removeSignalSite, ({ params }) => removeSite(node, params.peer)),
@@ -52,7 +52,7 @@ export function create(node: NodeContext): RunningFeature {
       serve(route.followRecovery, ({ params }) => recovery.follow(params.checkpoint)),
     ],
     checks: async () => [
-      ...(await checkMesh(node, node.clock.earliest())),
+      ...(await checkChain(node, node.clock.earliest())),
       ...checkSigners(node),
       ...checkSites(node),
       ...checkRecovery(await recovery.status()),

@@ -4,7 +4,7 @@ import { strictKeyFrom } from '../../../protocols/admission/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { standing, type CellState } from '../cell/index.ts'
 import { operatorOf } from './attestation-proposer.ts'
-import type { MeshService } from './types.ts'
+import type { ChainService } from './types.ts'
 
 /**
  * A departing member is left out of attestations for this many epochs. If it has not left by then, it is listed again.
@@ -15,7 +15,7 @@ export interface ReleaseInit {
   /** name of the cell */
   name: string
   cell: Pick<CellState, 'tree' | 'submit'>
-  mesh: Pick<MeshService, 'state' | 'onFinal'>
+  chain: Pick<ChainService, 'state' | 'onFinal'>
 }
 
 /**
@@ -26,25 +26,25 @@ export interface ReleaseInit {
  * @throws {CodedError} if the cell cannot commit the command
  */
 export async function release(init: ReleaseInit, peerId: string, signal: AbortSignal): Promise<boolean> {
-  const { name, cell, mesh } = init
+  const { name, cell, chain } = init
   const key = strictKeyFrom(peerId)
   // A voter that has just joined, or is still catching up, is not on the chain yet. Only this member can put it there.
   const hasHeir = standing(cell.tree).some((one) => one.status === 'voter' && one.peerId !== peerId)
-  if (hasHeir && !(await reaches(mesh, (state) => !isOnlyMember(name, state, key), signal))) return false
-  if (!isNeeded(name, mesh.state, key)) return true
-  await cell.submit({ type: 'member-leaving', peerId, until: mesh.state.height + LEAVING_EPOCHS })
-  return reaches(mesh, (state) => !isNeeded(name, state, key), signal)
+  if (hasHeir && !(await reaches(chain, (state) => !isOnlyMember(name, state, key), signal))) return false
+  if (!isNeeded(name, chain.state, key)) return true
+  await cell.submit({ type: 'member-leaving', peerId, until: chain.state.height + LEAVING_EPOCHS })
+  return reaches(chain, (state) => !isNeeded(name, state, key), signal)
 }
 
 /** @returns true when the chain's state is as wanted; false if the signal aborts first */
 async function reaches(
-  mesh: ReleaseInit['mesh'],
+  chain: ReleaseInit['chain'],
   isWanted: (state: MeshState) => boolean,
   signal: AbortSignal,
 ): Promise<boolean> {
-  if (isWanted(mesh.state)) return true
+  if (isWanted(chain.state)) return true
   const { promise, resolve } = Promise.withResolvers<boolean>()
-  const end = mesh.onFinal((_, state) => {
+  const end = chain.onFinal((_, state) => {
     if (isWanted(state)) resolve(true)
   })
   const onAbort = (): void => resolve(false)

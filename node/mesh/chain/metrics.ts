@@ -1,5 +1,5 @@
 import { ERRORS } from '../../base/host/errors.ts'
-import type { MeshService } from './types.ts'
+import type { ChainService } from './types.ts'
 import type { ChainSummary } from './schemas.ts'
 import type { Metrics } from '../../base/telemetry/metrics.ts'
 
@@ -9,12 +9,12 @@ const BUCKETS = [0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30]
 type Read = (summary: ChainSummary) => number | undefined
 
 /** Metrics of the chain: events are counted as they happen, the rest is read at each scrape. */
-export function observeMesh(metrics: Metrics, mesh: Pick<MeshService, 'summary' | 'observe' | 'onFinal'>): void {
-  observeWork(metrics, mesh)
+export function observeChain(metrics: Metrics, chain: Pick<ChainService, 'summary' | 'observe' | 'onFinal'>): void {
+  observeWork(metrics, chain)
   const gauges = gaugesOf(metrics)
   const counters = countersOf(metrics)
   metrics.beforeScrape(() => {
-    const summary = mesh.summary()
+    const summary = chain.summary()
     if (summary === null) return
     for (const [gauge, read] of gauges) {
       const value = read(summary)
@@ -30,7 +30,7 @@ export function observeMesh(metrics: Metrics, mesh: Pick<MeshService, 'summary' 
 
 function observeWork(
   { counter, gauge, histogram }: Metrics,
-  { observe, onFinal }: Pick<MeshService, 'observe' | 'onFinal'>,
+  { observe, onFinal }: Pick<ChainService, 'observe' | 'onFinal'>,
 ): void {
   const finality = histogram({
     name: 'kairos_mesh_finality_duration_seconds',

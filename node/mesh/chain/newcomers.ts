@@ -17,7 +17,7 @@ export interface NewcomersInit {
   name: string
   self: string
   cell: Pick<CellState, 'tree' | 'submit'>
-  mesh: { readonly state: MeshState }
+  chain: { readonly state: MeshState }
   /** The height of the oldest epoch that this node keeps. */
   oldest: () => number
   /** Asks a member for the height of its last epoch. It resolves with undefined if there is no answer. */
@@ -103,13 +103,13 @@ export class Newcomers {
   }
 
   get #onChain(): string[] {
-    const { mesh, name } = this.#init
-    return mesh.state.operators.find(({ cell }) => cell === name)?.members.map(peerIdOf) ?? []
+    const { chain, name } = this.#init
+    return chain.state.operators.find(({ cell }) => cell === name)?.members.map(peerIdOf) ?? []
   }
 
   async #hasCaughtUp(peerId: string): Promise<boolean> {
-    const { mesh, oldest, heightOf } = this.#init
-    const needed = Math.max(mesh.state.height - LARGEST_LAG, oldest() - 1, 1)
+    const { chain, oldest, heightOf } = this.#init
+    const needed = Math.max(chain.state.height - LARGEST_LAG, oldest() - 1, 1)
     return ((await heightOf(peerId)) ?? 0) >= needed
   }
 }

@@ -3,36 +3,36 @@ import { strictKeyFrom } from '../../../protocols/admission/index.ts'
 import { roundedOmega } from '../../../protocols/phase/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
-import type { ChangeDocument, MeshService, MotionDocument, MotionRow, RecordOperations } from './types.ts'
+import type { ChangeDocument, ChainService, MotionDocument, MotionRow, RecordOperations } from './types.ts'
 import type { Change } from '../../../consensus/chain/types.ts'
 import { withReport } from './reports/exported-reports.ts'
 import type { Parts } from '../../base/host/node-context.ts'
 import { peerIdNamed } from '../membership/index.ts'
 
-type MeshParts = Pick<Parts, 'mesh' | 'membership' | 'proofs'>
+type ChainParts = Pick<Parts, 'chain' | 'membership' | 'proofs'>
 
 /** A node this far behind, in epochs, does not know what the mesh agrees on now. */
 const LARGEST_LAG = 20
 
 /** The chain as the API and the command line see it: keys are text. */
-export function createMeshOperations(parts: MeshParts): RecordOperations {
-  const { mesh } = parts
+export function createChainOperations(parts: ChainParts): RecordOperations {
+  const { chain } = parts
   return {
-    summary: () => mesh.summary(),
-    epochs: (options) => mesh.epochs(options),
-    epoch: (height) => mesh.epoch(height),
-    exportEpoch: async (height, from, report) => withReportOf(await mesh.exportEpoch(height, from), report, parts),
-    validators: () => mesh.validators(),
-    motions: async () => (await mesh.motions()).map(documentOf),
-    move: async (change, options) => documentOf(await mesh.move(changeOf(change, parts), options)),
-    vote: async (motion, yes) => documentOf(await mesh.vote(await find(mesh, motion), yes)),
+    summary: () => chain.summary(),
+    epochs: (options) => chain.epochs(options),
+    epoch: (height) => chain.epoch(height),
+    exportEpoch: async (height, from, report) => withReportOf(await chain.exportEpoch(height, from), report, parts),
+    validators: () => chain.validators(),
+    motions: async () => (await chain.motions()).map(documentOf),
+    move: async (change, options) => documentOf(await chain.move(changeOf(change, parts), options)),
+    vote: async (motion, yes) => documentOf(await chain.vote(await find(chain, motion), yes)),
   }
 }
 
 /** Without a node, the file proves this node's own report if it can, because proofs of the journal rest on that. */
-async function withReportOf(file: Uint8Array, node: string | undefined, parts: MeshParts): Promise<Uint8Array> {
-  const { mesh, membership, proofs } = parts
-  if (node === undefined && !hasSummaries(mesh.state.policy)) return file
+async function withReportOf(file: Uint8Array, node: string | undefined, parts: ChainParts): Promise<Uint8Array> {
+  const { chain, membership, proofs } = parts
+  if (node === undefined && !hasSummaries(chain.state.policy)) return file
   const proving = withReport(file, keyOfMember(node ?? membership.self.peerId, parts), proofs)
   const proved = node === undefined ? ((await proving.catch(() => undefined)) ?? file) : await proving
   if (proved !== undefined) return proved
@@ -42,8 +42,8 @@ async function withReportOf(file: Uint8Array, node: string | undefined, parts: M
 }
 
 /** Returns the reasons why the chain is not advancing on this node. */
-export function recordReasons({ mesh }: Pick<Parts, 'mesh'>): string[] {
-  const { problem, behind } = mesh.summary()
+export function chainReasons({ chain }: Pick<Parts, 'chain'>): string[] {
+  const { problem, behind } = chain.summary()
   if (problem !== null) return [`the chain: ${problem.message} (${problem.code})`]
   return behind > LARGEST_LAG ? [`the chain here is ${behind} epochs behind`] : []
 }
@@ -53,7 +53,7 @@ function documentOf({ change, ...motion }: MotionRow): MotionDocument {
   return { ...motion, change: { ...change, members: change.members.map(peerIdOf) } }
 }
 
-function changeOf(change: ChangeDocument, parts: MeshParts): Change {
+function changeOf(change: ChangeDocument, parts: ChainParts): Change {
   if (change.type === 'policy-set' && typeof change.policy.rhythm === 'number')
     return { ...change, policy: { ...change.policy, rhythm: roundedOmega(change.policy.rhythm) } }
   if (!('members' in change)) return change
@@ -74,8 +74,8 @@ export function keyOfMember(text: string, { membership }: Pick<Parts, 'membershi
 }
 
 /** @returns the full id of the motion with this prefix */
-async function find(mesh: MeshService, text: string): Promise<string> {
-  const ids = (await mesh.motions()).map(({ id }) => id).filter((id) => id.startsWith(text))
+async function find(chain: ChainService, text: string): Promise<string> {
+  const ids = (await chain.motions()).map(({ id }) => id).filter((id) => id.startsWith(text))
   const [id] = ids
   if (ids.length > 1)
     throw new CodedError('E_INVALID_INPUT', `${ids.length} motions begin with ${text}`, {

@@ -11,7 +11,7 @@ const BUDGET = { ratePerSecond: 50, burst: 100 }
 
 /** Connects the chain's pace to its gossip topic, as soon as the chain has wake-ups. */
 export function create(node: EarlyContext): RunningFeature {
-  const { mesh, network, membership, log } = node
+  const { chain, network, membership, log } = node
   const topic = paceTopic(membership.meshId)
   let hasJoined = false
   let isStopped = false
@@ -19,9 +19,9 @@ export function create(node: EarlyContext): RunningFeature {
   let unsubscribe = (): void => undefined
 
   function join(): void {
-    if (hasJoined || !hasWakeUps(mesh.state)) return
+    if (hasJoined || !hasWakeUps(chain.state)) return
     hasJoined = true
-    mesh.pace.connect(send, listen)
+    chain.pace.connect(send, listen)
   }
 
   function send(message: PaceMessage): void {
@@ -39,9 +39,9 @@ export function create(node: EarlyContext): RunningFeature {
   }
 
   return {
-    gossip: [topicOf(topic, mesh)],
+    gossip: [topicOf(topic, chain)],
     async start() {
-      unsubscribe = mesh.onFinal(join)
+      unsubscribe = chain.onFinal(join)
       join()
     },
     async stop() {
@@ -51,7 +51,7 @@ export function create(node: EarlyContext): RunningFeature {
   }
 }
 
-function topicOf(topic: string, { pace }: EarlyContext['mesh']): TopicSpec {
+function topicOf(topic: string, { pace }: EarlyContext['chain']): TopicSpec {
   const keyOf = (author: { publicKey?: { raw: Uint8Array } | undefined }) => author.publicKey?.raw ?? new Uint8Array()
   return {
     topic,

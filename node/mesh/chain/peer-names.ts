@@ -3,7 +3,7 @@ import { equalBytes } from '../../../consensus/light/bytes.ts'
 import { strictKeyOf } from '../../../protocols/admission/index.ts'
 import { peerIdOf, peerOf } from '../../../protocols/shared/peer-of-key.ts'
 import type { Naming } from './documents.ts'
-import type { MeshServiceInit } from './types.ts'
+import type { ChainServiceInit } from './types.ts'
 
 /** `name` is the peer id where this node does not know the name. */
 export interface Named {
@@ -13,7 +13,7 @@ export interface Named {
 
 /** Names of keys, by the certificates that this node has seen. */
 export function createNaming(
-  { libp2p, membership }: Pick<MeshServiceInit, 'libp2p' | 'membership'>,
+  { libp2p, membership }: Pick<ChainServiceInit, 'libp2p' | 'membership'>,
   state: () => MeshState,
 ): Naming {
   const own = strictKeyOf(libp2p.peerId)

@@ -10,7 +10,7 @@ import type { Handler } from '../../../protocols/shared/serve.ts'
 import { clock } from '../../base/host/monotonic-clock.ts'
 import { machineTime } from '../../base/host/wall-clock.ts'
 import type { ChainSummary } from './schemas.ts'
-import type { MeshOperations, MeshService, MeshServiceInit } from './types.ts'
+import type { MeshOperations, ChainService, ChainServiceInit } from './types.ts'
 import { createAttester, type Attester } from './attester.ts'
 import { CatchUp } from './catch-up/service.ts'
 import { DirectSummaries } from './reports/direct-summaries.ts'
@@ -42,12 +42,12 @@ const KEPT = { validator: 100_000, certificates: 64, evidence: 5_000_000 } as co
 const UNDER_WAY = 2
 
 /** The chain on this node. It stores the epochs, validates or follows them, and answers queries about them. */
-export class NodeMesh implements MeshService {
+export class NodeChain implements ChainService {
   readonly name = 'mesh'
   recovery!: RecoveryOperations
   readonly pace: ChainPace
   readonly directSummaries: DirectSummaries
-  readonly #init: MeshServiceInit
+  readonly #init: ChainServiceInit
   readonly #log
   readonly #mesh: Uint8Array
   readonly #ports
@@ -70,7 +70,7 @@ export class NodeMesh implements MeshService {
   #releasing: Promise<void> | undefined
   #last: LastEpoch | undefined
 
-  constructor(init: MeshServiceInit) {
+  constructor(init: ChainServiceInit) {
     const { libp2p, membership } = init
     this.#init = init
     this.#log = init.log.forComponent('kairos:mesh')
@@ -271,7 +271,7 @@ export class NodeMesh implements MeshService {
     return (this.#record as EpochRecord | undefined)?.chain.keep ?? retentionOf(this.#init).keep
   }
 
-  get trust(): MeshService['trust'] {
+  get trust(): ChainService['trust'] {
     return this.#catchUp.trust
   }
 
@@ -293,7 +293,7 @@ export class NodeMesh implements MeshService {
     return this.#behind <= UNDER_WAY
   }
 
-  get contact(): MeshService['contact'] {
+  get contact(): ChainService['contact'] {
     const { state } = this
     if (state.operators.every(({ members }) => members.every((key) => this.#naming.isSelf(key))))
       return { isCutOff: false, silenceMs: 0 }
@@ -311,7 +311,7 @@ export class NodeMesh implements MeshService {
     if (this.#isValidator) this.#follow?.behind(height)
   }
 
-  readonly onFinal: MeshService['onFinal'] = (listener) => this.#record.onFinal(listener)
+  readonly onFinal: ChainService['onFinal'] = (listener) => this.#record.onFinal(listener)
 
   /** Accepts a signed report that gossip has verified, or one of this node's own. */
   readonly onReport = (envelope: Uint8Array, report: PhaseReport): void => {
@@ -323,7 +323,7 @@ export class NodeMesh implements MeshService {
     this.#validating?.look()
   }
 
-  readonly onSummary: MeshService['onSummary'] = (envelope, summary) => {
+  readonly onSummary: ChainService['onSummary'] = (envelope, summary) => {
     if (this.#validating === undefined) return
     this.#record.application.reports.put(envelope, asReport(summary))
     this.#validating.look()
@@ -334,8 +334,8 @@ export class NodeMesh implements MeshService {
     this.#reader.archive = archive
   }
 
-  readonly cidAt: MeshService['cidAt'] = (height) => this.#record.chain.valueAt(height)
-  readonly wholeEpoch: MeshService['wholeEpoch'] = (height) => this.#reader.whole(height)
+  readonly cidAt: ChainService['cidAt'] = (height) => this.#record.chain.valueAt(height)
+  readonly wholeEpoch: ChainService['wholeEpoch'] = (height) => this.#reader.whole(height)
 
   readonly summary = (): ChainSummary =>
     summaryOf({
@@ -453,7 +453,7 @@ export class NodeMesh implements MeshService {
 }
 
 /** Witnesses of earlier releases ignore `mesh.keep_epochs`, so obeying it would delete their archives at the upgrade. */
-function retentionOf({ role, config }: MeshServiceInit): { keep: number; keepIfNew?: number } {
+function retentionOf({ role, config }: ChainServiceInit): { keep: number; keepIfNew?: number } {
   if (role !== 'evidence') return { keep: config.keep_epochs ?? KEPT[role] }
   return config.witness_epochs === undefined ? { keep: 0, keepIfNew: KEPT[role] } : { keep: config.witness_epochs }
 }

@@ -28,7 +28,7 @@ import type { RoleServices } from '../../base/host/roles.ts'
 import type { NodeLog } from '../../base/telemetry/log.ts'
 
 /** The chain on this node, as the rest of the node sees it. */
-export interface MeshService extends Service, MeshOperations {
+export interface ChainService extends Service, MeshOperations {
   /** Whether this node has every final epoch that it has heard of. */
   readonly isCurrent: boolean
   /** Whether this node has lost the chain's other members, and how long they have given no sign of life. */
@@ -120,7 +120,7 @@ export interface MotionRow {
 export type ChangeDocument = z.output<typeof changeDocument>
 export type MotionDocument = z.output<typeof motionDocument>
 
-export interface MeshServiceInit extends Scheduled {
+export interface ChainServiceInit extends Scheduled {
   libp2p: Libp2p
   privateKey: Ed25519PrivateKey
   membership: Membership
@@ -150,7 +150,7 @@ export interface MeshServiceInit extends Scheduled {
 
 declare module '../../base/host/node-context.ts' {
   interface EarlyContext {
-    mesh: MeshService
+    chain: ChainService
   }
   interface Operations {
     mesh: RecordOperations

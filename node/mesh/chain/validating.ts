@@ -29,7 +29,7 @@ import { messageOf } from '../../../protocols/shared/errors.ts'
 import { clock } from '../../base/host/monotonic-clock.ts'
 import type { Log } from '../../base/telemetry/log.ts'
 import type { EpochRecord } from './epochs/epoch-record.ts'
-import type { MeshServiceInit } from './types.ts'
+import type { ChainServiceInit } from './types.ts'
 import { peerIdOf, peerOf } from '../../../protocols/shared/peer-of-key.ts'
 import type { ChainCounters } from './counters.ts'
 import type { MeshWal } from './wal.ts'
@@ -47,7 +47,7 @@ const BLOCK_FAULT = /^E_(EPOCH|CERTIFICATE|ATTESTATION|GOVERNANCE|EVIDENCE)_/
 
 const MAX_UNKNOWN_OWN_SIGNATURES = 3
 
-export interface ValidatingInit extends Pick<MeshServiceInit, 'privateKey' | 'config' | 'judge' | 'onFatal'> {
+export interface ValidatingInit extends Pick<ChainServiceInit, 'privateKey' | 'config' | 'judge' | 'onFatal'> {
   mesh: Uint8Array
   record: EpochRecord
   wal: MeshWal

@@ -10,7 +10,7 @@ import type { Attester } from './attester.ts'
 import type { DirectSummaries } from './reports/direct-summaries.ts'
 import type { EpochReader } from './epochs/epoch-reader.ts'
 import type { EpochRecord } from './epochs/epoch-record.ts'
-import type { MeshServiceInit } from './types.ts'
+import type { ChainServiceInit } from './types.ts'
 import type { ReportFetch } from './reports/report-fetch.ts'
 import type { ChainCounters } from './counters.ts'
 import { thinEpoch } from './epochs/thin-epochs.ts'
@@ -20,7 +20,7 @@ import { peerOf } from '../../../protocols/shared/peer-of-key.ts'
 /** Codes that only a faulty or malicious peer can cause. */
 const FAULTS = /_(MALFORMED|MESH|SIGNATURE)$/
 
-interface MeshWireInit extends Pick<MeshServiceInit, 'libp2p' | 'membership' | 'judge' | 'log'> {
+interface MeshWireInit extends Pick<ChainServiceInit, 'libp2p' | 'membership' | 'judge' | 'log'> {
   record: EpochRecord
   validating: () => Validating | undefined
   attester: () => Attester | undefined
@@ -112,7 +112,7 @@ class ChainPeers {
   }
 }
 
-interface ServingInit extends Pick<MeshServiceInit, 'libp2p' | 'membership' | 'judge' | 'log'> {
+interface ServingInit extends Pick<ChainServiceInit, 'libp2p' | 'membership' | 'judge' | 'log'> {
   record: EpochRecord
   reader: EpochReader
   tally: ChainCounters

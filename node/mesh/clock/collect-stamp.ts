@@ -24,7 +24,7 @@ export async function collectStamp(
   from: number | undefined,
   signal: AbortSignal,
 ): Promise<Uint8Array> {
-  const epoch = await node.mesh.exportEpoch('latest', from)
+  const epoch = await node.chain.exportEpoch('latest', from)
   const { validators } = readSet(decodeExport(epoch).validators)
   const signatures: StampSignature[] = []
   const over = new AbortController()
@@ -33,7 +33,7 @@ export async function collectStamp(
   await Promise.all(
     validators.map(async ({ key }) => {
       const signed = await askUntilSigned(node, key, sha256, asking)
-      if (signed === undefined || !isSignedBy({ ...signed, key }, node.mesh.state.mesh, sha256)) return
+      if (signed === undefined || !isSignedBy({ ...signed, key }, node.chain.state.mesh, sha256)) return
       signatures.push({ ...signed, key })
       if (existedBy(signatures, validators) !== undefined) timers.push(setTimeout(() => over.abort(), GRACE_MS))
     }),

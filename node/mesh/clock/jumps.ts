@@ -20,7 +20,7 @@ export function watchJumps(node: EarlyContext): void {
     doubted.set(Number(clock.isInDoubt))
   })
   clock.onReset(() => resetCell(node))
-  clock.onReset(() => node.mesh.recovery.rewind())
+  clock.onReset(() => node.chain.recovery.rewind())
   const tell = (): void => {
     const doubt = doubtOf(clock)
     if (doubt === undefined) log.info('the time is no longer in doubt')
@@ -56,14 +56,14 @@ export async function trustJump(node: EarlyContext, by: string): Promise<string[
   return [`The node now trusts the clock, which had ${change}.`]
 }
 
-function whenConfirmed({ clock, network, membership, mesh }: EarlyContext, confirmed: (by: string) => void): void {
+function whenConfirmed({ clock, network, membership, chain }: EarlyContext, confirmed: (by: string) => void): void {
   const confirmations = new Confirmations(membership.self.cell)
   const heard = (peerId: string, { time, heads }: PeerStatus): void => {
     const member = clock.isInDoubt ? membership.member(peerId) : undefined
     // Machines that lose power together boot with the same old date, so they must not confirm each other.
     if (member === undefined || member.allow !== undefined || heads['clock'] === 'behind') return
     if (heads['clock'] === undefined) clock.hear(time, member.cell === membership.self.cell)
-    const operators = mesh.state.operators.map(({ cell }) => cell)
+    const operators = chain.state.operators.map(({ cell }) => cell)
     // A member that shows the time from which this clock went back must not count as agreeing.
     const withinMs = clock.behindMs > 0 ? TOLERATED_AHEAD_MS / 2 : undefined
     if (confirmations.heard(member.cell, time - clock.system(), operators, withinMs)) confirmed(member.name || peerId)
@@ -90,10 +90,10 @@ async function resetCell({ cellState, clock }: EarlyContext): Promise<string | u
 }
 
 /** @returns the latest time in the cell's state and in the chain; 0 where there is none */
-export function recordedTimes({ cellState, mesh }: EarlyContext): { cell: number; chain: number } {
+export function recordedTimes({ cellState, chain }: EarlyContext): { cell: number; chain: number } {
   return {
     cell: cellState === undefined ? 0 : timeOf(cellState.tree),
-    chain: mesh.state.height === 0 ? 0 : mesh.state.time,
+    chain: chain.state.height === 0 ? 0 : chain.state.time,
   }
 }
 

@@ -14,7 +14,7 @@ const QUESTIONS = 4
  *
  * @returns a function that ends this
  */
-export function watchDepartures({ membership, network, mesh, cellState }: NodeContext): () => void {
+export function watchDepartures({ membership, network, chain, cellState }: NodeContext): () => void {
   const { verifier, self } = membership
   const reviewInTurn = async (cell: string, revoked?: string): Promise<void> => {
     for (const peer of network.libp2p.getPeers())
@@ -29,7 +29,7 @@ export function watchDepartures({ membership, network, mesh, cellState }: NodeCo
   const onRevoked = ({ detail }: CustomEvent<Revoked>): void => review(detail.cell, detail.peerId)
   const indexOf = ({ operators }: MeshState) => operators.find(({ cell }) => cell === self.cell)?.attested?.index
   const dropped = new Map<string, number>()
-  let [signers, index] = [verifier.signersOf(self.cell), indexOf(mesh.state)]
+  let [signers, index] = [verifier.signersOf(self.cell), indexOf(chain.state)]
   const onFinal = (_: unknown, state: MeshState): void => {
     if (cellState !== undefined || indexOf(state) === index) return
     const listed = verifier.signersOf(self.cell)
@@ -45,8 +45,8 @@ export function watchDepartures({ membership, network, mesh, cellState }: NodeCo
   }
   membership.addEventListener('revoked', onRevoked)
   network.libp2p.addEventListener('peer:connect', onConnect)
-  for (const { cell } of mesh.state.operators) review(cell)
-  const end = mesh.onFinal(onFinal)
+  for (const { cell } of chain.state.operators) review(cell)
+  const end = chain.onFinal(onFinal)
   return () => {
     network.libp2p.removeEventListener('peer:connect', onConnect)
     membership.removeEventListener('revoked', onRevoked)

@@ -3,13 +3,13 @@ import { peerIdFromKey } from '../../../protocols/admission/index.ts'
 import { bad, type Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 
-type Parts = Pick<NodeContext, 'cellState' | 'mesh' | 'membership'>
+type Parts = Pick<NodeContext, 'cellState' | 'chain' | 'membership'>
 
 /** Has the cell record its members that the chain expels. @returns a function that ends this */
-export function recordExpulsions({ cellState: cell, mesh }: Parts): () => void {
+export function recordExpulsions({ cellState: cell, chain }: Parts): () => void {
   if (cell === undefined) return () => {}
   let recorded: readonly Uint8Array[] | undefined
-  return mesh.onFinal((_, { out }) => {
+  return chain.onFinal((_, { out }) => {
     if (out === recorded || !cell.isLeader) return
     recorded = out
     for (const peerId of out.map(peerIdFromKey)) {
@@ -21,10 +21,10 @@ export function recordExpulsions({ cellState: cell, mesh }: Parts): () => void {
 }
 
 /** The chain's own check reports an expulsion only while the chain remembers it. */
-export function checkExpulsion({ cellState, mesh, membership }: Parts): Finding[] {
+export function checkExpulsion({ cellState, chain, membership }: Parts): Finding[] {
   const { peerId } = membership.self
   if (cellState === undefined || !isExpelled(cellState.tree, peerId)) return []
-  if (mesh.state.out.map(peerIdFromKey).includes(peerId)) return []
+  if (chain.state.out.map(peerIdFromKey).includes(peerId)) return []
   const remedy = 'set up a new node in another directory, and join with a new ticket'
   return [bad('expulsion', 'this node voted twice and was permanently removed from the chain', remedy)]
 }

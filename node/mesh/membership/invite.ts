@@ -24,7 +24,7 @@ import { chooseRoutes, MAX_HELPERS, mixFamilies, takeTurns, type Helper, type Ro
 
 const MAX_NAMED = 8
 
-type Inviter = Pick<Parts, 'membership' | 'network' | 'config' | 'cellState' | 'mesh'>
+type Inviter = Pick<Parts, 'membership' | 'network' | 'config' | 'cellState' | 'chain'>
 
 /** Signs a ticket with the addresses at which it can be redeemed now, and warns if few machines can use them. */
 export async function invite(node: Inviter, { through, ...request }: InviteRequest): Promise<InviteDocument> {
@@ -84,11 +84,11 @@ function twoVotersAdvice({ cellState }: Inviter, uses: number): Pick<InviteDocum
 }
 
 /** The genesis of a young, unbroken chain serves as well as a checkpoint, and keeps the ticket short. */
-async function checkpointFor({ mesh, membership }: Inviter): Promise<string | undefined> {
-  const { time, height, policy, recovery } = mesh.state
+async function checkpointFor({ chain, membership }: Inviter): Promise<string | undefined> {
+  const { time, height, policy, recovery } = chain.state
   const isYoung = time - membership.genesis.created < policy.trustingMs / 4
-  const isWhole = recovery === undefined && (mesh.keep === 0 || height <= mesh.keep)
-  return isYoung && isWhole ? undefined : mesh.trust.checkpoint()
+  const isWhole = recovery === undefined && (chain.keep === 0 || height <= chain.keep)
+  return isYoung && isWhole ? undefined : chain.trust.checkpoint()
 }
 
 /** The release that brought this version of the chain also brought limited members. */

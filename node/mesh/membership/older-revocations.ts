@@ -75,7 +75,7 @@ export class OlderRevocations {
         `start or upgrade a full node of ${cell}, which has the whole list`,
       ),
     )
-    for (const { cell } of this.#node.mesh.state.operators) {
+    for (const { cell } of this.#node.chain.state.operators) {
       const count = this.#kept.countOf(cell)
       const message = `the cell ${cell} has revoked ${count} nodes; from ${MAX_KEPT_OF_CELL} on, other cells admit only its voters`
       if (count > 0.9 * MAX_KEPT_OF_CELL)
@@ -102,11 +102,11 @@ export class OlderRevocations {
    * a node that reaches no member of the chain needs every peer to find one, and earlier releases never give the list.
    */
   #closed(): string[] {
-    const { mesh, network } = this.#node
+    const { chain, network } = this.#node
     const missing = this.#missing()
     if (missing.length === 0) return []
     const connected = new Set(network.libp2p.getPeers().map(String))
-    const members = mesh.state.operators.flatMap(({ cell }) => this.#membersOf(cell))
+    const members = chain.state.operators.flatMap(({ cell }) => this.#membersOf(cell))
     if (!members.some((peerId) => connected.has(peerId))) return []
     return missing.filter((cell) => {
       const reached = this.#membersOf(cell).filter((peerId) => connected.has(peerId) || this.#outdated.has(peerId))
@@ -131,7 +131,7 @@ export class OlderRevocations {
   }
 
   #membersOf(cell: string): string[] {
-    const members = this.#node.mesh.state.operators.find((operator) => operator.cell === cell)?.members ?? []
+    const members = this.#node.chain.state.operators.find((operator) => operator.cell === cell)?.members ?? []
     return shuffled(members.map(peerIdFromKey)).filter((peerId) => peerId !== this.#node.membership.self.peerId)
   }
 

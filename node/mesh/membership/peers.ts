@@ -5,11 +5,11 @@ import { peerOf } from '../../../protocols/shared/peer-of-key.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 
-export type PeerNode = Pick<NodeContext, 'mesh' | 'network' | 'membership'>
+export type PeerNode = Pick<NodeContext, 'chain' | 'network' | 'membership'>
 
 /** The full nodes of a cell, those that are connected first. A full node is in the list of its own cell. */
-export function fullNodesOf({ mesh, network, membership }: PeerNode, cell: string): PeerId[] {
-  const listed = mesh.state.operators.find((operator) => operator.cell === cell)?.members.map(peerOf) ?? []
+export function fullNodesOf({ chain, network, membership }: PeerNode, cell: string): PeerId[] {
+  const listed = chain.state.operators.find((operator) => operator.cell === cell)?.members.map(peerOf) ?? []
   const connected = network.libp2p.getPeers().filter((peer) => {
     const member = membership.member(peer)
     return member?.cell === cell && member.role === 'full'
@@ -51,8 +51,8 @@ export async function openFeatureStream(
 }
 
 /** The cells that this node knows of. A cell that has just joined is not in the chain yet, and the chain may be halted. */
-export function knownCells({ mesh, membership }: NodeContext): string[] {
-  const cells = [...mesh.state.operators, ...membership.members()].map(({ cell }) => cell)
+export function knownCells({ chain, membership }: NodeContext): string[] {
+  const cells = [...chain.state.operators, ...membership.members()].map(({ cell }) => cell)
   return [...new Set(cells)].sort()
 }
 

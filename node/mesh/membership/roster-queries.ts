@@ -58,13 +58,13 @@ export async function* answerRoster(
 
 export function rosterNetwork({
   network,
-  mesh,
-}: Pick<NodeContext, 'network' | 'mesh'>): Pick<RosterNetwork, 'askRoster'> {
+  chain,
+}: Pick<NodeContext, 'network' | 'chain'>): Pick<RosterNetwork, 'askRoster'> {
   return {
     async askRoster(member, cell, [peer, ...issuers], wantsProof) {
       const [asked, signal] = [peerIdFromString(member), AbortSignal.timeout(PATIENCE_MS)]
       if (network.libp2p.getConnections(asked).length === 0) await network.connect(member, signal)
-      const attested = wantsProof ? mesh.state.operators.find((one) => one.cell === cell)?.attested?.root : undefined
+      const attested = wantsProof ? chain.state.operators.find((one) => one.cell === cell)?.attested?.root : undefined
       const params = { peer: peer!, issuers: issuers.join(), ...(attested && { root: cidText(attested) }) }
       return readAnswer(
         query(network.libp2p, asked, { what: 'roster', params }, { signal }),

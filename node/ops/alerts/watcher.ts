@@ -121,13 +121,13 @@ export class Watcher implements Alerts {
     const absent = absentMembers(this.#node)
     this.#followSettings()
     const verdicts = this.#judgeSignals(absent, nowMs, isThorough)
-    const { mesh } = this.#node
-    const chain = mesh.summary()
+    const { chain } = this.#node
+    const summary = chain.summary()
     // An epoch without a frequency does not say that an incident has ended.
-    const isSigned = mesh.isCurrent && !mesh.contact.isCutOff
-    const isUnsure = !isSigned || (chain.reference === 'mesh' && chain.frequency === undefined)
+    const isSigned = chain.isCurrent && !chain.contact.isCutOff
+    const isUnsure = !isSigned || (summary.reference === 'mesh' && summary.frequency === undefined)
     const conditions = [
-      ...(isSigned ? chainFacts(chain, mesh.state.policy) : []),
+      ...(isSigned ? chainFacts(summary, chain.state.policy) : []),
       ...nodeFacts(this.#node, this.#config, absent),
       ...(this.#findings ?? []),
       ...(this.#filling ?? []),

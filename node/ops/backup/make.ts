@@ -67,7 +67,7 @@ async function agreedState({ cellState }: NodeContext, { stale }: Options): Prom
 }
 
 function headerOf(
-  { clock, membership, mesh }: NodeContext,
+  { clock, membership, chain }: NodeContext,
   tree: Tree,
   { stale, content }: Options,
 ): Omit<Header, 'index'> {
@@ -86,7 +86,7 @@ function headerOf(
     root: root(tree).toString(),
     pins: pinCount(tree),
     keys: new KeyView(tree).meta.keys,
-    height: mesh.state.height,
+    height: chain.state.height,
     stale,
     content,
   }

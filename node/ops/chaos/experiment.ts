@@ -91,12 +91,12 @@ export class Experiment {
 
   /** @returns the seconds until the node is ready and has caught up with its cell and the chain */
   async #recovery(stopped: AbortSignal): Promise<number | null> {
-    const { operations, cellState, mesh, coherence } = this.#node
+    const { operations, cellState, chain, coherence } = this.#node
     const begunAt = performance.now()
     const isRecovered = async (): Promise<boolean> => {
       if (!operations.readiness().ready || (this.#params.kind === 'mute' && coherence.isStalled)) return false
       await cellState?.read()
-      return mesh.isCurrent
+      return chain.isCurrent
     }
     while (performance.now() - begunAt < RECOVERY_TIMEOUT_MS) {
       if (await isRecovered().catch(() => false)) return (performance.now() - begunAt) / 1000

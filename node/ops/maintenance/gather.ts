@@ -36,7 +36,7 @@ export async function gather(node: NodeContext, signOwn: SignOwn, signal: AbortS
   }
   const rank = (key: Uint8Array): number => (peerIdOf(key) === self ? 0 : node.network.link(peerIdOf(key)) ? 1 : 2)
   return Promise.all(
-    node.mesh.state.operators.map(async ({ cell, members }): Promise<Gathered> => {
+    node.chain.state.operators.map(async ({ cell, members }): Promise<Gathered> => {
       const failures: string[] = []
       for (const key of members.toSorted((a, b) => rank(a) - rank(b))) {
         const signed = await ask(key).catch((error: unknown) => void failures.push(codeOf(error)))
@@ -79,7 +79,7 @@ export async function proofOf(
       hint: 'upgrade at least one of its full nodes',
     })
   })
-  const epoch = await node.mesh.exportEpoch('latest', from)
+  const epoch = await node.chain.exportEpoch('latest', from)
   try {
     checkStatements(statements, decodeExport(epoch).state)
   } catch (cause) {

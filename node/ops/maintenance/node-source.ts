@@ -18,7 +18,7 @@ export function nodeSource(node: NodeContext, signal: AbortSignal): Source {
     signal,
     now: node.clock.now,
     members: () => operations.cell.members({ stale: false }),
-    validators: async () => ({ ...pendingOf(node), ...(await node.mesh.validators()) }),
+    validators: async () => ({ ...pendingOf(node), ...(await node.chain.validators()) }),
     peers: () => node.network.peers(),
     status: (peerId) =>
       peerId === self ? operations.status() : askPeer(node, peerId, { what: 'status', params: {} }, { signal }),
@@ -33,7 +33,7 @@ export function nodeSource(node: NodeContext, signal: AbortSignal): Source {
   }
 }
 
-function pendingOf({ cellState, membership, mesh: { state } }: NodeContext): Pick<Chain, 'pending'> {
+function pendingOf({ cellState, membership, chain: { state } }: NodeContext): Pick<Chain, 'pending'> {
   const own = state.operators.find(({ cell }) => cell === membership.self.cell)
   if (cellState === undefined || own === undefined) return {}
   const [attested, landed] = [cellState.attested?.index ?? 0, own.attested?.index ?? 0]

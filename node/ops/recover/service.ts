@@ -91,23 +91,23 @@ async function viewOf({ operations }: NodeContext, peer: string) {
 }
 
 async function chainFacts(node: NodeContext): Promise<ChainFacts> {
-  const { mesh, membership, cellState, operations, clock } = node
+  const { chain, membership, cellState, operations, clock } = node
   const { cell, peerId: self } = membership.self
-  const { height, problem, without, waiting, offered, recoveries } = await mesh.recovery.status()
-  const { operators } = await mesh.validators()
+  const { height, problem, without, waiting, offered, recoveries } = await chain.recovery.status()
+  const { operators } = await chain.validators()
   const motions = await operations.mesh.motions()
-  const { state } = mesh
+  const { state } = chain
   const hasVoted = (id: string): boolean =>
     state.motions.some((one) => Buffer.from(one.id).toString('hex') === id && one.yes.map(peerIdOf).includes(self))
   const told = offered.at(-1)
   return {
     height,
-    behind: mesh.summary().behind,
+    behind: chain.summary().behind,
     problem,
     operators: operators.map((one) => ({
       cell: one.cell,
       generation: state.operators.find((operator) => operator.cell === one.cell)?.generation ?? 0,
-      hasStopped: mesh.recovery.pledgedCells().includes(one.cell),
+      hasStopped: chain.recovery.pledgedCells().includes(one.cell),
       isPresent: one.cell === cell || connectedFullNodes(node, one.cell).length > 0,
       members: one.members.map(({ peerId, name, power, isValidator, isSelf, isConnected }) => {
         return {
@@ -126,7 +126,7 @@ async function chainFacts(node: NodeContext): Promise<ChainFacts> {
     underWay: without && { without, waiting: waiting.map(({ kind, text }) => ({ kind, text })) },
     offered: told === undefined ? null : { height: told.height, checkpoint: told.checkpoint, by: told.by.name },
     recoveredAt: recoveries.at(-1)?.height ?? 0,
-    isContradicted: (await mesh.trust.confidence()) === 'contradicted',
+    isContradicted: (await chain.trust.confidence()) === 'contradicted',
     isInFuture: state.time > clock.system() + TOLERATED_AHEAD_MS,
   }
 }

@@ -172,7 +172,7 @@ export class Succession {
   get #situation(): Situation {
     const [node, { old }] = [this.#node, this.#named]
     const [{ tree }, { self }] = [node.cellState!, node.membership]
-    const signers = node.mesh.state.operators.find(({ cell }) => cell === self.cell)?.members.map(peerIdOf) ?? []
+    const signers = node.chain.state.operators.find(({ cell }) => cell === self.cell)?.members.map(peerIdOf) ?? []
     const partyOf = (peerId: string): Party => ({
       votes: memberOf(tree, peerId)?.status === 'voter',
       signs: signers.includes(peerId),

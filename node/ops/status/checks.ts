@@ -116,8 +116,8 @@ function signal({ coherence }: Parts): Finding {
 }
 
 /** Only a signal that feeds the chain makes a node report, so operators that do not have it are not missed. */
-export function reporting({ pool, membership, mesh, coherence, network }: Parts): Finding {
-  const { operators, policy } = mesh.state
+export function reporting({ pool, membership, chain, coherence, network }: Parts): Finding {
+  const { operators, policy } = chain.state
   const { weightReporting } = pool.global()
   const message = `${Math.round(weightReporting * 100)} % of the weight reports`
   if (membership.genesis.operators.length < 2 || weightReporting >= 2 / 3) return good('reports', message)

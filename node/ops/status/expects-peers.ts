@@ -9,9 +9,9 @@ export function expectsPeers({
   membership,
   config,
   cell,
-  mesh,
-}: Pick<Parts, 'membership' | 'config' | 'cell' | 'mesh'>): boolean {
-  if (membership.genesis.operators.length > 1 || mesh.state.operators.length > 1) return true
+  chain,
+}: Pick<Parts, 'membership' | 'config' | 'cell' | 'chain'>): boolean {
+  if (membership.genesis.operators.length > 1 || chain.state.operators.length > 1) return true
   if (config.network.bootstrap.length === 0) return false
   if (cell === undefined) return true
   const { generation, role, voters, learners, sleepers } = cell.status

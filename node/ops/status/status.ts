@@ -1,7 +1,7 @@
 import type { RunningFeature } from '../../base/host/feature.ts'
 import { version, PROTOCOL_VERSION } from '../../base/host/version.ts'
 import { cellReasons, cellSummaries, namesOf } from '../../mesh/cell/index.ts'
-import { recordReasons } from '../../mesh/chain/index.ts'
+import { chainReasons } from '../../mesh/chain/index.ts'
 import type { CoherenceValue } from '../../sensing/coherence/index.ts'
 import type { Parts } from '../../base/host/node-context.ts'
 import type { Refusal } from '../../mesh/network/index.ts'
@@ -35,7 +35,7 @@ export async function statusOf(parts: Parts, features: Features, uptimeSeconds: 
   const { network, pool } = parts
   const { ready, reasons } = readinessOf(parts, features)
   const lines = features.flatMap((feature) => feature.status?.() ?? [])
-  const chain = parts.mesh.summary()
+  const chain = parts.chain.summary()
   const { sync, emissary, master } = parts.coherence.document()
   return {
     ...identityOf(parts),
@@ -90,7 +90,7 @@ function refused(parts: Parts, { peerId, code, message }: Refusal): string {
 /** A node is ready when it is connected, its cell and chain are current, and no feature objects. */
 export function readinessOf(parts: Parts, features: Features): ReadinessDocument {
   const { network, refusals } = parts
-  const reasons = [...cellReasons(parts), ...recordReasons(parts)]
+  const reasons = [...cellReasons(parts), ...chainReasons(parts)]
   if (network.libp2p.status !== 'started') reasons.push('the network is not up')
   const alone = network.libp2p.getPeers().length === 0
   const refusal = refusals.ofThisNode().at(-1)

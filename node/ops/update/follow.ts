@@ -75,7 +75,7 @@ export class Follower {
   }
 
   #named(): string | undefined {
-    return this.#updates.node.mesh.state.resolutions?.find(({ name }) => name === this.#resolution)?.document
+    return this.#updates.node.chain.state.resolutions?.find(({ name }) => name === this.#resolution)?.document
   }
 
   /** @returns the release of the resolution, unless the cell has dealt with it */
@@ -126,9 +126,9 @@ export class Follower {
   async #obstacle(cid: string, signal: AbortSignal): Promise<string | undefined> {
     const { node } = this.#updates
     // A node that was away passes resolutions that have been replaced or repealed since.
-    if (!node.mesh.isCurrent || !node.operations.readiness().ready) return 'this node is not ready and caught up'
+    if (!node.chain.isCurrent || !node.operations.readiness().ready) return 'this node is not ready and caught up'
     const own = node.cellState === undefined ? undefined : node.membership.self.cell
-    const { operators } = await node.mesh.validators()
+    const { operators } = await node.chain.validators()
     const others = operators
       .filter(({ cell }) => cell !== own)
       .map(async ({ cell, members }) => {

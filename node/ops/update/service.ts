@@ -52,7 +52,7 @@ export async function create(node: NodeContext, config: UpdateConfig): Promise<R
         if (keys.some((key) => WATCHED_KEYS.some((prefix) => key.startsWith(prefix)))) wake()
       }
       if (node.cellState !== undefined) subscriptions.push(node.cellState.subscribe(onKeys, wake))
-      if (config.follow !== undefined) subscriptions.push(node.mesh.onFinal(() => follower.onEpoch(wake)))
+      if (config.follow !== undefined) subscriptions.push(node.chain.onFinal(() => follower.onEpoch(wake)))
       for (const loop of loops) loop.start()
     },
     async stop() {

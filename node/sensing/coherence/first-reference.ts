@@ -40,13 +40,13 @@ export class FirstReference {
 
   /** Whether the mesh is still waiting for the policy of its genesis. */
   get isAwaited(): boolean {
-    const { policy } = this.#node.mesh.state
+    const { policy } = this.#node.chain.state
     return policy.reference === undefined && countsSites(policy) && startsWithAuto(this.#node.membership.genesis)
   }
 
   start(): void {
     if (!this.isAwaited || this.#node.membership.self.role !== 'full') return
-    this.#unsubscribe = this.#node.mesh.onFinal(() => this.#vote())
+    this.#unsubscribe = this.#node.chain.onFinal(() => this.#vote())
     this.#vote()
   }
 
@@ -69,29 +69,29 @@ export class FirstReference {
   }
 
   async #look(rhythmSites: () => number): Promise<void> {
-    const { mesh, membership } = this.#node
+    const { chain, membership } = this.#node
     const outdated = await this.#recallOutdated()
-    const isMoved = mesh.state.motions.some(({ change }) => change.type === 'policy-set' && change.policy.reference)
+    const isMoved = chain.state.motions.some(({ change }) => change.type === 'policy-set' && change.policy.reference)
     const sites = this.isAwaited && !isMoved ? rhythmSites() : 0
-    const isDue = sites >= 2 && outdated.length === 0 && mesh.isCurrent && this.#turn >= 0
+    const isDue = sites >= 2 && outdated.length === 0 && chain.isCurrent && this.#turn >= 0
     this.#looks = isDue ? this.#looks + 1 : 0
     // A site of an earlier release does not say that it has a rhythm, so it may be the second one.
     const names = sites === 0 ? [] : outdated.map((peerId) => membership.recall(peerId)?.name ?? peerId)
     if (!isDue) this.obstacle = names.length === 0 ? undefined : `these nodes need an upgrade: ${someOf(names)}`
     if (this.#looks <= Math.max(0, this.#turn) * LOOKS_PER_TURN) return
-    await mesh.move({ type: 'policy-set', policy: { reference: 'auto' } }, { expiresIn: EXPIRES_IN_EPOCHS })
+    await chain.move({ type: 'policy-set', policy: { reference: 'auto' } }, { expiresIn: EXPIRES_IN_EPOCHS })
   }
 
   /** A node stays on the list until it connects with a later release, or is revoked. */
   async #recallOutdated(): Promise<readonly string[]> {
-    const { membership, mesh, network } = this.#node
+    const { membership, chain, network } = this.#node
     const store = this.#node.store('phase')
     this.#outdated ??= Buffer.from((await store.get(OUTDATED_KEY)) ?? [])
       .toString()
       .split(' ')
       .filter(Boolean)
     const isRemoved = (peerId: string): boolean =>
-      mesh.state.operators.some(({ cell }) => membership.isRevoked(peerId, cell))
+      chain.state.operators.some(({ cell }) => membership.isRevoked(peerId, cell))
     const connected = new Set(network.libp2p.getPeers().map(String))
     const outdated = [...new Set([...this.#outdated, ...connected])]
       .filter((peerId) => !connected.has(peerId) || membership.isOutdated(peerId, REFERENCE_VERSION))
@@ -103,21 +103,21 @@ export class FirstReference {
 
   /** This node's place among the validators; -1 if it is none. */
   get #turn(): number {
-    const { mesh, privateKey } = this.#node
-    return mesh.state.validators.findIndex(({ key }) => equalBytes(key, privateKey.publicKey.raw))
+    const { chain, privateKey } = this.#node
+    return chain.state.validators.findIndex(({ key }) => equalBytes(key, privateKey.publicKey.raw))
   }
 
   /** The operators agreed to this change in their genesis. After a failure, the next epoch tries again. */
   #vote(): void {
-    const { mesh, privateKey, log } = this.#node
-    const { motions, height, policy } = mesh.state
+    const { chain, privateKey, log } = this.#node
+    const { motions, height, policy } = chain.state
     if ((policy.reference ?? 'auto') !== 'auto') return
     for (const motion of motions) {
       const id = Buffer.from(motion.id).toString('hex')
       const hasVoted = this.#voting.has(id) || includesKey([...motion.yes, ...motion.no], privateKey.publicKey.raw)
       if (hasVoted || !isFirstReference(motion) || !isOpen(motion, height + 1) || this.#turn < 0) continue
       this.#voting.add(id)
-      void mesh
+      void chain
         .vote(id, true)
         .catch((error: unknown) => log.forComponent('kairos:phase').debug('no vote', { reason: messageOf(error) }))
         .finally(() => this.#voting.delete(id))

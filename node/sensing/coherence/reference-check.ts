@@ -7,7 +7,7 @@ const SWITCH = 'kairos validator move policy reference=auto'
 
 /** Says why sites that could be compared with each other are not, and warns a site that cannot take part. */
 export function checkReference(node: Parts): Finding[] {
-  const { policy } = node.mesh.state
+  const { policy } = node.chain.state
   const { rhythmSites, isComparable, isAwaited, obstacle } = node.referenceFacts()
   if (node.reference() === 'mesh') {
     if (isComparable || !node.coherence.isLive) return [good(CHECK, 'the sites are compared with each other')]

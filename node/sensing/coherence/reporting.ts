@@ -58,10 +58,10 @@ export interface Reporting {
 
 /** Measures this node's signal, exchanges phase reports with the mesh, and passes them to the chain. */
 export async function create(node: EarlyContext): Promise<RunningFeature<Reporting>> {
-  const { config, membership, events, mesh } = node
+  const { config, membership, events, chain } = node
   const pool: ReportPool = new ReportPool({
-    operators: () => mesh.state.operators,
-    chain: () => mesh.state,
+    operators: () => chain.state.operators,
+    chain: () => chain.state,
     collapseThreshold: membership.genesis.collapseThreshold,
     member: (peerId) => membership.member(peerId),
     stalePeriods: config.phase.stale_periods,
@@ -77,7 +77,7 @@ export async function create(node: EarlyContext): Promise<RunningFeature<Reporti
   const reference = followReference(node, coherence)
   const publisher: ReportPublisher = createPublisher(node, { coherence, pool, heads, authors, summaries, ...reference })
   const history = createHistory({ config, coherence, pool, events, now: node.clock.now })
-  history.onLock(() => void (nextReference(mesh.state) === 'mesh' && publisher.changed()))
+  history.onLock(() => void (nextReference(chain.state) === 'mesh' && publisher.changed()))
   return {
     provides: {
       coherence,
@@ -99,8 +99,8 @@ export async function create(node: EarlyContext): Promise<RunningFeature<Reporti
       await coherence.start()
       await summaries.start()
       await publisher.start()
-      mesh.onFinal(() => {
-        if (!mesh.isCurrent) return
+      chain.onFinal(() => {
+        if (!chain.isCurrent) return
         publisher.advanced()
         history.noteMeshLock()
       })
@@ -122,7 +122,7 @@ export async function create(node: EarlyContext): Promise<RunningFeature<Reporti
 function followReference(node: EarlyContext, coherence: CoherenceService) {
   const first = new FirstReference(node)
   let comparison: MeshComparison | undefined
-  const reference = (): Reference => nextReference(node.mesh.state)
+  const reference = (): Reference => nextReference(node.chain.state)
   coherence.meshReading = () => (reference() === 'mesh' ? comparison?.reading() : undefined)
   const provides: Pick<Reporting, 'compareWithMesh' | 'reference' | 'referenceFacts'> = {
     compareWithMesh(given) {
@@ -161,7 +161,7 @@ function createCoherence(node: EarlyContext, onAttached: () => void): CoherenceS
 }
 
 function documentOf(
-  { clock, membership, mesh }: EarlyContext,
+  { clock, membership, chain }: EarlyContext,
   coherence: CoherenceService,
   pool: ReportPool,
   sites: HeardSites | undefined,
@@ -172,7 +172,7 @@ function documentOf(
     return standing && row.state === 'fresh' ? { ...row, standing } : row
   })
   const threshold = membership.genesis.collapseThreshold
-  const reference = nextReference(mesh.state)
+  const reference = nextReference(chain.state)
   const signalName = coherence.feed?.name ?? sites?.signal()
   return {
     time: clock.now(),
@@ -189,25 +189,25 @@ function documentOf(
 }
 
 function contactOf(node: EarlyContext, pool: ReportPool): Contact {
-  const { contact } = node.mesh
+  const { contact } = node.chain
   const lacksEpoch = pool.isSummarised && !hearsSummaries(node) && !pool.summaries.hasFinal
   return { ...contact, isCutOff: contact.isCutOff || lacksEpoch }
 }
 
 /** A site that falls silent has already signed for the next epoch, so it may be the third epoch from now that shows its absence. */
-function wakeOnSilence({ mesh }: EarlyContext, pool: ReportPool): void {
+function wakeOnSilence({ chain }: EarlyContext, pool: ReportPool): void {
   let reports = 0
   let until = 0
   const isWaiting = (): boolean => {
     if (pool.freshReports < reports) {
-      until = mesh.state.height + 3
-      mesh.pace.wake(3)
+      until = chain.state.height + 3
+      chain.pace.wake(3)
     }
     reports = pool.freshReports
-    return mesh.state.height < until
+    return chain.state.height < until
   }
-  mesh.pace.wakeWhile(isWaiting)
-  mesh.onFinal(() => void (isQuiet(mesh.state.policy) && isWaiting()))
+  chain.pace.wakeWhile(isWaiting)
+  chain.onFinal(() => void (isQuiet(chain.state.policy) && isWaiting()))
 }
 
 function createPublisher(
@@ -219,9 +219,9 @@ function createPublisher(
     reading: () => MeshReading | undefined
   },
 ): ReportPublisher {
-  const { membership, network, mesh } = node
+  const { membership, network, chain } = node
   let finalAt = -Infinity
-  mesh.onFinal(() => void (finalAt = performance.now()))
+  chain.onFinal(() => void (finalAt = performance.now()))
   return new ReportPublisher({
     privateKey: node.privateKey,
     meshId: membership.meshId,
@@ -231,33 +231,33 @@ function createPublisher(
     pool: parts.pool,
     store: node.store('phase'),
     now: () => reportTime(node),
-    height: () => mesh.state.height,
-    paceMs: () => mesh.state.policy.epochMs,
-    policy: () => mesh.state.policy,
+    height: () => chain.state.height,
+    paceMs: () => chain.state.policy.epochMs,
+    policy: () => chain.state.policy,
     generation: {
-      fields: () => laterFields(mesh.state, { omega: parts.coherence.feed?.omega ?? 0, reading: parts.reading }),
-      reference: () => nextReference(mesh.state),
-      isReadable: (report) => isReadable(mesh.state, report),
+      fields: () => laterFields(chain.state, { omega: parts.coherence.feed?.omega ?? 0, reading: parts.reading }),
+      reference: () => nextReference(chain.state),
+      isReadable: (report) => isReadable(chain.state, report),
     },
     byEpoch: ROLES[membership.self.role].meshConsensus === 'validator',
     heads: () => parts.heads.flatMap((head) => head() ?? []),
     cell: {
       topic: parts.summaries.names.reports,
-      isUsed: () => hasSummaries(mesh.state.policy),
+      isUsed: () => hasSummaries(chain.state.policy),
       get isSite() {
         return mayBeSite(node)
       },
       has: parts.summaries.isOfCell,
     },
     onReport: (envelope, report) =>
-      hasSummaries(mesh.state.policy) ? parts.summaries.report(envelope, report) : mesh.onReport(envelope, report),
+      hasSummaries(chain.state.policy) ? parts.summaries.report(envelope, report) : chain.onReport(envelope, report),
     // A node signs one report for each epoch, so it needs the next epoch to report a change.
     onRepeat(reported, present) {
-      const { policy } = mesh.state
-      const hasMoved = valueJudge(policy, nextReference(mesh.state), moveJudge(policy, performance.now() - finalAt))
-      if (hasMoved(reported, present)) mesh.pace.wake()
+      const { policy } = chain.state
+      const hasMoved = valueJudge(policy, nextReference(chain.state), moveJudge(policy, performance.now() - finalAt))
+      if (hasMoved(reported, present)) chain.pace.wake()
     },
-    onWithdrawn: () => mesh.pace.wake(EPOCHS_TO_COUNT),
+    onWithdrawn: () => chain.pace.wake(EPOCHS_TO_COUNT),
     publish: (topic, bytes) => network.publish(topic, bytes),
     isMember: (peerId) => membership.member(peerId) !== undefined,
     onMember: (author) => network.spoke(author),

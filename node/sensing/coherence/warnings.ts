@@ -9,7 +9,7 @@ const OMEGA_TOLERANCE = 1e-9
 
 /** What `kairos status` says about a signal that is missing, damaged or not comparable. */
 export function warningsOf(
-  { membership, mesh }: EarlyContext,
+  { membership, chain }: EarlyContext,
   coherence: CoherenceService,
   pool: ReportPool,
 ): string[] {
@@ -17,11 +17,11 @@ export function warningsOf(
   const own = coherence.feed?.omega ?? 0
   const shared = membership.genesis.omega
   const { state, error, badSamples } = coherence.signal
-  if (countsSites(mesh.state.policy)) {
+  if (countsSites(chain.state.policy)) {
     const { rhythm, otherRhythm = [] } = pool.global()
     if (otherRhythm.length > 0)
       warnings.push(`these nodes do not use the mesh's ω = ${rhythm} rad/s and count as zero: ${someOf(otherRhythm)}`)
-  } else if (state !== 'none' && Math.abs(own - shared) > OMEGA_TOLERANCE * shared && mesh.summary().operators > 1) {
+  } else if (state !== 'none' && Math.abs(own - shared) > OMEGA_TOLERANCE * shared && chain.summary().operators > 1) {
     warnings.push(`this node uses ω = ${own} rad/s and the mesh uses ${shared}, so their phases cannot be compared`)
   }
   if (state === 'ended') warnings.push('the signal has ended: this node reports no coherence')

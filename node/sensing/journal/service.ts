@@ -90,12 +90,12 @@ async function* textOf(text: Promise<string>): AsyncGenerator<Uint8Array> {
 }
 
 /** Wakes a quiet chain, and waits until it carries a new report of this node. @returns false if there is nothing to wait for */
-async function carryFreshReport({ mesh, coherence }: NodeContext, signal: AbortSignal): Promise<boolean> {
-  if (!isQuiet(mesh.state.policy) || !coherence.isLive) return false
-  const wanted = mesh.state.height + EPOCHS_TO_CARRY
+async function carryFreshReport({ chain, coherence }: NodeContext, signal: AbortSignal): Promise<boolean> {
+  if (!isQuiet(chain.state.policy) || !coherence.isLive) return false
+  const wanted = chain.state.height + EPOCHS_TO_CARRY
   const carried = new AbortController()
-  const unsubscribe = mesh.onFinal((_final, { height }) => void (height >= wanted && carried.abort()))
-  mesh.pace.wake(EPOCHS_TO_CARRY)
+  const unsubscribe = chain.onFinal((_final, { height }) => void (height >= wanted && carried.abort()))
+  chain.pace.wake(EPOCHS_TO_CARRY)
   await pause(CARRY_TIMEOUT_MS, AbortSignal.any([signal, carried.signal]))
   unsubscribe()
   return true

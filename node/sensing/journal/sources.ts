@@ -12,7 +12,7 @@ export const SILENT_MS = 600_000
 /** These events occur every second or matter only to live watchers. */
 const UNNOTED = new Set(['coherence', 'epoch', 'gap', 'reminder', 'beat'])
 
-type Sources = Pick<NodeContext, 'config' | 'scheduler' | 'events' | 'coherence' | 'pool' | 'mesh' | 'onCall' | 'log'>
+type Sources = Pick<NodeContext, 'config' | 'scheduler' | 'events' | 'coherence' | 'pool' | 'chain' | 'onCall' | 'log'>
 
 /**
  * Records everything that the configuration selects.
@@ -93,7 +93,7 @@ function paced({ kairos, ...config }: Sources['config'], transducer: 'emissary' 
 
 /** Returns the entry of the present coherence, by default with the values of both transducers. */
 export function phaseOf(
-  { coherence, pool, mesh }: Sources,
+  { coherence, pool, chain }: Sources,
   isDue = { emissary: (): boolean => true, master: (): boolean => true },
 ): Said {
   const { emissary, master } = coherence.document()
@@ -106,7 +106,7 @@ export function phaseOf(
     master: master && isDue.master() ? q30(master.t) : null,
     nEff: Math.round(nEff * 1000),
     collapsed: coherence.isLive && collapsed,
-    height: mesh.state.height,
+    height: chain.state.height,
     mesh: global.isUnknown ? [0, 0] : q30(global.t),
     meshCollapsed: global.collapsed,
     reporting: global.isUnknown ? 0 : pool.freshReports,

@@ -35,12 +35,16 @@ const MAX_CARRIERS = 1024
  * Names an author whose slots this node keeps. The cell's state and the chain vouch for most authors, which spares
  * dialling them. A full node of another cell is shown by its peer id until this node has met it.
  */
-export function authorIdentities({ membership, mesh, network }: NodeContext): (peerId: string) => Identity | undefined {
+export function authorIdentities({
+  membership,
+  chain,
+  network,
+}: NodeContext): (peerId: string) => Identity | undefined {
   let listed = { operators: [] as unknown, cells: new Map<string, string>() }
   return (peerId) => {
     const member = membership.recall(peerId)
     if (member !== undefined || !network.isLarge) return member && { name: member.name, cell: member.cell }
-    const { operators } = mesh.state
+    const { operators } = chain.state
     if (listed.operators !== operators) {
       const pairs = operators.flatMap(({ cell, members }) => members.map((key) => [peerIdOf(key), cell] as const))
       listed = { operators, cells: new Map(pairs) }

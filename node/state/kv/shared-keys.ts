@@ -67,7 +67,7 @@ export function verify(question: Question, { path, value }: Proof): kv.KeyValue 
 /** Reads a key of another cell as that cell last attested it to the chain. No single member needs to be trusted. */
 export async function readShared(node: PeerNode, cell: string, key: Uint8Array, ended: AbortSignal) {
   entryName(key)
-  const { operators } = node.mesh.state
+  const { operators } = node.chain.state
   const operator = operators.find((one) => one.cell === cell)
   if (operator === undefined)
     throw new CodedError('E_CELL_UNKNOWN', `the mesh has no cell ${cell}`, {

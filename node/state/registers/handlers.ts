@@ -70,9 +70,9 @@ async function createSpace(
   { node, spaces, replication }: Parts,
   { name, writers: given }: ParamsOf<typeof routes.createSpace>,
 ): Promise<Space> {
-  const { membership, mesh } = node
+  const { membership, chain } = node
   const writers = [...new Set(given ?? [membership.self.cell])].sort()
-  const cells = new Set([...membership.members(), ...mesh.state.operators].map(({ cell }) => cell))
+  const cells = new Set([...membership.members(), ...chain.state.operators].map(({ cell }) => cell))
   const unknown = writers.find((cell) => !cells.has(cell))
   if (unknown !== undefined)
     throw new CodedError('E_CELL_UNKNOWN', `the mesh has no cell ${unknown}`, {

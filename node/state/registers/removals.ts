@@ -43,12 +43,12 @@ export function removedBy(entry: Entry): SpaceDefinition {
 
 /** The writers may remove a space. When they have all left the mesh, each other cell may remove its own copies. */
 export function mayRemove(node: NodeContext, peerId: string, { writers }: SpaceDefinition): boolean {
-  const { membership, mesh, network } = node
+  const { membership, chain, network } = node
   const member = membership.member(peerId)
   if (member === undefined || member.allow?.includes('reg.write') === false) return false
   if (writers.includes(member.cell)) return true
   const present = [
-    ...mesh.state.operators,
+    ...chain.state.operators,
     ...network.libp2p.getPeers().flatMap((peer) => membership.member(peer) ?? []),
   ]
   return member.cell === membership.self.cell && !present.some(({ cell }) => writers.includes(cell))

@@ -67,7 +67,7 @@ async function cellElsewhere(tree: Tree) {
   const member = asked.peerId.publicKey as Ed25519PublicKey
   const operator = { cell: 'there', members: [member.raw], attested: { root: root(tree).bytes } }
   const self = { peerId: asking.peerId.toString() }
-  const node = { mesh: { state: { operators: [operator] } }, network: { libp2p: asking }, membership: { self } }
+  const node = { chain: { state: { operators: [operator] } }, network: { libp2p: asking }, membership: { self } }
   const proofs = new NameProofs(node as unknown as NodeContext, undefined)
   const { signal } = new AbortController()
   return { find: (name: string) => proofs.find('there', name, signal) }

@@ -80,7 +80,7 @@ async function featuresOf(
   const global = { t: [0, 0], collapsed: false }
   const context = {
     ...node,
-    mesh: {
+    chain: {
       summary: () => CHAIN,
       async *epochs() {},
       observe: {},
@@ -88,7 +88,7 @@ async function featuresOf(
       recovery: RECOVERY,
       onFinal: () => () => undefined,
       pace: { wakeWhile: () => () => undefined },
-      ...NAMED.mesh,
+      ...NAMED.chain,
     },
     network: {
       libp2p,

@@ -1,7 +1,7 @@
 import { publicKeyFromRaw } from '@libp2p/crypto/keys'
 import { peerIdFromPublicKey, peerIdFromString } from '@libp2p/peer-id'
 import type { FinalEpoch, MeshState, Motion } from '../../../consensus/chain/types.ts'
-import type { MeshService } from '../../../node/mesh/chain/types.ts'
+import type { ChainService } from '../../../node/mesh/chain/types.ts'
 import type { ChainSummary, MotionRow } from '../../../node/app/start/operations.ts'
 import { ALPHA_1, ALPHA_2 } from '../cell/fake-cell.ts'
 import { CHAIN, EPOCH, EPOCH_ROW, MOTION, RECOVERY, VALIDATORS } from './fake-record.ts'
@@ -58,7 +58,7 @@ export const MOTION_ROW: MotionRow = {
   no: 0,
 }
 
-export interface FakeMesh extends MeshService {
+export interface FakeChain extends ChainService {
   chain: ChainSummary
   state: MeshState
   rows: MotionRow[]
@@ -68,10 +68,12 @@ export interface FakeMesh extends MeshService {
 }
 
 /** A record that says what a test wants. */
-export function fakeMesh(changes: Partial<MeshService> & { chain?: ChainSummary; state?: MeshState } = {}): FakeMesh {
+export function fakeChain(
+  changes: Partial<ChainService> & { chain?: ChainSummary; state?: MeshState } = {},
+): FakeChain {
   const calls: unknown[][] = []
-  const listeners = new Set<Parameters<MeshService['onFinal']>[0]>()
-  const mesh: FakeMesh = {
+  const listeners = new Set<Parameters<ChainService['onFinal']>[0]>()
+  const mesh: FakeChain = {
     name: 'mesh',
     chain: CHAIN,
     state: MESH_STATE,

@@ -94,5 +94,5 @@ export async function cellWithSite(cid: string, by: string, key: Ed25519PrivateK
   const block = encode([none, none, none, encode([]), none, none])
   const parts = { genesis: none, path: [], epoch: block, validators: none, certificate: none }
   const epoch = encodeExport({ ...parts, state: stateCodec.encode(state) })
-  return { cell, mesh: { state, exportEpoch: async () => epoch }, records }
+  return { cell, chain: { state, exportEpoch: async () => epoch }, records }
 }

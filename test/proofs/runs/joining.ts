@@ -21,7 +21,7 @@ class Cell {
     const [self] = this.listed
     this.join(self)
     const heightOf = async (peerId) => this.heights.get(peerId)
-    this.newcomers = new Newcomers({ name: 'a', self, cell: this, mesh: this, oldest: () => HEIGHT - 100, heightOf })
+    this.newcomers = new Newcomers({ name: 'a', self, cell: this, chain: this, oldest: () => HEIGHT - 100, heightOf })
   }
 
   get tree() {

@@ -10,7 +10,7 @@ function expects({ operators = 1, bootstrap = ['/ip4/127.0.0.1/tcp/1'], status, 
       self: { cell: 'home', peerId: 'two' },
       genesis: { operators: Array.from({ length: operators }, () => operator) },
     },
-    mesh: { state: { operators: Array.from({ length: operators + added }) } },
+    chain: { state: { operators: Array.from({ length: operators + added }) } },
     config: { network: { bootstrap } },
     cell: status && { status },
   })

@@ -1,9 +1,9 @@
 import { expect } from 'chai'
-import { checkMesh } from '../../../node/mesh/chain/checks.ts'
+import { checkChain } from '../../../node/mesh/chain/checks.ts'
 import type { Parts } from '../../../node/base/host/node-context.ts'
 import type { ChainSummary, ValidatorsDocument } from '../../../node/app/start/operations.ts'
 import { ALPHA_1, ALPHA_2, ALPHA_3, fakeParts } from '../../helpers/cell/fake-cell.ts'
-import { fakeMesh, MESH_STATE } from '../../helpers/chain/fake-mesh.ts'
+import { fakeChain, MESH_STATE } from '../../helpers/chain/fake-mesh.ts'
 import { CHAIN, VALIDATORS } from '../../helpers/chain/fake-record.ts'
 
 const NOW = Date.parse('2026-01-01T00:00:01.000Z')
@@ -27,11 +27,11 @@ function set(...away: string[]): ValidatorsDocument {
 }
 
 describe('doctor on the chain', () => {
-  const checked = (chain: Partial<ChainSummary> = {}, who = set(), { now = NOW, created = CREATED } = {}) => {
+  const checked = (summary: Partial<ChainSummary> = {}, who = set(), { now = NOW, created = CREATED } = {}) => {
     const { parts } = fakeParts(undefined)
-    const mesh = fakeMesh({ chain: { ...WELL, ...chain }, validators: async () => who })
+    const chain = fakeChain({ chain: { ...WELL, ...summary }, validators: async () => who })
     const membership = { ...parts.membership, genesis: { created } }
-    return checkMesh({ mesh, membership } as unknown as Parts, now)
+    return checkChain({ chain, membership } as unknown as Parts, now)
   }
   const found = async (check: string, ...state: Parameters<typeof checked>) =>
     (await checked(...state)).find((finding) => finding.check === check)!
@@ -110,8 +110,8 @@ describe('doctor on the chain', () => {
     const old = { created: NOW - MESH_STATE.policy.trustingMs - 1 }
     expect((await found('record trust', {}, set(), old)).remedy).to.equal(undefined)
     const withConfidence = async (confidence: 'unconfirmed' | 'contradicted') => {
-      const mesh = fakeMesh({ trust: { checkpoint: async () => undefined, confidence: async () => confidence } })
-      const findings = await checkMesh({ ...fakeParts(undefined).parts, mesh } as unknown as Parts, NOW)
+      const chain = fakeChain({ trust: { checkpoint: async () => undefined, confidence: async () => confidence } })
+      const findings = await checkChain({ ...fakeParts(undefined).parts, chain } as unknown as Parts, NOW)
       return findings.find(({ check }) => check === 'record trust')!
     }
     expect((await withConfidence('unconfirmed')).remedy).to.contain('kairos chain follow')
@@ -119,10 +119,10 @@ describe('doctor on the chain', () => {
   })
 
   it('still says what is wrong when the validators cannot be read', async () => {
-    const mesh = fakeMesh({ chain: { ...WELL, problem }, validators: () => Promise.reject(new Error('closed')) })
+    const chain = fakeChain({ chain: { ...WELL, problem }, validators: () => Promise.reject(new Error('closed')) })
     const { parts } = fakeParts(undefined)
     const membership = { ...parts.membership, genesis: { created: CREATED } }
-    const [first] = await checkMesh({ mesh, membership } as unknown as Parts, NOW)
+    const [first] = await checkChain({ chain, membership } as unknown as Parts, NOW)
     expect(first).to.include({ ok: false, remedy: 'wait' })
   })
 })

@@ -13,7 +13,7 @@ describe('the check of the reports of two operators', () => {
         member: (cell) => ({ role: 'full', cell }),
       },
       network: { libp2p: { getPeers: () => peers } },
-      mesh: { state: { operators, policy } },
+      chain: { state: { operators, policy } },
       coherence: { signal: { state: signal } },
     })
     return { ok: finding.ok, alerts: findingFacts([finding], 0).length, remedy: finding.remedy }

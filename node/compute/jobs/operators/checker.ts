@@ -33,8 +33,8 @@ const runtimeRow = z.object({
 })
 
 /** The cells of the other operators. */
-export function otherCells({ mesh, membership }: NodeContext): string[] {
-  const cells = [...mesh.state.operators, ...membership.members().filter(({ role }) => role === 'full')]
+export function otherCells({ chain, membership }: NodeContext): string[] {
+  const cells = [...chain.state.operators, ...membership.members().filter(({ role }) => role === 'full')]
   return [...new Set(cells.map(({ cell }) => cell))].filter((cell) => cell !== membership.self.cell)
 }
 

@@ -10,7 +10,7 @@ import { hashAt, type CopyCheckInit } from './copy-check.ts'
 
 const DIAL_MS = 5000
 
-type Node = Pick<NodeContext, 'mesh' | 'network' | 'membership' | 'content' | 'cellState'>
+type Node = Pick<NodeContext, 'chain' | 'network' | 'membership' | 'content' | 'cellState'>
 
 /**
  * Only `readable` permits a deletion. `unreadable` means that a block is damaged or missing at every full node that

@@ -8,7 +8,7 @@ import type { Log } from '../../../base/telemetry/log.ts'
 import { ticker, type Scheduled, type Task } from '../../../base/host/task.ts'
 import { bytesOf, EpochPins, oldestOf, type EpochPinsInit, type SegmentPin } from './epoch-pins.ts'
 import { blocksOf, isSegmentRoot, rootOf, SEGMENT_EPOCHS, segmentOf, type Block } from './epoch-segments.ts'
-import type { NodeMesh } from '../../../mesh/chain/index.ts'
+import type { NodeChain } from '../../../mesh/chain/index.ts'
 
 /** The limit on epochs that wait to be stored as content. Beyond it, all but the last two segments are skipped. */
 const MAX_BACKLOG = 2_048
@@ -26,7 +26,7 @@ const SPARE_COPY_EPOCHS = 4 * SEGMENT_EPOCHS
 const EVICTED_BYTES = 16 * 1_048_576
 
 export interface EpochContentInit extends Pick<EpochPinsInit, 'pins' | 'agreed'>, Scheduled {
-  mesh: Pick<NodeMesh, 'state' | 'onFinal' | 'oldest' | 'gaps' | 'block' | 'keep'>
+  chain: Pick<NodeChain, 'state' | 'onFinal' | 'oldest' | 'gaps' | 'block' | 'keep'>
   content: Pick<Content, 'put' | 'local' | 'stored' | 'yieldRoom'>
   cell: Pick<CellState, 'isLeader'>
   /** The most that epochs may take of this node's block store, unless all epochs are to be kept. */
@@ -88,18 +88,18 @@ export class EpochContent implements Service {
   }
 
   async start(): Promise<void> {
-    const { mesh, content, budgetBytes } = this.#init
+    const { chain, content, budgetBytes } = this.#init
     content.local.onUnpinned((root) => this.#unpinnedHere(root))
     content.yieldRoom({
       usage: async () => {
         const pinnedBytes = bytesOf(await this.#listed())
         const bytes = this.#pinnedBytes + this.#leasedBytes()
-        return { bytes, pinnedBytes, budgetBytes: mesh.keep === 0 ? null : budgetBytes }
+        return { bytes, pinnedBytes, budgetBytes: chain.keep === 0 ? null : budgetBytes }
       },
-      yieldableBytes: () => (mesh.keep === 0 ? 0 : this.#pinnedBytes),
+      yieldableBytes: () => (chain.keep === 0 ? 0 : this.#pinnedBytes),
       free: () => (this.#evicting ??= this.#evict().finally(() => (this.#evicting = undefined))),
     })
-    this.#unlisten = mesh.onFinal(() => this.#storing.wake())
+    this.#unlisten = chain.onFinal(() => this.#storing.wake())
     this.#pinning.start()
     this.#next = this.#first()
     this.#storing.start(0)
@@ -116,18 +116,18 @@ export class EpochContent implements Service {
 
   /** Returns the height to start from. It includes the last complete segment, which may not be pinned yet. */
   #first(): number {
-    const { mesh } = this.#init
-    const { from } = segmentOf(Math.max(1, mesh.state.height))
+    const { chain } = this.#init
+    const { from } = segmentOf(Math.max(1, chain.state.height))
     const start = Math.max(1, from - SEGMENT_EPOCHS)
-    if (mesh.oldest <= start) return start
-    return mesh.oldest <= from ? from : segmentOf(mesh.oldest + SEGMENT_EPOCHS - 1).from
+    if (chain.oldest <= start) return start
+    return chain.oldest <= from ? from : segmentOf(chain.oldest + SEGMENT_EPOCHS - 1).from
   }
 
   async #storeNew(): Promise<void> {
-    const { mesh, log } = this.#init
+    const { chain, log } = this.#init
     while (!this.#stopped.signal.aborted) {
-      const { height } = mesh.state
-      if (this.#next < Math.max(mesh.oldest, this.#back(MAX_BACKLOG))) this.#skip()
+      const { height } = chain.state
+      if (this.#next < Math.max(chain.oldest, this.#back(MAX_BACKLOG))) this.#skip()
       this.#crossGap()
       if (this.#next > height) return
       try {
@@ -144,20 +144,20 @@ export class EpochContent implements Service {
 
   /** A segment in which a recovery has skipped heights is never whole, so it is left out. */
   #crossGap(): void {
-    const next = this.#init.mesh.gaps.atOrAfter(this.#next)
+    const next = this.#init.chain.gaps.atOrAfter(this.#next)
     if (next !== this.#next) this.#abandon()
     this.#next = next
   }
 
   /** @returns the height that lies this many epochs before the last one; skipped heights do not count */
   #back(epochs: number): number {
-    const { gaps, state } = this.#init.mesh
+    const { gaps, state } = this.#init.chain
     return gaps.back(state.height, epochs)
   }
 
   async #put(height: number): Promise<void> {
-    const { mesh, content } = this.#init
-    const epoch = await mesh.block(height)
+    const { chain, content } = this.#init
+    const epoch = await chain.block(height)
     if (epoch === undefined) throw new Error('it is no longer kept')
     const { from, to } = segmentOf(height)
     if (height === from)
@@ -168,20 +168,20 @@ export class EpochContent implements Service {
     segment.headers.push(blocks[0].cid)
     await this.#store(segment, blocks, true)
     if (height < to || this.#segment !== segment) return
-    const root = rootOf(mesh.state.mesh, segment, segment.headers)
+    const root = rootOf(chain.state.mesh, segment, segment.headers)
     await this.#store(segment, [root])
     segment.root = root.cid
     if (this.#segment === segment) this.#completed(segment)
   }
 
   async #store(segment: Segment, blocks: readonly Block[], isDeferred = false): Promise<void> {
-    const { content, mesh, budgetBytes } = this.#init
+    const { content, chain, budgetBytes } = this.#init
     segment.bytes += blocks.reduce((sum, { bytes }) => sum + bytes.byteLength, 0)
-    if (mesh.keep > 0 && this.#pinnedBytes + this.#leasedBytes() > budgetBytes) await this.#keepBudget()
+    if (chain.keep > 0 && this.#pinnedBytes + this.#leasedBytes() > budgetBytes) await this.#keepBudget()
     // The header comes first, so that it leads to every block of an abandoned segment.
     const [first, ...others] = blocks
     const put = ({ cid, bytes }: Block): Promise<void> =>
-      content.put(cid, bytes, segment.lease, { makeRoom: mesh.keep === 0, isDeferred })
+      content.put(cid, bytes, segment.lease, { makeRoom: chain.keep === 0, isDeferred })
     await put(first!)
     await Promise.all(others.map(put))
   }
@@ -200,7 +200,7 @@ export class EpochContent implements Service {
 
   /** Makes room for a user's content. @returns whether any was made */
   async #evict(): Promise<boolean> {
-    if (this.#init.mesh.keep === 0 || this.#stopped.signal.aborted) return false
+    if (this.#init.chain.keep === 0 || this.#stopped.signal.aborted) return false
     try {
       const oldest = oldestOf(await this.#listed(), EVICTED_BYTES)
       for (const segment of this.#unpinned.filter(({ root }) => oldest.some((pin) => pin.root.equals(root))))
@@ -302,11 +302,12 @@ export class EpochContent implements Service {
 
   /** Unpins the segments that are older than the epochs that are kept, and deletes copies that others hold. */
   async #trim(): Promise<void> {
-    const { mesh, cell, content } = this.#init
+    const { chain, cell, content } = this.#init
     const segments = await this.#listed()
     const spare = segments.filter(({ to, bytes }) => bytes === undefined && to < this.#back(SPARE_COPY_EPOCHS))
     await content.local.discard(spare.map(({ root }) => root))
-    if (cell.isLeader && mesh.keep > 0) await this.#pins.remove(segments.filter(({ to }) => to < this.#back(mesh.keep)))
+    if (cell.isLeader && chain.keep > 0)
+      await this.#pins.remove(segments.filter(({ to }) => to < this.#back(chain.keep)))
     this.#isTrimDue = false
   }
 }

@@ -10,7 +10,7 @@ import { keepers } from '../keepers.ts'
 import type { ChainRecovery } from '../recovery/service.ts'
 import { HEADS_AT_ONCE } from '../sync/sync-peers.ts'
 import { syncClient } from '../sync/sync.ts'
-import type { MeshServiceInit } from '../types.ts'
+import type { ChainServiceInit } from '../types.ts'
 import type { Validating } from '../validating.ts'
 import { Navigator, type Skip } from './navigator.ts'
 import { ChainTrust } from './trust.ts'
@@ -19,7 +19,7 @@ import { ChainTrust } from './trust.ts'
 const PATIENCE_MS = 20_000
 const POLL_MS = 100
 
-export interface CatchUpInit extends MeshServiceInit {
+export interface CatchUpInit extends ChainServiceInit {
   record: EpochRecord
   recovery: ChainRecovery
   keep: number

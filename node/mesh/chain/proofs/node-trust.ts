@@ -18,7 +18,7 @@ export const base64Of = (bytes: Uint8Array): string => Buffer.from(bytes).toStri
  * @param asked - the CID that this node has at the height in question
  * @throws {CodedError} E_LIGHT_TRUST_EXPIRED while the node's epochs rest on the word of another cell
  */
-export function trustOfNode({ mesh: { state, trust }, membership }: NodeContext, asked?: Uint8Array): NodeTrust {
+export function trustOfNode({ chain: { state, trust }, membership }: NodeContext, asked?: Uint8Array): NodeTrust {
   if (trust.isUnconfirmed)
     throw new CodedError('E_LIGHT_TRUST_EXPIRED', 'nobody has confirmed the epochs of this node since its absence', {
       hint: 'run `kairos chain follow HEIGHT:CID` with a checkpoint from a node that you trust',
@@ -51,14 +51,14 @@ export function keepTrust(node: NodeContext): () => Promise<void> {
       node.log.forComponent('kairos:mesh').debug(`${FILE} was not written`, { reason: messageOf(error) })
     }
   }
-  const unlisten = node.mesh.onFinal(({ block }, { policy, operators, time }) => {
+  const unlisten = node.chain.onFinal(({ block }, { policy, operators, time }) => {
     const facts = [
       policy.trustingMs,
       block.header.nextValidators,
       operators.map(({ members }) => members.length),
     ].join()
     isBehind = true
-    if (node.mesh.trust.isUnconfirmed) return
+    if (node.chain.trust.isUnconfirmed) return
     if (facts === written && Math.abs(time - writtenAt) < policy.trustingMs * STALE_SHARE) return
     written = facts
     writtenAt = time

@@ -11,7 +11,7 @@ import type { CatchUp } from '../catch-up/service.ts'
 import { missingQuorum, problemOf, type Naming } from '../documents.ts'
 import type { EpochRecord } from '../epochs/epoch-record.ts'
 import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
-import type { MeshServiceInit } from '../types.ts'
+import type { ChainServiceInit } from '../types.ts'
 import { entryOf, isUnrecorded } from './own-cell.ts'
 import * as problems from './problems.ts'
 import type { RecoveryDocument } from './routes.ts'
@@ -23,7 +23,7 @@ const POLL_MS = 200
 /** After this silence beyond a stall, the chain counts as halted even if all validators are connected. */
 const HALTED_MARGIN_MS = 30_000
 
-export interface RecoveryOperationsInit extends Pick<MeshServiceInit, 'membership' | 'cell' | 'now'> {
+export interface RecoveryOperationsInit extends Pick<ChainServiceInit, 'membership' | 'cell' | 'now'> {
   recovery: ChainRecovery
   catchUp: Pick<CatchUp, 'follow' | 'trust'>
   record: EpochRecord

@@ -22,7 +22,7 @@ import { keepers } from '../keepers.ts'
 import type { ChainPace } from '../pace.ts'
 import { peerIdOf, peerOf } from '../../../../protocols/shared/peer-of-key.ts'
 import { syncClient } from '../sync/sync.ts'
-import type { MeshServiceInit } from '../types.ts'
+import type { ChainServiceInit } from '../types.ts'
 import type { Validating } from '../validating.ts'
 import { Task } from '../../../base/host/task.ts'
 import { writeMemory } from './memory-file.ts'
@@ -35,7 +35,7 @@ const NO_PROGRESS_MS = 15_000
 /** Added to two missed signs of life: after this silence the chain counts as stalled. */
 const STALL_MARGIN_MS = 5_000
 
-export interface ChainRecoveryInit extends MeshServiceInit {
+export interface ChainRecoveryInit extends ChainServiceInit {
   record: EpochRecord
   epochs: EpochPorts
   pace: Pick<ChainPace, 'silenceMs' | 'signEveryMs'>

@@ -77,7 +77,7 @@ export class ReportProofs {
   /** The write is not synced, because the other signers have the same reports. */
   keep(epoch: number, reports: readonly Uint8Array[]): void {
     const value = reportsCodec.encode(reports)
-    const { keep, gaps } = this.#node.mesh
+    const { keep, gaps } = this.#node.chain
     // A recovery skips many heights, and none of them holds reports.
     const end = keep ? gaps.back(epoch, keep) : 0
     // If the write fails, the database has already stopped the node.
@@ -138,12 +138,12 @@ export class ReportProofs {
    * @returns the report; undefined if no member confirms it
    */
   async confirmed(epoch: number, author: Uint8Array): Promise<PhaseReport | undefined> {
-    const { network, mesh, membership } = this.#node
-    const members = mesh.state.operators.find(({ cell }) => cell === membership.self.cell)?.members ?? []
+    const { network, chain, membership } = this.#node
+    const members = chain.state.operators.find(({ cell }) => cell === membership.self.cell)?.members ?? []
     const peers = members.map(peerOf).filter((peer) => network.libp2p.getConnections(peer).length > 0)
     for (const peer of peers.slice(0, MAX_ASKED)) {
       const inclusion = await this.#call(peer, { epoch, root: ANY_ROOT, author }).catch(() => undefined)
-      const report = inclusion && readReport(inclusion.report, mesh.state.mesh)
+      const report = inclusion && readReport(inclusion.report, chain.state.mesh)
       if (report && isReport(report) && report.epoch === epoch && equalBytes(report.author, author)) return report
     }
     return undefined
@@ -173,9 +173,9 @@ export class ReportProofs {
 
   /** One signer may lie that a report is absent, so all are asked before that is believed. */
   async #ask(summary: SignedSummary, request: InclusionRequest): Promise<Inclusion | undefined> {
-    const { network, mesh } = this.#node
+    const { network, chain } = this.#node
     const { libp2p } = network
-    const members = mesh.state.operators.find(({ cell }) => cell === summary.cell)?.members ?? []
+    const members = chain.state.operators.find(({ cell }) => cell === summary.cell)?.members ?? []
     const peers = new Map([...summary.signers, ...members].map((key) => [peerIdOf(key), peerOf(key)]))
     peers.delete(libp2p.peerId.toString())
     const isAway = (peer: PeerId): number => Number(libp2p.getConnections(peer).length === 0)

@@ -30,7 +30,7 @@ import {
 } from '../commands.ts'
 import type { Naming } from '../documents.ts'
 import { keyOfMember } from '../operations.ts'
-import type { MeshServiceInit } from '../types.ts'
+import type { ChainServiceInit } from '../types.ts'
 
 const SWITCH = 'kairos validator move policy arithmetic=sites'
 
@@ -40,15 +40,15 @@ const SWITCH = 'kairos validator move policy arithmetic=sites'
  *
  * @returns a function that unsubscribes
  */
-export function registerSite({ mesh, cellState, coherence, pool, membership, log }: Parts): () => void {
+export function registerSite({ chain, cellState, coherence, pool, membership, log }: Parts): () => void {
   const { peerId, cell } = membership.self
   let isSubmitting = false
   const isUnlisted = (): boolean => {
-    if (cellState === undefined || !countsSites(mesh.state.policy) || !coherence.isLive) return false
+    if (cellState === undefined || !countsSites(chain.state.policy) || !coherence.isLive) return false
     return signalSites.get(cellState.tree, peerId) === undefined && isInCell(cellState.tree, peerId)
   }
-  const stopWaking = mesh.pace.wakeWhile(() => isUnlisted() && operatorOf(cell, mesh.state) !== undefined)
-  const unsubscribe = mesh.onFinal(() => {
+  const stopWaking = chain.pace.wakeWhile(() => isUnlisted() && operatorOf(cell, chain.state) !== undefined)
+  const unsubscribe = chain.onFinal(() => {
     if (cellState === undefined || isSubmitting || !isUnlisted()) return
     const reporting = pool.reporting(cell)
     if (!reporting.includes(peerId)) return
@@ -93,7 +93,7 @@ export async function removeSite(node: Parts, peer: string): Promise<{ peerId: s
 }
 
 /** Names the silent sites of this node's cell, and advises a mesh with signals to switch its arithmetic. */
-export function checkSites({ mesh: { state }, membership, pool, cellState }: Parts): Finding[] {
+export function checkSites({ chain: { state }, membership, pool, cellState }: Parts): Finding[] {
   if (!countsSites(state.policy)) {
     const message = 'the weight of a late site goes to the other sites of its operator'
     return pool.size === 0 ? [] : [warning('record sites', message, `upgrade all nodes, then run \`${SWITCH}\``)]
@@ -112,7 +112,7 @@ export function checkSites({ mesh: { state }, membership, pool, cellState }: Par
   return [warning('record sites', `these signal sites are silent and count as zero: ${someOf(silent)}`, remedy)]
 }
 
-interface SwitchInit extends Pick<MeshServiceInit, 'libp2p' | 'membership'> {
+interface SwitchInit extends Pick<ChainServiceInit, 'libp2p' | 'membership'> {
   state: MeshState
   naming: Naming
 }

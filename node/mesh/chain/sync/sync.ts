@@ -18,7 +18,7 @@ import {
   type SyncRun,
 } from './sync-peers.ts'
 import type { EpochRecord } from '../epochs/epoch-record.ts'
-import type { MeshServiceInit } from '../types.ts'
+import type { ChainServiceInit } from '../types.ts'
 import { EpochIntake } from '../epochs/block-import.ts'
 import type { Navigator } from '../catch-up/navigator.ts'
 import type { ChainCounters } from '../counters.ts'
@@ -265,7 +265,7 @@ class FollowPace {
   }
 }
 
-interface FollowingInit extends Pick<MeshServiceInit, 'role' | 'pollMs' | 'libp2p' | 'judge' | 'log' | 'onFatal'> {
+interface FollowingInit extends Pick<ChainServiceInit, 'role' | 'pollMs' | 'libp2p' | 'judge' | 'log' | 'onFatal'> {
   record: EpochRecord
   /** Only a full node has this. */
   validating: Validating | undefined

@@ -21,7 +21,7 @@ const DIAL_AFTER_MS = 15_000
 /** After the time was last read, the ceiling is kept ahead of it for this long. */
 const IN_USE_MS = 30_000
 
-type Node = Pick<EarlyContext, 'clock' | 'membership' | 'mesh' | 'network' | 'store'>
+type Node = Pick<EarlyContext, 'clock' | 'membership' | 'chain' | 'network' | 'store'>
 
 export interface TimeQuality extends Bounds {
   state: ReturnType<Discipline['stateAt']>
@@ -141,10 +141,10 @@ export class MeshClock implements KeptMeshTime {
 
   /** The validators that this node measures, or would measure if they were connected. */
   rows(): SourceRow[] {
-    const { membership, mesh } = this.#node
+    const { membership, chain } = this.#node
     const { leaders } = this.#roster()
     const now = performance.now()
-    const all = mesh.state.operators.flatMap(({ cell, validators }) =>
+    const all = chain.state.operators.flatMap(({ cell, validators }) =>
       validators.map((key) => ({ cell, peerId: peerIdOf(key) })),
     )
     return all.flatMap(({ cell, peerId }): SourceRow[] => {
@@ -264,7 +264,7 @@ export class MeshClock implements KeptMeshTime {
 
   #roster(): Roster {
     const { cell, peerId } = this.#node.membership.self
-    const operators = this.#node.mesh.state.operators
+    const operators = this.#node.chain.state.operators
       .filter(({ validators }) => validators.length > 0)
       .map((operator) => ({
         cell: operator.cell,

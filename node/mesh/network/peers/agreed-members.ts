@@ -9,9 +9,9 @@ import type { ListedMember } from '../types.ts'
  */
 export function agreedMembers({
   cellState,
-  mesh,
+  chain,
   membership,
-}: Pick<Parts, 'cellState' | 'mesh' | 'membership'>): ListedMember[] {
+}: Pick<Parts, 'cellState' | 'chain' | 'membership'>): ListedMember[] {
   const ownCell = membership.self.cell
   const ofCell =
     cellState === undefined
@@ -22,7 +22,7 @@ export function agreedMembers({
           cell: ownCell,
         }))
   // The chain hears of a cell's members later than the cell does.
-  const ofChain = mesh.state.operators
+  const ofChain = chain.state.operators
     .filter(({ cell }) => cellState === undefined || cell !== ownCell)
     .flatMap(({ cell, members }) => members.map((key) => ({ peerId: peerIdOf(key), name: '', cell })))
   return [...ofCell, ...ofChain].map(({ peerId, name, cell }) => ({ peerId, name: name || peerId, cell, role: 'full' }))

@@ -17,7 +17,7 @@ export function create(node: NodeContext): RunningFeature {
 }
 
 async function findings(node: NodeContext): Promise<Finding[]> {
-  const { cell, cellState, membership, mesh, content } = node
+  const { cell, cellState, membership, chain, content } = node
   const self = membership.self.peerId
   if (cell === undefined || cellState === undefined) {
     const { pinned } = (await content.local.stat()).pins
@@ -27,7 +27,7 @@ async function findings(node: NodeContext): Promise<Finding[]> {
   const { voters, sleepers } = cell.status
   // Other checks report a node that has not joined its cell or has no chain yet.
   if (voters.length === 0) return []
-  const validators = await mesh.validators().catch(() => undefined)
+  const validators = await chain.validators().catch(() => undefined)
   const away = voters.filter((peerId) => isAway(node, peerId)).map(namesOf(node))
   return [
     invitations(node, cellState.tree),
@@ -44,10 +44,10 @@ function hasRight({ membership }: NodeContext, tree: Tree, peerId: string, right
 
 /** Of other cells, this node knows only the rights that the genesis or a certificate gives. */
 function founding(node: NodeContext, tree: Tree): Finding {
-  const { membership, mesh } = node
+  const { membership, chain } = node
   const { self } = membership
   const own = seats(tree).map(({ peerId, sleeps }) => ({ peerId, sleeps, has: hasRight(node, tree, peerId, 'found') }))
-  const foreign = mesh.state.operators
+  const foreign = chain.state.operators
     .flatMap(({ cell, members }) => (cell === self.cell ? [] : members.map(peerIdOf)))
     .filter((peerId) => membership.member(peerId)?.rights.includes('found'))
   const holders = [...own.filter(({ has }) => has).map(({ peerId }) => peerId), ...foreign]

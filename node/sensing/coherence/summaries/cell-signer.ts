@@ -39,11 +39,11 @@ export class CellSigner {
 
   constructor(init: CellSignerInit) {
     const { node, cell, isOfCell, tell, publish } = init
-    const { mesh, membership, privateKey, network } = node
+    const { chain, membership, privateKey, network } = node
     const now = (): number => performance.now()
     this.#init = init
     this.#listed = new Set(listedSites(cell.tree))
-    const members = () => mesh.state.operators.find((one) => one.cell === membership.self.cell)?.members ?? []
+    const members = () => chain.state.operators.find((one) => one.cell === membership.self.cell)?.members ?? []
     this.#roster = new CellRoster({
       listed: () => listedSites(cell.tree),
       members: () => members().map(peerIdOf),
@@ -55,13 +55,13 @@ export class CellSigner {
       self: privateKey.publicKey.raw,
       clock: { now, after },
       timeOfDay: () => reportTime(node),
-      state: () => mesh.state,
+      state: () => chain.state,
       roster: () => this.#roster.roster,
       isConnected: (member) => network.libp2p.getConnections(peerOf(member)).length > 0,
       sign: (body) => sign(privateKey, DOMAIN.summary, body),
       verify,
       open: (envelope) => {
-        const report = readReport(envelope, mesh.state.mesh)
+        const report = readReport(envelope, chain.state.mesh)
         return isReport(report) ? this.#asSite(envelope, report) : undefined
       },
       tell: (message: CellMessage) => tell(cellMessageCodec.encode(message)),
@@ -87,7 +87,7 @@ export class CellSigner {
     if (site === undefined) return
     const freshMs = this.#init.node.config.phase.stale_periods * report.periodMs
     if (this.#roster.hear(peerIdOf(report.author), freshMs)) this.#refreshSoon()
-    const { height } = this.#init.node.mesh.state
+    const { height } = this.#init.node.chain.state
     if (site.epoch === height + 1) this.#heard = [...this.#heard.filter((epoch) => epoch === height), site.epoch]
     this.summariser.report(site)
   }

@@ -19,7 +19,7 @@ const EXAMINED_EPOCHS = 3
 export function checkCellReports(node: Parts): Finding[] {
   const { cell } = node.membership.self
   const epochs = node.uncountedEpochs()
-  if (epochs < EXAMINED_EPOCHS || !node.mesh.state.operators.some((operator) => operator.cell === cell)) return []
+  if (epochs < EXAMINED_EPOCHS || !node.chain.state.operators.some((operator) => operator.cell === cell)) return []
   const message = `sites of the cell ${cell} report, but the last ${epochs} epochs counted none of them`
   const remedy =
     'a majority of the cell’s full nodes must run and have the newest epoch: compare them with `kairos query epochs --all`, and start, upgrade or remove those that lag'
@@ -28,8 +28,8 @@ export function checkCellReports(node: Parts): Finding[] {
 
 /** Tells a site whether the latest epochs counted its report, and if not, why. */
 export async function checkOwnReport(node: Parts): Promise<Finding[]> {
-  const { mesh, membership, coherence } = node
-  const { height, policy, operators } = mesh.state
+  const { chain, membership, coherence } = node
+  const { height, policy, operators } = chain.state
   const isLight = membership.self.role === 'light'
   if (!coherence.isLive)
     return isLight ? [good(CHECK, 'this node is no signal site, because no signal of it feeds the chain')] : []
@@ -59,25 +59,25 @@ export async function checkOwnReport(node: Parts): Promise<Finding[]> {
   }
   if (findings.length === EXAMINED_EPOCHS) return findings.slice(0, 1)
   // A quiet chain would take long to make the epochs that the next check needs.
-  if (Number.isFinite(first)) mesh.pace.wake(EXAMINED_EPOCHS)
+  if (Number.isFinite(first)) chain.pace.wake(EXAMINED_EPOCHS)
   return []
 }
 
 /** Alerts run this check all day, and a large epoch costs a light site as much as a minute of its other traffic. */
-async function isConfirmed({ mesh, pool, privateKey, proofs }: Parts, height: number): Promise<boolean> {
+async function isConfirmed({ chain, pool, privateKey, proofs }: Parts, height: number): Promise<boolean> {
   const { sampledRhythm } = pool.summaries
   if (sampledRhythm === undefined) return false
-  const { rhythm } = mesh.state.policy
+  const { rhythm } = chain.state.policy
   const report = await proofs.confirmed(height - 1, privateKey.publicKey.raw)
-  if ((report?.reference ?? 'oscillator') !== usedReference(mesh.state)) return false
+  if ((report?.reference ?? 'oscillator') !== usedReference(chain.state)) return false
   return report?.omega === (typeof rhythm === 'number' ? rhythm : sampledRhythm)
 }
 
-async function examine({ mesh, membership, privateKey, proofs }: Parts, height: number): Promise<Finding> {
+async function examine({ chain, membership, privateKey, proofs }: Parts, height: number): Promise<Finding> {
   const { cell } = membership.self
   const key = privateKey.publicKey.raw
-  const { block } = await mesh.wholeEpoch(height)
-  const summaries = summariesIn(mesh.state.mesh, block.reports)
+  const { block } = await chain.wholeEpoch(height)
+  const summaries = summariesIn(chain.state.mesh, block.reports)
   const own = summaries.find((summary) => summary.cell === cell)
   const uncounted = (why: string, remedy: string): Finding =>
     bad(CHECK, `epoch ${height} did not count the report of this node: ${why}`, remedy)
@@ -88,7 +88,7 @@ async function examine({ mesh, membership, privateKey, proofs }: Parts, height: 
     )
   const proof = own.names.length === 0 ? await proofs.find([own], key) : undefined
   const site = proof ? reportIn(proof.report) : sitesIn(own).find(({ name }) => name && equalBytes(name.author, key))
-  if (site === undefined && own.size < own.sites && own.size >= maxReports(reportersAfter(mesh.state)))
+  if (site === undefined && own.size < own.sites && own.size >= maxReports(reportersAfter(chain.state)))
     return uncounted(
       `the cell ${cell} has ${own.sites} sites, and its summary has room for ${own.size}`,
       'move some sites to another cell, or set phase.light_site to false on them and remove them from the list of sites',
@@ -104,7 +104,7 @@ async function examine({ mesh, membership, privateKey, proofs }: Parts, height: 
       `its reference is not that of the chain, which is the ${used}`,
       'only a rhythm of `kairos signal add --chain` can be compared with the mesh',
     )
-  const { rhythm } = countSites(mesh.state, summaries, used)
+  const { rhythm } = countSites(chain.state, summaries, used)
   if (site.omega === rhythm) return good(CHECK, `epoch ${height} counted the report of this node`)
   return uncounted(
     `its ω is ${site.omega} rad/s, and that of the mesh is ${rhythm} rad/s`,

@@ -82,28 +82,28 @@ export class SummaryExchange {
   #delivery: { data: Uint8Array; run: () => void } | undefined
 
   constructor(init: SummaryExchangeInit) {
-    const { membership, mesh } = init.node
+    const { membership, chain } = init.node
     this.#init = init
     this.#node = init.node
     this.names = summaryTopics(membership.meshId, membership.self.cell)
     this.#size = new MeshSize({
       cell: membership.self.cell,
-      operators: () => mesh.state.operators,
+      operators: () => chain.state.operators,
       summaries: () => init.pool.summaries.fresh(),
       fetch: (height) => this.#sample(height),
       met: () => membership.members(),
       now: () => performance.now(),
     })
-    const paceMs = (): number => mesh.state.policy.epochMs
+    const paceMs = (): number => chain.state.policy.epochMs
     const deliver = ({ data }: Pick<GossipMessage, 'data'>): void =>
       void (this.#delivery?.data === data && this.#delivery.run())
     const budget = reportBudget(paceMs, 2)
     this.#sender = new SummarySender({
       clock,
-      sendDirectly: (envelope) => mesh.directSummaries.send(envelope),
+      sendDirectly: (envelope) => chain.directSummaries.send(envelope),
       gossip: (envelope) => this.#send(this.names.summaries, envelope),
     })
-    mesh.directSummaries.listen((author, data) => {
+    chain.directSummaries.listen((author, data) => {
       if (!this.#senders.take(author.toString(), budget, clock.now())) return ignore('E_BFT_RATE')
       const verdict = this.#validateSummary({ author, data })
       if (verdict.kind === 'accept') deliver({ data })
@@ -121,15 +121,15 @@ export class SummaryExchange {
   }
 
   async start(): Promise<void> {
-    const { mesh, membership } = this.#node
-    this.#unsubscribe = mesh.onFinal((final, state) => this.#final(final, state))
+    const { chain, membership } = this.#node
+    this.#unsubscribe = chain.onFinal((final, state) => this.#final(final, state))
     // A light site stores no reports. After a restart it may sign a second one for an epoch, and then counts only in the next.
     // Any light node needs a new epoch to know the mesh's value.
-    const next = this.#node.config.power === 'low' ? 0 : mesh.state.height + 1
+    const next = this.#node.config.power === 'low' ? 0 : chain.state.height + 1
     if (membership.self.role === 'light')
-      mesh.pace.wakeWhile(() => mesh.state.height < (this.firstReportedEpoch ?? next))
-    this.#noteSize(mesh.state)
-    if (knowsSummaries(mesh.state)) await (this.#joining = this.#join())
+      chain.pace.wakeWhile(() => chain.state.height < (this.firstReportedEpoch ?? next))
+    this.#noteSize(chain.state)
+    if (knowsSummaries(chain.state)) await (this.#joining = this.#join())
   }
 
   async stop(): Promise<void> {
@@ -197,7 +197,7 @@ export class SummaryExchange {
 
   #final({ block }: FinalEpoch, state: MeshState): void {
     const { pool, proofs } = this.#init
-    const { membership, mesh } = this.#node
+    const { membership, chain } = this.#node
     this.#noteSize(state)
     if (!knowsSummaries(state)) return
     const isThin = block.reports.length === 0 && block.header.decision.reportingWeight > 0
@@ -205,7 +205,7 @@ export class SummaryExchange {
     else this.#size.wholeEpoch()
     if (block.reports.length > 0) pool.summaries.sampledRhythm = undefined
     this.#joining ??= this.#join().catch(this.#node.fatal)
-    if (!hasSummaries(state.policy) || !mesh.isCurrent) return
+    if (!hasSummaries(state.policy) || !chain.isCurrent) return
     if (this.#signer === undefined && hearsSummaries(this.#node)) return
     const summaries = summariesIn(state.mesh, block.reports)
     if (this.#signer === undefined) {
@@ -221,15 +221,15 @@ export class SummaryExchange {
   }
 
   async #sample(height: number): Promise<SignedSummary[]> {
-    const { mesh } = this.#node
-    const { block } = await mesh.wholeEpoch(height)
-    const summaries = summariesIn(mesh.state.mesh, block.reports)
-    this.#init.pool.summaries.sampledRhythm = countSites(mesh.state, summaries, block.header.reference?.used).rhythm
+    const { chain } = this.#node
+    const { block } = await chain.wholeEpoch(height)
+    const summaries = summariesIn(chain.state.mesh, block.reports)
+    this.#init.pool.summaries.sampledRhythm = countSites(chain.state, summaries, block.header.reference?.used).rhythm
     return summaries
   }
 
   async #countThin(height: number): Promise<void> {
-    if ((await this.#size.thinEpoch(height)) && !this.#isStopped) this.#noteSize(this.#node.mesh.state)
+    if ((await this.#size.thinEpoch(height)) && !this.#isStopped) this.#noteSize(this.#node.chain.state)
   }
 
   #noteSize({ operators, policy }: MeshState): void {
@@ -240,7 +240,7 @@ export class SummaryExchange {
   }
 
   #publish(envelope: Uint8Array): void {
-    const summary = summariesIn(this.#node.mesh.state.mesh, [envelope])[0]!
+    const summary = summariesIn(this.#node.chain.state.mesh, [envelope])[0]!
     this.#take(envelope, summary)
     this.#countPublished()
     this.#sender.send(envelope, summary.periodMs)
@@ -254,16 +254,16 @@ export class SummaryExchange {
   }
 
   #take(envelope: Uint8Array, summary: SignedSummary): void {
-    const { mesh, membership } = this.#node
+    const { chain, membership } = this.#node
     this.#init.pool.summaries.put(summary)
-    mesh.onSummary(envelope, summary)
+    chain.onSummary(envelope, summary)
     if (summary.cell === membership.self.cell) this.#signer?.summariser.certified(summary, envelope)
     this.#meet([summary])
   }
 
   #meet(summaries: readonly SignedSummary[]): void {
     const { membership, network, config } = this.#node
-    if (!network.isLarge) this.#noteSize(this.#node.mesh.state)
+    if (!network.isLarge) this.#noteSize(this.#node.chain.state)
     if (network.isLarge || config.power === 'low') return
     for (const { cell, names } of summaries)
       for (const peer of names.map(({ author }) => peerOf(author))) {
@@ -275,7 +275,7 @@ export class SummaryExchange {
 
   /** Only a cell's own members may send its summary, or anybody could keep a dead cell alive by repeating it. */
   readonly #validateSummary = ({ author, data }: Pick<GossipMessage, 'author' | 'data'>): Verdict => {
-    const { state } = this.#node.mesh
+    const { state } = this.#node.chain
     const reporters = reportersAfter(state)
     const key = keyOf(author)
     const sender = reporters.find((reporter) => key.equals(reporter.key))
@@ -302,7 +302,7 @@ export class SummaryExchange {
   }
 
   #membersOf(cell: string): readonly Uint8Array[] {
-    return this.#node.mesh.state.operators.find((operator) => operator.cell === cell)?.members ?? []
+    return this.#node.chain.state.operators.find((operator) => operator.cell === cell)?.members ?? []
   }
 }
 

@@ -49,7 +49,7 @@ export async function untilAttested(asker: Asker, roots: readonly Root[], height
       if (codeOf(error) !== 'E_EPOCH_UNKNOWN' || height !== undefined || performance.now() > until) throw error
     })
     if (attested && (attested.problem === undefined || performance.now() > until)) return attested
-    asker.node.mesh.pace.wake()
+    asker.node.chain.pace.wake()
     await sleep(LOOK_MS, asker.signal)
   }
 }
@@ -59,7 +59,7 @@ async function attestedNow(
   wanted: readonly Root[],
   height?: number,
 ): Promise<Attested> {
-  const epoch = await node.mesh.exportEpoch('latest', height)
+  const epoch = await node.chain.exportEpoch('latest', height)
   const attested: Attested = { epoch, sites: [], blocks: new Map() }
   const [content, silent] = [decodeExport(epoch), new Set<string>()]
   for (const { signal: name, cell, site, siteName, atMs } of wanted) {

@@ -73,7 +73,7 @@ export class SignalView {
   }
 
   get #weigh(): Weigh {
-    return weighBy(this.#node.mesh.state.operators)
+    return weighBy(this.#node.chain.state.operators)
   }
 
   #group(name: string): Group | undefined {

@@ -127,12 +127,12 @@ export class Oscillators {
   }
 
   async #step(timeS: number, slotS: number): Promise<void> {
-    const { membership, mesh, network } = this.#node
+    const { membership, chain, network } = this.#node
     const isListener = network.isLarge && membership.self.role === 'light'
     // Nodes in low power, and the light nodes of a large mesh, have left the topic.
     if (this.own.size > 0) network.pubsub.subscribe(this.#topic)
     else if (isListener) network.pubsub.unsubscribe(this.#topic)
-    const [weigh, self] = [weighBy(mesh.state.operators), isListener ? undefined : membership.self]
+    const [weigh, self] = [weighBy(chain.state.operators), isListener ? undefined : membership.self]
     const oscillators: OscillatorNews[] = []
     for (const [name, oscillator] of this.own) {
       const { rhythmHz } = oscillator

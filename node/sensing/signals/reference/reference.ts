@@ -64,7 +64,7 @@ export class MeshReference implements MeshComparison {
   }
 
   get isUsed(): boolean {
-    return this.#node.mesh.state.reference?.next === 'mesh' || this.#node.reference() === 'mesh'
+    return this.#node.chain.state.reference?.next === 'mesh' || this.#node.reference() === 'mesh'
   }
 
   /** The node's own signals must have started. */

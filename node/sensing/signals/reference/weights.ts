@@ -5,7 +5,7 @@ import type { NodeContext } from '../../../base/host/node-context.ts'
 import type { Feed } from '../sites.ts'
 import type { Cell } from './view.ts'
 
-type Node = Pick<NodeContext, 'mesh' | 'pool' | 'membership'>
+type Node = Pick<NodeContext, 'chain' | 'pool' | 'membership'>
 
 /** Reads from the chain what each cell weighs, and how many sites share that weight. */
 export class ChainWeights {
@@ -19,22 +19,22 @@ export class ChainWeights {
   }
 
   cells(): readonly Cell[] {
-    const { mesh, pool } = this.#node
-    if (!hasSummaries(mesh.state.policy)) return this.#operators()
+    const { chain, pool } = this.#node
+    if (!hasSummaries(chain.state.policy)) return this.#operators()
     for (const { cell, sites } of pool.summaries.fresh()) this.#rosters.set(cell, sites)
     return this.#operators().map((cell) => ({ ...cell, sites: this.#rosters.get(cell.name) ?? 0 }))
   }
 
   /** Groups the sites whose reports count. Without summaries, only the full nodes that the chain names do. */
   byCell(feeds: readonly Feed[]): Map<string, Feed[]> {
-    const { mesh, membership } = this.#node
-    const named = hasSummaries(mesh.state.policy) ? undefined : this.#operators().flatMap((cell) => cell.named)
+    const { chain, membership } = this.#node
+    const named = hasSummaries(chain.state.policy) ? undefined : this.#operators().flatMap((cell) => cell.named)
     const counted = feeds.filter(({ counts, peerId }) => counts && (named?.includes(peerId) ?? true))
     return Map.groupBy(counted, ({ peerId }) => membership.recall(peerId)?.cell ?? '')
   }
 
   #operators(): (Cell & { named: readonly string[] })[] {
-    const { operators } = this.#node.mesh.state
+    const { operators } = this.#node.chain.state
     if (this.#listed?.operators === operators) return this.#listed.cells
     const total = operators.reduce((sum, { weight }) => sum + weight, 0)
     const cells = operators.map((operator) => {

@@ -23,13 +23,13 @@ function epochAt(height) {
 
 /** A real block store under a chain whose epochs come as fast as the test asks for them. */
 describe('the epochs that a full node pins by itself', () => {
-  let node, service, pinned, mesh, wake
+  let node, service, pinned, chain, wake
 
   async function start(keep) {
     node = await startContentNode({ limits: { quotaBytes: QUOTA } })
     const { content } = node
     pinned = new Map()
-    mesh = {
+    chain = {
       state: { height: 0, mesh: cidOf(encode('genesis')) },
       oldest: 1,
       gaps: new Gaps(),
@@ -50,13 +50,13 @@ describe('the epochs that a full node pins by itself', () => {
     const agreed = { epochs: () => [...pinned.keys()].map((cid) => ({ cid })), nameOf: (cid) => pinned.get(cid) }
     const log = { warn() {}, debug() {} }
     const cell = { isLeader: true }
-    service = new EpochContent({ mesh, content, pins, agreed, cell, budgetBytes: BUDGET, log, spreadMs: 0 })
+    service = new EpochContent({ chain, content, pins, agreed, cell, budgetBytes: BUDGET, log, spreadMs: 0 })
     await service.start()
   }
 
   async function segments(count, afterEach = () => {}) {
     for (let left = count; left > 0; left--) {
-      const to = (mesh.state.height += 256)
+      const to = (chain.state.height += 256)
       wake()
       await eventually('the segment is pinned', () => [...pinned.values()].includes(`epochs ${to - 255}-${to}`))
       await afterEach()

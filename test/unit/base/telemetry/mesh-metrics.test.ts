@@ -1,7 +1,7 @@
 import { expect } from 'chai'
-import { observeMesh } from '../../../../node/mesh/chain/metrics.ts'
+import { observeChain } from '../../../../node/mesh/chain/metrics.ts'
 import { createMetrics } from '../../../../node/base/telemetry/metrics.ts'
-import { fakeMesh, MESH_STATE } from '../../../helpers/chain/fake-mesh.ts'
+import { fakeChain, MESH_STATE } from '../../../helpers/chain/fake-mesh.ts'
 import { CHAIN } from '../../../helpers/chain/fake-record.ts'
 
 describe('metrics of the chain', () => {
@@ -12,8 +12,8 @@ describe('metrics of the chain', () => {
 
   it('are what the summary says at each scrape, and a counter is not counted twice', async () => {
     const metrics = createMetrics()
-    const mesh = fakeMesh()
-    observeMesh(metrics, mesh)
+    const mesh = fakeChain()
+    observeChain(metrics, mesh)
     await scraped(metrics)
     expect(await scraped(metrics)).to.include({
       kairos_mesh_height_count: 1234,
@@ -41,7 +41,7 @@ describe('metrics of the chain', () => {
   it('leave out what there is not before the first epoch', async () => {
     const metrics = createMetrics()
     const none = { height: 0, time: null, t: null, magnitudeSquared: null, collapsed: null, finalizedMs: null }
-    observeMesh(metrics, fakeMesh({ chain: { ...CHAIN, ...none } }))
+    observeChain(metrics, fakeChain({ chain: { ...CHAIN, ...none } }))
     const seen = await scraped(metrics)
     expect(seen).to.include({ kairos_mesh_height_count: 0 })
     expect(seen).to.not.have.any.keys('kairos_mesh_magnitude_ratio', 'kairos_mesh_epoch_time_seconds')
@@ -49,8 +49,8 @@ describe('metrics of the chain', () => {
 
   it('measure finality in seconds, the round of the last epoch, and refusals by codes of the table only', async () => {
     const metrics = createMetrics()
-    const mesh = fakeMesh()
-    observeMesh(metrics, mesh)
+    const mesh = fakeChain()
+    observeChain(metrics, mesh)
     mesh.observe.onDecided?.(52)
     mesh.observe.onDecided?.(110)
     mesh.finish({ ...MESH_STATE, height: 8 }, [], 3)

@@ -19,7 +19,7 @@ describe('the inputs of a job', () => {
     cellState: { tree: initialState().tree },
     content: { has: async () => false },
     membership: { self: { cell: 'a' }, members: () => [] },
-    mesh: { state: { operators: [] } },
+    chain: { state: { operators: [] } },
     use: () => ({ resolvePath: async () => PROGRAM }),
   }
   const token = (...rights: string[]) =>

@@ -85,7 +85,7 @@ describe('a trustee of a tally', () => {
       store: () => store,
       privateKey: keys[0],
       clock: steadyClock(() => 0),
-      mesh: { state: { operators } },
+      chain: { state: { operators } },
       membership: { meshId: 'm', self: { cell: 'alpha', role: 'full' }, member: () => undefined },
       network: { libp2p: { peerId: peerIdFromPrivateKey(keys[0]), getPeers: () => [] } },
     })

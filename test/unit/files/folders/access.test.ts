@@ -21,7 +21,7 @@ async function folder() {
   const deviceAs = async (role) => {
     const privateKey = await generateKeyPair('Ed25519')
     const peerId = peerIdOf(privateKey.publicKey.raw)
-    const alone = { mesh: { state: { operators: [] } }, network: { libp2p: { getPeers: () => [] } } }
+    const alone = { chain: { state: { operators: [] } }, network: { libp2p: { getPeers: () => [] } } }
     return { peerId, role, home, node: { ...alone, privateKey, membership: { self: { peerId }, member() {} } } }
   }
   const [desk, laptop, tablet] = await Promise.all(['owner', 'owner', 'reader'].map(deviceAs))

@@ -138,7 +138,7 @@ describe('a device that syncs a folder', () => {
     Object.assign(home, { list })
     Object.assign(node.membership, { members: () => [{ cell: 'asleep' }, { cell: 'stranger' }] })
     const [own, directory] = ['node', 'photos'].map((name) => join(tmpdir(), first.id, name))
-    Object.assign(node, { network: { libp2p: { getPeers: () => [] } }, mesh: { state: { operators: [] } } })
+    Object.assign(node, { network: { libp2p: { getPeers: () => [] } }, chain: { state: { operators: [] } } })
     const folders = new Folders({ node: { ...node, paths: { root: own, data: own, blocks: own } }, home })
     await assert.rejects(folders.join({ name: 'photos', directory }, signal), {
       code: 'E_FOLDER_UNKNOWN',

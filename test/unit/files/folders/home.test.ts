@@ -65,7 +65,7 @@ class Home {
   readonly hosted = new Map()
   readonly node: any = {
     cellState: this,
-    mesh: { state: { operators: [] } },
+    chain: { state: { operators: [] } },
     network: { libp2p: { peerId: peerIdFromPrivateKey(OWNER.key), getPeers: () => [] } },
     clock: steadyClock(() => this.now),
     membership: {

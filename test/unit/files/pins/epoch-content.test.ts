@@ -59,7 +59,7 @@ describe('epochs as content', () => {
       }
     }
     const init = {
-      mesh: {
+      chain: {
         get state() {
           return { height, mesh: valueOf('genesis') } as MeshState
         },

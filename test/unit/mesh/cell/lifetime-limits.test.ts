@@ -103,8 +103,8 @@ describe('a cell beyond its lifetime limits', () => {
       policy: { maxValidators: 4 },
       operators: [{ cell: 'alpha', members }],
     }
-    const mesh = { state, onFinal: (listener) => listener(undefined, { out: [members[1]] }) }
-    const node = { cellState: cell, mesh, membership: { self: { peerId: TWO } } }
+    const chain = { state, onFinal: (listener) => listener(undefined, { out: [members[1]] }) }
+    const node = { cellState: cell, chain, membership: { self: { peerId: TWO } } }
     expect(factsOf('alpha', cell.tree, state).members).to.have.length(2)
     recordExpulsions(node)
     await until(() => checkExpulsion(node).length === 1)

@@ -74,7 +74,7 @@ export class Member {
       name: CELL,
       key: person.key,
       cell: this,
-      mesh: this,
+      chain: this,
       openReport,
       share: (bytes) => cell.share(this, bytes),
       submit: (bytes) => void this.submitted.push(bytes),

@@ -34,7 +34,7 @@ describe('the reports that a cell of forty sites keeps', () => {
       store: () => store,
       membership,
       network,
-      mesh: { keep: 2, state: mesh.state, gaps },
+      chain: { keep: 2, state: mesh.state, gaps },
     } as any)
   })
 
@@ -50,7 +50,7 @@ describe('the reports that a cell of forty sites keeps', () => {
     const [member, site] = await Promise.all([startLibp2p(), startLibp2p()])
     const state = { ...mesh.state, operators: [{ cell: 'a', members: [member.peerId.publicKey!.raw] }] }
     const common = { store: () => new MemorySublevel(), membership: { self: { cell: 'a' }, member: () => ({}) } }
-    const on = (libp2p: unknown) => new ReportProofs({ ...common, network: { libp2p }, mesh: { state, gaps } } as any)
+    const on = (libp2p: unknown) => new ReportProofs({ ...common, network: { libp2p }, chain: { state, gaps } } as any)
     try {
       proofs = on(member)
       await proofs.serve()
@@ -73,7 +73,7 @@ describe('the reports that a cell of forty sites keeps', () => {
     const store = new MemorySublevel()
     const network = { libp2p: { unhandle() {} } }
     async function heightsAfter(...epochs: [number, number][]) {
-      const one = new ReportProofs({ store: () => store, network, mesh: { keep: 0, gaps } } as any, 1000)
+      const one = new ReportProofs({ store: () => store, network, chain: { keep: 0, gaps } } as any, 1000)
       for (const [epoch, count] of epochs)
         one.keep(
           epoch,

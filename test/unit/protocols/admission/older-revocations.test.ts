@@ -21,7 +21,7 @@ async function isRefused(...failures: string[]): Promise<boolean> {
   }
   let failed = 0
   const node = {
-    mesh: { state: { operators } },
+    chain: { state: { operators } },
     membership: { self: { peerId: 'self', cell: 'beta' }, member() {} },
     network: { libp2p, connect: (id) => Promise.reject(new CodedError(voters.get(id), 'no list')) },
     log: { forComponent: () => ({ debug: () => failed++ }) },

@@ -11,7 +11,7 @@ describe('a light site in a mesh with summaries', () => {
     const listeners: ((final: unknown, state: unknown) => void)[] = []
     const network = { isLarge: false, setLarge: (cell: unknown) => void (network.isLarge = cell !== undefined) }
     const fetched: number[] = []
-    const mesh = {
+    const chain = {
       state,
       pace: { wakeWhile: (isWaiting: () => boolean) => needs.push(isWaiting) },
       directSummaries: { listen: () => undefined },
@@ -22,7 +22,7 @@ describe('a light site in a mesh with summaries', () => {
       },
     }
     const node = {
-      mesh,
+      chain,
       network,
       membership: { meshId: 'mesh', self: { role: 'light', cell: 'hall' }, members: () => [] },
       config: { phase: { light_site: true } },

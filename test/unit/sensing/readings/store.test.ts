@@ -52,8 +52,8 @@ function siteAndCell() {
     certifiedNameOf: () => self.name,
   }
   const log = { forComponent: () => ({ debug() {} }) }
-  const [mesh, sitesOfSignal] = [{ state: { operators: [] } }, () => [self.peerId]]
-  const node = { membership, privateKey: KEY, clock, cellState, content, network, log, mesh, sitesOfSignal }
+  const [chain, sitesOfSignal] = [{ state: { operators: [] } }, () => [self.peerId]]
+  const node = { membership, privateKey: KEY, clock, cellState, content, network, log, chain, sitesOfSignal }
   const hooks = { change: async (request) => request, afterCommit() {}, open: async () => toBytes(series(0)) }
   const calls = {
     peer: () => hooks.open(),
@@ -156,8 +156,8 @@ describe('handing in readings', () => {
     const { handIn, blocks } = siteAndCell()
     await handIn(series(100))
     const membership = { self: { cell: 'alpha', peerId: 'site' }, names: { of: () => undefined } }
-    const [mesh, network] = [{ state: { operators: [] } }, { libp2p: { getPeers: () => [] } }]
-    const node = { mesh, membership, network, content: { fetch: () => async (cid) => blocks.get(`${cid}`) } }
+    const [chain, network] = [{ state: { operators: [] } }, { libp2p: { getPeers: () => [] } }]
+    const node = { chain, membership, network, content: { fetch: () => async (cid) => blocks.get(`${cid}`) } }
     assert.equal(await isLostInCell(node, [...blocks.keys()], NEVER), true)
   })
 
