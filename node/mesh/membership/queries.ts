@@ -6,7 +6,7 @@ export const QUERIES: Record<string, QueryDeclaration> = {
     // A node needs this to check the certificates of its peers.
     need: EVERYBODY,
     maxRows: 1000,
-    rest: 'only the oldest grants of removed members are left out',
+    rest: '`kairos member ls --json` there shows `mayInvite` of all members',
     columns: [['GRANTED THE RIGHT ISSUE', 0, (issuer) => issuer.at('peerId').text()]],
   },
   roster: {
