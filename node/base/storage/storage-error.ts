@@ -20,14 +20,14 @@ export const RESTORE_HINT =
 /** The remedy for the node's main database, most of which is an index of what the cell and the block store hold. */
 export function mainDatabaseRemedy(directory: string): string {
   return (
-    `nothing was changed; run \`kairos recover\`, or move ${directory} away and start again. The node keeps its key, its content, its epochs and all that its cell ` +
+    `nothing was changed; run \`kairos recover\`, which sets ${directory} aside. The node keeps its key, its content, its epochs and all that its cell ` +
     'agreed on. It forgets bans and the addresses of peers, and a light node or a witness must pin its own content again'
   )
 }
 
 /** The remedy for the database of the journal. */
 export function journalRemedy(directory: string): string {
-  return `run \`kairos recover\`, or move ${directory} away and start again. The node begins a new journal, and its witnesses keep the old one`
+  return `run \`kairos recover\`, which sets ${directory} aside. The node begins a new journal, and its witnesses keep the old one`
 }
 
 /**

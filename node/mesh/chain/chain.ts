@@ -39,9 +39,9 @@ const EMPTY_CHAIN: ChainHead = { sequence: 0, height: 0, value: new Uint8Array()
 export function damagedChain(what: string, cause?: unknown): CodedError {
   return new CodedError('E_MESH_STORE_DAMAGED', `the store of epochs is damaged: ${what}`, {
     hint:
-      'nothing was changed: run `kairos recover`, or move mesh/chain in the directory of this node away and start again, and it takes the epochs ' +
+      'nothing was changed: run `kairos recover`, which sets mesh/chain aside, and the node takes the epochs ' +
       'from other nodes; leave mesh/wal where it is, which keeps this node from voting twice. If no other node has the ' +
-      'epochs, use `kairos restore`, or move mesh away as a whole, and the chain begins again at its genesis',
+      'epochs, use `kairos restore`, or run `kairos recover` once more: it then sets mesh aside, and the chain begins again at its genesis',
     cause,
   })
 }

@@ -230,7 +230,7 @@ export function damagedWal(what: string, cause?: unknown): CodedError {
   return new CodedError('E_MESH_WAL_DAMAGED', `the log of this node’s votes on epochs is damaged: ${what}`, {
     hint:
       'nothing was changed and this node does not vote; do not restore the directory from a backup, which would vote ' +
-      'twice: run `kairos recover`, or move mesh/wal away and start again, and it votes when the others have decided the next epoch without it',
+      'twice: run `kairos recover`, which sets mesh/wal aside, and the node votes when the others have decided the next epoch without it',
     cause,
   })
 }
@@ -243,7 +243,7 @@ export function aheadOfEpochs(height: number, own: number): CodedError {
     {
       hint:
         'its epochs were restored from an older copy, or its write-ahead log was lost: it votes again when it has the ' +
-        'epochs up to there from other nodes. If no other node has them, run `kairos recover`, or stop it and use `kairos restore`, or move mesh away',
+        'epochs up to there from other nodes. If no other node has them, stop it and use `kairos restore`, or run `kairos recover`, which sets mesh aside',
     },
   )
 }

@@ -148,7 +148,7 @@ export class DamagedCell {
     const hint = await eventually('doctor names a remedy, or the chain goes on', async () => {
       if (((await this.#mesh.chain(this.#victim))?.height ?? 0) > 0) return true
       const { findings } = JSON.parse((await this.#mesh.stage.kairos(this.#victim, ['doctor', '--json'])).stdout)
-      return findings.find(({ remedy = '' }) => remedy.includes('move mesh away'))?.remedy
+      return findings.find(({ remedy = '' }) => remedy.includes('sets mesh aside'))?.remedy
     })
     if (hint === true) return
     await this.#mesh.end(this.#victim)
@@ -171,10 +171,13 @@ export class DamagedCell {
     await this.#start(harm)
   }
 
-  /** Does what the hint says, as an operator who knows whether the node is alone. */
+  /**
+   * Does what the hint says, as an operator who knows whether the node is alone. It sets a store aside by itself, because
+   * `kairos recover` would wait for the other nodes each time.
+   */
   async #follow(error: CodedError, harm: Harm): Promise<unknown> {
     const { hint = '' } = error
-    const moved = [...hint.matchAll(/move (\S+) (?:in the directory of this node )?away/g)].map(([, name]) => name!)
+    const moved = [...hint.matchAll(/(?:move|sets) (\S+) (?:away|aside)/g)].map(([, name]) => name!)
     const setting = /kairos config set (\S+) ([\w-]+)/.exec(hint)
     if (setting !== null) {
       // The last line of a cut file can be wrong too, and then no key can be set.

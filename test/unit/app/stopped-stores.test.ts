@@ -24,9 +24,9 @@ describe('doctor on the stores of a stopped node', () => {
   }
 
   for (const [name, ok, remedy] of [
-    ['db', false, /move .*db away/],
+    ['db', false, /`kairos recover`, which sets .*db aside/],
     ['cell/log', false, /cell recover/],
-    ['mesh/wal', false, /move mesh\/wal away/],
+    ['mesh/wal', false, /`kairos recover`, which sets mesh\/wal aside/],
     ['cell/state', true, /rebuilds/],
   ])
     it(`names a log of ${name} that is cut short, and the remedy`, async () => {

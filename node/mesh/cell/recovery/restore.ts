@@ -12,8 +12,8 @@ interface Stores {
 
 /** The log depends on a snapshot that is lost, so the node cannot continue under its Raft id. */
 export const LOST_HINT =
-  'this node does not vote. Run `kairos recover`, or do it by hand. If the cell has a quorum without this node, move cell away (a directory of this node) and ' +
-  'start again: the node then joins its cell under a new id and fetches the state. Otherwise recover the cell on ' +
+  'this node does not vote. Run `kairos recover`. If the cell has a quorum without this node, that sets cell/ aside, and ' +
+  'the node joins its cell under a new id and fetches the state. Otherwise recover the cell on ' +
   'another member or, if there is none, run `kairos restore` with the latest backup'
 
 /**

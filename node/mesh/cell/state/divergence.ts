@@ -53,7 +53,7 @@ export async function refuseDiverged(directory: string): Promise<void> {
 function diverged(directory: string, message: string): CodedError {
   return new CodedError('E_STATE_DIVERGED', message, {
     hint:
-      `run \`kairos recover\`, or move ${directory} away (keep it for a report) and start again: the node joins its cell under a new id and gets its ` +
+      `run \`kairos recover\`, which sets ${directory} aside (keep it for a report): the node joins its cell under a new id and gets its ` +
       `state. If most members stopped like this, the leader was wrong: stop it, remove ${join(directory, FILE)} on the ` +
       'others, start them, and take it out with kairos member rm',
   })

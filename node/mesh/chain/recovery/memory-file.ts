@@ -39,7 +39,7 @@ export async function readMemory(directory: string): Promise<RecoveryMemory> {
   const body = unmarked(MARK_KEY, record)
   if (body !== undefined) return memoryCodec.decode(body)
   throw new CodedError('E_MESH_STORE_DAMAGED', `${file} is damaged`, {
-    hint: 'run `kairos recover`, or move that file away and start again; if a recovery of the chain was under way, repeat `kairos chain recover`',
+    hint: 'run `kairos recover`, which sets that file aside; if a recovery of the chain was under way, repeat `kairos chain recover`',
   })
 }
 
