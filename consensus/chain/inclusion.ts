@@ -3,7 +3,7 @@ import { foldHashes, leafHash, splitOf } from '../tlog/hashes.ts'
 import { isIncluded } from '../tlog/proofs.ts'
 import { bytes, cellName, defineCanonical, listOf, record, whole } from './fields.ts'
 import { MAX_CELL_SITES, MAX_REPORT_BYTES } from './limits.ts'
-import type { SignedSummary } from './summary.ts'
+import type { SignedSummary } from './summaries/summary.ts'
 
 /** Proves that a report is among those of a cell's summary. */
 export interface Inclusion {

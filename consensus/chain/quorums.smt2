@@ -11,9 +11,9 @@
 (define-fun couldHalt ((power Int) (total Int)) Bool (>= (* 3 power) total))
 ; code consensus/light/recovery.ts: if (known * 2 > whole) return
 (define-fun crosses ((power Int) (total Int)) Bool (> (* 2 power) total))
-; code consensus/chain/summary-count.ts: collapsed: totalWeight > 0 && 3 * best.weight >= 2 * totalWeight
-; code consensus/chain/summary-count.ts: totalWeight: total * parts
-; code consensus/chain/summary-count.ts: Math.floor((operator.weight * parts) / summary.sites)
+; code consensus/chain/summaries/summary-count.ts: collapsed: totalWeight > 0 && 3 * best.weight >= 2 * totalWeight
+; code consensus/chain/summaries/summary-count.ts: totalWeight: total * parts
+; code consensus/chain/summaries/summary-count.ts: Math.floor((operator.weight * parts) / summary.sites)
 ; code consensus/chain/sites.ts: collapsed: totalWeight > 0 && 3 * agreeingWeight >= 2 * totalWeight
 (define-fun collapsed ((weight Int) (total Int)) Bool (and (> total 0) (>= (* 3 weight) (* 2 total))))
 

@@ -9,8 +9,8 @@ import { moveJudge, valueJudge } from './pace.ts'
 import { nextReference, siteValueOf } from './reference.ts'
 import { isReadable, reportersAfter, type Named, type OpenedReport, type OpenReport } from './reports.ts'
 import { countsSites, hasSummaries, knowsSites } from './sites.ts'
-import { SummaryPool } from './summary-pool.ts'
-import { isSummary } from './summary.ts'
+import { SummaryPool } from './summaries/summary-pool.ts'
+import { isSummary } from './summaries/summary.ts'
 import type { Extension, MeshState, Reporter, SiteValue } from './types.ts'
 
 /**

@@ -3,7 +3,7 @@ import { compareBytes } from '../light/bytes.ts'
 import { hex } from './cid.ts'
 import { STALE_PERIODS } from './freshness.ts'
 import { MAX_RHYTHMS } from './limits.ts'
-import { compareSiteReports, groupsOf, merkleRoot, type Roster, type SiteReport } from './summary.ts'
+import { compareSiteReports, groupsOf, merkleRoot, type Roster, type SiteReport } from './summaries/summary.ts'
 
 /** A site that signs many reports for one epoch fills no more than this. Two already keep it out of a proposal. */
 const MAX_OF_SITE = 2

@@ -2,7 +2,7 @@ import { equalBytes } from '../light/bytes.ts'
 import { LIST, partsCodec, type BlockParts } from './block-codec.ts'
 import { cidOf } from './cid.ts'
 import { headerCodec } from './header-codec.ts'
-import { isSummary, summariesIn } from './summary.ts'
+import { isSummary, summariesIn } from './summaries/summary.ts'
 import type { EpochHeader } from './types.ts'
 
 // A thin block has empty lists in place of its precommits and summaries. The next state depends on neither, so a node

@@ -10,11 +10,11 @@ const generation = inFile('consensus/cell-state/generation.ts')
 const swap = inFile('node/mesh/cell/recovery/directory-swap.ts')
 const validating = inFile('node/mesh/chain/validating.ts')
 const reportPool = inFile('consensus/chain/report-pool.ts')
-const ownReports = inFile('node/sensing/coherence/own-reports.ts')
+const ownReports = inFile('node/sensing/coherence/reports/own-reports.ts')
 const newcomers = inFile('node/mesh/chain/newcomers.ts')
 const reconciler = inFile('node/files/pins/reconciler.ts')
 const version = inFile('node/files/folders/format/version.ts')
-const steps = inFile('node/compute/agents/step-commands.ts')
+const steps = inFile('node/compute/agents/steps/step-commands.ts')
 
 /** For each model and each planted defect that breaks its safety, the same defect in the real code. */
 export const MUTANTS: Readonly<Record<string, Readonly<Record<string, readonly Mutant[]>>>> = {
@@ -54,12 +54,12 @@ export const MUTANTS: Readonly<Record<string, Readonly<Record<string, readonly M
     IGNORES_LOST_ENTRIES: [inFile('consensus/raft/lost-entries.ts')('isVote && index < this.#had', 'false')],
   },
   summaries: {
-    NEEDS_NO_MAJORITY: [inFile('consensus/chain/summary.ts')('signers.length * 2 > members.length', 'true')],
+    NEEDS_NO_MAJORITY: [inFile('consensus/chain/summaries/summary.ts')('signers.length * 2 > members.length', 'true')],
     SIGNS_OLD_REPORTS: [
-      inFile('consensus/chain/summariser.ts')('reports.some((report) => this.#isTooOld(report))', 'false'),
+      inFile('consensus/chain/summaries/summariser.ts')('reports.some((report) => this.#isTooOld(report))', 'false'),
     ],
     NAMES_WHAT_IS_NOT_REPEATED: [
-      inFile('consensus/chain/summary-pool.ts')(' && isRepeated(held, held.summary.periodMs, now)', ''),
+      inFile('consensus/chain/summaries/summary-pool.ts')(' && isRepeated(held, held.summary.periodMs, now)', ''),
     ],
     NAMES_AFTER_A_HALT: [reportPool('time - openedAt > maxAgeMs(policy)', 'false')],
     NAMES_ITS_LOG_AGAIN: [reportPool('undefined, -Infinity)', 'undefined, this.#now())')],

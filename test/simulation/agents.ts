@@ -2,7 +2,7 @@
 // proposals are lost, delayed past their timeout or refused, and members are cut off, killed and replaced as owners.
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { applyEntry, CORE_COMMANDS, createCommandTable, initialState } from '../../consensus/cell-state/index.ts'
-import { Batcher } from '../../node/compute/agents/batcher.ts'
+import { Batcher } from '../../node/compute/agents/steps/batcher.ts'
 import { COMMANDS } from '../../node/compute/agents/commands.ts'
 import { Host } from '../../node/compute/agents/host.ts'
 import { NOTHING } from '../../node/compute/agents/outcome.ts'

@@ -1,13 +1,13 @@
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { MAX_FAILED, MAX_MAIL, MAX_WAITING_BYTES, RETRY_WINDOW_MS, SMALL_VALUE_BYTES } from './limits.ts'
-import { Outbox, type EffectResult } from './outbox.ts'
+import { Outbox, type EffectResult } from './steps/outbox.ts'
 import { NOTHING, type Effect } from './outcome.ts'
 import { wholeBox } from './parts.ts'
 import type { Ports } from './ports.ts'
 import { data, heads, ids, type AgentRecord } from './records.ts'
 import { blameOf, Retries, type Blame } from './retries.ts'
 import { checkMethod, Schedule, settingsOf, type Settings } from './settings.ts'
-import { moved, Stepper } from './stepper.ts'
+import { moved, Stepper } from './steps/stepper.ts'
 import type { Bookkeeping, Failed, Mail, Timer, Work } from './work.ts'
 
 const OUTAGE_PAUSE_MS = 1000

@@ -3,7 +3,7 @@ import { defineCommand, MAX_GROWTH, type Draft, type Result } from '../../../con
 import { MAX_AGENTS, MAX_BATCH, MAX_MEMBERS, RETRY_WINDOW_MS } from './limits.ts'
 import * as record from './records.ts'
 import { collectiveBound, collectiveDeal, collectiveSend } from './scaling/commands.ts'
-import { agentSend, agentSendLarge, agentSteps, agentStepsLarge } from './step-commands.ts'
+import { agentSend, agentSendLarge, agentSteps, agentStepsLarge } from './steps/step-commands.ts'
 
 const { agentRecords, box, codeParts, collectives, data, heads, ids, mail, memberName, program, whole, word } = record
 const OK = { ok: true } as const

@@ -1,9 +1,9 @@
 import type { AttestingState } from '../../mesh/cell/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Tokens } from '../../state/tokens/index.ts'
-import type { Batcher } from './batcher.ts'
+import type { Batcher } from './steps/batcher.ts'
 import type { Router } from './router.ts'
-import type { Letter } from './step-commands.ts'
+import type { Letter } from './steps/step-commands.ts'
 import type { Store } from './store.ts'
 import type { Supervisor } from './supervisor.ts'
 

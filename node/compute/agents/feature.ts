@@ -9,7 +9,7 @@ export const agents = defineFeature({
   needs: ['tokens', 'kv', 'topics'],
   roles: ['full'],
   helpTopic: 'Programs',
-  verbs: { agent: () => import('./cli.ts'), collective: () => import('./cli-collective.ts') },
+  verbs: { agent: () => import('./cli/cli.ts'), collective: () => import('./cli/cli-collective.ts') },
   otherNames: { 'agent delete': 'agent rm NAME', 'agent suspend': 'agent pause NAME' },
   errors: ERRORS,
   actions: ['fetch'],

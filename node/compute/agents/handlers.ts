@@ -17,7 +17,7 @@ import { awaitReady, prepare, update } from './program.ts'
 import { agentRecords, collectives, data, heads, isPaused, padded } from './records.ts'
 import * as route from './routes.ts'
 import { checkMethod, settingsOf, smallJson } from './settings.ts'
-import { VERDICT } from './step-commands.ts'
+import { VERDICT } from './steps/step-commands.ts'
 import { agentRows } from './views.ts'
 import { entriesOf, type Failed, type Timer } from './work.ts'
 

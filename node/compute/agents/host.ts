@@ -3,7 +3,7 @@ import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { Actor } from './actor.ts'
 import type { Ports } from './ports.ts'
 import { agentRecords, isPaused, type AgentRecord } from './records.ts'
-import { moved } from './stepper.ts'
+import { moved } from './steps/stepper.ts'
 import type { AgentEvent } from './triggers.ts'
 
 const RECORDS = featureMapKeys('agents')

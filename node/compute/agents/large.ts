@@ -5,8 +5,8 @@ import type { CellState } from '../../mesh/cell/index.ts'
 import { MAX_BATCH_BYTES, MAX_BOX_BYTES } from './limits.ts'
 import { hasParts } from './parts.ts'
 import { data, mail } from './records.ts'
-import { agentSend, agentSendLarge, agentSteps, agentStepsLarge, sizeOf } from './step-commands.ts'
-import type { Letter, Step } from './step-commands.ts'
+import { agentSend, agentSendLarge, agentSteps, agentStepsLarge, sizeOf } from './steps/step-commands.ts'
+import type { Letter, Step } from './steps/step-commands.ts'
 
 /** @param excess - what an earlier release would have answered @throws {CodedError} that error, naming the member */
 export async function requireLarge(cell: Pick<CellState, 'requireKnown'>, excess: Error): Promise<void> {

@@ -1,9 +1,9 @@
 import type { Tree } from '../../../consensus/cell-state/index.ts'
 import type { Script } from '../sandbox/index.ts'
-import type { Batcher } from './batcher.ts'
+import type { Batcher } from './steps/batcher.ts'
 import type { Engine } from './engine.ts'
 import type { SkillCall } from './outcome.ts'
-import type { Step } from './step-commands.ts'
+import type { Step } from './steps/step-commands.ts'
 import type { Vault } from './vault.ts'
 
 /** The skills of one agent. Every method checks its grants. */

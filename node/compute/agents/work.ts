@@ -4,7 +4,7 @@ import { checkLimits, stepFailed, type Effect, type Outcome } from './outcome.ts
 import { isPart, partsIn, wholeBox } from './parts.ts'
 import { data, heads, mail, mailKey, padded } from './records.ts'
 import { HinderedStep } from './retries.ts'
-import type { Step } from './step-commands.ts'
+import type { Step } from './steps/step-commands.ts'
 import type { Vault } from './vault.ts'
 
 const MAX_HASHED_KEYS = 16

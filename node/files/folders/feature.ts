@@ -9,7 +9,7 @@ export const folders = defineFeature<FolderSharing>({
   needs: ['folder-home', 'hosting'],
   roles: ['full', 'light'],
   helpTopic: 'Content',
-  verbs: { folder: () => import('./device/cli.ts') },
+  verbs: { folder: () => import('./device/cli/cli.ts') },
   errors: ERRORS,
   routes: () => import('./device/routes.ts'),
   events: ['folder'],

@@ -13,7 +13,7 @@ import {
 } from '../../../consensus/chain/index.ts'
 import { countedReports } from '../../../consensus/chain/reports.ts'
 import { countsSites, hasSummaries } from '../../../consensus/chain/sites.ts'
-import { countSites } from '../../../consensus/chain/summary-count.ts'
+import { countSites } from '../../../consensus/chain/summaries/summary-count.ts'
 import { equalBytes, compareBytes } from '../../../consensus/light/bytes.ts'
 import {
   attestedOf,

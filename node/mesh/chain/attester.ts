@@ -13,7 +13,7 @@ import {
   type MeshState,
   type OpenReport,
 } from '../../../consensus/chain/index.ts'
-import { asReport, summariesIn } from '../../../consensus/chain/summary.ts'
+import { asReport, summariesIn } from '../../../consensus/chain/summaries/summary.ts'
 import { equalBytes, compareBytes } from '../../../consensus/light/bytes.ts'
 import { changesMembers, attestedOf, type Mark } from '../../../consensus/cell-state/index.ts'
 import { strictKeyOf } from '../../../protocols/admission/index.ts'

@@ -1,5 +1,5 @@
 /*
- * A site (node/sensing/coherence/own-reports.ts) and a validator of a quiet chain (pace.ts). The signal has the value 1 or 2,
+ * A site (node/sensing/coherence/reports/own-reports.ts) and a validator of a quiet chain (pace.ts). The signal has the value 1 or 2,
  * and 0 stands for no report. Idle epochs may never come. A tick is longer than a validator waits for a repetition, and
  * two ticks are longer than a site repeats an outdated report.
  */

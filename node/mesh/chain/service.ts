@@ -1,7 +1,7 @@
 import type { PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
 import type { FinalEpoch, MeshState, Recovery } from '../../../consensus/chain/index.ts'
-import { asReport } from '../../../consensus/chain/summary.ts'
+import { asReport } from '../../../consensus/chain/summaries/summary.ts'
 import type { BftTransport } from '../../../protocols/bft/index.ts'
 import type { PhaseReport } from '../../../protocols/phase/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'

@@ -8,10 +8,10 @@ export const membership = defineFeature({
   name: 'membership',
   helpTopic: 'Setup',
   verbs: {
-    init: () => import('./cli-init.ts'),
-    genesis: () => import('./cli-genesis.ts'),
-    invite: () => import('./cli-invite.ts'),
-    join: () => import('./cli-join.ts'),
+    init: () => import('./cli/cli-init.ts'),
+    genesis: () => import('./cli/cli-genesis.ts'),
+    invite: () => import('./cli/cli-invite.ts'),
+    join: () => import('./cli/cli-join.ts'),
   },
   otherNames: {
     'member add': 'invite',

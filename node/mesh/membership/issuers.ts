@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { z } from 'zod'
 import { peerIdFromKey, type Certificate, type Member } from '../../../protocols/admission/index.ts'
 import { defineCodec } from '../../../protocols/shared/codec.ts'
-import type { MeshView } from './revocations.ts'
+import type { MeshView } from './roster/revocations.ts'
 import type { LedgerStore } from './ticket-ledger.ts'
 
 /** A stranger can name any issuer, so the members of one cell are asked at most once in this time. */

@@ -9,7 +9,7 @@ import {
   type Certificate,
   type Genesis,
 } from '../../../protocols/admission/index.ts'
-import type { OwnRoster } from './own-roster.ts'
+import type { OwnRoster } from './roster/own-roster.ts'
 
 /** The other fields of a hello fit into this. */
 const SPARE_BYTES = 512

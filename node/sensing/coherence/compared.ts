@@ -1,5 +1,5 @@
 import { BILLION, nominalHzOf } from '../../../consensus/chain/reference.ts'
-import { REAL_T_STEP } from '../../../consensus/chain/summary-values.ts'
+import { REAL_T_STEP } from '../../../consensus/chain/summaries/summary-values.ts'
 import type { Reference, SiteValue } from '../../../consensus/chain/types.ts'
 import { MAX_OFFSET_PPB, roundedOmega } from '../../../protocols/phase/index.ts'
 import { Q30_ONE } from '../../../wasm/index.ts'

@@ -23,7 +23,7 @@ export const coherence = defineFeature({
   queries: QUERIES,
   gossip: (meshId) => [phaseTopic(meshId)],
   manualGossip: (meshId, cell) => Object.values(summaryTopics(meshId, cell)),
-  early: () => import('./reporting.ts'),
+  early: () => import('./reports/reporting.ts'),
   service: () => import('./handlers.ts'),
   limits: {
     actions: { 'coherence.read': { isAlsoLocal: true } },

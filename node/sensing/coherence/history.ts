@@ -3,7 +3,7 @@ import type { EventLog } from '../../base/host/events.ts'
 import type { CoherencePoint } from './schemas.ts'
 import type { PeriodicTask } from '../../base/host/scheduler.ts'
 import { LockChanges } from './lock-changes.ts'
-import type { ReportPool } from './reports.ts'
+import type { ReportPool } from './reports/reports.ts'
 import type { CoherenceService } from './service.ts'
 
 /** Points kept: an hour at one report a second. */

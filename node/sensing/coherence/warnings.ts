@@ -1,7 +1,7 @@
 import { countsSites } from '../../../consensus/chain/sites.ts'
 import { someOf } from '../../base/cli/text.ts'
 import type { EarlyContext } from '../../base/host/node-context.ts'
-import type { ReportPool } from './reports.ts'
+import type { ReportPool } from './reports/reports.ts'
 import type { CoherenceService } from './service.ts'
 
 /** A relative tolerance, because a period in seconds does not determine the last bits of ω. */

@@ -9,8 +9,8 @@ export const journal = defineFeature({
   rooms: ['journal'],
   helpTopic: 'Journal',
   verbs: {
-    journal: () => import('./cli-journal.ts'),
-    memory: () => import('./cli-memory.ts'),
+    journal: () => import('./cli/cli-journal.ts'),
+    memory: () => import('./cli/cli-memory.ts'),
   },
   errors: ERRORS,
   routes: () => import('./routes.ts'),

@@ -5,7 +5,13 @@ import { CID } from 'multiformats/cid'
 import type { ProposedBlock } from '../../../consensus/bft/ports.ts'
 import { DOMAIN, proposerOf, type ComplexQ30 } from '../../../consensus/chain/index.ts'
 import { rosterOf } from '../../../consensus/chain/site-reports.ts'
-import { asReport, sealSummary, summariesIn, summarise, summaryCodec } from '../../../consensus/chain/summary.ts'
+import {
+  asReport,
+  sealSummary,
+  summariesIn,
+  summarise,
+  summaryCodec,
+} from '../../../consensus/chain/summaries/summary.ts'
 import { equalBytes } from '../../../consensus/light/bytes.ts'
 import { ChainCounters } from '../../../node/mesh/chain/counters.ts'
 import { createEpochPorts } from '../../../node/mesh/chain/epochs/epoch-ports.ts'

@@ -2,7 +2,7 @@
 import { EpochApplication, extensionCodec } from '../../../consensus/chain/index.ts'
 import { moveJudge } from '../../../consensus/chain/pace.ts'
 import { ChainPace } from '../../../node/mesh/chain/pace.ts'
-import { OwnReports } from '../../../node/sensing/coherence/own-reports.ts'
+import { OwnReports } from '../../../node/sensing/coherence/reports/own-reports.ts'
 import { reportIn } from '../../../protocols/phase/index.ts'
 import { CREATED, TestMesh } from '../../unit/consensus/chain/mesh.ts'
 

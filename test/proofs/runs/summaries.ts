@@ -1,8 +1,8 @@
 // Two real `Summariser`s answer the proposals of a third member, and a real `EpochApplication` votes on the result.
 import { DOMAIN, EpochApplication, extensionCodec, hex } from '../../../consensus/chain/index.ts'
 import { rosterOf } from '../../../consensus/chain/site-reports.ts'
-import { Summariser } from '../../../consensus/chain/summariser.ts'
-import { compareSiteReports, summariesIn, summarise, summaryCodec } from '../../../consensus/chain/summary.ts'
+import { Summariser } from '../../../consensus/chain/summaries/summariser.ts'
+import { compareSiteReports, summariesIn, summarise, summaryCodec } from '../../../consensus/chain/summaries/summary.ts'
 import { siteReport } from '../../../node/mesh/chain/epochs/epoch-ports.ts'
 import { reportIn } from '../../../protocols/phase/index.ts'
 import { sha256 } from '../../../protocols/shared/sha256.ts'

@@ -11,7 +11,7 @@ import {
 import { MAX_AGENTS, MAX_MEMBERS, MAX_QUEUE, RETRY_WINDOW_MS } from '../limits.ts'
 import { partsIn, wholeBox, writeBox } from '../parts.ts'
 import * as record from '../records.ts'
-import { deliver, isFull, LARGE, largeLetter, remember, VERDICT } from '../step-commands.ts'
+import { deliver, isFull, LARGE, largeLetter, remember, VERDICT } from '../steps/step-commands.ts'
 
 const { agentRecords, collectives, heads, ids, mail, mailKey, memberName, queues, whole, word } = record
 const OK = { ok: true } as const

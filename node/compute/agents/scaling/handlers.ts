@@ -8,7 +8,7 @@ import { checkMessage, requireStored } from '../handlers.ts'
 import { queues, type Queue } from '../records.ts'
 import { autoscaleCollective, sendToCollective } from '../routes.ts'
 import { checkMethod, settingsOf } from '../settings.ts'
-import { VERDICT } from '../step-commands.ts'
+import { VERDICT } from '../steps/step-commands.ts'
 import { collectiveBound, collectiveSend } from './commands.ts'
 
 const PER_MEMBER = 10

@@ -1,6 +1,6 @@
 import type { Agree, EpochPorts, OpenedReport } from '../../../../consensus/chain/index.ts'
 import { siteValueOf } from '../../../../consensus/chain/reference.ts'
-import { asReport, isSummary, openSummary, type SiteReport } from '../../../../consensus/chain/summary.ts'
+import { asReport, isSummary, openSummary, type SiteReport } from '../../../../consensus/chain/summaries/summary.ts'
 import { isMeanOfHalves, isReport, readReport, type PhaseReport } from '../../../../protocols/phase/index.ts'
 import { isStrictKey, verify } from '../../../../protocols/shared/signature.ts'
 import { agreement, weightedSum } from '../../../../wasm/index.ts'

@@ -1,7 +1,7 @@
 import type { PeerId } from '@libp2p/interface'
 import { hex, type MeshState } from '../../../../consensus/chain/index.ts'
 import { hasSummaries } from '../../../../consensus/chain/sites.ts'
-import { isSummary } from '../../../../consensus/chain/summary.ts'
+import { isSummary } from '../../../../consensus/chain/summaries/summary.ts'
 import { includesKey } from '../../../../consensus/chain/validators.ts'
 import { peerOf } from '../../../../protocols/shared/peer-of-key.ts'
 import { ignore, type Verdict } from '../../../../protocols/shared/verdict.ts'

@@ -1,6 +1,6 @@
 import { inclusionCodec, summaryWith } from '../../../../consensus/chain/inclusion.ts'
 import { openBlock, type EpochBlock } from '../../../../consensus/chain/index.ts'
-import { summariesIn } from '../../../../consensus/chain/summary.ts'
+import { summariesIn } from '../../../../consensus/chain/summaries/summary.ts'
 import { equalBytes } from '../../../../consensus/light/bytes.ts'
 import { decodeExport, encodeExport, type ExportBytes } from '../../../../consensus/light/file.ts'
 import { isReport, readReport, type PhaseReport } from '../../../../protocols/phase/index.ts'

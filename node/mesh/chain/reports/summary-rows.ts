@@ -1,6 +1,11 @@
 import { usedReference } from '../../../../consensus/chain/reference.ts'
-import { countSites } from '../../../../consensus/chain/summary-count.ts'
-import { sitesIn, summariesIn, type SignedSummary, type SummarisedSite } from '../../../../consensus/chain/summary.ts'
+import { countSites } from '../../../../consensus/chain/summaries/summary-count.ts'
+import {
+  sitesIn,
+  summariesIn,
+  type SignedSummary,
+  type SummarisedSite,
+} from '../../../../consensus/chain/summaries/summary.ts'
 import type { EpochBlock, MeshState } from '../../../../consensus/chain/types.ts'
 import { Q30_ONE } from '../../../../wasm/index.ts'
 import type { Naming } from '../documents.ts'

@@ -2,15 +2,15 @@ import type { PeerId } from '@libp2p/interface'
 import { maxAgeMs } from '../../../../consensus/chain/freshness.ts'
 import { isReadable, reportersAfter } from '../../../../consensus/chain/reports.ts'
 import { hasSummaries, knowsSummaries } from '../../../../consensus/chain/sites.ts'
-import { countSites } from '../../../../consensus/chain/summary-count.ts'
-import { cellMessageCodec } from '../../../../consensus/chain/summary-messages.ts'
+import { countSites } from '../../../../consensus/chain/summaries/summary-count.ts'
+import { cellMessageCodec } from '../../../../consensus/chain/summaries/summary-messages.ts'
 import {
   asReport,
   isCertified,
   openSummary,
   summariesIn,
   type SignedSummary,
-} from '../../../../consensus/chain/summary.ts'
+} from '../../../../consensus/chain/summaries/summary.ts'
 import type { FinalEpoch, MeshState } from '../../../../consensus/chain/types.ts'
 import { equalBytes } from '../../../../consensus/light/bytes.ts'
 import type { PhaseReport } from '../../../../protocols/phase/index.ts'
@@ -27,9 +27,9 @@ import { clock } from '../../../base/host/monotonic-clock.ts'
 import type { EarlyContext } from '../../../base/host/node-context.ts'
 import type { ReportProofs } from '../../../mesh/chain/index.ts'
 import { PEERS_OF_SITE, type AuthorLookup, type GossipMessage, type TopicSpec } from '../../../mesh/network/index.ts'
-import { reportBudget } from '../report-publisher.ts'
-import { reportTime } from '../report-time.ts'
-import type { ReportPool } from '../reports.ts'
+import { reportBudget } from '../reports/report-publisher.ts'
+import { reportTime } from '../reports/report-time.ts'
+import type { ReportPool } from '../reports/reports.ts'
 import { CellSigner } from './cell-signer.ts'
 import { MeshSize } from './mesh-size.ts'
 import { SummarySender } from './sender.ts'

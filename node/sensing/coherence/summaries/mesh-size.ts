@@ -1,4 +1,4 @@
-import type { Summary } from '../../../../consensus/chain/summary.ts'
+import type { Summary } from '../../../../consensus/chain/summaries/summary.ts'
 import type { MeshState } from '../../../../consensus/chain/types.ts'
 
 /** A mesh with more reporting or full nodes is large. In a smaller one, a node dials all sites to learn their names. */

@@ -1,6 +1,6 @@
 import { MAX_CELL_SITES } from '../../../../consensus/chain/limits.ts'
 import { rosterOf } from '../../../../consensus/chain/site-reports.ts'
-import type { Roster } from '../../../../consensus/chain/summary.ts'
+import type { Roster } from '../../../../consensus/chain/summaries/summary.ts'
 import { keyOfPeerId } from '../../../../consensus/light/text.ts'
 
 export interface RosterInit {

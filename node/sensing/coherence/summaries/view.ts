@@ -1,6 +1,6 @@
 import { nextReference } from '../../../../consensus/chain/reference.ts'
-import { countSites, sweptAgreement, type WeightedSite } from '../../../../consensus/chain/summary-count.ts'
-import { sitesIn, type SignedSummary, type SiteName } from '../../../../consensus/chain/summary.ts'
+import { countSites, sweptAgreement, type WeightedSite } from '../../../../consensus/chain/summaries/summary-count.ts'
+import { sitesIn, type SignedSummary, type SiteName } from '../../../../consensus/chain/summaries/summary.ts'
 import type { ComplexQ30, EpochHeader, MeshState, Reference } from '../../../../consensus/chain/types.ts'
 import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
 import { decide } from '../global/decision.ts'

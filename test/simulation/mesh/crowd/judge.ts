@@ -1,5 +1,5 @@
 import type { ComplexQ30, FinalEpoch } from '../../../../consensus/chain/index.ts'
-import { sitesIn, summariesIn, type SignedSummary } from '../../../../consensus/chain/summary.ts'
+import { sitesIn, summariesIn, type SignedSummary } from '../../../../consensus/chain/summaries/summary.ts'
 import { isInStep } from './liars.ts'
 import type { Cell, CrowdWorld } from './world.ts'
 

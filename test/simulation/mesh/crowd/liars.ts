@@ -1,7 +1,7 @@
 import { DOMAIN, hex, type ComplexQ30 } from '../../../../consensus/chain/index.ts'
 import { reportersAfter } from '../../../../consensus/chain/reports.ts'
 import { rosterOf } from '../../../../consensus/chain/site-reports.ts'
-import { cellMessageCodec, MAX_RELAYED_REPORTS } from '../../../../consensus/chain/summary-messages.ts'
+import { cellMessageCodec, MAX_RELAYED_REPORTS } from '../../../../consensus/chain/summaries/summary-messages.ts'
 import {
   compareSiteReports,
   maxReports,
@@ -9,7 +9,7 @@ import {
   summarise,
   summaryCodec,
   type SiteReport,
-} from '../../../../consensus/chain/summary.ts'
+} from '../../../../consensus/chain/summaries/summary.ts'
 import { sha256 } from '../../../../protocols/shared/sha256.ts'
 import type { Member, MemberInit } from './member.ts'
 import { noCounts, peerNamed, token, type Peer } from './world.ts'

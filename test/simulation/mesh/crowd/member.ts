@@ -1,8 +1,8 @@
 import { DOMAIN, type MeshState } from '../../../../consensus/chain/index.ts'
 import { reportersAfter } from '../../../../consensus/chain/reports.ts'
-import { Summariser } from '../../../../consensus/chain/summariser.ts'
-import { cellMessageCodec, type CellMessage } from '../../../../consensus/chain/summary-messages.ts'
-import { isCertified, type SignedSummary } from '../../../../consensus/chain/summary.ts'
+import { Summariser } from '../../../../consensus/chain/summaries/summariser.ts'
+import { cellMessageCodec, type CellMessage } from '../../../../consensus/chain/summaries/summary-messages.ts'
+import { isCertified, type SignedSummary } from '../../../../consensus/chain/summaries/summary.ts'
 import { CellRoster } from '../../../../node/sensing/coherence/summaries/roster.ts'
 import { token, verifierOf, type Cell, type CrowdWorld, type Peer } from './world.ts'
 

@@ -1,5 +1,5 @@
 import type { ComplexQ30, MeshState } from '../../../../consensus/chain/index.ts'
-import { cellMessageCodec } from '../../../../consensus/chain/summary-messages.ts'
+import { cellMessageCodec } from '../../../../consensus/chain/summaries/summary-messages.ts'
 import { CrowdChain, type Decision } from './chain.ts'
 import { judge, type Truth, type Verdict } from './judge.ts'
 import { lyingOperator, silentMember, Thief } from './liars.ts'

@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto'
 import { cidOf, genesisState, hex, type ComplexQ30, type MeshState } from '../../../../consensus/chain/index.ts'
 import type { Verify } from '../../../../consensus/chain/signed-bytes.ts'
-import { asReport, openSummary, type SiteReport } from '../../../../consensus/chain/summary.ts'
+import { asReport, openSummary, type SiteReport } from '../../../../consensus/chain/summaries/summary.ts'
 import { compareBytes } from '../../../../consensus/light/bytes.ts'
 import { siteReport } from '../../../../node/mesh/chain/epochs/epoch-ports.ts'
 import { decodeReport, encodeReport, envelopeCodec } from '../../../../protocols/phase/codec.ts'

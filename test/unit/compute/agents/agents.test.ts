@@ -1,7 +1,7 @@
 import { getPriority } from 'node:os'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { expect } from 'chai'
-import { sharedBarrier } from '../../../../node/compute/agents/batcher.ts'
+import { sharedBarrier } from '../../../../node/compute/agents/steps/batcher.ts'
 import { methodsOfScript } from '../../../../node/compute/agents/calls.ts'
 import { Engine } from '../../../../node/compute/agents/engine.ts'
 import { blameOf, Retries } from '../../../../node/compute/agents/retries.ts'

@@ -1,6 +1,6 @@
 import { format } from 'node:util'
 import { expect } from 'chai'
-import { parseJson } from '../../../../node/compute/agents/cli-parts.ts'
+import { parseJson } from '../../../../node/compute/agents/cli/cli-parts.ts'
 import { Engine } from '../../../../node/compute/agents/engine.ts'
 import { encodeScript, Sandbox } from '../../../../node/compute/sandbox/index.ts'
 

@@ -18,7 +18,7 @@ import {
   takeOver,
 } from '../../../../consensus/cell-state/index.ts'
 import { cidText } from '../../../../consensus/light/text.ts'
-import { answerRoster, readAnswer } from '../../../../node/mesh/membership/roster-queries.ts'
+import { answerRoster, readAnswer } from '../../../../node/mesh/membership/roster/roster-queries.ts'
 import { bytes, peer, Replica } from './cell.ts'
 
 const [A, B, C, D] = ['a', 'b', 'c', 'd'].map(peer)

@@ -1,7 +1,12 @@
 import { DOMAIN, type EpochHeader, type Policy, type SiteValue } from '../../../../consensus/chain/index.ts'
 import { siteValueOf } from '../../../../consensus/chain/reference.ts'
 import { rosterOf } from '../../../../consensus/chain/site-reports.ts'
-import { compareSiteReports, sealSummary, summarise, summaryCodec } from '../../../../consensus/chain/summary.ts'
+import {
+  compareSiteReports,
+  sealSummary,
+  summarise,
+  summaryCodec,
+} from '../../../../consensus/chain/summaries/summary.ts'
 import { siteReport } from '../../../../node/mesh/chain/epochs/epoch-ports.ts'
 import { encodeReport, envelopeCodec } from '../../../../protocols/phase/codec.ts'
 import { reportIn, roundedOmega } from '../../../../protocols/phase/index.ts'

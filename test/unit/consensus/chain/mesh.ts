@@ -42,7 +42,12 @@ import { namedBy } from '../../../../consensus/chain/reports.ts'
 import { compareBytes, concatBytes } from '../../../../consensus/light/bytes.ts'
 import type { CommitCertificate } from '../../../../consensus/bft/index.ts'
 import { rosterOf } from '../../../../consensus/chain/site-reports.ts'
-import { compareSiteReports, sealSummary, summarise, summaryCodec } from '../../../../consensus/chain/summary.ts'
+import {
+  compareSiteReports,
+  sealSummary,
+  summarise,
+  summaryCodec,
+} from '../../../../consensus/chain/summaries/summary.ts'
 import { reportIn } from '../../../../protocols/phase/index.ts'
 import { createEpochPorts, siteReport } from '../../../../node/mesh/chain/epochs/epoch-ports.ts'
 import { createGenesis, meshIdOf, type Genesis } from '../../../../protocols/admission/index.ts'

@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import { rosterOf } from '../../../../consensus/chain/site-reports.ts'
-import { sitesIn, summarise, summaryCodec } from '../../../../consensus/chain/summary.ts'
+import { sitesIn, summarise, summaryCodec } from '../../../../consensus/chain/summaries/summary.ts'
 import { siteReport } from '../../../../node/mesh/chain/epochs/epoch-ports.ts'
 import { reportIn } from '../../../../protocols/phase/index.ts'
 import { sha256 } from '../../../../protocols/shared/sha256.ts'

@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import { summaryWith } from '../../../../consensus/chain/inclusion.ts'
-import { compareSiteReports, summariesIn } from '../../../../consensus/chain/summary.ts'
+import { compareSiteReports, summariesIn } from '../../../../consensus/chain/summaries/summary.ts'
 import { siteReport } from '../../../../node/mesh/chain/epochs/epoch-ports.ts'
 import { Gaps } from '../../../../node/mesh/chain/gaps.ts'
 import { ReportProofs } from '../../../../node/mesh/chain/reports/report-proofs.ts'

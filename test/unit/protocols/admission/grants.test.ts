@@ -1,6 +1,6 @@
 import { expect } from 'chai'
-import type { MeshView } from '../../../../node/mesh/membership/revocations.ts'
-import { MeshRevocations } from '../../../../node/mesh/membership/revocations.ts'
+import type { MeshView } from '../../../../node/mesh/membership/roster/revocations.ts'
+import { MeshRevocations } from '../../../../node/mesh/membership/roster/revocations.ts'
 import { strictKeyFrom, type Certificate } from '../../../../protocols/admission/index.ts'
 import {
   certify,

@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import { OlderRevocations } from '../../../../node/mesh/membership/older-revocations.ts'
+import { OlderRevocations } from '../../../../node/mesh/membership/roster/older-revocations.ts'
 import { strictKeyFrom } from '../../../../protocols/admission/index.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { until } from '../../../helpers/until.ts'

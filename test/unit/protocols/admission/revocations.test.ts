@@ -2,7 +2,11 @@ import { randomBytes } from 'node:crypto'
 import { expect } from 'chai'
 import type { Operator } from '../../../../consensus/chain/types.ts'
 import type { CellRecord } from '../../../../node/mesh/membership/cell-record.ts'
-import { MAX_KEPT_OF_CELL, MeshRevocations, type MeshView } from '../../../../node/mesh/membership/revocations.ts'
+import {
+  MAX_KEPT_OF_CELL,
+  MeshRevocations,
+  type MeshView,
+} from '../../../../node/mesh/membership/roster/revocations.ts'
 import { strictKeyFrom, type Certificate, type Role } from '../../../../protocols/admission/index.ts'
 import {
   codeThrownBy,

@@ -1,8 +1,8 @@
 import { expect } from 'chai'
-import { checkReturn } from '../../../../node/mesh/membership/departures.ts'
-import { LearnedEntries, MAX_LEARNED } from '../../../../node/mesh/membership/learned-entries.ts'
-import { MeshRevocations } from '../../../../node/mesh/membership/revocations.ts'
-import { signatureOf } from '../../../../node/mesh/membership/short-entry.ts'
+import { checkReturn } from '../../../../node/mesh/membership/roster/departures.ts'
+import { LearnedEntries, MAX_LEARNED } from '../../../../node/mesh/membership/roster/learned-entries.ts'
+import { MeshRevocations } from '../../../../node/mesh/membership/roster/revocations.ts'
+import { signatureOf } from '../../../../node/mesh/membership/roster/short-entry.ts'
 import { strictKeyFrom } from '../../../../protocols/admission/index.ts'
 import { certify, codeThrownBy, helloOf, identity, membership, MemoryStore, mesh, NOW } from './fixtures.ts'
 

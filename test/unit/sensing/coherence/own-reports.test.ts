@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import { OwnReports } from '../../../../node/sensing/coherence/own-reports.ts'
+import { OwnReports } from '../../../../node/sensing/coherence/reports/own-reports.ts'
 
 const POLICY = { epochMs: 1000, idleEpochMs: 300_000, collapseThreshold: 0.95 * 2 ** 30 }
 

@@ -5,7 +5,10 @@ import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { CID } from 'multiformats/cid'
 import { createGenesis, meshIdOf } from '../../../../protocols/admission/index.ts'
 import { phaseTopic, signReport, type PhaseReport } from '../../../../protocols/phase/index.ts'
-import { ReportPublisher, type ReportPublisherInit } from '../../../../node/sensing/coherence/report-publisher.ts'
+import {
+  ReportPublisher,
+  type ReportPublisherInit,
+} from '../../../../node/sensing/coherence/reports/report-publisher.ts'
 import { configSchema } from '../../../../node/app/start/configuration.ts'
 import { founderEntry, identity } from '../../protocols/admission/fixtures.ts'
 import { until } from '../../../helpers/network/libp2p-pair.ts'

@@ -3,7 +3,7 @@ import type { Ed25519PrivateKey } from '@libp2p/interface'
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import { createGenesis, type Member } from '../../../../protocols/admission/index.ts'
 import type { PhaseReport } from '../../../../protocols/phase/index.ts'
-import { ReportPool, MAX_AUTHORS } from '../../../../node/sensing/coherence/reports.ts'
+import { ReportPool, MAX_AUTHORS } from '../../../../node/sensing/coherence/reports/reports.ts'
 import { founderEntry, identity } from '../../protocols/admission/fixtures.ts'
 import { reportBy } from '../../protocols/phase/reports.ts'
 

@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import { MAX_CELL_SITES } from '../../../../consensus/chain/limits.ts'
-import { summariesIn } from '../../../../consensus/chain/summary.ts'
+import { summariesIn } from '../../../../consensus/chain/summaries/summary.ts'
 import type { ComplexQ30 } from '../../../../consensus/chain/types.ts'
 import { hex } from '../../../../consensus/chain/index.ts'
 import { CellRoster } from '../../../../node/sensing/coherence/summaries/roster.ts'

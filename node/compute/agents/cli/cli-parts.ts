@@ -1,0 +1,110 @@
+// What the verbs `agent` and `collective` have in common.
+import { randomUUID } from 'node:crypto'
+import { Option, type Command } from 'commander'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
+import type { Io } from '../../../base/cli/io.ts'
+import { durationArgument, listArgument, pairArgument, repeatedArgument } from '../../../base/cli/program.ts'
+import { readText } from '../../../base/cli/read-text.ts'
+import { printable } from '../../../base/cli/text.ts'
+import { spelled } from '../../../base/cli/typed-words.ts'
+import type { ProgramParams } from '../routes.ts'
+
+const SETTING_OF = {
+  allow: 'allow',
+  on: 'on',
+  keys: 'keys',
+  topic: 'topics',
+  every: 'everyMs',
+  cron: 'cron',
+  zone: 'zone',
+  label: 'labels',
+  near: 'near',
+  arg: 'args',
+} as const
+type Flag = keyof typeof SETTING_OF
+export type SettingFlags = Partial<Record<Flag, unknown>> & { without?: Flag[] }
+
+export function settingFlags(command: Command): Command {
+  const spellings = Object.entries(SETTING_OF).map(([flag, setting]) => [setting, `--${flag}`] as const)
+  return spelled(command, Object.fromEntries(spellings))
+    .option('--allow <right>', 'grant a skill, such as name.set:site-; may be repeated', repeatedArgument)
+    .option('--on <events>', 'call `event` for these types of events', listArgument)
+    .option('--keys <prefix>', 'call `key` when a key with this prefix changes; may be repeated', repeatedArgument)
+    .option('--topic <subject>', 'call `topic` for these messages; may be repeated', repeatedArgument)
+    .option('--every <duration>', 'call `tick` at this interval', (text) => Math.round(durationArgument(text) * 1000))
+    .option('--cron <pattern>', 'call `cron` on this schedule, such as "30 2 * * *"')
+    .option('--zone <zone>', 'the time zone of --cron; the default is UTC')
+    .option('--label <key=value>', 'run only on members with this label; may be repeated', pairArgument)
+    .option('--near <region>', 'prefer members whose label `region` is this')
+    .option('--arg <key=value>', 'a value for me.args; may be repeated', pairArgument)
+}
+
+export function withoutFlag(command: Command): Command {
+  return command.addOption(new Option('--without <flags...>', 'remove these settings').choices(Object.keys(SETTING_OF)))
+}
+
+export function settingsFrom({ without, ...flags }: SettingFlags): Omit<ProgramParams, 'name' | 'script'> {
+  const given = Object.entries(SETTING_OF).filter(([flag]) => flags[flag as Flag] !== undefined)
+  const settings = Object.fromEntries(given.map(([flag, name]) => [name, flags[flag as Flag]]))
+  return { ...settings, ...(without && { without: without.map((flag) => SETTING_OF[flag]) }) }
+}
+
+export async function pack(file: string) {
+  const { packScript } = await import('../../sandbox/index.ts')
+  return packScript(file)
+}
+
+/** The parameters of an update. */
+export async function changesFrom(name: string, file: string | undefined, flags: SettingFlags): Promise<ProgramParams> {
+  const settings = settingsFrom(flags)
+  if (file === undefined && Object.keys(settings).length === 0)
+    throw new CodedError('E_USAGE', 'nothing is to be changed', { hint: 'give a new script or a setting' })
+  return { name, ...settings, ...(file !== undefined && { script: await pack(file) }) }
+}
+
+/** @throws {SyntaxError} if the text is not JSON @throws {CodedError} if a script would receive another number than it holds */
+export function parseExactly(what: string, text: string): unknown {
+  return JSON.parse(text, (_key, value: unknown, { source = '' }: { source?: string } = {}) => {
+    if (typeof value !== 'number') return value
+    if (
+      Number.isFinite(value) &&
+      (!/^-?\d{16,}$/.test(source) || source === value.toLocaleString('en', { useGrouping: false }))
+    )
+      return value
+    throw new CodedError(
+      'E_INVALID_INPUT',
+      `${what} has the number ${source.slice(0, 60)}, which JavaScript cannot hold`,
+      {
+        hint: 'put it in double quotes to send it as text',
+      },
+    )
+  })
+}
+
+export function parseJson(what: string, text: string): unknown {
+  try {
+    return parseExactly(what, text)
+  } catch (error) {
+    if (error instanceof CodedError) throw error
+    throw new CodedError('E_INVALID_INPUT', `${what} is not JSON: ${printable(text.slice(0, 60))}`, {
+      hint: `a text needs double quotes inside the shell’s quotes: '"text"'`,
+    })
+  }
+}
+
+/** Formatted JSON may be much longer than the message that it becomes. */
+const MAX_ARGUMENT_BYTES = 1_048_576
+
+/** Every message of the command line has an id, so that the node can repeat it when the agent moves. */
+export async function messageFrom(io: Io, method: string, json: string | undefined, id: string = randomUUID()) {
+  const text = json === '-' ? await readText(io, json, MAX_ARGUMENT_BYTES) : json
+  return { method, id, ...(text !== undefined && { arg: parseJson('the argument', text) }) }
+}
+
+/** The node must answer before `--timeout` ends the command. */
+export function waitOf({ flags: { timeout } }: Io): { timeoutMs?: number } {
+  if (timeout === undefined) return {}
+  return { timeoutMs: Math.min(600_000, Math.ceil(Math.max(timeout * 500, timeout * 1000 - 750))) }
+}
+
+export const shown = (value: unknown): string => printable(JSON.stringify(value) ?? 'null')

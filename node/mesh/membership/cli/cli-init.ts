@@ -1,0 +1,111 @@
+import { Option } from 'commander'
+import {
+  createGenesis,
+  founderOf,
+  meshIdOf,
+  parseGenesis,
+  type Founder,
+  type Genesis,
+  type Role,
+} from '../../../../protocols/admission/index.ts'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
+import type { Config } from '../../../base/config/schema.ts'
+import { addressAdvice, configuredScope } from '../address-advice.ts'
+import {
+  arithmeticOption,
+  genesisSettings,
+  idleEpochOption,
+  referenceOption,
+  summariesOption,
+  type ArithmeticFlags,
+} from './arithmetic-option.ts'
+import { writeMembership } from '../files.ts'
+import { advise, type Io } from '../../../base/cli/io.ts'
+import { examples, type Register } from '../../../base/cli/program.ts'
+import { profileOption, profileSettings, type ProfileFlags } from '../profiles.ts'
+import { atWorkplace, type Workplace } from '../../../base/cli/workplace.ts'
+import { ensureKey, planConfig, requireFree, requireNone } from '../setup.ts'
+import { writeConfig } from '../../../base/config/node-config.ts'
+import { list } from '../../../base/cli/text.ts'
+import { readText } from '../../../base/storage/text-file.ts'
+
+interface Flags extends ProfileFlags, ArithmeticFlags {
+  name?: string
+  role?: Role
+  cell?: string
+  founder?: true
+  genesis?: string
+}
+
+export const register: Register = (program, io) => {
+  const command = program
+    .command('init')
+    .description('create a key, a configuration and a one-node mesh, or a founder’s entry for a larger mesh')
+    .option('--name <name>', 'name of this node; by default the host name')
+    .addOption(new Option('--role <role>', 'what it does').choices(['full', 'light', 'witness', 'relay']))
+    .option('--cell <cell>', 'name of its cell, the group of one operator’s nodes')
+    .option('--listen <address...>', 'multiaddrs to listen on')
+    .addOption(profileOption())
+    .option('--founder', 'print the public entry for `kairos genesis create` instead of creating a mesh')
+    .addOption(new Option('--genesis <file>', 'adopt this genesis as one of its founders').conflicts('founder'))
+    .addOption(idleEpochOption().conflicts(['founder', 'genesis']))
+    .addOption(arithmeticOption().conflicts(['founder', 'genesis']))
+    .addOption(referenceOption().conflicts(['founder', 'genesis']))
+    .addOption(summariesOption().conflicts(['founder', 'genesis']))
+    .action((flags: Flags) => atWorkplace(io, (place) => init(io, place, flags)))
+  examples(command, 'kairos init --name alpha-1', 'kairos init --founder --name beta-1 --cell beta')
+}
+
+async function init(io: Io, place: Workplace, flags: Flags): Promise<void> {
+  if (flags.founder === undefined && flags.genesis === undefined) await requireNone(place)
+  const adopted = flags.genesis === undefined ? undefined : await adopt(place, flags.genesis)
+  const { config, changes } = await planConfig(place, {
+    ...profileSettings(flags),
+    name: adopted?.founder.name ?? flags.name,
+    'node.role': adopted?.founder.role ?? flags.role,
+    'node.cell': adopted?.founder.cell ?? flags.cell,
+  })
+  const peerId = await ensureKey(place)
+  const entry: Founder = { peerId, name: config.name, role: config.node.role, cell: config.node.cell }
+  const mesh = flags.founder === undefined ? (adopted?.genesis ?? meshOfOne(entry, config, flags)) : undefined
+  await writeConfig(place, changes)
+  if (flags.founder !== undefined) return io.document(entry, () => JSON.stringify(entry))
+  if (mesh !== undefined) await writeMembership(place.paths, { genesis: mesh, chain: [] })
+  await announce(io, place, { ...entry, mesh })
+  const advice = mesh && addressAdvice(configuredScope(config.network), config.network, false)
+  if (advice !== undefined) advise(io, `${advice.message}\n${advice.remedy}`)
+  advise(io, `next: kairos ${mesh === undefined ? 'join TICKET' : 'run'}`)
+}
+
+/** Only a full node can be a mesh by itself; others wait for a ticket. */
+function meshOfOne(entry: Founder, config: Config, flags: Flags): Genesis | undefined {
+  if (entry.role !== 'full') return undefined
+  const { omega, coherence_threshold: collapseThreshold } = config.kairos
+  return createGenesis([entry], { ...genesisSettings(flags), name: entry.name, omega, collapseThreshold })
+}
+
+/** @throws {CodedError} E_NOT_FOUNDER, E_ALREADY_MEMBER, E_GENESIS_INVALID */
+async function adopt(place: Workplace, file: string): Promise<{ genesis: Genesis; founder: Founder }> {
+  const genesis = parseGenesis(await readText(file))
+  const peerId = await ensureKey(place)
+  const founder = founderOf(genesis, peerId)
+  if (founder === undefined)
+    throw new CodedError('E_NOT_FOUNDER', `${file} does not list this node (${peerId}) as a founder`, {
+      hint: 'send the entry that `kairos init --founder` prints to the author of the genesis, or join with a ticket',
+    })
+  await requireFree(place, (files) => meshIdOf(files.genesis) === meshIdOf(genesis))
+  return { genesis, founder }
+}
+
+async function announce(io: Io, { paths }: Workplace, made: Founder & { mesh: Genesis | undefined }): Promise<void> {
+  const { mesh, ...entry } = made
+  const meshId = mesh === undefined ? null : meshIdOf(mesh)
+  await io.document({ ...entry, meshId, path: paths.root, config: paths.config }, () =>
+    list([
+      ['peer', entry.peerId],
+      ['node', `${entry.name}, ${entry.role} of cell ${entry.cell}`],
+      ['mesh', meshId ?? 'none yet'],
+      ['config', paths.config],
+    ]),
+  )
+}

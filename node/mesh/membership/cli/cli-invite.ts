@@ -1,0 +1,86 @@
+import { Option } from 'commander'
+import { inviteMember } from '../routes.ts'
+import { LINK_PREFIX } from '../../../../protocols/admission/constants.ts'
+import type { Right, Role } from '../../../../protocols/admission/types.ts'
+import { createClient } from '../../../base/cli/client.ts'
+import { advise } from '../../../base/cli/io.ts'
+import { lifetimeFlag } from '../../../base/cli/lifetime.ts'
+import { countArgument, durationArgument, examples, type Register } from '../../../base/cli/program.ts'
+import { readText } from '../../../base/cli/read-text.ts'
+import { printable } from '../../../base/cli/text.ts'
+
+const MAX_ROOTS_BYTES = 262_144
+
+interface Flags {
+  role: Role
+  cell?: string
+  rights?: Right[]
+  allow?: string[]
+  folder?: string
+  link?: true
+  phone?: true
+  sleeps?: true
+  as?: 'owner' | 'writer' | 'reader'
+  expires?: number
+  uses?: number
+  requireTpm?: string
+}
+
+export const register: Register = (program, io) => {
+  const command = program
+    .command('invite')
+    .description('create a ticket that lets another node join the mesh')
+    .addOption(
+      new Option('--role <role>', 'the role of the new node')
+        .choices(['full', 'light', 'witness', 'relay'])
+        .default('full'),
+    )
+    .option('--sleeps', 'the full node may be off at any time, like a laptop: it keeps copies, but gets no vote')
+    .option('--cell <cell>', 'the cell of the new node; by default this node’s cell')
+    .addOption(new Option('--rights <rights...>', 'the rights of the new node').choices(['issue', 'found']))
+    .option('--allow <rights...>', 'limit a light node to these rights, each as ACTION or ACTION:PREFIX')
+    .addOption(
+      new Option('--folder <folder>', 'invite a light node that is limited to this folder').implies({ role: 'light' }),
+    )
+    .addOption(
+      new Option('--as <role>', 'its role in the folder; writer by default').choices(['owner', 'writer', 'reader']),
+    )
+    .addOption(
+      new Option('--link', 'print a link that the desktop application opens; it invites a light node').implies({
+        role: 'light',
+      }),
+    )
+    .addOption(new Option('--phone', 'show a QR code with which a phone opens the folder').conflicts('link'))
+    .option('--require-tpm <roots>', 'admit only machines whose TPM is certified by an authority in this PEM file')
+    .option('--expires <duration>', 'the ticket expires after this long; one day by default', durationArgument)
+    .option('--uses <n>', 'how many nodes may use the ticket; 1 by default', countArgument(1))
+    .action(async ({ expires, link, ...flags }: Flags) => {
+      // A person's computer keeps its one key, so it must be able to sync the folders that are shared with it later.
+      if (link && flags.folder !== undefined) flags.allow = ['folder.sync', ...(flags.allow ?? [])]
+      if (flags.requireTpm !== undefined) flags.requireTpm = await readText(io, flags.requireTpm, MAX_ROOTS_BYTES)
+      const request = { ...flags, ...(expires === undefined ? {} : { expiresInSeconds: Math.ceil(expires) }) }
+      const document = await createClient(io).ask(inviteMember, request)
+      if (flags.phone) return (await import('./cli-phone.ts')).showPhoneCode(io, document)
+      const { ticket, role, cell, uses, allow } = document
+      const limit = allow === undefined ? '' : `, limited to ${printable(allow.join(' '))}`
+      io.note(
+        `${role} of cell ${cell}${limit}${document.sleeps ? ', may sleep' : ''}, ${uses === 1 ? 'one use' : `${uses} uses`}, until ${document.expires}`,
+      )
+      await io.document(document, () => (link ? (document.link ?? LINK_PREFIX + ticket) : ticket))
+      for (const advice of [document.twoVoters, document.warning])
+        if (advice !== undefined) advise(io, `${advice.message}\n${advice.remedy}`)
+    })
+  lifetimeFlag(command, '--expires', { parameter: 'expiresInSeconds' })
+  examples(
+    command,
+    'kairos invite --sleeps',
+    'kairos invite --role light',
+    'kairos invite --role light --allow signal.write kv.read:config/',
+    'kairos invite --folder photos --as reader',
+    'kairos invite --folder photos --phone',
+    'kairos invite --link',
+    'kairos invite --require-tpm roots.pem',
+    'kairos invite --role full --for 2h --uses 3',
+    'kairos invite --cell beta --rights issue found',
+  )
+}

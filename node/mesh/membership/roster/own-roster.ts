@@ -1,0 +1,21 @@
+import type { Origin, RosterEntry } from '../../../../consensus/cell-state/index.ts'
+import type { Certificate } from '../../../../protocols/admission/index.ts'
+
+/** The roster of this node's cell, as admission reads it on a full node. It needs no quorum. */
+export interface OwnRoster {
+  /** False on a node that has not copied its cell's state yet. */
+  readonly hasState: boolean
+  readonly isLeader: boolean
+  readonly origin: Origin
+  /** Starts the roster, unless a full node may run an earlier release. @returns whether the cell stores its roster */
+  start(): Promise<boolean>
+  isRevoked(peerId: string): boolean
+  /** A member that has left counts as active while it still votes, and while the cell does not store its roster. */
+  entry(peerId: string): RosterEntry | undefined
+  /** The peer ids of the cell's full nodes, including those that have left or were revoked. */
+  fullNodes(): string[]
+  /** Whether the certificate dates from the time whose changes the cell lost in its last restore or recovery. */
+  mayHaveLost(certificate: Certificate): boolean
+  /** Has the cell commit the certificate of a node that it does not know. */
+  adopt(certificate: Certificate): void
+}

@@ -1,0 +1,271 @@
+import { isQuiet, moveJudge, valueJudge } from '../../../../consensus/chain/pace.ts'
+import { nextReference } from '../../../../consensus/chain/reference.ts'
+import { hasSummaries } from '../../../../consensus/chain/sites.ts'
+import type { Reference } from '../../../../consensus/chain/types.ts'
+import type { RunningFeature } from '../../../base/host/feature.ts'
+import type { EarlyContext } from '../../../base/host/node-context.ts'
+import { ROLES } from '../../../base/host/roles.ts'
+import { ReportProofs } from '../../../mesh/chain/index.ts'
+import { createAuthorLookup, type AuthorLookup } from '../../../mesh/network/index.ts'
+import type { Contact } from '../cut-off.ts'
+import { FirstReference } from '../first-reference.ts'
+import { createHistory, type History } from '../history.ts'
+import type { MeshComparison, MeshReading } from '../mesh-reading.ts'
+import { outlookOf, type HeardSites } from '../outlook.ts'
+import { ReportPublisher } from './report-publisher.ts'
+import { reportTime } from './report-time.ts'
+import { ReportPool } from './reports.ts'
+import { Resumption } from '../resumption.ts'
+import { SavedState } from '../saved-state.ts'
+import type { CoherenceDocument } from '../schemas.ts'
+import { CoherenceService } from '../service.ts'
+import { hearsSummaries, mayBeSite, SummaryExchange } from '../summaries/exchange.ts'
+import { warningsOf } from '../warnings.ts'
+import { isReadable, laterFields } from './report-generations.ts'
+
+/** The first epoch lets a site sign again, the votes for the second name the report, and the third counts it. */
+const EPOCHS_TO_COUNT = 3
+
+type Head = () => Uint8Array | undefined
+
+/** What coherence provides to other features. */
+export interface Reporting {
+  /** This node's signal and its coherence. */
+  coherence: CoherenceService
+  /** The latest report of each member. */
+  pool: ReportPool
+  history: History
+  coherenceNow(): CoherenceDocument
+  /** Lets `coherenceNow` say why other sites have not collapsed. */
+  hearSites(sites: HeardSites): void
+  /** Gives the reports their values for the time in which the mesh is the reference. */
+  compareWithMesh(comparison: MeshComparison): void
+  /** The reference that the chain asks the sites to use now. */
+  reference(): Reference
+  /** What `doctor` needs to explain the reference. */
+  referenceFacts(): Pick<FirstReference, 'isAwaited' | 'obstacle'> & { rhythmSites: number; isComparable: boolean }
+  /** The peer ids of the sites that this node knows to have a signal. */
+  sitesOfSignal(name: string): string[]
+  /** Proves that a report is in a cell's summary. */
+  proofs: Pick<ReportProofs, 'find' | 'confirmed'>
+  /** The epoch of the first report since this node started; undefined before it. */
+  firstReportedEpoch(): number | undefined
+  /** The number of epochs in a row that lack a summary of this cell, although this full node heard a site. */
+  uncountedEpochs(): number
+  /** Adds the CID of a log's head to this node's reports. `head` is called for each report. */
+  announceHead(head: Head): void
+}
+
+/** Measures this node's signal, exchanges phase reports with the mesh, and passes them to the chain. */
+export async function create(node: EarlyContext): Promise<RunningFeature<Reporting>> {
+  const { config, membership, events, chain } = node
+  const pool: ReportPool = new ReportPool({
+    operators: () => chain.state.operators,
+    chain: () => chain.state,
+    collapseThreshold: membership.genesis.collapseThreshold,
+    member: (peerId) => membership.member(peerId),
+    stalePeriods: config.phase.stale_periods,
+    contact: () => contactOf(node, pool),
+    now: () => performance.now(),
+  })
+  const coherence = createCoherence(node, () => publisher.resume())
+  const heads: Head[] = []
+  const authors = createAuthorLookup((peerId, signal) => node.network.connect(peerId, signal))
+  const proofs = new ReportProofs(node)
+  const summaries = new SummaryExchange({ node, pool, proofs, authors })
+  let sites: HeardSites | undefined
+  const reference = followReference(node, coherence)
+  const publisher: ReportPublisher = createPublisher(node, { coherence, pool, heads, authors, summaries, ...reference })
+  const history = createHistory({ config, coherence, pool, events, now: node.clock.now })
+  history.onLock(() => void (nextReference(chain.state) === 'mesh' && publisher.changed()))
+  return {
+    provides: {
+      coherence,
+      pool,
+      history,
+      coherenceNow: () => documentOf(node, coherence, pool, sites),
+      hearSites: (heard) => void (sites = heard),
+      ...reference.provides,
+      sitesOfSignal: (name) => sites?.sitesOf(name) ?? [],
+      proofs,
+      firstReportedEpoch: () => summaries.firstReportedEpoch,
+      uncountedEpochs: () => summaries.uncountedEpochs,
+      announceHead: (head) => void heads.push(head),
+    },
+    gossip: [publisher.topic, ...publisher.cellTopics, ...summaries.topics],
+    tasks: [history.task],
+    warnings: () => warningsOf(node, coherence, pool),
+    async start() {
+      await coherence.start()
+      await summaries.start()
+      await publisher.start()
+      chain.onFinal(() => {
+        if (!chain.isCurrent) return
+        publisher.advanced()
+        history.noteMeshLock()
+      })
+      if (node.cellState !== undefined) wakeOnSilence(node, pool)
+      reference.first.start()
+      await authors.start()
+    },
+    async stop() {
+      reference.first.stop()
+      await authors.stop()
+      await publisher.stop()
+      await summaries.stop()
+      await coherence.stop()
+    },
+  }
+}
+
+/** Connects the comparison of the feature `signals` to the reference that the chain asks for. */
+function followReference(node: EarlyContext, coherence: CoherenceService) {
+  const first = new FirstReference(node)
+  let comparison: MeshComparison | undefined
+  const reference = (): Reference => nextReference(node.chain.state)
+  coherence.meshReading = () => (reference() === 'mesh' ? comparison?.reading() : undefined)
+  const provides: Pick<Reporting, 'compareWithMesh' | 'reference' | 'referenceFacts'> = {
+    compareWithMesh(given) {
+      comparison = given
+      first.watch(() => given.rhythmSites())
+    },
+    reference,
+    referenceFacts: () => ({
+      isAwaited: first.isAwaited,
+      obstacle: first.obstacle,
+      rhythmSites: comparison?.rhythmSites() ?? 0,
+      isComparable: comparison?.reading() !== undefined,
+    }),
+  }
+  return { first, provides, reading: () => comparison?.reading() }
+}
+
+function createCoherence(node: EarlyContext, onAttached: () => void): CoherenceService {
+  const { config, membership, events, metrics } = node
+  const faults = metrics.counter('kairos_coherence_kernel_faults_total', 'Failures of the wasm kernels, by kind', [
+    'kind',
+  ])
+  const log = node.log.forComponent('kairos:coherence')
+  return new CoherenceService({
+    config,
+    role: membership.self.role,
+    peerId: membership.self.peerId,
+    root: node.paths.root,
+    meshTime: node.meshTime,
+    resumption: new Resumption(new SavedState(node.store('transducers'), 'sums', log), node.clock.now),
+    log,
+    onEvent: (event) => events.publish('signal', { ...event }),
+    onKernelFault: ({ kind }) => faults.inc({ kind }),
+    onAttached,
+  })
+}
+
+function documentOf(
+  { clock, membership, chain }: EarlyContext,
+  coherence: CoherenceService,
+  pool: ReportPool,
+  sites: HeardSites | undefined,
+): CoherenceDocument {
+  const [global, own] = [pool.global(), coherence.standing()]
+  const reports = pool.rows().map((row) => {
+    const standing = row.peerId === membership.self.peerId ? own : sites?.standingOf(row.peerId)
+    return standing && row.state === 'fresh' ? { ...row, standing } : row
+  })
+  const threshold = membership.genesis.collapseThreshold
+  const reference = nextReference(chain.state)
+  const signalName = coherence.feed?.name ?? sites?.signal()
+  return {
+    time: clock.now(),
+    signal: coherence.signal,
+    ...coherence.document(),
+    standing: own,
+    global,
+    reference,
+    outlook: outlookOf({ global, reports, threshold, reference, together: () => sites?.together() ?? null }),
+    ...(signalName !== undefined && { signalName }),
+    reports,
+    ...(pool.isSummarised && { cells: pool.summaries.cells() }),
+  }
+}
+
+function contactOf(node: EarlyContext, pool: ReportPool): Contact {
+  const { contact } = node.chain
+  const lacksEpoch = pool.isSummarised && !hearsSummaries(node) && !pool.summaries.hasFinal
+  return { ...contact, isCutOff: contact.isCutOff || lacksEpoch }
+}
+
+/** A site that falls silent has already signed for the next epoch, so it may be the third epoch from now that shows its absence. */
+function wakeOnSilence({ chain }: EarlyContext, pool: ReportPool): void {
+  let reports = 0
+  let until = 0
+  const isWaiting = (): boolean => {
+    if (pool.freshReports < reports) {
+      until = chain.state.height + 3
+      chain.pace.wake(3)
+    }
+    reports = pool.freshReports
+    return chain.state.height < until
+  }
+  chain.pace.wakeWhile(isWaiting)
+  chain.onFinal(() => void (isQuiet(chain.state.policy) && isWaiting()))
+}
+
+function createPublisher(
+  node: EarlyContext,
+  parts: Pick<Reporting, 'coherence' | 'pool'> & {
+    heads: readonly Head[]
+    authors: AuthorLookup
+    summaries: SummaryExchange
+    reading: () => MeshReading | undefined
+  },
+): ReportPublisher {
+  const { membership, network, chain } = node
+  let finalAt = -Infinity
+  chain.onFinal(() => void (finalAt = performance.now()))
+  return new ReportPublisher({
+    privateKey: node.privateKey,
+    meshId: membership.meshId,
+    config: node.config,
+    coherence: parts.coherence,
+    hasSignal: parts.coherence.feed !== undefined,
+    pool: parts.pool,
+    store: node.store('phase'),
+    now: () => reportTime(node),
+    height: () => chain.state.height,
+    paceMs: () => chain.state.policy.epochMs,
+    policy: () => chain.state.policy,
+    generation: {
+      fields: () => laterFields(chain.state, { omega: parts.coherence.feed?.omega ?? 0, reading: parts.reading }),
+      reference: () => nextReference(chain.state),
+      isReadable: (report) => isReadable(chain.state, report),
+    },
+    byEpoch: ROLES[membership.self.role].meshConsensus === 'validator',
+    heads: () => parts.heads.flatMap((head) => head() ?? []),
+    cell: {
+      topic: parts.summaries.names.reports,
+      isUsed: () => hasSummaries(chain.state.policy),
+      get isSite() {
+        return mayBeSite(node)
+      },
+      has: parts.summaries.isOfCell,
+    },
+    onReport: (envelope, report) =>
+      hasSummaries(chain.state.policy) ? parts.summaries.report(envelope, report) : chain.onReport(envelope, report),
+    // A node signs one report for each epoch, so it needs the next epoch to report a change.
+    onRepeat(reported, present) {
+      const { policy } = chain.state
+      const hasMoved = valueJudge(policy, nextReference(chain.state), moveJudge(policy, performance.now() - finalAt))
+      if (hasMoved(reported, present)) chain.pace.wake()
+    },
+    onWithdrawn: () => chain.pace.wake(EPOCHS_TO_COUNT),
+    publish: (topic, bytes) => network.publish(topic, bytes),
+    isMember: (peerId) => membership.member(peerId) !== undefined,
+    onMember: (author) => network.spoke(author),
+    onStranger: (author) => parts.authors.ask(author.toString()),
+    log: node.log.forComponent('kairos:phase'),
+  })
+}
+
+declare module '../../../base/host/node-context.ts' {
+  interface Parts extends Reporting {}
+}

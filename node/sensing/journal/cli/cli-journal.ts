@@ -1,0 +1,145 @@
+import type { Command } from 'commander'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { createClient } from '../../../base/cli/client.ts'
+import { confirm } from '../../../base/cli/confirm.ts'
+import { advise, noteCut, type Io } from '../../../base/cli/io.ts'
+import { clipped } from '../../../base/cli/narrow.ts'
+import { countArgument, defaultVerb, examples, type Register } from '../../../base/cli/program.ts'
+import { routeVerb } from '../../../base/cli/route-verb.ts'
+import { list, printable } from '../../../base/cli/text.ts'
+import { registerProve } from './cli-prove.ts'
+import { registerExport, registerVerify } from './cli-verify.ts'
+import { journalStatus, listJournal, orderEntries, renewJournal } from '../routes.ts'
+import type { JournalHead, JournalRow, OrderDocument } from '../schemas.ts'
+import { timeArgument } from '../../../base/cli/time-argument.ts'
+
+const PEER = ['--peer <peer>', 'use the local copy of another node’s journal (name or peer id)'] as const
+const KINDS = ['phase', 'event', 'call', 'seen']
+
+export const register: Register = (program, io) => {
+  const journal = program.command('journal').description('read and verify the tamper-evident journals of nodes')
+  examples(journal, 'kairos journal', 'kairos journal ls --from 1h --kind call', 'kairos journal head')
+  registerList(journal, io)
+  registerTail(journal, io)
+  routeVerb(journal, io, journalStatus, {
+    name: 'head',
+    description: 'show the size of the journal and the witnesses that have signed it',
+    examples: ['kairos journal head'],
+    text: headText,
+  })
+  routeVerb(journal, io, orderEntries, {
+    name: 'order',
+    arguments: ['first', 'second'],
+    description: 'show which of two entries provably came first',
+    examples: ['kairos journal order one#12 two#40'],
+    text: orderText,
+  })
+  registerProve(journal, io)
+  registerVerify(journal, io)
+  registerExport(journal, io)
+  registerRenew(journal, io)
+}
+
+function registerRenew(journal: Command, io: Io): void {
+  const command = journal
+    .command('renew')
+    .description(
+      'abandon the journal and start a new one; for a restored node whose witness knows entries that it lost',
+    )
+    .option('--yes', 'do not ask')
+    .action(async ({ yes }: { yes?: true }) => {
+      if (yes === undefined) await confirm(io, 'The node leaves its journal for good, and begins one with another key.')
+      const head = await createClient(io).ask(renewJournal)
+      await io.document(head, () => headText(head))
+    })
+  examples(command, 'kairos journal renew --yes')
+}
+
+interface ListFlags {
+  from?: number
+  to?: number
+  kind?: string
+  after?: number
+  limit: number
+  peer?: string
+}
+
+function registerList(journal: Command, io: Io): void {
+  const command = defaultVerb(journal, 'ls')
+    .description('list entries, oldest first; the latest entries unless a start is given')
+    .option('--from <time>', 'start at this time, or this long ago', timeArgument)
+    .option('--to <time>', 'end at this time', timeArgument)
+    .option('--after <index>', 'after this entry', countArgument(0))
+    .option('--kind <kind>', `one of ${KINDS.join(', ')}`)
+    .option('--limit <n>', 'most entries', countArgument(1, 10_000), 100)
+    .option(...PEER)
+    .action(async (flags: ListFlags) => {
+      requireKind(flags.kind)
+      const indexes: number[] = []
+      for await (const row of createClient(io).rows(listJournal, flags)) {
+        await io.row(row, (width) => rowText(row, width))
+        indexes.push(row.index)
+      }
+      if (indexes.length === 0) advise(io, 'no such entry; `kairos journal head` tells when the journal begins')
+      if (indexes.length < flags.limit) return
+      if ((flags.from ?? flags.after) !== undefined) noteCut(io, `there may be more: --after ${indexes.at(-1)}`)
+      else if (indexes[0]! > 0) noteCut(io, 'there may be earlier entries: --from TIME, or a higher --limit')
+    })
+  examples(command, 'kairos journal ls --from 2026-03-01 --to 2026-03-02', 'kairos journal ls --kind call --json')
+}
+
+function registerTail(journal: Command, io: Io): void {
+  const command = journal
+    .command('tail')
+    .description('print the last entries, then follow the journal until Ctrl-C')
+    .option('--kind <kind>', `one of ${KINDS.join(', ')}`)
+    .option('--limit <n>', 'how many past entries to print first', countArgument(1, 10_000), 10)
+    .option(...PEER)
+    .action(async (flags: Pick<ListFlags, 'kind' | 'limit' | 'peer'>) => {
+      requireKind(flags.kind)
+      for await (const row of createClient(io).rows(listJournal, { ...flags, follow: true }))
+        await io.row(row, (width) => rowText(row, width))
+    })
+  examples(command, 'kairos journal tail --kind event', 'kairos journal tail --peer one --json')
+}
+
+function requireKind(kind: string | undefined): void {
+  if (kind === undefined || KINDS.includes(kind)) return
+  throw new CodedError('E_USAGE', `there is no kind "${kind}"`, { hint: `kinds: ${KINDS.join(', ')}` })
+}
+
+function rowText({ index, time, kind, type, data }: JournalRow, width: number | undefined): string {
+  const what = type === kind ? '' : `${printable(type)} `
+  const line = `${String(index).padStart(8)}  ${time}  ${kind.padEnd(5)}  ${what}${printable(JSON.stringify(data))}`
+  return `${width === undefined ? line : clipped(line, width)}\n`
+}
+
+function orderText({ first, second, order, steps, epoch }: OrderDocument): string {
+  const [one, other] = [printable(first), printable(second)]
+  const said = {
+    before: `${one} was there before ${other}`,
+    after: `${other} was there before ${one}`,
+    same: `${one} is ${other}`,
+    concurrent: `concurrent: neither ${one} nor ${other} is proved to have been there before the other`,
+  }
+  const seen = steps.map(
+    ({ name, index, time, seenName, size }) =>
+      `${printable(name)}#${index}  ${time}  had seen ${size} entries of ${printable(seenName)}\n`,
+  )
+  if (epoch === null) return `${said[order]}\n${seen.join('')}`
+  const [earlier, later] = order === 'before' ? [one, other] : [other, one]
+  const node = later.slice(0, later.lastIndexOf('#'))
+  return `${said[order]}\nepoch ${epoch.height} fixes ${earlier}\n${node}#${epoch.index}  ${epoch.time}  had that epoch\n`
+}
+
+function headText({ origin, size, root, waiting, from, to, witnesses, key }: JournalHead): string {
+  return list([
+    ['journal', origin],
+    ['entries', `${size}${waiting === 0 ? '' : `, ${waiting} more wait for the disk`}`],
+    ['from', from ?? '-'],
+    ['to', to ?? '-'],
+    ['root', root],
+    ['key', key],
+    ['checked by', witnesses.map(({ name, size: of }) => `${printable(name)} up to ${of}`).join(', ') || 'nobody yet'],
+  ])
+}
