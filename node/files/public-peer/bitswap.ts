@@ -1,7 +1,8 @@
 // Serves public blocks by Bitswap. Helia's implementation is not used, because it also asks for blocks, dials peers, and
 // takes a block store. This one can only answer, and only on the connection that asked.
-import type { Connection, Libp2p, Stream } from '@libp2p/interface'
+import type { Connection, Libp2p, Stream, StreamMessageEvent } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
+import { encodingLength } from 'uint8-varint'
 import { readFrames, writeFrame } from '../../../protocols/shared/frames.ts'
 import { keyOf } from '../../../protocols/shared/key-of.ts'
 import { sleep } from '../../../protocols/shared/pause.ts'
@@ -14,6 +15,10 @@ import { BITSWAP_PROTOCOL, blockMessage, MAX_MESSAGE_BYTES, presenceMessage, wan
 const MAX_WANTS = 1024
 /** Helia opens a stream for each message. */
 const MAX_STREAMS = 32
+/** The messages of a connection that wait for room. A peer that resets its streams would otherwise add them for ever. */
+const MAX_UNREAD_BYTES = 2 * 1024 * 1024
+/** Each stream counts for this much besides its messages. */
+const STREAM_BYTES = 8192
 /** The time to get a block from another member, and the time that a peer has to take one. */
 const READ_MS = 20_000
 const SEND_MS = 60_000
@@ -57,6 +62,7 @@ class Responder {
   readonly #closed = new AbortController()
   #stream: Stream | undefined
   #sentAt = 0
+  #unreadBytes = 0
   #isAnswering = false
 
   constructor(connection: Connection, context: Context) {
@@ -67,14 +73,27 @@ class Responder {
 
   /** Kubo keeps one stream for as long as it is connected, so an idle stream has no time limit. */
   async read(stream: Stream): Promise<void> {
+    let unread = 0
+    const count = (bytes: number): void => {
+      unread += bytes
+      this.#unreadBytes += bytes
+      if (this.#unreadBytes > MAX_UNREAD_BYTES) this.#connection.abort(new Error('too many messages are unread'))
+    }
+    const onMessage = ({ data }: StreamMessageEvent): void => count(data.byteLength)
+    stream.addEventListener('message', onMessage)
+    count(STREAM_BYTES)
     try {
       for await (const message of readFrames(stream, { maxFrameBytes: MAX_MESSAGE_BYTES })) {
         for (const want of wantsIn(message)) await this.#note(want)
+        count(-encodingLength(message.length) - message.length)
         this.#wake()
       }
       await stream.close()
     } catch (error) {
       stream.abort(error as Error)
+    } finally {
+      stream.removeEventListener('message', onMessage)
+      this.#unreadBytes -= unread
     }
   }
 

@@ -11,7 +11,7 @@ import { serveBitswap } from '../../../../node/files/public-peer/bitswap.ts'
 import { ConnectionLimits } from '../../../../node/files/public-peer/connections.ts'
 import { BITSWAP_PROTOCOL } from '../../../../node/files/public-peer/messages.ts'
 import { createPeer } from '../../../../node/files/public-peer/peer.ts'
-import { readFrames, sendFrame } from '../../../../protocols/shared/frames.ts'
+import { readFrames, sendFrame, writeFrame } from '../../../../protocols/shared/frames.ts'
 import { block } from '../../../helpers/content/gateway.ts'
 import { until } from '../../../helpers/until.ts'
 
@@ -28,7 +28,7 @@ describe('the Bitswap server of the public peer', () => {
     const read = async (cid) => {
       const bytes = open.get(`${cid}`)
       reads.push(`${cid}`)
-      onRead(cid)
+      await onRead(cid)
       return bytes
     }
     const published = { index: () => ({ has: (cid) => open.has(`${cid}`) }), read }
@@ -65,8 +65,16 @@ describe('the Bitswap server of the public peer', () => {
       const entries = cids.map((cid) => ({ cid: cid.bytes, priority: 1, sendDontHave: true, ...more }))
       sendFrame(stream, BitswapMessage.encode({ wantlist: { entries } }))
     }
-    return { stream, answers, want }
+    return { libp2p, stream, answers, want }
   }
+
+  /** A want, followed by 200 kB in a field that Bitswap does not have. */
+  const longMessage = (cid) =>
+    Buffer.concat([
+      BitswapMessage.encode({ wantlist: { entries: [{ cid: cid.bytes, sendDontHave: true }] } }),
+      Uint8Array.of(0x7a, 0xc0, 0x9a, 0x0c),
+      new Uint8Array(200_000),
+    ])
 
   it('answers more wants than it queues, and reads no block that is not public', async () => {
     await start()
@@ -114,6 +122,33 @@ describe('the Bitswap server of the public peer', () => {
     const { answers, want } = await visit()
     want([await offer('public')])
     await until(() => answers.length === 1)
+  })
+
+  it('reads any number of messages from one stream', async () => {
+    await start()
+    const { stream, answers } = await visit()
+    for (let at = 0; at < 30; at++) await writeFrame(stream, longMessage((await block(`${at}`)).cid))
+    await until(() => answers.length === 30)
+  })
+
+  it('ends a connection whose unread messages pile up, even if their streams are gone', async () => {
+    await start()
+    const { libp2p, want } = await visit()
+    const cids = await Promise.all(Array.from({ length: 1025 }, (_, at) => offer(`${at}`)))
+    onRead = () => new Promise(() => undefined)
+    want(cids)
+    await until(() => reads.length === 1)
+    const [[connection], [accepted]] = [libp2p.getConnections(), peer.libp2p.getConnections()]
+    const message = longMessage(cids[0])
+    const sendAndLeave = async () => {
+      const stream = await connection.newStream(BITSWAP_PROTOCOL)
+      await writeFrame(stream, message)
+      // A further stream takes a round trip to open, so the message has arrived by then.
+      const probe = await connection.newStream(BITSWAP_PROTOCOL)
+      for (const one of [probe, stream]) one.abort(new Error('left'))
+    }
+    for (let count = 0; count < 40 && accepted.status === 'open'; count++) await sendAndLeave().catch(() => undefined)
+    expect(accepted.status).to.equal('aborted')
   })
 
   it('refuses a connection beyond its limit while the others are in use', async () => {
