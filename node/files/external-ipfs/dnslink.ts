@@ -7,9 +7,10 @@ import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 export const DNSLINK_TTL_S = 60
 /** The time for which a missing record or a failure is kept. */
 const MISSING_MS = 5000
-/** Strangers choose the domains, so the cache and the open queries are limited. */
+/** Strangers choose the domains, so the cache, the open queries and the records are limited. */
 const MAX_CACHED = 1024
 const MAX_QUERIES = 64
+const MAX_RECORD_CHARS = 1024
 /** The limit on a chain of domains that point to each other. */
 const MAX_STEPS = 8
 const NO_RECORD = new Set(['ENOTFOUND', 'ENODATA'])
@@ -87,7 +88,7 @@ export class DnsLinks {
 
 function linkIn(text: string): DnsLink | undefined {
   const [, path, namespace, id = ''] = RECORD.exec(text) ?? []
-  if (path === undefined) return undefined
+  if (path === undefined || text.length > MAX_RECORD_CHARS) return undefined
   if (namespace === 'ipns') return { namespace, id, segments: path.split('/').slice(3).filter(Boolean) }
   try {
     return { namespace: 'ipfs', id, segments: [...parsePath(path).segments] }

@@ -104,6 +104,13 @@ describe('DNSLink on a gateway that serves everything', () => {
     expect(dns.asked.at(-1)).to.equal('_dnslink.my-site.ipfs.test')
   })
 
+  it('ignores a record that is too long to keep', async () => {
+    const record = (parts) => [[`dnslink=/ipfs/${root.cid}`, ...Array(parts).fill('/a'.repeat(100))]]
+    dns.texts.set('short.test', record(1)).set('long.test', record(5))
+    expect((await links.resolve('short.test')).segments).to.have.length(100)
+    expect(await links.resolve('long.test')).to.equal(undefined)
+  })
+
   it('accepts only resolvers that Node can use', () => {
     const isAccepted = (one) => ipfsSection.safeParse({ resolvers: [one] }).success
     expect(['system', '::1', '[::1]:53', '127.0.0.1:5353'].filter(isAccepted)).to.have.length(4)
