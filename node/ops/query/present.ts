@@ -4,8 +4,9 @@ import { parseOrder } from './conditions.ts'
 import { cursorIn, fieldNamed, fieldsOf } from './fields.ts'
 import type { QueryRow } from './routes.ts'
 
-/** Sorting holds all rows in memory. */
+/** Sorting holds all rows in memory, and peers choose how long their rows are. */
 const MAX_SORTED_ROWS = 100_000
+const MAX_SORTED_CHARS = 64 * 1024 * 1024
 
 interface Presentation {
   sort?: readonly string[] | undefined
@@ -50,11 +51,14 @@ function isData({ data }: QueryRow): boolean {
 /** Errors and cursors follow the sorted rows. */
 async function* sorted(source: Rows, order: (a: QueryRow, b: QueryRow) => number): AsyncGenerator<QueryRow> {
   const rows: QueryRow[] = []
-  for await (const row of source)
-    if (rows.push(row) > MAX_SORTED_ROWS)
-      throw new CodedError('E_QUERY_TOO_LONG', `more than ${MAX_SORTED_ROWS} rows cannot be sorted`, {
+  let chars = 0
+  for await (const row of source) {
+    chars += JSON.stringify(row).length
+    if (rows.push(row) > MAX_SORTED_ROWS || chars > MAX_SORTED_CHARS)
+      throw new CodedError('E_QUERY_TOO_LONG', `the answers are too long to sort after ${rows.length} rows`, {
         hint: 'choose fewer nodes or add a condition',
       })
+  }
   yield* rows.filter(isData).sort(order)
   yield* rows.filter((row) => !isData(row))
 }

@@ -2,6 +2,7 @@ import { expect } from 'chai'
 import '../../../../node/features.ts'
 import { doctorRows } from '../../../../node/ops/query/answers.ts'
 import { matchesPattern, parseConditions, parseOrder } from '../../../../node/ops/query/conditions.ts'
+import { present } from '../../../../node/ops/query/present.ts'
 import { answerSelection, selectAt, selectionIn, selectRows } from '../../../../node/ops/query/select.ts'
 import { QuerySums } from '../../../../node/ops/query/sums.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
@@ -46,6 +47,15 @@ describe('query: conditions', () => {
     expect(by('free')).to.eql(['web-10', 'web-2', 'odd'])
     expect(by('-free')).to.eql(['web-2', 'web-10', 'odd'])
     expect(by('node')).to.eql(['odd', 'web-2', 'web-10'])
+  })
+
+  it('are not used to sort more than fits into memory', async () => {
+    const row = { peerId: 'p', name: 'one', data: { padding: 'x'.repeat(65_000) } }
+    async function* rows() {
+      yield* Array(2000).fill(row)
+    }
+    const sorted = Array.fromAsync(present('host', { sort: ['free'] }, rows))
+    expect(await sorted.then(() => 'sorted').catch(({ code }) => code)).to.equal('E_QUERY_TOO_LONG')
   })
 
   it('match a pattern with many stars without trying every split', () => {
