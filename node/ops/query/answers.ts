@@ -1,4 +1,4 @@
-// The questions that operators ask first. Other operators and limited members learn no path, and no text of a check.
+// The questions that operators ask first. Other operators, limited members and tokens learn no path, and no text of a check.
 import { statfs } from 'node:fs/promises'
 import os from 'node:os'
 import type { PeerId } from '@libp2p/interface'
@@ -13,7 +13,9 @@ import type { QueryAnswer } from '../../base/host/query-topic.ts'
 const CHECKS_SHARED_MS = 1000
 /** The names of these checks end in a name that the operator chose. */
 const CHECK_WITH_NAME = /^(certificate|channel|folder|readings|reminder|signal)\b/
-const WITHHELD = 'only the nodes of its own cell are told the details'
+const WITHHELD = 'only the owners of the nodes of its own cell are told the details'
+/** With this parameter, a node asks for no more than another operator is told. */
+export const BRIEF = 'brief'
 
 type Node = Pick<NodeContext, 'membership' | 'operations' | 'paths' | 'content'>
 
@@ -27,8 +29,8 @@ export function createAnswers(node: Node): Record<string, QueryAnswer> {
     return run.findings
   }
   const answer = (rows: (isOwn: boolean, cid: unknown) => Promise<unknown[]>): QueryAnswer =>
-    async function* ({ cid }, { peer }) {
-      const isOwn = isOfOperator(node, peer)
+    async function* ({ cid, [BRIEF]: brief }, { peer }) {
+      const isOwn = brief === undefined && isOfOperator(node, peer)
       yield* await rows(isOwn, cid).catch((cause: unknown) => {
         // The message of a failed system call names its path.
         throw isOwn ? cause : new CodedError(codeOf(cause), `the node could not answer; ${WITHHELD}`, { cause })

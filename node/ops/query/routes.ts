@@ -78,6 +78,7 @@ export type QueryTopic = string
 export const queryMesh = defineRoute({
   ...QUERY,
   policy: 'read',
+  action: 'status.read',
   summary: 'Asks this node, chosen peers, or the whole mesh; a peer that does not answer is a row with its error.',
   params: z.strictObject({
     what: z.enum(Object.keys(declaredTable('queries'))),
@@ -114,6 +115,7 @@ export const listQueryTopics = defineRoute({
   method: 'GET',
   path: '/api/v1/query/topics',
   policy: 'read',
+  action: 'status.read',
   summary: 'Lists the topics of a query, with their parameters and the fields for conditions, columns and sorting.',
   params: nothing,
   answers: {

@@ -1,12 +1,14 @@
 import { createQueryHandler, type QueryRequest } from '../../../protocols/query/index.ts'
-import { isCid } from '../../../protocols/shared/content-path.ts'
+import { isCid, isNamed } from '../../../protocols/shared/content-path.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import { NOBODY, requireRight } from '../../base/host/member-limit.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import type { Caller } from '../../base/http/caller.ts'
+import { ALL_RESOURCES, demand } from '../../base/http/rights.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
 import { serve } from '../../base/http/serve.ts'
-import { createAnswers } from './answers.ts'
+import { BRIEF, createAnswers } from './answers.ts'
 import { parseConditions, parseLabels } from './conditions.ts'
 import { fieldsOf } from './fields.ts'
 import { present } from './present.ts'
@@ -15,6 +17,9 @@ import { answerSelection, SELECT, selectionIn } from './select.ts'
 import { declaredTable } from '../../base/host/catalog.ts'
 
 type Params = ParamsOf<typeof queryMesh>
+
+/** The other topics list what a token's prefixes and its cell's policy may hide, which the asked nodes cannot know. */
+const TOPICS_OF_TOKENS = ['status', 'peers', 'host', 'doctor', 'block']
 
 /** Sends the queries of local callers to other members, and answers those members' queries. */
 export function create(node: NodeContext): RunningFeature {
@@ -25,7 +30,10 @@ export function create(node: NodeContext): RunningFeature {
     async *serve(what, params, signal, peer) {
       const source = (asked: QueryRequest) => node.operations.answersOf(asked.what, asked.params, { peer, signal })
       const selection = what === SELECT ? selectionIn(params) : undefined
-      requireRight(node.membership.limitOf(peer), declared[selection?.what ?? what]?.need ?? NOBODY)
+      const limit = node.membership.limitOf(peer)
+      requireRight(limit, declared[selection?.what ?? what]?.need ?? NOBODY)
+      // Whether a node answers shows its labels, even for a topic that needs no right.
+      if (selection?.labels?.length) requireRight(limit, ['status.read'])
       yield* selection === undefined ? source({ what, params }) : answerSelection(node, source, selection)
     },
     log: node.log.forComponent('kairos:query'),
@@ -35,11 +43,12 @@ export function create(node: NodeContext): RunningFeature {
     stop: () => protocol.stop(),
     answers: createAnswers(node),
     handlers: [
-      serve(queryMesh, ({ params, signal }) => {
+      serve(queryMesh, ({ params, caller, signal }) => {
+        const extra = caller.may === undefined ? {} : paramsOfToken(caller, params)
         // A mistake is refused here, instead of by every node.
         parseConditions(params.what, params.where ?? [])
         parseLabels(params.label ?? [])
-        return present(params.what, params, () => ask(node, params, signal))
+        return present(params.what, params, () => ask(node, params, extra, signal))
       }),
       serve(listQueryTopics, () => ({
         topics: Object.entries(declared).map(([name, { params = [] }]) => ({
@@ -52,9 +61,21 @@ export function create(node: NodeContext): RunningFeature {
   }
 }
 
+/** A token learns as much as another operator does. @throws {CodedError} E_FORBIDDEN */
+function paramsOfToken(caller: Caller, { what, cid = '' }: Params): object {
+  if (!TOPICS_OF_TOKENS.includes(what))
+    throw new CodedError('E_FORBIDDEN', `only the owner of the node may query ${what}`, {
+      hint: `a token may query ${TOPICS_OF_TOKENS.join(', ')}`,
+    })
+  if (what === 'block') demand(caller, 'content.read', ALL_RESOURCES)
+  if (isNamed(cid)) demand(caller, 'name.read', ALL_RESOURCES)
+  return { [BRIEF]: 1 }
+}
+
 async function* ask(
   { operations, content }: NodeContext,
   given: Params,
+  extra: object,
   signal: AbortSignal,
 ): AsyncGenerator<QueryRow> {
   const { what, where, label, allRows, history, after, from, limit } = given
@@ -64,7 +85,9 @@ async function* ask(
       throw new CodedError('E_PARAMETER', 'the topic block needs a CID', { hint: 'kairos query block CID[/path]' })
     if (!isCid(cid)) cid = (await content.resolve(cid, signal)).toString()
   }
-  const entries = Object.entries({ history, cid, after, from, limit }).filter(([, value]) => value !== undefined)
+  const entries = Object.entries({ history, cid, after, from, limit, ...extra }).filter(
+    ([, value]) => value !== undefined,
+  )
   const filter = { where, labels: label, allRows }
   yield* operations.query(what, targetOf(given), signal, Object.fromEntries(entries) as Record<string, string>, filter)
 }

@@ -115,6 +115,23 @@ describe('kairos query in a mesh of four nodes', () => {
       expect((await rows('lamp', line))[0].error.code).to.equal('E_FORBIDDEN')
   })
 
+  it('lets a token ask what its rights cover, and tells it no details', async () => {
+    const create = async (right: string) =>
+      (await stage.did('one', ['token', 'create', right.replace('.', '-'), '--allow', right, '-q'])).trim()
+    const [token, other] = [await create('status.read'), await create('pin.read')]
+    expect(await names('one', `host --role full --token ${token}`)).to.eql(['one', 'web-1'])
+    const findings = await rows('one', `doctor --role full --where verdict!=ok --token ${token}`)
+    expect(findings).not.to.be.empty
+    for (const { data } of findings) expect(data.message).to.include('own cell')
+    expect(await rows('one', `doctor --all --where remedy!=- --token ${token}`)).to.eql([])
+    for (const [line, reason] of [
+      [`host --token ${other}`, 'status.read'],
+      [`block ${MISSING[0]} --token ${token}`, 'content.read'],
+      [`names --token ${token}`, 'only the owner'],
+    ])
+      expect((await query('one', line)).stderr, line).to.include(reason)
+  })
+
   it('says who holds a block inside a directory, and counts the traffic', async () => {
     await mkdir(stage.path('folder'))
     await writeFile(stage.path('folder', 'file'), randomBytes(300_000))
@@ -164,5 +181,16 @@ describe('kairos query in a mesh of four nodes', () => {
     await eventually('it is absent', async () =>
       /web-2 .*not connected .*s ago\n/.test(await stage.did('one', ['peers'])),
     )
+  })
+
+  it('does not let a member without the right guess labels', async () => {
+    expect(await rows('lamp', 'status --label region=eu-*')).to.have.length(1)
+    const ticket = await stage.did('one', ['invite', '--role', 'light', '--allow', 'name.read', '-q'])
+    await stage.did('bulb', ['join', ticket.trim(), '--name', 'bulb', ...PROFILE])
+    await stage.run('bulb')
+    await eventually('both full nodes refuse', async () => {
+      const refused = await rows('bulb', 'issuers --label region=us')
+      return `${refused.map(({ error }) => error.code)}` === 'E_FORBIDDEN,E_FORBIDDEN'
+    })
   })
 })
