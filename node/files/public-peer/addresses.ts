@@ -6,8 +6,8 @@ const SCOPES: readonly Scope[] = ['machine', 'lan', 'internet']
 /** A connection to these addresses reaches this machine. */
 const UNSPECIFIED = /^(0\.[\d.]+|::)$/
 
-const peerIn = (address: Multiaddr): string | undefined =>
-  address.getComponents().findLast(({ name }) => name === 'p2p')?.value
+/** Each name begins with a dot, so that it ends with the names of the domains above it. */
+const nameIn = (address: Multiaddr): string => `.${address.getComponents()[0]?.value}`.toLowerCase()
 
 const widthOf = (address: Multiaddr): number =>
   UNSPECIFIED.test(hostOf(address) ?? '') ? 0 : SCOPES.indexOf(scopeOf(address))
@@ -17,11 +17,11 @@ const widthOf = (address: Multiaddr): number =>
  * the DHT is: if all of them are on the internet, private addresses are neither dialled nor announced.
  */
 export class AddressRules {
-  readonly #bootstrapIds: ReadonlySet<string | undefined>
+  readonly #domains: readonly string[]
   readonly #narrowest: number
 
   constructor(bootstrap: readonly Multiaddr[]) {
-    this.#bootstrapIds = new Set(bootstrap.map(peerIn))
+    this.#domains = bootstrap.filter((one) => hostOf(one) === undefined).map(nameIn)
     this.#narrowest = bootstrap.length === 0 ? 0 : Math.min(...bootstrap.map(widthOf))
   }
 
@@ -30,8 +30,9 @@ export class AddressRules {
     return widthOf(address) >= this.#narrowest
   }
 
-  /** A host name could lead to any address, so only bootstrap peers are dialled by name. */
+  /** A host name could lead to any address, so only names within the domains of the bootstrap peers are dialled. */
   mayDial(address: Multiaddr): boolean {
-    return this.isInScope(address) && (hostOf(address) !== undefined || this.#bootstrapIds.has(peerIn(address)))
+    if (!this.isInScope(address)) return false
+    return hostOf(address) !== undefined || this.#domains.some((domain) => nameIn(address).endsWith(domain))
   }
 }

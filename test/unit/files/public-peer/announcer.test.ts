@@ -96,7 +96,10 @@ describe('the announcements of the public peer', () => {
     const [open, lan, named] = ['/ip4/192.0.2.1', '/ip4/10.0.0.1', '/dns4/peer.test']
     const hosts = [open, lan, named, '/ip4/127.0.0.1', '/ip4/0.0.0.0', '/ip6/::', '/ip6/::ffff:7f00:1', '/ip6/fe80::1']
     expect(allowed('/dnsaddr/bootstrap.test', hosts, stranger)).to.deep.equal([open])
-    expect(allowed('/dnsaddr/bootstrap.test', hosts, known)).to.deep.equal([open, named])
+    // A stranger can put the id of a bootstrap peer behind any name.
+    const own = ['/dns4/bootstrap.test', '/dns/sv15.Bootstrap.test']
+    const more = [...hosts, ...own, '/dns4/evilbootstrap.test']
+    expect(allowed('/dnsaddr/bootstrap.test', more, known)).to.deep.equal([open, ...own])
     expect(allowed('/ip4/10.0.0.2/tcp/4001', hosts, stranger)).to.deep.equal([open, lan, '/ip6/fe80::1'])
   })
 })
