@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { noise } from '@chainsafe/libp2p-noise'
-import { generateKeyPair } from '@libp2p/crypto/keys'
+import { generateKeyPair, publicKeyFromRaw } from '@libp2p/crypto/keys'
+import { peerIdFromPublicKey } from '@libp2p/peer-id'
 import { tcp } from '@libp2p/tcp'
 import { yamux } from '@libp2p/yamux'
 import { expect } from 'chai'
@@ -149,6 +150,30 @@ describe('the Bitswap server of the public peer', () => {
     }
     for (let count = 0; count < 40 && accepted.status === 'open'; count++) await sendAndLeave().catch(() => undefined)
     expect(accepted.status).to.equal('aborted')
+  })
+
+  it('lets an idle connection make way for a new one', async () => {
+    await start()
+    const limits = new ConnectionLimits(peer.libp2p, 1)
+    const idle = await visit()
+    const { now } = performance
+    performance.now = () => now.call(performance) - 60_000
+    limits.noteUse(peer.libp2p.getConnections()[0])
+    performance.now = now
+    const { answers, want } = await visit()
+    want([await offer('public')])
+    await until(() => answers.length === 1 && idle.libp2p.getConnections().length === 0)
+  })
+
+  it('forgets the peers that have left once it knows too many', async () => {
+    await start()
+    const { libp2p } = await visit()
+    const { peerStore } = peer.libp2p
+    const left = Array.from({ length: 1024 }, () => peerIdFromPublicKey(publicKeyFromRaw(randomBytes(32))))
+    for (const id of [libp2p.peerId, ...left]) await peerStore.merge(id, { protocols: [BITSWAP_PROTOCOL] })
+    await peer.sweep()
+    const known = (await peerStore.all()).filter(({ id }) => !id.equals(peer.libp2p.peerId))
+    expect(known.map(({ id }) => `${id}`)).to.deep.equal([`${libp2p.peerId}`])
   })
 
   it('refuses a connection beyond its limit while the others are in use', async () => {

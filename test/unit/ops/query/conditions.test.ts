@@ -52,7 +52,7 @@ describe('query: conditions', () => {
   it('are not used to sort more than fits into memory', async () => {
     const row = { peerId: 'p', name: 'one', data: { padding: 'x'.repeat(65_000) } }
     async function* rows() {
-      yield* Array(2000).fill(row)
+      for (let count = 0; count < 2000; count++) yield row
     }
     const sorted = Array.fromAsync(present('host', { sort: ['free'] }, rows))
     expect(await sorted.then(() => 'sorted').catch(({ code }) => code)).to.equal('E_QUERY_TOO_LONG')
