@@ -73,6 +73,6 @@ function withoutCovered(rights: readonly Right[]): Right[] {
   return distinct.filter(({ action, prefix }, at) => !covers(distinct.toSpliced(at, 1), action, prefix))
 }
 
-function invalid(message: string, hint: string): CodedError {
+export function invalid(message: string, hint: string): CodedError {
   return new CodedError('E_INVALID_INPUT', message, { hint })
 }

@@ -3,7 +3,7 @@ import { accessSync, statSync } from 'node:fs'
 import { constants, link, mkdir, open, opendir, readFile, rm, stat } from 'node:fs/promises'
 import { dirname, resolve, sep } from 'node:path'
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import { storageError } from './storage-error.ts'
+import { isMissing, storageError } from './storage-error.ts'
 import { rename, syncDirectory } from '../system/files.ts'
 import { IS_WINDOWS } from '../system/system.ts'
 
@@ -101,4 +101,13 @@ function checkMode(path: string, mode: number, wanted: number): void {
       hint: `chmod ${octal(wanted)} '${path}'`,
     },
   )
+}
+
+export async function readOptional(file: string): Promise<Buffer | undefined> {
+  try {
+    return await readFile(file)
+  } catch (error) {
+    if (isMissing(error)) return undefined
+    throw storageError(error, file)
+  }
 }

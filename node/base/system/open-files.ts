@@ -2,6 +2,7 @@
 import { lstatSync, readdirSync, readFileSync, readlinkSync, statSync, type Stats } from 'node:fs'
 import { basename } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
+import { orUndefined } from '../../../protocols/shared/errors.ts'
 import { IS_LINUX, IS_MAC } from './system.ts'
 import { runTool } from './tools.ts'
 
@@ -17,35 +18,26 @@ export async function findWriters(paths: readonly string[]): Promise<Map<string,
   return IS_MAC ? findWithLsof(paths, '/usr/sbin/lsof') : new Map()
 }
 
-/** A process may end or close a file at any moment, and those of other users cannot be read. */
-function tried<T>(call: () => T): T | undefined {
-  try {
-    return call()
-  } catch {
-    return undefined
-  }
-}
-
 /** A container sees a file under another directory, so only the name and the inode are compared. */
 async function findInProc(paths: readonly string[]): Promise<Map<string, string>> {
   const byName = Map.groupBy(paths, (path) => basename(path))
   const found = new Map<string, string>()
   const note = (pid: string, target: string, isSame: (stats: Stats) => boolean): void => {
     for (const path of byName.get(basename(target)) ?? [])
-      if (tried(() => isSame(lstatSync(path))))
-        found.set(path, tried(() => readFileSync(`/proc/${pid}/comm`, 'utf8').trim()) || 'a program')
+      if (orUndefined(() => isSame(lstatSync(path))))
+        found.set(path, orUndefined(() => readFileSync(`/proc/${pid}/comm`, 'utf8').trim()) || 'a program')
   }
   let turnMs = performance.now()
-  for (const pid of tried(() => readdirSync('/proc'))?.filter((name) => /^\d+$/.test(name)) ?? []) {
-    const descriptors = tried(() => readdirSync(`/proc/${pid}/fd`))
+  for (const pid of orUndefined(() => readdirSync('/proc'))?.filter((name) => /^\d+$/.test(name)) ?? []) {
+    const descriptors = orUndefined(() => readdirSync(`/proc/${pid}/fd`))
     if (descriptors === undefined) continue
     for (const link of descriptors.map((name) => `/proc/${pid}/fd/${name}`))
-      note(pid, tried(() => readlinkSync(link)) ?? '', ({ dev, ino }) => {
+      note(pid, orUndefined(() => readlinkSync(link)) ?? '', ({ dev, ino }) => {
         // The mode of the link tells how the file was opened.
         const open = (lstatSync(link).mode & 0o200) === 0 ? undefined : statSync(link)
         return open?.dev === dev && open.ino === ino
       })
-    const maps = tried(() => readFileSync(`/proc/${pid}/maps`, 'utf8')) ?? ''
+    const maps = orUndefined(() => readFileSync(`/proc/${pid}/maps`, 'utf8')) ?? ''
     for (const [, inode, target] of maps.matchAll(SHARED_WRITABLE_MAP))
       note(pid, target!, ({ ino }) => ino === Number(inode))
     if (performance.now() - turnMs < TURN_MS) continue
@@ -58,7 +50,7 @@ async function findInProc(paths: readonly string[]): Promise<Map<string, string>
 /** lsof escapes some characters of a name, so the files are told apart by their inodes. */
 export async function findWithLsof(paths: readonly string[], lsof: string): Promise<Map<string, string>> {
   const found = new Map<string, string>()
-  const byInode = Map.groupBy(paths, (path) => tried(() => `${lstatSync(path, { bigint: true }).ino}`))
+  const byInode = Map.groupBy(paths, (path) => orUndefined(() => `${lstatSync(path, { bigint: true }).ino}`))
   byInode.delete(undefined)
   const present = [...byInode.values()].flat()
   while (present.length > 0) {

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { readFile, rm } from 'node:fs/promises'
+import { rm } from 'node:fs/promises'
 import {
   chainCodec,
   meshIdOf,
@@ -11,8 +11,7 @@ import {
 import { parseCheckpoint, type Checkpoint } from '../../../consensus/light/text.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Paths } from '../../base/config/paths.ts'
-import { writeFileDurable } from '../../base/storage/files.ts'
-import { isMissing, storageError } from '../../base/storage/storage-error.ts'
+import { readOptional, writeFileDurable } from '../../base/storage/files.ts'
 
 /** A node refuses to start while these directories hold the stores of a mesh that it has left. */
 const MESH_STORES = ['cell', 'mesh']
@@ -109,13 +108,4 @@ export function genesisText(genesis: Genesis): string {
 /** Whether the genesis describes a mesh of one node. Others may have joined with tickets since. */
 export function isMeshOfOne({ genesis, chain }: MembershipFiles): boolean {
   return chain.length === 0 && genesis.operators.length === 1 && genesis.operators[0]?.founders.length === 1
-}
-
-async function readOptional(file: string): Promise<Buffer | undefined> {
-  try {
-    return await readFile(file)
-  } catch (error) {
-    if (isMissing(error)) return undefined
-    throw storageError(error, file)
-  }
 }

@@ -1,9 +1,8 @@
 import { MAX_ALLOW_BYTES, type Member, type Role } from '../../../protocols/admission/index.ts'
-import { CodedError } from '../../../protocols/shared/errors.ts'
 import { declaredLimits } from '../../base/host/catalog.ts'
 import { requireRight } from '../../base/host/member-limit.ts'
 import type { Authorizer } from '../../base/http/dispatcher.ts'
-import { parseRights, rightText } from '../../base/http/right-list.ts'
+import { invalid, parseRights, rightText } from '../../base/http/right-list.ts'
 import { ALL_RESOURCES, type OtherNeed, type Resource } from '../../base/http/rights.ts'
 
 /** Checks the rights of `kairos invite --allow`. @throws {CodedError} E_INVALID_INPUT */
@@ -51,8 +50,4 @@ export function explainLimit(self: Member): Authorizer {
 
 function isOtherNeed(need: Resource | OtherNeed): need is OtherNeed {
   return typeof need === 'object' && 'action' in need
-}
-
-function invalid(message: string, hint: string): CodedError {
-  return new CodedError('E_INVALID_INPUT', message, { hint })
 }

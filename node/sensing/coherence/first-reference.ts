@@ -7,6 +7,7 @@ import { startsWithAuto } from '../../../protocols/admission/index.ts'
 import { messageOf } from '../../../protocols/shared/errors.ts'
 import { someOf } from '../../base/cli/text.ts'
 import type { EarlyContext } from '../../base/host/node-context.ts'
+import { ticker, type Task } from '../../base/host/task.ts'
 
 /** Each validator lets those before it try for this many looks, so that one of them moves the change. */
 const LOOKS_PER_TURN = 2
@@ -30,8 +31,7 @@ export class FirstReference {
   /** The peer ids of the nodes of earlier releases that this node has met. A restart must not forget them. */
   #outdated: readonly string[] | undefined
   #looks = 0
-  #isBusy = false
-  #timer: NodeJS.Timeout | undefined
+  #task: Task | undefined
   #unsubscribe = (): void => undefined
 
   constructor(node: EarlyContext) {
@@ -53,18 +53,14 @@ export class FirstReference {
   /** @param rhythmSites - counts the sites that could be compared with each other */
   watch(rhythmSites: () => number): void {
     if (!this.isAwaited || this.#node.membership.self.role !== 'full') return
-    this.#timer ??= setInterval(() => {
-      if (!this.isAwaited) clearInterval(this.#timer)
-      if (this.#isBusy) return
-      this.#isBusy = true
-      void this.#look(rhythmSites)
-        .catch((error: unknown) => void (this.obstacle = messageOf(error)))
-        .finally(() => (this.#isBusy = false))
-    }, LOOK_MS).unref()
+    if (this.#task !== undefined) return
+    const look = () => this.#look(rhythmSites).catch((error: unknown) => void (this.obstacle = messageOf(error)))
+    this.#task = ticker(this.#node, 'choose the reference', LOOK_MS, look, () => this.isAwaited)
+    this.#task.start()
   }
 
   stop(): void {
-    clearInterval(this.#timer)
+    void this.#task?.stop()
     this.#unsubscribe()
   }
 

@@ -1,5 +1,5 @@
 import { defineFeature } from '../../base/host/feature.ts'
-import type { NodeContext } from '../../base/host/node-context.ts'
+import { hasStoredState } from '../../base/host/stored-state.ts'
 import { ERRORS } from './errors.ts'
 import type { Readings } from './types.ts'
 
@@ -32,15 +32,10 @@ export const readings = defineFeature<Readings>({
     },
   },
   service: () => import('./service.ts'),
-  onDemand: { paths: ['/api/v1/readings'], maps: ['readings'], isNeeded },
+  onDemand: { paths: ['/api/v1/readings'], maps: ['readings'], isNeeded: (node) => hasStoredState(node, 'readings') },
   limits: {
     actions: { 'readings.read': { takesPrefix: true }, 'signal.keep': { takesPrefix: true } },
     streams: { '/kairos/readings/1.0.0': { from: ['readings.read', 'signal.keep'], to: ['signal.keep'] } },
   },
   comparePast: async (...given) => (await import('./past/cli.ts')).askPast(...given),
 })
-
-async function isNeeded(node: NodeContext): Promise<boolean> {
-  for await (const _ of node.store('readings').keys({ limit: 1 })) return true
-  return false
-}

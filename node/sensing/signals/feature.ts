@@ -1,7 +1,7 @@
 import { cellSignalsTopic } from '../../../protocols/signals/topics.ts'
 import { defineFeature } from '../../base/host/feature.ts'
 import { NOBODY, SIGNAL_WRITERS, type NameReader } from '../../base/host/member-limit.ts'
-import type { NodeContext } from '../../base/host/node-context.ts'
+import { hasStoredState } from '../../base/host/stored-state.ts'
 import { ERRORS } from './errors.ts'
 import type { Signals } from './types.ts'
 
@@ -26,7 +26,11 @@ export const signals = defineFeature<Signals>({
   gossip: (meshId) => [signalsTopic(meshId), oscillatorsTopic(meshId)],
   manualGossip: (meshId, cell) => [cellSignalsTopic(meshId, cell)],
   service: () => import('./service.ts'),
-  onDemand: { paths: ['/api/v1/signals', '/api/v2/write', '/write'], openPaths: ['/api/v2/write', '/write'], isNeeded },
+  onDemand: {
+    paths: ['/api/v1/signals', '/api/v2/write', '/write'],
+    openPaths: ['/api/v2/write', '/write'],
+    isNeeded: ({ config, store }) => config.signal.source !== 'none' || hasStoredState({ store }, 'signals'),
+  },
   limits: {
     actions: {
       'signal.push': { takesPrefix: true, allowedBy: SIGNAL_WRITERS.toReversed() },
@@ -40,12 +44,6 @@ export const signals = defineFeature<Signals>({
     },
   },
 })
-
-async function isNeeded(node: NodeContext): Promise<boolean> {
-  if (node.config.signal.source !== 'none') return true
-  for await (const _ of node.store('signals').keys({ limit: 1 })) return true
-  return false
-}
 
 /** The signal `default` comes from the configuration, so it needs no prefix. */
 async function signalsIn(): Promise<NameReader> {

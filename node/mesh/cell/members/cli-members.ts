@@ -5,7 +5,6 @@ import { examples, type Register } from '../../../base/cli/program.ts'
 import { routeVerb } from '../../../base/cli/route-verb.ts'
 import { printable } from '../../../base/cli/text.ts'
 import { spelled } from '../../../base/cli/typed-words.ts'
-import { renameMember } from '../../membership/routes.ts'
 import {
   drainMember,
   grantRight,
@@ -17,6 +16,7 @@ import {
   undrainMember,
 } from '../routes.ts'
 import { drainText, grantText, membersText, removalText, sleepsText } from '../text.ts'
+import { renameMember } from '../../membership/index.ts'
 
 const PEER = '12D3KooWBmAwcd4PJNJvfV89HwE48nwkRmAgo8Vy3uQEyNNHBox2'
 

@@ -1,4 +1,4 @@
-import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { CodedError, orUndefined } from '../../../../protocols/shared/errors.ts'
 import { type Cells, CsvCells, JsonCells, parseObject } from './cells.ts'
 import type { NumberReader } from './numbers.ts'
 import { placedAt, tooLong } from './placed.ts'
@@ -342,7 +342,7 @@ function unitRows(lines: readonly Filled[], header: Header, numbers: NumberReade
 function jsonFormat({ lines, wanted, numbers }: Search, from: number, isAll: boolean): Format | undefined {
   const { headerRows = HEADER_ROWS } = wanted
   const top = lines.slice(from, from + headerRows)
-  const objects = top.map(({ text }) => tried(() => parseObject(text))).filter((row) => row !== undefined)
+  const objects = top.map(({ text }) => orUndefined(() => parseObject(text))).filter((row) => row !== undefined)
   const isEnough = isAll || top.length === headerRows
   if (objects.length === 0 && isEnough && top[0] !== undefined) refuseJson(top[0])
   if (objects.length === 0) return undefined
@@ -369,14 +369,6 @@ function refuseJson({ line, text }: Filled): void {
   }
 }
 
-function tried<T>(read: () => T): T | undefined {
-  try {
-    return read()
-  } catch {
-    return undefined
-  }
-}
-
 function missingColumn({ lines, separators, wanted }: Search): CodedError {
   if (wanted.values === undefined && wanted.time === undefined) {
     const hint = 'name the columns to read'
@@ -399,7 +391,7 @@ function missingColumn({ lines, separators, wanted }: Search): CodedError {
   )
   const names = rows[at]!.map((name) => name.trim())
   const asked = askedOf(wanted)
-  const missing = asked.find((name) => tried(() => columnOf(names, name, 0)) === -1) ?? asked[0] ?? ''
+  const missing = asked.find((name) => orUndefined(() => columnOf(names, name, 0)) === -1) ?? asked[0] ?? ''
   if (!names.some(isNumeric)) return noColumn(lines[at]!.line, missing, names)
   return new CodedError('E_INPUT_COLUMN', `line ${lines[at]!.line}: there is no column "${missing}", nor a header`, {
     hint: `name columns by their number, 1 to ${names.length}`,

@@ -72,11 +72,6 @@ export class Oscillator {
     return this.#steadyHertz !== undefined
   }
 
-  /** The real part of T against one other oscillator, and the slots behind it. */
-  pairWith(peerId: string): { t: number; slots: number } | undefined {
-    return this.#pairs.get(peerId)
-  }
-
   /** Computes the values for the slot that begins at `timeS`. */
   step(timeS: number, heard: Heard): void {
     const { motion: own, rhythmHz } = this
