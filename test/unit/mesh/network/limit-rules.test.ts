@@ -25,8 +25,8 @@ describe('the rules for limited members', () => {
       (file) => readFileSync(file, 'utf8').match(/(?<=')\/(kairos|ipfs|libp2p)\/[\w/-]+\/\d+\.\d+\.\d+(?=')/g) ?? [],
     )
     const withoutRule = ids.filter((id) => streamRule(id, MESH) === undefined)
-    // The two encrypters are no streams.
-    expect([...new Set(withoutRule)]).to.have.members(['/kairos/noise/1.0.0', '/kairos/tls/1.0.0'])
+    // The two encrypters are no streams, and only the public peer, which is outside the mesh, speaks the public DHT.
+    expect([...new Set(withoutRule)]).to.have.members(['/kairos/noise/1.0.0', '/kairos/tls/1.0.0', '/ipfs/kad/1.0.0'])
   })
 
   it('cover every gossip topic and every query', () => {
