@@ -30,7 +30,7 @@ describe('whole meshes under virtual time, network and disk', () => {
     [7, 'two', 3],
     [10, 'three', 2],
   ] as const) {
-    it(`of ${nodes} keep one valid record in ${schedules} schedules, whatever ${faulty} of them do, and go on once healed`, async () => {
+    it(`of ${nodes} keep one valid chain in ${schedules} schedules, whatever ${faulty} of them do, and go on once healed`, async () => {
       for (const seed of newSeeds(schedules)) await holds({ ...OPTIONS, nodes, seed })
     })
   }

@@ -32,7 +32,7 @@ import { release } from './member-exit.ts'
 import type { ChainService, ChainServiceInit } from './types.ts'
 import type { Naming } from './documents.ts'
 import { countedReport } from './epochs/epoch-ports.ts'
-import type { EpochRecord } from './epochs/epoch-record.ts'
+import type { LocalChain } from './epochs/local-chain.ts'
 import { peerOf } from '../../../protocols/shared/peer-of-key.ts'
 
 /** Recent states of the chain are kept, because an entry of the cell's log may name a slightly older epoch. */
@@ -243,14 +243,14 @@ function isAmong(keys: readonly Uint8Array[] = [], key: Uint8Array): boolean {
 
 interface AttestingInit extends Pick<ChainServiceInit, 'libp2p' | 'membership' | 'privateKey' | 'log'> {
   cell: NonNullable<ChainServiceInit['cell']>
-  record: EpochRecord
+  localChain: LocalChain
   transport: BftTransport
   isSelf: Naming['isSelf']
 }
 
 /** The attester of this node, connected to its chain and its peers. */
 export function createAttester(init: AttestingInit): Attester {
-  const { libp2p, membership, privateKey, log, cell, record, transport, isSelf } = init
+  const { libp2p, membership, privateKey, log, cell, localChain, transport, isSelf } = init
   const name = membership.self.cell
   const heightOf = async (peerId: string): Promise<number | undefined> => {
     const peer = peerIdFromString(peerId)
@@ -258,24 +258,24 @@ export function createAttester(init: AttestingInit): Attester {
     const asked = syncClient(libp2p).head(peer, AbortSignal.timeout(ASK_MS))
     return (await asked.catch(() => undefined))?.height
   }
-  const oldest = (): number => record.chain.head.oldest
+  const oldest = (): number => localChain.chain.head.oldest
   return new Attester({
-    newcomers: new Newcomers({ name, self: membership.self.peerId, cell, chain: record, oldest, heightOf }),
+    newcomers: new Newcomers({ name, self: membership.self.peerId, cell, chain: localChain, oldest, heightOf }),
     name,
     key: privateKey,
     cell,
-    chain: record,
+    chain: localChain,
     // Signatures are not checked again: the reports are in a final epoch.
     openReport(envelope) {
-      const [summary] = summariesIn(record.state.mesh, [envelope])
+      const [summary] = summariesIn(localChain.state.mesh, [envelope])
       return summary === undefined ? countedReport(reportIn(envelope)) : asReport(summary)
     },
     share: (bytes) => {
-      const members = operatorOf(name, record.state)?.members ?? []
+      const members = operatorOf(name, localChain.state)?.members ?? []
       transport.shareAttestation(bytes, members.filter((key) => !isSelf(key)).map(peerOf))
     },
     submit: (bytes) => {
-      record.application.pending.putAttestation(bytes)
+      localChain.application.pending.putAttestation(bytes)
       transport.publishAttestation(bytes)
     },
     log: log.forComponent('kairos:attest'),

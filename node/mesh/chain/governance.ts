@@ -18,7 +18,7 @@ import type { Change } from '../../../consensus/chain/types.ts'
 import type { MotionOptions } from './routes.ts'
 import type { MotionRow } from './types.ts'
 import { motionRow, type Naming } from './documents.ts'
-import type { EpochRecord } from './epochs/epoch-record.ts'
+import type { LocalChain } from './epochs/local-chain.ts'
 
 /** The default number of epochs in which a motion can pass. */
 const DEFAULT_EXPIRY = 100_000
@@ -27,7 +27,7 @@ const INCLUSION_TIMEOUT_MS = 30_000
 
 export interface MotionsInit {
   privateKey: Ed25519PrivateKey
-  record: EpochRecord
+  localChain: LocalChain
   naming: Naming
   /** Sends a command to all other validators. */
   publish: (bytes: Uint8Array) => void
@@ -42,14 +42,14 @@ export class Motions {
   }
 
   list(): MotionRow[] {
-    const { state } = this.#init.record
+    const { state } = this.#init.localChain
     const pending = state.motions.filter((motion) => isPending(motion, state.height))
     return pending.map((motion) => motionRow(motion, state, this.#init.naming))
   }
 
   /** @throws {CodedError} E_NOT_VALIDATOR, E_MOTION_REFUSED, E_OUTCOME_UNKNOWN */
   async move(change: Change, { effectiveAt = 0, expiresIn = DEFAULT_EXPIRY }: MotionOptions): Promise<MotionRow> {
-    const { mesh, height: at } = this.#init.record.state
+    const { mesh, height: at } = this.#init.localChain.state
     const by = this.#requireVote()
     const command = { kind: 'move', mesh, by, at, change, expires: at + expiresIn, effectiveAt } as const
     return this.#submit(command, sha256(commandBody(command)))
@@ -58,17 +58,17 @@ export class Motions {
   /** @throws {CodedError} as `move`; E_MOTION_UNKNOWN */
   async vote(motion: string, yes: boolean): Promise<MotionRow> {
     const id = new Uint8Array(Buffer.from(motion, 'hex'))
-    if (find(this.#init.record.state, id) === undefined) throw unknownMotion(motion)
-    const { mesh } = this.#init.record.state
+    if (find(this.#init.localChain.state, id) === undefined) throw unknownMotion(motion)
+    const { mesh } = this.#init.localChain.state
     return this.#submit({ kind: 'vote', mesh, by: this.#requireVote(), motion: id, yes }, id)
   }
 
   /** Signs and publishes a command, and resolves when it is in a final epoch. */
   async #submit(command: GovernanceCommand, motion: Uint8Array): Promise<MotionRow> {
-    const { privateKey, record, publish } = this.#init
+    const { privateKey, localChain, publish } = this.#init
     const body = commandBody(command)
     const bytes = sealCommand(body, await sign(privateKey, DOMAIN.governance, body))
-    const code = putGovernance(record.application, bytes)
+    const code = putGovernance(localChain.application, bytes)
     if (code !== undefined) throw refusedMotion(code)
     const included = this.#untilIncluded(bytes, motion)
     publish(bytes)
@@ -76,10 +76,10 @@ export class Motions {
   }
 
   #untilIncluded(bytes: Uint8Array, id: Uint8Array): Promise<MotionRow> {
-    const { record, naming } = this.#init
+    const { localChain, naming } = this.#init
     const { promise, resolve, reject } = Promise.withResolvers<MotionRow>()
-    let last: Motion | undefined = find(record.state, id)
-    const unlisten = record.onFinal(({ block }, state) => {
+    let last: Motion | undefined = find(localChain.state, id)
+    const unlisten = localChain.onFinal(({ block }, state) => {
       const motion = find(state, id)
       last = motion ?? last
       // The motion itself has not reached the chain yet.
@@ -96,8 +96,8 @@ export class Motions {
 
   #requireVote(): Uint8Array {
     const key = this.#init.privateKey.publicKey.raw
-    if (this.#init.record.state.validators.some((validator) => equalBytes(validator.key, key))) return key
-    const names = this.#init.record.state.validators.slice(0, 3).map((one) => this.#init.naming.named(one.key).name)
+    if (this.#init.localChain.state.validators.some((validator) => equalBytes(validator.key, key))) return key
+    const names = this.#init.localChain.state.validators.slice(0, 3).map((one) => this.#init.naming.named(one.key).name)
     throw new CodedError('E_NOT_VALIDATOR', 'only validators move and vote, and this node is none now', {
       hint: `run the command on a validator, such as ${names.join(' or ')}`,
     })

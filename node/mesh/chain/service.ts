@@ -17,7 +17,7 @@ import { DirectSummaries } from './reports/direct-summaries.ts'
 import { lastOf, missingQuorum, summaryOf, type LastEpoch, type Naming } from './documents.ts'
 import { countedReport, createEpochPorts } from './epochs/epoch-ports.ts'
 import { EpochReader } from './epochs/epoch-reader.ts'
-import { EpochRecord } from './epochs/epoch-record.ts'
+import { LocalChain } from './epochs/local-chain.ts'
 import type { Gaps } from './gaps.ts'
 import { keepers } from './keepers.ts'
 import { createFollowing, followProblem, syncClient, type ChainSync } from './sync/sync.ts'
@@ -54,7 +54,7 @@ export class NodeChain implements ChainService {
   readonly #tally = new ChainCounters()
   readonly #naming: Naming
   readonly #reports: ReportFetch
-  #record!: EpochRecord
+  #localChain!: LocalChain
   #reader!: EpochReader
   #motions!: Motions
   #catchUp!: CatchUp
@@ -83,7 +83,7 @@ export class NodeChain implements ChainService {
       state: () => this.state,
       isIdle: () => this.#validating?.status?.step === 'waiting',
       onWanted: (height) => {
-        this.#record.application.awaited = height
+        this.#localChain.application.awaited = height
         this.#validating?.look()
       },
       onBehind: (height) => (init.pollMs === undefined ? this.#follow?.behind(height + 1) : this.#follow?.look()),
@@ -97,7 +97,7 @@ export class NodeChain implements ChainService {
       send: (height, envelope, to) => this.#transport?.sendSummary(height, envelope, to),
     })
     this.#reports = new ReportFetch({
-      reports: () => this.#record.application.reports,
+      reports: () => this.#localChain.application.reports,
       request: (epoch, digests, of) => this.#transport?.requestReports(epoch, digests, of),
       isConnected,
     })
@@ -106,7 +106,7 @@ export class NodeChain implements ChainService {
   async start(): Promise<void> {
     const { directory, membership, role, onFatal, libp2p } = this.#init
     const { genesis, meshId } = membership
-    const record = await EpochRecord.open({
+    const localChain = await LocalChain.open({
       directory,
       genesis,
       meshId,
@@ -121,17 +121,17 @@ export class NodeChain implements ChainService {
       onFatal,
       log: this.#log,
     })
-    this.#record = record
+    this.#localChain = localChain
     const whole = new WholeEpochs(syncClient(libp2p), () => keepers(this.#init))
-    this.#reader = new EpochReader({ record, genesis, naming: this.#naming, whole })
-    const head = await record.final(record.state.height)
+    this.#reader = new EpochReader({ localChain, genesis, naming: this.#naming, whole })
+    const head = await localChain.final(localChain.state.height)
     this.#last = head && lastOf(head)
-    membership.noteRecord(record.state)
-    record.onFinal((final, state) => this.#final(final, state))
+    membership.noteRecord(localChain.state)
+    localChain.onFinal((final, state) => this.#final(final, state))
     this.pace.enter()
     this.#motions = new Motions({
       privateKey: this.#init.privateKey,
-      record,
+      localChain,
       naming: this.#naming,
       publish: (bytes) => this.#transport?.publishGovernance(bytes),
     })
@@ -142,10 +142,10 @@ export class NodeChain implements ChainService {
   }
 
   async #openRecovery(): Promise<ChainRecovery> {
-    const record = this.#record
+    const localChain = this.#localChain
     const recovery = new ChainRecovery({
       ...this.#init,
-      record,
+      localChain,
       epochs: this.#ports,
       pace: this.pace,
       memory: await readMemory(this.#init.directory),
@@ -158,7 +158,7 @@ export class NodeChain implements ChainService {
     this.#recovery = recovery
     const { signal } = this.#stopped
     const problem = (): CodedError | undefined => this.#problem
-    const shared = { ...this.#init, recovery, record, signal }
+    const shared = { ...this.#init, recovery, localChain, signal }
     this.#catchUp = new CatchUp({
       ...shared,
       // A witness fetches every epoch that it can get, even if it will prune it.
@@ -180,9 +180,9 @@ export class NodeChain implements ChainService {
     await this.#validating?.withhold()
     if (this.#stopped.signal.aborted) return
     this.#waits = new AbortController()
-    const hasSigned = this.#record.wal?.height === height + 1
+    const hasSigned = this.#localChain.wal?.height === height + 1
     if (this.state.height < height) {
-      await this.#record.recover(recovery)
+      await this.#localChain.recover(recovery)
       this.#log.warn('the chain continues after a recovery', { height, after, removed: removed.join(' ') })
     }
     await this.#startFollowing()
@@ -195,7 +195,12 @@ export class NodeChain implements ChainService {
     const { role, libp2p } = this.#init
     if (role === 'validator') await this.#validate()
     if (role !== 'certificates') {
-      this.#sync = createServing({ ...this.#init, record: this.#record, reader: this.#reader, tally: this.#tally })
+      this.#sync = createServing({
+        ...this.#init,
+        localChain: this.#localChain,
+        reader: this.#reader,
+        tally: this.#tally,
+      })
       await this.#sync.start()
     }
     await this.#startFollowing()
@@ -207,7 +212,7 @@ export class NodeChain implements ChainService {
     const recovery = this.#recovery!
     this.#follow = createFollowing({
       ...this.#init,
-      record: this.#record,
+      localChain: this.#localChain,
       validating: this.#validating,
       isValidator: () => this.#isValidator,
       keepers: () => recovery.keepers(),
@@ -251,15 +256,15 @@ export class NodeChain implements ChainService {
     await this.#attester?.stop()
     await this.#transport?.stop()
     await this.#sync?.stop()
-    await (this.#record as EpochRecord | undefined)?.close()
+    await (this.#localChain as LocalChain | undefined)?.close()
   }
 
   get state(): MeshState {
-    return this.#record.state
+    return this.#localChain.state
   }
 
   get head(): Uint8Array {
-    return this.#record.state.head
+    return this.#localChain.state.head
   }
 
   get observe() {
@@ -268,7 +273,7 @@ export class NodeChain implements ChainService {
 
   /** The number of newest epochs that are kept; 0 keeps all. */
   get keep(): number {
-    return (this.#record as EpochRecord | undefined)?.chain.keep ?? retentionOf(this.#init).keep
+    return (this.#localChain as LocalChain | undefined)?.chain.keep ?? retentionOf(this.#init).keep
   }
 
   get trust(): ChainService['trust'] {
@@ -276,16 +281,16 @@ export class NodeChain implements ChainService {
   }
 
   get oldest(): number {
-    return this.#record.chain.head.oldest
+    return this.#localChain.chain.head.oldest
   }
 
   get gaps(): Gaps {
-    return this.#record.chain.gaps
+    return this.#localChain.chain.gaps
   }
 
   /** @returns the encoded block of a final epoch; undefined when it is not kept */
   async block(height: number): Promise<Uint8Array | undefined> {
-    return (await this.#record.chain.epoch(height))?.block
+    return (await this.#localChain.chain.epoch(height))?.block
   }
 
   /** Whether this node has every known epoch, except those in flight. */
@@ -311,13 +316,13 @@ export class NodeChain implements ChainService {
     if (this.#isValidator) this.#follow?.behind(height)
   }
 
-  readonly onFinal: ChainService['onFinal'] = (listener) => this.#record.onFinal(listener)
+  readonly onFinal: ChainService['onFinal'] = (listener) => this.#localChain.onFinal(listener)
 
   /** Accepts a signed report that gossip has verified, or one of this node's own. */
   readonly onReport = (envelope: Uint8Array, report: PhaseReport): void => {
     const counted = countedReport(report)
     if (counted === undefined || report.epoch === 0) return
-    const code = this.#record.application.reports.put(envelope, counted)
+    const code = this.#localChain.application.reports.put(envelope, counted)
     // Count these, because each one uses up part of its author's budget.
     if (code === 'E_REPORT_EPOCH') this.#tally.refused(code)
     this.#validating?.look()
@@ -325,7 +330,7 @@ export class NodeChain implements ChainService {
 
   readonly onSummary: ChainService['onSummary'] = (envelope, summary) => {
     if (this.#validating === undefined) return
-    this.#record.application.reports.put(envelope, asReport(summary))
+    this.#localChain.application.reports.put(envelope, asReport(summary))
     this.#validating.look()
   }
 
@@ -334,14 +339,14 @@ export class NodeChain implements ChainService {
     this.#reader.archive = archive
   }
 
-  readonly cidAt: ChainService['cidAt'] = (height) => this.#record.chain.valueAt(height)
+  readonly cidAt: ChainService['cidAt'] = (height) => this.#localChain.chain.valueAt(height)
   readonly wholeEpoch: ChainService['wholeEpoch'] = (height) => this.#reader.whole(height)
 
   readonly summary = (): ChainSummary =>
     summaryOf({
       state: this.state,
       last: this.#last,
-      trust: this.#record.chain.head.trust,
+      trust: this.#localChain.chain.head.trust,
       tally: this.#tally,
       behind: this.#behind,
       problem: this.#problem,
@@ -381,10 +386,10 @@ export class NodeChain implements ChainService {
   readonly vote: MeshOperations['vote'] = (motion, yes) => this.#motions.vote(motion, yes)
 
   async #validate(): Promise<void> {
-    const record = this.#record
+    const localChain = this.#localChain
     const transport = createMeshWire({
       ...this.#init,
-      record,
+      localChain,
       validating: () => this.#validating,
       attester: () => this.#attester,
       reports: this.#reports,
@@ -395,8 +400,8 @@ export class NodeChain implements ChainService {
     this.#validating = new Validating({
       ...this.#init,
       mesh: this.#mesh,
-      record,
-      wal: record.wal!,
+      localChain,
+      wal: localChain.wal!,
       transport,
       tally: this.#tally,
       mayVote: () => this.#recovery?.mayVote === true && !this.#catchUp.navigator.isBeginning,
@@ -407,7 +412,7 @@ export class NodeChain implements ChainService {
     const { cell } = this.#init
     if (cell !== undefined) {
       const { isSelf } = this.#naming
-      this.#attester = createAttester({ ...this.#init, cell, record, transport, isSelf })
+      this.#attester = createAttester({ ...this.#init, cell, localChain, transport, isSelf })
       await this.#attester.start()
       this.pace.wakeWhile(() => this.#attester!.isWaiting)
     }
@@ -438,7 +443,7 @@ export class NodeChain implements ChainService {
   }
 
   get #problem(): CodedError | undefined {
-    const { wal } = this.#record
+    const { wal } = this.#localChain
     if (this.#validating?.hasTwin === true) return twin()
     const recovering = this.recovery.problem
     if (recovering !== undefined) return recovering

@@ -28,7 +28,7 @@ import { decodeMessage } from '../../../wasm/bft/messages.ts'
 import { messageOf } from '../../../protocols/shared/errors.ts'
 import { clock } from '../../base/host/monotonic-clock.ts'
 import type { Log } from '../../base/telemetry/log.ts'
-import type { EpochRecord } from './epochs/epoch-record.ts'
+import type { LocalChain } from './epochs/local-chain.ts'
 import type { ChainServiceInit } from './types.ts'
 import { peerIdOf, peerOf } from '../../../protocols/shared/peer-of-key.ts'
 import type { ChainCounters } from './counters.ts'
@@ -49,7 +49,7 @@ const MAX_UNKNOWN_OWN_SIGNATURES = 3
 
 export interface ValidatingInit extends Pick<ChainServiceInit, 'privateKey' | 'config' | 'judge' | 'onFatal'> {
   mesh: Uint8Array
-  record: EpochRecord
+  localChain: LocalChain
   wal: MeshWal
   transport: BftTransport
   tally: ChainCounters
@@ -80,8 +80,8 @@ export class Validating {
 
   /** When the log is ahead of the epochs here, this node has voted on later ones, and must not vote on them again. */
   get mayStart(): boolean {
-    const { record, wal } = this.#init
-    return record.state.height + 1 >= wal.height
+    const { localChain, wal } = this.#init
+    return localChain.state.height + 1 >= wal.height
   }
 
   get isRunning(): boolean {
@@ -129,9 +129,9 @@ export class Validating {
   }
 
   async #start(): Promise<void> {
-    const { privateKey, mesh, record, wal, transport, config } = this.#init
-    for (const envelope of await wal.reports()) record.application.reports.restore(envelope)
-    await record.application.nameAnew(privateKey.publicKey.raw, (body) => sign(privateKey, DOMAIN.extension, body))
+    const { privateKey, mesh, localChain, wal, transport, config } = this.#init
+    for (const envelope of await wal.reports()) localChain.application.reports.restore(envelope)
+    await localChain.application.nameAnew(privateKey.publicKey.raw, (body) => sign(privateKey, DOMAIN.extension, body))
     this.#driver ??= BftDriver.start({
       mesh,
       seed: privateKey.raw.subarray(0, 32),
@@ -140,8 +140,8 @@ export class Validating {
       decode: decodeMessage,
       proposerOf,
       matches: isBlock,
-      pace: () => record.state.policy,
-      ...withNamedReports(record.application, wal),
+      pace: () => localChain.state.policy,
+      ...withNamedReports(localChain.application, wal),
       transport,
       clock,
       events: this.#events(),
@@ -170,7 +170,7 @@ export class Validating {
     return this.#turn.run(async () => {
       const isForgotten = this.#isCatchingUp || decided.some((one) => this.#hasUnknownOwnSignature(one.certificate))
       if (this.#driver === undefined && !isForgotten) {
-        await this.#init.record.application.commitAll(decided)
+        await this.#init.localChain.application.commitAll(decided)
         await this.#startIfReady()
       } else for (const each of decided) await this.#take(each)
     })
@@ -196,7 +196,7 @@ export class Validating {
     const isForgotten = this.#hasUnknownOwnSignature(certificate)
     if (isForgotten && this.#driver !== undefined) await this.#pause(certificate.height)
     if (this.#driver !== undefined) return void (await this.#driver.synced(block, certificate))
-    await this.#init.record.application.commit(block, certificate)
+    await this.#init.localChain.application.commit(block, certificate)
     if (isForgotten || this.#isCatchingUp) await this.#abstainAfter(certificate.height)
     await this.#startIfReady()
   }
@@ -209,7 +209,7 @@ export class Validating {
   }
 
   /** Skips the next height, because this node may have voted there too. A sole validator cannot skip a height. */
-  async #abstainAfter(height: number, { validators } = this.#init.record.state): Promise<void> {
+  async #abstainAfter(height: number, { validators } = this.#init.localChain.state): Promise<void> {
     const { wal, log } = this.#init
     if (!this.#hasForgotten)
       log.warn('this node was restored from an older copy, and fetches what it signed since then', {})

@@ -9,7 +9,7 @@ import type { Handler } from '../../../protocols/shared/serve.ts'
 import type { Attester } from './attester.ts'
 import type { DirectSummaries } from './reports/direct-summaries.ts'
 import type { EpochReader } from './epochs/epoch-reader.ts'
-import type { EpochRecord } from './epochs/epoch-record.ts'
+import type { LocalChain } from './epochs/local-chain.ts'
 import type { ChainServiceInit } from './types.ts'
 import type { ReportFetch } from './reports/report-fetch.ts'
 import type { ChainCounters } from './counters.ts'
@@ -21,7 +21,7 @@ import { peerOf } from '../../../protocols/shared/peer-of-key.ts'
 const FAULTS = /_(MALFORMED|MESH|SIGNATURE)$/
 
 interface MeshWireInit extends Pick<ChainServiceInit, 'libp2p' | 'membership' | 'judge' | 'log'> {
-  record: EpochRecord
+  localChain: LocalChain
   validating: () => Validating | undefined
   attester: () => Attester | undefined
   reports: ReportFetch
@@ -31,13 +31,13 @@ interface MeshWireInit extends Pick<ChainServiceInit, 'libp2p' | 'membership' | 
 
 /** `/kairos/bft/1.0.0`: the messages between this node and the other full nodes of the chain. */
 export function createMeshWire(init: MeshWireInit): BftTransport {
-  const { libp2p, record, tally } = init
+  const { libp2p, localChain, tally } = init
   const peers = new ChainPeers()
   return createBftTransport({
     libp2p,
-    peers: () => peers.of(record.state),
+    peers: () => peers.of(localChain.state),
     isPeer: (peer) => isFull(init, peer),
-    height: () => record.state.height,
+    height: () => localChain.state.height,
     ports: portsOf(init),
     judge: init.judge,
     refused: (_peer, code) => tally.refused(code),
@@ -47,14 +47,14 @@ export function createMeshWire(init: MeshWireInit): BftTransport {
 }
 
 /** Accepts a certificate as well as the chain, because the chain lists a new member only an epoch or two later. */
-function isFull({ membership, record }: MeshWireInit, peer: PeerId): boolean {
+function isFull({ membership, localChain }: MeshWireInit, peer: PeerId): boolean {
   if (membership.member(peer)?.role === 'full') return true
   const key = Buffer.from(strictKeyOf(peer))
-  return record.state.operators.some(({ members }) => members.some((member) => key.equals(member)))
+  return localChain.state.operators.some(({ members }) => members.some((member) => key.equals(member)))
 }
 
-function portsOf({ record, validating, attester, reports, summaries }: MeshWireInit): BftPorts {
-  const { application, chain } = record
+function portsOf({ localChain, validating, attester, reports, summaries }: MeshWireInit): BftPorts {
+  const { application, chain } = localChain
   return {
     message(peer, height, bytes) {
       validating()?.receive(strictKeyOf(peer), height, bytes)
@@ -66,7 +66,7 @@ function portsOf({ record, validating, attester, reports, summaries }: MeshWireI
     },
     matches: isBlock,
     async readBlock(height, value) {
-      const proposed = await record.proposal(value)
+      const proposed = await localChain.proposal(value)
       if (proposed !== undefined) return proposed
       const final = await chain.epoch(height)
       return final !== undefined && Buffer.from(final.value).equals(value) ? final.block : undefined
@@ -113,27 +113,27 @@ class ChainPeers {
 }
 
 interface ServingInit extends Pick<ChainServiceInit, 'libp2p' | 'membership' | 'judge' | 'log'> {
-  record: EpochRecord
+  localChain: LocalChain
   reader: EpochReader
   tally: ChainCounters
 }
 
 /** `/kairos/sync`: serves final epochs to members of the mesh. */
-export function createServing({ libp2p, membership, judge, log, record, reader, tally }: ServingInit): Handler {
-  const { chain } = record
+export function createServing({ libp2p, membership, judge, log, localChain, reader, tally }: ServingInit): Handler {
+  const { chain } = localChain
   return createSyncHandler({
     libp2p,
     chain: {
-      head: () => ({ height: chain.head.height, value: record.state.head, lowest: chain.head.oldest }),
+      head: () => ({ height: chain.head.height, value: localChain.state.head, lowest: chain.head.oldest }),
       epoch: async (height, mayBeThin) => {
-        requireNoRecovery(record, height)
+        requireNoRecovery(localChain, height)
         const epoch = await chain.epoch(height)
         const whole = epoch && { height, block: epoch.block, certificate: epoch.certificate }
         return whole && mayBeThin ? thinEpoch(whole) : whole
       },
       state: (height) => chain.stateAt(height),
       proof: (from, isLoose) => (isLoose ? reader.path(from) : reader.proof(from)),
-      onHead: (listener) => record.onFinal(() => listener()),
+      onHead: (listener) => localChain.onFinal(() => listener()),
     },
     isMember: (peer) => membership.member(peer) !== undefined,
     refused: (_peer, code) => tally.refused(code),
@@ -143,7 +143,7 @@ export function createServing({ libp2p, membership, judge, log, record, reader, 
 }
 
 /** A recovery epoch travels by `/kairos/recovery`, because the asker must decide whether it follows. */
-function requireNoRecovery({ chain, recoveries }: EpochRecord, height: number): void {
+function requireNoRecovery({ chain, recoveries }: LocalChain, height: number): void {
   const next = chain.gaps.atOrAfter(height)
   const { record } = recoveries.find(({ certificate }) => certificate.height === next)?.statement ?? {}
   if (record === undefined || height <= record.after) return

@@ -6,7 +6,7 @@ import { peerIdOfKey } from '../../../node/base/sealing/node-key.ts'
 import { loadNodeKey } from '../../../node/base/storage/key-file.ts'
 import { createLog } from '../../../node/base/telemetry/log.ts'
 import { createEpochPorts } from '../../../node/mesh/chain/epochs/epoch-ports.ts'
-import { EpochRecord } from '../../../node/mesh/chain/epochs/epoch-record.ts'
+import { LocalChain } from '../../../node/mesh/chain/epochs/local-chain.ts'
 import { requireMembership } from '../../../node/mesh/membership/files.ts'
 import type { EpochDocument } from '../../../node/app/start/operations.ts'
 import { meshIdOf } from '../../../protocols/admission/index.ts'
@@ -56,7 +56,7 @@ async function raiseHeight({ stage }: Operators): Promise<void> {
   const { genesis } = await requireMembership(paths)
   const mesh = CID.parse(meshIdOf(genesis)).bytes
   const pen = await Pen.of(await loadNodeKey(paths.key), mesh)
-  const record = await EpochRecord.open({
+  const localChain = await LocalChain.open({
     directory: stage.path('one', 'mesh'),
     genesis,
     meshId: meshIdOf(genesis),
@@ -70,14 +70,14 @@ async function raiseHeight({ stage }: Operators): Promise<void> {
     onFatal: console.error,
     log: createLog({ level: 'silent', format: 'text' }).forComponent('kairos:bench'),
   })
-  const before = { ...record.state, height: HEIGHT - 1 }
-  const { header } = (await record.final(1))!.block
+  const before = { ...localChain.state, height: HEIGHT - 1 }
+  const { header } = (await localChain.final(1))!.block
   const lists = { precommits: null, reports: [], attestations: [], governance: [], evidence: [] }
   const { bytes, block } = sealBlock(before, { ...header, time: Date.now() }, lists)
   const vote = { height: HEIGHT, round: 0, value: block.value }
   const signature = pen.sign(DOMAIN.vote, voteBody(mesh, { ...vote, kind: 'precommit' }))
   const certificate = certificateCodec.encode({ ...vote, signatures: [{ validator: pen.key, signature }] })
   const epoch = { value: block.value, block: bytes, certificate }
-  await record.skipTo({ epoch, state: applyBlock(before, block) }, 'genesis')
-  await record.close()
+  await localChain.skipTo({ epoch, state: applyBlock(before, block) }, 'genesis')
+  await localChain.close()
 }

@@ -3,7 +3,7 @@ import { buildExport } from '../../../consensus/light/build-export.ts'
 import { verifyExport } from '../../../consensus/light/index.ts'
 import { verifyBytes } from '../../../protocols/shared/signature.ts'
 import { largeMesh } from '../../unit/consensus/chain/large-mesh.ts'
-import { TestRecord } from '../../unit/consensus/light/record.ts'
+import { TestChain } from '../../unit/consensus/light/record.ts'
 import { quantile, type Figure } from '../figure.ts'
 import { freshSync } from './mesh-sync.ts'
 
@@ -13,7 +13,7 @@ const THOUSAND_TIMES = 9
 
 /** What an epoch costs those who check it: a validator, a stranger, and a node that starts fresh. */
 export async function recordFigures(): Promise<Figure[]> {
-  const record = new TestRecord()
+  const record = new TestChain()
   while (record.state.height < EPOCHS) record.advance()
   return [thousandReports(), ...(await light(record)), await freshSync(record)]
 }
@@ -34,7 +34,7 @@ function thousandReports(): Figure {
   return { name, value: quantile(taken, 0.5), unit: 'ms', target: '≤ 300' }
 }
 
-async function light(record: TestRecord): Promise<Figure[]> {
+async function light(record: TestChain): Promise<Figure[]> {
   const files: Uint8Array[] = []
   for (let height = 2; height < LIGHT_EPOCHS; height++) files.push(await buildExport(record, height))
   const trust = { mesh: record.mesh, now: record.state.time }

@@ -8,18 +8,18 @@ import { certificateCodec, plain } from '../../../consensus/chain/index.ts'
 import { cidText } from '../../../consensus/light/index.ts'
 import { EpochIntake } from '../../../node/mesh/chain/epochs/block-import.ts'
 import { createEpochPorts } from '../../../node/mesh/chain/epochs/epoch-ports.ts'
-import { EpochRecord } from '../../../node/mesh/chain/epochs/epoch-record.ts'
+import { LocalChain } from '../../../node/mesh/chain/epochs/local-chain.ts'
 import { createChainSync } from '../../../node/mesh/chain/sync/sync.ts'
 import { openStream } from '../../../protocols/shared/open-stream.ts'
 import { verifyAside } from '../../../protocols/shared/signature.ts'
 import { createSyncClient, SYNC_PROTOCOL } from '../../../protocols/sync/index.ts'
 import { startLibp2p } from '../../helpers/network/libp2p-pair.ts'
-import { genesisOf, type TestRecord } from '../../unit/consensus/light/record.ts'
+import { genesisOf, type TestChain } from '../../unit/consensus/light/record.ts'
 import type { Figure } from '../figure.ts'
 import type { Kept } from './mesh-sync-server.ts'
 
 /** Over a real connection and onto a real disk: what certificates prove is verified, every epoch durable. */
-export async function freshSync(record: TestRecord): Promise<Figure> {
+export async function freshSync(record: TestChain): Promise<Figure> {
   const directory = await mkdtemp(join(tmpdir(), 'k-sync-'))
   const server = new Worker(new URL('mesh-sync-server.ts', import.meta.url), { workerData: keptOf(record) })
   const [addresses] = (await once(server, 'message')) as [string[]]
@@ -27,7 +27,7 @@ export async function freshSync(record: TestRecord): Promise<Figure> {
   await fresh.dial(addresses.map((address) => multiaddr(address)))
   const epochs = record.state.height
   const genesis = genesisOf(record)
-  const kept = await EpochRecord.open({
+  const kept = await LocalChain.open({
     directory,
     genesis,
     meshId: cidText(record.mesh),
@@ -79,7 +79,7 @@ export async function freshSync(record: TestRecord): Promise<Figure> {
   }
 }
 
-function keptOf({ finals, state }: TestRecord): Kept {
+function keptOf({ finals, state }: TestChain): Kept {
   const epochs = finals.map(({ bytes, certificate }, at) => {
     // What the signers saw is in the next block.
     const kept = at === finals.length - 1 ? certificate : plain(certificate)

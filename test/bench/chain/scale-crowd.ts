@@ -15,7 +15,7 @@ import {
 import { equalBytes } from '../../../consensus/light/bytes.ts'
 import { ChainCounters } from '../../../node/mesh/chain/counters.ts'
 import { createEpochPorts } from '../../../node/mesh/chain/epochs/epoch-ports.ts'
-import { EpochRecord } from '../../../node/mesh/chain/epochs/epoch-record.ts'
+import { LocalChain } from '../../../node/mesh/chain/epochs/local-chain.ts'
 import { syncClient } from '../../../node/mesh/chain/sync/sync.ts'
 import { isBlock } from '../../../node/mesh/chain/validating.ts'
 import { createServing } from '../../../node/mesh/chain/wire.ts'
@@ -88,7 +88,7 @@ export function actAsSite(host: Host, peers: readonly [validator: PeerId, member
 
 /** All cells but the real one. Their validators share one copy of the chain, and vote for the first proposal of each height. */
 export class Crowd {
-  readonly record: EpochRecord
+  readonly localChain: LocalChain
   /** The heights at which the real validator has precommitted the block that became final. */
   readonly voted = new Set<number>()
   readonly #cells: readonly ForeignCell[]
@@ -103,9 +103,9 @@ export class Crowd {
     precommit: 0,
   }
 
-  private constructor(genesis: Genesis, cells: readonly ForeignCell[], record: EpochRecord) {
+  private constructor(genesis: Genesis, cells: readonly ForeignCell[], localChain: LocalChain) {
     this.#cells = cells
-    this.record = record
+    this.localChain = localChain
     this.#topic = summaryTopics(meshIdOf(genesis), '').summaries
     this.#rosters = cells.map(({ sites }) => rosterOf(Array.from({ length: sites }, () => randomBytes(32))))
   }
@@ -113,7 +113,7 @@ export class Crowd {
   static async open(genesis: Genesis, cells: readonly ForeignCell[], directory: string): Promise<Crowd> {
     const meshId = meshIdOf(genesis)
     const mesh = CID.parse(meshId).bytes
-    const record = await EpochRecord.open({
+    const localChain = await LocalChain.open({
       directory,
       genesis,
       meshId,
@@ -127,7 +127,7 @@ export class Crowd {
       onFatal: (error) => void Promise.reject(error),
       log: LOG.forComponent('kairos:bench'),
     })
-    return new Crowd(genesis, cells, record)
+    return new Crowd(genesis, cells, localChain)
   }
 
   /** Connects every validator of the crowd to the real one. */
@@ -142,12 +142,12 @@ export class Crowd {
 
   async close(): Promise<void> {
     for (const { transport } of this.#voters) await transport.stop()
-    await this.record.close()
+    await this.localChain.close()
   }
 
   /** Sends the summaries of the next epoch, and decides it once the policy's interval has passed. */
   async epoch(isRealCellAwaited: boolean): Promise<void> {
-    const { application, state } = this.record
+    const { application, state } = this.localChain
     const [height, due] = [state.height + 1, delay(state.policy.epochMs)]
     for (const at of this.#cells.keys()) await this.#summarise(at, height)
     await due
@@ -167,13 +167,13 @@ export class Crowd {
   }
 
   async #proposal(height: number): Promise<ProposedBlock> {
-    const proposer = proposerOf(this.record.state.validators, height, 0)
+    const proposer = proposerOf(this.localChain.state.validators, height, 0)
     const voter = this.#voters.find(({ host }) => equalBytes(host.key, proposer))
     if (voter === undefined) {
       if (await patiently(() => this.#heard.block?.height === height, 12 * PATIENCE_MS)) return this.#heard.block!
       throw new Error(`the real validator has not proposed epoch ${height}`)
     }
-    const block = await this.record.application.propose(0, new AbortController().signal)
+    const block = await this.localChain.application.propose(0, new AbortController().signal)
     voter.transport.publish(height, voter.pen.proposal({ height, round: 0, value: block.value }))
     voter.transport.publishBlock(height, 0, block)
     return block
@@ -182,7 +182,7 @@ export class Crowd {
   /** No report leaves its cell, so the reports behind these summaries are not signed. */
   async #summarise(at: number, epoch: number): Promise<void> {
     const { name, members, host: author } = this.#cells[at]!
-    const { mesh } = this.record.state
+    const { mesh } = this.localChain.state
     const fixed = {
       epoch,
       omega: OMEGA,
@@ -207,8 +207,8 @@ export class Crowd {
   }
 
   #take(envelope: Uint8Array): number {
-    const [summary] = summariesIn(this.record.state.mesh, [envelope])
-    this.record.application.reports.put(envelope, asReport(summary!))
+    const [summary] = summariesIn(this.localChain.state.mesh, [envelope])
+    this.localChain.application.reports.put(envelope, asReport(summary!))
     return summary!.epoch
   }
 
@@ -230,7 +230,7 @@ export class Crowd {
   }
 
   async #voterOf(host: Host): Promise<Voter> {
-    const { record } = this
+    const { localChain } = this
     const { libp2p, membership } = host
     const unused = () => ignore('E_BFT_UNASKED')
     let peers: { peer: PeerId; isValidator: boolean }[] | undefined
@@ -238,14 +238,14 @@ export class Crowd {
       libp2p,
       peers: () => (this.#real === undefined ? [] : (peers ??= [{ peer: this.#real, isValidator: true }])),
       isPeer: () => true,
-      height: () => record.state.height,
+      height: () => localChain.state.height,
       ports: {
         message: (_peer, height, bytes) => (this.#hear(height, bytes), ACCEPT),
         block: (_peer, block) => ((this.#heard.block = block), ACCEPT),
-        attestation: (_peer, bytes) => (record.application.pending.putAttestation(bytes), unused()),
+        attestation: (_peer, bytes) => (localChain.application.pending.putAttestation(bytes), unused()),
         matches: isBlock,
         readBlock: async () => undefined,
-        readReports: (epoch, digests) => record.application.reports.read(epoch, digests),
+        readReports: (epoch, digests) => localChain.application.reports.read(epoch, digests),
         report: unused,
         unasked: unused,
         governance: unused,
@@ -257,9 +257,9 @@ export class Crowd {
       log: LOG.forComponent('kairos:bench'),
     })
     await transport.start()
-    const serving = { libp2p, membership, record, judge() {}, log: LOG, tally: new ChainCounters() }
+    const serving = { libp2p, membership, localChain, judge() {}, log: LOG, tally: new ChainCounters() }
     await createServing(serving as unknown as Parameters<typeof createServing>[0]).start()
-    return { host, transport, pen: await Pen.of(host.privateKey, record.state.mesh) }
+    return { host, transport, pen: await Pen.of(host.privateKey, localChain.state.mesh) }
   }
 
   #hear(height: number, bytes: Uint8Array): void {

@@ -63,7 +63,7 @@ export class FedMesh {
   }
 
   get height(): number {
-    return this.crowd.record.state.height
+    return this.crowd.localChain.state.height
   }
 
   /** Resolves when an epoch has counted the report of every node. */
@@ -78,7 +78,7 @@ export class FedMesh {
       foreign.push({ name: `cell-${at}`, sites: sitesOf(at + 1), members, host: await this.#host(members[0]!, []) })
     }
     this.crowd = await Crowd.open(this.#genesis, foreign, this.#stage.path('crowd'))
-    this.crowd.record.onFinal(({ block }, { height }) => this.reports.set(height, reportCount(block)))
+    this.crowd.localChain.onFinal(({ block }, { height }) => this.reports.set(height, reportCount(block)))
     await this.#runMembers()
     const others = sitesOf(0) - MEMBERS.length - 1
     await this.#runSite()
@@ -130,7 +130,7 @@ export class FedMesh {
   }
 
   async #runMembers(): Promise<void> {
-    const [key] = this.crowd.record.state.operators.find(({ cell }) => cell === CELL)!.validators
+    const [key] = this.crowd.localChain.state.operators.find(({ cell }) => cell === CELL)!.validators
     const { founders } = this.#genesis.operators.find(({ cell }) => cell === CELL)!
     this.validator = founders.find(({ peerId }) => peerId === peerIdOf(key!))!.name
     const first = await this.#run(this.validator)

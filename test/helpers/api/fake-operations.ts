@@ -12,7 +12,7 @@ import type {
 } from '../../../node/app/start/operations.ts'
 import { formatTicket, issueTicket } from '../../../protocols/admission/ticket.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import { CHAIN, fakeRecord } from '../chain/fake-record.ts'
+import { CHAIN, fakeChainOperations } from '../chain/fake-chain-operations.ts'
 import { fakePins, fakeRepo, pinDocument, statusDocument } from '../content/fake-pins.ts'
 
 export const FAKE_PEER = '12D3KooWBmAwcd4PJNJvfV89HwE48nwkRmAgo8Vy3uQEyNNHBox2'
@@ -234,7 +234,7 @@ export function fakeOperations(overrides: Partial<Operations> = {}): Operations 
         operations.stop()
       },
     },
-    mesh: fakeRecord(calls),
+    mesh: fakeChainOperations(calls),
     content: fakeContent(calls),
     pins: fakePins(calls),
     repo: fakeRepo(calls),

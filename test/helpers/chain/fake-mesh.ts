@@ -4,7 +4,7 @@ import type { FinalEpoch, MeshState, Motion } from '../../../consensus/chain/typ
 import type { ChainService } from '../../../node/mesh/chain/types.ts'
 import type { ChainSummary, MotionRow } from '../../../node/app/start/operations.ts'
 import { ALPHA_1, ALPHA_2 } from '../cell/fake-cell.ts'
-import { CHAIN, EPOCH, EPOCH_ROW, MOTION, RECOVERY, VALIDATORS } from './fake-record.ts'
+import { CHAIN, EPOCH, EPOCH_ROW, MOTION, RECOVERY, VALIDATORS } from './fake-chain-operations.ts'
 
 export const KEY_1 = peerIdFromString(ALPHA_1).publicKey!.raw
 export const KEY_2 = peerIdFromString(ALPHA_2).publicKey!.raw

@@ -39,7 +39,7 @@ export class Equivocator {
     this.#member = member
     this.#telling = telling
     member.onFrame((_from, frame) => void this.#heard(frame))
-    this.#end = member.record.onFinal((final, state) => void this.#propose(final, state))
+    this.#end = member.localChain.onFinal((final, state) => void this.#propose(final, state))
   }
 
   stop(): void {
@@ -59,8 +59,8 @@ export class Equivocator {
 
   async #vote(kind: VoteKind, { height, round }: Place, values: Both<Uint8Array | undefined>): Promise<void> {
     if (!this.#isFirst(kind, height, round)) return
-    const { pen, record } = this.#member
-    const extension = kind === 'precommit' ? record.application.extension() : undefined
+    const { pen, localChain } = this.#member
+    const extension = kind === 'precommit' ? localChain.application.extension() : undefined
     const votes = both(values, (value) => [framed(height, pen.vote({ kind, height, round, value }, extension))])
     await this.#say('vote', votes)
   }
@@ -108,10 +108,10 @@ export class Equivocator {
  * then nobody hears it contradict itself.
  */
 async function twoBlocks(
-  { state, pen, record }: MeshMember,
+  { state, pen, localChain }: MeshMember,
   certificate: Certificate,
 ): Promise<Both<ProposedBlock> | undefined> {
-  const one = await record.application.propose(0, AbortSignal.timeout(5_000)).catch(() => undefined)
+  const one = await localChain.application.propose(0, AbortSignal.timeout(5_000)).catch(() => undefined)
   const read = one && openBlock(one.bytes)
   if (one === undefined || typeof read !== 'object') return undefined
   const change = { type: 'policy-set', policy: { idleEpochMs: 60_000 + state.height } }

@@ -64,15 +64,15 @@ export class Forger {
 
   /** Answers on `/kairos/sync/1.0.0`: the truth up to `lastTrue`, what it has forged of all that comes after. */
   async serve(lastTrue: number): Promise<void> {
-    const { record, network } = this.#member
+    const { localChain, network } = this.#member
     this.#handler = createSyncHandler({
       libp2p: network.libp2p,
       chain: {
-        head: () => ({ height: record.state.height + BOAST, value: record.state.head, lowest: 1 }),
+        head: () => ({ height: localChain.state.height + BOAST, value: localChain.state.head, lowest: 1 }),
         epoch: (height) => (height <= lastTrue ? this.#kept(height) : this.#serve(height)),
         state: async () => undefined,
-        proof: (from) => this.export(record.state.height, from, []),
-        onHead: (listener) => record.onFinal(() => listener()),
+        proof: (from) => this.export(localChain.state.height, from, []),
+        onHead: (listener) => localChain.onFinal(() => listener()),
       },
       isMember: () => true,
       refused: () => undefined,
@@ -105,7 +105,7 @@ export class Forger {
       epoch: async (of) => forged.find((epoch) => epoch.height === of) ?? this.#kept(of),
       set: async (cid) => {
         const own = sets.find((set) => equalBytes(cidOfSet(set), cid))
-        return own ? validatorsCodec.encode(own) : this.#member.record.chain.set(cid)
+        return own ? validatorsCodec.encode(own) : this.#member.localChain.chain.set(cid)
       },
       stateBefore: async () => undefined,
     }
@@ -118,12 +118,12 @@ export class Forger {
    * before it saw the first.
    */
   async #serve(height: number): Promise<SyncEpoch> {
-    const { record } = this.#member
-    if (height > record.state.height && this.#last?.height === height - 1)
+    const { localChain } = this.#member
+    if (height > localChain.state.height && this.#last?.height === height - 1)
       return (this.#last = { ...this.#last, height })
-    while (record.state.height < height) {
+    while (localChain.state.height < height) {
       const { promise, resolve } = Promise.withResolvers<void>()
-      const end = record.onFinal(() => resolve())
+      const end = localChain.onFinal(() => resolve())
       await promise
       end()
     }
@@ -132,7 +132,7 @@ export class Forger {
   }
 
   async #kept(height: number): Promise<SyncEpoch> {
-    const epoch = await this.#member.record.chain.epoch(height)
+    const epoch = await this.#member.localChain.chain.epoch(height)
     if (epoch === undefined) throw new Error(`the forger does not have epoch ${height}`)
     return { height, ...epoch }
   }

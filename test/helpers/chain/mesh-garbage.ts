@@ -73,7 +73,7 @@ export function partOf(height: number, value: Uint8Array, index: number, total: 
  */
 export function proposeWrongly(member: MeshMember, spoil: (block: OpenedBlock) => Spoiling): Promise<void> {
   const { promise, resolve, reject } = Promise.withResolvers<void>()
-  const end = member.record.onFinal((final) => {
+  const end = member.localChain.onFinal((final) => {
     const block = wrongBlock(member, final, spoil)
     if (block === undefined) return
     end()

@@ -6,7 +6,7 @@ import { keepers } from '../../../node/mesh/chain/keepers.ts'
 import { loadConfig } from '../../../node/app/start/configuration.ts'
 import { resolvePaths } from '../../../node/base/config/paths.ts'
 import { createEpochPorts } from '../../../node/mesh/chain/epochs/epoch-ports.ts'
-import { EpochRecord } from '../../../node/mesh/chain/epochs/epoch-record.ts'
+import { LocalChain } from '../../../node/mesh/chain/epochs/local-chain.ts'
 import { type ChainSync, createFollowing } from '../../../node/mesh/chain/sync/sync.ts'
 import { ChainCounters } from '../../../node/mesh/chain/counters.ts'
 import { createMembership } from '../../../node/mesh/membership/membership.ts'
@@ -47,16 +47,16 @@ type Heard = (from: string, frame: BftFrame) => void
 export class MeshMember {
   readonly pen: Pen
   readonly network: Network
-  readonly record: EpochRecord
+  readonly localChain: LocalChain
   readonly #topic: string
   readonly #follow: ChainSync
   readonly #lanes = new Map<string, Promise<Stream>>()
   #heard: Heard = () => undefined
 
-  private constructor(pen: Pen, network: Network, record: EpochRecord, follow: ChainSync, topic: string) {
+  private constructor(pen: Pen, network: Network, localChain: LocalChain, follow: ChainSync, topic: string) {
     this.pen = pen
     this.network = network
-    this.record = record
+    this.localChain = localChain
     this.#follow = follow
     this.#topic = topic
   }
@@ -74,7 +74,7 @@ export class MeshMember {
     const fail = (error: unknown): void => {
       throw error
     }
-    const record = await EpochRecord.open({
+    const localChain = await LocalChain.open({
       directory: join(directory, 'liar'),
       genesis,
       meshId,
@@ -100,7 +100,7 @@ export class MeshMember {
         topic: name,
         budget: ANY,
         validate: () => ACCEPT,
-        deliver: ({ data }) => void record.application.reports.put(data),
+        deliver: ({ data }) => void localChain.application.reports.put(data),
       })),
       logger: log,
       userAgent: 'kairos/test',
@@ -112,20 +112,20 @@ export class MeshMember {
       judge: () => undefined,
       log,
       onFatal: fail,
-      record,
+      localChain,
       validating: undefined,
       isValidator: () => false,
       keepers: () => keepers({ libp2p: network.libp2p, membership }),
       onDiverged: () => undefined,
       tally: new ChainCounters(),
     })
-    const member = new MeshMember(await Pen.of(privateKey, mesh), network, record, follow, topic)
+    const member = new MeshMember(await Pen.of(privateKey, mesh), network, localChain, follow, topic)
     await member.#start()
     return member
   }
 
   get state() {
-    return this.record.state
+    return this.localChain.state
   }
 
   get peerId(): string {
@@ -145,7 +145,7 @@ export class MeshMember {
   async close(): Promise<void> {
     await this.#follow.stop()
     await this.network.stop()
-    await this.record.close()
+    await this.localChain.close()
   }
 
   async acquainted(count: number): Promise<void> {

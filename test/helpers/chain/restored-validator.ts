@@ -12,7 +12,7 @@ export function validatorOn(disk: { epochs: number; wal: number }) {
     commitAll: (decided) => commit(undefined, decided.at(-1).certificate),
     async nameAnew() {},
   }
-  const record = {
+  const localChain = {
     application,
     get state() {
       return { height: disk.epochs, validators: [1, 2, 3, 4] }
@@ -29,7 +29,7 @@ export function validatorOn(disk: { epochs: number; wal: number }) {
     reports: async () => [],
   }
   const log = { warn() {}, error() {} }
-  const validating = new Validating({ privateKey, record, wal, log, config: {}, mayVote: () => true })
+  const validating = new Validating({ privateKey, localChain, wal, log, config: {}, mayVote: () => true })
   async function withoutEngine(action) {
     const { start } = BftDriver
     BftDriver.start = () => ({ synced: commit, async stop() {} })

@@ -9,7 +9,7 @@ import { Navigator, type NavigatorInit, type Skip } from '../../../node/mesh/cha
 import { ChainTrust } from '../../../node/mesh/chain/catch-up/trust.ts'
 import { ChainCounters } from '../../../node/mesh/chain/counters.ts'
 import { EpochReader, type EpochReaderInit } from '../../../node/mesh/chain/epochs/epoch-reader.ts'
-import { EpochRecord, type EpochRecordInit } from '../../../node/mesh/chain/epochs/epoch-record.ts'
+import { LocalChain, type LocalChainInit } from '../../../node/mesh/chain/epochs/local-chain.ts'
 import { Landmarks } from '../../../node/mesh/chain/epochs/landmarks.ts'
 import { syncClient } from '../../../node/mesh/chain/sync/sync.ts'
 import { createServing } from '../../../node/mesh/chain/wire.ts'
@@ -64,8 +64,8 @@ describe('whom a node believes when it catches up', () => {
 
   const at = (height: number): Checkpoint => ({ height, cid: mesh.finals[height - 1]!.block.value })
 
-  async function recordOf(of: TestMesh, height: number, keep: number): Promise<EpochRecord> {
-    const init: EpochRecordInit = {
+  async function localChainOf(of: TestMesh, height: number, keep: number): Promise<LocalChain> {
+    const init: LocalChainInit = {
       directory: join(directory.root, String(ends.length)),
       genesis: of.founding,
       meshId: cidText(of.mesh),
@@ -79,21 +79,21 @@ describe('whom a node believes when it catches up', () => {
       onFatal: (error) => expect.fail(error.message),
       log: log.forComponent('kairos:test'),
     }
-    const filled = await EpochRecord.open(init)
+    const filled = await LocalChain.open(init)
     for (const { bytes, block, certificate } of of.finals.slice(0, height))
       await filled.application.commit({ value: block.value, bytes }, certificate)
     // The cache of an open store still holds epochs that are pruned.
     await filled.close()
-    const record = await EpochRecord.open(init)
-    ends.push(() => record.close())
-    return record
+    const localChain = await LocalChain.open(init)
+    ends.push(() => localChain.close())
+    return localChain
   }
 
   async function serve(of: TestMesh, keep: number): Promise<Libp2p> {
-    const [libp2p, record] = [await startLibp2p(), await recordOf(of, HEAD, keep)]
-    const reader = new EpochReader({ record, genesis: of.founding } as EpochReaderInit)
+    const [libp2p, localChain] = [await startLibp2p(), await localChainOf(of, HEAD, keep)]
+    const reader = new EpochReader({ localChain, genesis: of.founding } as EpochReaderInit)
     const open = { membership: { member: () => ({}) }, judge: () => undefined, tally: new ChainCounters() }
-    await createServing({ ...open, libp2p, record, reader, log } as never).start()
+    await createServing({ ...open, libp2p, localChain, reader, log } as never).start()
     await connect(self, libp2p)
     ends.push(() => libp2p.stop())
     return libp2p
@@ -101,15 +101,15 @@ describe('whom a node believes when it catches up', () => {
 
   /** Lets a node of this height meet one peer. The outcome is the basis of its skip, `replays` or `waits`. */
   async function meet(height: number, { peerId: peer }: Libp2p, given: Partial<NavigatorInit> = {}, of = mesh) {
-    const [record, client] = [await recordOf(of, height, 64), syncClient(self)]
+    const [localChain, client] = [await localChainOf(of, height, 64), syncClient(self)]
     const { now = () => SOON } = given
     const signal = AbortSignal.timeout(30_000)
     let skipped: Skip | undefined
     const navigator = new Navigator({
-      record,
+      localChain,
       client,
       now,
-      trust: new ChainTrust({ record, client, now, fellows: () => [] }),
+      trust: new ChainTrust({ localChain, client, now, fellows: () => [] }),
       verify: mesh.ports.verify,
       self: { key: new TestNode('alpha', 'sensor').key, cell: 'alpha' },
       keep: 64,
@@ -122,13 +122,13 @@ describe('whom a node believes when it catches up', () => {
       mayCross: async () => false,
       askForRecoveries: () => undefined,
       askPath: (source, from) => askPath(self, source, from, signal),
-      skipTo: (skip) => record.skipTo((skipped = skip), 'checkpoint'),
+      skipTo: (skip) => localChain.skipTo((skipped = skip), 'checkpoint'),
       elapsed: () => 0,
       ...given,
     })
     const chosen = await navigator.choose([{ peer, ...(await client.head(peer, signal)) }], signal)
-    expect(record.state.height).to.equal(skipped === undefined ? height : HEAD)
-    return { outcome: skipped?.basis ?? (chosen!.length > 0 ? 'replays' : 'waits'), skipped, navigator, record }
+    expect(localChain.state.height).to.equal(skipped === undefined ? height : HEAD)
+    return { outcome: skipped?.basis ?? (chosen!.length > 0 ? 'replays' : 'waits'), skipped, navigator, localChain }
   }
 
   const outcome = async (...meeting: Parameters<typeof meet>) => (await meet(...meeting)).outcome
@@ -181,7 +181,7 @@ describe('whom a node believes when it catches up', () => {
     expect(await outcome(3, peers.pruned, { keep: 0 })).to.equal('waits')
     let ms = 0
     const met = await meet(3, peers.pruned, { keep: 0, elapsed: () => (ms += 10_000) })
-    expect([met.outcome, await met.record.chain.firstFrom(1)]).to.deep.equal(['signatures', 1])
+    expect([met.outcome, await met.localChain.chain.firstFrom(1)]).to.deep.equal(['signatures', 1])
   })
 
   it('tells a restored validator that it has signed later epochs', async () => {
@@ -209,18 +209,18 @@ describe('whom a node believes when it catches up', () => {
 
   it('goes on replaying from its inviter until it has first caught up', async () => {
     const { peerId: peer } = peers.whole
-    const { navigator, record } = await meet(0, peers.whole, { ...alone, inviter: peer.toString() })
+    const { navigator, localChain } = await meet(0, peers.whole, { ...alone, inviter: peer.toString() })
     const { bytes, block, certificate } = mesh.finals[0]!
-    await record.application.commit({ value: block.value, bytes }, certificate)
+    await localChain.application.commit({ value: block.value, bytes }, certificate)
     const signal = AbortSignal.timeout(30_000)
     expect(await navigator.choose([{ peer, ...(await syncClient(self).head(peer, signal)) }], signal)).to.have.length(1)
   })
 
   it('marks what a witness replays late as unconfirmed, until a checkpoint or its cell confirms it', async () => {
-    const { navigator, record } = await meet(28, peers.whole, { ...alone, keep: 0, configured: at(HEAD) })
+    const { navigator, localChain } = await meet(28, peers.whole, { ...alone, keep: 0, configured: at(HEAD) })
     const trust = (now: number, ...fellows: Libp2p[]) =>
       new ChainTrust({
-        record,
+        localChain,
         client: syncClient(self),
         now: () => now,
         fellows: () => fellows.map((one) => one.peerId),

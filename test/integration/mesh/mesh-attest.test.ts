@@ -39,7 +39,7 @@ describe('what cells of real nodes say of themselves to the mesh', () => {
     before(() => begin('alpha', 'beta'))
     after(() => mesh.close())
 
-    it('one of them grows to three, and the record follows; T_cell and root are all that others see', async () => {
+    it('one of them grows to three, and the chain follows; T_cell and root are all that others see', async () => {
       await eventually('both are attested', async () => {
         const seen = await Promise.all(['alpha', 'beta'].map((cell) => recorded('beta', cell)))
         return seen.every((operator) => operator?.attested?.t != null)

@@ -36,7 +36,7 @@ describe('a running mesh one of whose four operators lies in its reports', () =>
     const say = async (epoch: number): Promise<void> => {
       for (const point of about(honest)) await liar.gossip(await liar.pen.report(epoch, point)).catch(() => undefined)
     }
-    return liar.record.onFinal(({ block }, state) => {
+    return liar.localChain.onFinal(({ block }, state) => {
       honest = honestIn(block.reports, liar)
       void say(state.height + 1)
     })

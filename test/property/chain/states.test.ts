@@ -70,7 +70,7 @@ function quorum(mesh: TestMesh, { pick }: Step): TestNode[] {
   return mesh.validators.filter(({ key }) => !isEnough || key !== without.key)
 }
 
-describe('epoch: the record', () => {
+describe('epoch: the chain', () => {
   it(`has every node at the same state, byte for byte, after ${BLOCKS} random epochs`, () => {
     fc.assert(
       fc.property(fc.array(step, { minLength: BLOCKS, maxLength: BLOCKS }), (steps) => {

@@ -4,7 +4,7 @@ import type { Parts } from '../../../node/base/host/node-context.ts'
 import type { ChainSummary, ValidatorsDocument } from '../../../node/app/start/operations.ts'
 import { ALPHA_1, ALPHA_2, ALPHA_3, fakeParts } from '../../helpers/cell/fake-cell.ts'
 import { fakeChain, MESH_STATE } from '../../helpers/chain/fake-mesh.ts'
-import { CHAIN, VALIDATORS } from '../../helpers/chain/fake-record.ts'
+import { CHAIN, VALIDATORS } from '../../helpers/chain/fake-chain-operations.ts'
 
 const NOW = Date.parse('2026-01-01T00:00:01.000Z')
 const DAY_MS = 86_400_000

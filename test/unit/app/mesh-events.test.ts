@@ -2,11 +2,11 @@ import { expect } from 'chai'
 import { CID } from 'multiformats/cid'
 import { publishChainEvents } from '../../../node/mesh/chain/events.ts'
 import { cidBytes, fakeChain, MESH_STATE, motionOf } from '../../helpers/chain/fake-mesh.ts'
-import { EPOCH } from '../../helpers/chain/fake-record.ts'
+import { EPOCH } from '../../helpers/chain/fake-chain-operations.ts'
 
 const idOf = (fill: number) => Buffer.alloc(32, fill).toString('hex')
 
-describe('events of the record', () => {
+describe('events of the chain', () => {
   function watched(changes: Parameters<typeof fakeChain>[0] = {}) {
     const chain = fakeChain(changes)
     const told: [type: string, data: Record<string, unknown>][] = []

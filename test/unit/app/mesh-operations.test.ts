@@ -4,7 +4,7 @@ import type { Parts } from '../../../node/base/host/node-context.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { ALPHA_2, fakeParts } from '../../helpers/cell/fake-cell.ts'
 import { fakeChain, KEY_1, KEY_2, MOTION_ROW, peerIdOf, type FakeChain } from '../../helpers/chain/fake-mesh.ts'
-import { CHAIN, MOTION } from '../../helpers/chain/fake-record.ts'
+import { CHAIN, MOTION } from '../../helpers/chain/fake-chain-operations.ts'
 
 const refusal = (promise: Promise<unknown>) =>
   promise.then(

@@ -8,7 +8,7 @@ import type { LocalMesh, RunningNode } from '../../../bootstrap/local-mesh/mesh.
 import { Changes, Screen, table } from '../../../bootstrap/local-mesh/view.ts'
 import { watch } from '../../../bootstrap/local-mesh/watch.ts'
 import type { CellSummary, ChainSummary } from '../../../node/app/start/operations.ts'
-import { CHAIN } from '../../helpers/chain/fake-record.ts'
+import { CHAIN } from '../../helpers/chain/fake-chain-operations.ts'
 import { holdPort } from '../../helpers/ports.ts'
 
 describe('local mesh, without processes', () => {

@@ -5,7 +5,7 @@ import type { Checkpoint } from '../../../../consensus/light/text.ts'
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import { operatorOf } from '../attestation-proposer.ts'
 import { fetchCheckpoint, type Asking, type Beginning } from '../checkpoint.ts'
-import type { EpochRecord } from '../epochs/epoch-record.ts'
+import type { LocalChain } from '../epochs/local-chain.ts'
 import type { Source } from '../sync/sync-peers.ts'
 import { completeOffer, lastSigned, readOffer, verifyOffer, type Offer } from './offer.ts'
 import type { ChainTrust } from './trust.ts'
@@ -25,7 +25,7 @@ export interface Skip extends Beginning {
 }
 
 export interface NavigatorInit extends Omit<Asking, 'signal'> {
-  record: Pick<EpochRecord, 'state' | 'chain'>
+  localChain: Pick<LocalChain, 'state' | 'chain'>
   trust: Pick<ChainTrust, 'isExpired'>
   self: { key: Uint8Array; cell: string }
   /** The number of epochs that this node keeps; 0 keeps all. */
@@ -105,7 +105,7 @@ export class Navigator {
 
   /** Must be awaited before replayed epochs are stored. */
   async beforeReplay(): Promise<void> {
-    if (this.#needsVoucher && !this.#isReplayVouched) await this.#init.record.chain.setUnconfirmed(true)
+    if (this.#needsVoucher && !this.#isReplayVouched) await this.#init.localChain.chain.setUnconfirmed(true)
   }
 
   /**
@@ -119,7 +119,7 @@ export class Navigator {
   }
 
   get #state(): MeshState {
-    return this.#init.record.state
+    return this.#init.localChain.state
   }
 
   get #stillWaiting(): number | undefined {

@@ -5,7 +5,7 @@ import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
 import { rest } from '../../../../protocols/shared/pause.ts'
 import { askPath } from '../../../../protocols/sync/index.ts'
 import { checkAgainst } from '../checkpoint.ts'
-import type { EpochRecord } from '../epochs/epoch-record.ts'
+import type { LocalChain } from '../epochs/local-chain.ts'
 import { keepers } from '../keepers.ts'
 import type { ChainRecovery } from '../recovery/service.ts'
 import { HEADS_AT_ONCE } from '../sync/sync-peers.ts'
@@ -20,7 +20,7 @@ const PATIENCE_MS = 20_000
 const POLL_MS = 100
 
 export interface CatchUpInit extends ChainServiceInit {
-  record: EpochRecord
+  localChain: LocalChain
   recovery: ChainRecovery
   keep: number
   verify: Verify
@@ -39,12 +39,12 @@ export class CatchUp {
   readonly #configured: Checkpoint | undefined
 
   constructor(init: CatchUpInit) {
-    const { libp2p, membership, record, recovery, config, latest: now } = init
+    const { libp2p, membership, localChain, recovery, config, latest: now } = init
     const client = syncClient(libp2p)
     const isFellow = (peer: PeerId): boolean => recovery.isFellow(peer.toString())
     this.#init = init
     this.#configured = config.checkpoint === undefined ? undefined : parseCheckpoint(config.checkpoint)
-    this.trust = new ChainTrust({ record, client, now, fellows: () => keepers(init).filter(isFellow) })
+    this.trust = new ChainTrust({ localChain, client, now, fellows: () => keepers(init).filter(isFellow) })
     this.navigator = new Navigator({
       ...init,
       client,
@@ -67,9 +67,9 @@ export class CatchUp {
 
   /** @throws {CodedError} E_MESH_CHECKPOINT if the stored epochs contradict `mesh.checkpoint` */
   async start(): Promise<void> {
-    const { record, onFatal, ticketCheckpoint, signal } = this.#init
+    const { localChain, onFatal, ticketCheckpoint, signal } = this.#init
     await this.#compare()
-    record.onFinal((_final, { height }: MeshState) => {
+    localChain.onFinal((_final, { height }: MeshState) => {
       if ([this.#configured, ticketCheckpoint, this.navigator.given].some((one) => one?.height === height))
         this.#compare().catch((error: unknown) => signal.aborted || onFatal(error))
     })
@@ -82,10 +82,10 @@ export class CatchUp {
    * @throws {CodedError} E_TIMEOUT
    */
   async follow(checkpoint: Checkpoint): Promise<string | undefined> {
-    const { record } = this.#init
+    const { localChain } = this.#init
     let [known, matches] = [checkpoint, await this.trust.compare(checkpoint)]
     if (matches === undefined) {
-      const isAhead = checkpoint.height > record.state.height
+      const isAhead = checkpoint.height > localChain.state.height
       const newest = await this.#proveFrom(checkpoint)
       if (typeof newest === 'string') return newest
       // This node has skipped or pruned the checkpoint's epoch, so a later one that follows from it takes its place.
@@ -94,16 +94,16 @@ export class CatchUp {
       matches = await this.trust.compare(known)
     }
     if (matches === false) return `this node has another epoch ${known.height}, and never replaces a final epoch`
-    return record.chain.isUnconfirmed ? 'its epoch is beyond the trusting period' : undefined
+    return localChain.chain.isUnconfirmed ? 'its epoch is beyond the trusting period' : undefined
   }
 
   /** @returns a peer's newest epoch, which follows from the checkpoint; or why no peer has proved one */
   async #proveFrom(checkpoint: Checkpoint): Promise<Checkpoint | string> {
-    const { record, libp2p, signal } = this.#init
+    const { localChain, libp2p, signal } = this.#init
     const prove = async (peer: PeerId): Promise<Checkpoint> => {
       const source = { peer, ...(await syncClient(libp2p).head(peer, signal)) }
       const newest = await this.navigator.check(source, checkpoint, signal)
-      if (newest.height >= record.chain.head.oldest) return newest
+      if (newest.height >= localChain.chain.head.oldest) return newest
       throw new Error(`this node no longer keeps epoch ${checkpoint.height}, and the peer has no later one to compare`)
     }
     try {
@@ -114,11 +114,11 @@ export class CatchUp {
   }
 
   async #reach(checkpoint: Checkpoint): Promise<void> {
-    const { record, signal, onBehind } = this.#init
+    const { localChain, signal, onBehind } = this.#init
     this.navigator.given = checkpoint
     onBehind(checkpoint.height + 1)
     const deadline = performance.now() + PATIENCE_MS
-    while (record.state.height < checkpoint.height) {
+    while (localChain.state.height < checkpoint.height) {
       if (signal.aborted || performance.now() > deadline)
         throw new CodedError('E_TIMEOUT', `this node has not reached epoch ${checkpoint.height} yet`, {
           hint: 'it goes on trying until it stops; `kairos chain status` shows how far it is',
@@ -128,21 +128,21 @@ export class CatchUp {
   }
 
   async #compare(): Promise<void> {
-    const { record, ticketCheckpoint } = this.#init
-    if (this.#configured !== undefined) await checkAgainst(record.chain, this.#configured)
+    const { localChain, ticketCheckpoint } = this.#init
+    if (this.#configured !== undefined) await checkAgainst(localChain.chain, this.#configured)
     for (const checkpoint of [this.#configured, ticketCheckpoint, this.navigator.given])
       if (checkpoint !== undefined) await this.trust.compare(checkpoint)
   }
 
   async #skipTo(skip: Skip): Promise<void> {
-    const { record, validating, log } = this.#init
+    const { localChain, validating, log } = this.#init
     const { state, basis, signed } = skip
     const store = async (): Promise<void> => {
-      const from = record.state.height
+      const from = localChain.state.height
       // Consensus may have brought a validator there meanwhile.
       if (state.height <= from) return
-      await record.skipTo(skip, basis === 'signatures' ? record.chain.head.trust : 'checkpoint')
-      if (basis !== 'signatures') await record.chain.setUnconfirmed(false)
+      await localChain.skipTo(skip, basis === 'signatures' ? localChain.chain.head.trust : 'checkpoint')
+      if (basis !== 'signatures') await localChain.chain.setUnconfirmed(false)
       log.forComponent('kairos:mesh').info('skipped to a later epoch', { from, height: state.height, trust: basis })
     }
     await (validating()?.skip(state, signed, store) ?? store())

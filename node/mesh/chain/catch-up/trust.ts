@@ -5,7 +5,7 @@ import { cidText, type Checkpoint } from '../../../../consensus/light/text.ts'
 import { openBlock } from '../../../../consensus/chain/block.ts'
 import { readHeader } from '../../../../consensus/light/wire.ts'
 import type { SyncClient } from '../../../../protocols/sync/index.ts'
-import type { EpochRecord } from '../epochs/epoch-record.ts'
+import type { LocalChain } from '../epochs/local-chain.ts'
 
 const ASK_MS = 3_000
 
@@ -13,7 +13,7 @@ const ASK_MS = 3_000
 export type Confidence = 'confirmed' | 'unconfirmed' | 'contradicted'
 
 export interface ChainTrustInit {
-  record: EpochRecord
+  localChain: LocalChain
   client: Pick<SyncClient, 'head' | 'range'>
   /** The connected full nodes of this node's cell. */
   fellows: () => readonly PeerId[]
@@ -31,17 +31,17 @@ export class ChainTrust {
 
   /** Whether the validators that this node knows last are beyond the trusting period. */
   get isExpired(): boolean {
-    const { state } = this.#init.record
+    const { state } = this.#init.localChain
     return this.#isOld(state.time, state)
   }
 
   get isUnconfirmed(): boolean {
-    return this.#init.record.chain.isUnconfirmed
+    return this.#init.localChain.chain.isUnconfirmed
   }
 
   /** @returns `HEIGHT:CID` of a recent epoch, if possible of one that peers keep as a landmark */
   async checkpoint(): Promise<string | undefined> {
-    const { chain, state } = this.#init.record
+    const { chain, state } = this.#init.localChain
     if (state.height === 0 || chain.isUnconfirmed || this.isExpired) return undefined
     const regular = state.height - (state.height % chain.landmarks.interval)
     const epoch = regular > (state.recovery?.height ?? 0) ? await chain.epoch(regular) : undefined
@@ -51,7 +51,7 @@ export class ChainTrust {
 
   /** As `checkpoint`, for a person. The last epoch of a chain that has stood still for long is all that there is to name. */
   async checkpointToShow(): Promise<string | undefined> {
-    const { chain, state } = this.#init.record
+    const { chain, state } = this.#init.localChain
     const last = state.height === 0 || chain.isUnconfirmed ? undefined : `${state.height}:${cidText(state.head)}`
     return (await this.checkpoint()) ?? last
   }
@@ -62,7 +62,7 @@ export class ChainTrust {
    * @returns whether it matches; undefined if its epoch is not kept
    */
   async compare({ height, cid }: Checkpoint): Promise<boolean | undefined> {
-    const { chain, state } = this.#init.record
+    const { chain, state } = this.#init.localChain
     const value = await chain.valueAt(height)
     if (value === undefined || !equalBytes(value, cid)) return value && false
     const [epoch, landmark] = await Promise.all([chain.epoch(height), chain.landmarks.get(height)])
@@ -73,17 +73,17 @@ export class ChainTrust {
 
   /** Asks this node's cell about epochs that are not confirmed yet. */
   async confidence(): Promise<Confidence> {
-    const { record, fellows } = this.#init
-    if (!record.chain.isUnconfirmed) return 'confirmed'
+    const { localChain, fellows } = this.#init
+    if (!localChain.chain.isUnconfirmed) return 'confirmed'
     const answers = await Promise.all(fellows().map((peer) => this.#ask(peer).catch(() => undefined)))
-    if (!record.chain.isUnconfirmed) return 'confirmed'
+    if (!localChain.chain.isUnconfirmed) return 'confirmed'
     return answers.includes(false) ? 'contradicted' : 'unconfirmed'
   }
 
   async #ask(peer: PeerId): Promise<boolean | undefined> {
-    const { client, record } = this.#init
+    const { client, localChain } = this.#init
     const signal = AbortSignal.timeout(ASK_MS)
-    const height = Math.min((await client.head(peer, signal)).height, record.state.height)
+    const height = Math.min((await client.head(peer, signal)).height, localChain.state.height)
     for await (const { block } of client.range(peer, height, 1, signal)) {
       const opened = openBlock(block)
       if (typeof opened !== 'string') return this.compare({ height, cid: opened.value })

@@ -17,14 +17,14 @@ import { MAX_PROOF_BYTES } from '../../../../protocols/sync/index.ts'
 import { machineTime } from '../../../base/host/wall-clock.ts'
 import type { EpochDocument, EpochRow, ValidatorsDocument } from '../schemas.ts'
 import { epochDocument, epochRow, validatorsDocument, type Naming } from '../documents.ts'
-import type { EpochRecord } from './epoch-record.ts'
+import type { LocalChain } from './local-chain.ts'
 import { archivedEpoch, type EpochArchive } from '../proofs/archive.ts'
 import { withPeriod } from '../proofs/period.ts'
 import type { WholeEpochs } from './thin-epochs.ts'
 import { STATE_EVERY, type ChainStore, type StoredEpoch } from '../chain.ts'
 
 export interface EpochReaderInit {
-  record: EpochRecord
+  localChain: LocalChain
   genesis: Genesis
   naming: Naming
   whole: Pick<WholeEpochs, 'of'>
@@ -39,23 +39,24 @@ export class EpochReader {
 
   constructor(init: EpochReaderInit) {
     this.#init = init
-    this.#states = [undefined, init.record.state]
-    init.record.onFinal((_final, state) => (this.#states = [this.#states[1], state]))
+    this.#states = [undefined, init.localChain.state]
+    init.localChain.onFinal((_final, state) => (this.#states = [this.#states[1], state]))
   }
 
   /** Lists epochs newest first, or in ascending order starting at `from`. */
   async *rows({ from, limit }: { from?: number; limit: number }): AsyncGenerator<EpochRow> {
-    const { record, naming } = this.#init
-    const { height: last, oldest } = record.chain.head
-    const { gaps } = record.chain
-    const next = async (at: number) => (from === undefined ? gaps.atOrBefore(at - 1) : record.chain.firstFrom(at + 1))
-    let height = from === undefined ? last : await record.chain.firstFrom(from)
+    const { localChain, naming } = this.#init
+    const { height: last, oldest } = localChain.chain.head
+    const { gaps } = localChain.chain
+    const next = async (at: number) =>
+      from === undefined ? gaps.atOrBefore(at - 1) : localChain.chain.firstFrom(at + 1)
+    let height = from === undefined ? last : await localChain.chain.firstFrom(from)
     for (
       let left = limit;
-      left > 0 && height >= (from ?? oldest) && height <= record.state.height;
+      left > 0 && height >= (from ?? oldest) && height <= localChain.state.height;
       left--, height = await next(height)
     ) {
-      const final = await record.final(height)
+      const final = await localChain.final(height)
       // The epoch may have been pruned since the loop began.
       if (final === undefined) continue
       // Only the number of reports is missing from the row of a thin epoch.
@@ -66,11 +67,11 @@ export class EpochReader {
   /** @throws {CodedError} E_EPOCH_UNKNOWN */
   async document(height: number | 'latest'): Promise<EpochDocument> {
     const final = await this.whole(height)
-    const { record, naming } = this.#init
+    const { localChain, naming } = this.#init
     const { header, reports } = final.block
     const before =
-      reports.length > 0 && countsSites(record.state.policy) ? await this.#before(header.height) : undefined
-    return epochDocument(final, await record.set(header.validators), naming, before)
+      reports.length > 0 && countsSites(localChain.state.policy) ? await this.#before(header.height) : undefined
+    return epochDocument(final, await localChain.set(header.validators), naming, before)
   }
 
   /** @throws {CodedError} E_EPOCH_UNKNOWN, E_EPOCH_THIN */
@@ -79,9 +80,9 @@ export class EpochReader {
   }
 
   async #completed(final: FinalEpoch): Promise<FinalEpoch> {
-    const { record, whole } = this.#init
+    const { localChain, whole } = this.#init
     const { header, reports } = final.block
-    const stored = reports.length === 0 ? await record.chain.epoch(header.height) : undefined
+    const stored = reports.length === 0 ? await localChain.chain.epoch(header.height) : undefined
     if (stored === undefined) return final
     return { ...final, block: blockCodec.decode((await whole.of(header.height, stored)).block) }
   }
@@ -101,7 +102,7 @@ export class EpochReader {
     const target = final.block.header.height
     if (from !== undefined && from > target) throw backwards(from, target)
     const kept = this.#exportChain(target)
-    const { oldest } = this.#init.record.chain.head
+    const { oldest } = this.#init.localChain.chain.head
     const epoch: ExportChain['epoch'] = async (at) => {
       const stored = await kept.epoch(at)
       if (stored === undefined && at === target)
@@ -126,7 +127,7 @@ export class EpochReader {
   }
 
   async #archived(height: number): Promise<StoredEpoch | undefined> {
-    const { chain, state } = this.#init.record
+    const { chain, state } = this.#init.localChain
     if (this.archive === undefined || height < 1 || height >= chain.head.oldest) return undefined
     return archivedEpoch(this.archive, chain, state.mesh, height)
   }
@@ -138,9 +139,9 @@ export class EpochReader {
    */
   async proof(from: number): Promise<Uint8Array> {
     const [before] = this.#states
-    const { height } = this.#init.record.state
+    const { height } = this.#init.localChain.state
     const stateBefore = async () =>
-      before?.height === height - 1 ? stateCodec.encode(before) : this.#init.record.chain.stateAt(height - 1)
+      before?.height === height - 1 ? stateCodec.encode(before) : this.#init.localChain.chain.stateAt(height - 1)
     const whole = await buildExport({ ...this.#exportChain(), stateBefore }, height, from)
     if (whole.byteLength <= MAX_PROOF_BYTES) return whole
     const small = await buildExport({ ...this.#exportChain(), stateBefore: async () => undefined }, height, from)
@@ -150,33 +151,34 @@ export class EpochReader {
 
   /** As `proof`, but from the nearest epoch that is kept. If no path is kept, the file has the newest epoch alone. */
   async path(from: number): Promise<Uint8Array> {
-    const { record } = this.#init
-    const start = (await record.chain.valueAt(from)) === undefined ? record.chain.landmarks.atOrBefore(from) : from
+    const { localChain } = this.#init
+    const start =
+      (await localChain.chain.valueAt(from)) === undefined ? localChain.chain.landmarks.atOrBefore(from) : from
     try {
       return await this.proof(start)
     } catch (error) {
       if (!codeOf(error).startsWith('E_LIGHT_')) throw error
-      return this.proof(record.state.height)
+      return this.proof(localChain.state.height)
     }
   }
 
   validators(): ValidatorsDocument {
-    return validatorsDocument(this.#init.record.state, this.#init.naming, startsWithAuto(this.#init.genesis))
+    return validatorsDocument(this.#init.localChain.state, this.#init.naming, startsWithAuto(this.#init.genesis))
   }
 
   async #final(height: number | 'latest'): Promise<FinalEpoch> {
-    const { record } = this.#init
-    const wanted = height === 'latest' ? record.state.height : height
-    const final = await record.final(wanted)
+    const { localChain } = this.#init
+    const wanted = height === 'latest' ? localChain.state.height : height
+    const final = await localChain.final(wanted)
     if (final !== undefined) return final
     const pinned = await this.#archived(wanted)
     if (pinned !== undefined)
       return { block: blockCodec.decode(pinned.block), certificate: certificateCodec.decode(pinned.certificate) }
-    const { oldest, height: last } = record.chain.head
-    const recovered = record.chain.gaps.atOrAfter(wanted)
+    const { oldest, height: last } = localChain.chain.head
+    const recovered = localChain.chain.gaps.atOrAfter(wanted)
     if (
       recovered !== wanted &&
-      record.recoveries.some(({ statement }) => statement.record.after < wanted && wanted < statement.record.height)
+      localChain.recoveries.some(({ statement }) => statement.record.after < wanted && wanted < statement.record.height)
     )
       throw new CodedError(
         'E_EPOCH_UNKNOWN',
@@ -193,8 +195,8 @@ export class EpochReader {
 
   /** @param target - the height of the epoch that is needed whole; the others are needed only for their headers */
   #exportChain(target?: number): ExportChain {
-    const { record, genesis, whole } = this.#init
-    const { chain, recoveries } = record
+    const { localChain, genesis, whole } = this.#init
+    const { chain, recoveries } = localChain
     return {
       genesis: genesisCodec.encode(genesis),
       recoveries: recoveries.map(({ statement }) => statement.record),
@@ -209,7 +211,7 @@ export class EpochReader {
       set: (cid) => chain.set(cid),
       stateBefore(height) {
         const recovered = recoveries.findLast(({ certificate }) => certificate.height <= height)?.statement.state
-        return stateBefore(chain, recovered ?? genesisState(genesis, record.state.mesh), height, chain.head.oldest)
+        return stateBefore(chain, recovered ?? genesisState(genesis, localChain.state.mesh), height, chain.head.oldest)
       },
     }
   }

@@ -9,7 +9,7 @@ import { spanText, TOLERATED_AHEAD_MS } from '../../clock/index.ts'
 import { operatorOf } from '../attestation-proposer.ts'
 import type { CatchUp } from '../catch-up/service.ts'
 import { missingQuorum, problemOf, type Naming } from '../documents.ts'
-import type { EpochRecord } from '../epochs/epoch-record.ts'
+import type { LocalChain } from '../epochs/local-chain.ts'
 import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
 import type { ChainServiceInit } from '../types.ts'
 import { entryOf, isUnrecorded } from './own-cell.ts'
@@ -26,7 +26,7 @@ const HALTED_MARGIN_MS = 30_000
 export interface RecoveryOperationsInit extends Pick<ChainServiceInit, 'membership' | 'cell' | 'now'> {
   recovery: ChainRecovery
   catchUp: Pick<CatchUp, 'follow' | 'trust'>
-  record: EpochRecord
+  localChain: LocalChain
   naming: Naming
   /** As `status` reports it. */
   problem: () => CodedError | undefined
@@ -71,7 +71,7 @@ export class RecoveryOperations {
   }
 
   async status(): Promise<RecoveryDocument> {
-    const { recovery, record, naming } = this.#init
+    const { recovery, localChain, naming } = this.#init
     const { recoverer } = recovery
     const hasNews = this.#state.recovery !== undefined || this.#state.operators.some((one) => 'generation' in one)
     const matters = hasNews || recoverer.without !== undefined || this.#generation !== null
@@ -87,7 +87,7 @@ export class RecoveryOperations {
       without: recoverer.without === undefined ? null : [...recoverer.without],
       hasSigned: recoverer.hasSigned,
       waiting: this.#waiting,
-      recoveries: record.recoveries.map((one) => recoveryRow(one, naming)),
+      recoveries: localChain.recoveries.map((one) => recoveryRow(one, naming)),
       offered: [...offered].map(([checkpoint, { height, after, by }]) => {
         return { height, after, checkpoint, by: naming.named(by.key), cell: by.cell }
       }),
@@ -166,10 +166,10 @@ export class RecoveryOperations {
 
   /** @throws {CodedError} E_RECOVERY_REFUSED, E_LIGHT_CHECKPOINT_TEXT, E_TIMEOUT */
   async follow(text: string): Promise<RecoveryDocument> {
-    const { recovery, record, naming } = this.#init
+    const { recovery, localChain, naming } = this.#init
     const checkpoint = parseCheckpoint(text)
     const isFollowed = (): boolean =>
-      record.recoveries.some(({ certificate: { height, value } }) => {
+      localChain.recoveries.some(({ certificate: { height, value } }) => {
         return height === checkpoint.height && equalBytes(value, checkpoint.cid)
       })
     if (isFollowed()) return this.status()
@@ -234,7 +234,7 @@ export class RecoveryOperations {
   }
 
   get #state(): MeshState {
-    return this.#init.record.state
+    return this.#init.localChain.state
   }
 
   get #aheadMs(): number {
@@ -259,9 +259,9 @@ export class RecoveryOperations {
 
   /** Whether this validator skips the next epoch, because it has lost its log, although the others need its vote. */
   get #withholdsQuorum(): boolean {
-    const { record, naming } = this.#init
+    const { localChain, naming } = this.#init
     const { height, validators } = this.#state
-    if (record.wal?.height !== height + 2 || validators.length < 2) return false
+    if (localChain.wal?.height !== height + 2 || validators.length < 2) return false
     return !isQuorum(totalPower(validators.filter(({ key }) => !naming.isSelf(key))), totalPower(validators))
   }
 

@@ -16,7 +16,7 @@ import { strictKeyOf } from '../../../../protocols/admission/index.ts'
 import { MAX_FOLLOWED, RecoveryWire } from '../../../../protocols/recovery/index.ts'
 import { sign } from '../../../../protocols/shared/signature.ts'
 import { machineTime } from '../../../base/host/wall-clock.ts'
-import type { EpochRecord } from '../epochs/epoch-record.ts'
+import type { LocalChain } from '../epochs/local-chain.ts'
 import { patienceOf } from '../reports/hear-others.ts'
 import { keepers } from '../keepers.ts'
 import type { ChainPace } from '../pace.ts'
@@ -36,7 +36,7 @@ const NO_PROGRESS_MS = 15_000
 const STALL_MARGIN_MS = 5_000
 
 export interface ChainRecoveryInit extends ChainServiceInit {
-  record: EpochRecord
+  localChain: LocalChain
   epochs: EpochPorts
   pace: Pick<ChainPace, 'silenceMs' | 'signEveryMs'>
   memory: RecoveryMemory
@@ -66,7 +66,7 @@ export class ChainRecovery {
   #ends: (() => void)[] = []
 
   constructor(init: ChainRecoveryInit) {
-    const { libp2p, membership, record, judge } = init
+    const { libp2p, membership, localChain, judge } = init
     this.#init = init
     this.#cell = membership.self.cell
     this.recoverer = new Recoverer(this.#ports(), init.memory)
@@ -88,17 +88,17 @@ export class ChainRecovery {
       isMember: (peer) => membership.member(peer) !== undefined,
       standing: () => this.recoverer.standing,
       onStanding: (peer, standing) => this.#hear(peer, standing),
-      recovery: (height) => record.recoveries.find(({ certificate }) => certificate.height === height)?.bytes,
+      recovery: (height) => localChain.recoveries.find(({ certificate }) => certificate.height === height)?.bytes,
       judge,
     })
   }
 
   async start(): Promise<void> {
-    const { record, cell } = this.#init
+    const { localChain, cell } = this.#init
     const wake = (): void => this.wake()
     const onKeys = (keys: readonly string[]): void =>
       void (keys.some((key) => memberChangedBy(key) !== undefined) && wake())
-    this.#ends = [record.onFinal(wake), ...(cell === undefined ? [] : [cell.subscribe(onKeys, wake)])]
+    this.#ends = [localChain.onFinal(wake), ...(cell === undefined ? [] : [cell.subscribe(onKeys, wake)])]
     await this.#wire.start()
     this.#rounds.start()
   }
@@ -130,8 +130,8 @@ export class ChainRecovery {
 
   /** Whether the chain of a single operator needs a recovery that the cell does not start by itself. */
   get isUndecided(): boolean {
-    const { cell, record } = this.#init
-    return this.#needsRecovery && mayHaveOtherOperators(this.#cell, cell!.tree, record.state)
+    const { cell, localChain } = this.#init
+    return this.#needsRecovery && mayHaveOtherOperators(this.#cell, cell!.tree, localChain.state)
   }
 
   /** Connected nodes that can have this node's next epoch: not those that are across a recovery from it. */
@@ -149,7 +149,7 @@ export class ChainRecovery {
 
   /** The ids of the peers that follow a recovery at which the epochs here end. */
   across(): Set<string> {
-    const { height } = this.#init.record.state
+    const { height } = this.#init.localChain.state
     return new Set(this.recoverer.told.filter(({ after }) => height >= after).map(({ by }) => peerIdOf(by.key)))
   }
 
@@ -199,8 +199,8 @@ export class ChainRecovery {
   }
 
   get #needsRecovery(): boolean {
-    const { cell, record } = this.#init
-    return cell !== undefined && needsRecovery(this.#cell, cell.tree, record.state)
+    const { cell, localChain } = this.#init
+    return cell !== undefined && needsRecovery(this.#cell, cell.tree, localChain.state)
   }
 
   #speaksForCell({ key }: RecoveryPeer): boolean {
@@ -225,7 +225,7 @@ export class ChainRecovery {
   }
 
   async #isCurrent(upTo: number | undefined): Promise<boolean> {
-    const { libp2p, record, onBehind, isBeginning } = this.#init
+    const { libp2p, localChain, onBehind, isBeginning } = this.#init
     // A node that begins at a checkpoint takes no earlier epochs.
     if (isBeginning()) return upTo !== undefined
     const client = syncClient(libp2p)
@@ -233,7 +233,7 @@ export class ChainRecovery {
     const heads = (await Promise.all(asked)).filter((head) => head !== undefined)
     if (this.#stopped.signal.aborted) return false
     if (heads.length === 0) return upTo !== undefined || performance.now() - this.#startedAt >= this.#patienceMs
-    const { height } = record.state
+    const { height } = localChain.state
     const ahead = heads.filter((head) => head.height > height && (upTo === undefined || head.lowest <= height + 1))
     if (ahead.length === 0) return true
     onBehind(Math.max(...ahead.map((head) => head.height)) + 1)
@@ -243,21 +243,21 @@ export class ChainRecovery {
 
   /** A node that has just started waits for others to connect, because they may have later epochs. */
   get #patienceMs(): number {
-    const { record, knowsPeers, membership } = this.#init
+    const { localChain, knowsPeers, membership } = this.#init
     const genesisAgeMs = (this.#init.system ?? machineTime)() - membership.genesis.created
-    return patienceOf({ height: record.state.height, validators: 1, knowsPeers, genesisAgeMs })
+    return patienceOf({ height: localChain.state.height, validators: 1, knowsPeers, genesisAgeMs })
   }
 
   #ports(): RecovererPorts {
-    const { record, cell, privateKey, directory, config, epochs, validating, follow, onBehind } = this.#init
+    const { localChain, cell, privateKey, directory, config, epochs, validating, follow, onBehind } = this.#init
     const key = privateKey.publicKey.raw
     return {
       self: { key, cell: this.#cell },
       checkpoint: config.checkpoint === undefined ? undefined : parseCheckpoint(config.checkpoint),
       epochs,
-      state: () => record.state,
+      state: () => localChain.state,
       followed: () =>
-        record.recoveries.slice(-MAX_FOLLOWED).map(
+        localChain.recoveries.slice(-MAX_FOLLOWED).map(
           ({
             statement: {
               record: { height, after },
@@ -268,23 +268,23 @@ export class ChainRecovery {
       now: this.#init.system ?? machineTime,
       epochTime: this.#init.now,
       elapsed: () => performance.now(),
-      entry: (without) => cell && entryOf(this.#cell, cell.tree, record.state, without),
+      entry: (without) => cell && entryOf(this.#cell, cell.tree, localChain.state, without),
       generation: () => cell && (generationOf(cell.tree)?.number ?? 0),
       isDue: () => this.#needsRecovery && !this.isUndecided,
       speaksForCell: (peer) => this.#speaksForCell(peer),
       isStalled: () => this.isStalled,
       isCurrent: (upTo) => this.#isCurrent(upTo),
       save: (memory) => writeMemory(directory, memory),
-      votedHeight: () => record.wal?.height ?? 0,
+      votedHeight: () => localChain.wal?.height ?? 0,
       async stopVoting() {
         await validating()?.hold()
-        const { wal, state } = record
+        const { wal, state } = localChain
         // The others may go on without this node, so it begins to follow them.
         onBehind(state.height + 2)
         return wal === undefined || wal.height <= state.height ? [] : precommittedIn(await wal.read(wal.height), key)
       },
       resumeVoting: async () => validating()?.resume(),
-      voteFrom: (height) => record.wal!.append(height, []),
+      voteFrom: (height) => localChain.wal!.append(height, []),
       sign: (domain, body) => sign(privateKey, domain, body),
       fetch: (peer, height) => this.#wire.fetch(peerOf(peer.key), height),
       follow,

@@ -17,7 +17,7 @@ import {
   type FollowState,
   type SyncRun,
 } from './sync-peers.ts'
-import type { EpochRecord } from '../epochs/epoch-record.ts'
+import type { LocalChain } from '../epochs/local-chain.ts'
 import type { ChainServiceInit } from '../types.ts'
 import { EpochIntake } from '../epochs/block-import.ts'
 import type { Navigator } from '../catch-up/navigator.ts'
@@ -266,7 +266,7 @@ class FollowPace {
 }
 
 interface FollowingInit extends Pick<ChainServiceInit, 'role' | 'pollMs' | 'libp2p' | 'judge' | 'log' | 'onFatal'> {
-  record: EpochRecord
+  localChain: LocalChain
   /** Only a full node has this. */
   validating: Validating | undefined
   isValidator: () => boolean
@@ -280,17 +280,17 @@ interface FollowingInit extends Pick<ChainServiceInit, 'role' | 'pollMs' | 'libp
 
 /** Fetches and verifies epochs that others decided. On a validator they are committed through the BFT driver. */
 export function createFollowing(init: FollowingInit): ChainSync {
-  const { libp2p, record, validating, tally, navigator } = init
+  const { libp2p, localChain, validating, tally, navigator } = init
   const mayBeThin = init.role === 'certificates'
   const intake = new EpochIntake({
-    state: () => record.state,
+    state: () => localChain.state,
     verify: verifyAside,
     builds: validating !== undefined,
     mayBeThin,
     async commit(decided) {
       await navigator?.beforeReplay()
       if (validating !== undefined) await validating.synced(decided)
-      else await record.application.commitAll(decided)
+      else await localChain.application.commitAll(decided)
       tally.counters.syncedEpochs += decided.length
     },
     now: () => performance.now(),

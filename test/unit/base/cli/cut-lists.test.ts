@@ -2,7 +2,7 @@ import { expect } from 'chai'
 import { MAX_GRANTS } from '../../../../consensus/cell-state/index.ts'
 import { MAX_LISTED_WITNESSES } from '../../../../node/sensing/journal/visits.ts'
 import { answeredWith } from '../../../helpers/api/canned-api.ts'
-import { EPOCH_ROW } from '../../../helpers/chain/fake-record.ts'
+import { EPOCH_ROW } from '../../../helpers/chain/fake-chain-operations.ts'
 
 const TIME = '2026-01-01T00:00:00.000Z'
 const entry = (index: number) => ({ index, time: TIME, kind: 'call', type: 'call', data: {} })

@@ -5,10 +5,10 @@ import { join } from 'node:path'
 import { chainText, epochsText, epochText, point } from '../../../../node/mesh/chain/text.ts'
 import { queryHeader, queryLine } from '../../../../node/ops/query/rows.ts'
 import { fakeOperations } from '../../../helpers/api/fake-operations.ts'
-import { CHAIN, EPOCH, EPOCH_ROW } from '../../../helpers/chain/fake-record.ts'
+import { CHAIN, EPOCH, EPOCH_ROW } from '../../../helpers/chain/fake-chain-operations.ts'
 import { documents, verbStarter } from '../../../helpers/verb-starter.ts'
 
-describe('the record in text', () => {
+describe('the chain in text', () => {
   it('is one line of status: height, T_global, finality, who votes, and what it rests on', () => {
     expect(chainText(CHAIN)).to.equal(
       'epoch 1234 of 2026-01-01T00:00:00.000Z, T_global agreed |T|² 0.850, final after 52 ms (p99 110 ms) ' +

@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import { motionsText, motionText, validatorsText } from '../../../../node/mesh/chain/text.ts'
-import { motion, MOTION, VALIDATORS } from '../../../helpers/chain/fake-record.ts'
+import { motion, MOTION, VALIDATORS } from '../../../helpers/chain/fake-chain-operations.ts'
 import { verbStarter } from '../../../helpers/verb-starter.ts'
 
 const PEER = VALIDATORS.operators[0]!.members[0]!.peerId

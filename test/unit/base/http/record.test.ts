@@ -1,7 +1,7 @@
 import { expect } from 'chai'
 import type { Api } from '../../../../node/base/http/server.ts'
 import { fakeOperations } from '../../../helpers/api/fake-operations.ts'
-import { MOTION } from '../../../helpers/chain/fake-record.ts'
+import { MOTION } from '../../../helpers/chain/fake-chain-operations.ts'
 import { ask, startApi, type Answer } from '../../../helpers/api/start-api.ts'
 
 const PEER = '12D3KooWMTXVjEgmuQ5RFg3QYFYSWuSk5k7fttSa4RjbAeXhEqd9'

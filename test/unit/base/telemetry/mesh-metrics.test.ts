@@ -2,7 +2,7 @@ import { expect } from 'chai'
 import { observeChain } from '../../../../node/mesh/chain/metrics.ts'
 import { createMetrics } from '../../../../node/base/telemetry/metrics.ts'
 import { fakeChain, MESH_STATE } from '../../../helpers/chain/fake-mesh.ts'
-import { CHAIN } from '../../../helpers/chain/fake-record.ts'
+import { CHAIN } from '../../../helpers/chain/fake-chain-operations.ts'
 
 describe('metrics of the chain', () => {
   async function scraped(metrics: ReturnType<typeof createMetrics>): Promise<Record<string, number>> {

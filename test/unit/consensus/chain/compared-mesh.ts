@@ -11,7 +11,7 @@ import { siteReport } from '../../../../node/mesh/chain/epochs/epoch-ports.ts'
 import { encodeReport, envelopeCodec } from '../../../../protocols/phase/codec.ts'
 import { reportIn, roundedOmega } from '../../../../protocols/phase/index.ts'
 import { reportBy, withT } from '../../protocols/phase/reports.ts'
-import { TestRecord } from '../light/record.ts'
+import { TestChain } from '../light/record.ts'
 import { CREATED, keysOf, type TestNode } from './mesh.ts'
 
 export const ONE = 2 ** 30
@@ -30,7 +30,7 @@ export function compared(t: number, millihertz?: number, toMs = CREATED): Said {
 }
 
 /** A mesh whose sites report under either reference, with summaries in version 3 and without them in version 2. */
-export class ComparedMesh extends TestRecord {
+export class ComparedMesh extends TestChain {
   /** The sites of each cell; by default its nodes. */
   readonly sites = new Map(this.cells)
 

@@ -86,7 +86,7 @@ describe('epoch: evidence', () => {
     expect(applyEvidence(old, Uint8Array.of(0), mesh.ports)).to.equal('E_EVIDENCE_MALFORMED')
   })
 
-  it('only stands in the record where the policy says so, or nobody would be left', () => {
+  it('only stands in the chain where the policy says so, or nobody would be left', () => {
     mesh.carry({ type: 'policy-set', policy: { doubleVote: 'note' } })
     mesh.advance()
     include(mesh.doubleVote(liar, 2))

@@ -104,7 +104,7 @@ describe('epoch: what waits for a block', () => {
   const policy = (epochMs: number, by = mesh.cell('a')[0]!): Uint8Array =>
     mesh.move(by, { type: 'policy-set', policy: { epochMs } })
 
-  it('tells who submits a command why it is not taken, and forgets it once it is in the record', () => {
+  it('tells who submits a command why it is not taken, and forgets it once it is in the chain', () => {
     const move = policy(50)
     expect(pool.isBusy).to.equal(false)
     expect(pool.putGovernance(move)).to.equal(undefined)

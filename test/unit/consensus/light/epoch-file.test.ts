@@ -13,12 +13,12 @@ import { exitCodeOf } from '../../../../node/base/host/errors.ts'
 import { genesisText } from '../../../../node/mesh/membership/files.ts'
 import { runVerb } from '../../../helpers/run-verb.ts'
 import { assertRefused } from '../../../helpers/refused.ts'
-import { genesisOf, TestRecord } from './record.ts'
+import { genesisOf, TestChain } from './record.ts'
 
 const now = CREATED + 60_000
 
-describe('an exported epoch of a real record', () => {
-  const record = new TestRecord()
+describe('an exported epoch of a real chain', () => {
+  const record = new TestChain()
   while (record.state.height < 5) record.advance()
   const trust = { mesh: record.mesh, now }
 
@@ -43,7 +43,7 @@ describe('an exported epoch of a real record', () => {
 
   it('is refused when what it says does not follow from what is in it, though all have signed', async () => {
     const content = decodeExport(await buildExport(record, 5))
-    const of = new TestRecord()
+    const of = new TestChain()
     while (of.state.height < 4) of.advance()
     const { block } = of.build()
     const lie = altered(block, { header: { t: [2 ** 29, 2 ** 29] } })
@@ -56,7 +56,7 @@ describe('an exported epoch of a real record', () => {
   })
 
   it('is verified over changes of the set that its own governance made, and not by keys of a set before', async () => {
-    const changing = new TestRecord()
+    const changing = new TestChain()
     changing.advance()
     const before = changing.validators
     const newcomers = changing.newCell('omega', 4)

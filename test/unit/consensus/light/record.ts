@@ -8,7 +8,7 @@ import { createGenesis } from '../../../../protocols/admission/index.ts'
 import { CREATED, TestMesh, type Step } from '../chain/mesh.ts'
 
 /** A mesh of four operators of two nodes each, whose epochs, sets and states are all kept. */
-export class TestRecord extends TestMesh implements ExportChain {
+export class TestChain extends TestMesh implements ExportChain {
   readonly genesis: Uint8Array
   readonly #states: Uint8Array[] = []
   readonly #sets = new Map<string, Uint8Array>()

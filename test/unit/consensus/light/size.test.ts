@@ -12,7 +12,7 @@ describe('the light verifier as a page loads it', () => {
     assert.isAtMost(bundle.code.length, 60_000)
   })
 
-  it('is made of the record, the curve and the hash: no Node, no schemas, no wasm', () => {
+  it('is made of the chain, the curve and the hash: no Node, no schemas, no wasm', () => {
     const foreign = bundle.sources.filter(
       (path) =>
         !/^(consensus\/(light|chain)|protocols\/shared\/(errors|sha256)\.ts|node_modules\/@noble\/(curves|hashes))/.test(

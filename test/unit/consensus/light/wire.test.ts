@@ -15,7 +15,7 @@ import { meshIdOf, strictKeyFrom } from '../../../../protocols/admission/index.t
 import { assertRefused } from '../../../helpers/refused.ts'
 import { CREATED, LightChain, lightGenesis, setOf, testKey } from '../../../helpers/chain/light-chain.ts'
 
-describe('what the light verifier reads is what the record writes', () => {
+describe('what the light verifier reads is what the chain writes', () => {
   const chain = new LightChain(() => [0, 1, 2, 3], 2)
   const { header, certificate } = chain.epochs[1]!
 

@@ -93,7 +93,7 @@ describe('mesh: what a cell says of itself', () => {
     expect(cell.operator.attested?.t?.[0]).to.be.greaterThan(15)
   })
 
-  it('is said again while it is not in the record, but not with every epoch', async () => {
+  it('is said again while it is not in the chain, but not with every epoch', async () => {
     cell = await AttestingCell.of(3)
     cell.onShare = () => undefined
     await cell.next()

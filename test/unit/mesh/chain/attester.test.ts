@@ -39,7 +39,7 @@ describe('mesh: of what members of a cell sign, a node refuses', () => {
     expect(b.submitted).to.deep.equal([])
   })
 
-  it('a share of another cell’s member, and ignores one of whom the record does not have yet', async () => {
+  it('a share of another cell’s member, and ignores one of whom the chain does not have yet', async () => {
     cell = await AttestingCell.of(3, 2)
     const [a, b, c] = cell.members as [Member, Member, Member]
     const share = await shareOf(a)
@@ -79,7 +79,7 @@ describe('mesh: of what members of a cell sign, a node refuses', () => {
     expect(codes()).to.deep.equal([])
   })
 
-  it('what the record has already, and what differs from its own at the same entry', async () => {
+  it('what the chain has already, and what differs from its own at the same entry', async () => {
     cell = await AttestingCell.of(3)
     const [a, b] = cell.members as [Member, Member]
     const share = await shareOf(a)

@@ -3,12 +3,12 @@ import { certificateCodec, isWhole, plain, type MeshState } from '../../../../co
 import { EpochIntake, type IntakeInit } from '../../../../node/mesh/chain/epochs/block-import.ts'
 import { verifyAside } from '../../../../protocols/shared/signature.ts'
 import type { SyncEpoch } from '../../../../protocols/sync/index.ts'
-import { TestRecord } from '../../consensus/light/record.ts'
+import { TestChain } from '../../consensus/light/record.ts'
 
 const HEIGHTS = 6
 
 describe('mesh: epochs that others decided', () => {
-  const record = new TestRecord()
+  const record = new TestChain()
   const states: MeshState[] = [record.state]
   while (record.state.height < HEIGHTS) {
     record.advance()

@@ -14,7 +14,7 @@ interface Served {
   state: Uint8Array
 }
 
-describe('mesh: a record that begins at a checkpoint', () => {
+describe('mesh: a chain that begins at a checkpoint', () => {
   let mesh: TestMesh
   let served: Served
   let liar: PeerId

@@ -12,7 +12,7 @@ import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
 import { ChainCounters } from '../../../../node/mesh/chain/counters.ts'
 import { valueOf } from './mesh-directory.ts'
 
-describe('documents of the record', () => {
+describe('documents of the chain', () => {
   let keys: Uint8Array[]
   let state: MeshState
   let away: Set<string>

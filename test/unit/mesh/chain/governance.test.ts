@@ -23,9 +23,9 @@ describe('motions', () => {
 
   const listed = (height: number) => {
     const motions = [motionOf(1), motionOf(2, { carried: 9 }), motionOf(3, { expires: 10 })]
-    const record = { state: { ...MESH_STATE, height, motions } }
+    const localChain = { state: { ...MESH_STATE, height, motions } }
     const naming = { named: (key: Uint8Array) => ({ peerId: peerIdOf(key), name: '' }) }
-    const rows = new Motions({ record, naming } as unknown as MotionsInit).list()
+    const rows = new Motions({ localChain, naming } as unknown as MotionsInit).list()
     return rows.map(({ id }) => Number(`0x${id.slice(0, 2)}`))
   }
 
@@ -37,18 +37,18 @@ describe('motions', () => {
     const privateKey = await generateKeyPair('Ed25519')
     const validators = [{ key: privateKey.publicKey.raw, power: 1 }]
     const told: ((final: object, state: object) => void)[] = []
-    const record = {
+    const localChain = {
       state: { ...MESH_STATE, height: 9, validators, motions: [motionOf(1)] },
       application: { pending: { putGovernance: () => undefined } },
       onFinal: (listener: (typeof told)[number]) => (told.push(listener), () => told.splice(0)),
     }
     const published = Promise.withResolvers<void>()
-    const motions = new Motions({ privateKey, record, publish: published.resolve } as unknown as MotionsInit)
+    const motions = new Motions({ privateKey, localChain, publish: published.resolve } as unknown as MotionsInit)
     const vote = motions.vote('01'.repeat(32), true).catch((error: Error) => error)
     await published.promise
     const without = { block: { governance: [] } }
-    told[0]!(without, { ...record.state, height: 10 })
-    told[0]!(without, { ...record.state, height: 11, motions: [motionOf(1, { expires: 11 })] })
+    told[0]!(without, { ...localChain.state, height: 10 })
+    told[0]!(without, { ...localChain.state, height: 11, motions: [motionOf(1, { expires: 11 })] })
     expect(await vote).to.include({ code: 'E_MOTION_REFUSED' })
     expect(told).to.deep.equal([])
   })

@@ -4,7 +4,7 @@ import { MAX_WAITING_BYTES } from '../../../../node/mesh/chain/sync/range-sync.t
 import { until } from '../../../helpers/network/libp2p-pair.ts'
 import { ScriptedNode, ScriptedPeers, type ScriptedPeer } from '../../../helpers/network/scripted-peers.ts'
 
-describe('a node that follows the record', () => {
+describe('a node that follows the chain', () => {
   let peers: ScriptedPeers
   let node: ScriptedNode
   const all = (): PeerId[] => [...peers.peers.values()].map(({ peer }) => peer)

@@ -22,7 +22,7 @@ import {
 
 const LATER = NOW + 60_000
 
-describe('admission: revocations of other cells, by the record of the mesh', () => {
+describe('admission: revocations of other cells, by the chain of the mesh', () => {
   let store: MemoryStore
   beforeEach(() => {
     store = new MemoryStore()
@@ -96,7 +96,7 @@ describe('admission: revocations of other cells, by the record of the mesh', () 
     expect(told).to.deep.equal([])
   })
 
-  it('holds over a restart, before the record is here again; and also when the chain has dropped it', async () => {
+  it('holds over a restart, before the chain is here again; and also when the chain has dropped it', async () => {
     const { beta, second } = await scene()
     beta.noteRecord(record([put(second, 'alpha')]))
     const restarted = await MeshRevocations.open(store)
@@ -152,7 +152,7 @@ describe('admission: revocations of other cells, by the record of the mesh', () 
     expect(await admit(third, await friend('light', LATER))).to.equal('E_CERT_REVOKED')
   })
 
-  it('but what the own cell committed counts, whatever the record says', async () => {
+  it('but what the own cell committed counts, whatever the chain says', async () => {
     const { m, second, third, friend } = await scene()
     const committed = await friend('full', LATER)
     const of = (isCommitted: boolean): CellRecord => ({

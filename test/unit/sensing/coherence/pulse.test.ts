@@ -189,7 +189,7 @@ describe('pulse', () => {
       expect(told).to.include('asked')
     })
 
-    it('never says two things of one epoch, even when the record was put back to an older one', async () => {
+    it('never says two things of one epoch, even when the chain was put back to an older one', async () => {
       height = 8
       await beat(() => sent.length === 1)
       height = 3

@@ -118,7 +118,7 @@ export function motion(changes: Partial<MotionDocument> = {}): MotionDocument {
 }
 
 /** A record that says what a test wants; what it was asked goes into `calls`. */
-export function fakeRecord(calls: string[]): RecordOperations {
+export function fakeChainOperations(calls: string[]): RecordOperations {
   const known = (height: number | 'latest') => {
     if (height === 'latest' || height <= CHAIN.height) return
     throw new CodedError('E_EPOCH_UNKNOWN', `epoch ${height} is not final yet`, { hint: 'epochs 1 to 1234 are here' })

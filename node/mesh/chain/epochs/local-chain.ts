@@ -26,7 +26,7 @@ import type { Beginning } from '../checkpoint.ts'
 import { openMeshStores, type MeshStores } from '../open.ts'
 import type { MeshWal } from '../wal.ts'
 
-export interface EpochRecordInit {
+export interface LocalChainInit {
   directory: string
   genesis: Genesis
   meshId: string
@@ -48,8 +48,8 @@ export interface EpochRecordInit {
 type OnFinal = (final: FinalEpoch, state: MeshState) => void
 
 /** The final epochs on this node, decided here or synced, and the state after them. */
-export class EpochRecord {
-  readonly #init: EpochRecordInit
+export class LocalChain {
+  readonly #init: LocalChainInit
   readonly #application: EpochApplication
   readonly #stores: MeshStores
   readonly #listeners = new Set<OnFinal>()
@@ -58,7 +58,7 @@ export class EpochRecord {
   #stored: Uint8Array[] = []
   #recoveries: readonly Recovery[] = []
 
-  private constructor(init: EpochRecordInit, stores: MeshStores, at: Place) {
+  private constructor(init: LocalChainInit, stores: MeshStores, at: Place) {
     this.#init = init
     this.#stores = stores
     this.#log = init.log
@@ -66,13 +66,13 @@ export class EpochRecord {
   }
 
   /** @throws {CodedError} as {@link openMeshStores} */
-  static async open(init: EpochRecordInit): Promise<EpochRecord> {
+  static async open(init: LocalChainInit): Promise<LocalChain> {
     const firstVote = async (chain: ChainStore) => firstVoteAfter((await lastOf(chain, init)).state)
     const stores = await openMeshStores({ ...init, trim, firstVote })
     try {
-      const record = new EpochRecord(init, stores, await lastOf(stores.chain, init))
-      record.#recoveries = await recoveriesOf(stores.chain, init)
-      return record
+      const localChain = new LocalChain(init, stores, await lastOf(stores.chain, init))
+      localChain.#recoveries = await recoveriesOf(stores.chain, init)
+      return localChain
     } catch (error) {
       await stores.close()
       throw error
@@ -192,7 +192,7 @@ function storedSet(set: readonly Validator[]) {
   return { cid: cidOfSet(set), bytes: validatorsCodec.encode(set) }
 }
 
-async function lastOf(chain: ChainStore, { genesis, mesh }: EpochRecordInit) {
+async function lastOf(chain: ChainStore, { genesis, mesh }: LocalChainInit) {
   const { height, value } = chain.head
   const [bytes, epoch] = await Promise.all([chain.state(), chain.epoch(height)])
   if (bytes === undefined || epoch === undefined) return { state: genesisState(genesis, mesh), certificate: null }
@@ -203,7 +203,7 @@ async function lastOf(chain: ChainStore, { genesis, mesh }: EpochRecordInit) {
   return { state, certificate }
 }
 
-async function recoveriesOf(chain: ChainStore, { mesh, ports }: EpochRecordInit): Promise<Recovery[]> {
+async function recoveriesOf(chain: ChainStore, { mesh, ports }: LocalChainInit): Promise<Recovery[]> {
   return (await chain.recoveries()).map((bytes) => {
     const recovery = openRecovery(mesh, bytes, ports)
     if (recovery === undefined) throw damagedChain('the statement of a recovery cannot be read')

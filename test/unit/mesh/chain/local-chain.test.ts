@@ -4,17 +4,17 @@ import { join } from 'node:path'
 import { expect } from 'chai'
 import { extensionCodec } from '../../../../consensus/chain/index.ts'
 import { cidText } from '../../../../consensus/light/text.ts'
-import { EpochRecord } from '../../../../node/mesh/chain/epochs/epoch-record.ts'
+import { LocalChain } from '../../../../node/mesh/chain/epochs/local-chain.ts'
 import { createLog } from '../../../../node/base/telemetry/log.ts'
 import { CREATED, TestMesh, type TestNode } from '../../consensus/chain/mesh.ts'
 
-describe('the record of a validator', () => {
+describe('the chain of a validator', () => {
   let directory: string
   beforeEach(async () => (directory = await mkdtemp(join(tmpdir(), 'kairos-record-'))))
   afterEach(() => rm(directory, { recursive: true }))
 
   const open = (mesh: TestMesh, path = directory, isFollower = false, now = CREATED) =>
-    EpochRecord.open({
+    LocalChain.open({
       directory: path,
       genesis: mesh.founding,
       meshId: cidText(mesh.mesh),
@@ -35,11 +35,11 @@ describe('the record of a validator', () => {
   /** @returns the height of the log that is made anew beside three epochs */
   async function heightAfterLoss(mesh: TestMesh): Promise<number> {
     mesh.advanceTo(3)
-    const record = await open(mesh)
-    expect(record.wal!.height).to.equal(0)
+    const localChain = await open(mesh)
+    expect(localChain.wal!.height).to.equal(0)
     for (const { bytes, block, certificate } of mesh.finals)
-      await record.application.commit({ value: block.value, bytes }, certificate)
-    await record.close()
+      await localChain.application.commit({ value: block.value, bytes }, certificate)
+    await localChain.close()
     await rm(join(directory, 'wal'), { recursive: true })
     const again = await open(mesh)
     const { height } = again.wal!
@@ -60,11 +60,11 @@ describe('the record of a validator', () => {
     mesh.carry({ type: 'policy-set', policy: { maxValidators: 3 } })
     mesh.advanceTo(8)
     const [running, crashed] = [join(directory, 'running'), join(directory, 'crashed')]
-    const record = await open(mesh, running, true)
+    const localChain = await open(mesh, running, true)
     for (const { bytes, block, certificate } of mesh.finals)
-      await record.application.commit({ value: block.value, bytes }, certificate)
+      await localChain.application.commit({ value: block.value, bytes }, certificate)
     await cp(running, crashed, { recursive: true })
-    await record.close()
+    await localChain.close()
     const [stopped, copy] = [await open(mesh, running, true), await open(mesh, crashed, true)]
     await Promise.all([stopped.close(), copy.close()])
     expect([stopped.state.height, copy.state.height, copy.state.policy.maxValidators]).to.deep.equal([8, 2, 3])
@@ -104,38 +104,38 @@ describe('the record of a validator', () => {
     async function afterCrash(): Promise<(string | undefined)[]> {
       const copy = await mkdtemp(join(directory, 'copy-'))
       for (const name of ['wal', 'chain']) await cp(join(directory, name), join(copy, name), { recursive: true })
-      const record = await open(mesh, copy)
-      const found = [text(await record.proposal(first!.value)), text(await record.proposal(other!.value))]
-      await record.close()
+      const localChain = await open(mesh, copy)
+      const found = [text(await localChain.proposal(first!.value)), text(await localChain.proposal(other!.value))]
+      await localChain.close()
       return found
     }
 
     it('writes the first block with the next vote, and any other at once', async () => {
-      const record = await open(mesh)
-      await record.application.persist(first!)
-      await record.application.persist(other!)
-      expect(text(await record.proposal(first!.value))).to.equal(text(first!.bytes))
+      const localChain = await open(mesh)
+      await localChain.application.persist(first!)
+      await localChain.application.persist(other!)
+      expect(text(await localChain.proposal(first!.value))).to.equal(text(first!.bytes))
       expect(await afterCrash()).to.deep.equal([undefined, text(other!.bytes)])
-      await record.wal!.append(1, [Uint8Array.of(1)])
+      await localChain.wal!.append(1, [Uint8Array.of(1)])
       expect(await afterCrash()).to.deep.equal([text(first!.bytes), text(other!.bytes)])
-      await record.close()
+      await localChain.close()
     })
 
     it('does not offer the block of an earlier height as a checked one', async () => {
-      const record = await open(mesh)
-      await record.application.persist(first!)
-      await record.wal!.append(1, [Uint8Array.of(1)])
-      await record.application.commit(first!, mesh.finals[0]!.certificate)
-      expect(await record.proposal(first!.value)).to.equal(undefined)
+      const localChain = await open(mesh)
+      await localChain.application.persist(first!)
+      await localChain.wal!.append(1, [Uint8Array.of(1)])
+      await localChain.application.commit(first!, mesh.finals[0]!.certificate)
+      expect(await localChain.proposal(first!.value)).to.equal(undefined)
       expect(await afterCrash()).to.deep.equal([undefined, undefined])
-      await record.close()
+      await localChain.close()
     })
 
     it('writes a block at once where earlier releases look for it, if the chain has no summaries', async () => {
-      const record = await open(new TestMesh({ a: 1 }))
-      await record.application.persist(first!)
-      expect(text(await record.chain.proposal(first!.value))).to.equal(text(first!.bytes))
-      await record.close()
+      const localChain = await open(new TestMesh({ a: 1 }))
+      await localChain.application.persist(first!)
+      expect(text(await localChain.chain.proposal(first!.value))).to.equal(text(first!.bytes))
+      await localChain.close()
     })
   })
 })
