@@ -26,7 +26,7 @@ const HEAD = [
 export const LEGEND = [
   'LOCKED: phase-locked to the daily rhythm. Noise hides it in each winter.',
   'ALARM: the chance that this is noise. A dissenter is out of phase.',
-  'MESH is locked when two thirds agree. Its |T|² is the mean of all.',
+  'MESH is phase-locked when two thirds agree. Its |T|² is the mean of all.',
 ]
 
 /** Tells the reader of a log what to expect. */

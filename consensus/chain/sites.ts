@@ -82,7 +82,7 @@ export function rhythmOf(
 }
 
 /**
- * Finds the heaviest group of collapsed reports that lie within acos(2·I_c − 1) of one of them. Unlike a group around
+ * Finds the heaviest group of phase-locked reports that lie within acos(2·I_c − 1) of one of them. Unlike a group around
  * the median, this group cannot gain weight when a report is left out.
  *
  * @param threshold - I_c in Q1.30

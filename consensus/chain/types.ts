@@ -249,7 +249,7 @@ export interface EpochHeader {
   readonly recovery?: Break
 }
 
-/** Whether the mesh has collapsed, and the weights that this follows from. */
+/** Whether the mesh is phase-locked, and the weights that this follows from. */
 export interface EpochDecision {
   readonly collapsed: boolean
   /** in parts of `totalWeight` */

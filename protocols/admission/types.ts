@@ -46,7 +46,7 @@ export interface Genesis {
   open: boolean
   /** Angular frequency ω of the mesh's oscillator, rad/s, > 0. */
   omega: number
-  /** I_c: collapse when |T|² reaches it, 0 < I_c < 1. */
+  /** I_c: phase-locked when |T|² reaches it, 0 < I_c < 1. */
   collapseThreshold: number
   /** Pace of the epochs, milliseconds. */
   epochMs: number

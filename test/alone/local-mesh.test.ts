@@ -148,7 +148,7 @@ describe('local mesh', () => {
       expect(stderr).to.match(/a local mesh is running in .* \(alpha-1 has pid \d+\)/)
     })
 
-    it('collapses, and delta-1 dissents', async () => {
+    it('becomes phase-locked, and delta-1 dissents', async () => {
       const collapsed = await eventually('a collapse of the mesh that delta-1 stands apart from', async () => {
         const global = (await coherenceOf('witness'))?.global
         return global?.collapsed === true && global.dissenters.includes('delta-1') && global

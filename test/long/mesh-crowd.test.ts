@@ -28,7 +28,7 @@ describe('10,000 simulated sites in 64 cells', function () {
   })
 
   for (const [name, faults] of Object.entries(FAULTS)) {
-    it(`sign no false collapse, no forged summary and no invented weight with ${name}`, async () => {
+    it(`sign no false phase lock, no forged summary and no invented weight with ${name}`, async () => {
       for (const seed of newSeeds(SCHEDULES)) {
         const { violations, verdicts } = await simulateCrowd({ ...SIZES.full, ...faults, seed, epochs: 4 })
         expect(violations, `TEST_SEED=${seed}`).to.deep.equal([])

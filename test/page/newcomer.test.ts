@@ -70,7 +70,7 @@ describe('the page of a new mesh (short)', function () {
     await looking.check('laptop', 'dark')
     await enter('Chain')
     await page.locator('chain-room th button').first().waitFor()
-    assert.notMatch(await page.locator('main').innerText(), /in phase/)
+    assert.notMatch(await page.locator('main').innerText(), /phase-locked/i)
   })
 
   it('adds a signal, and gives the command that feeds it', async () => {

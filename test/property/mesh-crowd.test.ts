@@ -7,7 +7,7 @@ const SMALL = { seed: SEED, sites: 120, cells: 6, members: 3, epochs: 4 }
 describe('a simulated crowd with summaries', function () {
   this.timeout(rounds(60_000))
 
-  it('counts every site, and collapses exactly when two thirds are in step', async () => {
+  it('counts every site, and becomes phase-locked exactly when two thirds are in step', async () => {
     const { verdicts, violations } = await simulateCrowd(SMALL)
     expect(violations).to.deep.equal([])
     expect(verdicts.map(({ collapsed }) => collapsed)).to.deep.equal([true, false, true, false])
@@ -20,7 +20,7 @@ describe('a simulated crowd with summaries', function () {
     for (const { reporting } of verdicts) expect(reporting).to.be.closeTo(19 / 20, 0.001)
   })
 
-  it('signs no false collapse, no forged summary and no invented weight under all faults at once', async () => {
+  it('signs no false phase lock, no forged summary and no invented weight under all faults at once', async () => {
     for (let seed = SEED; seed < SEED + rounds(2); seed++) {
       const faults = { loss: 0.05, late: 0.1, lostLeaders: 0.2, liars: 1, stolen: seed % 2 }
       const { violations } = await simulateCrowd({ ...SMALL, ...faults, seed })

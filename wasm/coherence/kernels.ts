@@ -88,10 +88,10 @@ export interface CoherenceKernels {
   geometricMedian(reports: ReportArrays, length?: number): QuantisedT
 
   /**
-   * Which reports carry a global collapse (docs/internals/coherence.md P8), in integers.
+   * Which reports carry a global phase lock (docs/internals/coherence.md P8), in integers.
    *
    * @param threshold - I_c in Q1.30, 0 to 2^30
-   * @param standing - one a report, written: 0 not collapsed, 1 collapsed in another direction, 2 collapsed and near
+   * @param standing - one a report, written: 0 not phase-locked, 1 phase-locked in another direction, 2 phase-locked and near
    * @throws KernelError E_REPORT_RANGE, E_KERNEL_RANGE
    */
   agreement(reports: ReportArrays, threshold: number, standing: KernelArray<Int32Array>, length?: number): Agreement

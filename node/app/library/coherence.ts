@@ -2,7 +2,7 @@
  * The mathematics of coherence, for Node and for pages: it reads no file and opens no connection.
  *
  * A signal becomes samples on the unit circle, a transducer integrates them into T, and |T| tells how far the signal
- * keeps to one rhythm: 1 for a steady one, near 0 for noise. Collapse is |T|² ≥ 0.95, never on fewer than 18 effective
+ * keeps to one rhythm: 1 for a steady one, near 0 for noise. A phase lock is |T|² ≥ 0.95, never on fewer than 18 effective
  * samples.
  *
  * ```ts

@@ -30,7 +30,7 @@ export const kairos = z
       .gt(0)
       .lt(1)
       .default(0.95)
-      .describe('I_c: a transducer collapses at |T|² ≥ this and is released below 0.90/0.95 of it.'),
+      .describe('I_c: a transducer becomes phase-locked at |T|² ≥ this and is released below 0.90/0.95 of it.'),
     omega: positive(2, 'ω, angular frequency of the reference oscillator, rad/s of signal time.'),
   })
   .prefault({})
@@ -45,7 +45,7 @@ function transducer(tauMax: number, witnessInterval: number, description: string
       ),
       tau_max: positive(
         tauMax,
-        'A perfectly coherent input collapses after this long; tau = tau_max / 3.676138347. A signal with --chain has its own windows.',
+        'A perfectly coherent input becomes phase-locked after this long; tau = tau_max / 3.676138347. A signal with --chain has its own windows.',
       ),
       witness_interval: positive(
         witnessInterval,
@@ -61,7 +61,7 @@ export const emissary = transducer(1, 0.01, 'The fast transducer (full and light
 
 export const sync = z
   .strictObject({
-    phase_threshold: positive(0.1, 'T_sync collapses only while ||T_master| − |T_emissary|| is below this.'),
+    phase_threshold: positive(0.1, 'T_sync becomes phase-locked only while ||T_master| − |T_emissary|| is below this.'),
     mesh_enabled: flag(true, 'Whether the node dials mesh.peers.'),
     mesh: z
       .strictObject({
@@ -113,7 +113,9 @@ export const witnessing = z
 
 export const security = z
   .strictObject({
-    intrinsic: idle(flag(true, 'Collapse needs coherence; kept from the source document, which knows no other value.')),
+    intrinsic: idle(
+      flag(true, 'A phase lock needs coherence; kept from the source document, which knows no other value.'),
+    ),
     transport: z
       .enum(['noise', 'tls'])
       .default('noise')

@@ -7,7 +7,7 @@ export const section = z
       .positive()
       .exactOptional()
       .describe('Requests per second that one light node should serve. Setting it turns the recommendation on.'),
-    on_collapse: z.int().min(0).max(9).default(0).describe('Further nodes while the mesh’s coherence is collapsed.'),
+    on_collapse: z.int().min(0).max(9).default(0).describe('Further nodes while the mesh is phase-locked.'),
   })
   .prefault({})
   .describe('The recommended number of light nodes.')

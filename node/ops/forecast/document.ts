@@ -8,7 +8,7 @@ const HOUR_MS = 3_600_000
 const DAY_MS = 24 * HOUR_MS
 const MAX_HORIZON = 10_000
 const MAX_RECENT = 288
-/** Coherence collapses at the first of these values, and is released below the second (docs/internals/coherence.md §6). */
+/** Coherence becomes phase-locked at the first of these values, and is released below the second (docs/internals/coherence.md §6). */
 const [COLLAPSE, RELEASE] = [0.95, 0.9]
 
 export interface Subject {
@@ -78,7 +78,7 @@ function actionOf(subject: Subject, { point }: SeriesForecast): string | null {
     if (time === undefined) return null
     return isHigh
       ? `falls below ${RELEASE} in ${time}: run \`kairos coherence\` to see which sites drift`
-      : `reaches ${COLLAPSE} in ${time}: expect a collapse`
+      : `reaches ${COLLAPSE} in ${time}: expect a phase lock`
   }
   const [least, greatest] = [readings.reduce((a, b) => Math.min(a, b)), readings.reduce((a, b) => Math.max(a, b))]
   const margin = 0.05 * (greatest - least)

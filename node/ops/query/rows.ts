@@ -62,5 +62,5 @@ function pointLine(point: Loose): string {
   const time = new Date(Number(point.at('time').text()))
   const mesh = point.at('global')
   const at = Number.isNaN(time.getTime()) ? '-' : time.toISOString()
-  return `  ${at}  |T|² ${point.at('magnitudeSquared').number(3)}  mesh ${mesh.at('magnitudeSquared').number(3)} ${mesh.at('collapsed').flag('collapsed', 'open')}`
+  return `  ${at}  |T|² ${point.at('magnitudeSquared').number(3)}  mesh ${mesh.at('magnitudeSquared').number(3)} ${mesh.at('collapsed').flag('phase-locked', 'no lock')}`
 }

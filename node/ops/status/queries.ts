@@ -10,7 +10,7 @@ export const QUERIES: Record<string, QueryDeclaration> = {
       ['READY', 6, (status) => status.at('ready').flag('yes', 'no')],
       ['PEERS', 6, 'peers.connected'],
       ['|T|²', 6, (status) => status.at('coherence', 'magnitudeSquared').number(3)],
-      ['STATE', 10, (status) => status.at('coherence', 'collapsed').flag('collapsed', 'open')],
+      ['STATE', 13, (status) => status.at('coherence', 'collapsed').flag('phase-locked', 'no lock')],
       ['FALSE ALARM', 12, (status) => status.at('coherence', 'falseAlarm').exponential(1)],
     ],
     moreColumns: [

@@ -64,7 +64,7 @@ const DAY_MS = 86_400_000
 type Range = Pick<Flags, 'to' | 'points' | 'peer'> & { from: number }
 
 async function showRange(io: Io, { points = 60, ...range }: Range): Promise<void> {
-  const header = 'FROM                      VALUES  |T|² MEAN  LEAST  GREATEST  COLLAPSED\n'
+  const header = 'FROM                      VALUES  |T|² MEAN  LEAST  GREATEST  PHASE-LOCKED\n'
   await io.write(io.flags.json === true ? '' : header)
   let count = 0
   for await (const row of createClient(io).rows(journalHistory, { ...range, points })) {
@@ -97,7 +97,7 @@ async function draw(io: Io, file: string, { points = 400, to = Date.now(), ...ra
 }
 
 function pointColumns({ time, magnitudeSquared, collapsed, global }: CoherencePoint): string[] {
-  const flag = (value: boolean | null) => (value === true ? 'collapsed' : '')
+  const flag = (value: boolean | null) => (value === true ? 'phase-locked' : '')
   return [
     new Date(time).toISOString(),
     magnitudeSquared?.toFixed(3) ?? '-',

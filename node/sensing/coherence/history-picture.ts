@@ -3,7 +3,7 @@ import type { HistoryRow } from '../journal/index.ts'
 const WIDTH = 960
 const HEIGHT = 320
 const PLOT = { left: 44, right: 944, top: 56, bottom: 252 }
-/** The strip below the plot that marks the collapsed intervals. */
+/** The strip below the plot that marks the phase-locked intervals. */
 const STRIP = { top: 260, height: 8 }
 const MAX_TICKS = 8
 const [MINUTE, HOUR, DAY] = [60_000, 3_600_000, 86_400_000]
@@ -26,7 +26,7 @@ interface Picture {
 
 type Row = HistoryRow & { begin: number; end: number }
 
-/** Draws |T|² over time: its mean as a line, least to greatest as a band, and below where it was collapsed. */
+/** Draws |T|² over time: its mean as a line, least to greatest as a band, and below where it was phase-locked. */
 export function historyPicture(history: readonly HistoryRow[], { name, from, to, points }: Picture): string {
   const rows = history.map((row): Row => ({ ...row, begin: Date.parse(row.from), end: Date.parse(row.to) }))
   const x = (time: number): number => round(PLOT.left + ((time - from) / (to - from)) * (PLOT.right - PLOT.left))
@@ -76,7 +76,7 @@ text{font:12px system-ui,sans-serif;fill:#5b6673}.title{font-size:16px;font-weig
 
 const LEGEND = `<path class="line" d="M600 26h20"/><text x="626" y="30">mean |T|²</text>
 <rect class="band" x="700" y="20" width="20" height="12"/><text x="726" y="30">least to greatest</text>
-<rect class="strip" x="840" y="22" width="20" height="8"/><text x="866" y="30">collapsed</text>`
+<rect class="strip" x="820" y="22" width="20" height="8"/><text x="846" y="30">phase-locked</text>`
 
 /** Splits the rows at gaps. */
 function unbroken(rows: readonly Row[], gapMs: number): Row[][] {

@@ -50,7 +50,7 @@ export interface HistoryInit {
 export function createHistory({ config, coherence, pool, events, now }: HistoryInit): History {
   const kept: CoherencePoint[] = []
   const everyMs = config.phase.rate_s * 1000
-  let wasMeshCollapsed = false
+  let wasMeshPhaseLocked = false
   const changes = new LockChanges()
   const listeners = [(change: OwnLockChange): void => events.publish('collapse', { scope: 'node', ...change })]
   coherence.noteLock = (timeS) => {
@@ -86,9 +86,9 @@ export function createHistory({ config, coherence, pool, events, now }: HistoryI
   }
 
   function noteMeshLock(global = globalNow()): void {
-    // A node that is cut off has not seen the mesh's collapse end.
-    if (global.isUnknown || wasMeshCollapsed === global.collapsed) return
-    wasMeshCollapsed = global.collapsed
+    // A node that is cut off has not seen the mesh's phase lock end.
+    if (global.isUnknown || wasMeshPhaseLocked === global.collapsed) return
+    wasMeshPhaseLocked = global.collapsed
     events.publish('collapse', { scope: 'mesh', ...global })
   }
 

@@ -1,6 +1,6 @@
 import { COLLAPSE_THRESHOLD, MIN_EFFECTIVE_SAMPLES, RELEASE_THRESHOLD } from './constants.ts'
 
-/** When a transducer collapses, and when it is released. */
+/** When a transducer becomes phase-locked, and when it is released. */
 export interface LatchParams {
   /** |T|² at which the latch closes, in (0, 1) */
   readonly threshold: number
@@ -15,7 +15,7 @@ export function latchParams(threshold = COLLAPSE_THRESHOLD): LatchParams {
 }
 
 /**
- * Collapse with hysteresis (docs/internals/coherence.md §6): closes at `threshold`, opens below `release`, and is never closed on
+ * A phase lock with hysteresis (docs/internals/coherence.md §6): closes at `threshold`, opens below `release`, and is never closed on
  * fewer than 18 effective samples, whatever |T|² shows.
  *
  * @param collapsed - state before this value

@@ -2,7 +2,7 @@ import type { Reference } from '../../../consensus/chain/types.ts'
 import { RELEASE_THRESHOLD } from './constants.ts'
 import type { GlobalCoherence, Outlook, ReportRow, Standing } from './schemas.ts'
 
-/** The share of the weight that a collapse needs, less a margin for rounding. */
+/** The share of the weight that a phase lock needs, less a margin for rounding. */
 const NEEDED = 2 / 3 - 1e-6
 
 /** What the feature `signals` hears from the sites that feed the chain. */
@@ -24,7 +24,7 @@ export interface OutlookInit {
   together(): number | null
 }
 
-/** Says why the mesh has not collapsed. Only the reports are signed, so this explains an epoch and never changes one. */
+/** Says why the mesh is not phase-locked. Only the reports are signed, so this explains an epoch and never changes one. */
 export function outlookOf({ global, reports, threshold, reference, together }: OutlookInit): Outlook {
   const of = (state: Outlook['state']): Outlook => ({ state, leftS: null, frequencyHz: null })
   if (global.isUnknown) return of('unknown')

@@ -10,10 +10,10 @@ export const QUERIES: Record<string, QueryDeclaration> = {
     params: ['history'],
     columns: [
       ['|T|²', 6, (document) => document.at(own(document), 'magnitudeSquared').number(3)],
-      ['STATE', 10, (document) => document.at(own(document), 'collapsed').flag('collapsed', 'open')],
+      ['STATE', 13, (document) => document.at(own(document), 'collapsed').flag('phase-locked', 'no lock')],
       ['FALSE ALARM', 12, (document) => document.at(own(document), 'falseAlarm').exponential(1)],
       ['MESH |T|²', 10, (document) => document.at('global', 'magnitudeSquared').number(3)],
-      ['MESH STATE', 11, (document) => document.at('global', 'collapsed').flag('collapsed', 'open')],
+      ['MESH STATE', 13, (document) => document.at('global', 'collapsed').flag('phase-locked', 'no lock')],
       ['MESH FALSE ALARM', 17, (document) => document.at('global', 'falseAlarm').exponential(1)],
     ],
   },

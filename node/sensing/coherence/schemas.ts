@@ -23,7 +23,7 @@ export const coherenceValue = z
 /** A T value as it is shown to users, always with its false-alarm rate. */
 export type CoherenceValue = z.output<typeof coherenceValue>
 
-const leftS = z.number().nullable().describe('While warming up: the least time until the collapse, in seconds')
+const leftS = z.number().nullable().describe('While warming up: the least time until the phase lock, in seconds')
 
 export const standing = z
   .object({
@@ -34,7 +34,7 @@ export const standing = z
     frequencyHz: z.number().nullable().describe('The measured frequency'),
   })
   .meta({ id: 'Standing' })
-/** Whether a site's signal has collapsed, and if not, why. */
+/** Whether a site's signal is phase-locked, and if not, why. */
 export type Standing = z.output<typeof standing>
 
 const outlook = z
@@ -48,7 +48,7 @@ const outlook = z
     frequencyHz: z.number().nullable().describe('Off the rhythm: the measured frequency'),
   })
   .meta({ id: 'Outlook' })
-/** Whether the mesh has collapsed, and if not, why. */
+/** Whether the mesh is phase-locked, and if not, why. */
 export type Outlook = z.output<typeof outlook>
 
 export const globalCoherence = z
@@ -58,7 +58,7 @@ export const globalCoherence = z
     median: complex,
     collapsed: z.boolean(),
     weightReporting: share.describe('Share of the weight of all operators whose reports are fresh'),
-    weightAgreeing: share.describe('Share of that weight that collapsed in a common direction'),
+    weightAgreeing: share.describe('Share of that weight that is phase-locked in a common direction'),
     falseAlarm,
     dissenters: z.array(z.string()).describe('Names of the nodes whose reports count and disagree with the mesh'),
     rhythm: z.number().exactOptional().describe('The ω whose reports count, in rad/s'),

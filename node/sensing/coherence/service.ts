@@ -103,7 +103,7 @@ export class CoherenceService implements Service {
     return this.#init.config.kairos.coherence_threshold
   }
 
-  /** A perfect signal collapses within this many seconds, if its feed has windows of its own. */
+  /** A perfect signal becomes phase-locked within this many seconds, if its feed has windows of its own. */
   get warmUpS(): number | undefined {
     if (this.feed === undefined) return undefined
     return this.feed.windows?.[engineInit(this.#init.config, this.#init.role, this.feed).master ? 'master' : 'emissary']

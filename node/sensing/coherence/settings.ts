@@ -29,7 +29,7 @@ export interface SampleShape {
 
 export type Windows = Readonly<Record<'master' | 'emissary', number>>
 
-/** The shortest `tau_max` that holds enough independent samples for a collapse (docs/internals/coherence.md §6). */
+/** The shortest `tau_max` that holds enough independent samples for a phase lock (docs/internals/coherence.md §6). */
 export function shortestWindow(step: number, independent: number, threshold: number): number {
   return (1.001 * step * collapseTaus(threshold)) / -Math.log(decayFor(MIN_EFFECTIVE_SAMPLES, independent))
 }

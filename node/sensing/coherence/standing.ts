@@ -17,7 +17,7 @@ export class StandingWatch {
   #last: Sample | undefined
   /** Leaky sums of the turn from one sample to the next, less the oscillator's turn. */
   readonly #turn = { re: 0, im: 0, seconds: 0, weight: 0 }
-  /** When the quick transducer was last collapsed, or had its first sample. */
+  /** When the quick transducer was last phase-locked, or had its first sample. */
   #lockedAt: number | undefined
   /** The direction of the quick transducer, and since when it has stayed near it. */
   #anchor: { t: Complex; since: number } | undefined

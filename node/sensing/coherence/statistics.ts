@@ -1,7 +1,7 @@
 import { COLLAPSE_THRESHOLD } from './constants.ts'
 
 /**
- * The integration time with which a perfectly coherent input collapses exactly at `tauMax`:
+ * The integration time with which a perfectly coherent input becomes phase-locked exactly at `tauMax`:
  * tau = tau_max / ln(1/(1-√I_c)) = tau_max / 3.676138… (docs/internals/coherence.md §5).
  *
  * @param tauMax - seconds
@@ -59,7 +59,7 @@ export function syncLeastMagnitude(threshold = COLLAPSE_THRESHOLD): number {
   return Math.max(0, 2 * Math.sqrt(threshold) - 1)
 }
 
-/** The greatest angle between the halves of a collapsed T_sync: 2·acos(√I_c), 0.451027 rad at .95. */
+/** The greatest angle between the halves of a phase-locked T_sync: 2·acos(√I_c), 0.451027 rad at .95. */
 export function syncGreatestAngle(threshold = COLLAPSE_THRESHOLD): number {
   return 2 * Math.acos(Math.sqrt(threshold))
 }

@@ -5,11 +5,11 @@ import { syncFalseAlarm, syncGreatestAngle, syncLeastMagnitude } from './statist
 import type { Sample, TransducerState } from './transducer.ts'
 import { restart, step } from './transducer.ts'
 
-/** When a sync layer collapses. */
+/** When a sync layer becomes phase-locked. */
 export interface SyncParams {
   /** I_c for T_sync; default .95 */
   readonly threshold?: number
-  /** greatest Δmag of a collapse (`sync.phase_threshold`); default .1 */
+  /** greatest Δmag of a phase lock (`sync.phase_threshold`); default .1 */
   readonly phaseThreshold?: number
 }
 
@@ -22,14 +22,14 @@ export interface SyncState {
   /** T_sync = (T_m + T_e)/2 */
   readonly t: Complex
   readonly collapsed: boolean
-  /** seconds, since when T_sync has been missed with both halves collapsed; undefined when it is not */
+  /** seconds, since when T_sync has been missed with both halves phase-locked; undefined when it is not */
   readonly missedSince: number | undefined
   /** times the layer asked for realignment; a witness notes each */
   readonly realignments: number
 }
 
 /**
- * Why T_sync has not collapsed: one half is too weak, the halves differ too much in angle or magnitude, there are too
+ * Why T_sync is not phase-locked: one half is too weak, the halves differ too much in angle or magnitude, there are too
  * few samples, or T_sync is just below the threshold.
  */
 export type SyncMiss = 'master' | 'emissary' | 'direction' | 'difference' | 'samples' | 'threshold'
@@ -43,11 +43,11 @@ export interface SyncReadout {
   /** Δarg = |arg(T_m·conj T_e)|, rad, in [0, π] */
   readonly deltaArgument: number
   readonly nEff: number
-  /** probability that noise alone shows this collapse */
+  /** probability that noise alone shows this phase lock */
   readonly falseAlarm: number
   readonly collapsed: boolean
   readonly realignments: number
-  /** the first condition that keeps T_sync from collapse */
+  /** the first condition that keeps T_sync from a phase lock */
   readonly miss: SyncMiss | undefined
 }
 
@@ -67,7 +67,7 @@ export function createSync(master: TransducerState, emissary: TransducerState, p
 
 /**
  * Advances both transducers and the layer by one sample (docs/internals/coherence.md §7). When T_sync has been missed for a whole
- * emissary tau_max while both halves are collapsed alone, the emissary is reset to 0 and accumulates anew; the next
+ * emissary tau_max while both halves are phase-locked alone, the emissary is reset to 0 and accumulates anew; the next
  * miss is timed from then, so this happens at most once per tau_max. `realignments` counts these resets.
  */
 export function syncStep(state: SyncState, sample: Sample): SyncState {
@@ -95,7 +95,7 @@ function realign(state: SyncState, missedSince: number, time: number): SyncState
   }
 }
 
-/** What to show of a sync layer, and why it has not collapsed. */
+/** What to show of a sync layer, and why it is not phase-locked. */
 export function readSync(state: SyncState): SyncReadout {
   const { master, emissary, t } = state
   const between = inner(emissary.t, master.t)

@@ -41,7 +41,7 @@ export interface TransducerParams {
   readonly tau: number | undefined
   /** boxcar length; undefined for a leaky integrator */
   readonly samples: number | undefined
-  /** seconds in which a coherent input collapses; undefined for a boxcar over irregular samples */
+  /** seconds in which a coherent input becomes phase-locked; undefined for a boxcar over irregular samples */
   readonly tauMax: number | undefined
   readonly step: number | undefined
   /** e^{-h/tau} of a regular stream */
@@ -106,7 +106,7 @@ function refuseShort(params: TransducerParams, name: string): void {
   const rate = falseAlarm(nEff, latch.threshold).toPrecision(2)
   throw new CodedError(
     'E_WINDOW_TOO_SHORT',
-    `the ${name} window holds ${round(nEff)} effective samples, under ${MIN_EFFECTIVE_SAMPLES}: noise alone would collapse it with probability ${rate}`,
+    `the ${name} window holds ${round(nEff)} effective samples, under ${MIN_EFFECTIVE_SAMPLES}: noise alone would phase-lock it with probability ${rate}`,
     { hint },
   )
 }

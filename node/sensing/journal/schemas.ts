@@ -61,7 +61,7 @@ export const historyRow = z
     mean: z.number().describe('Mean |T|²'),
     min: z.number().describe('Least |T|²'),
     max: z.number().describe('Greatest |T|²'),
-    collapsed: z.number().describe('Share of them that were collapsed, 0 to 1'),
+    collapsed: z.number().describe('Share of them that were phase-locked, 0 to 1'),
     nEff: z.number().nullable().describe('Mean effective samples; null where an older release summed them up'),
     falseAlarm: z
       .number()

@@ -9,7 +9,7 @@ export interface Summary {
   /** The times of the first and the last entry, in Unix ms. */
   readonly from: number
   readonly to: number
-  /** The number of phase entries with a signal, and how many of them were collapsed. */
+  /** The number of phase entries with a signal, and how many of them were phase-locked. */
   readonly count: number
   readonly collapsed: number
   readonly re: number

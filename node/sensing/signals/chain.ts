@@ -18,7 +18,7 @@ import { shapeOf } from './settings.ts'
 const MIN_BLOCK_S = 0.02
 /** A report describes the present, so readings that are older than this do not reach the transducers. */
 const MAX_AGE_S = 60
-/** The windows of a fast signal. The Master's is short enough for a person to wait for the first collapse. */
+/** The windows of a fast signal. The Master's is short enough for a person to wait for the first phase lock. */
 const USUAL: Windows = { emissary: 1, master: 30 }
 
 /** @throws {CodedError} E_SIGNAL_EXISTS, E_INVALID_INPUT unless a further signal can feed the chain */
@@ -49,7 +49,7 @@ function blockOf(settings: SignalSettings): number {
   return Math.max(1, cycles) / rhythmHz
 }
 
-/** The windows are widened until noise cannot collapse them, and the Master's is at least twice the Emissary's. */
+/** The windows are widened until noise cannot phase-lock them, and the Master's is at least twice the Emissary's. */
 function windowsOf(settings: SignalSettings, threshold: number): Windows {
   const emissary = Math.max(USUAL.emissary, shortestWindow(blockOf(settings), INDEPENDENT, threshold))
   return { emissary, master: Math.max(settings.windowS ?? USUAL.master, 2 * emissary) }

@@ -92,7 +92,7 @@ export type SignalInput = z.output<typeof ownInput>
 
 const pair = {
   inStep: z.number().nullable().describe('|T|² of a rhythm, or the correlation of the changes of a level'),
-  locked: z.boolean().describe('Whether the pair has reached the threshold of collapse'),
+  locked: z.boolean().describe('Whether the pair has reached the lock threshold'),
   nEff: z.number().describe('Effective slots'),
   falseAlarm: z.number().describe('Chance that noise alone is as much in step'),
 }
@@ -224,7 +224,10 @@ export const addSignal = defineRoute({
     document: z.object({
       name: z.string(),
       slotS: z.number(),
-      warmUpS: z.number().exactOptional().describe('With `chain`: a steady rhythm collapses within this time'),
+      warmUpS: z
+        .number()
+        .exactOptional()
+        .describe('With `chain`: a steady rhythm becomes phase-locked within this time'),
       token: z.string().nullable().describe('The secret for pushing. It is shown only once'),
       keepProblem: z.string().exactOptional().describe('Why the cell takes no readings yet. They wait on this node'),
     }),

@@ -26,7 +26,7 @@ describe('a site that hears a tone, stops, and starts again with noise', () => {
     expect(await mesh.stage.did('watcher', ['coherence'])).to.match(/mesh: +unknown/)
   })
 
-  it('is counted again, and no epoch after the start says collapsed', async () => {
+  it('is counted again, and no epoch after the start says phase-locked', async () => {
     const [startedAt, height] = [Date.now(), (await mesh.chain('watcher'))!.height + 8]
     await mesh.run('site', { ...TONE, KAIROS_SIGNAL_SYNTHETIC_SHAPE: 'noise' })
     await mesh.reach(height, ['site'])

@@ -50,7 +50,7 @@ describe('three sites of one cell that are 120° apart', () => {
   })
   after(() => mesh.close())
 
-  it('are not signed as collapsed while two of them are held up', async () => {
+  it('are not signed as phase-locked while two of them are held up', async () => {
     const whole = await epochThat(
       'has three locked sites',
       ({ reportRows }) => reportRows.filter(isLocked).length === 3,

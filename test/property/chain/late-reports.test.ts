@@ -28,8 +28,8 @@ function tOf({ degrees, magnitude }): [number, number] {
 }
 
 describe('late and lost reports', () => {
-  /** @returns the number of scenes that are not collapsed, and that some subset of their reports calls collapsed */
-  function forgedCollapses(version: 1 | 2): number {
+  /** @returns the number of scenes that are not phase-locked, and that some subset of their reports calls phase-locked */
+  function forgedLocks(version: 1 | 2): number {
     const mesh = new TestMesh(SIZES, {}, version)
     const keys = keysOf(mesh.nodes)
     const isForged = ({ sites, weights, rhythm }): boolean => {
@@ -53,15 +53,15 @@ describe('late and lost reports', () => {
     return fc.sample(scene, { seed: SEED, numRuns: version === 2 ? 200 : 20 }).filter(isForged).length
   }
 
-  it('no subset of the reports collapses a mesh that all of them leave open', () => {
-    expect(forgedCollapses(2)).to.equal(0)
+  it('no subset of the reports phase-locks a mesh that all of them leave unlocked', () => {
+    expect(forgedLocks(2)).to.equal(0)
   })
 
   it('the same search finds such subsets under the earlier arithmetic', () => {
-    expect(forgedCollapses(1)).to.be.above(0)
+    expect(forgedLocks(1)).to.be.above(0)
   })
 
-  it('no schedule of arrivals at the validators gets "collapsed" signed for sites that are 120° apart', () => {
+  it('no schedule of arrivals at the validators gets a phase lock signed for sites that are 120° apart', () => {
     const arrivals = fc.array(fc.array(fc.nat(7), { minLength: 4, maxLength: 4 }), { minLength: 4, maxLength: 4 })
     const property = fc.property(arrivals, (epochs) => {
       const mesh = new TestMesh({ alpha: 4 }, {}, 2)

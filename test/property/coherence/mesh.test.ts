@@ -43,7 +43,7 @@ describe('coherence P7, P8, P11: the mesh', () => {
     )
   })
 
-  it('P7 a collapse cannot be forged below 97.5 % of the weight, but 1.27 % can block one', () => {
+  it('P7 a phase lock cannot be forged below 97.5 % of the weight, but 1.27 % can block one', () => {
     const forged = (liars: number) =>
       magnitudeSquared(sumOf([report('a', liars, unit(0)), report('b', 10_000 - liars, { re: 0, im: 0 })]))
     expect([forged(9740) >= 0.95, forged(9750) >= 0.95]).to.deep.equal([false, true])

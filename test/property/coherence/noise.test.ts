@@ -48,7 +48,7 @@ describe('coherence P5, P9: noise and what is not noise', () => {
     expect([falseAlarm(0), falseAlarm(1e6)]).to.deep.equal([1, 0])
   })
 
-  it('P5 a shipped-size window never collapses on two hundred thousand samples of noise', () => {
+  it('P5 a shipped-size window is never phase-locked on two hundred thousand samples of noise', () => {
     const random = mulberry32(55)
     const window = { tau: 10 }
     let state = createTransducer({ omega: 2, step: 1, window })

@@ -73,7 +73,7 @@ describe('coherence P1–P6: the operator', () => {
     }
   })
 
-  it('P2 on a tone at ω |T_n| = 1 - a^n, and collapse comes at ceil(3.676138·tau/h); 92 for tau .25, h .01', () => {
+  it('P2 on a tone at ω |T_n| = 1 - a^n, and phase lock comes at ceil(3.676138·tau/h); 92 for tau .25, h .01', () => {
     expect(
       collapseIndex(
         leaky(0.01, 0.25),

@@ -116,10 +116,10 @@ function centre(reports: ReportColumns, length: number, from: QuantisedT | undef
   return { re: re / total, im: im / total }
 }
 
-/** How a report stands to a collapse: 0 not collapsed, 1 collapsed in another direction, 2 collapsed and near. */
+/** How a report stands to a phase lock: 0 not phase-locked, 1 phase-locked in another direction, 2 phase-locked and near. */
 export type Standing = 0 | 1 | 2
 
-/** The reports that carry a global collapse. */
+/** The reports that carry a global phase lock. */
 export interface Agreement {
   readonly median: QuantisedT
   /** The total weight of the reports with standing 2. */
@@ -127,7 +127,7 @@ export interface Agreement {
 }
 
 /**
- * Which reports carry a global collapse (docs/internals/coherence.md P8): |T|² ≥ I_c, and within acos(2I_c - 1) of the median's
+ * Which reports carry a global phase lock (docs/internals/coherence.md P8): |T|² ≥ I_c, and within acos(2I_c - 1) of the median's
  * direction. Integers only, no trigonometry: with r = Re(T·conj m), r > 0 and r² ≥ (2I_c - 1)²·|T|²·|m|².
  *
  * @param threshold - I_c in Q1.30, 0 to 2^30

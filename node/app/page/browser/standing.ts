@@ -2,9 +2,9 @@ import type { CoherenceDocument, Outlook, Standing } from '../../../sensing/cohe
 import { duration } from './format.ts'
 import { locale, t } from './words.ts'
 
-/** Whether a site's signal has collapsed, and if not, why. */
+/** Whether a site's signal is phase-locked, and if not, why. */
 export function standingOf(standing: Standing | undefined, reference: CoherenceDocument['reference']): string {
-  if (standing?.state === 'collapsed') return t('steady')
+  if (standing?.state === 'collapsed') return t('phase-locked')
   if (standing?.state === 'unsteady') return t('not steady')
   if (standing?.state === 'warming') return t('warming up, about {0} left', leftOf(standing))
   if (standing?.state === 'off-rhythm' && reference === 'mesh')
@@ -13,7 +13,7 @@ export function standingOf(standing: Standing | undefined, reference: CoherenceD
   return t('not yet confirmed')
 }
 
-/** The same for a mesh that has not collapsed: a heading, and a sentence that explains it. */
+/** The same for a mesh that is not phase-locked: a heading, and a sentence that explains it. */
 export function outlookOf(outlook: Outlook | undefined): [heading: string, reason: string] {
   switch (outlook?.state) {
     case 'warming':

@@ -46,7 +46,7 @@ function registerCreate(genesis: Command, io: Io): void {
       weightArgument,
     )
     .option('--omega <rad/s>', 'ω of the mesh’s oscillator', positiveArgument)
-    .option('--threshold <i_c>', 'the value of |T|² at which a signal collapses', positiveArgument)
+    .option('--threshold <i_c>', 'the value of |T|² at which a signal becomes phase-locked', positiveArgument)
     .option('--epoch <duration>', 'the time between epochs', durationArgument)
     .addOption(idleEpochOption())
     .addOption(arithmeticOption())

@@ -50,7 +50,7 @@ export interface AnalysisResult {
 
 /**
  * Runs the operator over a recording (docs/internals/coherence.md §1–6). A window under 18 effective samples is not refused here
- * but analysed with a warning, and never reported as collapsed.
+ * but analysed with a warning, and never reported as phase-locked.
  *
  * @throws CodedError E_USAGE, E_SIGNAL_CONFIG, E_TRANSDUCER_CONFIG, E_WINDOW_UNDER_CYCLE for options that
  *   cannot work; E_INPUT_… for bad input, with its line; E_INPUT_EMPTY when no sample of T came of it
@@ -184,7 +184,7 @@ function warningsOf({ state, trace, heard, isRaw }: Run): string[] {
   if (state.nEff < MIN_EFFECTIVE_SAMPLES) {
     warnings.push(
       `the window holds ${state.nEff.toFixed(1)} effective samples, under ${MIN_EFFECTIVE_SAMPLES}: ` +
-        'noise could look like collapse, so none is reported; lengthen the window or sample faster',
+        'noise could look like a phase lock, so none is reported; lengthen the window or sample faster',
     )
   }
   if (isRaw && silent > 0) {

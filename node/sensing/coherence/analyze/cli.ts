@@ -64,9 +64,13 @@ export function registerCoherenceAnalyze(coherence: Command, io: Io): void {
     .addOption(new Option('--form <form>', 'form of the operator').choices(['ref', 'auto', 'cyclic']).default('ref'))
     .option('--lag <n>', 'lag of auto and cyclic, in samples', countArgument(1))
     .option('--tau <s>', 'time constant of the leaky integrator', numberArgument)
-    .option('--tau-max <s>', 'set the time constant by how long a coherent input takes to collapse', numberArgument)
+    .option(
+      '--tau-max <s>',
+      'set the time constant by how long a coherent input takes to become phase-locked',
+      numberArgument,
+    )
     .option('--window <n>', 'average the last N samples instead of using the leaky integrator', countArgument(1))
-    .option('--threshold <c>', 'the value of |T|² at which a signal collapses', numberArgument, 0.95)
+    .option('--threshold <c>', 'the value of |T|² at which a signal becomes phase-locked', numberArgument, 0.95)
     .option('--bandwidth <part>', 'the fraction of the band that a filtered input occupies', numberArgument)
     .option('--every <n>', 'print one point of the series every N samples', countArgument(1))
     .addOption(
@@ -134,7 +138,7 @@ function curve(result: AnalysisResult): { time: number; value: number }[] {
 }
 
 function titleOf({ threshold, falseAlarm, nEff }: AnalysisResult): string {
-  return `|T|², collapse at ${threshold}; false alarm ≤ ${falseAlarm.toPrecision(2)} (N_eff ${nEff.toFixed(1)})`
+  return `|T|², phase-locked at ${threshold}; false alarm ≤ ${falseAlarm.toPrecision(2)} (N_eff ${nEff.toFixed(1)})`
 }
 
 function describe(result: AnalysisResult, io: Io): string {
@@ -147,15 +151,15 @@ function describe(result: AnalysisResult, io: Io): string {
     ['tau', result.tau === null ? 'boxcar' : `${short(result.tau)} s`],
     ['N_eff', result.nEff.toFixed(1)],
     ['T', `${t[0].toFixed(6)} ${t[1] < 0 ? '-' : '+'} ${Math.abs(t[1]).toFixed(6)}i`],
-    ['|T|²', `${magnitudeSquared.toFixed(6)}, ${result.collapsed ? 'collapsed' : 'not collapsed'}`],
+    ['|T|²', `${magnitudeSquared.toFixed(6)}, ${result.collapsed ? 'phase-locked' : 'not phase-locked'}`],
     ['false alarm', `noise alone reaches ${result.threshold} with probability ≤ ${result.falseAlarm.toPrecision(2)}`],
-    ['first collapse', firstCollapse === null ? 'never' : moment(result, firstCollapse)],
+    ['first phase lock', firstCollapse === null ? 'never' : moment(result, firstCollapse)],
   ])
   const rows = intervals
     .slice(0, MAX_INTERVAL_ROWS)
     .map(([from, to]) => [moment(result, from), moment(result, to), `${short(to - from)} s`])
   const more = intervals.length > rows.length ? `… and ${intervals.length - rows.length} more, see --json\n` : ''
-  const spans = rows.length === 0 ? '' : `\n${table(['collapsed from', 'to', 'for'], rows)}${more}`
+  const spans = rows.length === 0 ? '' : `\n${table(['phase-locked from', 'to', 'for'], rows)}${more}`
   const { stdout } = io
   const width = Math.min(100, stdout.columns ?? 72)
   const plot = { title: titleOf(result), threshold: result.threshold, width, colour: colours(io, stdout) }

@@ -79,7 +79,7 @@ export interface SvgOptions extends Pick<PlotOptions, 'title' | 'threshold'> {
   readonly intervals: readonly (readonly [number, number])[]
 }
 
-/** The same curve as a picture, with the intervals of collapse shaded. */
+/** The same curve as a picture, with the intervals of phase lock shaded. */
 export function svgPlot(points: readonly PlotPoint[], options: SvgOptions): string {
   const first = points[0]?.time ?? 0
   const last = points.at(-1)?.time ?? 0

@@ -18,7 +18,7 @@ const AUTO_POINTS = 400
 export const MAX_POINTS = 1_000_000
 export const MAX_INTERVALS = 100_000
 
-/** What an analysis keeps of a run: a thinned series and the intervals of collapse. */
+/** What an analysis keeps of a run: a thinned series and the intervals of phase lock. */
 export interface Trace {
   readonly every: number | undefined
   stride: number
@@ -26,7 +26,7 @@ export interface Trace {
   /** [from, to], seconds: the sample that closed the latch and the one that opened it, or the last */
   readonly intervals: [number, number][]
   open: number | undefined
-  /** The time of the first collapsed sample, in seconds. */
+  /** The time of the first phase-locked sample, in seconds. */
   firstCollapse: number | undefined
   truncated: boolean
 }

@@ -10,22 +10,22 @@ export interface DecisionOptions {
   readonly totalWeight?: number
 }
 
-/** The mesh's robust result: whether it has collapsed, and which peers dissent. */
+/** The mesh's robust result: whether it is phase-locked, and which peers dissent. */
 export interface Decision {
   readonly collapsed: boolean
   /** weighted geometric median, Q1.30 */
   readonly median: QuantisedT
-  /** weight that is collapsed and within 0.4510 rad of the median's direction */
+  /** weight that is phase-locked and within 0.4510 rad of the median's direction */
   readonly agreeingWeight: number
   readonly totalWeight: number
   /**
-   * The ids of the peers that are not part of the mesh's collapse, or that have collapsed alone in another direction.
+   * The ids of the peers that are not part of the mesh's phase lock, or that are phase-locked alone in another direction.
    */
   readonly dissenters: readonly string[]
 }
 
 /**
- * Global collapse (docs/internals/coherence.md P8): at least 2/3 of the weight has |T_P|² ≥ I_c and lies within 0.4510 rad =
+ * Global phase lock (docs/internals/coherence.md P8): at least 2/3 of the weight has |T_P|² ≥ I_c and lies within 0.4510 rad =
  * acos(2I_c - 1) of the median's direction. Integers only, no trigonometry: with r = Re(T_P·conj m), r > 0 and
  * r² ≥ (2I_c - 1)²·|T_P|²·|m|².
  *

@@ -36,7 +36,7 @@ export interface Reporting {
   pool: ReportPool
   history: History
   coherenceNow(): CoherenceDocument
-  /** Lets `coherenceNow` say why other sites have not collapsed. */
+  /** Lets `coherenceNow` say why other sites are not phase-locked. */
   hearSites(sites: HeardSites): void
   /** Gives the reports their values for the time in which the mesh is the reference. */
   compareWithMesh(comparison: MeshComparison): void

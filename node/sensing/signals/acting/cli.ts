@@ -46,7 +46,7 @@ async function watch(io: Io, name: string, { beats, exec, count = Infinity }: Wa
 
 function rowText({ type, signal, time, locked, lag, frequencyHz, skipped }: WatchRow): string {
   const what = {
-    state: locked ? 'is phase-locked' : 'is not locked',
+    state: locked ? 'is phase-locked' : 'is not phase-locked',
     lock: locked ? 'is phase-locked' : 'lost its lock',
   }
   const parts = [
@@ -63,7 +63,7 @@ export function actingText({ oscillators, publish }: SignalComparison): string {
   const lines: string[] = []
   if (oscillators !== undefined) {
     const pace = oscillators.followsSensors ? 'follow the sensors' : 'keep their own pace'
-    lines.push(`oscillators: ${oscillators.locked ? 'phase-locked' : 'not locked'}; they ${pace}`)
+    lines.push(`oscillators: ${oscillators.locked ? 'phase-locked' : 'not phase-locked'}; they ${pace}`)
   }
   if (publish !== undefined) lines.push(`publishes to: ${publish.url}${publish.problem ? `; ${publish.problem}` : ''}`)
   return lines.map((line) => `${printable(line)}\n`).join('')

@@ -112,7 +112,7 @@ describe('epoch: which reports count', () => {
     }
   })
 
-  it('P8: liars of weight β move the median by at most ρ(1-β)/sqrt(1-2β), and forge no collapse', () => {
+  it('P8: liars of weight β move the median by at most ρ(1-β)/sqrt(1-2β), and forge no phase lock', () => {
     for (const liars of [1, 2, 3]) {
       const beta = liars / 10
       // The honest lie within ρ of 0.9: the liars stand wherever they like.

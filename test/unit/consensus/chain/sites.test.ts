@@ -23,7 +23,7 @@ describe('the arithmetic `sites`', () => {
     mesh.carry({ type: 'policy-set', policy })
     mesh.advance()
   }
-  /** @returns whether the epoch of these reports is collapsed, and the share of the weight that counts in it */
+  /** @returns whether the epoch of these reports is phase-locked, and the share of the weight that counts in it */
   const verdict = (...reports: Uint8Array[]) => {
     mesh.advance({ holds: () => reports })
     const { collapsed, reportingWeight, totalWeight } = mesh.advance().header.decision
@@ -44,7 +44,7 @@ describe('the arithmetic `sites`', () => {
     expect(verdict(report(0, 0, 2), report(1, 0, 2), report(2, 180, 2))).to.deep.equal([true, 1])
   })
 
-  it('does not collapse when the loss of a report moves the median between two others', () => {
+  it('does not become phase-locked when the loss of a report moves the median between two others', () => {
     found(2)
     expect(verdict(report(0, 0, 2), report(1, 40, 2), report(2, 120, 2))).to.deep.equal([false, 1])
     expect(verdict(report(0, 0, 2), report(1, 40, 2))).to.deep.equal([false, 2 / 3])

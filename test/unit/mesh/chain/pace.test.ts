@@ -115,7 +115,7 @@ describe('the pace of a quiet chain', () => {
     expect(sent).to.deep.equal([])
   })
 
-  it('takes a move of T for a change from 0.01 on, or when it crosses the collapse threshold', () => {
+  it('takes a move of T for a change from 0.01 on, or when it crosses the lock threshold', () => {
     const { policy } = withPolicy(new TestMesh({ a: 1 }, {}, 3).state, QUIET)
     expect(hasMoved(real(0.5), real(0.509), policy)).to.equal(false)
     expect(hasMoved(real(0.5), real(0.511), policy)).to.equal(true)

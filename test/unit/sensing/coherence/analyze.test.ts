@@ -20,7 +20,7 @@ function analyzed(text: string, more: Partial<AnalyzeOptions> = {}) {
 }
 
 describe('coherence analyze: the library', () => {
-  it('gives T after the last sample, the collapses as intervals, and the false-alarm rate', async () => {
+  it('gives T after the last sample, the phase locks as intervals, and the false-alarm rate', async () => {
     const half = tone(300)
     const broken = [...half, ...half.map((phase, k) => phase + 3 * k), ...tone(900).slice(600)]
     const result = await analyzed(csv(broken), { every: 100 })
@@ -48,7 +48,7 @@ describe('coherence analyze: the library', () => {
     expect(uneven.t[0]).to.be.closeTo(1 - Math.exp(-(199 / 25 + 4 / 300)), 1e-12)
   })
 
-  it('analyses a window under 18 samples with a warning, never as collapsed', async () => {
+  it('analyses a window under 18 samples with a warning, never as phase-locked', async () => {
     const result = await analyzed(csv(tone(200)), { tauS: undefined, window: 10 })
     expect(result.magnitudeSquared).to.be.closeTo(1, 1e-9)
     expect(result).to.deep.include({ nEff: 10, tau: null, collapsed: false, firstCollapse: null, intervals: [] })
@@ -62,7 +62,7 @@ describe('coherence analyze: the library', () => {
     expect(series.at(-1)!.n).to.equal(10_001)
   })
 
-  it('tau_max collapses a coherent input at tau_max', async () => {
+  it('tau_max phase-locks a coherent input at tau_max', async () => {
     const { firstCollapse } = await analyzed(csv(tone(400)), { tauS: undefined, tauMaxS: 2 })
     expect(firstCollapse).to.be.closeTo(2, 0.011)
   })
@@ -147,7 +147,7 @@ describe('coherence analyze: the verb', () => {
     const { stdout } = await run(flags, csv(tone(400)))
     expect(stdout).to.match(/\|T\|²:.*collapsed/)
     expect(stdout.match(/false alarm/g)).to.have.length(2)
-    expect(stdout).to.match(/first collapse:\s+0\.91 s/)
+    expect(stdout).to.match(/first phase lock:\s+0\.91 s/)
     expect(stdout).to.match(/[\u2801-\u28ff]/)
     expect(stdout).not.to.include('\u001b')
     expect((await run(flags, csv(tone(400)), true)).stdout).to.include('\u001b[32m')

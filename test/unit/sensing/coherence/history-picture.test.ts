@@ -15,7 +15,7 @@ describe('the picture of a history', () => {
   const valuesOf = (svg: string, expression: RegExp): string[] =>
     [...svg.matchAll(expression)].map(([, found]) => found!)
 
-  it('has a line for each time without a silence, marks of collapse, and an axis of round hours', () => {
+  it('has a line for each time without a silence, marks of phase lock, and an axis of round hours', () => {
     const svg = historyPicture([rowAt(0), rowAt(1, 1), rowAt(2, 0.5), rowAt(6), rowAt(7)], range)
     const lines = valuesOf(svg, /<polyline [^>]*points="([^"]*)"/g)
     expect(lines.map((line) => line.split(' ').length)).to.deep.equal([3, 2])

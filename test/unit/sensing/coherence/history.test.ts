@@ -62,7 +62,7 @@ describe('coherence history', () => {
     expect(flips().map(({ scope, collapsed }) => `${scope} ${collapsed}`)).to.deep.equal(['mesh true', 'mesh false'])
   })
 
-  it('tells a collapse, and its end when the signal falls silent', async () => {
+  it('tells a phase lock, and its end when the signal falls silent', async () => {
     own = { ...own, collapsed: true }
     await until(() => flips().length === 1)
     isLive = false

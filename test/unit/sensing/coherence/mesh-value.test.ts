@@ -85,7 +85,7 @@ describe('coherence: what nodes agree on (P7, P8, P11)', () => {
     expect(dequantiseT(weightedSum(reports)).re).to.be.closeTo(0.495, 1e-6)
   })
 
-  it('P8 collapses with 2/3 of the weight, names the dissenter, and takes silence as absence', () => {
+  it('P8 becomes phase-locked with 2/3 of the weight, names the dissenter, and takes silence as absence', () => {
     const reports = ['a', 'b', 'c'].map((peer) => report(peer, pointing(0.1), 3))
     const mesh = [...reports, report('d', pointing(2), 3)]
     expect(decide(mesh)).to.include({ collapsed: true, agreeingWeight: 9, totalWeight: 12 })
@@ -101,7 +101,7 @@ describe('coherence: what nodes agree on (P7, P8, P11)', () => {
     expect([apart(0, Math.sqrt(0.951)), apart(0, Math.sqrt(0.949))]).to.deep.equal([11, 10])
   })
 
-  it('a mesh that has not collapsed names only those collapsed alone elsewhere', () => {
+  it('a mesh that is not phase-locked names only those phase-locked alone elsewhere', () => {
     const weak = ['a', 'b', 'c'].map((peer) => report(peer, pointing(0, 0.5)))
     expect(decide([...weak, report('d', pointing(2))])).to.deep.include({ collapsed: false, dissenters: ['d'] })
   })

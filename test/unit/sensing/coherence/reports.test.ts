@@ -104,7 +104,7 @@ describe('report pool', () => {
     expect(row('g').state).to.equal('stale')
   })
 
-  it('collapses on two thirds and names who stands apart', () => {
+  it('becomes phase-locked on two thirds and names who stands apart', () => {
     admitAll()
     for (const id of ['a1', 'a2', 'a3', 'b', 'g']) hear(id, pointing(0.98, 10))
     hear('d', pointing(0.98, 100))

@@ -20,7 +20,7 @@ export function run(state: TransducerState, samples: Iterable<Sample>): Transduc
   return next
 }
 
-/** Samples until the first collapse, counted from 1; undefined when it never comes. */
+/** Samples until the first phase lock, counted from 1; undefined when it never comes. */
 export function collapseIndex(state: TransducerState, samples: readonly Sample[]): number | undefined {
   let next = state
   for (const [k, sample] of samples.entries()) {

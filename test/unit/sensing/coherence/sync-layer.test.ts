@@ -9,7 +9,7 @@ const create = (masterMax = 10) => createSync(half(masterMax), half(1))
 const advance = (state: SyncState, samples: Sample[]) => samples.reduce(syncStep, state)
 
 describe('coherence: sync layer (§7)', () => {
-  it('§7 collapses on a coherent input, as the mean of both halves', () => {
+  it('§7 becomes phase-locked on a coherent input, as the mean of both halves', () => {
     const state = advance(
       create(),
       samplesOf((t) => 2 * t, h, 1200),
@@ -71,7 +71,7 @@ describe('coherence: sync layer (§7)', () => {
     for (let n = 1; n < at.length; n++) expect(at[n]! - at[n - 1]!).to.be.at.least(1)
   })
 
-  it('leaves two collapsed halves alone while T_sync holds', () => {
+  it('leaves two phase-locked halves alone while T_sync holds', () => {
     const state = advance(
       create(),
       samplesOf((t) => 2 * t + 0.05 * Math.sin(t), h, 5000),

@@ -93,7 +93,7 @@ describe('coherence: latch (§6)', () => {
     expect(latch(params, false, 1, 17.99)).to.equal(false)
   })
 
-  it('a short window held open never collapses, and says its false-alarm rate', () => {
+  it('a short window held open is never phase-locked, and says its false-alarm rate', () => {
     const held = run(createTransducer({ ...config, window: { samples: 10 }, shortWindow: 'hold' }), tone(100))
     expect(power(held)).to.be.closeTo(1, 1e-12)
     expect(held.collapsed).to.equal(false)
@@ -131,7 +131,7 @@ describe('coherence: step (§1–4)', () => {
     expect(power(jumped)).to.be.lessThan(0.01)
   })
 
-  it('an irregular stream that falls silent does not collapse on one late sample', () => {
+  it('an irregular stream that falls silent does not become phase-locked on one late sample', () => {
     const before = run(createTransducer({ omega: 2, window: { tau: 0.25 } }), tone(300))
     expect(before.collapsed).to.equal(true)
     const late = step(before, phaseSample(60, 120))

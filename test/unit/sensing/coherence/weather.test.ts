@@ -38,7 +38,7 @@ describe('coherence: the shipped recording, to 1e-9 of the reference', () => {
       expect(magnitudeSquared).to.be.closeTo(wanted.T2, 1e-9)
     })
 
-    it(`${column}: tau 10 days, collapse on day ${wanted.first_day_ge_095}`, async () => {
+    it(`${column}: tau 10 days, phase-locked on day ${wanted.first_day_ge_095}`, async () => {
       const { t, magnitudeSquared, nEff, firstCollapse, series } = await daily(column, { tauS: 10 * DAY, every: 1 })
       expect(t[0]).to.be.closeTo(wanted.leaky_tau10d_final[0], 1e-9)
       expect(t[1]).to.be.closeTo(wanted.leaky_tau10d_final[1], 1e-9)
@@ -49,7 +49,7 @@ describe('coherence: the shipped recording, to 1e-9 of the reference', () => {
     })
   }
 
-  it('temperature stays collapsed from day 36 on; wind leaves the latch and comes back', async () => {
+  it('temperature stays phase-locked from day 36 on; wind leaves the latch and comes back', async () => {
     const temperature = await daily('temperature', { tauS: 10 * DAY })
     expect(temperature.collapsed).to.equal(true)
     expect(temperature.intervals.map((span) => span.map((time) => Math.round(time / DAY)))).to.deep.equal([[36, 363]])

@@ -47,7 +47,7 @@ describe('a signal that feeds the chain', () => {
     [1 / 86_400, 1 / 36_000],
     [2, 20, { rateHz: undefined }],
   ])
-    it(`collapses at ${rhythmHz.toPrecision(3)} Hz with ${rateHz.toPrecision(3)} readings a second${extra ? ' of no stated rate' : ''}`, () => {
+    it(`becomes phase-locked at ${rhythmHz.toPrecision(3)} Hz with ${rateHz.toPrecision(3)} readings a second${extra ? ' of no stated rate' : ''}`, () => {
       const { hear, coherence } = site({ rhythmHz, rateHz, ...extra, windowS: 1 })
       expect(hear(tone(rhythmHz), 110 * Math.max(0.02, coherence.feed.step), rateHz).state).to.equal('collapsed')
       expect(coherence.engine.own.nEff).to.be.at.least(18)
@@ -71,14 +71,14 @@ describe('a signal that feeds the chain', () => {
     expect(signal.input.problem).to.contain('too old')
   })
 
-  it('collapses within half a minute with default settings', () => {
+  it('becomes phase-locked within half a minute with default settings', () => {
     const { hear, coherence } = site(MAINS)
     expect(coherence.warmUpS).to.equal(30)
     expect(hear(tone(50), 20).state).to.equal('warming')
     expect(hear(tone(50), 30).state).to.equal('collapsed')
   })
 
-  it('is warming up under a long window, and collapses when it said that it would', () => {
+  it('is warming up under a long window, and becomes phase-locked when it said that it would', () => {
     const { hear } = site({ ...MAINS, windowS: 900 })
     for (const seconds of [0.2, 1, 5]) expect(hear(tone(50), seconds).state).to.equal('warming')
     const { state, leftS } = hear(tone(50), 480)
@@ -124,7 +124,7 @@ describe('the slot of a level', () => {
   })
 })
 
-describe('the outlook of a mesh that has not collapsed', () => {
+describe('the outlook of a mesh that is not phase-locked', () => {
   const row = (state?: string, degrees = 0, leftS = 100) => ({
     state: 'fresh',
     weight: 1,

@@ -4,7 +4,7 @@ export const deCoherence = {
   Moment: 'Zeitpunkt',
   'no data': 'nichts notiert',
   '{0}, N_eff {1}, by chance: {2}': '{0}, N_eff {1}, durch Zufall: {2}',
-  'mean {0}, steady {1} % of the time': 'im Mittel {0}, {1} % der Zeit stetig',
+  'mean {0}, phase-locked {1} % of the time': 'im Mittel {0}, {1} % der Zeit phasenstarr',
   '10 minutes': '10 Minuten',
   '1 hour': '1 Stunde',
   '1 day': '1 Tag',
@@ -62,6 +62,6 @@ export const deCoherence = {
   'A signal is something that your sites measure, such as a temperature. This room then shows whether the sites move together.':
     'Ein Signal ist etwas, das die Standorte messen, etwa eine Temperatur. Dieser Raum zeigt dann, ob sie sich gemeinsam bewegen.',
   'Nothing was recorded in this range.': 'In diesem Zeitraum wurde nichts aufgezeichnet.',
-  '|T|² is 1 for a signal that keeps its rhythm, and near 0 for noise. Shading shows when a node was steady. {0} Drag across the chart to zoom in.':
+  '|T|² is 1 for a signal that keeps its rhythm, and near 0 for noise. Shading shows when a node was phase-locked. {0} Drag across the chart to zoom in.':
     '|T|² ist 1 für ein Signal, das seinen Rhythmus hält, und nahe 0 für Rauschen. Die Schattierung zeigt, wann ein Knoten stetig war. {0} Ziehen im Diagramm vergrößert.',
 } as const

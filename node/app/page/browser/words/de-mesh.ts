@@ -21,7 +21,7 @@ export const deMesh = {
   'Not connected: {0}': 'Nicht verbunden: {0}',
   '{0} more': '{0} weitere',
   'Pins with too few copies: {0}': 'Pins, denen Kopien fehlen: {0}',
-  'Not in phase with the mesh: {0}': 'Nicht in Phase mit dem Mesh: {0}',
+  'Not phase-locked with the mesh: {0}': 'Nicht phasenstarr mit dem Mesh: {0}',
   'Being checked here': 'Wird hier geprüft',
   'Not verified here: {0}': 'Hier nicht geprüft: {0}',
   'Newest epoch': 'Neueste Epoche',
@@ -41,7 +41,7 @@ export const deMesh = {
   'Search nodes': 'Knoten suchen',
   'Node or operator': 'Knoten oder Betreiber',
   None: 'Keine',
-  '{0} % of the voting weight is steady and in the same phase; {1} % is needed.':
+  '{0} % of the voting weight is phase-locked in the same direction; {1} % is needed.':
     '{0} % des Stimmgewichts sind stetig und in derselben Phase; {1} % sind nötig.',
   '{0} The mean of all signals, including those out of phase, has |T|² {1}. Chance that this is noise: {2}':
     '{0} Das Mittel aller Signale, auch derer außer Phase, hat |T|² {1}. Wahrscheinlichkeit, dass das Rauschen ist: {2}',
@@ -49,7 +49,7 @@ export const deMesh = {
   'This node does not hear enough of the mesh.': 'Dieser Knoten hört zu wenig vom Mesh.',
   'not known on this node': 'auf diesem Knoten nicht bekannt',
   'As of epoch {0}, at {1}.': 'Stand: Epoche {0}, um {1}.',
-  'In phase': 'In Phase',
+  'Phase-locked': 'Phasenstarr',
   'Warming up': 'Läuft sich ein',
   'The sites agree so far. Their long average needs about {0} more.':
     'Die Standorte stimmen bisher überein. Ihr langes Mittel braucht noch etwa {0}.',
@@ -77,7 +77,6 @@ export const deMesh = {
   'Their status is unknown: {0}': 'Nicht bekannt, wer sie hält: {0}',
   'These have all the copies that the cell {0} agreed on': 'Mit allen Kopien, wie {0} beschlossen hat',
   'out of phase': 'außer Phase',
-  steady: 'stetig',
   'not steady': 'nicht stetig',
   'archives the epochs and checks all journals': 'archiviert die Epochen und prüft alle Journale',
   'relays connections for nodes without a public address': 'trägt Verbindungen von Knoten ohne Adresse',

@@ -110,9 +110,9 @@ function part(title: string, lines: readonly string[]): TemplateResult {
 
 export const percent = (share: number): string => `${Math.round(share * 100)} %`
 
-/** |T|² is exactly zero if no node has reported a signal. An epoch does not say why the mesh has not collapsed. */
+/** |T|² is exactly zero if no node has reported a signal. An epoch does not say why the mesh is not phase-locked. */
 export function phaseOf({ collapsed, magnitudeSquared }: { collapsed: boolean; magnitudeSquared: number }): string {
-  return magnitudeSquared === 0 ? t('none') : collapsed ? t('in phase') : t('not confirmed in phase')
+  return magnitudeSquared === 0 ? t('none') : collapsed ? t('phase-locked') : t('no confirmed phase lock')
 }
 
 customElements.define('epoch-dialog', EpochDialog)

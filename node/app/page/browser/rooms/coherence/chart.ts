@@ -10,7 +10,7 @@ const scheme = matchMedia('(prefers-color-scheme: dark)')
 const HEIGHT = 0.42
 
 /**
- * Plots |T|² of several nodes over time, with bands where each was steady, and describes the selected moment in words.
+ * Plots |T|² of several nodes over time, with bands where each was phase-locked, and describes the selected moment in words.
  */
 class CoherenceChart extends LitElement {
   static override properties = {
@@ -172,7 +172,7 @@ class CoherenceChart extends LitElement {
     }))
   }
 
-  /** Bands where nodes were steady, each node in its own lane, and a mark at the foot for each epoch. */
+  /** Bands where nodes were phase-locked, each node in its own lane, and a mark at the foot for each epoch. */
   #behind({ ctx, bbox, valToPos }: uPlot): void {
     const at = (ms: number) => Math.min(Math.max(valToPos(ms / 1000, 'x', true), bbox.left), bbox.left + bbox.width)
     const lane = bbox.height / this.#stretches.length
@@ -226,7 +226,7 @@ function summary(rows: Past['rows']): string {
   const part = (of: (row: Past['rows'][number]) => number) =>
     rows.reduce((sum, row) => sum + of(row) * row.count, 0) / values
   return t(
-    'mean {0}, steady {1} % of the time',
+    'mean {0}, phase-locked {1} % of the time',
     decimal(
       part(({ mean }) => mean),
       2,

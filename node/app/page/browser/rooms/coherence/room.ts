@@ -173,7 +173,7 @@ export default class CoherenceRoom extends Room {
         ></coherence-chart>
       </div>
       <p class="quiet">
-        ${t('|T|² is 1 for a signal that keeps its rhythm, and near 0 for noise. Shading shows when a node was steady. {0} Drag across the chart to zoom in.', epochs === undefined ? t('Epochs are marked in shorter ranges.') : t('Each tick at the bottom is an epoch.'))}
+        ${t('|T|² is 1 for a signal that keeps its rhythm, and near 0 for noise. Shading shows when a node was phase-locked. {0} Drag across the chart to zoom in.', epochs === undefined ? t('Epochs are marked in shorter ranges.') : t('Each tick at the bottom is an epoch.'))}
         ${forecast === undefined ? '' : coverageText(forecast)}
       </p>`
   }

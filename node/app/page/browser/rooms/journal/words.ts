@@ -37,8 +37,8 @@ const WORDS: Readonly<Record<string, (data: Data) => string>> = {
     `${side === 'remote' ? t('{0} refused this node', peerId ?? t('A peer')) : t('Refused {0}', peerId ?? t('a peer'))}: ${message}`,
   collapse: ({ scope, collapsed }) =>
     scope === 'mesh'
-      ? t(collapsed === true ? 'The mesh came into phase' : 'The mesh fell out of phase')
-      : t(collapsed === true ? 'This node’s signal became steady' : 'This node’s signal stopped being steady'),
+      ? t(collapsed === true ? 'The mesh became phase-locked' : 'The mesh lost its lock')
+      : t(collapsed === true ? 'This node’s signal became phase-locked' : 'This node’s signal lost its lock'),
   folder: ({ id, state }) => t('The state of the folder {0} is now: {1}', String(id).slice(0, 12), state),
   node: ({ state }) => t(state === 'started' ? 'The node started' : 'The node stopped'),
 }

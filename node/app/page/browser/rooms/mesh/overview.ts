@@ -188,7 +188,7 @@ function pinNotes({ lacking = [] }: Known): Note[] {
 function outOfPhase(nodes: readonly MeshNode[]): Note[] {
   const others = nodes.filter(({ dissents }) => dissents).map(({ name }) => name)
   if (others.length === 0) return []
-  return [{ tone: 'quiet', text: t('Not in phase with the mesh: {0}', someOf(others)) }]
+  return [{ tone: 'quiet', text: t('Not phase-locked with the mesh: {0}', someOf(others)) }]
 }
 
 function beliefOf({ believed, recovery }: Known): Note[] {

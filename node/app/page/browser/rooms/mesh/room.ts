@@ -31,10 +31,10 @@ const MAX_LACKING = 100
 const MAX_PEERS = 400
 /** The limit on rows in the table. Other nodes can be found by a search. */
 const MAX_ROWS = 50
-/** Part of the weight that must agree for the mesh to be in phase. */
+/** Part of the weight that must agree for the mesh to be phase-locked. */
 const NEEDED = 2 / 3
 
-/** The overview: whether all is well, which nodes are present and in phase, and whether all pins are held. */
+/** The overview: whether all is well, which nodes are present and phase-locked, and whether all pins are held. */
 export default class MeshRoom extends Room {
   readonly #status = new Live(this, (signal) => get<typeof showStatus>('/api/v1/status', {}, signal), {
     kept: 'status',
@@ -254,7 +254,7 @@ function phase({ status: { global }, coherence }: Known): TemplateResult | typeo
   if (weightReporting === 0) return nothing
   if (global.isUnknown) return figure(t('Signals'), t('Unknown'), t('This node does not hear enough of the mesh.'))
   const agree = t(
-    '{0} % of the voting weight is steady and in the same phase; {1} % is needed.',
+    '{0} % of the voting weight is phase-locked in the same direction; {1} % is needed.',
     Math.round(weightAgreeing * 100),
     Math.ceil(NEEDED * 100),
   )
@@ -266,7 +266,7 @@ function phase({ status: { global }, coherence }: Known): TemplateResult | typeo
   )
   const { asOf } = global
   const since = asOf && t('As of epoch {0}, at {1}.', asOf.epoch, shortTime(Date.parse(asOf.time) / 1000, 1))
-  const [heading, reason] = collapsed ? [t('In phase'), ''] : outlookOf(coherence?.outlook)
+  const [heading, reason] = collapsed ? [t('Phase-locked'), ''] : outlookOf(coherence?.outlook)
   return figure(t('Signals'), heading, [since, reason || figures].filter(Boolean).join(' '))
 }
 
@@ -299,7 +299,7 @@ function signalOf(
   if (!isConnected && !isSelf) return t('not connected')
   if (heard === null) return t('none')
   if (dissents && collapsed) return t('out of phase')
-  return collapsed ? t('steady') : standingOf(standing, reference)
+  return collapsed ? t('phase-locked') : standingOf(standing, reference)
 }
 
 customElements.define('mesh-room', MeshRoom)

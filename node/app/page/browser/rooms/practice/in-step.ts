@@ -9,7 +9,7 @@ const MAX_SPREAD = 1 / 5
 
 /**
  * Counts the people who breathe to this rhythm and are measured, and the largest group among them that is in step. A
- * mean or a median of pairs would collapse as soon as one person rests.
+ * mean or a median of pairs would drop as soon as one person rests.
  */
 export function inStep(phasors: readonly Phasor[], cycleS: number): { together: number; of: number } {
   const measured = phasors.filter((one) => Math.abs(one.cycleS - cycleS) < 1e-6)
