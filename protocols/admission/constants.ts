@@ -4,8 +4,8 @@ import { fromString } from 'uint8arrays/from-string'
 export const NOISE_ADMISSION_PROTOCOL = '/kairos/noise/1.0.0'
 export const TLS_ADMISSION_PROTOCOL = '/kairos/tls/1.0.0'
 
-/** The stream on which a relay forwards a guest to a hidden member. */
-export const GUEST_PROTOCOL = '/kairos/guest/1.0.0'
+/** The stream on which a relay forwards a joiner to a hidden member. */
+export const JOINER_PROTOCOL = '/kairos/guest/1.0.0'
 
 /**
  * Noise prologue of both ends. Multistream runs before encryption, so in an open mesh a man in the middle could
@@ -33,9 +33,9 @@ export const MAX_WELCOME_BYTES = 49_152
 /** The most early muxer data that is buffered from the dialer during a check. More closes the connection. */
 export const MAX_BUFFERED_BYTES = 262_144
 
-/** What a relay forwards for one guest: a handshake and a hello in one direction, and a welcome in the other. */
-export const MAX_BYTES_FROM_GUEST = 16_384
-export const MAX_BYTES_TO_GUEST = 65_536
+/** What a relay forwards for one joiner: a handshake and a hello in one direction, and a welcome in the other. */
+export const MAX_BYTES_FROM_JOINER = 16_384
+export const MAX_BYTES_TO_JOINER = 65_536
 
 export const MAX_CHAIN_DEPTH = 4
 /** Chains up to this length are decoded, so that one that is too deep is refused for its depth, not as malformed. */

@@ -10,7 +10,7 @@ import { codeOf, messageOf } from '../shared/errors.ts'
 import { messageCodec, welcomeCodec } from './codec.ts'
 import { ADMISSION_TIMEOUT_MS, REFUSAL_LINGER_MS } from './constants.ts'
 import { introduce, receive } from './exchange.ts'
-import { askToForward, GuestForwarded } from './forward.ts'
+import { askToForward, JoinerForwarded } from './forward.ts'
 import { MessageChannel, PeerRefused } from './message-channel.ts'
 import { Challenge, refusalError, REFUSALS, refuse } from './refusals.ts'
 import type { Admission, AdmissionHost } from './types.ts'
@@ -81,7 +81,7 @@ class AdmissionEncrypter implements ConnectionEncrypter {
     })
     const inner = await this.#introduce(outer.connection, { ...bare, remotePeer: via.to })
     await hangUp(inner.connection, this.#lingerMs)
-    throw new GuestForwarded('the exchange through the relay is over')
+    throw new JoinerForwarded('the exchange through the relay is over')
   }
 
   #introduce(connection: MessageStream, options: SecureConnectionOptions): Promise<SecuredConnection> {
@@ -117,7 +117,7 @@ class AdmissionEncrypter implements ConnectionEncrypter {
       const admitted = await admission
       if (admitted !== undefined) this.#host.accepted(secured.remotePeer, admitted)
     } catch (error) {
-      if (error instanceof GuestForwarded) throw error
+      if (error instanceof JoinerForwarded) throw error
       // The dial was cancelled or the upgrader gave up, which is not the peer's fault.
       if (options.signal?.aborted === true && !timeout.aborted) throw error
       throw await this.#end(line, secured, timeout.aborted ? refuse('E_ADMISSION_TIMEOUT') : error)

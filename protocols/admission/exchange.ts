@@ -1,5 +1,5 @@
 import type { PeerId } from '@libp2p/interface'
-import { forwardGuest } from './forward.ts'
+import { forwardJoiner } from './forward.ts'
 import { PeerRefused, type MessageChannel } from './message-channel.ts'
 import { REFUSALS, refuse } from './refusals.ts'
 import { decodeTicket } from './ticket.ts'
@@ -29,7 +29,7 @@ export async function introduce(
 /** The listener's half. It says nothing of itself before the dialer has proven what it is. */
 export async function receive(line: MessageChannel, host: AdmissionHost, remote: PeerId): Promise<Admission> {
   const first = await line.receive()
-  if ('forward' in first) return forwardGuest(line, host, first.forward)
+  if ('forward' in first) return forwardJoiner(line, host, first.forward)
   if (!('hello' in first)) throw refuse('E_ADMISSION_MALFORMED', 'no hello')
   const { hello } = first
   if (hello.welcome !== undefined) throw refuse('E_ADMISSION_MALFORMED', 'a dialer welcomes nobody')

@@ -94,10 +94,10 @@ export const REFUSALS = {
   E_PASS_NO_ROUTE: refusal(
     'the relay cannot forward to the node that redeems the ticket',
     'check that the inviting node is running and connected, then try again; the ticket is not used up',
-    'nothing to do, unless the peer is a guest of yours: then connect the inviting node to this one',
+    'nothing to do, unless the peer is a joiner of yours: then connect the inviting node to this one',
   ),
   E_PASS_BUSY: refusal(
-    'the relay has reached its limit of guests for this ticket or cell',
+    'the relay has reached its limit of joiners for this ticket or cell',
     'try again in a minute; the ticket is not used up',
     'nothing to do: the limit protects this node',
   ),

@@ -106,7 +106,7 @@ export interface Pass {
   signature: Uint8Array
 }
 
-/** What a guest sends to a relay instead of a hello. */
+/** What a joiner sends to a relay instead of a hello. */
 export interface ForwardRequest {
   pass: Pass
   /** The peer id of the member that is to redeem the ticket. */
@@ -194,11 +194,11 @@ export interface AdmissionHost {
   /** Only on a joiner: its TPM must answer this before it dials again. */
   challenged?(challenge: Uint8Array): void
   /**
-   * Only on a node that forwards guests: checks the pass and opens a stream to the member.
+   * Only on a node that forwards joiners: checks the pass and opens a stream to the member.
    *
    * @throws {CodedError} as `admit` does
    */
   forward?(request: ForwardRequest, signal: AbortSignal): Promise<MessageStream>
-  /** Only on a guest that dials a relay: the relay gets the pass, and the member `to` gets the hello. */
+  /** Only on a joiner that dials a relay: the relay gets the pass, and the member `to` gets the hello. */
   via?: { pass: Pass; to: PeerId }
 }

@@ -1,6 +1,6 @@
 export const PINS_PROTOCOL = '/kairos/pins/1.0.0'
 
-/** What a guest of a cell may ask of its pinset. */
+/** What a light client of a cell may ask of its pinset. */
 export const PIN_OPS = ['add', 'remove', 'update', 'list', 'get', 'status', 'statuses', 'recover', 'stale'] as const
 
 export const MAX_REQUEST_BYTES = 65_536

@@ -22,18 +22,18 @@ const FAULT = /^E_(FRAME_.*|PINS_PROTOCOL)$/
 export interface PinsHandlerInit {
   libp2p: Libp2p
   /** Whether the peer is a light or full member of this node's cell. */
-  isGuest(peer: PeerId): boolean
+  isLightClient(peer: PeerId): boolean
   /** Checks the arguments and gives a JSON document. */
   serve(op: PinOp, args: readonly unknown[], signal: AbortSignal, peer: PeerId): Promise<unknown>
   judge(peer: PeerId, verdict: Verdict): void
   log: Logger
 }
 
-/** Serves the pinset to guests of the cell, within limits that none can pass (spec.md). */
+/** Serves the pinset to light clients of the cell, within limits that none can pass (spec.md). */
 export function createPinsHandler(init: PinsHandlerInit): Handler {
   const requests = new WorkCount(MAX_REQUESTS_PER_PEER, MAX_REQUESTS)
   async function answer(peer: PeerId, { op, args }: PinsRequest, signal: AbortSignal): Promise<PinsAnswer> {
-    if (!init.isGuest(peer)) throw new CodedError('E_PINS_STRANGER', 'this node is of another cell')
+    if (!init.isLightClient(peer)) throw new CodedError('E_PINS_STRANGER', 'this node is of another cell')
     const served = await requests.run(peer.toString(), () => init.serve(op, args, signal, peer))
     if (served === undefined) throw busy()
     return { type: 'done', document: served.result } as PinsAnswer

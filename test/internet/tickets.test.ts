@@ -74,7 +74,7 @@ describe('tickets between hosts', () => {
       await eventually('c is connected to the server', () => linkOf(c, server))
     }))
 
-  it('a hidden founder admits a guest through a relay, and the two form a cell (short)', () =>
+  it('a hidden founder admits a joiner through a relay, and the two form a cell (short)', () =>
     withInternet(async (internet) => {
       const relay = await internet.publicHost('relay')
       const [founder, guest] = [await internet.home('founder'), await internet.home('guest', 'random-port')]

@@ -55,8 +55,8 @@ interface Parts {
 /** Loads a script in an instance of its own, without skills. */
 export async function methodsOfScript(engine: Engine, code: string, script: () => ReturnType<Store['script']>) {
   const opening = () => ({ name: 'check', index: null, args: {}, state: [] })
-  const guest = { code, script, opening, call: () => Promise.reject(new Error('no skills')), log: () => undefined }
-  const { reply } = await engine.run(guest, { method: null, from: null }).finally(() => engine.discard(guest))
+  const sandboxed = { code, script, opening, call: () => Promise.reject(new Error('no skills')), log: () => undefined }
+  const { reply } = await engine.run(sandboxed, { method: null, from: null }).finally(() => engine.discard(sandboxed))
   const { data } = z.array(z.string().max(64)).min(1).max(MAX_METHODS).safeParse(reply)
   if (data === undefined) throw stepFailed('the script must export 1 to 64 methods, with names of up to 64 characters')
   return data

@@ -21,7 +21,7 @@ const budgetBytes = (): number => Math.min(MAX_AWAKE_BYTES, Math.max(MIN_AWAKE_B
 const maxRunning = (): number => Math.min(MAX_AWAKE, Math.floor(budgetBytes() / SMALL_INSTANCE_BYTES))
 
 /** One agent as the engine sees it. The object's identity stands for the instance. */
-export interface Guest {
+export interface SandboxedAgent {
   readonly code: string
   script(): Script
   opening(): Opening
@@ -51,7 +51,7 @@ export class Engine {
   readonly #now: () => number
   readonly #lanes: { usual?: Lane; apart?: Lane } = {}
   /** In the order of their last use. */
-  readonly #awake = new Map<Guest, Instance>()
+  readonly #awake = new Map<SandboxedAgent, Instance>()
   readonly #overran = new Map<string, number>()
   readonly #steps = new Semaphore((_, running) => running < maxRunning())
   readonly #unwatch = programMemory().onReserved(() => this.#trim())
@@ -70,23 +70,23 @@ export class Engine {
     return this.#runner.pid
   }
 
-  isAwake(guest: Guest): boolean {
-    return this.#awake.get(guest)?.lane.isEnded === false
+  isAwake(sandboxed: SandboxedAgent): boolean {
+    return this.#awake.get(sandboxed)?.lane.isEnded === false
   }
 
-  /** The caller must not overlap steps of one guest. @throws {CodedError} E_AGENT_FAILED, E_STOPPING */
-  async run(guest: Guest, message: Message): Promise<Outcome> {
+  /** The caller must not overlap steps of one agent. @throws {CodedError} E_AGENT_FAILED, E_STOPPING */
+  async run(sandboxed: SandboxedAgent, message: Message): Promise<Outcome> {
     await this.#steps.take()
     try {
       for (let accidents = 0; ;) {
-        const result = await this.#attempt(guest, message)
+        const result = await this.#attempt(sandboxed, message)
         if (!('isLost' in result)) return result
         if (result.cause?.isCertain) throw stepFailed(result.cause.message)
         if (result.cause && ++accidents === 3) throw new HinderedStep(result.cause.message)
       }
     } catch (error) {
-      this.discard(guest)
-      if (messageOf(error).includes('processor time')) this.#overran.set(guest.code, performance.now())
+      this.discard(sandboxed)
+      if (messageOf(error).includes('processor time')) this.#overran.set(sandboxed.code, performance.now())
       throw error
     } finally {
       this.#steps.give()
@@ -94,17 +94,17 @@ export class Engine {
   }
 
   /** Puts an agent to sleep. Its next step gets a new instance. */
-  discard(guest: Guest): void {
-    const instance = this.#awake.get(guest)
-    this.#awake.delete(guest)
+  discard(sandboxed: SandboxedAgent): void {
+    const instance = this.#awake.get(sandboxed)
+    this.#awake.delete(sandboxed)
     if (instance?.isBusy === false) instance.lane.discard(instance.id)
   }
 
   /** Puts idle agents to sleep, and ends the runner process when all sleep. */
   async rest(): Promise<void> {
     const now = performance.now()
-    for (const [guest, { isBusy, usedAt }] of this.#awake)
-      if (!isBusy && now - usedAt > SLEEP_AFTER_MS) this.discard(guest)
+    for (const [sandboxed, { isBusy, usedAt }] of this.#awake)
+      if (!isBusy && now - usedAt > SLEEP_AFTER_MS) this.discard(sandboxed)
     for (const [code, at] of this.#overran) if (now - at > APART_MS) this.#overran.delete(code)
     if (this.#awake.size + this.#steps.used === 0) await this.#endRunner()
   }
@@ -119,10 +119,10 @@ export class Engine {
   #trim(): void {
     let excessBytes = -budgetBytes()
     for (const { bytes } of this.#awake.values()) excessBytes += bytes
-    for (const [guest, { isBusy, bytes }] of this.#awake) {
+    for (const [sandboxed, { isBusy, bytes }] of this.#awake) {
       if (excessBytes <= 0) return
       if (isBusy) continue
-      this.discard(guest)
+      this.discard(sandboxed)
       excessBytes -= bytes
     }
   }
@@ -132,9 +132,9 @@ export class Engine {
     return this.#runner.stop()
   }
 
-  async #attempt(guest: Guest, message: Message): Promise<Outcome | Lost> {
+  async #attempt(sandboxed: SandboxedAgent, message: Message): Promise<Outcome | Lost> {
     if (this.#isStopped) throw new CodedError('E_STOPPING', 'the node is stopping')
-    const { instance, open } = this.#wake(guest)
+    const { instance, open } = this.#wake(sandboxed)
     // Idle agents may fill the budget, so the step gets room beyond it until `#trim` has run.
     const limitBytes = budgetBytes() + STEP_MEMORY_BYTES
     const turn: Turn = { type: 'turn', instance: instance.id, isFirst: true, input: '', now: this.#now(), limitBytes }
@@ -148,14 +148,14 @@ export class Engine {
         const hasGrown = report.bytes > instance.bytes
         instance.bytes = report.bytes
         if (hasGrown) this.#trim()
-        for (const line of report.logs) guest.log(line)
-        if (!report.isAwake) this.#awake.delete(guest)
+        for (const line of report.logs) sandboxed.log(line)
+        if (!report.isAwake) this.#awake.delete(sandboxed)
         if (report.failure !== undefined) throw stepFailed(report.failure)
         const output = parseOutput(report.output!)
         if (!Array.isArray(output)) return output
         if (!report.isAwake) throw new HinderedStep('the agents of this node have used up their memory')
         if ((calls += output.length) > MAX_CALLS) throw stepFailed('a step may use me.call at most 64 times')
-        const input = await answersOf(guest, output, (signal ??= AbortSignal.timeout(MAX_CALLS_MS)), blames)
+        const input = await answersOf(sandboxed, output, (signal ??= AbortSignal.timeout(MAX_CALLS_MS)), blames)
         next = { ...turn, isFirst: false, input, now: this.#now() }
       }
     } catch (error) {
@@ -164,38 +164,43 @@ export class Engine {
       throw blame === undefined ? error : new HinderedStep(messageOf(error), blame)
     } finally {
       Object.assign(instance, { isBusy: false, usedAt: performance.now() })
-      if (this.#awake.get(guest) !== instance) instance.lane.discard(instance.id)
+      if (this.#awake.get(sandboxed) !== instance) instance.lane.discard(instance.id)
     }
   }
 
-  #wake(guest: Guest): { instance: Instance; open?: Turn['open'] } {
-    const known = this.#awake.get(guest)
-    this.#awake.delete(guest)
+  #wake(sandboxed: SandboxedAgent): { instance: Instance; open?: Turn['open'] } {
+    const known = this.#awake.get(sandboxed)
+    this.#awake.delete(sandboxed)
     if (known?.lane.isEnded === false) {
       known.isBusy = true
-      this.#awake.set(guest, known)
+      this.#awake.set(sandboxed, known)
       return { instance: known }
     }
     for (const [other, { isBusy }] of this.#awake) {
       if (this.#awake.size < MAX_AWAKE) break
       if (!isBusy) this.discard(other)
     }
-    const kind = this.#overran.has(guest.code) ? 'apart' : 'usual'
+    const kind = this.#overran.has(sandboxed.code) ? 'apart' : 'usual'
     if (this.#lanes[kind]?.isEnded !== false) this.#lanes[kind] = new Lane(this.#runner)
     const instance = { id: ++this.#lastId, lane: this.#lanes[kind], isBusy: true, usedAt: 0, bytes: 0 }
-    instance.lane.provide(guest.code, () => guest.script())
-    const open = { code: guest.code, opening: guest.opening() }
-    this.#awake.set(guest, instance)
+    instance.lane.provide(sandboxed.code, () => sandboxed.script())
+    const open = { code: sandboxed.code, opening: sandboxed.opening() }
+    this.#awake.set(sandboxed, instance)
     return { instance, open }
   }
 }
 
 /** The calls run one after the other, so that one agent cannot hold many large answers in the node's memory. */
-async function answersOf(guest: Guest, calls: SkillCall[], signal: AbortSignal, blames: Set<Blame>): Promise<string> {
+async function answersOf(
+  sandboxed: SandboxedAgent,
+  calls: SkillCall[],
+  signal: AbortSignal,
+  blames: Set<Blame>,
+): Promise<string> {
   const answers: string[] = []
   let bytes = 0
   for (const call of calls) {
-    const answer = await guest.call(call, signal).then(
+    const answer = await sandboxed.call(call, signal).then(
       (value) => ({ value }),
       (error: unknown) => {
         blames.add(blameOf(error))

@@ -2,7 +2,7 @@ import { CodedError } from '../../../protocols/shared/errors.ts'
 import { machineTime } from '../../base/host/wall-clock.ts'
 import type { Script } from '../sandbox/index.ts'
 import { methodsOfScript } from './calls.ts'
-import { Engine, type Guest } from './engine.ts'
+import { Engine, type SandboxedAgent } from './engine.ts'
 import { checkLimits, type Outcome } from './outcome.ts'
 
 export interface TrialStep extends Pick<Outcome, 'reply' | 'timers' | 'sends' | 'effects'> {
@@ -20,7 +20,7 @@ export async function* tryScript(
   const engine = new Engine(machineTime)
   const texts = new Map<string, string>()
   const logs: string[] = []
-  const guest: Guest = {
+  const sandboxed: SandboxedAgent = {
     code: 'test',
     script: () => script,
     opening: () => ({ name: 'test', index: null, args, state: [...texts] }),
@@ -31,10 +31,10 @@ export async function* tryScript(
     log: (line) => void logs.push(line),
   }
   try {
-    if (messages.length === 0) yield { methods: await methodsOfScript(engine, guest.code, guest.script) }
+    if (messages.length === 0) yield { methods: await methodsOfScript(engine, sandboxed.code, sandboxed.script) }
     for (const message of messages) {
-      const done = await engine.run(guest, { ...message, from: 'owner' })
-      engine.discard(guest)
+      const done = await engine.run(sandboxed, { ...message, from: 'owner' })
+      engine.discard(sandboxed)
       checkLimits(texts, done)
       const { set, removed, reply = null, ...rest } = done
       for (const key of removed) texts.delete(key)

@@ -11,7 +11,7 @@ export interface Opening {
 /** The worker handles orders one after the other, and sends one `Report` for each `Turn`. */
 export type Order = Turn | { type: 'discard'; instance: number } | { type: 'script'; code: string; script?: Script }
 
-/** Begins or continues a step. `input` is JSON for the guest. */
+/** Begins or continues a step. `input` is JSON for the sandboxed code. */
 export interface Turn {
   type: 'turn'
   instance: number
@@ -23,7 +23,7 @@ export interface Turn {
   limitBytes: number
 }
 
-/** It has the guest's JSON in `output`, or the reason in `failure` if the instance was stopped. */
+/** It has the sandboxed code's JSON in `output`, or the reason in `failure` if the instance was stopped. */
 export interface Report {
   output?: string
   failure?: string

@@ -12,7 +12,7 @@ import {
   type Script,
   type WebNeeds,
 } from '../sandbox/index.ts'
-import { GUEST } from './guest.ts'
+import { SANDBOXED_CODE } from './sandboxed-code.ts'
 import { SMALL_INSTANCE_BYTES, STEP_CPU_MS, STEP_MEMORY_BYTES } from './limits.ts'
 import type { Order, Report, Turn } from './worker-messages.ts'
 
@@ -53,8 +53,8 @@ async function open({ instance: id, open: given }: Turn): Promise<Instance> {
   })
   const seed = [...getRandomValues(new Int32Array(4))]
   using opening = vm.newString(JSON.stringify({ ...given!.opening, main: script.main, seed }))
-  using guest = vm.evalCode(GUEST, '<agent>')
-  const instance = { vm, drive: vm.callFunction(guest, vm.undefined, log, opening), usedMs: 0, bytes: 0 }
+  using sandboxed = vm.evalCode(SANDBOXED_CODE, '<agent>')
+  const instance = { vm, drive: vm.callFunction(sandboxed, vm.undefined, log, opening), usedMs: 0, bytes: 0 }
   instances.set(id, instance)
   return instance
 }
@@ -83,9 +83,9 @@ function shrink(): void {
   globalThis.gc?.({ type: 'major', flavor: 'last-resort' })
 }
 
-function drive({ vm, drive: guest }: Instance, input: string): string {
+function drive({ vm, drive: sandboxed }: Instance, input: string): string {
   using argument = vm.newString(input)
-  using result = vm.callFunction(guest, vm.undefined, argument)
+  using result = vm.callFunction(sandboxed, vm.undefined, argument)
   if (!result.isString) return ''
   if (result.length > MAX_OUTPUT_CHARS) throw new RangeError('the step’s changes and reply are far over 224 KiB')
   return result.toString()

@@ -2,7 +2,7 @@
 import { randomFillSync, randomInt } from 'node:crypto'
 import type { JSValueHandle, QuickJS } from 'quickjs-wasi'
 import { cpuMs, createEngine, link, settle, webOf, type WebNeeds } from '../sandbox/index.ts'
-import { GUEST } from './guest.ts'
+import { SANDBOXED_CODE } from './sandboxed-code.ts'
 import { CPU_MS, CPU_SHARE, LIMITS, LOAD_CPU_MS, MAX_BODY_BYTES, MEMORY_BYTES } from './limits.ts'
 import type { Order, Program, Report } from './messages.ts'
 import { redactorOf } from './redact.ts'
@@ -119,8 +119,8 @@ async function open({ key, script, env, hasAssets, web }: Loaded): Promise<Insta
     return vm.undefined
   })
   using opening = vm.newString(JSON.stringify({ main: script.main, env, hasAssets }))
-  using guest = vm.evalCode(GUEST, '<function>')
-  return { key, vm, drive: vm.callFunction(guest, vm.undefined, host, opening), bytes: 0 }
+  using sandboxed = vm.evalCode(SANDBOXED_CODE, '<function>')
+  return { key, vm, drive: vm.callFunction(sandboxed, vm.undefined, host, opening), bytes: 0 }
 }
 
 /** The garbage collector frees the instance's memory. Disposing of a damaged instance could hang. */

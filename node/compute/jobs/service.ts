@@ -13,21 +13,21 @@ import type { JobsConfig } from './config.ts'
 import { documentOf, stateOf } from './documents.ts'
 import { Executor } from './executor.ts'
 import { changeHandlers, readHandlers, type Parts } from './handlers.ts'
-import { Guests } from './operators/guests.ts'
+import { TenantJobs } from './operators/tenant-jobs.ts'
 import { Roster } from './roster.ts'
 import { Submitters } from './submitters.ts'
 
 const LONG_WAIT_MS = 600_000
 
-function servePeers({ node, executor }: Parts, guests: Guests): Promise<void> {
+function servePeers({ node, executor }: Parts, tenantJobs: TenantJobs): Promise<void> {
   const { membership } = node
   return serveJobs(node.network.libp2p, async (request, peer) => {
     const member = membership.member(peer)
     if (member?.role !== 'full' || (request.type === 'progress' && member.cell !== membership.self.cell))
       throw new CodedError('E_FORBIDDEN', 'this peer may not ask that about a job')
     if (request.type === 'progress') return { type: 'progress', ...executor.progress(request.job) }
-    if (request.type === 'reveal') return guests.reveal(member.peerId, request.job)
-    return guests.commit(member.peerId, request.spec, request.timeLimitSeconds)
+    if (request.type === 'reveal') return tenantJobs.reveal(member.peerId, request.job)
+    return tenantJobs.commit(member.peerId, request.spec, request.timeLimitSeconds)
   })
 }
 
@@ -83,7 +83,7 @@ export function create(node: NodeContext, config: JobsConfig): RunningFeature {
   const executor = new Executor(node, config, book)
   const submitters = new Submitters(node, book)
   const assigner = new Assigner(node, book, roster, submitters)
-  const guests = new Guests(node, config)
+  const tenantJobs = new TenantJobs(node, config)
   const parts: Parts = { node, book, roster, executor, submitters }
   const offer = offering(parts)
   let unfollow: (() => void) | undefined
@@ -110,14 +110,14 @@ export function create(node: NodeContext, config: JobsConfig): RunningFeature {
       await submitters.start()
       assigner.task.start()
       unfollow = book.follow()
-      await servePeers(parts, guests)
+      await servePeers(parts, tenantJobs)
     },
     async stop() {
       unfollow?.()
       unfollow = undefined
       void assigner.task.stop()
       await node.network.libp2p.unhandle(JOBS_PROTOCOL)
-      await Promise.all([executor.stop(), guests.stop()])
+      await Promise.all([executor.stop(), tenantJobs.stop()])
     },
     handlers: [...changeHandlers(parts), ...readHandlers(parts)],
     tasks: [{ name: 'watch jobs', everyMs: 1000, run: tick }],

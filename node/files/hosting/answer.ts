@@ -6,7 +6,7 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
 import { isOfCell } from '../../mesh/membership/index.ts'
 import { wantedCopies } from '../pins/index.ts'
-import type { Guests } from './guests.ts'
+import type { Tenants } from './tenants.ts'
 import type { Host } from './host.ts'
 import type { PinCopies } from './pin-copies.ts'
 
@@ -15,13 +15,13 @@ const FINDS = { burst: 30, ratePerSecond: 0.5 }
 export interface Parts {
   node: NodeContext
   state: CellState
-  guests: Guests
+  tenants: Tenants
   host: Host
   pinCopies: PinCopies
 }
 
 /** Returns the handler of the protocol, which decides who may ask what. */
-export function answerCalls({ node, state, guests, host, pinCopies }: Parts) {
+export function answerCalls({ node, state, tenants, host, pinCopies }: Parts) {
   const finds = new TokenBuckets(1024)
   async function answer(request: HostRequest, peer: PeerId, signal: AbortSignal): Promise<AnswerTo<HostRequest['op']>> {
     const member = node.membership.member(peer)
@@ -36,11 +36,11 @@ export function answerCalls({ node, state, guests, host, pinCopies }: Parts) {
       return { copies: request.subjects.flatMap((subject) => wantedCopies(state.tree, subject).toArray()) }
     }
     if (member?.role !== 'full')
-      throw new CodedError('E_HOST_DENIED', 'only the full nodes of a guest may ask its host')
+      throw new CodedError('E_HOST_DENIED', 'only the full nodes of a tenant may ask its host')
     await state.read()
     const { cell } = member
     if (request.op === 'release') return host.release(cell, request.subject).then(() => ({}))
-    const { spaceBytes, usedBytes } = guests.allowed(cell)
+    const { spaceBytes, usedBytes } = tenants.allowed(cell)
     if (request.op === 'status') return host.status(cell, request, signal)
     if (request.op === 'hold') return host.hold(member, request, signal)
     if (request.op === 'prove') return host.prove(cell, request)

@@ -2,7 +2,7 @@ import type { Tree } from '../../../consensus/cell-state/index.ts'
 import { counted, humanDuration, humanSize, printable } from '../../base/cli/text.ts'
 import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
 import { isFolder, isoOf, wantedCopies, type CopyRow } from '../pins/index.ts'
-import { guests } from './commands.ts'
+import { tenants } from './commands.ts'
 
 const HOUR_MS = 3_600_000
 const DAY_MS = 24 * HOUR_MS
@@ -70,21 +70,21 @@ export function checkCopies(tree: Tree, times: CheckTimes): Finding[] {
 
 export const MORE_ROOM = 'Raise content.quota_bytes or free the disk, or lower an allowance with `kairos host allow`.'
 
-/** Says so if the guests may store more than fits. @param freeBytes - the room for pins on this node */
+/** Says so if the tenants may store more than fits. @param freeBytes - the room for pins on this node */
 export function shortageOf(tree: Tree, freeBytes: number): string | undefined {
-  const promised = guests
+  const promised = tenants
     .entries(tree)
     .reduce((sum, [, one]) => sum + (one.endsAt === null ? Math.max(0, one.spaceBytes - one.usedBytes) : 0), 0)
   if (promised <= freeBytes) return undefined
   return `${humanSize(promised)} more is allowed, but this node has room for ${humanSize(freeBytes)}`
 }
 
-export function checkGuests(tree: Tree, freeBytes: number): Finding[] {
+export function checkTenants(tree: Tree, freeBytes: number): Finding[] {
   const check = 'hosting'
-  const all = guests.entries(tree).toArray()
+  const all = tenants.entries(tree).toArray()
   if (all.length === 0) return []
   const used = all.reduce((sum, [, { usedBytes }]) => sum + usedBytes, 0)
-  const message = `${humanSize(used)} kept for ${counted(all.length, 'guest')}`
+  const message = `${humanSize(used)} kept for ${counted(all.length, 'tenant')}`
   const shortage = shortageOf(tree, freeBytes)
   return [shortage === undefined ? good(check, message) : warning(check, `${message}; ${shortage}`, MORE_ROOM)]
 }

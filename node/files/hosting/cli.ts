@@ -3,7 +3,7 @@ import { advise } from '../../base/cli/io.ts'
 import { durationArgument, examples, sizeArgument, type Register } from '../../base/cli/program.ts'
 import { routeVerb } from '../../base/cli/route-verb.ts'
 import { spelled } from '../../base/cli/typed-words.ts'
-import { allowGuest, removeGuest, showHosting } from './routes.ts'
+import { allowTenant, removeTenant, showHosting } from './routes.ts'
 import { allowedText, hostingText, removedText } from './text.ts'
 
 export const register: Register = (program, io) => {
@@ -13,23 +13,23 @@ export const register: Register = (program, io) => {
     .command('allow <cell>')
     .description('let another cell keep pins and folders here, or change its allowance')
     .requiredOption('--space <size>', 'how much it may keep', sizeArgument)
-    .option('--retain <time>', 'how long content stays after the guest releases it; 30d by default', durationArgument)
+    .option('--retain <time>', 'how long content stays after the tenant releases it; 30d by default', durationArgument)
     .action(async (cell: string, { space, retain }: { space: number; retain?: number }) => {
-      const guest = await createClient(io).ask(allowGuest, { cell, spaceBytes: space, retainSeconds: retain })
-      await io.document(guest, () => allowedText(guest))
+      const tenant = await createClient(io).ask(allowTenant, { cell, spaceBytes: space, retainSeconds: retain })
+      await io.document(tenant, () => allowedText(tenant))
       if (io.flags.json !== undefined) return
-      for (const line of guest.warnings ?? []) io.note(line)
+      for (const line of tenant.warnings ?? []) io.note(line)
       advise(io, `${cell} can now use --with in \`pin add\` and \`folder add\``)
     })
   spelled(allow, { spaceBytes: '--space', retainSeconds: '--retain' })
   examples(allow, 'kairos host allow alpha --space 100GiB', 'kairos host allow alpha --space 1TiB --retain 90d')
   routeVerb(host, io, showHosting, {
     name: 'ls',
-    description: 'list the guests of this cell and its hosts, with the space that is used',
+    description: 'list the tenants of this cell and its hosts, with the space that is used',
     examples: ['kairos host ls', 'kairos host ls --json'],
     text: hostingText,
   })
-  routeVerb(host, io, removeGuest, {
+  routeVerb(host, io, removeTenant, {
     name: 'rm',
     arguments: ['cell'],
     description: 'stop hosting a cell; its content stays for the retention time',

@@ -14,7 +14,7 @@ import { copies, reportSchema, type Report } from '../pins/index.ts'
 const count = z.int().min(0)
 const text = z.string().max(512)
 
-const guestSchema = z.strictObject({
+const tenantSchema = z.strictObject({
   spaceBytes: count,
   usedBytes: count,
   retainMs: count,
@@ -28,7 +28,7 @@ const guestSchema = z.strictObject({
   added: text,
   freed: text,
 })
-export type Guest = z.output<typeof guestSchema>
+export type Tenant = z.output<typeof tenantSchema>
 
 const holdSchema = z.strictObject({ endsAt: count.nullable() })
 export type Hold = z.output<typeof holdSchema>
@@ -37,20 +37,20 @@ const headSchema = z.strictObject({ key: text, version: text, list: count, listH
 export type Head = z.output<typeof headSchema>
 
 /** The cells that this cell hosts, by name. */
-export const guests = defineFeatureMap('host-guests', guestSchema, { maxKeys: 1024, maxBytes: 1_048_576 })
+export const tenants = defineFeatureMap('host-guests', tenantSchema, { maxKeys: 1024, maxBytes: 1_048_576 })
 /** The key is `CELL/SUBJECT/CID`. */
 export const holds = defineFeatureMap('host-holds', holdSchema, { maxKeys: 131_072, maxBytes: 33_554_432 })
 /** The key is `CELL/SUBJECT/TIME`, so the last head of a subject is its newest. */
 export const heads = defineFeatureMap('host-heads', headSchema, { maxKeys: 32_768, maxBytes: 33_554_432 })
 
-/** Changes a guest, its roots, its heads and their pins in one compare-and-swap. The proposer applies the rules. */
-export const guestSet = defineCommand({
+/** Changes a tenant, its roots, its heads and their pins in one compare-and-swap. The proposer applies the rules. */
+export const tenantSet = defineCommand({
   type: 'host-guest-set',
   since: 6,
   schema: {
     cell: text,
     was: text.nullable(),
-    guest: guestSchema.nullable(),
+    guest: tenantSchema.nullable(),
     holds: z.array(z.tuple([text, holdSchema.nullable()])),
     heads: z.array(z.tuple([text, headSchema.nullable()])),
     pins: z.array(pinChangeSchema),
@@ -58,12 +58,12 @@ export const guestSet = defineCommand({
   },
   grows: ({ isGrowing }) => (isGrowing ? MAX_GROWTH : 0),
   apply(draft, fields): Result {
-    if ((guests.get(draft.tree, fields.cell)?.revision ?? null) !== fields.was)
+    if ((tenants.get(draft.tree, fields.cell)?.revision ?? null) !== fields.was)
       return { ok: false, code: 'E_PIN_CHANGED' }
     const writePins = preparePinChanges(draft, fields.pins)
     if (typeof writePins !== 'function') return writePins
     const refusal =
-      write(draft, guests, [[fields.cell, fields.guest]]) ??
+      write(draft, tenants, [[fields.cell, fields.guest]]) ??
       write(draft, holds, fields.holds) ??
       write(draft, heads, fields.heads)
     if (refusal === undefined) return writePins()
@@ -99,4 +99,4 @@ export const copySet = defineCommand({
   },
 })
 
-export const COMMANDS = [guestSet, copySet]
+export const COMMANDS = [tenantSet, copySet]

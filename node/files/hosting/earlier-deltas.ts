@@ -2,8 +2,8 @@ import * as dagCbor from '@ipld/dag-cbor'
 import { CID } from 'multiformats/cid'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { staysPut } from '../pins/index.ts'
-import { isHeld } from './guest-edit.ts'
-import type { Guests } from './guests.ts'
+import { isHeld } from './tenant-edit.ts'
+import type { Tenants } from './tenants.ts'
 
 const MAX_DELTAS = 1024
 const MAX_READ_BYTES = 67_108_864
@@ -16,7 +16,7 @@ const MAX_READ_BYTES = 67_108_864
  */
 export async function admitEarlierDeltas(
   { content, cellState }: NodeContext,
-  guests: Guests,
+  tenants: Tenants,
   { cell, subject, root, from }: { cell: string; subject: string; root: string; from: string },
   signal: AbortSignal,
 ): Promise<void> {
@@ -32,10 +32,10 @@ export async function admitEarlierDeltas(
     next = CID.asCID(previous)
   }
   for (const [index, cid] of earlier.entries()) {
-    await guests.admit(cell, subject, cid, from, signal)
+    await tenants.admit(cell, subject, cid, from, signal)
     const covered = earlier[index - 1]
     if (covered === undefined) continue
-    await guests.edit(cell, (edit) => {
+    await tenants.edit(cell, (edit) => {
       const areHeld = [cid, covered].every((one) => isHeld(edit.tree, cell, subject, one))
       // A delta that other members hold stays until the next head releases it.
       if (areHeld && staysPut(edit.tree, covered, cid)) edit.drop(subject, covered)

@@ -3,7 +3,7 @@ import { both, NOBODY } from '../../base/host/member-limit.ts'
 import { ERRORS } from './errors.ts'
 import type { Hosting } from './types.ts'
 
-/** Copies at other operators: this cell keeps the content of its guests, and has hosts keep its own. */
+/** Copies at other operators: this cell keeps the content of its tenants, and has hosts keep its own. */
 export const hosting = defineFeature<Hosting>({
   name: 'hosting',
   roles: ['full', 'light'],

@@ -9,14 +9,14 @@ import { copies, copiesOf, copyDocument, wantedCopies } from '../pins/index.ts'
 import { requireOtherCell } from '../../mesh/membership/index.ts'
 import { answerCalls, type Parts } from './answer.ts'
 import { askHost } from './calls.ts'
-import { checkCopies, checkGuests, MORE_ROOM, shortageOf, troublesOf, type CheckTimes } from './checks.ts'
-import { guests as guestMap } from './commands.ts'
+import { checkCopies, checkTenants, MORE_ROOM, shortageOf, troublesOf, type CheckTimes } from './checks.ts'
+import { tenants as tenantMap } from './commands.ts'
 import { findHeads } from './find.ts'
-import { guestDocumentOf, Guests } from './guests.ts'
+import { tenantDocumentOf, Tenants } from './tenants.ts'
 import { Host } from './host.ts'
 import { Keeper } from './keeper.ts'
 import { PinCopies } from './pin-copies.ts'
-import { allowGuest, removeGuest, showHosting } from './routes.ts'
+import { allowTenant, removeTenant, showHosting } from './routes.ts'
 import type { HostingDocument } from './schemas.ts'
 import type { Hosting } from './types.ts'
 
@@ -26,11 +26,11 @@ const LIST_WAIT_MS = 3000
 
 export function onFullNode(node: NodeContext, state: CellState): RunningFeature<Hosting> {
   const stopping = new AbortController()
-  const guests = new Guests(node, state)
-  const host = new Host(node, state, guests, stopping.signal)
+  const tenants = new Tenants(node, state)
+  const host = new Host(node, state, tenants, stopping.signal)
   const keeper = new Keeper(node, state)
   const pinCopies = new PinCopies(node, state, keeper)
-  const parts = { node, state, guests, host, pinCopies }
+  const parts = { node, state, tenants, host, pinCopies }
   let unsubscribe: (() => void) | undefined
   observe(node, state)
   return {
@@ -49,17 +49,17 @@ export function onFullNode(node: NodeContext, state: CellState): RunningFeature<
     handlers: handlersOf(parts),
     answers: {
       async *hosting() {
-        yield { isHost: guestMap.use(state.tree).keys > 0 }
+        yield { isHost: tenantMap.use(state.tree).keys > 0 }
       },
     },
     tasks: [
       { name: 'copies at hosts', everyMs: STEP_MS, run: () => state.isLeader && pinCopies.step(stopping.signal) },
-      { name: 'released copies', everyMs: SWEEP_MS, run: (signal) => guests.sweep(signal) },
+      { name: 'released copies', everyMs: SWEEP_MS, run: (signal) => tenants.sweep(signal) },
     ],
-    onRewind: () => guests.forgetCounts(),
+    onRewind: () => tenants.forgetCounts(),
     checks: async () => [
       ...checkCopies(state.tree, timesOf(node)),
-      ...checkGuests(state.tree, (await node.content.space()).freeBytes),
+      ...checkTenants(state.tree, (await node.content.space()).freeBytes),
     ],
   }
 }
@@ -91,20 +91,20 @@ function hostingOf({ node, state, host, pinCopies }: Parts, keeper: Keeper): Hos
   }
 }
 
-function handlersOf({ node, state, guests }: Parts): Handler[] {
+function handlersOf({ node, state, tenants }: Parts): Handler[] {
   return [
     serve(showHosting, async ({ signal }) => {
       await state.read()
-      const rows = guestMap.entries(state.tree).map(([cell, guest]) => guestDocumentOf(cell, guest))
+      const rows = tenantMap.entries(state.tree).map(([cell, tenant]) => tenantDocumentOf(cell, tenant))
       return { guests: rows.toArray(), hosts: await hostsOf(node, state, signal) }
     }),
-    serve(allowGuest, async ({ params: { cell, spaceBytes, retainSeconds } }) => {
-      if (guestMap.get(state.tree, cell) === undefined) requireOtherCell(node, cell)
-      const guest = await guests.allow(cell, spaceBytes, retainSeconds && Math.round(retainSeconds * 1000))
+    serve(allowTenant, async ({ params: { cell, spaceBytes, retainSeconds } }) => {
+      if (tenantMap.get(state.tree, cell) === undefined) requireOtherCell(node, cell)
+      const tenant = await tenants.allow(cell, spaceBytes, retainSeconds && Math.round(retainSeconds * 1000))
       const shortage = shortageOf(state.tree, (await node.content.space()).freeBytes)
-      return shortage === undefined ? guest : { ...guest, warnings: [`${shortage}. ${MORE_ROOM}`] }
+      return shortage === undefined ? tenant : { ...tenant, warnings: [`${shortage}. ${MORE_ROOM}`] }
     }),
-    serve(removeGuest, ({ params: { cell, now }, signal }) => guests.remove(cell, now, signal)),
+    serve(removeTenant, ({ params: { cell, now }, signal }) => tenants.remove(cell, now, signal)),
   ]
 }
 
@@ -127,14 +127,14 @@ function hostsOf(node: NodeContext, state: CellState, ended: AbortSignal): Promi
 }
 
 function observe({ metrics }: NodeContext, state: CellState): void {
-  const used = metrics.gauge('kairos_hosting_used_bytes', 'Bytes that are kept for each guest', ['guest'])
-  const space = metrics.gauge('kairos_hosting_allowance_bytes', 'The allowance of each guest', ['guest'])
+  const used = metrics.gauge('kairos_hosting_used_bytes', 'Bytes that are kept for each tenant', ['guest'])
+  const space = metrics.gauge('kairos_hosting_allowance_bytes', 'The allowance of each tenant', ['guest'])
   const wanted = metrics.gauge('kairos_hosting_copies_count', 'Copies at other operators, by state', ['host', 'state'])
   metrics.beforeScrape(() => {
     for (const gauge of [used, space, wanted]) gauge.reset()
-    for (const [guest, { usedBytes, spaceBytes }] of guestMap.entries(state.tree)) {
-      used.set({ guest }, usedBytes)
-      space.set({ guest }, spaceBytes)
+    for (const [tenant, { usedBytes, spaceBytes }] of tenantMap.entries(state.tree)) {
+      used.set({ guest: tenant }, usedBytes)
+      space.set({ guest: tenant }, spaceBytes)
     }
     for (const copy of wantedCopies(state.tree)) wanted.inc({ host: copy.host, state: copy.state })
   })

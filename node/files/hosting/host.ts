@@ -15,14 +15,14 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
 import { followedLinks, isInline } from '../content/index.ts'
 import { hashAtHolders, isFolder, pinCidOf, readerOf, staysPut } from '../pins/index.ts'
-import { guests, heads, holds } from './commands.ts'
+import { tenants, heads, holds } from './commands.ts'
 import { admitEarlierDeltas } from './earlier-deltas.ts'
-import { headsOf, holdsOf, isHeld, keptHeadOf, objectionTo } from './guest-edit.ts'
-import { ROOTS_AT_ONCE, type Guests } from './guests.ts'
+import { headsOf, holdsOf, isHeld, keptHeadOf, objectionTo } from './tenant-edit.ts'
+import { ROOTS_AT_ONCE, type Tenants } from './tenants.ts'
 import { Outlines } from './outline.ts'
 
 const HOLD_WAIT_MS = 10_000
-const MAX_JOBS_OF_GUEST = 4
+const MAX_JOBS_PER_TENANT = 4
 const MAX_FAILURES = 4096
 /** A root that did not fit is not fetched again for this long, unless the allowance has more room. */
 const FULL_MS = 3_600_000
@@ -32,7 +32,7 @@ const MIN_PROOF_COST_BYTES = 4096
 
 type Holding = AnswerTo<'status'>
 
-/** The full node of a guest that makes a request. */
+/** The full node of a tenant that makes a request. */
 export interface Asker {
   cell: string
   peerId: string
@@ -45,21 +45,21 @@ interface Failure {
   at: number
 }
 
-/** Answers the requests of guests on a full node. */
+/** Answers the requests of tenants on a full node. */
 export class Host {
   readonly #node: NodeContext
   readonly #state: CellState
-  readonly #guests: Guests
+  readonly #tenants: Tenants
   readonly #stopped: AbortSignal
   /** The running fetches and their last failures, by `CELL/SUBJECT`. */
   readonly #jobs = new Map<string, Promise<void>>()
   readonly #failures = new Map<string, Failure>()
   readonly #proofs = new TokenBuckets(1024)
 
-  constructor(node: NodeContext, state: CellState, allowances: Guests, stopped: AbortSignal) {
+  constructor(node: NodeContext, state: CellState, allowances: Tenants, stopped: AbortSignal) {
     this.#node = node
     this.#state = state
-    this.#guests = allowances
+    this.#tenants = allowances
     this.#stopped = stopped
   }
 
@@ -97,12 +97,12 @@ export class Host {
       if (signal.aborted || !waited.aborted || codeOf(error).startsWith('E_HOST_')) throw error
       return this.status(cell, request, signal)
     }
-    await this.#guests.edit(cell, (edit) => {
-      this.#guests.allowed(cell)
+    await this.#tenants.edit(cell, (edit) => {
+      this.#tenants.allowed(cell)
       this.#requireNewer(cell, request)
       if (request.head !== null) edit.takeHead(subject, request.head, this.#node.clock)
     })
-    const outlines = new Outlines(this.#node, this.#guests, cell, subject)
+    const outlines = new Outlines(this.#node, this.#tenants, cell, subject)
     await outlines.drop((await outlines.among(this.#othersOf(cell, subject, roots), signal)).keys())
     await this.release(cell, subject, roots)
     return this.status(cell, request, signal)
@@ -114,7 +114,7 @@ export class Host {
     const covered = await this.#replacedBy(staying, others)
     while (others.length > 0) {
       const some = others.splice(0, ROOTS_AT_ONCE)
-      await this.#guests.edit(cell, (edit) => {
+      await this.#tenants.edit(cell, (edit) => {
         const isCovering = staying.every((root) => isHeld(edit.tree, cell, subject, root))
         for (const cid of some) {
           if (holds.get(edit.tree, `${cell}/${subject}/${cid}`)?.endsAt !== null) continue
@@ -149,9 +149,9 @@ export class Host {
   find(key: Uint8Array): KeptHead[] {
     const hex = Buffer.from(key).toString('hex')
     const found = heads.entries(this.#state.tree).filter(([, head]) => head.key === hex)
-    // The guests take turns, so that one of them cannot crowd out the heads of another.
-    const ranked = [...Map.groupBy(found.map(keptHeadOf), ({ cell }) => cell).values()].flatMap((ofGuest) =>
-      ofGuest.sort((a, b) => b.at - a.at).map((head, rank) => ({ head, rank })),
+    // The tenants take turns, so that one of them cannot crowd out the heads of another.
+    const ranked = [...Map.groupBy(found.map(keptHeadOf), ({ cell }) => cell).values()].flatMap((ofTenant) =>
+      ofTenant.sort((a, b) => b.at - a.at).map((head, rank) => ({ head, rank })),
     )
     return ranked
       .sort((a, b) => a.rank - b.rank)
@@ -171,7 +171,7 @@ export class Host {
   async #outline({ cell, peerId }: Asker, { subject, roots, head }: RequestOf<'hold'>): Promise<void> {
     const key = `${cell}/${subject}`
     if (head === null || this.#jobs.has(key) || this.#isBusy(cell)) return
-    const job = new Outlines(this.#node, this.#guests, cell, subject)
+    const job = new Outlines(this.#node, this.#tenants, cell, subject)
       .replace(this.#othersOf(cell, subject, roots), head, peerId, this.#stopped)
       .catch(() => undefined)
       .finally(() => this.#jobs.delete(key))
@@ -180,7 +180,7 @@ export class Host {
   }
 
   #isBusy(cell: string): boolean {
-    return [...this.#jobs.keys()].filter((one) => one.startsWith(`${cell}/`)).length >= MAX_JOBS_OF_GUEST
+    return [...this.#jobs.keys()].filter((one) => one.startsWith(`${cell}/`)).length >= MAX_JOBS_PER_TENANT
   }
 
   #requireNewer(cell: string, { subject, head }: RequestOf<'hold'>): void {
@@ -223,12 +223,12 @@ export class Host {
     const key = `${cell}/${subject}`
     if (this.#isBusy(cell)) throw new CodedError('E_HOST_BUSY', 'it is fetching other content of this cell')
     let freeBytes = this.#freeBytes(cell)
-    const job = this.#guests
+    const job = this.#tenants
       .admit(cell, subject, root, peerId, this.#stopped)
       .catch(async (error: unknown) => {
         if (codeOf(error) === 'E_HOST_FULL' && isFolder(subject)) {
           const refused = { cell, subject, root, from: peerId }
-          await admitEarlierDeltas(this.#node, this.#guests, refused, this.#stopped).catch(() => undefined)
+          await admitEarlierDeltas(this.#node, this.#tenants, refused, this.#stopped).catch(() => undefined)
           freeBytes = Math.min(freeBytes, this.#freeBytes(cell))
         }
         this.#failures.set(key, { error, root, freeBytes, at: performance.now() })
@@ -240,7 +240,7 @@ export class Host {
   }
 
   #freeBytes(cell: string): number {
-    const { spaceBytes = 0, usedBytes = 0 } = guests.get(this.#state.tree, cell) ?? {}
+    const { spaceBytes = 0, usedBytes = 0 } = tenants.get(this.#state.tree, cell) ?? {}
     return spaceBytes - usedBytes
   }
 

@@ -5,14 +5,14 @@ import { CodedError } from '../../../protocols/shared/errors.ts'
 import { keyOf } from '../../../protocols/shared/key-of.ts'
 import type { Sublevel, Write } from '../../base/storage/sublevel.ts'
 import { checkWalkable, isLeaf, linksOf, traverse, type GetBlock } from '../content/index.ts'
-import type { Guest } from './commands.ts'
+import type { Tenant } from './commands.ts'
 
 /** A block costs a row in several indexes, however small it is. */
 const MIN_BLOCK_BYTES = 256
 const MAX_NEW_BLOCKS = 1_048_576
 const SWEEP_ROWS = 4096
 
-interface Total extends Pick<Guest, 'added' | 'freed'> {
+interface Total extends Pick<Tenant, 'added' | 'freed'> {
   /** Only rows of this round count. Older rows still tell the size of a block, so a recount reads no leaf. */
   round: string
   bytes: number
@@ -35,7 +35,7 @@ export interface Walk {
 }
 
 /**
- * Counts the distinct blocks of one guest. The ledger is a cache on one node: it follows from the agreed roots, and is
+ * Counts the distinct blocks of one tenant. The ledger is a cache on one node: it follows from the agreed roots, and is
  * brought up to date when another node has changed them.
  */
 export class Ledger {
@@ -59,12 +59,12 @@ export class Ledger {
     return this.#total
   }
 
-  async catchUp({ added, freed }: Guest, roots: () => string[], walk: Walk): Promise<void> {
+  async catchUp({ added, freed }: Tenant, roots: () => string[], walk: Walk): Promise<void> {
     if (this.#total.added === added && this.#total.freed === freed) return
     const isRecount = this.#total.freed !== freed
     if (isRecount) this.#total = { round: randomUUID().slice(0, 8), bytes: 0, added: '', freed }
     for (const root of roots()) {
-      // A root that has lost a block must not stop the guest from sending it again.
+      // A root that has lost a block must not stop the tenant from sending it again.
       const addition = await this.measure(root, walk).catch(() => walk.signal.throwIfAborted())
       if (addition && addition.rows.size > 0) await this.add(addition, '')
     }
@@ -107,7 +107,7 @@ export class Ledger {
     return addition
   }
 
-  /** @param added - the guest's mark that the ledger then matches */
+  /** @param added - the tenant's mark that the ledger then matches */
   async add({ bytes, rows }: Addition, added: string): Promise<void> {
     const total = { ...this.#total, bytes: this.#total.bytes + bytes, added }
     const put = (key: string | Uint8Array, value: unknown): Write => ({

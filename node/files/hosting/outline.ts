@@ -10,8 +10,8 @@ import { sha256 } from 'multiformats/hashes/sha2'
 import { z } from 'zod'
 import type { HostedHead } from '../../../protocols/host/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import { holdsOf, isHeld, newMark } from './guest-edit.ts'
-import type { Guests } from './guests.ts'
+import { holdsOf, isHeld, newMark } from './tenant-edit.ts'
+import type { Tenants } from './tenants.ts'
 
 const MAX_BLOCKS = 20_000
 const MAX_READ_BYTES = 67_108_864
@@ -49,16 +49,16 @@ async function blocksOf(version: CID, withTree: boolean, get: Get): Promise<CID[
   return found
 }
 
-/** The outlines of one folder of a guest. */
+/** The outlines of one folder of a tenant. */
 export class Outlines {
   readonly #node: NodeContext
-  readonly #guests: Guests
+  readonly #tenants: Tenants
   readonly #cell: string
   readonly #subject: string
 
-  constructor(node: NodeContext, guests: Guests, cell: string, subject: string) {
+  constructor(node: NodeContext, tenants: Tenants, cell: string, subject: string) {
     this.#node = node
-    this.#guests = guests
+    this.#tenants = tenants
     this.#cell = cell
     this.#subject = subject
   }
@@ -67,7 +67,7 @@ export class Outlines {
   async among(roots: readonly string[], signal: AbortSignal): Promise<Map<string, string>> {
     const [get, found] = [this.#node.content.fetching(), new Map<string, string>()]
     for (const cid of roots.map((root) => CID.parse(root)).filter(({ code }) => code === dagCbor.code)) {
-      // A root that this host has lost must not keep the guest from replacing it.
+      // A root that this host has lost must not keep the tenant from replacing it.
       const decoded = await get(cid, signal).then(dagCbor.decode, () => signal.throwIfAborted())
       const version = outlineIn(decoded)?.lacks
       if (version !== undefined) found.set(String(cid), version)
@@ -77,7 +77,7 @@ export class Outlines {
 
   async drop(roots: Iterable<string>): Promise<void> {
     for (const cid of roots)
-      await this.#guests.edit(this.#cell, (edit) => {
+      await this.#tenants.edit(this.#cell, (edit) => {
         if (!isHeld(edit.tree, this.#cell, this.#subject, cid)) return
         edit.drop(this.#subject, cid)
         edit.update({ freed: newMark(), dueAt: 0 })
@@ -99,11 +99,11 @@ export class Outlines {
     }
     const admit = async (withTree: boolean): Promise<void> => {
       const blocks = await blocksOf(CID.parse(head.version), withTree, (cid) => fetch(cid, signal))
-      await this.#guests.admit(cell, subject, await put(blocks), from, signal)
+      await this.#tenants.admit(cell, subject, await put(blocks), from, signal)
     }
     try {
       const bare = await put([])
-      await this.#guests.edit(cell, (edit) => edit.hold(subject, bare, membership.self.peerId))
+      await this.#tenants.edit(cell, (edit) => edit.hold(subject, bare, membership.self.peerId))
       await this.drop(earlier.keys())
       await admit(true).catch(() => admit(false))
       await this.drop([bare])

@@ -2,19 +2,19 @@ import { z } from 'zod'
 import { defineRoute } from '../../base/http/route.ts'
 import { nothing } from '../../base/http/shapes.ts'
 import { cellName } from '../pins/index.ts'
-import { guestDocument, hostingDocument } from './schemas.ts'
+import { tenantDocument, hostingDocument } from './schemas.ts'
 
 export const showHosting = defineRoute({
   method: 'GET',
   path: '/api/v1/hosting',
   policy: 'read',
   action: 'host.read',
-  summary: 'Lists the guests of this cell and its hosts.',
+  summary: 'Lists the tenants of this cell and its hosts.',
   params: nothing,
   answers: { document: hostingDocument },
 })
 
-export const allowGuest = defineRoute({
+export const allowTenant = defineRoute({
   method: 'POST',
   path: '/api/v1/hosting/allow',
   policy: 'admin',
@@ -28,17 +28,17 @@ export const allowGuest = defineRoute({
       .min(1)
       .max(315_576_000, 'is over 10 years')
       .exactOptional()
-      .describe('How long released content is kept; 30 days for a new guest'),
+      .describe('How long released content is kept; 30 days for a new tenant'),
   }),
-  answers: { document: guestDocument.extend({ warnings: z.array(z.string()).optional() }) },
+  answers: { document: tenantDocument.extend({ warnings: z.array(z.string()).optional() }) },
 })
 
-export const removeGuest = defineRoute({
+export const removeTenant = defineRoute({
   method: 'POST',
   path: '/api/v1/hosting/rm',
   policy: 'admin',
   action: 'host.write',
   summary: 'Stops hosting a cell. Its content is unpinned after the retention time.',
   params: z.strictObject({ cell: cellName, now: z.boolean().default(false).describe('Unpin its content at once') }),
-  answers: { document: guestDocument },
+  answers: { document: tenantDocument },
 })

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { count, isoTime } from '../../base/http/shapes.ts'
 
-export const guestDocument = z
+export const tenantDocument = z
   .object({
     cell: z.string(),
     spaceBytes: count,
@@ -11,7 +11,7 @@ export const guestDocument = z
     ends: isoTime.nullable().describe('When its content is deleted; null while it is allowed'),
   })
   .meta({ id: 'HostGuest' })
-export type GuestDocument = z.output<typeof guestDocument>
+export type TenantDocument = z.output<typeof tenantDocument>
 
 const hostDocument = z
   .object({
@@ -26,7 +26,7 @@ const hostDocument = z
 
 export const hostingDocument = z
   .object({
-    guests: z.array(guestDocument).describe('The cells whose content this cell keeps'),
+    guests: z.array(tenantDocument).describe('The cells whose content this cell keeps'),
     hosts: z.array(hostDocument).describe('The cells that keep content of this cell'),
   })
   .meta({ id: 'HostingDocument' })

@@ -5,7 +5,7 @@ import { serve } from '../../base/http/serve.ts'
 import { copyDocument } from '../pins/index.ts'
 import { askHost } from './calls.ts'
 import { findHeads } from './find.ts'
-import { allowGuest, removeGuest, showHosting } from './routes.ts'
+import { allowTenant, removeTenant, showHosting } from './routes.ts'
 import type { Hosting } from './types.ts'
 
 export async function create(node: NodeContext): Promise<RunningFeature<Hosting>> {
@@ -18,7 +18,7 @@ export async function create(node: NodeContext): Promise<RunningFeature<Hosting>
 function onLightNode(node: NodeContext): RunningFeature<Hosting> {
   const { cell } = node.membership.self
   const refuse = async (): Promise<never> => {
-    throw new CodedError('E_NOT_IN_ROLE', 'only the full nodes of a cell manage its guests and hosts', {
+    throw new CodedError('E_NOT_IN_ROLE', 'only the full nodes of a cell manage its tenants and hosts', {
       hint: 'ask a full node: kairos --path DIR, or --api URL',
     })
   }
@@ -35,7 +35,7 @@ function onLightNode(node: NodeContext): RunningFeature<Hosting> {
       },
       find: (key, signal) => findHeads(node, key, undefined, signal),
     },
-    handlers: [serve(showHosting, refuse), serve(allowGuest, refuse), serve(removeGuest, refuse)],
+    handlers: [serve(showHosting, refuse), serve(allowTenant, refuse), serve(removeTenant, refuse)],
     answers: {
       async *hosting() {
         yield { isHost: false }

@@ -20,7 +20,7 @@ export interface FoundHeads {
   silent: string[]
 }
 
-/** The guest's side of hosting. `host` is the name of another cell. Only `find`, `copies` and `place` work on a light node. */
+/** The tenant's side of hosting. `host` is the name of another cell. Only `find`, `copies` and `place` work on a light node. */
 export interface Hosting extends PinHosting {
   /** Asks a host for this cell's allowance. @throws {CodedError} E_HOST_UNKNOWN, E_HOST_DENIED, E_PEER_UNREACHABLE */
   allowance(host: string, signal: AbortSignal): Promise<{ spaceBytes: number; usedBytes: number }>

@@ -14,7 +14,7 @@ import {
   timeOf,
 } from '../pins/index.ts'
 import type { Version } from './commands.ts'
-import { changingAsGuest, guestOf } from './guests.ts'
+import { changingAsLightClient, lightClientOf } from './light-clients.ts'
 import type { Ipns } from './ipns/service.ts'
 import { requireModelRights } from './model-names.ts'
 import type { OwnNames } from './own-names.ts'
@@ -38,9 +38,9 @@ export function rowOf(name: string, [cid, by, time]: Version) {
 
 /** Routes of names. */
 export function createHandlers(node: NodeContext, names: Names): Handler[] {
-  const asGuest = node.membership.self.role === 'light' ? changingAsGuest(node) : []
-  const own = changing(node, names).filter((handler) => !asGuest.some((one) => one.route === handler.route))
-  return [...reading(names), ...own, ...asGuest]
+  const asLightClient = node.membership.self.role === 'light' ? changingAsLightClient(node) : []
+  const own = changing(node, names).filter((handler) => !asLightClient.some((one) => one.route === handler.route))
+  return [...reading(names), ...own, ...asLightClient]
 }
 
 function reading({ own, proofs, resolver, ipns, nameOf }: Names): Handler[] {
@@ -83,7 +83,7 @@ function changing(node: NodeContext, { own, ipns, nameOf, resolver }: Names): Ha
   const { peerId: self } = membership.self
   return [
     serve(route.setName, async ({ params: { name, cid: path, was }, caller, signal }) => {
-      const by = guestOf(caller) ?? self
+      const by = lightClientOf(caller) ?? self
       own().checkNew(name)
       const cid = pinCidOf(await content.resolve(path, signal))
       await checkFollowers(node, caller, [[name, cid]], signal)
@@ -105,7 +105,7 @@ function changing(node: NodeContext, { own, ipns, nameOf, resolver }: Names): Ha
     }),
     serve(route.removeName, async ({ params: { name, was }, caller }) => {
       const version = await own().remove(name, was && cidIn(was))
-      events.publish('name', { change: 'removed', name, was: version[0], by: guestOf(caller) ?? self })
+      events.publish('name', { change: 'removed', name, was: version[0], by: lightClientOf(caller) ?? self })
       return { ...rowOf(name, version), ...ipns.about(name), names: namesOf([version[1]], nameOf) }
     }),
     serve(route.importNames, async ({ params: { rows }, caller, signal }) => {

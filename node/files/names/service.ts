@@ -6,7 +6,7 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import { callerOf } from '../../base/http/call-signals.ts'
 import { demandNameIn } from './named-paths.ts'
 import { AttestedStates } from './attested-states.ts'
-import { serveGuests } from './guests.ts'
+import { serveLightClients } from './light-clients.ts'
 import { createHandlers, rowOf } from './handlers.ts'
 import type { PinOperations } from '../pins/index.ts'
 import { createFollowing, isForeignName } from './follow-service.ts'
@@ -68,7 +68,7 @@ export function create(node: NodeContext): RunningFeature<Names> {
     tasks: [...following.tasks, ...(ipns.tasks ?? [])],
     async start() {
       end = states?.start() ?? end
-      if (known !== undefined) await serveGuests(node, stopped.signal)
+      if (known !== undefined) await serveLightClients(node, stopped.signal)
     },
     async stop() {
       end()

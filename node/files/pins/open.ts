@@ -26,13 +26,13 @@ import { askDrained, createCopiesHandler, hashAt, type CopyCheckInit } from './c
 import { CopyGuard } from './copies/guard.ts'
 import type { Drain } from './drain.ts'
 import { Handovers } from './handovers.ts'
-import { askingFullNodes, GuestPins } from './remote-pins.ts'
+import { askingFullNodes, LightClientPins } from './remote-pins.ts'
 import { claims } from './holders.ts'
 import type { PinHealth } from './health.ts'
 import type { PinsetIndex } from './pinset-index.ts'
 import type { PinMesh } from './ports.ts'
 import type { Recovering } from './reconciler.ts'
-import { serveGuest } from './serve-guests.ts'
+import { serveLightClient } from './serve-light-clients.ts'
 import { NodePins, type PinEvent } from './service.ts'
 import type { Tracked } from './tracker/index.ts'
 
@@ -83,7 +83,7 @@ export interface PinService extends Service {
 /** A full node agrees with its cell, a light node asks one and keeps its own, a witness keeps its own. */
 export function createPins(init: PinsInit): PinService {
   if (init.cell !== undefined) return cellPins(init, init.cell)
-  return init.membership.self.role === 'light' ? guestPins(init) : ownPins(init)
+  return init.membership.self.role === 'light' ? lightClientPins(init) : ownPins(init)
 }
 
 function cellPins(init: PinsInit, { state: cell, pinsetIndex }: NonNullable<PinsInit['cell']>): PinService {
@@ -138,8 +138,8 @@ function handlersOf(init: PinsInit, pins: NodePins, copyCheck: CopyCheckInit): H
   const { libp2p, membership } = init
   const handler = createPinsHandler({
     libp2p,
-    isGuest: (peer) => isOfCell(membership, peer, ['light', 'full']),
-    serve: (op, args, signal, peer) => serveGuest(pins, op, args, signal, membership.limitOf(peer)),
+    isLightClient: (peer) => isOfCell(membership, peer, ['light', 'full']),
+    serve: (op, args, signal, peer) => serveLightClient(pins, op, args, signal, membership.limitOf(peer)),
     judge: init.judge,
     log: init.log.forComponent('kairos:pins'),
   })
@@ -198,7 +198,7 @@ function cellPinService({ content, membership }: PinsInit, { pins, audit, remova
   }
 }
 
-function guestPins(init: PinsInit): PinService {
+function lightClientPins(init: PinsInit): PinService {
   const { libp2p, membership } = init
   const own = ownOf(init)
   const ask = askingFullNodes(init.node)
@@ -213,7 +213,7 @@ function guestPins(init: PinsInit): PinService {
       [await ask('get', [cid], signal), await ask('status', [cid], signal)] as [PinDocument, PinStatusDocument],
   })
   local.listExpected(() => handovers.awaited())
-  const operations = new GuestPins({ own, ask, now: init.clock.now, onAsked: (cid) => handovers.note(cid) })
+  const operations = new LightClientPins({ own, ask, now: init.clock.now, onAsked: (cid) => handovers.note(cid) })
   const placement = ({ replicationMax = 3 }: PinOptions): string[] => {
     const full = libp2p.getPeers().filter((peer) => isOfCell(membership, peer, ['full']))
     return full.slice(0, replicationMax < 0 ? full.length : replicationMax).map(String)

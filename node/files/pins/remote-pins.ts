@@ -34,14 +34,14 @@ const ASKING: AskRules = {
   failure: (cell, failures) => (failures.length === 0 ? noHost(cell) : undefined),
 }
 
-export function askingFullNodes(node: PeerNode): GuestInit['ask'] {
+export function askingFullNodes(node: PeerNode): LightClientInit['ask'] {
   return (op, args, signal) =>
     askCell(node, ASKING, { cell: node.membership.self.cell, signal }, (peer, sending) =>
       askPins(node.network.libp2p, peer, { op, args: jsonOf(args) }, signal, WRITES.includes(op) ? sending : undefined),
     )
 }
 
-export interface GuestInit {
+export interface LightClientInit {
   /** What this node keeps itself. */
   own: PinOperations
   /** Asks a full node of the cell. @throws {CodedError} E_PEER_UNREACHABLE when none is connected, or its refusal */
@@ -56,10 +56,10 @@ export interface GuestInit {
  * The pinset of a light node, which asks the full nodes of its cell. Pins that it keeps itself (`local`) come first
  * when a pin is named.
  */
-export class GuestPins implements PinOperations {
-  readonly #init: GuestInit
+export class LightClientPins implements PinOperations {
+  readonly #init: LightClientInit
 
-  constructor(init: GuestInit) {
+  constructor(init: LightClientInit) {
     this.#init = init
   }
 
@@ -186,7 +186,7 @@ export class GuestPins implements PinOperations {
 
   stale(): PinReads {
     const { own, ask } = this.#init
-    return new GuestPins({ own, ask: (op, args, signal) => ask('stale', [op, args], signal) })
+    return new LightClientPins({ own, ask: (op, args, signal) => ask('stale', [op, args], signal) })
   }
 
   async plan(): Promise<never> {

@@ -118,7 +118,7 @@ export const pinClaim = z
       .string()
       .regex(/^[\x21-\x7e]{1,128}$/)
       .exactOptional()
-      .describe('The followed name, the holder of the token, the guest, the folder, or the signal and its site'),
+      .describe('The followed name, the holder of the token, the tenant, the folder, or the signal and its site'),
     expires: anyTime.nullable(),
     mode,
     ...replication,
@@ -126,7 +126,7 @@ export const pinClaim = z
   .refine(...replicationOrder)
   .refine(({ kind, id }) => ['name', 'token', 'host', 'folder', 'readings'].includes(kind) === (id !== undefined), {
     path: ['id'],
-    error: 'the claims of names, tokens, guests, folders and readings have an id, and no others',
+    error: 'the claims of names, tokens, tenants, folders and readings have an id, and no others',
   })
   .meta({ id: 'PinClaim' })
 /** Who wants content kept, until when, and in how many copies. */

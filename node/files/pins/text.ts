@@ -75,7 +75,7 @@ export function claimText({ kind, id = '', expires }: PinClaim): string {
     token: `the token of ${id}`,
     job: 'a job',
     update: 'an update',
-    host: `the guest ${id.split('/')[0]}`,
+    host: `the tenant ${id.split('/')[0]}`,
     folder: `the folder ${id}`,
     readings: `the readings of ${id.split('/')[0]}`,
   }

@@ -7,7 +7,7 @@ import type { ParamsOf } from '../../base/http/route.ts'
 import { serve } from '../../base/http/serve.ts'
 import { checkReturn, watchDepartures } from './roster/departures.ts'
 import { checkExpulsion, recordExpulsions } from './roster/expulsions.ts'
-import { Guests } from './guests.ts'
+import { Joiners } from './joiners.ts'
 import { checkAddresses, hintsFor } from './invite.ts'
 import { answerIssuers, issuerNetwork } from './issuer-queries.ts'
 import { explainLimit } from './limits.ts'
@@ -18,7 +18,7 @@ import { inviteMember, renameMember, type InviteDocument } from './routes.ts'
 
 export function create(node: NodeContext): RunningFeature {
   const { role } = node.membership.self
-  const guests = role === 'full' || role === 'relay' ? new Guests(node) : undefined
+  const joiners = role === 'full' || role === 'relay' ? new Joiners(node) : undefined
   if (node.membership.self.allow !== undefined) node.api.authorize(explainLimit(node.membership.self))
   const { revocations } = node.membership
   const older = revocations && new OlderRevocations(node, revocations)
@@ -31,11 +31,11 @@ export function create(node: NodeContext): RunningFeature {
       node.membership.hintsFor = (joiner) => hintsFor(node, joiner)
       older?.start()
       ends = [recordExpulsions(node), watchDepartures(node), await followNames(node)]
-      await guests?.start()
+      await joiners?.start()
     },
     async stop() {
       for (const end of ends) end()
-      await Promise.all([guests?.stop(), older?.stop()])
+      await Promise.all([joiners?.stop(), older?.stop()])
     },
     answers: {
       issuers: (params) => answerIssuers(node, params),

@@ -321,7 +321,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     const mark = (await record?.ticketMark()) ?? new Uint8Array()
     const isGrantable = brokenBy(this.genesis, granteeIn(this.self.cell), grant) === undefined
     if (isGrantable && this.self.role === 'full' && !this.rights.includes('issue')) throw mayNotInvite(this.self.name)
-    // This node has the right, but its chain cannot take another link. With a grant, its guests' chains start from it.
+    // This node has the right, but its chain cannot take another link. With a grant, its joiners' chains start from it.
     if (isGrantable && !this.#authority.allows(this.#chain, grant) && record?.isGranted(this.self.peerId) === false)
       await record.grantSelf()
     this.#authority.requireToGive(grant)

@@ -79,7 +79,7 @@ export async function requireFree(place: Workplace, isSame: (files: MembershipFi
   const files = await readMembership(place.paths)
   if (files === undefined || isSame(files)) return
   if (!isMeshOfOne(files)) throw alreadyMember(files)
-  if (await hasGuests(place)) throw alreadyMember(files, ', which others have joined with its tickets')
+  if (await hasJoiners(place)) throw alreadyMember(files, ', which others have joined with its tickets')
 }
 
 /** @throws {CodedError} E_ALREADY_MEMBER when the node belongs to any mesh */
@@ -94,7 +94,7 @@ function alreadyMember({ genesis }: MembershipFiles, more = ''): CodedError {
   })
 }
 
-async function hasGuests({ paths, env }: Workplace): Promise<boolean> {
+async function hasJoiners({ paths, env }: Workplace): Promise<boolean> {
   const { data } = applyConfiguredPaths(paths, (await loadConfig({ path: paths.config, env })).config)
   if (!(await exists(data))) return false
   const { openDatabase } = await import('../../base/storage/database.ts')

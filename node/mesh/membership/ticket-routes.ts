@@ -7,10 +7,10 @@ export const MAX_HELPERS = 3
 /** Widest first. */
 const SCOPES: readonly Scope[] = ['internet', 'lan', 'machine']
 
-/** A connected member through which a guest can join. */
+/** A connected member through which a joiner can join. */
 export interface Helper {
   peerId: string
-  /** A redeemer takes the ticket itself. A relay forwards the guest to the issuer. */
+  /** A redeemer takes the ticket itself. A relay forwards the joiner to the issuer. */
   kind: 'redeemer' | 'relay'
   /** Direct addresses without a peer id, best first. */
   addresses: string[]
@@ -48,7 +48,7 @@ export function chooseRoutes(own: string[], reachability: Reachability, helpers:
       .map((address) => address + suffix)
       .filter((entry) => entry.length <= MAX_ADDRESS_CHARS)
   const ofIssuer = usable(own, '')
-  // Even a public issuer names relays: its router may have closed the port, or a guest may lack its address family.
+  // Even a public issuer names relays: its router may have closed the port, or a joiner may lack its address family.
   const ofHelpers = helpers
     .filter(
       ({ kind, addresses }) => kind === 'redeemer' || ofIssuer.length === 0 || widestScope(addresses) === 'internet',

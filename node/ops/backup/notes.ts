@@ -50,7 +50,7 @@ export function* notesOn({ header, tree, files }: Verified, identity: Identity):
   if (has(tree, 'learn-budgets')) yield 'Privacy budgets are frozen until you run `kairos data confirm`.'
   if (identity.kind === 'new' && (has(tree, 'host-copies') || has(tree, 'host-guests')))
     yield (
-      'The hosts and guests stay in the old mesh. End their entries with `kairos pin add CID --without CELL` and ' +
+      'The hosts and tenants stay in the old mesh. End their entries with `kairos pin add CID --without CELL` and ' +
       '`kairos host rm CELL`.'
     )
   if (has(tree, 'folders')) yield noteOnFolders(identity, header.content)

@@ -8,7 +8,7 @@ import { serve, type Handler } from '../../base/http/serve.ts'
 import { Directory, notWhatsApp } from './directory.ts'
 import type { Envelope } from './formats.ts'
 import { Browsers } from './push/browsers.ts'
-import { serveGuests } from './push/guests.ts'
+import { serveLightClients } from './push/light-clients.ts'
 import { Queue } from './queue.ts'
 import {
   addChannel,
@@ -41,7 +41,7 @@ export function create(node: NodeContext): RunningFeature<Channels> {
       await service.directory.open()
       await browsers.open()
       await service.queue.start()
-      if (node.cellState !== undefined) await serveGuests(node, browsers, stopped.signal)
+      if (node.cellState !== undefined) await serveLightClients(node, browsers, stopped.signal)
     },
     async stop() {
       stopped.abort()

@@ -72,7 +72,7 @@ describe('copies at another operator, while the chain is halted', () => {
     expect(await usedBytes()).to.equal(2 * MIB + 1000 + 2 * 256)
     await did('beta', 'repo', 'gc')
     await did('beta', 'pin', 'verify', first)
-    expect(await did('beta', 'pin', 'ls', first)).to.include('the guest alpha')
+    expect(await did('beta', 'pin', 'ls', first)).to.include('the tenant alpha')
     expect(await did('alpha', 'host', 'ls')).to.match(/beta .* 2 of 2/)
     expect(await mesh.metrics('beta')).to.include('kairos_hosting_allowance_bytes{guest="alpha"} 3145728')
   })
@@ -204,7 +204,7 @@ describe('copies at another operator, while the chain is halted', () => {
     for (const cid of cids) await eventually('the block is released', async () => !(await isAtHost(cid)))
   })
 
-  it('outlast `host rm` for the retention time, which the guest is told', async () => {
+  it('outlast `host rm` for the retention time, which the tenant is told', async () => {
     await did('beta', 'host', 'allow', 'alpha', '--space', '8MiB', '--retain', '30d')
     await did('beta', 'host', 'rm', 'alpha')
     await eventually('alpha is told', async () => /any more/.test((await copyOf(first))!.message))

@@ -83,7 +83,7 @@ describe('joining through a relay', () => {
   const relaySays = (message) => asStranger((line) => answerTo(line, message))
   const forwardOf = (text: string) => ({ pass: passOf(parseTicket(text)), to: parseTicket(text).issuer })
 
-  it('admits a guest of an inviter that listens nowhere, once, and the guest then finds the mesh', async () => {
+  it('admits a joiner of an inviter that listens nowhere, once, and the joiner then finds the mesh', async () => {
     const ticket = await invite()
     await stage.did('guest', ['join', ticket, '--name', 'guest', ...FREE])
     const second = await stage.kairos('second', ['join', ticket, '--name', 'second', ...FREE])

@@ -14,15 +14,15 @@ describe('/kairos/pins/1.0.0', () => {
   let full: TestLibp2p
   let handler: PinsHandler
   let faults: string[]
-  let isGuest = true
+  let isLightClient = true
 
   beforeEach(async () => {
     ;[light, full] = await Promise.all([startLibp2p(), startLibp2p()])
     await connect(light, full)
-    ;[faults, isGuest] = [[], true]
+    ;[faults, isLightClient] = [[], true]
     handler = createPinsHandler({
       libp2p: full,
-      isGuest: () => isGuest,
+      isLightClient: () => isLightClient,
       serve: async (op) => ({ op }),
       judge: (_peer, verdict) => faults.push('code' in verdict ? verdict.code : verdict.kind),
       log: full.logger.forComponent('pins'),
@@ -38,7 +38,7 @@ describe('/kairos/pins/1.0.0', () => {
 
   it('serves a member of the cell, and refuses a stranger, at no cost', async () => {
     expect(await askPins(light, full.peerId, LIST, signal)).to.deep.equal({ op: 'list' })
-    isGuest = false
+    isLightClient = false
     expect(await codeThrown(() => askPins(light, full.peerId, LIST, signal))).to.equal('E_PINS_STRANGER')
     expect(faults).to.deep.equal([])
   })

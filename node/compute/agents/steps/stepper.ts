@@ -1,5 +1,5 @@
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
-import type { Guest, Message } from '../engine.ts'
+import type { SandboxedAgent, Message } from '../engine.ts'
 import { MAX_MAIL } from '../limits.ts'
 import { stepFailed, type Outcome } from '../outcome.ts'
 import type { Ports } from '../ports.ts'
@@ -28,7 +28,7 @@ export class Stepper {
   readonly #settings: Settings
   readonly #ports: Ports
   readonly #listener: Listener
-  readonly #guest: Guest
+  readonly #sandboxed: SandboxedAgent
 
   constructor(name: string, record: AgentRecord, ports: Ports, listener: Listener) {
     this.work = new Work(name, ports.cell, ports.vault)
@@ -38,7 +38,7 @@ export class Stepper {
     this.#ports = ports
     this.#listener = listener
     const index = name.includes('.') ? Number(name.split('.')[1]) : null
-    this.#guest = {
+    this.#sandboxed = {
       code: record.code,
       script: () => ports.script(record.code),
       opening: () => ({ name, index, args: this.#settings.args ?? {}, state: [...this.work.state] }),
@@ -48,7 +48,7 @@ export class Stepper {
   }
 
   get isAwake(): boolean {
-    return this.#ports.engine.isAwake(this.#guest)
+    return this.#ports.engine.isAwake(this.#sandboxed)
   }
 
   /** A command whose outcome was unknown may have been applied after this copy was read. */
@@ -59,13 +59,13 @@ export class Stepper {
 
   discard(): void {
     this.isDiscarded = true
-    this.#ports.engine.discard(this.#guest)
+    this.#ports.engine.discard(this.#sandboxed)
   }
 
   /** Runs the script and checks what it did, but changes nothing. The caller must then `commit` the outcome. */
   async run(message: Message, book: Bookkeeping): Promise<Outcome> {
     try {
-      const done = await this.#ports.engine.run(this.#guest, message)
+      const done = await this.#ports.engine.run(this.#sandboxed, message)
       const excess = this.work.check(done, book)
       if (excess !== undefined) await this.#ports.requireLarge(excess)
       if (done.timers.some(({ delay }) => delay !== null) && !this.#settings.methods.includes('timer'))
@@ -75,7 +75,7 @@ export class Stepper {
       if (this.isDiscarded) this.discard()
       return done
     } catch (error) {
-      this.#ports.engine.discard(this.#guest)
+      this.#ports.engine.discard(this.#sandboxed)
       if (this.isDiscarded || codeOf(error) === 'E_STOPPING') throw moved(this.#name)
       this.#ports.count('failed')
       this.#ports.log(`${message.method} failed: ${messageOf(error)}`)

@@ -28,7 +28,7 @@ interface Named {
   time: number
 }
 
-/** Encrypted folders and the copies of guests are not this cell's to read, and readings have no text. */
+/** Encrypted folders and the copies of tenants are not this cell's to read, and readings have no text. */
 function pinnedOf({ name, created, metadata, mode, claims }: PinDocument): Pinned | undefined {
   if (claims?.every(({ kind }) => ['folder', 'host', 'readings'].includes(kind)) === true) return undefined
   const { type } = metadata

@@ -152,7 +152,7 @@ export function refuseFork(ranked: readonly (Dated & { host: string; verified: V
 /** Returns the versions that may be written, newest first. */
 function candidatesOf({ valid, key }: Search & { key: Identity }, at: string | undefined, nowMs: number): Verified[] {
   const whole = valid.filter(({ state }) => state !== 'lacking')
-  // Only a head is dated by the host's clock, which a thief at the guest cannot set back.
+  // Only a head is dated by the host's clock, which a thief at the tenant cannot set back.
   const heads = timeOf(at, nowMs) === undefined ? [] : whole.filter(({ state }) => state === 'head')
   const allowed = allowedBy(heads.length > 0 ? heads : whole, at, nowMs)
   refuseFork(allowed)

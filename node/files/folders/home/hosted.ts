@@ -12,7 +12,7 @@ const SEARCHES = { burst: 30, ratePerSecond: 0.5 }
 const HELD_OF_FOLDER = 2
 const BLOCK_MS = 3000
 
-/** A `held` version is whole. The host had no room for a `lacking` one. `cell` is the guest. */
+/** A `held` version is whole. The host had no room for a `lacking` one. `cell` is the tenant. */
 export const hostedRow = z.object({
   state: z.enum(['held', 'lacking']),
   cell: z.string().max(64),

@@ -192,9 +192,9 @@ export class Upkeep {
       head: await headOf(version),
       headAt: async (root: string) => headOf((await versionOfRoot(root, get)).version),
     }
-    const guest = await this.#node.load(hosting)
+    const hosted = await this.#node.load(hosting)
     const states = hosts.map(async ({ host, version: had }) => {
-      const { state } = await guest.keep(host, wanted, signal)
+      const { state } = await hosted.keep(host, wanted, signal)
       if (state === 'held' && had !== version)
         await changeFolder(this.#proposer, id, (now) => {
           return (
@@ -208,9 +208,9 @@ export class Upkeep {
 
   /** Ends the copies at all hosts but these. */
   async #releaseHosts(id: string, kept: Folder['hosts'], signal: AbortSignal): Promise<void> {
-    const [guest, subject] = [await this.#node.load(hosting), subjectOf(id)]
-    for (const { host } of (await guest.copies([subject], signal))[subject] ?? [])
-      if (!kept.some((one) => one.host === host)) await guest.release(host, subject)
+    const [hosted, subject] = [await this.#node.load(hosting), subjectOf(id)]
+    for (const { host } of (await hosted.copies([subject], signal))[subject] ?? [])
+      if (!kept.some((one) => one.host === host)) await hosted.release(host, subject)
   }
 
   async #finishRemoval(id: string): Promise<true> {

@@ -13,7 +13,7 @@ export const reportSchema = z.strictObject({
   provenAt: count.nullable(),
   fault: z.strictObject({ at: count, message: text }).nullable(),
 })
-/** What a guest last found at a host. `fault` is the last time that the host lost or altered something. */
+/** What a tenant last found at a host. `fault` is the last time that the host lost or altered something. */
 export type Report = z.output<typeof reportSchema>
 
 const copySchema = z.strictObject({ isWanted: z.boolean(), created: count, report: reportSchema })

@@ -4,7 +4,7 @@ import { reservationLimit } from '../connections/capacity.ts'
 import type { NetworkInit } from '../types.ts'
 
 /** Reservations that a full node gives to the full nodes of one other cell. */
-export const MAX_RESERVATIONS_PER_GUEST_CELL = 8
+export const MAX_RESERVATIONS_PER_OTHER_CELL = 8
 
 type Standing = Pick<Member, 'role' | 'cell'>
 type Relay = Pick<NetworkInit, 'membership' | 'config'>
@@ -34,7 +34,7 @@ export function hasPlaceFor(
   const places = reservationLimit(config.relay, isLarge)
   if (ROLES[relay.role].relay === 'mesh' || member.cell === relay.cell) return true
   const others = holders.flatMap((holder) => (holder.peerId === peerId ? [] : (membership.member(holder.peerId) ?? [])))
-  const guests = others.filter(({ cell }) => cell !== relay.cell)
-  const ofCell = guests.filter(({ cell }) => cell === member.cell)
-  return guests.length < Math.floor(places / 2) && ofCell.length < MAX_RESERVATIONS_PER_GUEST_CELL
+  const ofOtherCells = others.filter(({ cell }) => cell !== relay.cell)
+  const ofCell = ofOtherCells.filter(({ cell }) => cell === member.cell)
+  return ofOtherCells.length < Math.floor(places / 2) && ofCell.length < MAX_RESERVATIONS_PER_OTHER_CELL
 }

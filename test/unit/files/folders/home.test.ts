@@ -30,7 +30,7 @@ import { HomeServer } from '../../../../node/files/folders/home/server.ts'
 import { SharedBlocks } from '../../../../node/files/folders/home/shared-blocks.ts'
 import { Upkeep } from '../../../../node/files/folders/home/upkeep.ts'
 import { COMMANDS as HOSTING, holds } from '../../../../node/files/hosting/commands.ts'
-import { editGuest } from '../../../../node/files/hosting/guest-edit.ts'
+import { editTenant } from '../../../../node/files/hosting/tenant-edit.ts'
 import { Host } from '../../../../node/files/hosting/host.ts'
 import { folderAnswerCodec } from '../../../../protocols/folders/index.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
@@ -296,10 +296,10 @@ describe('the home cell of a folder', () => {
       const [{ cid }] = pins(home.tree)
       await home.save('first', 'second')
       const next = pins(home.tree).find((pin) => pin.cid !== cid).cid
-      const guests: any = { edit: (cell, plan) => editGuest({ state: home as any, self: OWNER.peerId }, cell, plan) }
-      await guests.edit('beta', (edit) => {
+      const tenants: any = { edit: (cell, plan) => editTenant({ state: home as any, self: OWNER.peerId }, cell, plan) }
+      await tenants.edit('beta', (edit) => {
         const counts = { spaceBytes: 1, usedBytes: 0, roots: 0, retainMs: DAY_MS, endsAt: null, dueAt: null }
-        edit.guest = { ...counts, revision: '', added: '', freed: '' }
+        edit.tenant = { ...counts, revision: '', added: '', freed: '' }
         for (const root of [cid, next]) edit.hold('folder:1', root, OWNER.peerId)
       })
       const { revision } = pinOf(home.tree, cid)
@@ -307,7 +307,7 @@ describe('the home cell of a folder', () => {
       await home.submit({ type: 'pin-move', cid, revision, add: [WRITER.peerId], drop: [] })
       if (copy === 'damaged') home.blocks.delete(nameOf(CID.parse(await home.file('first'))))
       home.node.content.fetching = home.node.content.fetch
-      await new Host(home.node, home as any, guests, NEVER).release('beta', 'folder:1', [next])
+      await new Host(home.node, home as any, tenants, NEVER).release('beta', 'folder:1', [next])
       expect(holds.get(home.tree, `beta/folder:1/${cid}`)?.endsAt).to.equal(
         copy === 'whole' ? undefined : home.now + DAY_MS,
       )

@@ -1,7 +1,7 @@
 import { expect } from 'chai'
 import { applyEntry, CORE_COMMANDS, createCommandTable, initialState } from '../../../../consensus/cell-state/index.ts'
 import { COMMANDS, heads } from '../../../../node/files/hosting/commands.ts'
-import { GuestEdit, headsOf, objectionTo } from '../../../../node/files/hosting/guest-edit.ts'
+import { TenantEdit, headsOf, objectionTo } from '../../../../node/files/hosting/tenant-edit.ts'
 import { steadyClock } from '../../../../node/base/host/wall-clock.ts'
 
 describe('the heads that a host accepts', function () {
@@ -23,7 +23,7 @@ describe('the heads that a host accepts', function () {
     expect(objection(['first', 'second'], 11, new Uint8Array(32).fill(1))).to.include('another recovery key')
   })
 
-  it('do not grow beyond 2048 for one guest, whose folders still get their newest', async () => {
+  it('do not grow beyond 2048 for one tenant, whose folders still get their newest', async () => {
     const table = createCommandTable<any>([...CORE_COMMANDS, ...COMMANDS])
     let state = initialState()
     const submit = async ({ type, ...fields }: any) => {
@@ -37,8 +37,8 @@ describe('the heads that a host accepts', function () {
     const DAY_MS = 86_400_000
     const counts = { spaceBytes: 1, usedBytes: 0, roots: 0, retainMs: 30 * DAY_MS, endsAt: null, dueAt: null }
     const take = async (folders: number[], day: number) => {
-      const edit = new GuestEdit(state.tree, 'alpha')
-      edit.guest ??= { ...counts, revision: '', added: '', freed: '' }
+      const edit = new TenantEdit(state.tree, 'alpha')
+      edit.tenant ??= { ...counts, revision: '', added: '', freed: '' }
       const head = { key, version: `v${day}`, lists: ['first'], sequence: day }
       for (const folder of folders)
         edit.takeHead(

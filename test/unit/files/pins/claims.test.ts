@@ -9,8 +9,8 @@ import { OwnNames } from '../../../../node/files/names/own-names.ts'
 import { expireClaims } from '../../../../node/files/pins/claims/agreed-claims.ts'
 import { readPinLines } from '../../../../node/files/pins/import/import-lines.ts'
 import { AgreedPins } from '../../../../node/files/pins/pinset.ts'
-import { GuestPins } from '../../../../node/files/pins/remote-pins.ts'
-import { serveGuest } from '../../../../node/files/pins/serve-guests.ts'
+import { LightClientPins } from '../../../../node/files/pins/remote-pins.ts'
+import { serveLightClient } from '../../../../node/files/pins/serve-light-clients.ts'
 import { OwnPins } from '../../../../node/files/pins/standalone-pins.ts'
 import { claimUntil } from '../../../../node/files/pins/claims/timed-claims.ts'
 import { usualTime } from '../../../../protocols/shared/usual-time.ts'
@@ -92,10 +92,10 @@ function imported(pinset, ...rows) {
   return collect(pinset.import(readPinLines(file, { indirect: 0 }), {}, NEVER))
 }
 
-function guestOf(cell, serve = serveGuest) {
+function lightClientOf(cell, serve = serveLightClient) {
   const unknown = async () => Promise.reject(new CodedError('E_PIN_UNKNOWN', 'not here'))
   const own = { get: unknown, remove: unknown, update: unknown }
-  return new GuestPins({
+  return new LightClientPins({
     own,
     ask: (op, args, signal) => serve(cell.pins, op, JSON.parse(JSON.stringify(args)), signal),
   })
@@ -111,7 +111,7 @@ async function standalone() {
 const PINSETS = {
   'a cell': async () => new Cell().pins,
   'a half-upgraded cell': async () => new Cell(true).pins,
-  'a light node': async () => guestOf(new Cell()),
+  'a light node': async () => lightClientOf(new Cell()),
   'a standalone node': standalone,
 }
 
@@ -357,8 +357,8 @@ describe('claims in a cell', () => {
     const released = (pins, op, args, signal) =>
       JSON.stringify(args).includes('never')
         ? Promise.reject(new CodedError('E_PARAMETER', 'no'))
-        : serveGuest(pins, op, args, signal)
-    const guest = guestOf(new Cell(), released)
+        : serveLightClient(pins, op, args, signal)
+    const guest = lightClientOf(new Cell(), released)
     expect(await guest.add(V1, { expiresInSeconds: 'never' }, NEVER)).to.include({ expires: null })
     await guest.add(V1, HOUR, NEVER)
     expect(await guest.add(V1, { expiresInSeconds: 'never' }, NEVER).catch(codeOf)).to.equal('E_MEMBER_OUTDATED')

@@ -10,8 +10,8 @@ import { demandNameIn } from '../../../../node/files/names/named-paths.ts'
 import { Removals } from '../../../../node/files/pins/claims/removals.ts'
 import { claimUntil } from '../../../../node/files/pins/claims/timed-claims.ts'
 import { AgreedPins } from '../../../../node/files/pins/pinset.ts'
-import { GuestPins } from '../../../../node/files/pins/remote-pins.ts'
-import { serveGuest } from '../../../../node/files/pins/serve-guests.ts'
+import { LightClientPins } from '../../../../node/files/pins/remote-pins.ts'
+import { serveLightClient } from '../../../../node/files/pins/serve-light-clients.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { collect } from '../../../helpers/collect.ts'
 import { NameState } from '../../../helpers/content/fake-names.ts'
@@ -48,8 +48,8 @@ function openCell() {
   const removals = reopen()
   const pins = new AgreedPins({ cell, mesh, content, removals })
   const unknown = () => Promise.reject(new CodedError('E_PIN_UNKNOWN', 'not here'))
-  const ask = (op, args) => serveGuest(pins, op, JSON.parse(JSON.stringify(args)), NEVER)
-  const light = new GuestPins({ own: { remove: unknown, update: unknown }, ask })
+  const ask = (op, args) => serveLightClient(pins, op, JSON.parse(JSON.stringify(args)), NEVER)
+  const light = new LightClientPins({ own: { remove: unknown, update: unknown }, ask })
   const claim = (by) => claimUntil({ cell, self: SELF }, [PIN], { by, name: 'n', expires: clock.ms + 400 * DAY_MS })
   return { cell, clock, pins, light, removals, reopen, claim }
 }
@@ -116,14 +116,14 @@ describe('a light node', () => {
   it('gives a name in place of a CID, but a limited one only with the right to read it', async () => {
     const { pins, light } = openCell()
     assert.equal((await light.add('@tiny', {}, NEVER)).cid, PIN)
-    await assert.rejects(serveGuest(pins, 'get', ['@tiny'], NEVER, ['pin.read']), FORBIDDEN)
-    assert.equal((await serveGuest(pins, 'get', ['@tiny'], NEVER, ['pin.read', 'name.read'])).cid, PIN)
+    await assert.rejects(serveLightClient(pins, 'get', ['@tiny'], NEVER, ['pin.read']), FORBIDDEN)
+    assert.equal((await serveLightClient(pins, 'get', ['@tiny'], NEVER, ['pin.read', 'name.read'])).cid, PIN)
   })
 
   it('ends the claim of a glyph only if it is not limited', async () => {
     const parts = openCell()
     await FEATURES['a glyph'][0](parts)
-    await assert.rejects(serveGuest(parts.pins, 'remove', [PIN], NEVER, ['pin.write']), FORBIDDEN)
+    await assert.rejects(serveLightClient(parts.pins, 'remove', [PIN], NEVER, ['pin.write']), FORBIDDEN)
     await parts.light.remove(PIN, NEVER)
     assert.equal(pinOf(parts.cell.tree, PIN), undefined)
   })

@@ -7,7 +7,7 @@ import { COMMANDS } from '../../../../node/files/pins/commands.ts'
 import { publicSet, publicTerms, publicTermsSet } from '../../../../node/files/pins/marks/mark-commands.ts'
 import { AgreedPins } from '../../../../node/files/pins/pinset.ts'
 import { publicRootOf } from '../../../../node/files/pins/marks/public-marks.ts'
-import { serveGuest } from '../../../../node/files/pins/serve-guests.ts'
+import { serveLightClient } from '../../../../node/files/pins/serve-light-clients.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { peer } from '../../consensus/cell-state/cell.ts'
 import { cellOf, cidOf, pin } from '../../consensus/cell-state/pins.ts'
@@ -63,8 +63,8 @@ describe('a public claim', () => {
   it('is prolonged and widened by its owner, and by no light node', async () => {
     await claim({ mode: 'direct', expiresInSeconds: 3600 })
     mark()
-    const asGuest = serveGuest(pins, 'add', [cid, { expiresInSeconds: 7200 }], signal)
-    expect(await asGuest.catch(codeOf)).to.equal('E_FORBIDDEN')
+    const asLightClient = serveLightClient(pins, 'add', [cid, { expiresInSeconds: 7200 }], signal)
+    expect(await asLightClient.catch(codeOf)).to.equal('E_FORBIDDEN')
     await pins.add(cid, { expiresInSeconds: 7200 }, signal)
     expect([modeAt(NOW + HOUR_MS), modeAt(NOW + 2 * HOUR_MS)]).to.deep.equal(['direct', undefined])
     await claim({ mode: 'recursive', expiresInSeconds: 'never' })

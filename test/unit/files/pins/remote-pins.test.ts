@@ -1,6 +1,6 @@
 import { expect } from 'chai'
-import { GuestPins } from '../../../../node/files/pins/remote-pins.ts'
-import { serveGuest } from '../../../../node/files/pins/serve-guests.ts'
+import { LightClientPins } from '../../../../node/files/pins/remote-pins.ts'
+import { serveLightClient } from '../../../../node/files/pins/serve-light-clients.ts'
 import { codeThrown } from '../../../helpers/content/content-node.ts'
 import { FAKE_CID } from '../../../helpers/api/fake-operations.ts'
 import { fakePins } from '../../../helpers/content/fake-pins.ts'
@@ -15,7 +15,7 @@ describe('pins of a light node', () => {
       asked.push(op)
       return { pins: [], statuses: [], next: null }
     }
-    return { pins: new GuestPins({ own: fakePins(own), ask }), own, asked }
+    return { pins: new LightClientPins({ own: fakePins(own), ask }), own, asked }
   }
 
   it('go to its cell, and with `local` stay on the node itself', async () => {
@@ -37,16 +37,16 @@ describe('pins of a light node', () => {
   it('in a status are sought by the full node, and not in its page', async () => {
     const asked: unknown[] = []
     const ask = async (_op: string, args: readonly unknown[]) => asked.push(args)
-    await new GuestPins({ own: fakePins([]), ask }).statuses(
+    await new LightClientPins({ own: fakePins([]), ask }).statuses(
       { statuses: ['pin_error'] },
       { ...page, local: false },
       signal,
     )
     expect(asked).to.deep.equal([[{ statuses: ['pin_error'] }, page]])
     const calls: string[] = []
-    await serveGuest(fakePins(calls), 'statuses', asked[0] as [], signal)
+    await serveLightClient(fakePins(calls), 'statuses', asked[0] as [], signal)
     expect(calls).to.deep.equal(['pins.statuses {"statuses":["pin_error"]} {"limit":10,"local":false}'])
-    const other = () => serveGuest(fakePins(calls), 'statuses', [{ statuses: ['lost'] }, page], signal)
+    const other = () => serveLightClient(fakePins(calls), 'statuses', [{ statuses: ['lost'] }, page], signal)
     expect(await codeThrown(other)).to.equal('E_PARAMETER')
   })
 
@@ -57,7 +57,7 @@ describe('pins of a light node', () => {
       asked.push([op, args])
       return { recovered: 3 }
     }
-    const pins = new GuestPins({ own: fakePins(own), ask })
+    const pins = new LightClientPins({ own: fakePins(own), ask })
     expect(await pins.recover(undefined, { local: false }, signal)).to.deep.equal({ recovered: 5 })
     expect(await pins.recover(undefined, { local: true }, signal)).to.deep.equal({ recovered: 2 })
     expect(asked).to.deep.equal([['recover', [null, { local: false }]]])
@@ -72,7 +72,7 @@ describe('pins of a light node', () => {
 
   it('recover at a full node for it alone where another member asks', async () => {
     const calls: string[] = []
-    const recover = (...args: unknown[]) => serveGuest(fakePins(calls), 'recover', args, signal)
+    const recover = (...args: unknown[]) => serveLightClient(fakePins(calls), 'recover', args, signal)
     await recover(FAKE_CID, { local: true })
     await recover(null, { local: false })
     expect(calls).to.deep.equal([`pins.recover "${FAKE_CID}" {"local":true}`, 'pins.recover  {"local":false}'])
@@ -81,7 +81,7 @@ describe('pins of a light node', () => {
 
   it('are served by a full node, which does not take `local` from others', async () => {
     const calls: string[] = []
-    const serve = (options: object) => serveGuest(fakePins(calls), 'add', [FAKE_CID, options], signal)
+    const serve = (options: object) => serveLightClient(fakePins(calls), 'add', [FAKE_CID, options], signal)
     await serve({ name: 'n' })
     const refused = await serve({ local: true }).catch((error: { code: string }) => error.code)
     expect([calls.length, refused]).to.deep.equal([1, 'E_PARAMETER'])

@@ -3,7 +3,7 @@ import { expect } from 'chai'
 import { scopeOf } from '../../../../node/mesh/network/addresses/address-scope.ts'
 import { DialBack } from '../../../../node/mesh/network/reach/dial-back.ts'
 import { OwnAddresses } from '../../../../node/mesh/network/reach/own-addresses.ts'
-import { hasPlaceFor, MAX_RESERVATIONS_PER_GUEST_CELL } from '../../../../node/mesh/network/reach/relay-policy.ts'
+import { hasPlaceFor, MAX_RESERVATIONS_PER_OTHER_CELL } from '../../../../node/mesh/network/reach/relay-policy.ts'
 import { serviceIn, urlOnHost } from '../../../../node/mesh/network/reach/upnp.ts'
 import { reachabilityOf } from '../../../../node/mesh/network/reach/verdict.ts'
 import { dialBackLine, readDialBackLine } from '../../../../protocols/reach/index.ts'
@@ -159,7 +159,7 @@ describe('the places of a relay', () => {
   })
 
   it('cannot all be taken by other cells', () => {
-    const crowd = Array.from({ length: MAX_RESERVATIONS_PER_GUEST_CELL }, (_, at) => `full b ${at}`)
+    const crowd = Array.from({ length: MAX_RESERVATIONS_PER_OTHER_CELL }, (_, at) => `full b ${at}`)
     expect(gives('full a', 'full b new', crowd)).to.equal(false)
     expect(gives('full a', 'full b 0', crowd), 'a renewal').to.equal(true)
     expect(gives('full a', 'full c', crowd)).to.equal(true)

@@ -1,10 +1,10 @@
 import { streamPair } from '@libp2p/utils'
 import { expect } from 'chai'
 import { messageCodec } from '../../../../protocols/admission/codec.ts'
-import { MAX_BYTES_FROM_GUEST, MAX_BYTES_TO_GUEST } from '../../../../protocols/admission/constants.ts'
-import { forwardGuest } from '../../../../protocols/admission/forward.ts'
+import { MAX_BYTES_FROM_JOINER, MAX_BYTES_TO_JOINER } from '../../../../protocols/admission/constants.ts'
+import { forwardJoiner } from '../../../../protocols/admission/forward.ts'
 import { MessageChannel } from '../../../../protocols/admission/message-channel.ts'
-import { GUEST_RATES, GuestRelay, MAX_GUESTS } from '../../../../node/mesh/membership/guest-relay.ts'
+import { JOINER_RATES, JoinerRelay, MAX_JOINERS } from '../../../../node/mesh/membership/joiner-relay.ts'
 import { encode } from '../../../../protocols/shared/dag-cbor.ts'
 import { isPassSigned, issuePass, parseTicket, passOf, routesOf } from '../../../../protocols/admission/index.ts'
 import { codeThrownBy, identity, membership, mesh, NOW } from './fixtures.ts'
@@ -38,7 +38,7 @@ describe('a relay that is shown a pass', () => {
     const issuers = await Promise.all(cells.map((cell) => add(cell, 'full', ['issue'])))
     const state = { now: NOW, direct: true, streams: [] }
     const newStream = async () => state.streams[state.streams.push(new EventTarget()) - 1]
-    const relay = new GuestRelay({
+    const relay = new JoinerRelay({
       libp2p: { getConnections: () => [{ direct: state.direct, status: 'open', newStream }] },
       membership: { meshId: 'mesh', member: (peerId) => members.get(peerId) },
       now: () => state.now,
@@ -72,13 +72,13 @@ describe('a relay that is shown a pass', () => {
     expect(await answer(beta)).to.equal('E_PASS_INVALID')
   })
 
-  it('limits the guests of a pass, of a cell and of the relay, and frees the place of a guest who has left', async () => {
+  it('limits the joiners of a pass, of a cell and of the relay, and frees the place of a joiner who has left', async () => {
     const { issuers, state, answer, closeAll } = await scene(['a', 'b', 'c', 'd', 'e'])
-    for (let count = 0; count <= MAX_GUESTS.pass; count++) await answer(issuers[0])
-    expect(state.streams).to.have.length(MAX_GUESTS.pass)
+    for (let count = 0; count <= MAX_JOINERS.pass; count++) await answer(issuers[0])
+    expect(state.streams).to.have.length(MAX_JOINERS.pass)
     for (const [index, issuer] of issuers.entries()) {
-      for (let count = 0; count <= MAX_GUESTS.cell; count++) await answer(issuer, issuer, { expires: NOW + 1 + count })
-      expect(state.streams).to.have.length(Math.min((index + 1) * MAX_GUESTS.cell, MAX_GUESTS.all))
+      for (let count = 0; count <= MAX_JOINERS.cell; count++) await answer(issuer, issuer, { expires: NOW + 1 + count })
+      expect(state.streams).to.have.length(Math.min((index + 1) * MAX_JOINERS.cell, MAX_JOINERS.all))
     }
     expect(await answer(issuers[4])).to.equal('E_PASS_BUSY')
     closeAll()
@@ -87,21 +87,21 @@ describe('a relay that is shown a pass', () => {
 
   it('limits how often one pass is used', async () => {
     const { issuers, state, answer, closeAll } = await scene()
-    for (let count = 0; count < GUEST_RATES.pass.burst; count++) {
+    for (let count = 0; count < JOINER_RATES.pass.burst; count++) {
       expect(await answer(issuers[0])).to.equal('none')
       closeAll()
     }
     expect(await answer(issuers[0])).to.equal('E_PASS_BUSY')
-    state.now += 1000 / GUEST_RATES.pass.ratePerSecond
+    state.now += 1000 / JOINER_RATES.pass.ratePerSecond
     expect(await answer(issuers[0])).to.equal('none')
   })
 })
 
-describe('a relay that forwards a guest', () => {
+describe('a relay that forwards a joiner', () => {
   async function forwarding(signal = new AbortController().signal) {
     const [[guest, fromGuest], [toMember, member]] = await Promise.all([streamPair(), streamPair()])
     const line = new MessageChannel(fromGuest, messageCodec, signal)
-    const ended = forwardGuest(line, { forward: async () => toMember }, {}).catch(() => [
+    const ended = forwardJoiner(line, { forward: async () => toMember }, {}).catch(() => [
       fromGuest.status,
       toMember.status,
     ])
@@ -111,8 +111,8 @@ describe('a relay that forwards a guest', () => {
   }
 
   for (const [from, to, maxBytes] of [
-    ['guest', 'member', MAX_BYTES_FROM_GUEST],
-    ['member', 'guest', MAX_BYTES_TO_GUEST],
+    ['guest', 'member', MAX_BYTES_FROM_JOINER],
+    ['member', 'guest', MAX_BYTES_TO_JOINER],
   ]) {
     it(`carries ${maxBytes} bytes from the ${from}, and cuts both ends at one more`, async () => {
       const ends = await forwarding()

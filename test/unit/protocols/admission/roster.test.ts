@@ -52,7 +52,7 @@ async function scene() {
 }
 
 describe('admission: the roster of another cell', () => {
-  it('vouches for the guest of a revoked issuer by a proof or a majority, but not by one member', async () => {
+  it('vouches for the joiner of a revoked issuer by a proof or a majority, but not by one member', async () => {
     for (const ground of ['proof', 'majority']) {
       const { m, one, two, guest, says, withoutFounder, start } = await scene()
       const chain = [await certify(m, m.alpha, guest)]

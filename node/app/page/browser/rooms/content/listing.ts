@@ -91,7 +91,7 @@ async function measure(entries: Entry[], isAll: boolean): Promise<Listing> {
 
 const sizeOf = ({ type, size, dagSize }: StatDocument): number => (type === 'directory' ? dagSize : size)
 
-/** Glyphs, sessions and models have rooms of their own, and the versions of folders and guests are encrypted. */
+/** Glyphs, sessions and models have rooms of their own, and the versions of folders and tenants are encrypted. */
 function isManaged({ metadata, claims }: PinDocument): boolean {
   if (['glyph', 'practice', 'model'].includes(metadata['type'] ?? '')) return true
   return claims?.every(({ kind }) => kind === 'glyph' || kind === 'folder' || kind === 'host') === true

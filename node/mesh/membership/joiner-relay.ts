@@ -1,7 +1,7 @@
 import type { Libp2p, Stream } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import {
-  GUEST_PROTOCOL,
+  JOINER_PROTOCOL,
   isPassSigned,
   MAX_TICKET_SECONDS,
   refuse,
@@ -12,15 +12,15 @@ import {
 import { TokenBuckets } from '../../../protocols/shared/token-bucket.ts'
 import type { Membership } from './membership.ts'
 
-/** Guests that are forwarded at the same time. The limit per cell holds however many passes its members sign. */
-export const MAX_GUESTS = { pass: 4, cell: 8, all: 32 }
-/** How often guests are forwarded. */
-export const GUEST_RATES = { pass: { ratePerSecond: 0.5, burst: 10 }, cell: { ratePerSecond: 2, burst: 20 } }
+/** Joiners that are forwarded at the same time. The limit per cell holds however many passes its members sign. */
+export const MAX_JOINERS = { pass: 4, cell: 8, all: 32 }
+/** How often joiners are forwarded. */
+export const JOINER_RATES = { pass: { ratePerSecond: 0.5, burst: 10 }, cell: { ratePerSecond: 2, burst: 20 } }
 const MAX_TRACKED_KEYS = 1024
 /** The issuer's clock may be a little ahead. */
 const MAX_AHEAD_MS = (MAX_TICKET_SECONDS + 86_400) * 1000
 
-export interface GuestRelayInit {
+export interface JoinerRelayInit {
   libp2p: Pick<Libp2p, 'getConnections'>
   membership: Pick<Membership, 'meshId' | 'member'>
   /** Unix milliseconds. */
@@ -28,17 +28,17 @@ export interface GuestRelayInit {
 }
 
 /** Decides whether the holder of a pass is forwarded to a hidden member (protocols/admission/spec.md, "Passes"). */
-export class GuestRelay {
-  readonly #init: GuestRelayInit
+export class JoinerRelay {
+  readonly #init: JoinerRelayInit
   readonly #rates = new TokenBuckets(MAX_TRACKED_KEYS)
-  readonly #guests = new Set<{ pass: string; cell: string }>()
+  readonly #joiners = new Set<{ pass: string; cell: string }>()
 
-  constructor(init: GuestRelayInit) {
+  constructor(init: JoinerRelayInit) {
     this.#init = init
   }
 
   /**
-   * Opens a stream to the member over a connection that exists. A guest never makes this node dial.
+   * Opens a stream to the member over a connection that exists. A joiner never makes this node dial.
    *
    * @throws {CodedError} E_PASS_INVALID, E_TICKET_EXPIRED, E_PASS_BUSY, E_PASS_NO_ROUTE
    */
@@ -51,7 +51,7 @@ export class GuestRelay {
       return stream
     } catch {
       leave()
-      // Every failure gets the same answer, so that a guest learns nothing about other cells.
+      // Every failure gets the same answer, so that a joiner learns nothing about other cells.
       throw refuse('E_PASS_NO_ROUTE')
     }
   }
@@ -66,15 +66,15 @@ export class GuestRelay {
     return issuer
   }
 
-  /** @returns the function that frees the guest's place */
-  #enter(guest: { pass: string; cell: string }): () => void {
-    const others = [...this.#guests]
+  /** @returns the function that frees the joiner's place */
+  #enter(joiner: { pass: string; cell: string }): () => void {
+    const others = [...this.#joiners]
     const hasRoom = (kind: 'pass' | 'cell'): boolean =>
-      others.filter((other) => other[kind] === guest[kind]).length < MAX_GUESTS[kind] &&
-      this.#rates.take(`${kind} ${guest[kind]}`, GUEST_RATES[kind], this.#init.now())
-    if (others.length >= MAX_GUESTS.all || !hasRoom('pass') || !hasRoom('cell')) throw refuse('E_PASS_BUSY')
-    this.#guests.add(guest)
-    return () => this.#guests.delete(guest)
+      others.filter((other) => other[kind] === joiner[kind]).length < MAX_JOINERS[kind] &&
+      this.#rates.take(`${kind} ${joiner[kind]}`, JOINER_RATES[kind], this.#init.now())
+    if (others.length >= MAX_JOINERS.all || !hasRoom('pass') || !hasRoom('cell')) throw refuse('E_PASS_BUSY')
+    this.#joiners.add(joiner)
+    return () => this.#joiners.delete(joiner)
   }
 
   #open(peerId: string, cell: string, signal: AbortSignal): Promise<Stream> {
@@ -84,6 +84,6 @@ export class GuestRelay {
       .getConnections(peerIdFromString(peerId))
       .findLast(({ direct, status }) => direct && status === 'open')
     if (connection === undefined) throw new Error('not connected')
-    return connection.newStream(GUEST_PROTOCOL, { signal })
+    return connection.newStream(JOINER_PROTOCOL, { signal })
   }
 }

@@ -10,7 +10,7 @@ import type { Browsers } from './browsers.ts'
 /** Each attempt makes this node send a request to an address that the member has chosen. */
 const ATTEMPTS = { ratePerSecond: 1 / 60, burst: 5 }
 
-export function serveGuests({ network, membership }: NodeContext, browsers: Browsers, stopped: AbortSignal) {
+export function serveLightClients({ network, membership }: NodeContext, browsers: Browsers, stopped: AbortSignal) {
   const attempts = new TokenBuckets(1024)
   return serveCalls(
     network.libp2p,

@@ -5,22 +5,22 @@ import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
 import { ClaimEdit, claimOf, described, isFolder, pinChangesOf, withAtLeast, without } from '../pins/index.ts'
 import type { DoubtedDeadline, WallClock } from '../../base/host/wall-clock.ts'
-import { guests, guestSet, heads, holds, type Guest, type Head, type Hold } from './commands.ts'
+import { tenants, tenantSet, heads, holds, type Tenant, type Head, type Hold } from './commands.ts'
 
 const MAX_ROUNDS = 16
-const MAX_ROOTS_OF_GUEST = 16_384
-const MAX_HEADS_OF_GUEST = 2048
+const MAX_ROOTS_PER_TENANT = 16_384
+const MAX_HEADS_PER_TENANT = 2048
 /** So many earlier heads of a folder are spread over the retention time. */
 const EARLIER_HEADS = 30
 
 export const newMark = (): string => randomBytes(9).toString('base64url')
 
-/** A pin and a folder of one guest may share a root, so each has a claim of its own. */
+/** A pin and a folder of one tenant may share a root, so each has a claim of its own. */
 function claimantOf(cell: string, subject: string): string {
   return isFolder(subject) ? `host:${cell}/${subject.slice('folder:'.length).slice(-64)}` : `host:${cell}`
 }
 
-/** Lists the roots of a guest, of one subject or of all. */
+/** Lists the roots of a tenant, of one subject or of all. */
 export function* holdsOf(tree: Tree, cell: string, of?: string): Generator<Hold & { subject: string; cid: string }> {
   for (const [key, hold] of holds.entries(tree, undefined, of === undefined ? `${cell}/` : `${cell}/${of}/`)) {
     const [, subject, cid] = key.split('/') as [string, string, string]
@@ -28,9 +28,9 @@ export function* holdsOf(tree: Tree, cell: string, of?: string): Generator<Hold 
   }
 }
 
-/** Lists the folders of all guests with their roots, including those that are released and still kept. */
+/** Lists the folders of all tenants with their roots, including those that are released and still kept. */
 export function hostedFolders(tree: Tree): { cell: string; subject: string; roots: string[] }[] {
-  return guests
+  return tenants
     .keys(tree)
     .toArray()
     .flatMap((cell) =>
@@ -66,15 +66,15 @@ export function objectionTo(head: HostedHead, newest: Head | undefined): string 
   return head.lists.length === newest.list && head.sequence < newest.sequence ? 'it has a newer head' : undefined
 }
 
-/** Changes to one guest, planned on one state and not yet proposed. */
-export class GuestEdit {
+/** Changes to one tenant, planned on one state and not yet proposed. */
+export class TenantEdit {
   readonly tree: Tree
   readonly cell: string
-  /** Undefined removes the guest. */
-  guest: Guest | undefined
+  /** Undefined removes the tenant. */
+  tenant: Tenant | undefined
   /** The retention times that this edit begins. */
   readonly retained: DoubtedDeadline[] = []
-  readonly #before: Guest | undefined
+  readonly #before: Tenant | undefined
   readonly #claims: ClaimEdit
   readonly #holds = new Map<string, Hold | null>()
   readonly #heads = new Map<string, Head | null>()
@@ -83,19 +83,19 @@ export class GuestEdit {
   constructor(tree: Tree, cell: string) {
     this.tree = tree
     this.cell = cell
-    this.guest = this.#before = guests.get(tree, cell)
+    this.tenant = this.#before = tenants.get(tree, cell)
     this.#claims = new ClaimEdit(tree)
   }
 
-  update(fields: Partial<Guest>): void {
-    this.guest = { ...this.guest!, ...fields }
+  update(fields: Partial<Tenant>): void {
+    this.tenant = { ...this.tenant!, ...fields }
   }
 
   /** @param holder - the node that has the blocks already */
   hold(subject: string, cid: string, holder: string): void {
     const key = `${this.cell}/${subject}/${cid}`
-    const roots = this.guest!.roots + Number(holds.get(this.tree, key) === undefined)
-    if (roots > MAX_ROOTS_OF_GUEST) throw tooMany(`${MAX_ROOTS_OF_GUEST} roots`)
+    const roots = this.tenant!.roots + Number(holds.get(this.tree, key) === undefined)
+    if (roots > MAX_ROOTS_PER_TENANT) throw tooMany(`${MAX_ROOTS_PER_TENANT} roots`)
     this.update({ roots })
     this.#holds.set(key, { endsAt: null })
     this.#isGrowing = true
@@ -109,21 +109,21 @@ export class GuestEdit {
     this.keepUntil(subject, cid, this.retain(`${this.cell}/${subject}/${cid}`, now))
   }
 
-  /** @param key - a hold, or the guest itself @returns when its retention time ends */
+  /** @param key - a hold, or the tenant itself @returns when its retention time ends */
   retain(key: string, now: number): number {
-    const periodMs = this.guest!.retainMs
+    const periodMs = this.tenant!.retainMs
     this.retained.push({ key, deadline: now + periodMs, periodMs })
     return now + periodMs
   }
 
   keepUntil(subject: string, cid: string, endsAt: number): void {
     this.#holds.set(`${this.cell}/${subject}/${cid}`, { endsAt })
-    this.update({ dueAt: Math.min(endsAt, this.guest!.dueAt ?? Infinity) })
+    this.update({ dueAt: Math.min(endsAt, this.tenant!.dueAt ?? Infinity) })
   }
 
   drop(subject: string, cid: string): void {
     this.#holds.set(`${this.cell}/${subject}/${cid}`, null)
-    this.update({ roots: this.guest!.roots - 1 })
+    this.update({ roots: this.tenant!.roots - 1 })
     const pin = this.#claims.get(cid)
     const left = pin && without(pin, ({ by }) => by === claimantOf(this.cell, subject))
     if (left !== pin) this.#claims.put(cid, left)
@@ -137,12 +137,12 @@ export class GuestEdit {
     const kept = headsOf(this.tree, this.cell, subject)
     const [lastKey, last] = kept.at(-1) ?? []
     if (last?.version === version && last.sequence === sequence) return
-    const { retainMs } = this.guest!
+    const { retainMs } = this.tenant!
     const begunAt = (place: string | undefined, absent: number): number => Number(place?.split('/')[2] ?? absent)
     const isDue = now - begunAt(lastKey, -Infinity) > retainMs / EARLIER_HEADS
-    // All guests share one map. A guest that has used up its part replaces its newest heads, and adds none.
-    const isNew = isDue && heads.keys(this.tree, `${this.cell}/`).toArray().length < MAX_HEADS_OF_GUEST
-    if (last === undefined && !isNew) throw tooMany(`${MAX_HEADS_OF_GUEST} heads`)
+    // All tenants share one map. A tenant that has used up its part replaces its newest heads, and adds none.
+    const isNew = isDue && heads.keys(this.tree, `${this.cell}/`).toArray().length < MAX_HEADS_PER_TENANT
+    if (last === undefined && !isNew) throw tooMany(`${MAX_HEADS_PER_TENANT} heads`)
     // The retention of a head begins when the next one replaces it, however old it is by then.
     for (const [index, [old]] of kept.entries())
       if (begunAt(kept[index + 1]?.[0], now) < clock.cutoff(retainMs)) this.#heads.set(old, null)
@@ -153,11 +153,11 @@ export class GuestEdit {
   }
 
   async propose(cell: CellState, self: string): Promise<void> {
-    if (this.guest === this.#before && this.#holds.size + this.#heads.size === 0) return
-    const request = requestOf(guestSet, {
+    if (this.tenant === this.#before && this.#holds.size + this.#heads.size === 0) return
+    const request = requestOf(tenantSet, {
       cell: this.cell,
       was: this.#before?.revision ?? null,
-      guest: this.guest === undefined ? null : { ...this.guest, revision: newMark() },
+      guest: this.tenant === undefined ? null : { ...this.tenant, revision: newMark() },
       holds: [...this.#holds],
       heads: [...this.#heads],
       pins: pinChangesOf(this.#claims, self),
@@ -172,19 +172,19 @@ export class GuestEdit {
 }
 
 function tooMany(what: string): CodedError {
-  return new CodedError('E_HOST_FULL', `a host keeps at most ${what} for one guest`, {
+  return new CodedError('E_HOST_FULL', `a host keeps at most ${what} for one tenant`, {
     hint: 'pin a directory instead of its files',
   })
 }
 
-/** Plans a change and has the cell agree on it. The plan is made again if the guest or a pin has changed meanwhile. */
-export async function editGuest<T>(
+/** Plans a change and has the cell agree on it. The plan is made again if the tenant or a pin has changed meanwhile. */
+export async function editTenant<T>(
   { state, self }: { state: CellState; self: string },
   cell: string,
-  plan: (edit: GuestEdit) => T,
+  plan: (edit: TenantEdit) => T,
 ): Promise<T> {
   for (let round = 1; ; round++) {
-    const edit = new GuestEdit(state.tree, cell)
+    const edit = new TenantEdit(state.tree, cell)
     const planned = plan(edit)
     try {
       await edit.propose(state, self)

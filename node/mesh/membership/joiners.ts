@@ -1,16 +1,16 @@
 import type { Connection, Stream } from '@libp2p/interface'
-import { GUEST_PROTOCOL, refuse, type AdmissionHost } from '../../../protocols/admission/index.ts'
+import { JOINER_PROTOCOL, refuse, type AdmissionHost } from '../../../protocols/admission/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { machineTime } from '../../base/host/wall-clock.ts'
 import { encrypterOf } from '../network/index.ts'
 import { TokenBuckets } from '../../../protocols/shared/token-bucket.ts'
-import { GUEST_RATES, GuestRelay, MAX_GUESTS } from './guest-relay.ts'
+import { JOINER_RATES, JoinerRelay, MAX_JOINERS } from './joiner-relay.ts'
 
 const MAX_TRACKED_RELAYS = 256
 const CLOSE_TIMEOUT_MS = 1_000
 
-/** Runs on relays and full nodes. Both forward guests, and full nodes also redeem the tickets of forwarded guests. */
-export class Guests {
+/** Runs on relays and full nodes. Both forward joiners, and full nodes also redeem the tickets of forwarded joiners. */
+export class Joiners {
   readonly #node: NodeContext
   /** A relay may belong to another operator, so this node does not rely on the relay's limits. */
   readonly #rates = new TokenBuckets(MAX_TRACKED_RELAYS)
@@ -22,24 +22,25 @@ export class Guests {
   async start(): Promise<void> {
     const { membership, network, config, clock } = this.#node
     if (config.network.relay.enabled !== false) {
-      const relay = new GuestRelay({ libp2p: network.libp2p, membership, now: clock.latest })
+      const relay = new JoinerRelay({ libp2p: network.libp2p, membership, now: clock.latest })
       membership.host.forward = (request, signal) => relay.forward(request, signal)
     }
     if (membership.self.role !== 'full') return
-    await network.libp2p.handle(GUEST_PROTOCOL, (stream, connection) => this.#receive(stream, connection), {
-      maxInboundStreams: MAX_GUESTS.cell,
+    await network.libp2p.handle(JOINER_PROTOCOL, (stream, connection) => this.#receive(stream, connection), {
+      maxInboundStreams: MAX_JOINERS.cell,
     })
   }
 
   async stop(): Promise<void> {
     delete this.#node.membership.host.forward
-    await this.#node.network.libp2p.unhandle(GUEST_PROTOCOL)
+    await this.#node.network.libp2p.unhandle(JOINER_PROTOCOL)
   }
 
   /** Runs one admission exchange on the stream and closes it. No other protocol is ever spoken there. */
   async #receive(stream: Stream, { remotePeer: relay }: Connection): Promise<void> {
     const { membership, network, config, privateKey, log } = this.#node
-    if (!this.#rates.take(relay.toString(), GUEST_RATES.cell, machineTime())) return stream.abort(refuse('E_PASS_BUSY'))
+    if (!this.#rates.take(relay.toString(), JOINER_RATES.cell, machineTime()))
+      return stream.abort(refuse('E_PASS_BUSY'))
     try {
       const create = await encrypterOf(config.security.transport, ticketsOnly(membership.host))
       const upgrader = { getStreamMuxers: () => new Map() }
@@ -53,7 +54,7 @@ export class Guests {
   }
 }
 
-/** This host has no `forward`, so a guest cannot go on to another node. */
+/** This host has no `forward`, so a joiner cannot go on to another node. */
 function ticketsOnly({ hello, admit, accepted, refused }: AdmissionHost): AdmissionHost {
   return {
     hello,

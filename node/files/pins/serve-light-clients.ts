@@ -69,8 +69,8 @@ const SERVE: Readonly<Record<PinOp, Serve<PinOperations>>> = {
   },
 }
 
-/** What a guest of the cell asks, checked as what comes over the API. @throws {CodedError} E_PARAMETER, and as the operation */
-export async function serveGuest(
+/** What a light client of the cell asks, checked as what comes over the API. @throws {CodedError} E_PARAMETER, and as the operation */
+export async function serveLightClient(
   pins: PinOperations,
   op: PinOp,
   args: readonly unknown[],

@@ -5,7 +5,7 @@ import { PIECE_BYTES } from './limits.ts'
  * `post(op, number, text, bytes)` and the JSON of the script's name and environment, and returns the function through which
  * the worker passes in events. An instance serves one request at a time.
  */
-export const GUEST = String.raw`(post, opening) => {
+export const SANDBOXED_CODE = String.raw`(post, opening) => {
   const { parse, stringify } = JSON
   const { main, env: values, hasAssets } = parse(opening)
   const runtime = takeRuntime((_, text) => post('log', 0, text))

@@ -3,7 +3,7 @@
  * the JSON of `Opening`, and returns the function through which the worker drives steps. The script can tamper with all
  * of this, so the node trusts nothing that comes out of it (outcome.ts).
  */
-export const GUEST = String.raw`(log, opening) => {
+export const SANDBOXED_CODE = String.raw`(log, opening) => {
   const { parse, stringify } = JSON
   const { main, name, index, args, state, seed } = parse(opening)
   const saved = new Map(state)

@@ -12,7 +12,7 @@ import { idOf, MIB, specCodec, type Spec } from '../spec.ts'
 
 const MAX_ROUNDS = 8
 const DAY_MS = 86_400_000
-/** A guest gets this long, besides its time limit, to fetch and compile its program. */
+/** A tenant gets this long, besides its time limit, to fetch and compile its program. */
 const PREPARE_MS = 60_000
 const LONG_POLL_MS = 5000
 const SPENT = Buffer.from('spent')
@@ -29,7 +29,7 @@ interface Round {
 const refusal = (message: string): CodedError => new CodedError('E_JOB_REFUSED', message)
 
 /** Runs the jobs of other operators, one at a time, in a runner of their own and within the operator's budget. */
-export class Guests {
+export class TenantJobs {
   readonly #node: NodeContext
   readonly #config: JobsConfig
   readonly #sandbox = new Sandbox()

@@ -7,18 +7,18 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
 import type { GetBlock } from '../content/index.ts'
 import { isoOf } from '../pins/index.ts'
-import { guests, holds, type Guest } from './commands.ts'
-import { editGuest, holdsOf, newMark, type GuestEdit } from './guest-edit.ts'
+import { tenants, holds, type Tenant } from './commands.ts'
+import { editTenant, holdsOf, newMark, type TenantEdit } from './tenant-edit.ts'
 import { Ledger, type Addition } from './ledger.ts'
-import type { GuestDocument } from './schemas.ts'
+import type { TenantDocument } from './schemas.ts'
 
 const DEADLINES = 'host'
 const RETAIN_MS = 30 * 86_400_000
 /** The roots that one command releases or drops. */
 export const ROOTS_AT_ONCE = 16
 
-export function guestDocumentOf(cell: string, guest: Guest): GuestDocument {
-  const { spaceBytes, usedBytes, roots, retainMs, endsAt } = guest
+export function tenantDocumentOf(cell: string, tenant: Tenant): TenantDocument {
+  const { spaceBytes, usedBytes, roots, retainMs, endsAt } = tenant
   return {
     cell,
     spaceBytes,
@@ -29,14 +29,14 @@ export function guestDocumentOf(cell: string, guest: Guest): GuestDocument {
   }
 }
 
-/** The allowances of a host's guests: it admits roots within them, and drops released roots when their time has come. */
-export class Guests {
+/** The allowances of a host's tenants: it admits roots within them, and drops released roots when their time has come. */
+export class Tenants {
   readonly #node: NodeContext
   readonly #state: CellState
   readonly #self: string
   readonly #locks = new KeyedLock()
   readonly #ledgers = new Map<string, Ledger>()
-  /** The bytes that running fetches have added for each guest. */
+  /** The bytes that running fetches have added for each tenant. */
   readonly #fetched = new Map<string, number>()
 
   constructor(node: NodeContext, state: CellState) {
@@ -45,9 +45,9 @@ export class Guests {
     this.#self = node.membership.self.peerId
   }
 
-  async edit<T>(cell: string, plan: (edit: GuestEdit) => T): Promise<T> {
+  async edit<T>(cell: string, plan: (edit: TenantEdit) => T): Promise<T> {
     const { clock } = this.#node
-    const [doubted, planned] = await editGuest(
+    const [doubted, planned] = await editTenant(
       { state: this.#state, self: this.#self },
       cell,
       (edit) => [clock.isInDoubt ? edit.retained : [], plan(edit)] as const,
@@ -57,38 +57,40 @@ export class Guests {
   }
 
   /** @throws {CodedError} E_HOST_DENIED */
-  allowed(cell: string): Guest {
-    const guest = guests.get(this.#state.tree, cell)
-    if (guest?.endsAt === null) return guest
+  allowed(cell: string): Tenant {
+    const tenant = tenants.get(this.#state.tree, cell)
+    if (tenant?.endsAt === null) return tenant
     const host = this.#node.membership.self.cell
-    const until = guest === undefined ? '' : ` any more, and deletes its copies at ${isoOf(guest.endsAt)}`
+    const until = tenant === undefined ? '' : ` any more, and deletes its copies at ${isoOf(tenant.endsAt)}`
     throw new CodedError('E_HOST_DENIED', `${host} does not host ${cell}${until}`, {
       hint: `ask its operator to run \`kairos host allow ${cell} --space SIZE\``,
     })
   }
 
-  async allow(cell: string, spaceBytes: number, retainMs: number | undefined): Promise<GuestDocument> {
+  async allow(cell: string, spaceBytes: number, retainMs: number | undefined): Promise<TenantDocument> {
     await this.#state.read()
     return this.edit(cell, (edit) => {
       const marks = { revision: '', added: newMark(), freed: newMark() }
-      edit.guest ??= { spaceBytes, usedBytes: 0, retainMs: RETAIN_MS, endsAt: null, dueAt: null, roots: 0, ...marks }
+      edit.tenant ??= { spaceBytes, usedBytes: 0, retainMs: RETAIN_MS, endsAt: null, dueAt: null, roots: 0, ...marks }
       edit.update({ spaceBytes, endsAt: null, ...(retainMs !== undefined && { retainMs }) })
-      return guestDocumentOf(cell, edit.guest)
+      return tenantDocumentOf(cell, edit.tenant)
     })
   }
 
-  async remove(cell: string, isNow: boolean, signal: AbortSignal): Promise<GuestDocument> {
+  async remove(cell: string, isNow: boolean, signal: AbortSignal): Promise<TenantDocument> {
     await this.#state.read()
-    const guest = await this.edit(cell, (edit) => {
-      if (edit.guest === undefined)
-        throw new CodedError('E_HOST_UNKNOWN', `${cell} is not a guest`, { hint: '`kairos host ls` lists the guests' })
+    const tenant = await this.edit(cell, (edit) => {
+      if (edit.tenant === undefined)
+        throw new CodedError('E_HOST_UNKNOWN', `${cell} is not a tenant`, {
+          hint: '`kairos host ls` lists the tenants',
+        })
       const { earliest, latest } = this.#node.clock
-      const { roots, endsAt } = edit.guest
+      const { roots, endsAt } = edit.tenant
       edit.update({ endsAt: isNow || roots === 0 ? earliest() : (endsAt ?? edit.retain(cell, latest())) })
-      return edit.guest
+      return edit.tenant
     })
     await this.#expire(cell, signal)
-    return guestDocumentOf(cell, guests.get(this.#state.tree, cell) ?? { ...guest, roots: 0, usedBytes: 0 })
+    return tenantDocumentOf(cell, tenants.get(this.#state.tree, cell) ?? { ...tenant, roots: 0, usedBytes: 0 })
   }
 
   /** Fetches a root, counts it and pins it. @throws {CodedError} E_HOST_FULL, E_HOST_DENIED, and as a fetch */
@@ -126,7 +128,7 @@ export class Guests {
   async sweep(signal: AbortSignal): Promise<void> {
     const now = await this.#timeToDropBy()
     if (!this.#state.isLeader) return
-    for (const [cell, { endsAt, dueAt }] of guests.entries(this.#state.tree).toArray())
+    for (const [cell, { endsAt, dueAt }] of tenants.entries(this.#state.tree).toArray())
       if (Math.min(endsAt ?? Infinity, dueAt ?? Infinity) <= now) await this.#expire(cell, signal)
   }
 
@@ -139,7 +141,7 @@ export class Guests {
     await deadlines.restart(DEADLINES, ({ key, deadline }, to) => {
       const [cell, subject, cid] = key.split('/') as [string, string?, string?]
       return this.edit(cell, (edit) => {
-        if (subject === undefined && edit.guest?.endsAt === deadline) edit.update({ endsAt: to })
+        if (subject === undefined && edit.tenant?.endsAt === deadline) edit.update({ endsAt: to })
         else if (holds.get(edit.tree, key)?.endsAt === deadline) edit.keepUntil(subject!, cid!, to)
       })
     })
@@ -148,7 +150,7 @@ export class Guests {
 
   /** After a restore, a ledger may count roots that the cell no longer knows. */
   async forgetCounts(): Promise<void> {
-    for (const cell of guests.keys(this.#state.tree).toArray()) await this.#ledgerOf(cell).clear()
+    for (const cell of tenants.keys(this.#state.tree).toArray()) await this.#ledgerOf(cell).clear()
   }
 
   async #fetchWithin(cell: string, cid: string, get: GetBlock, signal: AbortSignal): Promise<Addition> {
@@ -170,13 +172,13 @@ export class Guests {
   }
 
   /** @returns false if another node has changed the roots since they were counted */
-  async #accept(cell: string, root: { subject: string; cid: string; counted: Guest; addition: Addition }) {
+  async #accept(cell: string, root: { subject: string; cid: string; counted: Tenant; addition: Addition }) {
     const ledger = this.#ledgerOf(cell)
     const [added, usedBytes] = [newMark(), ledger.bytes + root.addition.bytes]
     const isAccepted = await this.edit(cell, (edit) => {
-      const guest = this.allowed(cell)
-      if (guest.added !== root.counted.added || guest.freed !== root.counted.freed) return false
-      if (root.addition.bytes > 0 && usedBytes > guest.spaceBytes) throw this.#full(cell)
+      const tenant = this.allowed(cell)
+      if (tenant.added !== root.counted.added || tenant.freed !== root.counted.freed) return false
+      if (root.addition.bytes > 0 && usedBytes > tenant.spaceBytes) throw this.#full(cell)
       edit.hold(root.subject, root.cid, this.#self)
       edit.update({ added, usedBytes })
       return true
@@ -200,26 +202,26 @@ export class Guests {
       const now = await this.#timeToDropBy()
       while (await this.edit(cell, (edit) => dropDue(edit, now))) signal.throwIfAborted()
       const ledger = this.#ledgerOf(cell)
-      if (guests.get(this.#state.tree, cell) === undefined) return ledger.clear()
+      if (tenants.get(this.#state.tree, cell) === undefined) return ledger.clear()
       const counted = await this.#catchUp(cell, signal)
       await this.edit(cell, (edit) => {
-        if (edit.guest?.added !== counted.added) return
+        if (edit.tenant?.added !== counted.added) return
         const ends = holdsOf(edit.tree, cell).reduce((first, { endsAt }) => Math.min(first, endsAt ?? first), Infinity)
         edit.update({ usedBytes: ledger.bytes, dueAt: ends === Infinity ? null : ends })
       })
     })
   }
 
-  /** @returns the guest as the ledger now counts it */
-  async #catchUp(cell: string, signal: AbortSignal): Promise<Guest> {
+  /** @returns the tenant as the ledger now counts it */
+  async #catchUp(cell: string, signal: AbortSignal): Promise<Tenant> {
     const { tree } = this.#state
-    const guest = guests.get(tree, cell) ?? this.allowed(cell)
+    const tenant = tenants.get(tree, cell) ?? this.allowed(cell)
     const roots = (): string[] =>
       holdsOf(tree, cell)
         .flatMap(({ cid }) => (pinOf(tree, cid) === undefined ? [] : [cid]))
         .toArray()
-    await this.#ledgerOf(cell).catchUp(guest, roots, { get: this.#node.content.fetching(), signal })
-    return guest
+    await this.#ledgerOf(cell).catchUp(tenant, roots, { get: this.#node.content.fetching(), signal })
+    return tenant
   }
 
   #ledgerOf(cell: string): Ledger {
@@ -229,15 +231,15 @@ export class Guests {
 }
 
 /** @returns whether more may be due */
-function dropDue(edit: GuestEdit, now: number): boolean {
-  if (edit.guest === undefined) return false
-  const hasEnded = (edit.guest.endsAt ?? Infinity) <= now
+function dropDue(edit: TenantEdit, now: number): boolean {
+  if (edit.tenant === undefined) return false
+  const hasEnded = (edit.tenant.endsAt ?? Infinity) <= now
   const due = holdsOf(edit.tree, edit.cell)
     .filter(({ endsAt }) => hasEnded || (endsAt ?? Infinity) <= now)
     .take(ROOTS_AT_ONCE)
     .toArray()
   for (const { subject, cid } of due) edit.drop(subject, cid)
   if (due.length > 0) edit.update({ freed: newMark() })
-  else if (hasEnded) edit.guest = undefined
+  else if (hasEnded) edit.tenant = undefined
   return due.length > 0
 }

@@ -27,12 +27,12 @@ const ASKING: AskRules = {
   },
 }
 
-const guests = new WeakMap<Caller, string>()
+const lightClients = new WeakMap<Caller, string>()
 
 /** Returns the peer id of the light node for which this call is made, if there is one. */
-export const guestOf = (caller: Caller): string | undefined => guests.get(caller)
+export const lightClientOf = (caller: Caller): string | undefined => lightClients.get(caller)
 
-export function serveGuests({ network, membership, api }: NodeContext, stopped: AbortSignal): Promise<void> {
+export function serveLightClients({ network, membership, api }: NodeContext, stopped: AbortSignal): Promise<void> {
   return serveCalls(
     network.libp2p,
     NAMES,
@@ -46,7 +46,7 @@ export function serveGuests({ network, membership, api }: NodeContext, stopped: 
         limit === undefined
           ? { name, right: 'admin', may: (action) => action !== 'pin.public' }
           : callerWithin(limit, name)
-      guests.set(caller, peer.toString())
+      lightClients.set(caller, peer.toString())
       const { document } = await (cid === null
         ? api.call(removeName, named, { caller, signal })
         : api.call(setName, { ...named, cid: pinCidOf(parsePath(cid).root) }, { caller, signal }))
@@ -56,7 +56,7 @@ export function serveGuests({ network, membership, api }: NodeContext, stopped: 
   )
 }
 
-export function changingAsGuest(node: NodeContext): Handler[] {
+export function changingAsLightClient(node: NodeContext): Handler[] {
   const { network, membership } = node
   const ask = (change: NameChange, ended: AbortSignal): Promise<unknown> =>
     askCell(node, ASKING, { cell: membership.self.cell, signal: ended }, async (peer, sending) => {
