@@ -114,7 +114,7 @@ const memberLeaving = defineCommand({
   schema: { peerId: peerIdSchema, until: whole },
   grows: 0,
   apply(draft, { peerId, until }) {
-    const member = standing(draft, peerId)
+    const member = currentMember(draft, peerId)
     if (member === undefined) return UNKNOWN
     draft.set(KEY.member(peerId), memberRecord, { ...member, leaving: until })
     return { ok: true }
@@ -128,7 +128,7 @@ const memberDrain = defineCommand({
   schema: { peerId: peerIdSchema, on: z.boolean() },
   grows: 0,
   apply(draft, { peerId, on }) {
-    const member = standing(draft, peerId)
+    const member = currentMember(draft, peerId)
     if (member === undefined) return UNKNOWN
     const { draining: _, ...rest } = member
     draft.set(KEY.member(peerId), memberRecord, on ? { ...rest, draining: true } : rest)
@@ -144,7 +144,7 @@ export const memberSleeps = defineCommand({
   /** the mark, and the needed version */
   grows: 2,
   apply(draft, { peerId, on }) {
-    const member = standing(draft, peerId)
+    const member = currentMember(draft, peerId)
     if (member === undefined && !draft.has(KEY.certificate(peerId))) return UNKNOWN
     if (on && member !== undefined && !sleeps(draft.tree, peerId)) {
       if (isLastVoter(draft, member)) return { ok: false, code: 'E_MEMBER_LAST' }
@@ -166,7 +166,7 @@ const spaceSet = defineCommand({
   schema: { peerId: peerIdSchema, freeBytes: whole, totalBytes: whole },
   grows: 0,
   apply(draft, { peerId, freeBytes, totalBytes }) {
-    const member = standing(draft, peerId)
+    const member = currentMember(draft, peerId)
     if (member === undefined) return UNKNOWN
     draft.set(KEY.seatSpace(member.seat), spaceRecord, [freeBytes, totalBytes, draft.time])
     return { ok: true }
@@ -176,7 +176,7 @@ const spaceSet = defineCommand({
 export const MEMBER_COMMANDS = [memberJoin, memberPromoted, memberRemove, memberLeaving, memberDrain, spaceSet] as const
 
 /** @returns a member that was not removed */
-function standing(draft: Draft, peerId: string): MemberRecord | undefined {
+function currentMember(draft: Draft, peerId: string): MemberRecord | undefined {
   const member = draft.get(KEY.member(peerId), memberRecord)
   return member?.status === 'removed' ? undefined : member
 }

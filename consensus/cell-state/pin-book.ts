@@ -4,7 +4,7 @@ import { EVERYWHERE } from './pin-fields.ts'
 import { pinRecord, type PinRecord } from './pin-records.ts'
 import { isQuarantined } from './quarantine.ts'
 import { counterRecord, KEY, memberRecord, type Result } from './records.ts'
-import { standingSeats, type Seat } from './seats.ts'
+import { currentSeats, type Seat } from './seats.ts'
 
 type Refusal = Extract<Result, { ok: false }>
 
@@ -25,7 +25,7 @@ export class PinBook {
 
   constructor(draft: Draft) {
     this.#draft = draft
-    this.#standing = standingSeats(draft.tree)
+    this.#standing = currentSeats(draft.tree)
     this.#able = this.#standing.filter(({ draining }) => !draining).map((seat) => ({ ...seat }))
     this.#usual = defaultReplication(this.#able)
     this.#quarantined = this.#able
@@ -37,11 +37,11 @@ export class PinBook {
     return this.#pending.has(cid) ? this.#pending.get(cid) : this.#draft.get(KEY.pin(cid), pinRecord)
   }
 
-  standing(peerId: string): Seat | undefined {
+  currentSeat(peerId: string): Seat | undefined {
     return this.#standing.find((seat) => seat.peerId === peerId)
   }
 
-  isStanding(seat: number): boolean {
+  isCurrentSeat(seat: number): boolean {
     return this.#standing.some((one) => one.seat === seat)
   }
 

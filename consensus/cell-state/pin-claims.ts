@@ -147,7 +147,7 @@ function replacePin(time: number, book: PinBook, { cid, pin: spec }: PinChange) 
     owner: before?.owner ?? book.ownerOf(spec.owner),
     seats: before?.seats ?? [],
   }
-  const preferred = (spec.allocations ?? []).flatMap((peerId) => book.standing(peerId)?.seat ?? [])
+  const preferred = (spec.allocations ?? []).flatMap((peerId) => book.currentSeat(peerId)?.seat ?? [])
   const refused = book.allot(cid, pin, preferred)
   if (refused === undefined || before === undefined) return refused
   // A cell that has shrunk must still be able to end a claim, so only a request for more copies is refused.

@@ -1,7 +1,7 @@
 import { defaultReplication, replicationOf, type Replication } from './allocation.ts'
 import { pinRecord, spaceRecord, type PinRecord } from './pin-records.ts'
 import { counterRecord, KEY, memberRecord, readRecord, textRecord } from './records.ts'
-import { standingSeats, type Seat } from './seats.ts'
+import { currentSeats, type Seat } from './seats.ts'
 import { entries, type Tree } from './tree.ts'
 
 /** A pin, with everything in it resolved. */
@@ -109,7 +109,7 @@ const casts = new WeakMap<Tree, Cast>()
 function castOf(tree: Tree): Cast {
   const known = casts.get(tree)
   if (known !== undefined) return known
-  const standing = standingSeats(tree)
+  const standing = currentSeats(tree)
   const peers = new Map(standing.map(({ seat, peerId }) => [seat, peerId]))
   const cast = { standing, usual: defaultReplication(standing.filter(({ draining }) => !draining)), peers }
   casts.set(tree, cast)

@@ -34,7 +34,7 @@ const pinSet = defineCommand({
 /** If the pin exists, it keeps `created`, its owner, and the holders that can still hold it. */
 function setPin(time: number, book: PinBook, spec: PinSpec): Refusal | undefined {
   const before = book.get(spec.cid)
-  const preferred = (spec.allocations ?? []).flatMap((peerId) => book.standing(peerId)?.seat ?? [])
+  const preferred = (spec.allocations ?? []).flatMap((peerId) => book.currentSeat(peerId)?.seat ?? [])
   const pin = {
     created: before?.created ?? Math.min(spec.created ?? time, time),
     owner: before?.owner ?? book.ownerOf(spec.owner),
@@ -107,11 +107,11 @@ const pinMove = defineCommand({
     const pin = book.get(cid)
     if (pin === undefined) return { ok: false, code: 'E_PIN_UNKNOWN' }
     if (pin.revision !== revision) return { ok: false, code: 'E_PIN_CHANGED' }
-    const added = add.map((peerId) => book.standing(peerId))
+    const added = add.map((peerId) => book.currentSeat(peerId))
     if (added.includes(undefined)) return { ok: false, code: 'E_MEMBER_UNKNOWN' }
     if (added.some((seat) => seat?.draining)) return { ok: false, code: 'E_MEMBER_DRAINING' }
     const dropped = drop.map((peerId) => book.ownerOf(peerId))
-    const left = pin.seats.filter((seat) => book.isStanding(seat) && !dropped.includes(seat))
+    const left = pin.seats.filter((seat) => book.isCurrentSeat(seat) && !dropped.includes(seat))
     const seats = [...new Set([...left, ...added.map((seat) => seat!.seat)])].sort((a, b) => a - b)
     if (seats.length === 0) return { ok: false, code: 'E_PIN_LAST' }
     if (add.length > 0 && book.isOverMax(pin, seats)) return { ok: false, code: 'E_PIN_MAX' }

@@ -5,7 +5,7 @@ import { counterRecord, KEY, memberRecord, readRecord, textRecord } from './reco
 import { sleeps } from './sleepers.ts'
 import { entries, type Tree } from './tree.ts'
 
-/** A standing member, voter or joining, as allocation sees it. */
+/** A current member, voter or joining, as allocation sees it. */
 export interface Seat extends Place {
   readonly peerId: string
   readonly draining: boolean
@@ -22,7 +22,7 @@ export function takeSeat(draft: Draft, peerId: string): number {
 }
 
 /** @returns ascending by seat */
-export function standingSeats(tree: Tree): Seat[] {
+export function currentSeats(tree: Tree): Seat[] {
   const seats = [...entries(tree, { prefix: 'raft/' })].map(([, peerId]) => seatOf(tree, textRecord.decode(peerId)))
   return seats.sort((a, b) => a.seat - b.seat)
 }

@@ -4,7 +4,7 @@ import { bytes } from '../shared/fields.ts'
 
 export const MAX_FOLLOWED = 64
 export const MAX_ACCEPTED = 16
-const MAX_STANDING_BYTES = 16_384
+const MAX_STATUS_BYTES = 16_384
 /** A mesh state and the signatures of 64 validators. */
 const MAX_RECOVERY_BYTES = 663_568
 
@@ -60,20 +60,20 @@ const standing = z.strictObject({
     .readonly(),
 })
 
-export type WireStanding = z.infer<typeof standing>
+export type WireStatus = z.infer<typeof standing>
 
 const tell = z.strictObject({ type: z.literal('standing'), standing })
 
 export const requestCodec = defineCodec(
   'recovery request',
-  MAX_STANDING_BYTES,
+  MAX_STATUS_BYTES,
   z.discriminatedUnion('type', [tell, z.strictObject({ type: z.literal('get'), height })]),
 )
-export const standingCodec = defineCodec('recovery standing', MAX_STANDING_BYTES, tell)
+export const statusAnswerCodec = defineCodec('recovery standing', MAX_STATUS_BYTES, tell)
 export const recoveryCodec = defineCodec(
   'recovery answer',
   MAX_RECOVERY_BYTES + 64,
   z.strictObject({ type: z.literal('recovery'), bytes: bytes(1, MAX_RECOVERY_BYTES).nullable() }),
 )
 
-export const recoveryCodecs = [requestCodec, standingCodec, recoveryCodec] as const
+export const recoveryCodecs = [requestCodec, statusAnswerCodec, recoveryCodec] as const

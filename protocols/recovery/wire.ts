@@ -8,10 +8,10 @@ import { readRequest } from '../shared/read-request.ts'
 import { serve } from '../shared/serve.ts'
 import { reject, type Verdict } from '../shared/verdict.ts'
 import { WorkCount } from '../shared/work-count.ts'
-import { recoveryCodec, requestCodec, standingCodec, type WireStanding } from './codec.ts'
+import { recoveryCodec, requestCodec, statusAnswerCodec, type WireStatus } from './codec.ts'
 import { RECOVERY_PROTOCOL } from './constants.ts'
 
-const STANDING_TIMEOUT_MS = 5_000
+const STATUS_TIMEOUT_MS = 5_000
 const RECOVERY_TIMEOUT_MS = 20_000
 const MAX_STREAMS = 32
 const MAX_ANSWERS_PER_PEER = 4
@@ -21,9 +21,9 @@ const FAULT = /^E_(FRAME_.*|SYNC_PROTOCOL)$/
 export interface RecoveryWireInit {
   libp2p: Libp2p
   isMember(peer: PeerId): boolean
-  standing(): WireStanding
-  /** A peer has told its standing, in a request or in an answer. */
-  onStanding(peer: PeerId, standing: WireStanding): void
+  standing(): WireStatus
+  /** A peer has told its status, in a request or in an answer. */
+  onStatus(peer: PeerId, standing: WireStatus): void
   /** @returns the encoded recovery at this height, if this node follows one */
   recovery(height: number): Uint8Array | undefined
   judge(peer: PeerId, verdict: Verdict): void
@@ -61,12 +61,12 @@ export class RecoveryWire {
     await this.#init.libp2p.unhandle(RECOVERY_PROTOCOL)
   }
 
-  /** Tells the peer this node's standing and hears its own. @returns `outdated` if the peer does not know the protocol */
+  /** Tells the peer this node's status and hears its own. @returns `outdated` if the peer does not know the protocol */
   async exchange(peer: PeerId): Promise<'answered' | 'failed' | 'outdated'> {
     const request = requestCodec.encode({ type: 'standing', standing: this.#init.standing() })
     try {
-      const { standing } = await this.#ask(peer, request, standingCodec, STANDING_TIMEOUT_MS)
-      this.#init.onStanding(peer, standing)
+      const { standing } = await this.#ask(peer, request, statusAnswerCodec, STATUS_TIMEOUT_MS)
+      this.#init.onStatus(peer, standing)
       return 'answered'
     } catch (error) {
       return isUnsupported((error as Error).cause) ? 'outdated' : 'failed'
@@ -87,12 +87,12 @@ export class RecoveryWire {
 
   async #answer(stream: Stream, peer: PeerId, signal: AbortSignal): Promise<void> {
     const init = this.#init
-    const patience = { timeoutMs: STANDING_TIMEOUT_MS, faultCode: 'E_SYNC_PROTOCOL', signal }
+    const patience = { timeoutMs: STATUS_TIMEOUT_MS, faultCode: 'E_SYNC_PROTOCOL', signal }
     const request = await readRequest(stream, requestCodec, patience)
-    if (request.type === 'standing') init.onStanding(peer, request.standing)
+    if (request.type === 'standing') init.onStatus(peer, request.standing)
     const answer =
       request.type === 'standing'
-        ? standingCodec.encode({ type: 'standing', standing: init.standing() })
+        ? statusAnswerCodec.encode({ type: 'standing', standing: init.standing() })
         : recoveryCodec.encode({ type: 'recovery', bytes: init.recovery(request.height) ?? null })
     await writeFrame(stream, answer, signal)
     // The answer counts against the peer's limit until it has left.

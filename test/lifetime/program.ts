@@ -24,7 +24,7 @@ const SCALED: Edit[] = [
   limit('node/files/names/commands.ts', 'MAX_VERSIONS', 3),
   limit('node/mesh/chain/chain.ts', 'STATE_EVERY', 16),
   limit('node/mesh/chain/epochs/landmarks.ts', 'MAX_LANDMARKS', 16),
-  limit('node/mesh/clock/doubts.ts', 'MAX_DOUBTS', 2),
+  limit('node/mesh/clock/unconfirmed-spans.ts', 'MAX_SPANS', 2),
   limit('node/ops/alerts/routes.ts', 'MAX_HISTORY', 4),
   limit('node/state/registers/limits.ts', 'MAX_KEYS', 8),
   limit('node/state/registers/limits.ts', 'MAX_SPACES_FROM_CELL', 3),
@@ -37,7 +37,7 @@ export const FAULTS = {
   'one guessed time': [
     ['node/mesh/clock/guarded-clock.ts', /return Math\.floor\(Math\.max\(this\.#system, .*/, 'return this.now()'],
   ],
-  'checkpoints in doubt': [['node/files/folders/home/upkeep.ts', / \|\| isInDoubt/, '']],
+  'checkpoints in doubt': [['node/files/folders/home/upkeep.ts', / \|\| isUnconfirmed/, '']],
   'an unguarded old date': [['node/mesh/clock/guarded-clock.ts', /aheadMs < -TOLERATED_AHEAD_MS/, 'false']],
   'no catching up': [['node/mesh/chain/sync/sync.ts', /choose: navigator.*/, '']],
 } satisfies Record<string, Edit[]>

@@ -123,7 +123,7 @@ export async function blackout(world: World, days: number): Promise<void> {
   world.calendar.pass(days)
   await world.start('alpha')
   expect(await works(), 'an ended token works after a long pause').to.equal(false)
-  await expectDoubt(world, 'alpha')
+  await expectUnconfirmedClock(world, 'alpha')
   await rm(world.stage.path('docs', file))
   await sync().then(tend)
   await pinForAMonth(world, 'alpha')
@@ -149,7 +149,7 @@ export async function hostBootsInThePast(world: World, daysOff: number): Promise
   world.calendar.setError('beta', -400)
   await world.start('beta')
   expect(await works(), 'an ended token works after a boot with an old date').to.equal(false)
-  await expectDoubt(world, 'beta')
+  await expectUnconfirmedClock(world, 'beta')
   await world.did('alpha', 'pin', 'add', cid, '--without', 'beta')
   await eventually(
     'the copy is released',
@@ -179,7 +179,7 @@ export async function bootWrongly(world: World, names: string[], errorDays: numb
   }
   await world.start(...names)
   for (const name of names) {
-    await expectDoubt(world, name)
+    await expectUnconfirmedClock(world, name)
     if (world.nodes.get(name)!.role === 'full')
       await settles(`the owner writes on ${name}`, () => pinForAMonth(world, name))
   }
@@ -209,8 +209,8 @@ async function promiseReadings(
   })
 }
 
-async function expectDoubt(world: World, name: string): Promise<void> {
-  expect((await complaints(world, name)).join('\n'), `doctor on ${name}`).to.include('the time is in doubt')
+async function expectUnconfirmedClock(world: World, name: string): Promise<void> {
+  expect((await complaints(world, name)).join('\n'), `doctor on ${name}`).to.include('the clock is unconfirmed')
 }
 
 /** @returns a function that tells whether the token works */

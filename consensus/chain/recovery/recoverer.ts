@@ -17,13 +17,13 @@ import type {
   Pledge,
   RecoveryMemory,
   RecoveryRequest,
-  Standing,
+  RecoveryStatus,
   Stopped,
 } from './types.ts'
 
 /** A node signs only on pledges that are this recent, because a pledge can be withdrawn. */
 const FRESH_MS = 10_000
-/** Peers whose standing is kept; the one that was heard longest ago is dropped. */
+/** Peers whose status is kept; the one that was heard longest ago is dropped. */
 const MAX_HEARD = 1024
 const MAX_TRUSTED = 64
 /** A chain whose time lies in the future gains 1 ms per epoch. When it has gained this much, the clocks have caught up. */
@@ -86,7 +86,7 @@ export interface RecovererPorts {
 
 interface Heard {
   readonly peer: RecoveryPeer
-  readonly standing: Standing
+  readonly standing: RecoveryStatus
   readonly at: number
 }
 
@@ -131,7 +131,7 @@ export class Recoverer {
     return isAsked || this.#memory.stopped !== null || this.told.length > 0
   }
 
-  get standing(): Standing {
+  get standing(): RecoveryStatus {
     return { request: this.#request, pledge: this.#pledge() ?? null, followed: this.#ports.followed() }
   }
 
@@ -163,7 +163,7 @@ export class Recoverer {
     )
   }
 
-  hear(peer: RecoveryPeer, standing: Standing): void {
+  hear(peer: RecoveryPeer, standing: RecoveryStatus): void {
     const id = hex(peer.key)
     this.#heard.delete(id)
     if (standing.request === null && standing.pledge === null && standing.followed.length === 0) return

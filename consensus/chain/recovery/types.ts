@@ -53,7 +53,7 @@ export interface FollowedRecovery extends Break {
 }
 
 /** All that two nodes tell each other about recoveries. */
-export interface Standing {
+export interface RecoveryStatus {
   readonly request: RecoveryRequest | null
   readonly pledge: Pledge | null
   /** Oldest first. */

@@ -24,7 +24,7 @@ export function create({
   ifRunning,
 }: NodeContext): RunningFeature {
   const sessions = new Sessions(store('page'), membership.self.peerId, clock)
-  clock.onChange(() => sessions.endDoubted())
+  clock.onChange(() => sessions.endUnconfirmed())
   const isSecure = config.api.tls !== undefined
   admit(admitTo(sessions))
   return {

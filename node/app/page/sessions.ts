@@ -24,8 +24,8 @@ export class Sessions {
   readonly #connections = new Set<Socket>()
   readonly #clock: WallClock
   #key: Uint8Array = randomBytes(32)
-  /** Signs the sessions that begin while the time is in doubt. Their expiry may be years too late, so they end with the doubt. */
-  #doubtKey: Uint8Array = randomBytes(32)
+  /** Signs the sessions that begin while the clock is unconfirmed. Their expiry may be years too late, so they end with the unconfirmed span. */
+  #unconfirmedClockKey: Uint8Array = randomBytes(32)
 
   /** @param peerId - names the cookie, since a browser sends those of one port of a machine to all others */
   constructor(store: Pick<Sublevel, 'get' | 'put'>, peerId: string, clock = steadyClock()) {
@@ -45,13 +45,13 @@ export class Sessions {
     const key = randomBytes(32)
     await this.#store.put(KEY, key)
     this.#key = key
-    this.endDoubted()
+    this.endUnconfirmed()
     for (const connection of this.#connections) if (connection !== asking) connection.destroy()
   }
 
-  /** Call this when a doubt about the time begins or ends. */
-  endDoubted(): void {
-    this.#doubtKey = randomBytes(32)
+  /** Call this when an unconfirmed span begins or ends. */
+  endUnconfirmed(): void {
+    this.#unconfirmedClockKey = randomBytes(32)
     this.#codes.clear()
   }
 
@@ -75,7 +75,7 @@ export class Sessions {
   cookieFor(right: Right, isSecure: boolean): string {
     const claim = `${right}.${this.#clock.latest() + SESSION_MS}`
     const flags = `Path=/; HttpOnly; SameSite=Strict; Max-Age=${SESSION_MS / 1000}${isSecure ? '; Secure' : ''}`
-    const signature = sign(this.#clock.isInDoubt ? this.#doubtKey : this.#key, claim)
+    const signature = sign(this.#clock.isUnconfirmed ? this.#unconfirmedClockKey : this.#key, claim)
     return `${this.#cookie}=${claim}.${signature}; ${flags}`
   }
 
@@ -88,7 +88,7 @@ export class Sessions {
     if (right === undefined || Number(until) < this.#clock.latest()) return undefined
     const isBy = (key: Uint8Array): boolean =>
       timingSafeEqual(Buffer.from(signature), Buffer.from(sign(key, `${right}.${until}`)))
-    if (!isBy(this.#key) && !(this.#clock.isInDoubt && isBy(this.#doubtKey))) return undefined
+    if (!isBy(this.#key) && !(this.#clock.isUnconfirmed && isBy(this.#unconfirmedClockKey))) return undefined
     if (socket !== undefined) this.#remember(socket)
     return { name: 'page', right: right as Right }
   }

@@ -48,7 +48,7 @@ export async function startNetwork(runtime: Runtime, stored: Stored): Promise<Co
       heads: () => ({
         ...headsOf(runtime),
         ...(late.cell && membership.names.heads(membership.self.cell)),
-        ...(stored.clock.isInDoubt && { clock: stored.clock.jumpMs > 0 ? 'ahead' : 'behind' }),
+        ...(stored.clock.isUnconfirmed && { clock: stored.clock.jumpMs > 0 ? 'ahead' : 'behind' }),
       }),
       // Until the block store is open, no provider record is dropped.
       holds: async (root) => (await late.content?.has(root).catch(() => true)) ?? true,

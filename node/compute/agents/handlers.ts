@@ -1,6 +1,6 @@
 import { requestOf } from '../../../consensus/cell-state/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import { standing } from '../../mesh/cell/index.ts'
+import { currentMembers } from '../../mesh/cell/index.ts'
 import { ERRORS } from './errors.ts'
 import type { Caller } from '../../base/http/caller.ts'
 import { mayAccess } from '../../base/http/rights.ts'
@@ -96,7 +96,7 @@ async function send(context: Context, params: ParamsOf<typeof route.sendToAgent>
 async function move(context: Context, { name, node }: ParamsOf<typeof route.moveAgent>, signal: AbortSignal) {
   const agent = await current(context, name)
   const placement = context.supervisor.placement()
-  const members = standing(context.cell.tree).map(({ peerId }) => peerId)
+  const members = currentMembers(context.cell.tree).map(({ peerId }) => peerId)
   const owner =
     node === undefined
       ? placement.require(settingsOf(agent), agent.owner)

@@ -9,7 +9,7 @@ type Wishes = Pick<Settings, 'labels' | 'near' | 'web'>
 /** `obstacle` says why the member takes no agent at all. */
 type Place = ReturnType<typeof rosterOf>[number] & { obstacle?: string | undefined }
 
-function standingOf({ draining, status, isQuarantined, sleeps }: Place): string | undefined {
+function statusOf({ draining, status, isQuarantined, sleeps }: Place): string | undefined {
   if (draining) return 'is being drained'
   if (sleeps) return 'sleeps'
   if (status === 'joining') return 'is still joining'
@@ -27,7 +27,7 @@ export class Placement {
   constructor(tree: Tree, absence: (peerId: string) => string | undefined, lacksWeb = (_peerId: string) => false) {
     this.#lacksWeb = lacksWeb
     this.#tree = tree
-    this.#places = rosterOf(tree).map((one) => ({ ...one, obstacle: standingOf(one) ?? absence(one.peerId) }))
+    this.#places = rosterOf(tree).map((one) => ({ ...one, obstacle: statusOf(one) ?? absence(one.peerId) }))
   }
 
   /** Changes whenever a decision could. */

@@ -1,7 +1,7 @@
 // Checks what an agent or a collective is started or updated with.
 import { requestOf } from '../../../consensus/cell-state/index.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
-import { standing } from '../../mesh/cell/index.ts'
+import { currentMembers } from '../../mesh/cell/index.ts'
 import type { Caller } from '../../base/http/caller.ts'
 import { checkGrant, rightText } from '../../base/http/right-list.ts'
 import { topics } from '../../state/topics/index.ts'
@@ -51,7 +51,7 @@ async function methodsOf(
   signal: AbortSignal,
 ): Promise<string[]> {
   if (methods.has(code)) return methods.get(code)!
-  for (const peerId of new Set([node.membership.self.peerId, ...standing(cell.tree).map((one) => one.peerId)])) {
+  for (const peerId of new Set([node.membership.self.peerId, ...currentMembers(cell.tree).map((one) => one.peerId)])) {
     try {
       const found = await router.call(
         peerId,

@@ -1,6 +1,6 @@
 import { featureMapKeys, requestOf } from '../../../consensus/cell-state/index.ts'
 import { peerIdFromString } from '@libp2p/peer-id'
-import { standing, type AttestingState } from '../../mesh/cell/index.ts'
+import { currentMembers, type AttestingState } from '../../mesh/cell/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { lacksWeb } from '../sandbox/index.ts'
 import { agentForget, agentMove, collectiveFit } from './commands.ts'
@@ -73,7 +73,7 @@ export class Supervisor {
     if (this.#leading?.term !== term || now - this.#leading.lastPing > OWNER_TIMEOUT_MS / 2)
       this.#leading = { term, since: now, lastPing: now }
     this.#leading.lastPing = now
-    for (const { peerId } of standing(this.#cell.tree))
+    for (const { peerId } of currentMembers(this.#cell.tree))
       this.#router.call(peerId, { op: 'ping' }, AbortSignal.timeout(OWNER_TIMEOUT_MS)).then(
         (isEnabled) => this.#heard.set(peerId, { at: performance.now(), isEnabled }),
         () => undefined,

@@ -1,6 +1,6 @@
 import { labelsOf, pinOf } from '../../../consensus/cell-state/index.ts'
 import { memberId } from '../../../protocols/shared/peer-id.ts'
-import { isOutdated, standing, type CellState } from '../../mesh/cell/index.ts'
+import { isOutdated, currentMembers, type CellState } from '../../mesh/cell/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { checkRunnable, engineFormatOf } from './engines/installed.ts'
 import { isCalled } from './engines/servers.ts'
@@ -141,7 +141,7 @@ export class Router implements Inference {
   }
 
   #members(): string[] {
-    return [...new Set([this.#self, ...standing(this.#cell.tree).map(({ peerId }) => peerId)])]
+    return [...new Set([this.#self, ...currentMembers(this.#cell.tree).map(({ peerId }) => peerId)])]
   }
 
   /** Asks every connected member for its state. */

@@ -31,7 +31,7 @@ export function answerOutside({ membership, content }: NodeContext, origins: Ori
  *
  * @returns undefined if one did, and otherwise the reason for a refusal
  */
-export async function doubtAbout(
+export async function publishingRisk(
   node: NodeContext,
   origins: Origins,
   cid: CID,

@@ -14,7 +14,7 @@ import { noSources, type JobParts } from './job.ts'
 import { Jobs } from './jobs.ts'
 import { fromMesh, MESH_FIRST_MS } from './mesh-first.ts'
 import { Origins } from './origins.ts'
-import { answerOutside, doubtAbout } from './provenance.ts'
+import { answerOutside, publishingRisk } from './provenance.ts'
 import { Sources } from './sources.ts'
 
 const HOUR_MS = 3_600_000
@@ -24,7 +24,7 @@ function refuse(): never {
     hint: 'ask a full node of the cell: kairos --path DIR, or --api URL',
   })
 }
-const NO_CELL = { requireSources: refuse, resolve: refuse, doubtAbout: refuse, records: refuse }
+const NO_CELL = { requireSources: refuse, resolve: refuse, publishingRisk: refuse, records: refuse }
 
 export function create(node: NodeContext, config: IpfsConfig): RunningFeature<Outside> {
   const origins = new Origins(node.content, node.store('outside-blocks'), node.store('suspect-blocks'))
@@ -49,7 +49,7 @@ export function create(node: NodeContext, config: IpfsConfig): RunningFeature<Ou
         if (sources.isEmpty) throw noSources()
       },
       resolve: (path, signal) => resolve(parts, path, signal),
-      doubtAbout: (cid, signal) => doubtAbout(node, origins, cid, signal),
+      publishingRisk: (cid, signal) => publishingRisk(node, origins, cid, signal),
       watchArchive: watch,
       records: (address, signal) => sources.records(address, signal),
     },

@@ -4,7 +4,7 @@ import type { HostedHead, KeptHead } from '../../../protocols/host/index.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
 import { ClaimEdit, claimOf, described, isFolder, pinChangesOf, withAtLeast, without } from '../pins/index.ts'
-import type { DoubtedDeadline, WallClock } from '../../base/host/wall-clock.ts'
+import type { UnconfirmedDeadline, WallClock } from '../../base/host/wall-clock.ts'
 import { tenants, tenantSet, heads, holds, type Tenant, type Head, type Hold } from './commands.ts'
 
 const MAX_ROUNDS = 16
@@ -73,7 +73,7 @@ export class TenantEdit {
   /** Undefined removes the tenant. */
   tenant: Tenant | undefined
   /** The retention times that this edit begins. */
-  readonly retained: DoubtedDeadline[] = []
+  readonly retained: UnconfirmedDeadline[] = []
   readonly #before: Tenant | undefined
   readonly #claims: ClaimEdit
   readonly #holds = new Map<string, Hold | null>()

@@ -47,12 +47,12 @@ export class Tenants {
 
   async edit<T>(cell: string, plan: (edit: TenantEdit) => T): Promise<T> {
     const { clock } = this.#node
-    const [doubted, planned] = await editTenant(
+    const [unconfirmed, planned] = await editTenant(
       { state: this.#state, self: this.#self },
       cell,
-      (edit) => [clock.isInDoubt ? edit.retained : [], plan(edit)] as const,
+      (edit) => [clock.isUnconfirmed ? edit.retained : [], plan(edit)] as const,
     )
-    await Promise.all(doubted.map((noted) => clock.deadlines.note(DEADLINES, noted)))
+    await Promise.all(unconfirmed.map((noted) => clock.deadlines.note(DEADLINES, noted)))
     return planned
   }
 
@@ -132,7 +132,7 @@ export class Tenants {
       if (Math.min(endsAt ?? Infinity, dueAt ?? Infinity) <= now) await this.#expire(cell, signal)
   }
 
-  /** Retention times that began while the time was in doubt begin again before anything is dropped by a trusted time. */
+  /** Retention times that began while the clock was unconfirmed begin again before anything is dropped by a trusted time. */
   async #timeToDropBy(): Promise<number> {
     const { earliest, deadlines } = this.#node.clock
     const now = earliest()

@@ -5,7 +5,7 @@ import type { Caller } from '../../base/http/caller.ts'
 import { ALL_RESOURCES, mayAccess } from '../../base/http/rights.ts'
 import { serve, type Handler } from '../../base/http/serve.ts'
 import {
-  doubtAbout,
+  publishingRisk,
   isWhollyPublic,
   namesOf,
   pinCidOf,
@@ -92,7 +92,7 @@ function changing(node: NodeContext, { own, ipns, nameOf, resolver }: Names): Ha
         // The follower sees only the CID, and not the directory of a stranger that may have led to it.
         const plain = isNamed(path) ? await resolver.path(path, signal) : path
         if (parsePath(plain).segments.length > 0) await requirePublishable(node, plain, signal)
-        else heldBack = await doubtAbout(node, cid, signal)
+        else heldBack = await publishingRisk(node, cid, signal)
       }
       const before = await own().set(name, cid, was === 'none' ? null : was && cidIn(was), by)
       await ipns.onSet(name)

@@ -1,6 +1,6 @@
 import { warning, type Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import { doubtAbout, follows, outsideMarkOf, publicRootOf, publishesAll } from '../pins/index.ts'
+import { publishingRisk, follows, outsideMarkOf, publicRootOf, publishesAll } from '../pins/index.ts'
 import { agreedNames } from './commands.ts'
 import { typedName } from './ipns/address.ts'
 
@@ -21,7 +21,7 @@ export class PublicGate {
     if (!publishesAll(this.#node.cellState!.tree, `@${name}`)) return true
     const before = this.#refused.get(name)
     if (before?.cid === cid && performance.now() < before.untilMs) return false
-    const reason = await doubtAbout(this.#node, cid, signal)
+    const reason = await publishingRisk(this.#node, cid, signal)
     if (reason === undefined) this.#refused.delete(name)
     else this.#refused.set(name, { cid, reason, untilMs: performance.now() + RETRY_MS })
     return reason === undefined

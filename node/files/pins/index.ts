@@ -74,7 +74,7 @@ export { pinSummaryText } from './text.ts'
 export { beginPeriod, claimUntil } from './claims/timed-claims.ts'
 export { readsOf, type PinningAddOptions, type PinOperations } from './types.ts'
 export { NO_REPO } from './unavailable.ts'
-export { doubtAbout, requirePublishable } from './marks/publishable.ts'
+export { publishingRisk, requirePublishable } from './marks/publishable.ts'
 export {
   type CopyRow,
   isFolder,

@@ -7,7 +7,7 @@ import { query } from '../../../protocols/query/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Handler } from '../../../protocols/shared/serve.ts'
 import type { Verdict } from '../../../protocols/shared/verdict.ts'
-import { certifiedName, standing, type CellState } from '../../mesh/cell/index.ts'
+import { certifiedName, currentMembers, type CellState } from '../../mesh/cell/index.ts'
 import type { Config } from '../../base/config/schema.ts'
 import type { Content, GcRow } from '../content/index.ts'
 import type { Scheduler } from '../../base/host/scheduler.ts'
@@ -283,7 +283,7 @@ function meshOf(init: PinsInit): PinMesh & Recovering {
 
 /** Includes the members that have been away since this node started. */
 function agreedMembers({ tree }: CellState): { peerId: string; name: string }[] {
-  return standing(tree).map(({ peerId }) => ({ peerId, name: certifiedName(tree, peerId) }))
+  return currentMembers(tree).map(({ peerId }) => ({ peerId, name: certifiedName(tree, peerId) }))
 }
 
 /** @throws {CodedError} E_MEMBER_UNKNOWN, E_INVALID_INPUT for a name that two have */

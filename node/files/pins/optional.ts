@@ -12,7 +12,7 @@ export interface Outside {
   /** Returns the CID of `CID[/path]`. Blocks on the way that the mesh lacks come from outside. */
   resolve(path: string, signal: AbortSignal): Promise<CID>
   /** Tells why a root does not count as built by the cell, or undefined if it does. It asks no source, and needs no right. */
-  doubtAbout(cid: CID, signal: AbortSignal): Promise<string | undefined>
+  publishingRisk(cid: CID, signal: AbortSignal): Promise<string | undefined>
   /** Records the blocks of one archive that is being imported. It needs no right. */
   watchArchive(): ArchiveWatch
   /** Asks every source for the record of an IPNS name. The caller must verify the records. */

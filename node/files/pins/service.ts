@@ -406,7 +406,7 @@ export class NodePins implements PinOperations, Service {
 
   async #expire(): Promise<void> {
     const { cell, mesh, pinsetIndex, clock = steadyClock() } = this.#init
-    // The time is read first, so that a doubt that ends meanwhile expires nothing before it has been moved.
+    // The time is read first, so that an unconfirmed span that ends meanwhile expires nothing before it has been moved.
     const now = clock.earliest()
     await restartClaims({ cell, self: mesh.self }, clock)
     for (let round = 0; round < MAX_EXPIRY_ROUNDS && cell.isLeader; round++) {

@@ -20,7 +20,7 @@ import type { CellServiceInit } from './init.ts'
 import type { CellMachine } from './state/machine.ts'
 import { isOutdated } from './members/outdated.ts'
 import type { CellStores } from './open.ts'
-import { certifiedName, originOf, standing, unknownMember } from './members/membership-queries.ts'
+import { certifiedName, originOf, currentMembers, unknownMember } from './members/membership-queries.ts'
 import type { Removals } from './members/removal.ts'
 import type { CellMemberRow, CellStatusDocument } from './schemas.ts'
 import type { CellService } from './types.ts'
@@ -162,7 +162,7 @@ export class CellAdmin implements Omit<CellService, 'name' | 'start' | 'stop' | 
   }
 
   #members() {
-    return standing(this.#tree)
+    return currentMembers(this.#tree)
   }
 
   #nameOf(peerId: string): string {

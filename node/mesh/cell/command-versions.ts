@@ -3,7 +3,7 @@ import { CodedError } from '../../../protocols/shared/errors.ts'
 import { Pause } from '../../../protocols/shared/pause.ts'
 import { writableVersion } from '../../base/host/trial.ts'
 import type { Sublevel } from '../../base/storage/sublevel.ts'
-import { certifiedName, standing } from './members/membership-queries.ts'
+import { certifiedName, currentMembers } from './members/membership-queries.ts'
 
 /** The keys under which the versions appear in the `heads` of a node's status. */
 const HEAD = 'commands'
@@ -145,7 +145,7 @@ export class CommandVersions {
 
   #others(): { id: number; peerId: string }[] {
     const tree = this.#init.tree()
-    const others = this.#othersIn.get(tree) ?? standing(tree).filter(({ peerId }) => peerId !== this.#init.self)
+    const others = this.#othersIn.get(tree) ?? currentMembers(tree).filter(({ peerId }) => peerId !== this.#init.self)
     this.#othersIn.set(tree, others)
     return others
   }

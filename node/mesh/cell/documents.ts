@@ -12,7 +12,7 @@ import {
 } from '../../../consensus/cell-state/index.ts'
 import type { Member } from '../../../protocols/admission/index.ts'
 import type { CodedError } from '../../../protocols/shared/errors.ts'
-import { standing } from './members/membership-queries.ts'
+import { currentMembers } from './members/membership-queries.ts'
 import type { CellMemberRow, CellStatusDocument } from './schemas.ts'
 import { isPermanentLearner } from './members/voter-limit.ts'
 
@@ -76,7 +76,7 @@ export function memberRows(
 ): CellMemberRow[] {
   const { voters = [], learners = [] } = cell?.configuration ?? {}
   const leads = cell?.status.role === 'leader'
-  return standing(tree).map(({ id, peerId, status, since }) => {
+  return currentMembers(tree).map(({ id, peerId, status, since }) => {
     const progress = leads ? cell.status.progress.find((one) => one.id === id) : undefined
     const quarantine = quarantines.get(tree, peerId)
     return {

@@ -5,7 +5,7 @@ import type { Log } from '../../base/telemetry/log.ts'
 import { ticker, type Scheduled, type Task } from '../../base/host/task.ts'
 import type { Commands, Request } from './commands.ts'
 import type { CellMachine } from './state/machine.ts'
-import { standing } from './members/membership-queries.ts'
+import { currentMembers } from './members/membership-queries.ts'
 import { voterLimitOf, voterLimitSet } from './members/voter-limit.ts'
 
 /** The leader retries its uncommitted commands at this interval. */
@@ -80,7 +80,7 @@ export class LeaderTasks {
    */
   #found(): void {
     const { machine, founder } = this.#init
-    if (founder === undefined || this.#founding !== undefined || standing(machine.tree).length > 0) return
+    if (founder === undefined || this.#founding !== undefined || currentMembers(machine.tree).length > 0) return
     this.#founding = this.#submit({ type: 'member-join', ...founder }).finally(() => (this.#founding = undefined))
   }
 
@@ -89,7 +89,7 @@ export class LeaderTasks {
     const { machine, defaultVoters } = this.#init
     const most = defaultVoters?.()
     if (most === undefined || this.#isLimiting || voterLimitOf(machine.tree) !== undefined) return
-    if (standing(machine.tree).length <= most) return
+    if (currentMembers(machine.tree).length <= most) return
     this.#isLimiting = true
     void this.#submit(requestOf(voterLimitSet, { most, isDefault: true })).then(() => (this.#isLimiting = false))
   }
@@ -97,7 +97,7 @@ export class LeaderTasks {
   /** Records in the state which joining members have become voters. */
   #promote(voters: readonly number[]): void {
     const { tree } = this.#init.machine
-    for (const { id, peerId, status } of standing(tree)) {
+    for (const { id, peerId, status } of currentMembers(tree)) {
       if (status !== 'joining' || sleeps(tree, peerId) || !voters.includes(id) || this.#promoting.has(id)) continue
       this.#promoting.add(id)
       void this.#submit({ type: 'member-promoted', raftId: id }).then(() => this.#promoting.delete(id))

@@ -13,7 +13,7 @@ import {
   secrets,
   secretShare,
 } from './agreed.ts'
-import { standing } from './members/membership-queries.ts'
+import { currentMembers } from './members/membership-queries.ts'
 import { openWithAny, seal, sealFor, SECRET_BYTES, unseal, unsealFor } from './secret-box.ts'
 import type { CellState } from './types.ts'
 
@@ -164,6 +164,6 @@ export class CellSecrets {
   }
 
   #members(): string[] {
-    return standing(this.#cell.tree).map(({ peerId }) => peerId)
+    return currentMembers(this.#cell.tree).map(({ peerId }) => peerId)
   }
 }

@@ -31,7 +31,7 @@ import type { CellServiceInit } from './init.ts'
 import { CellMachine, type Changes } from './state/machine.ts'
 import { openCellStores, type CellStores } from './open.ts'
 import { CellPeers } from './members/peers.ts'
-import { cellRecord, rootOf, standing } from './members/membership-queries.ts'
+import { cellRecord, rootOf, currentMembers } from './members/membership-queries.ts'
 import { isOfferLost } from './recovery/restore.ts'
 import { StateView } from './state/state-view.ts'
 import type { CellStatusDocument } from './schemas.ts'
@@ -194,7 +194,7 @@ export class NodeCell implements CellService {
   heard(peerId: string, time: number): void {
     this.#generations.heard(peerId)
     if (this.#peers.isOfCell(peerIdFromString(peerId))) this.#keepVersions(peerId)
-    const member = standing(this.#machine.tree).find((one) => one.peerId === peerId)
+    const member = currentMembers(this.#machine.tree).find((one) => one.peerId === peerId)
     if (member === undefined) return
     this.#clocks.heard(member.id, time - (this.#init.system ?? machineTime)(), performance.now())
     this.#checkClock()

@@ -33,7 +33,7 @@ import { encode } from '../../../protocols/shared/dag-cbor.ts'
 import { messageOf } from '../../../protocols/shared/errors.ts'
 import { peerIdFromKey, strictKeyFrom } from '../../../protocols/admission/index.ts'
 import { sha256 } from '../../../protocols/shared/sha256.ts'
-import { type CellState, standing } from '../cell/index.ts'
+import { type CellState, currentMembers } from '../cell/index.ts'
 import type { Log } from '../../base/telemetry/log.ts'
 import { signalSites } from './commands.ts'
 import { heldBack, type Newcomers } from './newcomers.ts'
@@ -94,7 +94,9 @@ export class AttestationProposer {
     const isLeftOut = ({ peerId }: { peerId: string }) =>
       (memberOf(cell.tree, peerId)?.leaving ?? 0) > chain.state.height && !heldBack(cell.tree).includes(peerId)
     return (
-      !hasAttestedFacts(operator, facts) || this.#unattestedChange(operator) > 0 || standing(cell.tree).some(isLeftOut)
+      !hasAttestedFacts(operator, facts) ||
+      this.#unattestedChange(operator) > 0 ||
+      currentMembers(cell.tree).some(isLeftOut)
     )
   }
 
@@ -242,7 +244,7 @@ interface Candidate {
  * or a member that is rejoining under a new Raft id.
  */
 function membersOf(tree: Tree, epoch: number, { members }: Operator, gone: ReadonlySet<string>): Candidate[] {
-  const voters = standing(tree).filter(({ status }) => status === 'voter')
+  const voters = currentMembers(tree).filter(({ status }) => status === 'voter')
   const peerIds = new Set([...voters.map(({ peerId }) => peerId), ...members.map(peerIdFromKey)])
   return [...peerIds].flatMap((peerId) => {
     const key = strictKeyFrom(peerId)

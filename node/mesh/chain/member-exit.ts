@@ -2,7 +2,7 @@ import { hasVeto, type MeshState } from '../../../consensus/chain/index.ts'
 import { equalBytes } from '../../../consensus/light/bytes.ts'
 import { strictKeyFrom } from '../../../protocols/admission/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import { standing, type CellState } from '../cell/index.ts'
+import { currentMembers, type CellState } from '../cell/index.ts'
 import { operatorOf } from './attestation-proposer.ts'
 import type { ChainService } from './types.ts'
 
@@ -29,7 +29,7 @@ export async function release(init: ReleaseInit, peerId: string, signal: AbortSi
   const { name, cell, chain } = init
   const key = strictKeyFrom(peerId)
   // A voter that has just joined, or is still catching up, is not on the chain yet. Only this member can put it there.
-  const hasHeir = standing(cell.tree).some((one) => one.status === 'voter' && one.peerId !== peerId)
+  const hasHeir = currentMembers(cell.tree).some((one) => one.status === 'voter' && one.peerId !== peerId)
   if (hasHeir && !(await reaches(chain, (state) => !isOnlyMember(name, state, key), signal))) return false
   if (!isNeeded(name, chain.state, key)) return true
   await cell.submit({ type: 'member-leaving', peerId, until: chain.state.height + LEAVING_EPOCHS })

@@ -1,7 +1,7 @@
 import { memberOf, sleeps, type Tree } from '../../../consensus/cell-state/index.ts'
 import type { MeshState } from '../../../consensus/chain/index.ts'
 import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
-import { standing, type CellState } from '../cell/index.ts'
+import { currentMembers, type CellState } from '../cell/index.ts'
 
 /**
  * A member that is `leaving` until this height has not caught up with the chain. Every release leaves such a member out
@@ -26,7 +26,7 @@ export interface NewcomersInit {
 
 /** The peer ids of the members that the cell leaves out of its attestations until they have caught up. */
 export function heldBack(tree: Tree): string[] {
-  return standing(tree)
+  return currentMembers(tree)
     .map(({ peerId }) => peerId)
     .filter((peerId) => memberOf(tree, peerId)?.leaving === UNTIL_CAUGHT_UP)
 }
@@ -60,7 +60,7 @@ export class Newcomers {
     const examined = new Set([self, ...this.#onChain])
     for (;;) {
       const { peerId } =
-        standing(cell.tree).find(
+        currentMembers(cell.tree).find(
           (one) =>
             one.status === 'voter' &&
             !examined.has(one.peerId) &&
@@ -92,7 +92,8 @@ export class Newcomers {
     const admit = async (peerId: string): Promise<void> => {
       // If no other member is left, the recovery of the chain needs those that were held back.
       const isReady = heldBack(cell.tree).includes(self)
-        ? heldBack(cell.tree).length === standing(cell.tree).filter((one) => !sleeps(cell.tree, one.peerId)).length
+        ? heldBack(cell.tree).length ===
+          currentMembers(cell.tree).filter((one) => !sleeps(cell.tree, one.peerId)).length
         : this.#onChain.includes(self) && (await this.#hasCaughtUp(peerId))
       if (isReady && !this.#isStopped && heldBack(cell.tree).includes(peerId))
         await cell.submit({ type: 'member-leaving', peerId, until: 0 })

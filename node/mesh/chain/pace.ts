@@ -176,8 +176,8 @@ export class ChainPace {
     }
     // A node in low power may have begun to listen up to a pulse late.
     const pulses = this.#init.pollMs === undefined ? 1.5 : 2.25
-    const isInDoubt = this.#expectsHeartbeats && this.silenceMs > pulses * pulseMs(state.policy)
-    if (isInDoubt || (isValidator && awaitsMotions(state)) || [...this.#needs].some((isWaiting) => isWaiting()))
+    const isSuspect = this.#expectsHeartbeats && this.silenceMs > pulses * pulseMs(state.policy)
+    if (isSuspect || (isValidator && awaitsMotions(state)) || [...this.#needs].some((isWaiting) => isWaiting()))
       this.wake()
   }
 }

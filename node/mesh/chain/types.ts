@@ -130,7 +130,7 @@ export interface ChainServiceInit extends Scheduled {
   ticketCheckpoint?: Checkpoint | undefined
   /** The time that this validator proposes for epochs, Unix milliseconds. */
   now: () => number
-  /** The time by which trust ends. It is later than `now` while the clock is in doubt. */
+  /** The time by which trust ends. It is later than `now` while the clock is unconfirmed. */
   latest: () => number
   /** Makes a node that is no validator fetch new epochs this often, instead of having each one pushed. */
   pollMs?: number | undefined

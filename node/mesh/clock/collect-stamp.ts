@@ -55,7 +55,7 @@ export function tooFewSigned({ membership, network }: NodeContext, percent: numb
   const outdated = missing.filter((peerId) => isOutdated(network.status(peerId)?.heads))
   const hint =
     outdated.length === 0
-      ? '`kairos time sources` shows which validators are silent or still listening; one whose time is in doubt signs nothing'
+      ? '`kairos time sources` shows which validators are silent or still listening; one whose clock is unconfirmed signs nothing'
       : `upgrade ${namesOf(outdated)}: an earlier release cannot sign time stamps`
   const message = `only ${percent} % of the voting power signed, and a stamp needs more than two thirds`
   return new CodedError('E_STAMP_QUORUM', `${message}; missing: ${namesOf(missing)}`, { hint })

@@ -1,12 +1,12 @@
 import { codeOf } from '../../../protocols/shared/errors.ts'
-import type { DoubtedDeadline, DoubtedDeadlines, WallClock } from '../../base/host/wall-clock.ts'
+import type { UnconfirmedDeadline, UnconfirmedDeadlines, WallClock } from '../../base/host/wall-clock.ts'
 import type { Sublevel } from '../../base/storage/sublevel.ts'
 
 const PREFIX = 'deadline/'
-type Clock = Pick<WallClock, 'now' | 'isInDoubt'>
+type Clock = Pick<WallClock, 'now' | 'isUnconfirmed'>
 
-/** Keeps one row for each deadline that was set in doubt, until the deadline has been moved or has passed. */
-export class StoredDeadlines implements DoubtedDeadlines {
+/** Keeps one row for each deadline that was set under an unconfirmed clock, until the deadline has been moved or has passed. */
+export class StoredDeadlines implements UnconfirmedDeadlines {
   readonly #store: Sublevel
   readonly #clock: Clock
   /** The last write of each kind that has rows. */
@@ -21,7 +21,7 @@ export class StoredDeadlines implements DoubtedDeadlines {
     for await (const { key } of this.#rows(PREFIX)) this.#kinds.set(key.split('/')[0]!, Promise.resolve())
   }
 
-  note(kind: string, { key, deadline, periodMs }: DoubtedDeadline): Promise<void> {
+  note(kind: string, { key, deadline, periodMs }: UnconfirmedDeadline): Promise<void> {
     // One thing can have several deadlines, such as a pin with two claims.
     const written = this.#store.put(`${PREFIX}${kind}/${key} ${deadline}`, Buffer.from(String(periodMs)))
     this.#kinds.set(kind, written)
@@ -29,15 +29,15 @@ export class StoredDeadlines implements DoubtedDeadlines {
   }
 
   areDue(kind: string): boolean {
-    return this.#kinds.has(kind) && !this.#clock.isInDoubt
+    return this.#kinds.has(kind) && !this.#clock.isUnconfirmed
   }
 
-  async restart(kind: string, move: (noted: DoubtedDeadline, to: number) => Promise<unknown>): Promise<void> {
+  async restart(kind: string, move: (noted: UnconfirmedDeadline, to: number) => Promise<unknown>): Promise<void> {
     while (this.areDue(kind)) {
       const written = this.#kinds.get(kind)
       await written
       for await (const { row, ...noted } of this.#rows(`${PREFIX}${kind}/`)) {
-        if (this.#clock.isInDoubt) return
+        if (this.#clock.isUnconfirmed) return
         await move(noted, Math.ceil(this.#clock.now() + noted.periodMs)).catch(unlessFull)
         await this.#store.del(row, { sync: false })
       }
@@ -45,15 +45,15 @@ export class StoredDeadlines implements DoubtedDeadlines {
     }
   }
 
-  /** Bounds the rows in a long doubt. A deadline that has passed by the counted time has had its whole period. */
+  /** Bounds the rows in a long unconfirmed span. A deadline that has passed by the counted time has had its whole period. */
   async forgetPassed(): Promise<void> {
-    if (this.#kinds.size === 0 || !this.#clock.isInDoubt) return
+    if (this.#kinds.size === 0 || !this.#clock.isUnconfirmed) return
     const now = this.#clock.now()
     for await (const { row, deadline } of this.#rows(PREFIX))
       if (deadline < now) await this.#store.del(row, { sync: false })
   }
 
-  async *#rows(prefix: string): AsyncGenerator<DoubtedDeadline & { row: Uint8Array }> {
+  async *#rows(prefix: string): AsyncGenerator<UnconfirmedDeadline & { row: Uint8Array }> {
     for await (const [row, value] of this.#store.entries({ gte: prefix, lt: `${prefix.slice(0, -1)}0` })) {
       const text = Buffer.from(row).toString()
       const space = text.lastIndexOf(' ')

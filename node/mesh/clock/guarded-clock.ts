@@ -1,5 +1,5 @@
 import type { WallClock } from '../../base/host/wall-clock.ts'
-import { Doubts, type Doubt } from './doubts.ts'
+import { UnconfirmedSpans, type UnconfirmedSpan } from './unconfirmed-spans.ts'
 
 /** A clock that shows a time before this software existed was never set, so leaving that time is no jump. */
 const EARLIEST_MS = Date.UTC(2026, 0, 1)
@@ -17,28 +17,28 @@ export interface GuardedClockInit {
   trustedMs: number | undefined
   /** 0 trusts every jump ahead. */
   maxJumpMs: number
-  /** The doubts of earlier runs. */
-  doubts?: readonly Doubt[]
-  /** Called when a doubt begins or ends. It must not read the clock before it returns. */
+  /** The unconfirmed spans of earlier runs. */
+  unconfirmedSpans?: readonly UnconfirmedSpan[]
+  /** Called when an unconfirmed span begins or ends. It must not read the clock before it returns. */
   onChange?: () => void
 }
 
 /**
- * Knows two times: that of the machine's clock, and one that it counts on from the last trusted time. The time is in doubt
+ * Knows two times: that of the machine's clock, and one that it counts on from the last trusted time. The clock is unconfirmed
  * while the machine's clock is far ahead of the counted time, or behind it.
  */
 export class GuardedClock implements Omit<WallClock, 'deadlines'> {
   /** `kairos chaos skew` adds this to `system`. It reaches no other time, so nothing is recorded or expires by it. */
   skewMs = 0
-  readonly doubts: Doubts
+  readonly unconfirmedSpans: UnconfirmedSpans
   readonly #init: GuardedClockInit
   #system: number
   /** Only `trust` moves this time back. */
   #counted: number
   #readAt: number
-  /** How far a time that was heard during this doubt is ahead of the monotonic clock. */
+  /** How far a time that was heard during this unconfirmed span is ahead of the monotonic clock. */
   #heardOffsetMs = -Infinity
-  /** Whether another node's clock has reached the counted time during this doubt. */
+  /** Whether another node's clock has reached the counted time during this unconfirmed span. */
   #isCountSupported = false
 
   constructor(init: GuardedClockInit) {
@@ -46,7 +46,7 @@ export class GuardedClock implements Omit<WallClock, 'deadlines'> {
     this.#system = init.system()
     this.#counted = init.trustedMs ?? this.#system
     this.#readAt = init.monotonic()
-    this.doubts = new Doubts(init.doubts)
+    this.unconfirmedSpans = new UnconfirmedSpans(init.unconfirmedSpans)
   }
 
   readonly now = (): number => (this.#read() === 0 ? this.#system : Math.floor(this.#counted))
@@ -61,11 +61,11 @@ export class GuardedClock implements Omit<WallClock, 'deadlines'> {
   /** A clock that has gone back may have been corrected, unless another node contradicts it. */
   readonly likeliest = (): number => (this.#isCountSupported ? this.now() : this.earliest())
 
-  readonly cutoff = (periodMs: number): number => this.doubts.cutoff(this.earliest() - periodMs)
+  readonly cutoff = (periodMs: number): number => this.unconfirmedSpans.cutoff(this.earliest() - periodMs)
 
   readonly system = (): number => this.#init.system() + this.skewMs
 
-  get isInDoubt(): boolean {
+  get isUnconfirmed(): boolean {
     return this.#read() !== 0
   }
 
@@ -89,7 +89,7 @@ export class GuardedClock implements Omit<WallClock, 'deadlines'> {
   trust(): void {
     this.#read()
     this.#counted = this.#system
-    this.doubts.forgetAfter(this.#system)
+    this.unconfirmedSpans.forgetAfter(this.#system)
     this.#read()
   }
 
@@ -99,14 +99,14 @@ export class GuardedClock implements Omit<WallClock, 'deadlines'> {
     if (recordedMs - this.#system > TOLERATED_AHEAD_MS) this.#counted = Math.max(this.#counted, recordedMs)
   }
 
-  /** Takes note of another node's time until the present doubt ends. Only a trusted node adds to the known times. */
+  /** Takes note of another node's time until the present unconfirmed span ends. Only a trusted node adds to the known times. */
   hear(timeMs: number, isTrusted: boolean): void {
-    if (!this.isInDoubt) return
+    if (!this.isUnconfirmed) return
     this.#isCountSupported ||= timeMs > this.#counted - TOLERATED_AHEAD_MS / 2
     if (isTrusted) this.#heardOffsetMs = Math.max(this.#heardOffsetMs, timeMs - this.#readAt)
   }
 
-  /** Brings both times up to date. @returns how far the machine's clock is ahead (or behind) in doubt, and otherwise 0 */
+  /** Brings both times up to date. @returns how far the machine's clock is ahead (or behind) while it is unconfirmed, and otherwise 0 */
   #read(): number {
     const { maxJumpMs, onChange } = this.#init
     const monotonic = this.#init.monotonic()
@@ -116,16 +116,16 @@ export class GuardedClock implements Omit<WallClock, 'deadlines'> {
     this.#readAt = monotonic
     this.#system = this.#init.system()
     const aheadMs = this.#system - Math.floor(this.#counted)
-    const isInDoubt =
+    const isUnconfirmed =
       this.#counted >= EARLIEST_MS && (aheadMs < -TOLERATED_AHEAD_MS || (maxJumpMs > 0 && aheadMs > maxJumpMs))
-    if (!isInDoubt) this.#counted = Math.max(this.#counted, this.#system)
-    if (isInDoubt !== this.doubts.isOpen) {
-      if (isInDoubt) this.doubts.begin(Math.floor(this.#counted))
-      else this.doubts.end(this.#system)
+    if (!isUnconfirmed) this.#counted = Math.max(this.#counted, this.#system)
+    if (isUnconfirmed !== this.unconfirmedSpans.isOpen) {
+      if (isUnconfirmed) this.unconfirmedSpans.begin(Math.floor(this.#counted))
+      else this.unconfirmedSpans.end(this.#system)
       this.#heardOffsetMs = -Infinity
       this.#isCountSupported = false
       onChange?.()
     }
-    return isInDoubt ? aheadMs : 0
+    return isUnconfirmed ? aheadMs : 0
   }
 }

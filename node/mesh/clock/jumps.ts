@@ -7,26 +7,26 @@ import type { EarlyContext } from '../../base/host/node-context.ts'
 import { Confirmations } from './confirmations.ts'
 import { TOLERATED_AHEAD_MS } from './guarded-clock.ts'
 import { spanText } from './span-text.ts'
-import { aheadText, doubtOf, RESET_REMEDY } from './verdicts.ts'
+import { aheadText, unconfirmedClockOf, RESET_REMEDY } from './verdicts.ts'
 
-/** Reports a doubt about the time, lets other members end it, and prepares `time reset`. */
+/** Reports an unconfirmed clock, lets other members end it, and prepares `time reset`. */
 export function watchJumps(node: EarlyContext): void {
   const { clock, metrics } = node
   const log = node.log.forComponent('kairos:clock')
   const jump = metrics.gauge('kairos_clock_untrusted_jump_seconds', 'How far the clock has jumped ahead unconfirmed')
-  const doubted = metrics.gauge('kairos_clock_in_doubt_ratio', '1 while the time is in doubt')
+  const unconfirmed = metrics.gauge('kairos_clock_in_doubt_ratio', '1 while the clock is unconfirmed')
   metrics.beforeScrape(() => {
     jump.set(clock.jumpMs / 1000)
-    doubted.set(Number(clock.isInDoubt))
+    unconfirmed.set(Number(clock.isUnconfirmed))
   })
   clock.onReset(() => resetCell(node))
   clock.onReset(() => node.chain.recovery.rewind())
   const tell = (): void => {
-    const doubt = doubtOf(clock)
-    if (doubt === undefined) log.info('the time is no longer in doubt')
-    else log.warn(doubt.message, { hint: doubt.hint })
+    const problem = unconfirmedClockOf(clock)
+    if (problem === undefined) log.info('the clock is confirmed again')
+    else log.warn(problem.message, { hint: problem.hint })
   }
-  if (clock.isInDoubt) tell()
+  if (clock.isUnconfirmed) tell()
   clock.onChange(tell)
   recallRecorded(node)
   // A database that cannot be written stops the node by itself.
@@ -39,14 +39,14 @@ export function recallRecorded(node: EarlyContext): void {
   const { cell } = recordedTimes(node)
   clock.recall(cell)
   // The cell's time stands still while the clock is behind it, and whatever the cell records gets that time.
-  if (cell > 0 && clock.behindMs > 0) clock.doubts.reachBack(cell)
+  if (cell > 0 && clock.behindMs > 0) clock.unconfirmedSpans.reachBack(cell)
 }
 
 /** @returns what was done @throws {CodedError} E_CLOCK_AHEAD */
 export async function trustJump(node: EarlyContext, by: string): Promise<string[]> {
   const { clock, log } = node
   const { jumpMs, behindMs } = clock
-  if (!clock.isInDoubt) return []
+  if (!clock.isUnconfirmed) return []
   const objection = behindMs > 0 ? recordedAhead(node) : undefined
   if (objection !== undefined) throw new CodedError('E_CLOCK_AHEAD', objection, { hint: RESET_REMEDY })
   clock.trust()
@@ -59,7 +59,7 @@ export async function trustJump(node: EarlyContext, by: string): Promise<string[
 function whenConfirmed({ clock, network, membership, chain }: EarlyContext, confirmed: (by: string) => void): void {
   const confirmations = new Confirmations(membership.self.cell)
   const heard = (peerId: string, { time, heads }: PeerStatus): void => {
-    const member = clock.isInDoubt ? membership.member(peerId) : undefined
+    const member = clock.isUnconfirmed ? membership.member(peerId) : undefined
     // Machines that lose power together boot with the same old date, so they must not confirm each other.
     if (member === undefined || member.allow !== undefined || heads['clock'] === 'behind') return
     if (heads['clock'] === undefined) clock.hear(time, member.cell === membership.self.cell)
@@ -106,8 +106,8 @@ function recordedAhead(node: EarlyContext): string | undefined {
 }
 
 export function checkJump(node: EarlyContext): Finding {
-  const doubt = doubtOf(node.clock)
-  if (doubt !== undefined) return bad('clock', doubt.message, doubt.hint)
+  const problem = unconfirmedClockOf(node.clock)
+  if (problem !== undefined) return bad('clock', problem.message, problem.hint)
   const ahead = recordedAhead(node)
   return ahead === undefined ? good('clock', 'has not jumped') : bad('clock', ahead, RESET_REMEDY)
 }

@@ -1,18 +1,18 @@
 import { machineTime, type WallClock } from '../../base/host/wall-clock.ts'
 import type { Sublevel } from '../../base/storage/sublevel.ts'
 import { StoredDeadlines } from './deadlines.ts'
-import type { Doubt } from './doubts.ts'
+import type { UnconfirmedSpan } from './unconfirmed-spans.ts'
 import { GuardedClock, TOLERATED_AHEAD_MS, type GuardedClockInit } from './guarded-clock.ts'
 
 const KEY = 'trusted'
-const DOUBTS_KEY = 'doubts'
+const SPANS_KEY = 'doubts'
 /** A crash makes the downtime look longer by at most this much. */
 const SAVE_EVERY_MS = 3_600_000
 
 /** @param toleratedMs - a recorded time that is no further ahead than this is left alone */
 type ResetStep = (toleratedMs: number) => Promise<string | undefined>
 
-/** The guarded clock of a node. It remembers the last trusted time and its doubts from one run to the next. */
+/** The guarded clock of a node. It remembers the last trusted time and its unconfirmed spans from one run to the next. */
 export class NodeClock extends GuardedClock implements WallClock {
   readonly deadlines: StoredDeadlines
   readonly #store: Sublevel
@@ -33,16 +33,21 @@ export class NodeClock extends GuardedClock implements WallClock {
   static async open(store: Sublevel, maxJumpMs: number, system = machineTime): Promise<NodeClock> {
     const textOf = async (key: string): Promise<string> => Buffer.from((await store.get(key)) ?? []).toString()
     const stored = Number(await textOf(KEY))
-    const doubts = JSON.parse((await textOf(DOUBTS_KEY)) || '[]') as Doubt[]
-    const clock = new NodeClock(store, { trustedMs: stored > 0 ? stored : undefined, doubts, maxJumpMs, system })
-    if (doubts.length > 0) await clock.deadlines.open()
+    const unconfirmedSpans = JSON.parse((await textOf(SPANS_KEY)) || '[]') as UnconfirmedSpan[]
+    const clock = new NodeClock(store, {
+      trustedMs: stored > 0 ? stored : undefined,
+      unconfirmedSpans,
+      maxJumpMs,
+      system,
+    })
+    if (unconfirmedSpans.length > 0) await clock.deadlines.open()
     await clock.save({ sync: stored === 0 })
     return clock
   }
 
   async save({ sync = true } = {}): Promise<void> {
     const rows: [string, unknown][] = [[KEY, this.trustedMs]]
-    if (this.doubts.all.length > 0) rows.push([DOUBTS_KEY, this.doubts.all])
+    if (this.unconfirmedSpans.all.length > 0) rows.push([SPANS_KEY, this.unconfirmedSpans.all])
     const writes = rows.map(([key, value]) => ({
       type: 'put' as const,
       key,
@@ -59,7 +64,7 @@ export class NodeClock extends GuardedClock implements WallClock {
     return this.#remembered.saved
   }
 
-  /** @param listener - is called when a doubt has begun or ended */
+  /** @param listener - is called when an unconfirmed span has begun or ended */
   onChange(listener: () => void): void {
     this.#listeners.push(listener)
   }

@@ -10,7 +10,7 @@ import { TOLERATED_AHEAD_MS } from './guarded-clock.ts'
 import { checkJump, recallRecorded, watchJumps } from './jumps.ts'
 import { MeshClock } from './mesh/mesh-clock.ts'
 import { msText, summaryText } from './text.ts'
-import { doubtOf } from './verdicts.ts'
+import { unconfirmedClockOf } from './verdicts.ts'
 
 const TICK_MS = 1000
 /** The ceiling must be raised before the time reaches it, which takes at least five seconds. */
@@ -71,13 +71,16 @@ export async function create(node: EarlyContext, config: TimeConfig): Promise<Ru
         run: (signal) => meshClock.dialLeader(signal),
       },
     ],
-    status: () => [{ label: 'time', text: node.clock.isInDoubt ? 'in doubt' : summaryText(meshClock.quality()) }],
-    warnings: () => [doubtOf(node.clock)].flatMap((doubt) => (doubt ? `${doubt.message}. ${doubt.hint}` : [])),
+    status: () => [
+      { label: 'time', text: node.clock.isUnconfirmed ? 'unconfirmed' : summaryText(meshClock.quality()) },
+    ],
+    warnings: () =>
+      [unconfirmedClockOf(node.clock)].flatMap((problem) => (problem ? `${problem.message}. ${problem.hint}` : [])),
     checks: () => [checkJump(node), ...checkMeshClock(meshClock.quality(), meshClock.rows(), config, isLowPower)],
   }
 }
 
-/** Signs that this node sees the hash now. @returns null if the node has no bound, or doubts the time */
+/** Signs that this node sees the hash now. @returns null if the node has no bound, or its clock is unconfirmed */
 export async function signTime(
   node: EarlyContext,
   meshClock: MeshClock,
@@ -86,9 +89,9 @@ export async function signTime(
   const { time, boundMs, utcBoundMs } = await meshClock.readOnce()
   const isUtc = Number.isFinite(utcBoundMs)
   const errorMs = isUtc ? utcBoundMs : boundMs
-  if (!Number.isFinite(errorMs) || node.clock.isInDoubt) return null
+  if (!Number.isFinite(errorMs) || node.clock.isUnconfirmed) return null
   // Mesh time needs a few rounds to follow a jump that was confirmed.
-  if (time + errorMs < node.clock.doubts.endedAt - TOLERATED_AHEAD_MS) return null
+  if (time + errorMs < node.clock.unconfirmedSpans.endedAt - TOLERATED_AHEAD_MS) return null
   const interval = { earliest: Math.max(0, Math.floor(time - errorMs)), latest: Math.ceil(time + errorMs), isUtc }
   const body = stampBody(CID.parse(node.membership.meshId).bytes, sha256, interval)
   return { ...interval, signature: await sign(node.privateKey, STAMP_DOMAIN, body) }

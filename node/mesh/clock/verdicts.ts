@@ -7,14 +7,14 @@ const TRUST_REMEDY =
 export const RESET_REMEDY =
   'Set the clock of this machine. If it is right already, a clock was once ahead: run `kairos time reset`.'
 
-/** Describes the doubt about the time and its remedy. @returns undefined while the time is trusted */
-export function doubtOf(clock: GuardedClock): { message: string; hint: string } | undefined {
-  if (!clock.isInDoubt) return undefined
+/** Describes an unconfirmed clock and its remedy. @returns undefined while the time is trusted */
+export function unconfirmedClockOf(clock: GuardedClock): { message: string; hint: string } | undefined {
+  if (!clock.isUnconfirmed) return undefined
   const { jumpMs, behindMs } = clock
   const [shown, counted] = [clock.system(), clock.now()].map((ms) => new Date(ms).toISOString())
   const change = jumpMs > 0 ? `jumped ${spanText(jumpMs)} ahead` : `gone back ${spanText(behindMs)}`
   return {
-    message: `the time is in doubt: the clock has ${change}, from ${counted} to ${shown}`,
+    message: `the clock is unconfirmed: the clock has ${change}, from ${counted} to ${shown}`,
     hint: jumpMs > 0 ? TRUST_REMEDY : RESET_REMEDY,
   }
 }
@@ -33,6 +33,6 @@ export function requireTrustedTime(clock: GuardedClock, cellTime = 0): void {
   const aheadMs = cellTime - clock.earliest()
   if (clock.jumpMs === 0 && aheadMs > TOLERATED_AHEAD_MS)
     throw new CodedError('E_CLOCK_AHEAD', aheadText('the cell', aheadMs), { hint: RESET_REMEDY })
-  const doubt = doubtOf(clock)
-  if (doubt !== undefined) throw new CodedError('E_CLOCK_UNTRUSTED', doubt.message, { hint: doubt.hint })
+  const problem = unconfirmedClockOf(clock)
+  if (problem !== undefined) throw new CodedError('E_CLOCK_UNTRUSTED', problem.message, { hint: problem.hint })
 }

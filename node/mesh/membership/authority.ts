@@ -80,7 +80,7 @@ export class Authority {
     try {
       const entry = this.#verifier.roster?.entry(issuer)
       if (entry?.status === 'left') throw refuse('E_MEMBER_LEFT')
-      if (entry?.status !== 'active') this.#verifier.requireStanding(issuer, chain)
+      if (entry?.status !== 'active') this.#verifier.requireGoodStatus(issuer, chain)
       const isGranted = entry === undefined ? this.#verifier.isGranted : ANY_ROOT
       const member = checkChain(this.#genesis, chain, peerIdFromString(issuer), this.#clock.latest(), isGranted)
       return { ...member, rights: entry?.rights ?? member.rights }

@@ -234,7 +234,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
       const { isGranted } = this.verifier
       const isRoot = (issuer: string) => isGranted(issuer, this.self.cell) !== false
       const chain = [...chainTo(this.genesis, certificate.issuer, certificateOf, isRoot), certificate]
-      this.verifier.requireStanding(peerId, chain)
+      this.verifier.requireGoodStatus(peerId, chain)
       const member = checkChain(this.genesis, chain, peerIdFromString(peerId), this.#clock.latest(), isGranted)
       this.#known.add(member, optionalExpiry(chain).expires)
       return this.names.renamed(member)
@@ -381,10 +381,10 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
       this.#requireToFollow(hello)
       // Who may be among the missing revocations is known only when the network is.
       if (this.#awaitsNetwork && this.revocations?.gaps().length) await soon(this.#network.promise)
-      if (this.revocations?.isInDoubt(member)) throw refuse('E_ADMISSION_UNAVAILABLE', 'revocations are missing')
+      if (this.revocations?.isUncertain(member)) throw refuse('E_ADMISSION_UNAVAILABLE', 'revocations are missing')
       return { member, ...optionalExpiry(chain) }
     }
-    this.verifier.requireStanding(peerId, chain)
+    this.verifier.requireGoodStatus(peerId, chain)
     this.#requireToFollow(hello)
     if (founder !== undefined && (founder.role !== ticket.role || founder.cell !== ticket.cell))
       throw refuse('E_TICKET_RIGHTS', 'a founder keeps the role and the cell that the genesis gives it')
@@ -417,8 +417,8 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     this.#authority.requireToGive(grant)
     const subject = remote.toString()
     const [now, latest] = [this.#clock.now(), this.#clock.latest()]
-    // The cell judges by its own time, which lags in a doubt.
-    if (this.#clock.isInDoubt && ticket.expires <= latest) throw refuse('E_TICKET_EXPIRED')
+    // The cell judges by its own time, which lags in an unconfirmed span.
+    if (this.#clock.isUnconfirmed && ticket.expires <= latest) throw refuse('E_TICKET_EXPIRED')
     if (ticket.expires > this.#clock.latest() + MAX_AHEAD_MS)
       throw refuse('E_TICKET_RIGHTS', 'it is for longer than a ticket may be')
     const enrol = ticket.tpm === undefined ? undefined : await (await this.tpmGate()).check(ticket, subject, tpm)

@@ -147,7 +147,7 @@ export class Verifier {
   }
 
   /** @throws {CodedError} E_CERT_REVOKED if the peer was revoked, or a certificate of its chain is void */
-  requireStanding(peerId: string, chain: readonly Certificate[]): void {
+  requireGoodStatus(peerId: string, chain: readonly Certificate[]): void {
     const isOut = this.isRevoked(peerId, this.#cellOf(peerId, chain)) || chain.some((_, at) => this.#isVoid(chain, at))
     if (isOut || this.crossings.isWithdrawn(chain)) throw refuse('E_CERT_REVOKED')
   }
@@ -158,7 +158,7 @@ export class Verifier {
     const peerId = remote.toString()
     const chain = linksThatCount(genesis, peerId, shown)
     const prove = (): Member => {
-      this.requireStanding(peerId, chain)
+      this.requireGoodStatus(peerId, chain)
       return checkChain(genesis, chain, remote, clock.latest(), this.isGranted)
     }
     await this.#learned.load()

@@ -1,5 +1,5 @@
 import { sleeps } from '../../../consensus/cell-state/index.ts'
-import { standing } from '../../mesh/cell/index.ts'
+import { currentMembers } from '../../mesh/cell/index.ts'
 import type { Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { slug } from './book.ts'
@@ -101,7 +101,9 @@ export function findingFacts(findings: readonly Finding[], seenMs: number): Cond
 export function absentMembers({ cellState, network, membership }: NodeContext): Map<string, string> {
   if (cellState === undefined) return new Map()
   const there = new Set([membership.self.peerId, ...network.libp2p.getPeers().map(String)])
-  const absent = standing(cellState.tree).filter(({ peerId }) => !there.has(peerId) && !sleeps(cellState.tree, peerId))
+  const absent = currentMembers(cellState.tree).filter(
+    ({ peerId }) => !there.has(peerId) && !sleeps(cellState.tree, peerId),
+  )
   return new Map(absent.map(({ peerId }) => [peerId, membership.member(peerId)?.name || peerId]))
 }
 

@@ -26,7 +26,7 @@ interface Line {
 export interface QueueInit {
   store: Sublevel
   now(): number
-  /** When the last doubt about the time ended. A message that has waited through it gets a whole day from then. */
+  /** When the last unconfirmed span ended. A message that has waited through it gets a whole day from then. */
   knownSince?: () => number
   /** It must not throw. */
   deliver(message: Envelope, signal: AbortSignal): Promise<Failure | undefined>

@@ -85,7 +85,7 @@ class ChannelService implements Channels {
     this.queue = new Queue({
       store: node.store('channels'),
       now: node.clock.now,
-      knownSince: () => node.clock.doubts.endedAt,
+      knownSince: () => node.clock.unconfirmedSpans.endedAt,
       deliver: (message, signal) => this.#deliver(message, signal),
       onDropped: ({ channel, title }, reason) => {
         this.#count(channel, 'dropped')

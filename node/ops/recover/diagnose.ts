@@ -144,9 +144,9 @@ function diagnoseClock({ clock }: RunningFacts, request: Request): Plan | undefi
   if (request.isFollowUp || !namesNobody(request)) return undefined
   const jump = `The clock has jumped ahead to ${clock.system}, or this node was off for a long time.`
   // Only a person knows whether the time is right, and a wrong one would delete what has not expired.
-  if (clock.isInDoubt && !request.isAttended)
+  if (clock.isUnconfirmed && !request.isAttended)
     return stuck(jump, 'If that time is right, run `kairos recover` without --yes. Otherwise set the clock.')
-  if (clock.isInDoubt)
+  if (clock.isUnconfirmed)
     return planOf({
       problems: [jump],
       steps: [{ kind: 'trust-time', text: 'Confirm that this time is right. If it is not, say no and set the clock.' }],

@@ -75,7 +75,7 @@ const facts = z
     meshId: z.string(),
     self: named.extend({ cell: z.string() }),
     uptimeMs: z.number(),
-    clock: z.object({ system: isoTime, isInDoubt: z.boolean(), isBehindRecords: z.boolean() }),
+    clock: z.object({ system: isoTime, isUnconfirmed: z.boolean(), isBehindRecords: z.boolean() }),
     twins: z.array(named).describe('The nodes whose key is used by two machines'),
     cell: cell.nullable().describe('null on a node that is not a full node'),
     chain,

@@ -31,7 +31,7 @@ async function factsOf(node: NodeContext): Promise<RunningFacts> {
     uptimeMs: 1000 * (await operations.status()).uptimeSeconds,
     clock: {
       system: new Date(clock.system()).toISOString(),
-      isInDoubt: clock.jumpMs > 0,
+      isUnconfirmed: clock.jumpMs > 0,
       isBehindRecords: isCellInFuture || chain.isInFuture,
     },
     twins: twins.map((one) => named(node, one)),

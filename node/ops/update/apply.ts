@@ -8,7 +8,7 @@ import type { Driver } from './driver.ts'
 import { awakeOf, begin, type Terms } from './rollout.ts'
 import { refusal } from './refusal.ts'
 import { shareRoot } from './rotation.ts'
-import { membersWhere } from './standing.ts'
+import { membersWhere } from './update-status.ts'
 import { isOlder } from './versions.ts'
 import type { Release, View } from './view.ts'
 

@@ -3,7 +3,7 @@ import { generationOf, requestOf, sleeps } from '../../../consensus/cell-state/i
 import { codeOf } from '../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../protocols/shared/semaphore.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import { certifiedName, standing } from '../../mesh/cell/index.ts'
+import { certifiedName, currentMembers } from '../../mesh/cell/index.ts'
 import { records, REVISION, updateSet } from './commands.ts'
 import { readJson, writeJson } from './json-file.ts'
 import { updatePath } from './places.ts'
@@ -26,7 +26,7 @@ export async function openBoard(node: NodeContext): Promise<Board> {
 function cellBoard({ cellState, membership }: NodeContext): Board {
   const cell = cellState!
   const members = (): Member[] =>
-    standing(cell.tree).map(({ peerId }) => {
+    currentMembers(cell.tree).map(({ peerId }) => {
       const known = peerId === membership.self.peerId ? membership.self : membership.member(peerId)
       const name = certifiedName(cell.tree, peerId) || known?.name || peerId
       return { peerId, name, ...(sleeps(cell.tree, peerId) && { sleeps: true }) }

@@ -3,14 +3,14 @@ import { applyRelease, type ApplyRequest, type Updates } from './apply.ts'
 import { LASTING } from './driver.ts'
 import { stateOf } from './rollout.ts'
 import { READY_WITHIN_S } from './routes.ts'
-import { askStanding, type Standing } from './standing.ts'
+import { askUpdateStatus, type UpdateStatus } from './update-status.ts'
 import { isOlder } from './versions.ts'
 import type { View } from './view.ts'
 
 export interface Operator {
   cell: string
   /** One for each member that has answered. */
-  answers: Standing[]
+  answers: UpdateStatus[]
 }
 
 /**
@@ -52,7 +52,7 @@ export class Follower {
     this.#resolution = resolution
   }
 
-  standing(): Standing {
+  standing(): UpdateStatus {
     const { board, driver } = this.#updates
     const view = board.view()
     return {
@@ -132,7 +132,7 @@ export class Follower {
     const others = operators
       .filter(({ cell }) => cell !== own)
       .map(async ({ cell, members }) => {
-        const asked = await Promise.all(members.map(({ peerId }) => askStanding(node, peerId, signal)))
+        const asked = await Promise.all(members.map(({ peerId }) => askUpdateStatus(node, peerId, signal)))
         return { cell, answers: asked.filter((answer) => answer !== undefined) }
       })
     return turnObstacle(await Promise.all(others), own, this.#resolution!, cid)

@@ -17,7 +17,7 @@ import { failTrial, readLaunchState, type LaunchState } from './launch-state.ts'
 import { confirmsAt, rollBack, stateOf, STATES } from './rollout.ts'
 import { followRoot } from './rotation.ts'
 import { applyUpdate, rollBackUpdate, showUpdate, trustRoot, type UpdateDocument } from './routes.ts'
-import { membersWhere, type Standing } from './standing.ts'
+import { membersWhere, type UpdateStatus } from './update-status.ts'
 import { Trust } from './trust.ts'
 import { isOlder } from './versions.ts'
 import { RESTART_BY_HAND } from './view.ts'
@@ -134,7 +134,7 @@ async function trust({ node, board, driver }: Updates, call: Call<{ root: string
   const { members } = await board.read()
   await driver.trust.choose(anchor, call.params.root)
   await board.change((view) => (view.root?.digest === anchor.digest ? {} : { root: anchor }))
-  const lacksIt = (answer: Standing | undefined): boolean =>
+  const lacksIt = (answer: UpdateStatus | undefined): boolean =>
     answer?.root !== anchor.digest && answer?.wouldAdopt !== true
   const others = await membersWhere(node, members, lacksIt, call.signal)
   const { keyIDs = [], threshold = 0 } = root.roles['targets'] ?? {}

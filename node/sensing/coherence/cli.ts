@@ -3,7 +3,7 @@ import { showCoherence } from './routes.ts'
 import type { CellRow, CoherenceDocument, CoherenceValue, ReportRow } from './schemas.ts'
 import { codeOf } from '../../../protocols/shared/errors.ts'
 import { createClient, type Client } from '../../base/cli/client.ts'
-import { chance, coherenceText, globalText, outlookText, standingText } from './text.ts'
+import { chance, coherenceText, globalText, outlookText, lockStatusText } from './text.ts'
 import type { Io } from '../../base/cli/io.ts'
 import { defaultVerb, examples, limitArgument, longFlag, type Register } from '../../base/cli/program.ts'
 import { narrowTable } from '../../base/cli/narrow.ts'
@@ -57,7 +57,7 @@ function describe(document: CoherenceDocument, signal: SignalComparison | undefi
       ['emissary', own(emissary)],
       ['master', own(master)],
       ['sync', sync === null ? own(null) : `${coherenceText(sync)}, Δ|T| ${sync.deltaMagnitude.toFixed(3)}`],
-      ...(standing ? [['this node', standingText(standing, document.reference)] as [string, string]] : []),
+      ...(standing ? [['this node', lockStatusText(standing, document.reference)] as [string, string]] : []),
       ['mesh', globalText(global)],
       ...(outlook && global.weightReporting > 0 ? [['sites', outlookText(outlook)] as [string, string]] : []),
       ['together', signal === undefined ? 'unknown (no site sends slots)' : togetherText(signal)],
@@ -84,12 +84,12 @@ function angleText({ t: [re, im], magnitudeSquared }: CellRow | ReportRow): stri
   return magnitudeSquared === 0 ? '-' : `${Math.round((Math.atan2(im, re) * 180) / Math.PI) || 0}°`
 }
 
-const STANDINGS: Partial<Record<string, string[]>> = { warming: ['warming up'], 'off-rhythm': ['off the rhythm'] }
+const LOCK_STATUSES: Partial<Record<string, string[]>> = { warming: ['warming up'], 'off-rhythm': ['off the rhythm'] }
 const REPORT_HEADER = ['NODE', 'ROLE', 'CELL', 'WEIGHT', '|T|²', 'ANGLE', '', 'AGE', 'STATE']
 
 function reportColumns(report: ReportRow, reference: CoherenceDocument['reference']): string[] {
   const state = report.standing?.state ?? ''
-  const standing = state === 'off-rhythm' && reference === 'mesh' ? ['out of step'] : (STANDINGS[state] ?? [])
+  const standing = state === 'off-rhythm' && reference === 'mesh' ? ['out of step'] : (LOCK_STATUSES[state] ?? [])
   return [
     report.name,
     report.role,

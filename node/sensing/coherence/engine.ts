@@ -1,6 +1,6 @@
-import type { CoherenceDocument, CoherenceValue, Standing } from './schemas.ts'
+import type { CoherenceDocument, CoherenceValue, LockStatus } from './schemas.ts'
 import { magnitudeSquared, ZERO, type Complex } from './complex.ts'
-import { StandingWatch } from './standing.ts'
+import { LockStatusWatch } from './lock-status.ts'
 import { falseAlarm, syncFalseAlarm } from './statistics.ts'
 import { createSync, readSync, syncStep } from './sync-layer.ts'
 import { createTransducer, resumed, step, sumsOf, type Sample, type Sums, type TransducerState } from './transducer.ts'
@@ -30,7 +30,7 @@ export interface Engine {
   /** T_P of this node: T_sync, or the T of the one transducer that runs. */
   readonly own: Own
   document(): Pick<CoherenceDocument, 'emissary' | 'master' | 'sync'>
-  standing(): Standing | null
+  standing(): LockStatus | null
   /** Returns the sums of the transducers and the time of their last sample, or undefined before the first sample. */
   save(): (Gathered & { sampleS: number }) | undefined
   /** Continues from saved sums, as if their last sample had come at `sampleS`. */
@@ -52,7 +52,7 @@ export function createEngine(init: EngineInit): Engine {
     emissary !== undefined && master !== undefined
       ? both(init, master, emissary)
       : single(emissary === undefined ? 'master' : 'emissary', only)
-  const watch = new StandingWatch()
+  const watch = new LockStatusWatch()
   const names = (['emissary', 'master'] as const).filter((name) => init[name] !== undefined)
   return {
     advance(batch, onLatch) {

@@ -1,6 +1,6 @@
 import type { Reference } from '../../../consensus/chain/types.ts'
 import { RELEASE_THRESHOLD } from './constants.ts'
-import type { GlobalCoherence, Outlook, ReportRow, Standing } from './schemas.ts'
+import type { GlobalCoherence, Outlook, ReportRow, LockStatus } from './schemas.ts'
 
 /** The share of the weight that a phase lock needs, less a margin for rounding. */
 const NEEDED = 2 / 3 - 1e-6
@@ -9,7 +9,7 @@ const NEEDED = 2 / 3 - 1e-6
 export interface HeardSites {
   /** The peer ids of the sites that have a signal, this node included. */
   sitesOf(signal: string): string[]
-  standingOf(peerId: string): Standing | undefined
+  lockStatusOf(peerId: string): LockStatus | undefined
   /** The signal that feeds the chain here, or else at most sites. */
   signal(): string | undefined
   together(): number | null
@@ -34,7 +34,7 @@ export function outlookOf({ global, reports, threshold, reference, together }: O
   if (counted.length === 0) return of('unknown')
   const perWeight = global.weightReporting / weightOf(counted)
   const isEnough = (...rows: ReportRow[]): boolean => weightOf(rows) * perWeight >= NEEDED
-  const inState = (...states: (Standing['state'] | undefined)[]): ReportRow[] =>
+  const inState = (...states: (LockStatus['state'] | undefined)[]): ReportRow[] =>
     counted.filter((row) => states.includes(row.collapsed ? 'collapsed' : row.standing?.state))
   const [onRhythm, off, untold] = [inState('collapsed', 'warming'), inState('off-rhythm'), inState(undefined)]
   const agreeing = (reference === 'mesh' ? onRhythm : heaviestGroup(onRhythm, threshold)).toSorted(

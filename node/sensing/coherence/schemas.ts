@@ -35,7 +35,7 @@ export const standing = z
   })
   .meta({ id: 'Standing' })
 /** Whether a site's signal is phase-locked, and if not, why. */
-export type Standing = z.output<typeof standing>
+export type LockStatus = z.output<typeof standing>
 
 const outlook = z
   .object({

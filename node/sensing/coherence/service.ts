@@ -5,7 +5,7 @@ import type { KernelFault } from '../../../wasm/index.ts'
 import type { Config } from '../../base/config/schema.ts'
 import { errorBody, type ErrorDocument } from '../../base/host/errors.ts'
 import type { MeshTime } from '../../base/host/mesh-time.ts'
-import type { SignalDocument, Standing } from './schemas.ts'
+import type { SignalDocument, LockStatus } from './schemas.ts'
 import type { Service } from '../../base/host/service.ts'
 import { machineTime } from '../../base/host/wall-clock.ts'
 import type { Log } from '../../base/telemetry/log.ts'
@@ -160,7 +160,7 @@ export class CoherenceService implements Service {
   }
 
   /** @returns null if the signal is silent */
-  standing(): Standing | null {
+  standing(): LockStatus | null {
     const standing = this.isLive ? this.engine.standing() : null
     return standing?.leftS ? { ...standing, leftS: standing.leftS / (this.feed?.speed ?? 1) } : standing
   }

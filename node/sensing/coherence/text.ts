@@ -1,5 +1,5 @@
 import { humanDuration, someOf } from '../../base/cli/text.ts'
-import type { CoherenceDocument, CoherenceValue, GlobalCoherence, Outlook, Standing } from './schemas.ts'
+import type { CoherenceDocument, CoherenceValue, GlobalCoherence, Outlook, LockStatus } from './schemas.ts'
 
 /** A lock beside a lower |T|² needs an explanation. */
 const LOW_POWER = 0.9
@@ -24,7 +24,7 @@ export function globalText(value: GlobalCoherence): string {
   return `|T|² ${magnitudeSquared.toFixed(3)}${collapsed ? ', phase-locked' : ''} (${why}${weights}${dissent}${apart}; ${alarm})${since}`
 }
 
-export function standingText(standing: Standing, reference: CoherenceDocument['reference'] = 'oscillator'): string {
+export function lockStatusText(standing: LockStatus, reference: CoherenceDocument['reference'] = 'oscillator'): string {
   if (standing.state === 'warming') return warmingText(standing)
   if (standing.state === 'off-rhythm' && reference === 'mesh')
     return `steady, but not in step with two thirds of the weight${measuredText(standing)}`
@@ -44,11 +44,11 @@ export function outlookText(outlook: Outlook): string {
   return texts[outlook.state]
 }
 
-function warmingText({ leftS }: Standing | Outlook): string {
+function warmingText({ leftS }: LockStatus | Outlook): string {
   return `warming up, about ${humanDuration(Math.ceil(leftS ?? 0))} left`
 }
 
-function measuredText({ frequencyHz: hertz }: Standing | Outlook): string {
+function measuredText({ frequencyHz: hertz }: LockStatus | Outlook): string {
   if (hertz === null) return ''
   const isSlow = hertz > 0 && hertz < 0.01
   return `: measured ${isSlow ? `a cycle of ${humanDuration(1 / hertz)}` : `${Number(hertz.toPrecision(6))} Hz`}`

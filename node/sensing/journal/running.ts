@@ -319,7 +319,7 @@ export class RunningJournal {
       isWitness: copies === 'mesh',
       // A witness signs the time at which it saw a head, so it waits until it knows the time.
       peers: () =>
-        copies === 'mesh' && this.#node.clock.isInDoubt
+        copies === 'mesh' && this.#node.clock.isUnconfirmed
           ? []
           : network.libp2p.getPeers().filter(isFollowed).filter(isDue),
       keptFrom: this.#keptFrom,

@@ -1,6 +1,6 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { DEFAULT_SIGNAL } from '../../../protocols/signals/index.ts'
-import { areClocksTooCoarse, hasSteadyAngle, type Standing } from '../coherence/index.ts'
+import { areClocksTooCoarse, hasSteadyAngle, type LockStatus } from '../coherence/index.ts'
 import { meanFrequency } from './frequency.ts'
 import { compareLevels, compareRhythms, frequencyOf, type Pair, type Series } from './pairs.ts'
 import type { SignalComparison, SignalSite } from './routes.ts'
@@ -18,7 +18,7 @@ export interface Site extends Shape, Series {
   readonly isOwn: boolean
   readonly isStalled: boolean
   /** Undefined unless the signal feeds the chain at this site. */
-  readonly standing?: Standing | undefined
+  readonly standing?: LockStatus | undefined
 }
 
 export function isSameShape(a: Shape, b: Shape): boolean {

@@ -1,6 +1,6 @@
 import { narrowTable } from '../../base/cli/narrow.ts'
 import { printable, someOf } from '../../base/cli/text.ts'
-import { rhythmText, standingText } from '../coherence/index.ts'
+import { rhythmText, lockStatusText } from '../coherence/index.ts'
 import type { SignalComparison, SignalSite } from './routes.ts'
 import { frequencyText, lagText, togetherText } from './text.ts'
 
@@ -13,7 +13,7 @@ function stateText(site: SignalSite): string {
   return site.locked ? 'locked' : site.state
 }
 
-/** One line for each standing that the sites have in the chain. */
+/** One line for each status that the sites have in the chain. */
 function chainText({ sites, chainReference }: SignalComparison): string {
   const groups = Map.groupBy(
     sites.filter(({ chain }) => chain !== undefined),
@@ -21,7 +21,7 @@ function chainText({ sites, chainReference }: SignalComparison): string {
   )
   const lines = [...groups.values()].map((group) => {
     const slowest = group.reduce((a, b) => ((b.chain!.leftS ?? 0) > (a.chain!.leftS ?? 0) ? b : a))
-    return `chain: ${standingText(slowest.chain!, chainReference)} (${printable(someOf(group.map(({ name }) => name)))})\n`
+    return `chain: ${lockStatusText(slowest.chain!, chainReference)} (${printable(someOf(group.map(({ name }) => name)))})\n`
   })
   return lines.join('')
 }

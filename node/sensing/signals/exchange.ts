@@ -12,7 +12,7 @@ import {
 import type { SignalNews, SignalsMessage } from '../../../protocols/signals/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { AuthorLookup, TopicSpec } from '../../mesh/network/index.ts'
-import { mayBeSite, type Standing } from '../coherence/index.ts'
+import { mayBeSite, type LockStatus } from '../coherence/index.ts'
 import { signalsTopic } from './feature.ts'
 import type { Identity } from './oscillators/peers.ts'
 import type { OwnSignal } from './own-signal.ts'
@@ -127,7 +127,7 @@ export function sendSlots(
     const quickMs = !isLarge ? TICK_MS : feed !== undefined && reference.isUsed ? SITE_MS : SLOW_MS
     sent = { at: now, periodMs: isQuick ? quickMs : SLOW_MS, states }
     const news = [...own].map(([name, signal]) =>
-      newsOf(name, signal, standingOf(node, name), signal === feed ? { counts: mayBeSite(node) } : undefined),
+      newsOf(name, signal, lockStatusOf(node, name), signal === feed ? { counts: mayBeSite(node) } : undefined),
     )
     const message = { periodMs: sent.periodMs, signals: news, ...(steady !== undefined && { steady }) }
     const { meshId, self } = node.membership
@@ -137,11 +137,11 @@ export function sendSlots(
 }
 
 /** @returns undefined unless this signal feeds the chain now */
-export function standingOf({ coherence }: NodeContext, name: string): Standing | undefined {
+export function lockStatusOf({ coherence }: NodeContext, name: string): LockStatus | undefined {
   return (coherence.feed?.name === name && coherence.standing()) || undefined
 }
 
-function newsOf(name: string, signal: OwnSignal, chain: Standing | undefined, feed: SignalNews['feed']): SignalNews {
+function newsOf(name: string, signal: OwnSignal, chain: LockStatus | undefined, feed: SignalNews['feed']): SignalNews {
   const {
     series: { omega, slotUs },
     unsent,

@@ -12,7 +12,7 @@ import { createAuthorLookup } from '../../mesh/network/index.ts'
 import { Acting } from './acting/acting.ts'
 import type { SensorSignals } from './acting/view.ts'
 import { compareSites, type Site } from './compare.ts'
-import { authorNames, hearSlots, sendSlots, standingOf, TICK_MS } from './exchange.ts'
+import { authorNames, hearSlots, sendSlots, lockStatusOf, TICK_MS } from './exchange.ts'
 import { findingsOf, registerMetrics } from './health.ts'
 import { pushHandlers } from './push.ts'
 import { MeshReference } from './reference/reference.ts'
@@ -59,7 +59,7 @@ export function create(node: NodeContext): RunningFeature<Signals> {
   const feed = (): string | undefined => node.coherence.feed?.name ?? peers.usualFeed()
   node.hearSites({
     sitesOf: (name) => signals.sitesOf(name).map(({ peerId }) => peerId),
-    standingOf: (peerId) => peers.feedOf(peerId)?.standing,
+    lockStatusOf: (peerId) => peers.feedOf(peerId)?.standing,
     signal: feed,
     together: () => signals.compare(feed() ?? DEFAULT_SIGNAL)?.together ?? null,
   })
@@ -129,7 +129,7 @@ function serviceOf(
     const signal = own.get(name)
     const others = peers.sitesOf(name)
     if (signal === undefined) return others
-    const state = { isStalled: signal.isStalled, standing: standingOf(node, name) }
+    const state = { isStalled: signal.isStalled, standing: lockStatusOf(node, name) }
     return [{ ...signal.series, peerId: self.peerId, name: self.name, isOwn: true, ...state }, ...others]
   }
   return {

@@ -6,7 +6,7 @@ import {
   type SignalsMessage,
   type Slot,
 } from '../../../protocols/signals/index.ts'
-import type { Standing } from '../coherence/index.ts'
+import type { LockStatus } from '../coherence/index.ts'
 import { isSameShape, type Site } from './compare.ts'
 import { WINDOW_SLOTS } from './pairs.ts'
 import type { Shape, SlotEvent } from './types.ts'
@@ -33,7 +33,7 @@ export class SlotSeries implements Shape {
   readonly slots = new Map<number, Slot>()
   newest: Slot | undefined
   isStalled = false
-  standing: Standing | undefined
+  standing: LockStatus | undefined
   /** Present if this is a peer's rhythm of `signal add --chain`. */
   feed: SignalNews['feed']
   readonly #kept: number
@@ -133,7 +133,7 @@ export class PeerSites {
   }
 
   /** The signal that a peer feeds the chain with, and what the peer says about it. */
-  feedOf(peerId: string): { name: string; standing: Standing } | undefined {
+  feedOf(peerId: string): { name: string; standing: LockStatus } | undefined {
     for (const [name, { standing }] of this.#peers.get(peerId)?.signals ?? []) if (standing) return { name, standing }
     return undefined
   }

@@ -27,7 +27,7 @@ export interface LogsInit {
   sign: (message: Uint8Array) => Promise<Uint8Array> | Uint8Array
   rows: Sublevel
   now: () => number
-  /** Throws while the time is in doubt, because a cosignature states the time. */
+  /** Throws while the clock is unconfirmed, because a cosignature states the time. */
   requireTime?: () => void
   tell: (event: { state: 'signed' | 'rewritten'; origin: string; size: number; root: string }) => void
 }

@@ -13,7 +13,7 @@ type Node = Pick<NodeContext, 'cellState' | 'clock' | 'load'>
 /**
  * Answers TLS handshakes with a certificate from the cell's authority. The certificate is kept only in memory. A
  * handshake renews it when it is a day old, or when the node's addresses or the authority have changed. While the time
- * is in doubt, the certificate covers both known times.
+ * is unconfirmed, the certificate covers both known times.
  */
 export class ServerTls {
   readonly #node: Node

@@ -9,7 +9,7 @@ import { Proposer } from './proposer.ts'
 import { Responder } from './responses.ts'
 import type { Answers, Call, LeaseState, Store, StoreStatus, Watch, WatchRequest } from './types.ts'
 import { WatchHub } from './watch-hub.ts'
-import { KEY_DEADLINES, restartKeys, writeInDoubt } from './doubted-expiry.ts'
+import { KEY_DEADLINES, restartKeys, writeWhileUnconfirmed } from './unconfirmed-expiry.ts'
 
 const EXPIRED_AT_ONCE = 256
 /** Fewer rows of replaced values are not worth a command. The next compaction removes them. */
@@ -119,7 +119,7 @@ export class LocalStore implements Store {
     }
   }
 
-  /** Lets the keys that were written while the time was in doubt live from the end of that doubt. */
+  /** Lets the keys that were written while the clock was unconfirmed live from the end of that unconfirmed span. */
   async restartExpiry(): Promise<void> {
     if (this.#clock.deadlines.areDue(KEY_DEADLINES)) await restartKeys(this.#parts)
   }
@@ -188,8 +188,8 @@ export class LocalStore implements Store {
       await this.#validate(puts.map(({ key, value = new Uint8Array(0) }) => ({ key, value })))
       const bytes = puts.reduce((sum, { key, value }) => sum + key.length + (value?.length ?? 0), 0)
       const propose = async (): Promise<kv.Step> =>
-        puts.some(({ ttl }) => ttl !== undefined) && this.#clock.isInDoubt
-          ? writeInDoubt(this.#parts, operation, subject)
+        puts.some(({ ttl }) => ttl !== undefined) && this.#clock.isUnconfirmed
+          ? writeWhileUnconfirmed(this.#parts, operation, subject)
           : (await this.#proposer.propose(operation, subject)).step!
       return bytes === 0 ? propose() : this.disk.write(bytes, propose)
     }

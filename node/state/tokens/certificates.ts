@@ -6,7 +6,7 @@ import type { Grant } from './blocks.ts'
 import { authorities, AUTHORITY, records, tokenAuthority, tokenCertify } from './commands.ts'
 import { parseRights } from '../../base/http/right-list.ts'
 import type { IssuedToken } from './routes.ts'
-import { keyHash, recordName } from './standing.ts'
+import { keyHash, recordName } from './token-status.ts'
 import type { TlsFiles } from './types.ts'
 import type { Identity } from './x509.ts'
 

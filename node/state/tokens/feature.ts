@@ -19,7 +19,7 @@ export const tokens = defineFeature<Tokens>({
     tokens: {
       // A node needs this to check the tokens of its callers.
       need: EVERYBODY,
-      columns: [['STANDING', 0, (row) => row.at('standing').text()]],
+      columns: [['STATUS', 0, (row) => row.at('standing').text()]],
     },
   },
   service: () => import('./service.ts'),

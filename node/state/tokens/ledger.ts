@@ -21,7 +21,7 @@ import {
 import { rightText, type Right } from '../../base/http/right-list.ts'
 import { requireTrustedTime } from '../../mesh/clock/index.ts'
 import type { IssuedToken, TokenRow } from './routes.ts'
-import { keyHash, recordName } from './standing.ts'
+import { keyHash, recordName } from './token-status.ts'
 import { mintToken } from './token.ts'
 
 const FORGET_BATCH = 256
@@ -135,7 +135,7 @@ export class Ledger {
     })
   }
 
-  /** The records of these tokens are never forgotten, because what they started depends on their standing. */
+  /** The records of these tokens are never forgotten, because what they started depends on their status. */
   retain(tokenNames: () => Iterable<string>): void {
     this.#retained.push(tokenNames)
   }

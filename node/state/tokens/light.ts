@@ -10,8 +10,8 @@ import { limitedCaller } from './caller.ts'
 import { documentOf } from './ledger.ts'
 import { authorizeNames } from '../../files/names/index.ts'
 import { showOwnToken } from './routes.ts'
-import { StandingAsker, unchecked, type Verdict } from './standing-query.ts'
-import { endError, recordName } from './standing.ts'
+import { TokenStatusAsker, unchecked, type Verdict } from './status-query.ts'
+import { endError, recordName } from './token-status.ts'
 import type { Tokens } from './types.ts'
 import { grantIn } from './verifier.ts'
 import { withLastingExpiry } from './refusals.ts'
@@ -31,13 +31,13 @@ interface Held {
 }
 
 class LightVerifier {
-  readonly #asker: Pick<StandingAsker, 'ask'>
+  readonly #asker: Pick<TokenStatusAsker, 'ask'>
   readonly #now: () => number
   readonly #grants = new Map<string, Grant>()
   readonly #held = new Map<string, WeakRef<Held>>()
   readonly #byUser = new WeakMap<Caller | AbortSignal, Held>()
 
-  constructor(asker: Pick<StandingAsker, 'ask'>, now: () => number) {
+  constructor(asker: Pick<TokenStatusAsker, 'ask'>, now: () => number) {
     this.#asker = asker
     this.#now = now
   }
@@ -112,7 +112,7 @@ function throwIf(error: Error | undefined): void {
 }
 
 export function createOnLightNode(node: NodeContext): RunningFeature<Tokens> {
-  const verifier = new LightVerifier(new StandingAsker(node), node.clock.latest)
+  const verifier = new LightVerifier(new TokenStatusAsker(node), node.clock.latest)
   node.api.authorize(authorizeNames(node.membership.self.cell))
   const authenticate = (proof: unknown): Promise<Caller> => {
     if (typeof proof === 'string') return verifier.authenticate(proof)

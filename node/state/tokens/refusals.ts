@@ -1,19 +1,19 @@
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import { EXPIRED } from './standing.ts'
+import { EXPIRED } from './token-status.ts'
 import type { Tokens } from './types.ts'
 
 /**
  * Stores the time before it refuses an expired token, so that the token stays expired after a crash and a boot with an old
- * date. In doubt, the refusal also says that the clock may be at fault.
+ * date. While the clock is unconfirmed, the refusal also says that the clock may be at fault.
  */
 export function withLastingExpiry({ clock }: NodeContext, check: Tokens['authenticate']): Tokens['authenticate'] {
   const refuse = async (error: unknown): Promise<never> => {
     if (codeOf(error) !== 'E_UNAUTHORIZED' || !messageOf(error).startsWith(EXPIRED)) throw error
     await clock.remember()
-    if (!clock.isInDoubt) throw error
+    if (!clock.isUnconfirmed) throw error
     throw new CodedError('E_UNAUTHORIZED', messageOf(error), {
-      hint: 'the time of this node is in doubt, so it goes by the later time; ask the operator to look at `kairos time`',
+      hint: 'the clock of this node is unconfirmed, so it goes by the later time; ask the operator to look at `kairos time`',
     })
   }
   return (proof) => {

@@ -16,8 +16,8 @@ import { authorizeNames } from '../../files/names/index.ts'
 import { agreedPolicy, type Policy } from './policy.ts'
 import { parseRights } from '../../base/http/right-list.ts'
 import type { TokenRow } from './routes.ts'
-import { answerStanding } from './standing-query.ts'
-import { recordName, tokensAt, withdrawalOf } from './standing.ts'
+import { answerTokenStatus } from './status-query.ts'
+import { recordName, tokensAt, withdrawalOf } from './token-status.ts'
 import type { Tokens } from './types.ts'
 import { Verifier } from './verifier.ts'
 import { withLastingExpiry } from './refusals.ts'
@@ -70,7 +70,7 @@ function createOnFullNode(node: NodeContext): RunningFeature<Tokens> {
     provides,
     stop: async () => void unsubscribe(),
     handlers: [...tokenHandlers({ ...parts, certificates }), ...policyHandlers(parts)],
-    answers: { tokens: answerStanding(node) },
+    answers: { tokens: answerTokenStatus(node) },
     tasks: [
       { name: 'end expired tokens', everyMs: 250, isPunctual: true, run: () => verifier.endExpired() },
       { name: 'forget expired tokens', everyMs: 600_000, delayMs: 60_000, run: () => ledger.forgetExpired() },

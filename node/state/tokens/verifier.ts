@@ -8,7 +8,7 @@ import type { Grant } from './blocks.ts'
 import { limitedCaller } from './caller.ts'
 import { grantOfCertificate } from './certificates.ts'
 import type { Policy } from './policy.ts'
-import { endError, recordName, signerOf, standingOf, type Standing } from './standing.ts'
+import { endError, recordName, signerOf, tokenStatusOf, type TokenStatus } from './token-status.ts'
 import { readToken } from './token.ts'
 
 const MAX_CACHED = 4096
@@ -19,7 +19,7 @@ const STOLEN = featureMapKeys('token-stolen')
 interface Verified {
   grant: Grant
   caller: Caller
-  standing: Standing
+  standing: TokenStatus
   /** The verifier's version at which `standing` was read. */
   version: number
   ending?: AbortController
@@ -105,7 +105,12 @@ export class Verifier {
       end: () => this.#end(verified),
       ended: () => this.#signalOf(verified),
     })
-    const verified: Verified = { grant, caller, standing: standingOf(this.#cell.tree, grant), version: this.#version }
+    const verified: Verified = {
+      grant,
+      caller,
+      standing: tokenStatusOf(this.#cell.tree, grant),
+      version: this.#version,
+    }
     this.#byCaller.set(caller, verified)
     return verified
   }
@@ -119,7 +124,7 @@ export class Verifier {
   /** Returns the reason why the token is not valid now, and aborts its signal with that reason. */
   #end(verified: Verified): CodedError | undefined {
     if (verified.version !== this.#version) {
-      verified.standing = standingOf(this.#cell.tree, verified.grant)
+      verified.standing = tokenStatusOf(this.#cell.tree, verified.grant)
       verified.version = this.#version
     }
     const error = endError(verified.standing, verified.grant, this.#now())

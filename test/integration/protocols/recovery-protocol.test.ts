@@ -19,7 +19,7 @@ describe(RECOVERY_PROTOCOL, () => {
           libp2p,
           isMember: () => isMember,
           standing: () => ({ request: null, pledge: null, followed: [] }),
-          onStanding: () => heard.push(at),
+          onStatus: () => heard.push(at),
           recovery: () => undefined,
           judge: (_, verdict) => verdicts.push(verdict.kind),
         }),

@@ -210,7 +210,7 @@ export const SAMPLES: Readonly<Record<string, Uint8Array>> = {
   }),
   'raft answer': answerCodec.encode({ type: 'joined', raftId: 3, members: [{ raftId: 1, peerId: issuer }], leader: 1 }),
   'recovery request': recovery.requestCodec.encode({ type: 'get', height: 7 }),
-  'recovery standing': recovery.standingCodec.encode({
+  'recovery standing': recovery.statusAnswerCodec.encode({
     type: 'standing',
     standing: {
       request: { without: ['gamma'], accept: [new Uint8Array(32)], at: 7, issued: 1, isWithdrawn: false },

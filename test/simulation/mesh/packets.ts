@@ -1,5 +1,5 @@
 import type { ProposedBlock } from '../../../consensus/bft/ports.ts'
-import type { Standing } from '../../../consensus/chain/index.ts'
+import type { RecoveryStatus } from '../../../consensus/chain/index.ts'
 
 export interface SyncedEpoch {
   readonly block: Uint8Array
@@ -15,6 +15,6 @@ export type Packet =
   | { readonly type: 'want-reports'; readonly epoch: number; readonly digests: readonly Uint8Array[] }
   | { readonly type: 'governance'; readonly bytes: Uint8Array }
   | { readonly type: 'attestation'; readonly bytes: Uint8Array }
-  | { readonly type: 'standing'; readonly standing: Standing }
+  | { readonly type: 'standing'; readonly standing: RecoveryStatus }
   | { readonly type: 'want-epochs'; readonly from: number; readonly ticket: number }
   | { readonly type: 'epochs'; readonly epochs: readonly SyncedEpoch[]; readonly ticket: number }

@@ -8,7 +8,7 @@ import {
   type RecovererPorts,
   type Recovery,
   type RecoveryMemory,
-  type Standing,
+  type RecoveryStatus,
 } from '../../../consensus/chain/index.ts'
 import type { Life } from './life.ts'
 import type { MeshNode } from './node.ts'
@@ -25,7 +25,7 @@ export interface Cells {
   /** Whether the first node's cell still has the second one as a member. */
   isMate(node: MeshNode, key: Uint8Array): boolean
   /** What a node tells one peer, which is its true standing unless it lies. */
-  tell(node: MeshNode, standing: Standing): Standing
+  tell(node: MeshNode, standing: RecoveryStatus): RecoveryStatus
 }
 
 /** The product's `Recoverer` on a simulated node, connected as `node/mesh/chain/recovery/service.ts` connects it. */

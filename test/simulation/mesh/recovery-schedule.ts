@@ -8,7 +8,7 @@ import { Network } from '../network.ts'
 import { VirtualTime } from '../time.ts'
 import { Trace } from '../trace.ts'
 import { emptyImage } from './disk.ts'
-import { falseStanding } from './false-standings.ts'
+import { falseStatus } from './false-statuses.ts'
 import { Keys } from './keys.ts'
 import { MeshNode } from './node.ts'
 import type { MeshViolation } from './observer.ts'
@@ -286,7 +286,7 @@ class RecoverySchedule {
         const isGone = this.#lost.some(({ identity }) => equalBytes(identity.key, validators[0]!.key))
         return isGone || generationOf(node) > (operators[0]!.generation ?? 0)
       },
-      tell: (node, standing) => (node === this.#liar ? falseStanding(node, standing) : standing),
+      tell: (node, standing) => (node === this.#liar ? falseStatus(node, standing) : standing),
       isMate: (node, key) => matesOf(node).some(({ identity }) => equalBytes(identity.key, key)),
     }
   }

@@ -4,7 +4,7 @@ import type { PinFault } from './options.ts'
 import type { World } from './world.ts'
 
 const MAX_MEMBERS = 8
-const LEAST_STANDING = 3
+const LEAST_MEMBERS = 3
 /** A member that flaps is back so long before it would be lost. */
 const MARGIN_MS = 4_000
 /** In a calm schedule everybody is there for so long between two faults. */
@@ -147,6 +147,6 @@ export class Nemesis {
   #canLose(member: SimulatedMember): boolean {
     const standing = this.#world.agreed.standing()
     const left = standing.filter(({ peerId }) => !this.#world.members.get(peerId)!.isDead && peerId !== member.peerId)
-    return left.length >= LEAST_STANDING && left.length * 2 > standing.length
+    return left.length >= LEAST_MEMBERS && left.length * 2 > standing.length
   }
 }

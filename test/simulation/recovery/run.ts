@@ -9,7 +9,7 @@ import {
   type State,
 } from '../../../consensus/cell-state/index.ts'
 import type { CreateEngine } from '../../../consensus/raft/index.ts'
-import { standing } from '../../../node/mesh/cell/members/membership-queries.ts'
+import { currentMembers } from '../../../node/mesh/cell/members/membership-queries.ts'
 import { generationHeads, successorOf } from '../../../node/mesh/cell/members/succession.ts'
 import { loadRaft } from '../../../wasm/raft/load.ts'
 import { Dice } from '../dice.ts'
@@ -113,7 +113,7 @@ class Schedule implements World {
     founder.start()
     await this.#until('the founder leads', () => founder.cell?.status.role === 'leader')
     void founder.submit({ type: 'member-join', peerId: founder.peerId, incarnation: this.#random() })
-    await this.#until('the founder joins', () => standing(founder.state.tree).length === 1)
+    await this.#until('the founder joins', () => currentMembers(founder.state.tree).length === 1)
     this.#every(400, () => this.hosts.forEach((host) => this.#tend(host)))
     await this.#until('the cell grows', () => this.#isWhole())
   }
@@ -193,7 +193,7 @@ class Schedule implements World {
     if (host.stores === undefined) void this.#join(host)
     host.start()
     if (host.cell?.status.role !== 'leader') return
-    for (const { id, status } of standing(host.state.tree))
+    for (const { id, status } of currentMembers(host.state.tree))
       if (status === 'joining' && host.cell.configuration.voters.includes(id))
         void host.submit({ type: 'member-promoted', raftId: id })
   }
@@ -256,7 +256,7 @@ class Schedule implements World {
         cell.status.leader !== 0 &&
         cell.status.lastIndex === applied.index &&
         state.applied.index === applied.index &&
-        standing(state.tree).filter(({ status }) => status === 'voter').length === this.hosts.length,
+        currentMembers(state.tree).filter(({ status }) => status === 'voter').length === this.hosts.length,
     )
   }
 

@@ -51,8 +51,8 @@ export class Links {
     const { clock, content, membership } = this.#node
     requireAwake(this.#node)
     await this.#cell.requireKnown(folderLink.type)
-    if (clock.isInDoubt)
-      throw new CodedError('E_CLOCK_UNTRUSTED', `the time of ${membership.self.name} is in doubt`, {
+    if (clock.isUnconfirmed)
+      throw new CodedError('E_CLOCK_UNTRUSTED', `the clock of ${membership.self.name} is unconfirmed`, {
         hint: 'a link needs it for its expiry; run `kairos time` on that node',
       })
     const { origin } = await requireOrigin(this.#node, signal)

@@ -109,7 +109,7 @@ export class Upkeep {
   }
 
   async #retain(id: string, signal: AbortSignal): Promise<boolean> {
-    const { isInDoubt, earliest } = this.#node.clock
+    const { isUnconfirmed, earliest } = this.#node.clock
     const [{ cell }, now] = [this.#proposer, Math.floor(earliest())]
     const due = () => releasesOf(rootsOf(cell.tree, id), retentionOf(cell.tree, id), now)
     for (const { after, roots: released } of due()) {
@@ -125,7 +125,7 @@ export class Upkeep {
     await this.#changeAll(id, (folder) => {
       const roots = rootsOf(cell.tree, id)
       // A checkpoint begins the retention time of all versions before it, so it waits until the time is known.
-      const checkpoint = folder.isRemoved || isInDoubt ? undefined : checkpointOf(folder, roots, now)
+      const checkpoint = folder.isRemoved || isUnconfirmed ? undefined : checkpointOf(folder, roots, now)
       if (checkpoint !== undefined)
         return { folder: { ...folder, last: checkpoint.number, chain: null }, claim: [checkpoint] }
       // `pin rm --all-claims` on a full node can end a claim that the folder still needs.

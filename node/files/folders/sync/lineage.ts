@@ -24,7 +24,7 @@ export async function meetHead(folder: Folder, head: Version, signal: AbortSigna
     return index.save({ reset: true, entries, rewoundMs: folder.options.now(), keptDirectory, ...seen })
   }
   const entries = offers.flatMap((offer) => {
-    if (offer.id === undefined || lineage.successor === undefined) return entriesInDoubt(folder, offer)
+    if (offer.id === undefined || lineage.successor === undefined) return unprovenEntries(folder, offer)
     return offer.id === lineage.successor ? offer.entries : []
   })
   for (const [path] of entries) folder.unsettled.add(path)
@@ -32,7 +32,7 @@ export async function meetHead(folder: Folder, head: Version, signal: AbortSigna
 }
 
 /** Without proof of a commit, a path keeps a base only where the head shows it. A path without a base is never deleted. */
-function entriesInDoubt({ remote, index }: Folder, { entries }: Offer): Entries {
+function unprovenEntries({ remote, index }: Folder, { entries }: Offer): Entries {
   return entries
     .filter(([path]) => !same(remote.get(path), index.base.get(path)))
     .map(([path, entry]) => [path, same(remote.get(path), entry ?? undefined) ? entry : null])

@@ -23,7 +23,7 @@ interface Failure {
   freeBytes: number
   atMs: number
   /** The file seemed to fit, so another upload may have taken its room. It gets one more try. */
-  isInDoubt: boolean
+  isUncertain: boolean
   hadRoom: boolean
 }
 
@@ -44,7 +44,7 @@ export class Oversized {
       const full = [home, room.own].find(({ freeBytes }) => freeBytes < bytes)
       const reason = full
         ? `it needs ${humanSize(bytes)}, but the store of ${full.node} has ${humanSize(full.freeBytes)} left; ${REMEDY}`
-        : this.#standingFailure(path, room, nowMs)
+        : this.#lastingFailure(path, room, nowMs)
       if (reason === undefined) takenBytes += bytes
       else waiting.set(path, reason)
     }
@@ -67,7 +67,7 @@ export class Oversized {
       freeBytes,
       atMs,
       hadRoom,
-      isInDoubt: hadRoom && !this.#failures.has(path),
+      isUncertain: hadRoom && !this.#failures.has(path),
     })
   }
 
@@ -80,9 +80,9 @@ export class Oversized {
     this.#failures.clear()
   }
 
-  #standingFailure(path: string, room: Room, nowMs: number): string | undefined {
+  #lastingFailure(path: string, room: Room, nowMs: number): string | undefined {
     const failure = this.#failures.get(path)
-    if (failure === undefined || failure.isInDoubt || Math.abs(nowMs - failure.atMs) > RETRY_MS) return undefined
+    if (failure === undefined || failure.isUncertain || Math.abs(nowMs - failure.atMs) > RETRY_MS) return undefined
     return leastOf(room) <= failure.freeBytes + LARGE_BYTES ? failure.reason : undefined
   }
 }

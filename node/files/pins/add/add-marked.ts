@@ -17,7 +17,7 @@ import {
 import type { MarkOptions, PinDocument, PinOptions, PinStatusDocument, PinWait } from '../schemas.ts'
 import { untilPinned } from '../wait.ts'
 import { pinsOf } from '../unavailable.ts'
-import { doubtAbout, requirePublishable } from '../marks/publishable.ts'
+import { publishingRisk, requirePublishable } from '../marks/publishable.ts'
 import { outsideIpfs } from '../optional.ts'
 
 const LOOK_MS = 20
@@ -72,7 +72,7 @@ async function addPublished(
   const cid = pinCidOf(await node.content.resolve(path, signal))
   // The mark of an outside pin limits what it publishes, so such a pin is not refused.
   const isOutside = outsideMarkOf(cell.tree, cid) !== undefined
-  const isLimited = isOutside && !isConfirmed && (await doubtAbout(node, path, signal)) !== undefined
+  const isLimited = isOutside && !isConfirmed && (await publishingRisk(node, path, signal)) !== undefined
   if (!isOutside && !isConfirmed && !isWhollyPublic(cell.tree, cid)) await requirePublishable(node, path, signal)
   const pin = await pinsOf(node).add(cid, { ...options, publishes: true, marksPublic: true }, signal)
   await (isLimited ? setMarks(proposer, cid, { public: true }) : publishWhole(proposer, cid))

@@ -7,16 +7,16 @@ export const CLAIM_DEADLINES = 'claim'
 /** The beginning of a claim's period. */
 interface Period {
   start: number
-  /** Call this once the claim is stored. If the time was in doubt, the period begins again when the doubt ends. */
+  /** Call this once the claim is stored. If the clock was unconfirmed, the period begins again when the unconfirmed span ends. */
   note(cid: string, expires: number | null | undefined): Promise<void>
 }
 
-export function beginPeriod({ isInDoubt, latest, deadlines }: WallClock): Period {
+export function beginPeriod({ isUnconfirmed, latest, deadlines }: WallClock): Period {
   const start = latest()
   return {
     start,
     async note(key, deadline) {
-      if (isInDoubt && typeof deadline === 'number')
+      if (isUnconfirmed && typeof deadline === 'number')
         await deadlines.note(CLAIM_DEADLINES, { key, deadline, periodMs: deadline - start })
     },
   }
@@ -28,7 +28,7 @@ export function withMovedExpiry(pin: ClaimedPin | undefined, from: number, to: n
   return { ...pin, claims: pin.claims.map((claim) => (claim.expires === from ? { ...claim, expires: to } : claim)) }
 }
 
-/** Moves the expiry of the agreed claims that this node made while its time was in doubt. */
+/** Moves the expiry of the agreed claims that this node made while its clock was unconfirmed. */
 export async function restartClaims(proposer: Proposer, { deadlines }: WallClock): Promise<void> {
   if (!deadlines.areDue(CLAIM_DEADLINES)) return
   await proposer.cell.read()

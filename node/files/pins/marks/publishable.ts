@@ -13,7 +13,11 @@ const MAX_SEARCHED = 100_000
  * Tells why the content at `CID[/path]` may not be published, or returns undefined if it may. The path's root decides,
  * because a stranger's directory can lead to private content that was built here.
  */
-export async function doubtAbout(node: NodeContext, path: string, signal: AbortSignal): Promise<string | undefined> {
+export async function publishingRisk(
+  node: NodeContext,
+  path: string,
+  signal: AbortSignal,
+): Promise<string | undefined> {
   const root = parsePath(path).root.toV1()
   await node.cellState!.read()
   const whole = publicRoots(node.cellState!.tree, node.clock.latest())
@@ -21,17 +25,17 @@ export async function doubtAbout(node: NodeContext, path: string, signal: AbortS
     .map(({ cid }) => cid)
     .toArray()
   if (whole.includes(String(root))) return undefined
-  const doubt = isInline(root)
+  const risk = isInline(root)
     ? `${root} holds its block in the CID itself, which anybody can write`
-    : await (await node.load(outsideIpfs)).doubtAbout(root, signal)
-  return doubt === undefined || (await isBelow(node, whole, root, signal)) ? undefined : doubt
+    : await (await node.load(outsideIpfs)).publishingRisk(root, signal)
+  return risk === undefined || (await isBelow(node, whole, root, signal)) ? undefined : risk
 }
 
 /** @throws {CodedError} E_INVALID_INPUT */
 export async function requirePublishable(node: NodeContext, path: string, signal: AbortSignal): Promise<void> {
-  const doubt = await doubtAbout(node, path, signal)
-  if (doubt === undefined) return
-  throw new CodedError('E_INVALID_INPUT', `${doubt}; publishing it could expose private content`, {
+  const risk = await publishingRisk(node, path, signal)
+  if (risk === undefined) return
+  throw new CodedError('E_INVALID_INPUT', `${risk}; publishing it could expose private content`, {
     hint: `add the files again, or start the node that added them; or check it with \`kairos ls ${path}\`, and as the owner publish it with \`kairos pin add --confirm-public\``,
   })
 }

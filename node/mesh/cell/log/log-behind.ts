@@ -4,7 +4,7 @@ import { configurationOf, type Tree } from '../../../../consensus/cell-state/ind
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { openDatabase, type Database } from '../../../base/storage/database.ts'
 import type { DurableLog } from './log.ts'
-import { standing } from '../members/membership-queries.ts'
+import { currentMembers } from '../members/membership-queries.ts'
 import { STATE_DATABASE, StateStore, type StateStoreInit } from '../state/state-store.ts'
 
 /**
@@ -64,7 +64,7 @@ export async function openStoredState(directory: string): Promise<OpenTree | und
 }
 
 function isOnlyVoter(tree: Tree, peerId: string): boolean {
-  const own = standing(tree).find((member) => member.peerId === peerId)
+  const own = currentMembers(tree).find((member) => member.peerId === peerId)
   if (own === undefined) return false
   const { voters } = configurationOf(tree)
   return voters.length === 1 && voters[0] === own.id

@@ -103,7 +103,7 @@ export function cellRecord(
         const issued = await commit(commands, { ticket, certificate, issuer, name })
         // The node gets its certificate only after this, so it never votes. A member that redeems again stays as it is.
         const { subject: peerId } = certificate
-        if (isForSleeper(ticket) && !standing(tree()).some((member) => member.peerId === peerId))
+        if (isForSleeper(ticket) && !currentMembers(tree()).some((member) => member.peerId === peerId))
           await commands.submit(requestOf(memberSleeps, { peerId, on: true }), REDEEM_TIMEOUT_MS)
         return issued
       } catch (error) {
@@ -145,7 +145,7 @@ function isTicketCode(code: string): code is TicketCode {
 }
 
 /** Returns the voters and the joining members, but not the removed ones. */
-export function standing(tree: Tree): (CellMember & { status: 'joining' | 'voter' })[] {
+export function currentMembers(tree: Tree): (CellMember & { status: 'joining' | 'voter' })[] {
   return [...members(tree)].filter(
     (member): member is CellMember & { status: 'joining' | 'voter' } => member.status !== 'removed',
   )
@@ -153,7 +153,7 @@ export function standing(tree: Tree): (CellMember & { status: 'joining' | 'voter
 
 /** Lists the members on which work may be placed, with what the cell has agreed about each. */
 export function rosterOf(tree: Tree) {
-  return standing(tree).map((member) => ({
+  return currentMembers(tree).map((member) => ({
     ...member,
     status: isPermanentLearner(tree, member) ? ('learner' as const) : member.status,
     labels: new Map(labelsOf(tree, member.peerId).map(({ key, value }) => [key, value])),
@@ -215,7 +215,7 @@ export function unknownMember(name: string): CodedError {
 
 /** Returns the members that belong in the configuration, and marks all other ids in it as removed. */
 export function desiredMembers(tree: Tree, configuration: Configuration | undefined): DesiredMember[] {
-  const held = standing(tree)
+  const held = currentMembers(tree)
   // Until the founder has joined, the state has no members, but the founder must keep its vote.
   if (held.length === 0) return []
   const { voters = [], learners = [] } = configuration ?? {}

@@ -3,7 +3,7 @@ import { peerIdFromString } from '@libp2p/peer-id'
 import type { Configuration } from '../../../../wasm/raft/types.ts'
 import type { CellServiceInit } from '../init.ts'
 import type { CellMachine } from '../state/machine.ts'
-import { addressees, desiredMembers, leastId, standing } from './membership-queries.ts'
+import { addressees, desiredMembers, leastId, currentMembers } from './membership-queries.ts'
 
 export interface CellPeersInit extends Pick<CellServiceInit, 'membership'> {
   machine: () => CellMachine
@@ -47,7 +47,7 @@ export class CellPeers {
   }
 
   others(): string[] {
-    return (this.#others ??= standing(this.#init.machine().tree)
+    return (this.#others ??= currentMembers(this.#init.machine().tree)
       .map(({ peerId }) => peerId)
       .filter((peerId) => peerId !== this.#init.membership.self.peerId))
   }

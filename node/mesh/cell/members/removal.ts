@@ -19,7 +19,7 @@ import type { Log } from '../../../base/telemetry/log.ts'
 import type { Commands } from '../commands.ts'
 import type { CellServiceInit } from '../init.ts'
 import type { Parting, RemovalHooks } from '../types.ts'
-import { addressees, certifiedName, hasVote, standing, unknownMember } from './membership-queries.ts'
+import { addressees, certifiedName, hasVote, currentMembers, unknownMember } from './membership-queries.ts'
 import { LEAVING_MS, type CellRoster } from './roster.ts'
 import { comesTrue, READ_TIMEOUT_MS, until } from './waiting.ts'
 
@@ -105,7 +105,7 @@ export class Removals {
     const { cell, commands } = this.#init.running()
     await cell.read(READ_TIMEOUT_MS)
     const name = this.#nameOf(peerId)
-    const member = standing(this.#tree).find((one) => one.peerId === peerId)
+    const member = currentMembers(this.#tree).find((one) => one.peerId === peerId)
     if (member === undefined) throw unknownMember(name)
     if (!on && !sleeps(this.#tree, peerId)) return
     await commands.requireKnown(memberSleeps.type)
@@ -163,10 +163,10 @@ export class Removals {
   /** @throws {CodedError} E_MEMBER_LAST or E_MEMBER_NEEDED, if the cell cannot go on without the member's vote */
   async #requireDispensable(peerId: string): Promise<void> {
     const isLast = () => {
-      const voters = standing(this.#tree).filter(({ status }) => status === 'voter')
+      const voters = currentMembers(this.#tree).filter(({ status }) => status === 'voter')
       return voters.length === 1 && voters[0]?.peerId === peerId
     }
-    const joiner = standing(this.#tree).find(
+    const joiner = currentMembers(this.#tree).find(
       (one) => one.status === 'joining' && !sleeps(this.#tree, one.peerId),
     )?.peerId
     // A member that has just joined is about to get its vote.
@@ -206,7 +206,7 @@ export class Removals {
   async #takeVote(peerId: string, reason: string, parting: Parting, hooks?: RemovalHooks): Promise<void> {
     const { running, reaches, log } = this.#init
     const { cell, commands } = running()
-    if (standing(this.#tree).length > 1 && (reaches(peerId) || parting === 'replaced')) {
+    if (currentMembers(this.#tree).length > 1 && (reaches(peerId) || parting === 'replaced')) {
       // An interrupted departure is repeated although the node is no member any more.
       const isWaitedFor = (): boolean =>
         memberOf(this.#tree, peerId)?.status !== 'removed' &&

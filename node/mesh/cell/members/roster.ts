@@ -168,7 +168,7 @@ export class CellRoster implements OwnRoster {
     if (state.leadership.leader === 0) return
     const { certificate: own, self } = membership
     // The first node of a cell has its certificate from another cell, and a restore may have lost that of any node.
-    if (own !== undefined && this.#isStanding(self.peerId) && certificateOf(this.#tree, self.peerId) === undefined)
+    if (own !== undefined && this.#isCurrentMember(self.peerId) && certificateOf(this.#tree, self.peerId) === undefined)
       await this.#commit(own)
     for (const [peerId, certificate] of this.#adopting) {
       await this.#commit(certificate)
@@ -218,7 +218,9 @@ export class CellRoster implements OwnRoster {
 
   get #lacksFound(): boolean {
     const peerId = this.#givenFound
-    return peerId !== undefined && this.#isStanding(peerId) && this.entry(peerId)?.rights.includes('found') === false
+    return (
+      peerId !== undefined && this.#isCurrentMember(peerId) && this.entry(peerId)?.rights.includes('found') === false
+    )
   }
 
   /** The proposal itself waits for the members. This also covers full nodes that have yet to join, or to join again. */
@@ -240,14 +242,14 @@ export class CellRoster implements OwnRoster {
     const version = await versions.of(peerId)
     if (version === undefined && isLeaving) return false
     if (version !== undefined) return version < rosterDerive.since
-    return this.#isStanding(peerId) || !this.#isOld(entry.since || membership.genesis.created)
+    return this.#isCurrentMember(peerId) || !this.#isOld(entry.since || membership.genesis.created)
   }
 
   #isOld(time: number, ageMs = SETTLED_MS): boolean {
     return (this.#init.now ?? machineTime)() - time > ageMs
   }
 
-  #isStanding(peerId: string): boolean {
+  #isCurrentMember(peerId: string): boolean {
     return (memberOf(this.#tree, peerId)?.status ?? 'removed') !== 'removed'
   }
 

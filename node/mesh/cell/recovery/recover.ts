@@ -6,7 +6,7 @@ import { printable } from '../../../base/cli/text.ts'
 import { writeSleeps } from '../../membership/index.ts'
 import { departureOf, hasLeft } from '../members/departed.ts'
 import { setAside } from './directory-swap.ts'
-import { standing } from '../members/membership-queries.ts'
+import { currentMembers } from '../members/membership-queries.ts'
 import { planRecovery } from './recovery-plan.ts'
 import { nextStepsText, planText } from './recovery-text.ts'
 import { startGeneration } from './start-generation.ts'
@@ -85,7 +85,7 @@ async function lookBack(stopped: StoppedCell): Promise<{ isAlone?: boolean; isLe
     return {
       isAlone:
         !isSuperseded &&
-        standing(tree)
+        currentMembers(tree)
           .map((member) => member.peerId)
           .join() === peerId,
       isLeft: hasRoster(tree) && ![undefined, 'invited again'].includes(departureOf(tree, stopped)),

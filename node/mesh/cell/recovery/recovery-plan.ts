@@ -14,7 +14,7 @@ import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { peerIdNamed } from '../../membership/index.ts'
 import { openDatabase } from '../../../base/storage/database.ts'
 import { CommandVersions } from '../command-versions.ts'
-import { certifiedName, originOf, standing } from '../members/membership-queries.ts'
+import { certifiedName, originOf, currentMembers } from '../members/membership-queries.ts'
 import { GENERATIONS_SINCE } from '../members/outdated.ts'
 import type { StoppedCell, Survived } from './stopped-cell.ts'
 import { readSuperseded } from './superseded.ts'
@@ -56,7 +56,7 @@ export async function planRecovery(
   remove: readonly string[],
 ): Promise<RecoveryPlan> {
   const { self, genesis, directory } = stopped
-  const leftBehind = standing(tree)
+  const leftBehind = currentMembers(tree)
     .filter(({ peerId }) => peerId !== self.peerId)
     .map(({ peerId }) => named(genesis, tree, peerId))
   const known = Math.max(generationOf(tree)?.number ?? 0, (await readSuperseded(directory))?.number ?? 0)

@@ -9,7 +9,7 @@ import {
   type Recovery,
   type RecoveryMemory,
   type RecoveryPeer,
-  type Standing,
+  type RecoveryStatus,
 } from '../../../../consensus/chain/index.ts'
 import { parseCheckpoint } from '../../../../consensus/light/text.ts'
 import { strictKeyOf } from '../../../../protocols/admission/index.ts'
@@ -87,7 +87,7 @@ export class ChainRecovery {
       libp2p,
       isMember: (peer) => membership.member(peer) !== undefined,
       standing: () => this.recoverer.standing,
-      onStanding: (peer, standing) => this.#hear(peer, standing),
+      onStatus: (peer, standing) => this.#hear(peer, standing),
       recovery: (height) => localChain.recoveries.find(({ certificate }) => certificate.height === height)?.bytes,
       judge,
     })
@@ -158,7 +158,7 @@ export class ChainRecovery {
     void this.#wire.exchange(peer)
   }
 
-  /** Exchanges standings with all connected members. @returns those whose release knows no recoveries */
+  /** Exchanges statuses with all connected members. @returns those whose release knows no recoveries */
   async survey(): Promise<PeerId[]> {
     const { libp2p, membership } = this.#init
     const peers = libp2p.getPeers().filter((peer) => membership.member(peer) !== undefined)
@@ -190,7 +190,7 @@ export class ChainRecovery {
     this.#hasBegun = this.recoverer.isActive
   }
 
-  #hear(peer: PeerId, standing: Standing): void {
+  #hear(peer: PeerId, standing: RecoveryStatus): void {
     const member = this.#init.membership.member(peer)
     if (member?.role !== 'full' && member?.role !== 'witness') return
     const told = member.role === 'full' ? standing : { ...standing, request: null, pledge: null }

@@ -12,7 +12,7 @@ const NEW_GENESIS_MS = 600_000
 const LONGEST_MS = 2 ** 31 - 1
 
 /** The facts that decide whether peers may have epochs that this node signed and then lost. */
-export interface Standing {
+export interface StartFacts {
   /** The height of this node's last epoch. */
   readonly height: number
   /** The number of validators of the next epoch. */
@@ -28,7 +28,7 @@ export interface Standing {
  *
  * @returns the time in ms; 0 if no peer can be expected to answer
  */
-export function patienceOf({ height, validators, knowsPeers, genesisAgeMs }: Standing): number {
+export function patienceOf({ height, validators, knowsPeers, genesisAgeMs }: StartFacts): number {
   // This validator cannot decide anything without its peers anyway.
   if (validators > 1) return LONGEST_MS
   if (knowsPeers) return PATIENCE_MS

@@ -256,10 +256,10 @@ export class MeshClock implements KeptMeshTime {
 
   /** A jump of the machine's clock that nobody has confirmed does not reach mesh time. */
   #moment(): Moment {
-    const { jumpMs, skewMs, isInDoubt } = this.#node.clock
+    const { jumpMs, skewMs, isUnconfirmed } = this.#node.clock
     const monotonic = performance.now()
     const host = Math.max(0, monotonic + this.#hostOffsetMs - jumpMs)
-    return { monotonic, host, hostErrorMs: !isInDoubt && !skewMs ? this.#hostErrorMs : Infinity }
+    return { monotonic, host, hostErrorMs: !isUnconfirmed && !skewMs ? this.#hostErrorMs : Infinity }
   }
 
   #roster(): Roster {

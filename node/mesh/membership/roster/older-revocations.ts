@@ -33,7 +33,7 @@ export class OlderRevocations {
   }
 
   start(): void {
-    this.#kept.isInDoubt = (member) => this.#closed().includes(member.cell) && this.#mayWait(member)
+    this.#kept.isUnconfirmed = (member) => this.#closed().includes(member.cell) && this.#mayWait(member)
     this.#kept.onChange = () => {
       if (this.#gaps().length > 0) this.#running ??= this.#run().finally(() => (this.#running = undefined))
     }
@@ -120,7 +120,7 @@ export class OlderRevocations {
   }
 
   /** Peers that were admitted before the gap became known must wait too. */
-  #hangUpInDoubt(): void {
+  #hangUpUncertain(): void {
     const { network, membership } = this.#node
     const closed = this.#closed()
     for (const peer of network.libp2p.getPeers()) {
@@ -140,7 +140,7 @@ export class OlderRevocations {
     for (let round = 0; !signal.aborted && this.#gaps().length > 0; round++) {
       if (round > 0) await rest(jittered(backoffMs(round, 500, 60_000)), signal)
       await Promise.all(this.#gaps().map((gap) => this.#fill(gap)))
-      if (!signal.aborted) this.#hangUpInDoubt()
+      if (!signal.aborted) this.#hangUpUncertain()
     }
     this.#outdated.clear()
   }

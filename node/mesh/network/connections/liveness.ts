@@ -16,7 +16,7 @@ interface Tracked extends LinkHealth {
   connection: Connection
   roundTrips: number[]
   /** The machine has changed its network, and the connection has not been heard since. */
-  isInDoubt: boolean
+  isSuspect: boolean
   /** It was opened to test a silent connection, and is not needed if that one answers after all. */
   isSpare: boolean
 }
@@ -86,7 +86,7 @@ export class Liveness implements Service {
   hostChanged(lost: ReadonlySet<string>): void {
     for (const link of this.#links.values()) {
       const local = partsOf(link.connection).maConn?.socket?.localAddress ?? ''
-      link.isInDoubt = true
+      link.isSuspect = true
       if (lost.has(local.replace(/^::ffff:|%.*$/g, ''))) this.#cut(link, 'this machine has lost its address')
       else this.#ping(link)
     }
@@ -111,12 +111,12 @@ export class Liveness implements Service {
   #track(connection: Connection): void {
     this.#ticker.resume()
     const times = { heardAt: this.#now, pingedAt: this.#now, outlivedAt: undefined, roundTripMs: 0, roundTrips: [] }
-    const link: Tracked = { connection, ...times, isPingOpen: false, isInDoubt: false, isSpare: false }
+    const link: Tracked = { connection, ...times, isPingOpen: false, isSuspect: false, isSpare: false }
     this.#links.set(connection, link)
     partsOf(connection).maConn?.addEventListener('message', () => {
       link.heardAt = this.#now
       link.outlivedAt = undefined
-      link.isInDoubt = false
+      link.isSuspect = false
     })
     this.#ping(link)
   }
@@ -129,7 +129,7 @@ export class Liveness implements Service {
     this.#now += TICK_MS
     for (const link of this.#links.values()) {
       const { connection } = link
-      const isWatched = link.isInDoubt || this.#init.isWatched(connection.remotePeer.toString())
+      const isWatched = link.isSuspect || this.#init.isWatched(connection.remotePeer.toString())
       const verdict = judgeLink(link, this.#now, isWatched)
       if (verdict === 'dead') this.#cut(link, 'the peer answers no ping')
       else if (verdict === 'suspect') this.#investigate(link, isWatched)

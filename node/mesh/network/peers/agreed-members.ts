@@ -1,4 +1,4 @@
-import { certifiedName, standing } from '../../cell/index.ts'
+import { certifiedName, currentMembers } from '../../cell/index.ts'
 import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
 import type { Parts } from '../../../base/host/node-context.ts'
 import type { ListedMember } from '../types.ts'
@@ -16,7 +16,7 @@ export function agreedMembers({
   const ofCell =
     cellState === undefined
       ? []
-      : standing(cellState.tree).map(({ peerId }) => ({
+      : currentMembers(cellState.tree).map(({ peerId }) => ({
           peerId,
           name: certifiedName(cellState.tree, peerId),
           cell: ownCell,

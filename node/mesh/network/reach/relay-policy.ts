@@ -6,14 +6,14 @@ import type { NetworkInit } from '../types.ts'
 /** Reservations that a full node gives to the full nodes of one other cell. */
 export const MAX_RESERVATIONS_PER_OTHER_CELL = 8
 
-type Standing = Pick<Member, 'role' | 'cell'>
+type RoleAndCell = Pick<Member, 'role' | 'cell'>
 type Relay = Pick<NetworkInit, 'membership' | 'config'>
 
 /**
  * Whether a member may reserve a place at a relay. A full node serves its own cell, and also the full nodes of other
  * cells: any of those may be a validator, and validators must meet even when only one operator has a server.
  */
-export function relaysFor(relay: Standing, member: Standing): boolean {
+export function relaysFor(relay: RoleAndCell, member: RoleAndCell): boolean {
   const serves = ROLES[relay.role].relay
   if (serves !== 'cell') return serves === 'mesh'
   return member.cell === relay.cell || ROLES[member.role].meshConsensus === 'validator'

@@ -168,7 +168,7 @@ function documentOf(
 ): CoherenceDocument {
   const [global, own] = [pool.global(), coherence.standing()]
   const reports = pool.rows().map((row) => {
-    const standing = row.peerId === membership.self.peerId ? own : sites?.standingOf(row.peerId)
+    const standing = row.peerId === membership.self.peerId ? own : sites?.lockStatusOf(row.peerId)
     return standing && row.state === 'fresh' ? { ...row, standing } : row
   })
   const threshold = membership.genesis.collapseThreshold

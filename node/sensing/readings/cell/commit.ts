@@ -9,7 +9,7 @@ import { memberId } from '../../../../protocols/shared/peer-id.ts'
 import { requireRight } from '../../../base/host/member-limit.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { ClaimEdit, described, pinChangesOf, withAtLeast, without } from '../../../files/pins/index.ts'
-import { standing } from '../../../mesh/cell/index.ts'
+import { currentMembers } from '../../../mesh/cell/index.ts'
 import { readingsSet, records, type AgreedRecord } from '../commands.ts'
 import { expiryOf, recordKey, type Root } from '../format/root.ts'
 import { cidOfBlock, entryOfSegment, extended, keyOf, type SegmentEntry } from '../format/tree.ts'
@@ -134,7 +134,7 @@ async function copyToMember(node: NodeContext, { root, blocks }: Change, ended: 
   const connected = new Set(node.network.libp2p.getPeers().map(String))
   const holders = (root.previous === null ? undefined : pinOf(tree, root.previous))?.allocations ?? []
   const rank = (peerId: string): number => 2 * Number(connected.has(peerId)) + Number(holders.includes(peerId))
-  const others = standing(tree).flatMap(({ peerId }) => (peerId === node.membership.self.peerId ? [] : peerId))
+  const others = currentMembers(tree).flatMap(({ peerId }) => (peerId === node.membership.self.peerId ? [] : peerId))
   let failure: unknown
   for (const peerId of others.sort((a, b) => rank(b) - rank(a))) {
     try {

@@ -63,8 +63,8 @@ export class CellServer {
     this.#requireSite(site)
     requireRight(site.allow, ['signal.keep'], name)
     // Readings that are handed in at a wrong time could expire as soon as the clock is corrected.
-    if (node.clock.isInDoubt)
-      throw new CodedError('E_CELL_CLOCK', `the time is in doubt on ${node.membership.self.name}`, {
+    if (node.clock.isUnconfirmed)
+      throw new CodedError('E_CELL_CLOCK', `the clock is unconfirmed on ${node.membership.self.name}`, {
         hint: '`kairos doctor` on that node says what to do',
       })
     await this.#cell.read()

@@ -6,7 +6,7 @@ import { noteGrantIndexes, suspensionOf } from '../../../../node/compute/agents/
 import { agentRecords } from '../../../../node/compute/agents/records.ts'
 import { restoredState } from '../../../../node/ops/backup/state.ts'
 import { tokenIssue, tokenRenew, tokenStolen } from '../../../../node/state/tokens/commands.ts'
-import { keyHash, withdrawalOf } from '../../../../node/state/tokens/standing.ts'
+import { keyHash, withdrawalOf } from '../../../../node/state/tokens/token-status.ts'
 import { mintToken } from '../../../../node/state/tokens/token.ts'
 import { Verifier } from '../../../../node/state/tokens/verifier.ts'
 import { ALPHA_1 as HONEST, ALPHA_2 as STOLEN } from '../../../helpers/cell/fake-cell.ts'

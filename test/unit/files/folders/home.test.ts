@@ -362,10 +362,10 @@ describe('the home cell of a folder', () => {
 
   it('counts the 30 days from the end of a doubt about the time', async () => {
     const first = home.head.cid
-    home.node.clock.isInDoubt = true
+    home.node.clock.isUnconfirmed = true
     await home.save('second')
     await home.pass(2)
-    home.node.clock.isInDoubt = false
+    home.node.clock.isUnconfirmed = false
     for (const days of [60, 29]) await home.pass(days)
     expect(home.isWhole(first)).to.equal(true)
     await home.pass(2)
@@ -583,10 +583,10 @@ describe('the links of a home cell', () => {
     expect(await failureOf(link())).to.equal('E_FOLDER_LIMIT')
   })
 
-  it('are refused for over 90 days, and while the time is in doubt', async () => {
+  it('are refused for over 90 days, and while the clock is unconfirmed', async () => {
     const { request } = await draft(undefined, 90 * DAY_MS + 1)
     expect(await failureOf(home.client.link(home.folder, request, NEVER))).to.equal('E_FRAME_SCHEMA')
-    home.node.clock = { ...home.node.clock, isInDoubt: true }
+    home.node.clock = { ...home.node.clock, isUnconfirmed: true }
     expect(await failureOf(link())).to.equal('E_CLOCK_UNTRUSTED')
   })
 })

@@ -14,7 +14,7 @@ import {
   withWholeLog,
 } from '../../../../consensus/cell-state/index.ts'
 import { finishSwap } from '../../../../node/mesh/cell/recovery/directory-swap.ts'
-import { standing } from '../../../../node/mesh/cell/members/membership-queries.ts'
+import { currentMembers } from '../../../../node/mesh/cell/members/membership-queries.ts'
 import { startGeneration } from '../../../../node/mesh/cell/recovery/start-generation.ts'
 import { openSurvived, type StoppedCell } from '../../../../node/mesh/cell/recovery/stopped-cell.ts'
 import { generationHeads, successorOf } from '../../../../node/mesh/cell/members/succession.ts'
@@ -44,7 +44,7 @@ describe('a new generation of a cell', () => {
     const state = after(...joins, 'change', { type: 'member-promoted', raftId: 2 }, revoke)
     const { tree } = nextGeneration(state, start(B))
     expect(revocationOf(tree, A)).to.include({ reason: 'stolen' })
-    expect(standing(tree).map(({ peerId, status }) => [peerId, status])).to.deep.equal([[B, 'voter']])
+    expect(currentMembers(tree).map(({ peerId, status }) => [peerId, status])).to.deep.equal([[B, 'voter']])
     expect([A, B, C].map((peerId) => isLeftBehind(tree, peerId))).to.deep.equal([false, false, true])
     expect([A, B, C].map((peerId) => isGranted(tree, peerId))).to.deep.equal([false, true, false])
     expect(() => nextGeneration(state, start(A))).to.throw(/revoked this node/)

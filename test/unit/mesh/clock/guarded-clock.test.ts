@@ -48,12 +48,17 @@ describe('the guarded clock', () => {
   })
 })
 
-describe('a time in doubt', () => {
+describe('an unconfirmed clock', () => {
   it('has an earlier and a later end, whichever way the clock has jumped', () => {
     for (const system of [START + 40 * DAY, START - DAY, 0]) {
       const { clock } = machine({ system, trustedMs: START })
       const times = [clock.earliest(), clock.now(), clock.latest()]
-      expect([clock.isInDoubt, ...times]).to.deep.equal([true, Math.min(system, START), START, Math.max(system, START)])
+      expect([clock.isUnconfirmed, ...times]).to.deep.equal([
+        true,
+        Math.min(system, START),
+        START,
+        Math.max(system, START),
+      ])
     }
   })
 
@@ -62,7 +67,7 @@ describe('a time in doubt', () => {
     for (let minute = 0, last = 0; minute < 60; minute++, pass(60_000)) {
       expect(clock.latest()).to.be.above(last)
       last = clock.latest()
-      if (minute !== 30) expect(clock.isInDoubt).to.equal(minute < 30)
+      if (minute !== 30) expect(clock.isUnconfirmed).to.equal(minute < 30)
     }
     expect(clock.latest()).to.equal(clock.system())
   })
@@ -78,7 +83,7 @@ describe('a time in doubt', () => {
     expect(clock.latest()).to.equal(time.system)
   })
 
-  it('keeps what it has recorded for a whole period from its end, also after many more doubts', () => {
+  it('keeps what it has recorded for a whole period from its end, also after many more unconfirmed spans', () => {
     const { clock, time, pass } = machine({ system: START + 60 * DAY, trustedMs: START })
     const recorded = clock.now()
     expect(clock.cutoff(30 * DAY)).to.equal(START - 30 * DAY)
@@ -87,7 +92,7 @@ describe('a time in doubt', () => {
       const right = time.system
       for (time.system of [0, right]) expect(clock.cutoff(30 * DAY)).to.be.at.most(recorded)
     }
-    expect(clock.doubts.all).to.have.length(64)
+    expect(clock.unconfirmedSpans.all).to.have.length(64)
     pass(2 * DAY)
     expect(clock.cutoff(30 * DAY)).to.be.above(recorded)
   })

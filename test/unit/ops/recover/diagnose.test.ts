@@ -23,7 +23,7 @@ function household({ away = [], members = {}, cell = {}, chain = {}, powers = { 
   return {
     meshId: 'mesh',
     self: { ...named('two'), cell: 'home' },
-    clock: { system: 'noon', isInDoubt: false, isBehindRecords: false },
+    clock: { system: 'noon', isUnconfirmed: false, isBehindRecords: false },
     twins: [],
     cell: {
       members: names.map((name) => ({
@@ -178,7 +178,7 @@ describe('the diagnosis of kairos recover', () => {
 
   it('takes future times back, and lets only a person vouch for a clock that has jumped', () => {
     expect(kinds(planFor(household({ clock: { isBehindRecords: true } })))).to.deep.equal(['reset-time'])
-    const jumped = household({ clock: { isInDoubt: true } })
+    const jumped = household({ clock: { isUnconfirmed: true } })
     expect(planFor(jumped, { yes: true })).to.deep.include({ steps: [], outlook: 'stuck' })
     expect(kinds(planFor(jumped))).to.deep.equal(['trust-time'])
   })

@@ -9,7 +9,7 @@ import {
   stateOf,
   type Self,
 } from '../../../../node/ops/update/rollout.ts'
-import type { Standing } from '../../../../node/ops/update/standing.ts'
+import type { UpdateStatus } from '../../../../node/ops/update/update-status.ts'
 import { isOlder } from '../../../../node/ops/update/versions.ts'
 import { viewOf, type Changes, type Step } from '../../../../node/ops/update/view.ts'
 
@@ -149,7 +149,7 @@ describe('a rollout', () => {
 })
 
 describe('operators that follow a resolution', () => {
-  const answer = (given: Partial<Standing> = {}): Standing => ({
+  const answer = (given: Partial<UpdateStatus> = {}): UpdateStatus => ({
     version: '1.0.0',
     cid: null,
     state: null,
@@ -160,7 +160,7 @@ describe('operators that follow a resolution', () => {
     wouldAdopt: false,
     ...given,
   })
-  const beta = (cell: string, ...answers: Standing[]) => turnObstacle([{ cell, answers }], 'beta', 'release', 'new')
+  const beta = (cell: string, ...answers: UpdateStatus[]) => turnObstacle([{ cell, answers }], 'beta', 'release', 'new')
 
   it('wait for an earlier operator until it has confirmed the release', () => {
     expect(beta('alpha', answer({ follows: null }), answer())).to.equal('alpha comes first')

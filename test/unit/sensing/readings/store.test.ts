@@ -34,7 +34,13 @@ function series(length: number, stepUs = 1e6, fromUs = 1.7e15) {
 /** The code of a site and of its cell's only full node, with the state and the blocks in memory. */
 function siteAndCell() {
   const self = { peerId: peerIdFromPrivateKey(KEY).toString(), name: 'cellar', cell: 'alpha', role: 'light' }
-  const clock = { ms: 1.8e12, isInDoubt: false, now: () => clock.ms, latest: () => clock.ms, earliest: () => clock.ms }
+  const clock = {
+    ms: 1.8e12,
+    isUnconfirmed: false,
+    now: () => clock.ms,
+    latest: () => clock.ms,
+    earliest: () => clock.ms,
+  }
   const [blocks, cellState] = [new Map(), new PinnedState(self.peerId, COMMANDS, clock.now)]
   const content = {
     local: { hold: () => ({ release() {} }) },
@@ -163,8 +169,8 @@ describe('handing in readings', () => {
 
   it('waits while the time of the cell is in doubt', async () => {
     const { handIn, clock } = siteAndCell()
-    clock.isInDoubt = true
-    await assert.rejects(handIn(series(1)), /in doubt/)
+    clock.isUnconfirmed = true
+    await assert.rejects(handIn(series(1)), /unconfirmed/)
   })
 
   const other = { site: peerIdFromPrivateKey(OTHER_KEY).toString(), key: OTHER_KEY.publicKey.raw }

@@ -2,7 +2,7 @@ import { html, nothing, type TemplateResult } from 'lit'
 import type { SignalComparison, SignalSite } from '../../../../../sensing/signals/routes.ts'
 import { lagText } from '../../../../../sensing/signals/text.ts'
 import { decimal } from '../../format.ts'
-import { standingOf } from '../../standing.ts'
+import { lockStatusOf } from '../../lock-status.ts'
 import { tableOf } from '../../table.ts'
 import { locale, t } from '../../words.ts'
 
@@ -33,7 +33,7 @@ export function signalView(signal: SignalComparison): TemplateResult {
     site.inStep === null ? '' : decimal(site.inStep, 3),
     ...ofFrequency(frequencyOf(site)),
     STATES[site.state],
-    ...ofChain(site.chain === undefined ? '' : standingOf(site.chain, signal.chainReference)),
+    ...ofChain(site.chain === undefined ? '' : lockStatusOf(site.chain, signal.chainReference)),
   ])
   return html`<section>
     <h2>${t('Signal “{0}” by site', name)}</h2>

@@ -1,6 +1,6 @@
 import type { Alert } from '../../../../../ops/alerts/routes.ts'
 import type { ValidatorsDocument } from '../../../../../mesh/chain/schemas.ts'
-import type { CoherenceDocument, Standing } from '../../../../../sensing/coherence/schemas.ts'
+import type { CoherenceDocument, LockStatus } from '../../../../../sensing/coherence/schemas.ts'
 import type { PeerRow } from '../../../../../mesh/network/schemas.ts'
 import type { PinStatusDocument } from '../../../../../files/pins/schemas.ts'
 import type { StatusDocument } from '../../../../../ops/status/schemas.ts'
@@ -48,7 +48,7 @@ export interface MeshNode {
   magnitudeSquared: number
   collapsed: boolean
   dissents: boolean
-  standing?: Standing | undefined
+  standing?: LockStatus | undefined
 }
 
 /** Every node that is known here, this one first, then by operator and name. */

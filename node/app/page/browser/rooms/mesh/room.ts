@@ -11,7 +11,7 @@ import { get, type ApiError } from '../../api.ts'
 import { showDialog } from '../../dialog.ts'
 import { chance, count, decimal, milliseconds, shortTime } from '../../format.ts'
 import { Action, Live } from '../../live.ts'
-import { outlookOf, standingOf } from '../../standing.ts'
+import { outlookOf, lockStatusOf } from '../../lock-status.ts'
 import { isExcluded, missing, problem, problemOfPart, Room, sentence, withCommands } from '../../room.ts'
 import '../../light/panel.ts'
 import './alerts.ts'
@@ -294,12 +294,12 @@ function connectionOf({ isConnected, isSelf }: MeshNode): string {
 
 function signalOf(
   { isConnected, isSelf, t: heard, dissents, collapsed, standing }: MeshNode,
-  reference: Parameters<typeof standingOf>[1],
+  reference: Parameters<typeof lockStatusOf>[1],
 ): string {
   if (!isConnected && !isSelf) return t('not connected')
   if (heard === null) return t('none')
   if (dissents && collapsed) return t('out of phase')
-  return collapsed ? t('phase-locked') : standingOf(standing, reference)
+  return collapsed ? t('phase-locked') : lockStatusOf(standing, reference)
 }
 
 customElements.define('mesh-room', MeshRoom)

@@ -1,5 +1,5 @@
 import { inner, magnitude, ZERO, type Complex } from './complex.ts'
-import type { Standing } from './schemas.ts'
+import type { LockStatus } from './schemas.ts'
 import { syncGreatestAngle } from './statistics.ts'
 import type { Sample, TransducerState } from './transducer.ts'
 
@@ -13,7 +13,7 @@ const LEAST_TURNS = 4
  * Tells why a node's transducers are not phase-locked (docs/internals/coherence.md, "Why a signal is not phase-locked"). It only
  * watches them, and changes no value.
  */
-export class StandingWatch {
+export class LockStatusWatch {
   #last: Sample | undefined
   /** Leaky sums of the turn from one sample to the next, less the oscillator's turn. */
   readonly #turn = { re: 0, im: 0, seconds: 0, weight: 0 }
@@ -44,7 +44,7 @@ export class StandingWatch {
   }
 
   /** `leftS` is in seconds of the signal's own time. */
-  standing(transducers: readonly TransducerState[], isCollapsed: boolean): Standing {
+  standing(transducers: readonly TransducerState[], isCollapsed: boolean): LockStatus {
     const [quick, slow] = [transducers[0]!, transducers.at(-1)!]
     const { omega, tau = 1, tauMax = 1, latch, reference } = quick.params
     const { re, im, seconds, weight } = this.#turn
@@ -53,7 +53,7 @@ export class StandingWatch {
     const isRegular = !isMeasured || Math.hypot(re, im) >= LEAST_REGULARITY * weight
     const offset = isMeasured && isRegular ? (Math.atan2(im, re) * weight) / seconds : undefined
     const frequencyHz = offset === undefined ? null : (omega + offset) / (2 * Math.PI)
-    const of = (state: Standing['state'], leftS: number | null = null): Standing => ({ state, leftS, frequencyHz })
+    const of = (state: LockStatus['state'], leftS: number | null = null): LockStatus => ({ state, leftS, frequencyHz })
     if (isCollapsed) return of('collapsed')
     if (!isRegular) return of('unsteady')
     const outruns = (windowS: number): boolean => Math.abs(offset ?? 0) * windowS > Math.sqrt(1 / latch.threshold - 1)

@@ -9,7 +9,7 @@ import { askCell, isOfCell, type AskRules } from '../../mesh/membership/index.ts
 import type { Grant } from './blocks.ts'
 import { policyParts, records } from './commands.ts'
 import { policyOf, type Policy } from './policy.ts'
-import { recordName, standingOf, type Standing } from './standing.ts'
+import { recordName, tokenStatusOf, type TokenStatus } from './token-status.ts'
 
 const ASK_MS = 3000
 const MAX_ASKED = 4
@@ -35,20 +35,20 @@ const ASKING: AskRules = {
 }
 
 export interface Verdict {
-  standing: Standing
+  standing: TokenStatus
   renewUntil: number | null
   policy: Policy | undefined
   /** When the question was sent, by `performance.now`. */
   askedAt: number
 }
 
-export function answerStanding({ membership, cellState }: NodeContext): QueryAnswer {
+export function answerTokenStatus({ membership, cellState }: NodeContext): QueryAnswer {
   return async function* (params, { peer }) {
     const asked = question.safeParse(params).data
     if (asked === undefined || peer === undefined || !isOfCell(membership, peer, ['light'])) return
     await cellState!.read()
     const { tree } = cellState!
-    const standing = standingOf(tree, asked)
+    const standing = tokenStatusOf(tree, asked)
     const parts = standing === 'valid' ? [...policyParts.entries(tree)].map(([, bytes]) => Buffer.from(bytes)) : []
     const policy = parts.length === 0 ? '' : hash('sha256', Buffer.concat(parts))
     yield { standing, policy, renewUntil: records.get(tree, recordName(asked))?.renewUntil ?? null }
@@ -56,7 +56,7 @@ export function answerStanding({ membership, cellState }: NodeContext): QueryAns
   }
 }
 
-export class StandingAsker {
+export class TokenStatusAsker {
   readonly #node: NodeContext
   readonly #slots = new Semaphore(MAX_AT_ONCE)
   /** Callers share a question only until it is sent, so each gets an answer that is newer than its call. */

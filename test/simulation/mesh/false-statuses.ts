@@ -1,4 +1,4 @@
-import type { Pledge, Standing } from '../../../consensus/chain/index.ts'
+import type { Pledge, RecoveryStatus } from '../../../consensus/chain/index.ts'
 import { heightLimit } from '../../../consensus/chain/recovery/heights.ts'
 import { MAX_TIME } from '../../../consensus/chain/limits.ts'
 import type { MeshNode } from './node.ts'
@@ -6,7 +6,7 @@ import type { MeshNode } from './node.ts'
 const HUGE = 2 ** 48
 
 /** What a lying signer tells one peer in one round. It never gives its real signature. */
-export function falseStanding({ dice, state, now }: MeshNode, standing: Standing): Standing {
+export function falseStatus({ dice, state, now }: MeshNode, standing: RecoveryStatus): RecoveryStatus {
   const { pledge } = standing
   if (pledge === null) return { ...standing, followed: [{ height: HUGE, after: state.height, value: state.head }] }
   const limit = heightLimit(state, now)

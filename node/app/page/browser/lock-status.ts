@@ -1,9 +1,9 @@
-import type { CoherenceDocument, Outlook, Standing } from '../../../sensing/coherence/schemas.ts'
+import type { CoherenceDocument, Outlook, LockStatus } from '../../../sensing/coherence/schemas.ts'
 import { duration } from './format.ts'
 import { locale, t } from './words.ts'
 
 /** Whether a site's signal is phase-locked, and if not, why. */
-export function standingOf(standing: Standing | undefined, reference: CoherenceDocument['reference']): string {
+export function lockStatusOf(standing: LockStatus | undefined, reference: CoherenceDocument['reference']): string {
   if (standing?.state === 'collapsed') return t('phase-locked')
   if (standing?.state === 'unsteady') return t('not steady')
   if (standing?.state === 'warming') return t('warming up, about {0} left', leftOf(standing))
@@ -32,11 +32,11 @@ export function outlookOf(outlook: Outlook | undefined): [heading: string, reaso
   }
 }
 
-function leftOf({ leftS }: Standing | Outlook): string {
+function leftOf({ leftS }: LockStatus | Outlook): string {
   return duration(Math.ceil(leftS ?? 0))
 }
 
-function rhythmOf({ frequencyHz: hertz }: Standing | Outlook): string {
+function rhythmOf({ frequencyHz: hertz }: LockStatus | Outlook): string {
   if (hertz === null) return t('another frequency')
   const isSlow = hertz > 0 && hertz < 0.01
   if (isSlow) return t('a cycle of {0} h', (1 / hertz / 3600).toLocaleString(locale, { maximumSignificantDigits: 4 }))

@@ -12,7 +12,7 @@ const REASONS = {
   unknown: 'the token is not known to this cell',
   replaced: `the token is not known to this cell, which keeps only the last ${MAX_KEYS} renewals of a token`,
 }
-export type Standing = keyof typeof REASONS | 'valid'
+export type TokenStatus = keyof typeof REASONS | 'valid'
 
 type Identity = Pick<Grant, 'subject' | 'id' | 'key'>
 
@@ -31,7 +31,7 @@ export function signerOf(tree: Tree, grant: Identity): string | undefined {
 }
 
 /** Says what the agreed state holds about a token, apart from its expiry. */
-export function standingOf(tree: Tree, grant: Identity): Standing {
+export function tokenStatusOf(tree: Tree, grant: Identity): TokenStatus {
   const record = records.get(tree, recordName(grant))
   if (record === undefined) return 'unknown'
   const by = signerOf(tree, grant)
@@ -60,7 +60,7 @@ export function tokensAt(tree: Tree, subject: string, index: number): string[] {
 }
 
 /** @returns the error for a token that is not valid at `now` */
-export function endError(standing: Standing, { expires }: Grant, now: number): CodedError | undefined {
+export function endError(standing: TokenStatus, { expires }: Grant, now: number): CodedError | undefined {
   if (standing === 'valid' && now < expires) return undefined
   const isExpired = standing === 'valid' || now >= expires
   const message = isExpired ? `${EXPIRED} at ${new Date(expires).toISOString()}` : REASONS[standing]

@@ -5,7 +5,7 @@ import type { CellState } from '../../mesh/cell/index.ts'
 import { leavesOf } from './check.ts'
 import type { Proposer } from './proposer.ts'
 
-// A key's time to live counts from the cell's time, which lags while the time is in doubt and leaps when the doubt ends.
+// A key's time to live counts from the cell's time, which lags while the clock is unconfirmed and leaps when the unconfirmed span ends.
 
 export const KEY_DEADLINES = 'key'
 
@@ -15,8 +15,8 @@ interface Parts {
   proposer: Proposer
 }
 
-/** Proposes a write while the time is in doubt, and notes the keys that it gives a time to live. */
-export async function writeInDoubt(parts: Parts, operation: kv.Operation, subject?: string): Promise<kv.Step> {
+/** Proposes a write while the clock is unconfirmed, and notes the keys that it gives a time to live. */
+export async function writeWhileUnconfirmed(parts: Parts, operation: kv.Operation, subject?: string): Promise<kv.Step> {
   const { cell, clock, proposer } = parts
   // Another leader may know the time, and would find the key expired at once.
   const lagMs = (cell.isLeader ? clock.now() : clock.latest()) - Math.max(timeOf(cell.tree), clock.earliest())

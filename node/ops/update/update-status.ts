@@ -19,10 +19,14 @@ const standing = z.object({
   /** The node has no root yet, and will take that of its cell. */
   wouldAdopt: z.boolean(),
 })
-export type Standing = z.output<typeof standing>
+export type UpdateStatus = z.output<typeof standing>
 
 /** @returns undefined if the peer does not answer. A node that is starting refuses the query, and must not be skipped for that. */
-export function askStanding(node: NodeContext, peerId: string, signal: AbortSignal): Promise<Standing | undefined> {
+export function askUpdateStatus(
+  node: NodeContext,
+  peerId: string,
+  signal: AbortSignal,
+): Promise<UpdateStatus | undefined> {
   return askPeer(node, peerId, { what: 'update', params: {} }, { signal }).then(
     (answer) => standing.safeParse(answer).data,
     () => undefined,
@@ -33,10 +37,10 @@ export function askStanding(node: NodeContext, peerId: string, signal: AbortSign
 export async function membersWhere(
   node: NodeContext,
   members: readonly Member[],
-  isMatch: (answer: Standing | undefined) => boolean,
+  isMatch: (answer: UpdateStatus | undefined) => boolean,
   signal: AbortSignal,
 ): Promise<string[]> {
   const others = members.filter(({ peerId }) => peerId !== node.membership.self.peerId)
-  const answers = await Promise.all(others.map(({ peerId }) => askStanding(node, peerId, signal)))
+  const answers = await Promise.all(others.map(({ peerId }) => askUpdateStatus(node, peerId, signal)))
   return others.filter((_, at) => isMatch(answers[at])).map(({ name }) => name)
 }

@@ -7,7 +7,7 @@ import { decodeStamp } from '../../../node/mesh/clock/stamp.ts'
 import { Calendar, DAY_MS } from '../../helpers/time/calendar.ts'
 import { eventually, Stage, type RunningProcess } from '../../helpers/processes.ts'
 
-describe('a lone node whose time is in doubt', () => {
+describe('a lone node whose clock is unconfirmed', () => {
   let stage: Stage
   let calendar: Calendar
   let node: RunningProcess
@@ -46,9 +46,9 @@ describe('a lone node whose time is in doubt', () => {
     return async () => (await ask('GET', { cookie: headers.get('set-cookie')!.split(';')[0] })).ok
   }
 
-  async function expectDoubt(): Promise<void> {
+  async function expectUnconfirmedClock(): Promise<void> {
     const { stdout, stderr } = await stage.kairos('one', ['status'])
-    expect(stdout + stderr).to.include('the time is in doubt')
+    expect(stdout + stderr).to.include('the clock is unconfirmed')
     expect(await refusal('time', 'stamp', stage.path('calendar'), '-o', '-')).to.include('E_CLOCK_UNTRUSTED')
     expect(await refusal('token', 'create', 'late', '--allow', 'kv.read')).to.include('E_CLOCK_UNTRUSTED')
     const socket = connect({ host: '127.0.0.1', port: Number((await url()).port), rejectUnauthorized: false })
@@ -76,8 +76,8 @@ describe('a lone node whose time is in doubt', () => {
     const join = () => stage.kairos('two', ['join', ticket, '--name', 'two', '--profile', 'test'])
     await setClock(3650)
     const [left, isNewSession] = [await keepForAMonth('jump'), await signIn()]
-    await expectDoubt()
-    expect(await refusal('kv', 'put', 'a', 'b', '--token', token)).to.match(/expired[^]*in doubt/)
+    await expectUnconfirmedClock()
+    expect(await refusal('kv', 'put', 'a', 'b', '--token', token)).to.match(/expired[^]*unconfirmed/)
     expect((await join()).stderr).to.include('E_TICKET_EXPIRED')
     expect([await isOldSession(), await isNewSession()]).to.deep.equal([false, true])
     await did('task', 'run', 'forget-expired-tokens')
@@ -95,7 +95,7 @@ describe('a lone node whose time is in doubt', () => {
     calendar.pass(40)
     await start()
     const left = await keepForAMonth('pause')
-    await expectDoubt()
+    await expectUnconfirmedClock()
     expect([await writes(short), await writes(long)]).to.deep.equal([false, true])
 
     calendar.pass(35)
@@ -117,7 +117,7 @@ describe('a lone node whose time is in doubt', () => {
     calendar.setError('one', -1000)
     await start()
     const left = await keepForAMonth('old date')
-    await expectDoubt()
+    await expectUnconfirmedClock()
     expect(await writes(token)).to.equal(false)
     expect(await refusal('time', 'trust')).to.include('E_CLOCK_AHEAD')
 
