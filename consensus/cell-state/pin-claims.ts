@@ -4,7 +4,7 @@ import { replicationOf, type Replication } from './allocation.ts'
 import type { Draft } from './draft.ts'
 import { whole } from './fields.ts'
 import { MAX_VALUE_BYTES } from './limits.ts'
-import { PinBook } from './pin-book.ts'
+import { PinDraft } from './pin-draft.ts'
 import { copiesSchema, EVERYWHERE, pinCidSchema, pinModeSchema, pinSpecSchema } from './pin-fields.ts'
 import { pinRecord } from './pin-records.ts'
 import { counterRecord, KEY, readRecord, type Result } from './records.ts'
@@ -114,23 +114,23 @@ export function* withExpiredClaims(tree: Tree, now: number): Generator<string> {
  * @returns a refusal, or a function that writes all of the changes
  */
 export function preparePinChanges(draft: Draft, changes: readonly PinChange[]): Result | (() => Result) {
-  const book = new PinBook(draft)
+  const pinDraft = new PinDraft(draft)
   for (const [at, change] of changes.entries()) {
     if (change.pin !== null && change.pin.cid !== change.cid) return { ok: false, code: 'E_COMMAND_MALFORMED', at }
     if (versionOfPin(draft.tree, change.cid) !== change.was) return { ok: false, code: 'E_PIN_CHANGED', at }
-    const refused = replacePin(draft.time, book, change)
+    const refused = replacePin(draft.time, pinDraft, change)
     if (refused !== undefined) return { ...refused, at }
   }
   return () => {
-    for (const { cid, claims } of changes) writeClaims(draft, cid, book.get(cid)?.created, claims)
-    return book.settle()
+    for (const { cid, claims } of changes) writeClaims(draft, cid, pinDraft.get(cid)?.created, claims)
+    return pinDraft.settle()
   }
 }
 
-function replacePin(time: number, book: PinBook, { cid, pin: spec }: PinChange) {
-  const before = book.get(cid)
+function replacePin(time: number, pinDraft: PinDraft, { cid, pin: spec }: PinChange) {
+  const before = pinDraft.get(cid)
   if (spec === null) {
-    book.remove(cid)
+    pinDraft.remove(cid)
     return undefined
   }
   const { name = '', mode = 'recursive', min, max, metadata = {}, origins = [], priority = 0 } = spec
@@ -144,15 +144,15 @@ function replacePin(time: number, book: PinBook, { cid, pin: spec }: PinChange) 
     priority,
     expires: spec.expires ?? undefined,
     created: before?.created ?? Math.min(spec.created ?? time, time),
-    owner: before?.owner ?? book.ownerOf(spec.owner),
+    owner: before?.owner ?? pinDraft.ownerOf(spec.owner),
     seats: before?.seats ?? [],
   }
-  const preferred = (spec.allocations ?? []).flatMap((peerId) => book.currentSeat(peerId)?.seat ?? [])
-  const refused = book.allot(cid, pin, preferred)
+  const preferred = (spec.allocations ?? []).flatMap((peerId) => pinDraft.currentSeat(peerId)?.seat ?? [])
+  const refused = pinDraft.allot(cid, pin, preferred)
   if (refused === undefined || before === undefined) return refused
   // A cell that has shrunk must still be able to end a claim, so only a request for more copies is refused.
   if (copiesRank(replicationOf(pin, USUAL).min) > copiesRank(replicationOf(before, USUAL).min)) return refused
-  book.put(cid, pin)
+  pinDraft.put(cid, pin)
   return undefined
 }
 

@@ -3,7 +3,7 @@ import { defineCommand } from './command-table.ts'
 import type { Draft } from './draft.ts'
 import { peerIdSchema, whole } from './fields.ts'
 import { MAX_EXPIRED_AT_ONCE, MAX_MEMBERS, MAX_PINS_AT_ONCE } from './limits.ts'
-import { PinBook } from './pin-book.ts'
+import { PinDraft } from './pin-draft.ts'
 import { EVERYWHERE, pinCidSchema, pinSpecSchema, type PinSpec } from './pin-fields.ts'
 import type { PinRecord } from './pin-records.ts'
 import type { Result } from './records.ts'
@@ -22,22 +22,22 @@ const pinSet = defineCommand({
   schema: { pins: z.array(pinSpecSchema).min(1).max(MAX_PINS_AT_ONCE) },
   grows: MAX_PINS_AT_ONCE + COUNTERS,
   apply(draft, { pins }) {
-    const book = new PinBook(draft)
+    const pinDraft = new PinDraft(draft)
     for (const [at, spec] of pins.entries()) {
-      const refused = setPin(draft.time, book, spec)
+      const refused = setPin(draft.time, pinDraft, spec)
       if (refused !== undefined) return { ...refused, at }
     }
-    return book.settle()
+    return pinDraft.settle()
   },
 })
 
 /** If the pin exists, it keeps `created`, its owner, and the holders that can still hold it. */
-function setPin(time: number, book: PinBook, spec: PinSpec): Refusal | undefined {
-  const before = book.get(spec.cid)
-  const preferred = (spec.allocations ?? []).flatMap((peerId) => book.currentSeat(peerId)?.seat ?? [])
+function setPin(time: number, pinDraft: PinDraft, spec: PinSpec): Refusal | undefined {
+  const before = pinDraft.get(spec.cid)
+  const preferred = (spec.allocations ?? []).flatMap((peerId) => pinDraft.currentSeat(peerId)?.seat ?? [])
   const pin = {
     created: before?.created ?? Math.min(spec.created ?? time, time),
-    owner: before?.owner ?? book.ownerOf(spec.owner),
+    owner: before?.owner ?? pinDraft.ownerOf(spec.owner),
     seats: before?.seats ?? [],
     name: spec.name ?? before?.name ?? '',
     mode: spec.mode ?? before?.mode ?? 'recursive',
@@ -47,7 +47,7 @@ function setPin(time: number, book: PinBook, spec: PinSpec): Refusal | undefined
     origins: spec.origins ?? before?.origins ?? [],
     priority: spec.priority ?? before?.priority ?? 0,
   }
-  return book.allot(spec.cid, pin, preferred)
+  return pinDraft.allot(spec.cid, pin, preferred)
 }
 
 /** Where a new bound contradicts an earlier one, the new one wins and the other becomes the default. */
@@ -64,10 +64,10 @@ const pinUnset = defineCommand({
   schema: { cid: pinCidSchema },
   grows: 0,
   apply(draft, { cid }) {
-    const book = new PinBook(draft)
-    if (book.get(cid) === undefined) return { ok: false, code: 'E_PIN_UNKNOWN' }
-    book.remove(cid)
-    return book.settle()
+    const pinDraft = new PinDraft(draft)
+    if (pinDraft.get(cid) === undefined) return { ok: false, code: 'E_PIN_UNKNOWN' }
+    pinDraft.remove(cid)
+    return pinDraft.settle()
   },
 })
 
@@ -81,15 +81,15 @@ const pinReplace = defineCommand({
   schema: { from: pinCidSchema, to: pinCidSchema, keep: z.boolean(), owner: peerIdSchema },
   grows: 1 + COUNTERS,
   apply(draft, { from, to, keep, owner }) {
-    const book = new PinBook(draft)
-    const source = book.get(from)
+    const pinDraft = new PinDraft(draft)
+    const source = pinDraft.get(from)
     if (source === undefined) return { ok: false, code: 'E_PIN_UNKNOWN' }
     if (from === to) return { ok: true }
-    const target = book.get(to)
-    if (!keep) book.remove(from)
-    const known = { created: target?.created ?? draft.time, owner: target?.owner ?? book.ownerOf(owner) }
-    const refused = book.allot(to, { ...source, ...known, seats: target?.seats ?? [] }, source.seats)
-    return refused ?? book.settle()
+    const target = pinDraft.get(to)
+    if (!keep) pinDraft.remove(from)
+    const known = { created: target?.created ?? draft.time, owner: target?.owner ?? pinDraft.ownerOf(owner) }
+    const refused = pinDraft.allot(to, { ...source, ...known, seats: target?.seats ?? [] }, source.seats)
+    return refused ?? pinDraft.settle()
   },
 })
 
@@ -103,20 +103,20 @@ const pinMove = defineCommand({
   schema: { cid: pinCidSchema, revision: whole, add: somePeers, drop: somePeers },
   grows: 0,
   apply(draft, { cid, revision, add, drop }) {
-    const book = new PinBook(draft)
-    const pin = book.get(cid)
+    const pinDraft = new PinDraft(draft)
+    const pin = pinDraft.get(cid)
     if (pin === undefined) return { ok: false, code: 'E_PIN_UNKNOWN' }
     if (pin.revision !== revision) return { ok: false, code: 'E_PIN_CHANGED' }
-    const added = add.map((peerId) => book.currentSeat(peerId))
+    const added = add.map((peerId) => pinDraft.currentSeat(peerId))
     if (added.includes(undefined)) return { ok: false, code: 'E_MEMBER_UNKNOWN' }
     if (added.some((seat) => seat?.draining)) return { ok: false, code: 'E_MEMBER_DRAINING' }
-    const dropped = drop.map((peerId) => book.ownerOf(peerId))
-    const left = pin.seats.filter((seat) => book.isCurrentSeat(seat) && !dropped.includes(seat))
+    const dropped = drop.map((peerId) => pinDraft.ownerOf(peerId))
+    const left = pin.seats.filter((seat) => pinDraft.isCurrentSeat(seat) && !dropped.includes(seat))
     const seats = [...new Set([...left, ...added.map((seat) => seat!.seat)])].sort((a, b) => a - b)
     if (seats.length === 0) return { ok: false, code: 'E_PIN_LAST' }
-    if (add.length > 0 && book.isOverMax(pin, seats)) return { ok: false, code: 'E_PIN_MAX' }
-    book.put(cid, { ...pin, seats })
-    return book.settle()
+    if (add.length > 0 && pinDraft.isOverMax(pin, seats)) return { ok: false, code: 'E_PIN_MAX' }
+    pinDraft.put(cid, { ...pin, seats })
+    return pinDraft.settle()
   },
 })
 
@@ -127,20 +127,20 @@ const pinsExpire = defineCommand({
   schema: { cids: z.array(pinCidSchema).min(1).max(MAX_EXPIRED_AT_ONCE) },
   grows: 0,
   apply(draft, { cids }) {
-    const book = new PinBook(draft)
+    const pinDraft = new PinDraft(draft)
     for (const cid of cids) {
-      const pin = book.get(cid)
-      if (pin?.expires !== undefined && pin.expires <= draft.time) book.remove(cid)
+      const pin = pinDraft.get(cid)
+      if (pin?.expires !== undefined && pin.expires <= draft.time) pinDraft.remove(cid)
     }
-    return book.settle()
+    return pinDraft.settle()
   },
 })
 
 /** Lets a feature's command remove a pin that the feature created. */
 export function unpin(draft: Draft, cid: string): void {
-  const book = new PinBook(draft)
-  if (book.get(cid) !== undefined) book.remove(cid)
-  book.settle()
+  const pinDraft = new PinDraft(draft)
+  if (pinDraft.get(cid) !== undefined) pinDraft.remove(cid)
+  pinDraft.settle()
 }
 
 export const PIN_COMMANDS = [pinSet, pinUnset, pinReplace, pinMove, pinsExpire] as const

@@ -1,5 +1,5 @@
 import { Draft } from './draft.ts'
-import { PinBook } from './pin-book.ts'
+import { PinDraft } from './pin-draft.ts'
 import { pinRecord } from './pin-records.ts'
 import { memberOf } from './readers.ts'
 import { KEY, memberRecord } from './records.ts'
@@ -41,12 +41,13 @@ export function* takeOverPins(start: Tree, peerId: string): Generator<Tree> {
     const slice = entries(tree, { prefix, from }).take(PINS_AT_ONCE).toArray()
     if (slice.length === 0) return
     const draft = new Draft(tree, index, time)
-    const book = new PinBook(draft)
+    const pinDraft = new PinDraft(draft)
     for (const [key, bytes] of slice) {
       const pin = pinRecord.decode(bytes)
-      if (pin.seats.length !== 1 || pin.seats[0] !== seat) book.put(key.slice(prefix.length), { ...pin, seats: [seat] })
+      if (pin.seats.length !== 1 || pin.seats[0] !== seat)
+        pinDraft.put(key.slice(prefix.length), { ...pin, seats: [seat] })
     }
-    book.settle()
+    pinDraft.settle()
     from = `${slice.at(-1)![0]}\0`
     yield (tree = draft.tree)
   }

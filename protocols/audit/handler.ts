@@ -63,9 +63,9 @@ export function createAuditHandler(init: AuditHandlerInit): Handler {
     timeoutMs: limits.ANSWER_TIMEOUT_MS,
     async respond(stream, peer, signal) {
       if (!init.isOfCell(peer)) throw new CodedError('E_AUDIT_STRANGER', 'only members of the cell are answered')
-      const patience = { timeoutMs: limits.REQUEST_TIMEOUT_MS, faultCode: 'E_AUDIT_PROTOCOL', signal }
+      const deadline = { timeoutMs: limits.REQUEST_TIMEOUT_MS, faultCode: 'E_AUDIT_PROTOCOL', signal }
       const given = await count.run(peer.toString(), async () =>
-        answer(await readRequest(stream, requestCodec, patience), peer, signal),
+        answer(await readRequest(stream, requestCodec, deadline), peer, signal),
       )
       if (given === undefined) throw new CodedError('E_AUDIT_BUSY', 'too many requests of yours, or of all, at once')
       await writeFrame(stream, answerCodec.encode(given.result), signal)

@@ -29,9 +29,9 @@ export function createJournalHandler(init: JournalHandlerInit): Handler {
     maxStreams: limits.MAX_STREAMS,
     timeoutMs: limits.ANSWER_TIMEOUT_MS,
     async respond(stream, peer, signal) {
-      const patience = { timeoutMs: limits.REQUEST_TIMEOUT_MS, faultCode: 'E_JOURNAL_PROTOCOL', signal }
+      const deadline = { timeoutMs: limits.REQUEST_TIMEOUT_MS, faultCode: 'E_JOURNAL_PROTOCOL', signal }
       const answered = await count.run(peer.toString(), async () =>
-        answer(await readRequest(stream, requestCodec, patience), peer),
+        answer(await readRequest(stream, requestCodec, deadline), peer),
       )
       if (answered === undefined)
         throw new CodedError('E_JOURNAL_BUSY', 'too many requests of yours, or of all, at once')

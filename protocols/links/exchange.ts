@@ -41,8 +41,8 @@ export async function serveLinks(libp2p: Libp2p, ports: LinksPorts): Promise<voi
  * @throws {CodedError} E_PEER_UNREACHABLE, E_STREAM_CLOSED, E_TIMEOUT, E_ABORTED, E_FRAME_*
  */
 export async function askLinks(libp2p: Libp2p, peer: PeerId, signal: AbortSignal): Promise<MemberLink[] | undefined> {
-  const open = (patience: AbortSignal): Promise<Stream> =>
-    openStream(libp2p, peer, LINKS_PROTOCOL, { signal: patience })
+  const open = (deadline: AbortSignal): Promise<Stream> =>
+    openStream(libp2p, peer, LINKS_PROTOCOL, { signal: deadline })
   const options = { signal, timeoutMs: LINKS_TIMEOUT_MS, brokenCode: 'E_STREAM_CLOSED' }
   try {
     return (await askOne(open, questionCodec.encode({ type: 'links' }), answerCodec, options)).links

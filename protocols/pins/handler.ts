@@ -42,8 +42,8 @@ export function createPinsHandler(init: PinsHandlerInit): Handler {
     maxStreams: MAX_PINS_STREAMS,
     timeoutMs: ANSWER_TIMEOUT_MS,
     async respond(stream, peer, signal) {
-      const patience = { timeoutMs: REQUEST_TIMEOUT_MS, faultCode: 'E_PINS_PROTOCOL', signal }
-      const request = await readRequest(stream, pinsRequestCodec, patience)
+      const deadline = { timeoutMs: REQUEST_TIMEOUT_MS, faultCode: 'E_PINS_PROTOCOL', signal }
+      const request = await readRequest(stream, pinsRequestCodec, deadline)
       await writeFrame(stream, encoded(await answer(peer, request, signal).catch(failureOf)), signal)
     },
     onError(error, peer) {

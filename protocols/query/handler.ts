@@ -59,8 +59,8 @@ export function createQueryHandler(init: QueryHandlerInit): Handler {
     maxStreams: MAX_QUERY_STREAMS,
     timeoutMs: limits.timeoutMs,
     async respond(stream, peer, signal) {
-      const patience = { timeoutMs: REQUEST_TIMEOUT_MS, faultCode: 'E_QUERY_PROTOCOL', signal }
-      const request = await readRequest(stream, requestCodec, patience)
+      const deadline = { timeoutMs: REQUEST_TIMEOUT_MS, faultCode: 'E_QUERY_PROTOCOL', signal }
+      const request = await readRequest(stream, requestCodec, deadline)
       const answered = await queries.run(peer.toString(), () => send(stream, answer(request, peer, signal), signal))
       if (answered === undefined)
         await send(stream, refusal(new CodedError('E_QUERY_BUSY', 'too many queries at once')), signal)

@@ -87,8 +87,8 @@ export class RecoveryWire {
 
   async #answer(stream: Stream, peer: PeerId, signal: AbortSignal): Promise<void> {
     const init = this.#init
-    const patience = { timeoutMs: STATUS_TIMEOUT_MS, faultCode: 'E_SYNC_PROTOCOL', signal }
-    const request = await readRequest(stream, requestCodec, patience)
+    const deadline = { timeoutMs: STATUS_TIMEOUT_MS, faultCode: 'E_SYNC_PROTOCOL', signal }
+    const request = await readRequest(stream, requestCodec, deadline)
     if (request.type === 'standing') init.onStatus(peer, request.standing)
     const answer =
       request.type === 'standing'

@@ -59,7 +59,7 @@ export async function* askReplica(
   request: ReplicaRequest,
   signal: AbortSignal,
 ): AsyncIterable<ReplicaAnswer> {
-  const open = (patience: AbortSignal) => openStream(libp2p, peer, REGISTERS_PROTOCOL, { signal: patience })
+  const open = (deadline: AbortSignal) => openStream(libp2p, peer, REGISTERS_PROTOCOL, { signal: deadline })
   const limits = { silenceMs: SILENCE_MS, timeoutMs: ANSWER_MS, maxFrameBytes: answerCodec.maxBytes }
   let room = request.type === 'spaces' ? MAX_SPACES : MAX_ASKED
   const options = { signal, ...limits, brokenCode: 'E_STREAM_CLOSED' }

@@ -25,11 +25,11 @@ export async function* ask(
   request: Uint8Array,
   options: AskOptions,
 ): AsyncGenerator<Uint8Array> {
-  const patience = new Patience(options)
-  const { signal } = patience
+  const deadline = new RequestDeadline(options)
+  const { signal } = deadline
   let stream: Stream | undefined
   try {
-    patience.wait()
+    deadline.wait()
     stream = await open(signal)
     // Listens before it asks, so that no answer is missed.
     const frames = readFrames(stream, { maxFrameBytes: options.maxFrameBytes, signal })
@@ -38,15 +38,15 @@ export async function* ask(
     await writeFrame(stream, request, signal)
     await stream.close({ signal })
     for (let frame = await next; frame.done !== true; frame = await next) {
-      patience.rest()
+      deadline.rest()
       yield frame.value
-      patience.wait()
+      deadline.wait()
       next = frames.next()
     }
   } catch (error) {
-    throw patience.failure(error, stream === undefined ? undefined : options.brokenCode)
+    throw deadline.failure(error, stream === undefined ? undefined : options.brokenCode)
   } finally {
-    patience.rest()
+    deadline.rest()
     if (stream?.status === 'open') stream.abort(new CodedError('E_STREAM_ABANDONED', 'the asker has what it needs'))
   }
 }
@@ -64,7 +64,7 @@ export async function askOne<T>(
 }
 
 /** Enforces the time limits of one request. */
-class Patience {
+class RequestDeadline {
   readonly signal: AbortSignal
   readonly #options: AskOptions
   readonly #late = new AbortController()

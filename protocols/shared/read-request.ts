@@ -22,8 +22,8 @@ export async function readRequest<T>(
   codec: Codec<T>,
   { timeoutMs, faultCode, signal }: RequestOptions,
 ): Promise<T> {
-  const patience = AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)])
-  const frames = readFrames(stream, { maxFrameBytes: codec.maxBytes, signal: patience })
+  const deadline = AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)])
+  const frames = readFrames(stream, { maxFrameBytes: codec.maxBytes, signal: deadline })
   // Frames are read with `next`, because leaving a loop would reset the stream before a refusal could be sent.
   const first = await frames.next()
   if (first.done === true) throw unasked(stream, faultCode)

@@ -108,9 +108,9 @@ class Client implements SyncClient {
     peer: PeerId,
     request: SyncRequest,
     signal: AbortSignal,
-    patience: { timeoutMs?: number; silenceMs?: number },
+    deadline: { timeoutMs?: number; silenceMs?: number },
   ): AsyncGenerator<SyncAnswer> {
-    const options = { ...patience, signal, maxFrameBytes: MAX_ANSWER_BYTES, brokenCode: 'E_STREAM_CLOSED' }
+    const options = { ...deadline, signal, maxFrameBytes: MAX_ANSWER_BYTES, brokenCode: 'E_STREAM_CLOSED' }
     for await (const frame of ask((signal) => this.#open(peer, signal), requestCodec.encode(request), options)) {
       const answer = answerCodec.decode(frame)
       if (answer.type === 'refused') throw new CodedError(answer.code, answer.message)

@@ -43,8 +43,8 @@ export function createSyncHandler(init: SyncHandlerInit): Handler {
 
   async function respond(stream: Stream, peer: PeerId, signal: AbortSignal): Promise<void> {
     if (!init.isMember(peer)) throw new CodedError('E_SYNC_STRANGER', 'only members of the mesh may ask')
-    const patience = { timeoutMs: limits.OPEN_TIMEOUT_MS, faultCode: 'E_SYNC_PROTOCOL', signal }
-    const request = await readRequest(stream, requestCodec, patience)
+    const deadline = { timeoutMs: limits.OPEN_TIMEOUT_MS, faultCode: 'E_SYNC_PROTOCOL', signal }
+    const request = await readRequest(stream, requestCodec, deadline)
     const key = peer.toString()
     const answer = (): Promise<void> => answerer.answer(stream, key, request, signal)
     const done =

@@ -8,7 +8,7 @@ import { RealCell } from './cell/cell.ts'
 import { startKairos } from './kairos.ts'
 import { eventually, LONGEST_START_MS, type Stage } from './processes.ts'
 
-const WRITE_PATIENCE_MS = 2000
+const WRITE_TIMEOUT_MS = 2000
 
 export interface UpdateCellOptions {
   /** The installed program, where it is not that of this checkout. */
@@ -177,7 +177,7 @@ export class UpdateWriters {
   async #write(cell: UpdateCell, name: string, pauseMs: number): Promise<void> {
     for (let count = 0; !this.#isOver; count++) {
       const key = `written/${name}/${count}`
-      const { ok } = await cell.call(name, 'kv/put', { body: { key, value: key }, timeoutMs: WRITE_PATIENCE_MS })
+      const { ok } = await cell.call(name, 'kv/put', { body: { key, value: key }, timeoutMs: WRITE_TIMEOUT_MS })
       this.fewestRunning = Math.min(this.fewestRunning, cell.running.length)
       if (ok) {
         this.acknowledged.push(key)

@@ -25,8 +25,8 @@ describe('a provider that a router names (short)', () => {
       await once(socket, 'connect')
       return Object.defineProperty(socket, 'remoteAddress', { value: PUBLIC })
     }
-    const wires = { resolve: async () => [PUBLIC], dial }
-    const sources = new Sources({ gateways: [], routers: [router.url] }, { wires })
+    const transport = { resolve: async () => [PUBLIC], dial }
+    const sources = new Sources({ gateways: [], routers: [router.url] }, { transport })
     const stored = []
     const blocks = { get: async () => undefined, put: async (cid) => void stored.push(String(cid)) }
     const { signal } = new AbortController()

@@ -8,7 +8,7 @@ import { eventually } from '../helpers/processes.ts'
 
 /** `MESH_EPOCHS` gives more, or fewer. */
 const EPOCHS = Number(process.env['MESH_EPOCHS'] ?? 10_000)
-const PATIENCE_MS = 1_800_000
+const TIMEOUT_MS = 1_800_000
 /** Of one answer of `kairos epoch ls`. */
 const ROWS = 1_000
 
@@ -25,10 +25,10 @@ describe(`a witness that begins when there are ${EPOCHS} epochs`, function () {
     for (const name of ['liar', 'witness']) await mesh.join(name, 'alpha', 'witness')
     liar = await mesh.member('liar')
     forger = await Forger.of(liar, [mesh.stage.path('liar')])
-    await mesh.reach(EPOCHS, ['alpha'], PATIENCE_MS)
+    await mesh.reach(EPOCHS, ['alpha'], TIMEOUT_MS)
     // The rest of the machine is for who follows.
     await mesh.setPolicy(['alpha'], { epochMs: 1_000, idleEpochMs: 1_000 })
-    await eventually('the liar has the record', () => liar.state.height >= EPOCHS, PATIENCE_MS)
+    await eventually('the liar has the record', () => liar.state.height >= EPOCHS, TIMEOUT_MS)
   })
   after(async () => {
     await forger?.stop()
@@ -49,7 +49,7 @@ describe(`a witness that begins when there are ${EPOCHS} epochs`, function () {
     await forger!.serve(EPOCHS / 2)
     const began = performance.now()
     await mesh.runApart('witness')
-    await mesh.reach(EPOCHS, ['witness'], PATIENCE_MS)
+    await mesh.reach(EPOCHS, ['witness'], TIMEOUT_MS)
     const seconds = (performance.now() - began) / 1000
     console.log(`      ${EPOCHS} epochs in ${seconds.toFixed(0)} s`)
     await eventually('the liar is refused', async () => (await refusals(mesh, 'witness', 'E_CERTIFICATE_STRANGER')) > 0)

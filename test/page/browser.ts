@@ -9,7 +9,7 @@ const PICTURES = fileURLToPath(new URL('../../.kairos/page/', import.meta.url))
 const SIZES = { phone: [390, 844], laptop: [1280, 800], wide: [2560, 1440] } as const
 
 /** A busy machine must not fail a test. */
-const PATIENCE_MS = 90_000
+const TIMEOUT_MS = 90_000
 
 /** The browser also tells of each refusal, which the room shows, that Linux is new to Bluetooth, and that it draws 3D without a GPU. */
 const NO_FAULTS =
@@ -24,7 +24,7 @@ export class Looking {
   private constructor(browser: BrowserContext, page: Page) {
     this.#browser = browser
     this.page = page
-    page.setDefaultTimeout(PATIENCE_MS)
+    page.setDefaultTimeout(TIMEOUT_MS)
     page.on('console', (message) => this.said.push(`${message.type()}: ${message.text()} ${message.location().url}`))
     page.on('pageerror', (error) => this.said.push(`thrown: ${error.message}`))
   }

@@ -27,7 +27,7 @@ export interface ClientsInit {
   readonly answered: (id: string) => void
 }
 
-const PATIENCE_MS = 1500
+const TIMEOUT_MS = 1500
 const AGAIN_MS = 100
 
 /** Clients that each ask for one thing at a time, through any node, and write down what they saw. */
@@ -65,7 +65,7 @@ export class Clients {
     const [value, expected] = [++this.#value, this.#guess(key)]
     const command: Command = { client, number, kind, key, value, expected }
     const next = () => this.#think(client, number + 1)
-    this.#ask(this.#open(command), command, this.#init.time.now + PATIENCE_MS, next)
+    this.#ask(this.#open(command), command, this.#init.time.now + TIMEOUT_MS, next)
   }
 
   // A value that the register may well hold, so that about half of the comparisons succeed.
@@ -104,7 +104,7 @@ export class Clients {
     if (door === undefined) return this.#again(operation, command, until, done)
     this.#tried(operation.id, 1)
     let settled = false
-    const cancel = time.after(PATIENCE_MS, () => settle({ kind: 'unknown' }))
+    const cancel = time.after(TIMEOUT_MS, () => settle({ kind: 'unknown' }))
     const settle = (answer: Answer) => {
       if (settled) return
       settled = true

@@ -5,7 +5,7 @@ import { createIo } from '../../../node/base/cli/io.ts'
 import { JSON_TYPE, type DocumentOf, type GivenParams, type Route } from '../../../node/base/http/route.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 
-const PATIENCE_MS = 20_000
+const TIMEOUT_MS = 20_000
 const KEPT_CHARS = 16_384
 
 export interface Run {
@@ -45,7 +45,7 @@ export class Kairos {
   }
 
   /** Each client reads the node's address and token again, because both change when the node restarts. */
-  client(signal = AbortSignal.timeout(PATIENCE_MS)): Client {
+  client(signal = AbortSignal.timeout(TIMEOUT_MS)): Client {
     return createClient(createIo(process, () => ({ progress: false }), signal))
   }
 

@@ -8,7 +8,7 @@ import { data, heads, ids, type AgentRecord } from './records.ts'
 import { blameOf, Retries, type Blame } from './retries.ts'
 import { checkMethod, Schedule, settingsOf, type Settings } from './settings.ts'
 import { moved, Stepper } from './steps/stepper.ts'
-import type { Bookkeeping, Failed, Mail, Timer, Work } from './work.ts'
+import type { StepContext, Failed, Mail, Timer, Work } from './work.ts'
 
 const OUTAGE_PAUSE_MS = 1000
 const MAX_UNCOMMITTED = 16
@@ -246,8 +246,10 @@ export class Actor {
     const now = this.#ports.clock.now()
     if (now < this.#blockedUntil) return this.#queue.shift()
     const mail = work.nextMail()
-    const durable = (id: string, message: () => Mail, book: Bookkeeping): Input | undefined =>
-      this.#retries.notBefore(id) > now ? undefined : { run: (stepper) => this.#handle(stepper, id, message(), book) }
+    const durable = (id: string, message: () => Mail, stepContext: StepContext): Input | undefined =>
+      this.#retries.notBefore(id) > now
+        ? undefined
+        : { run: (stepper) => this.#handle(stepper, id, message(), stepContext) }
     const sources = [
       () => {
         const at = this.#queuedBefore(mail?.number)
@@ -271,9 +273,9 @@ export class Actor {
     return undefined
   }
 
-  async #try(stepper: Stepper, message: Mail, book: Bookkeeping): ReturnType<Stepper['run']> {
+  async #try(stepper: Stepper, message: Mail, stepContext: StepContext): ReturnType<Stepper['run']> {
     try {
-      const done = await stepper.run(message, book)
+      const done = await stepper.run(message, stepContext)
       if (this.#blockedUntil <= this.#ports.clock.now()) this.problem = undefined
       return done
     } catch (error) {
@@ -303,9 +305,9 @@ export class Actor {
   }
 
   /** Tries a durable input once. After a failure the input stays where it is, until it has used up its tries. */
-  async #handle(stepper: Stepper, id: string, message: Mail, book: Bookkeeping, kept = message): Promise<void> {
+  async #handle(stepper: Stepper, id: string, message: Mail, stepContext: StepContext, kept = message): Promise<void> {
     try {
-      void stepper.commit(await this.#try(stepper, message, book), book)
+      void stepper.commit(await this.#try(stepper, message, stepContext), stepContext)
       this.#retries.forget(id)
     } catch (error) {
       if (codeOf(error) === 'E_AGENT_MOVED') return stepper.discard()
@@ -313,21 +315,26 @@ export class Actor {
       let blame: Blame = blameOf(error)
       if (blame !== 'outage') await this.#ports.barrier().catch(() => (blame = 'outage'))
       if (!this.#retries.failed(id, blame, this.#ports.clock.now()))
-        this.#setAside(stepper, book, messageOf(error), { message: kept })
+        this.#setAside(stepper, stepContext, messageOf(error), { message: kept })
     }
   }
 
-  #setAside(stepper: Stepper, book: Bookkeeping, reason: string, what: Pick<Failed, 'message' | 'effect'>): void {
+  #setAside(
+    stepper: Stepper,
+    stepContext: StepContext,
+    reason: string,
+    what: Pick<Failed, 'message' | 'effect'>,
+  ): void {
     const time = this.#ports.clock.now()
     if (stepper.work.failed.size < MAX_FAILED)
-      return void stepper.commit(NOTHING, { ...book, aside: { time, reason, ...what } })
+      return void stepper.commit(NOTHING, { ...stepContext, aside: { time, reason, ...what } })
     this.#blockedUntil = time + BLOCKED_MS
     this.problem = `${MAX_FAILED} messages are set aside, so the next failed one holds up the agent: ${reason}`
   }
 
   async #deliver(key: string, effect: Effect, result: EffectResult): Promise<void> {
     const { clock, log } = this.#ports
-    const book = { finished: [key] }
+    const stepContext = { finished: [key] }
     const { promise, resolve } = Promise.withResolvers<unknown>()
     const messageWith = (rest: object): Mail => ({
       method: 'result',
@@ -341,9 +348,9 @@ export class Actor {
         const whole = messageWith(result)
         const error = { code: 'E_AGENT_TOO_LARGE', message: 'the result was too large to be set aside' }
         const isSmall = Buffer.byteLength(JSON.stringify(whole)) <= SMALL_VALUE_BYTES
-        await this.#handle(stepper, key, whole, book, isSmall ? whole : messageWith({ error }))
-      } else if ('error' in result) this.#setAside(stepper, book, result.error.message, { effect })
-      else void stepper.commit(NOTHING, book)
+        await this.#handle(stepper, key, whole, stepContext, isSmall ? whole : messageWith({ error }))
+      } else if ('error' in result) this.#setAside(stepper, stepContext, result.error.message, { effect })
+      else void stepper.commit(NOTHING, stepContext)
       resolve(stepper.work.settled)
     }
     this.#enqueue({ run, drop: () => resolve(false) })

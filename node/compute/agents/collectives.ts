@@ -13,7 +13,7 @@ import { awaitReady, prepare, update } from './program.ts'
 import { agentRecords, collectives, memberName, queues, type CollectiveRecord } from './records.ts'
 import { reduce } from './reduce.ts'
 import * as route from './routes.ts'
-import { waitingIn } from './scaling/dealer.ts'
+import { waitingIn } from './scaling/dispatcher.ts'
 import { checkMethod, settingsOf } from './settings.ts'
 
 const MAX_ANSWERS_BYTES = 16_777_216

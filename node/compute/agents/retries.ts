@@ -7,7 +7,7 @@ import { kindOf } from '../../base/host/errors.ts'
 /** The pauses between the three tries of an input. */
 const RETRY_MS = [1000, 4000]
 /** Content that nobody has looks like content that is late, and must not hold up a mailbox for ever. */
-const PATIENCE_MS = 300_000
+const TIMEOUT_MS = 300_000
 const MAX_PAUSE_MS = { outage: 2000, unavailable: 30_000 }
 const OUTAGES = [
   'E_NO_QUORUM',
@@ -47,7 +47,7 @@ interface Attempts {
   /** The failures that count, and those that do not. */
   tries: number
   waits: number
-  /** When the patience for something unavailable began. */
+  /** When the wait for something unavailable began. */
   since: number
   notBefore: number
 }
@@ -68,9 +68,9 @@ export class Retries {
   failed(input: string, blame: Blame, now: number): boolean {
     const attempts = this.#byInput.get(input) ?? { tries: 0, waits: 0, since: now, notBefore: 0 }
     // A timer that was cancelled between two tries never comes back.
-    for (const [other, { notBefore }] of this.#byInput) if (notBefore + PATIENCE_MS < now) this.forget(other)
+    for (const [other, { notBefore }] of this.#byInput) if (notBefore + TIMEOUT_MS < now) this.forget(other)
     if (blame === 'outage') attempts.since = now
-    const counts = blame === 'script' || now - attempts.since > PATIENCE_MS
+    const counts = blame === 'script' || now - attempts.since > TIMEOUT_MS
     const pauseMs = counts ? RETRY_MS[attempts.tries++] : backoffMs(attempts.waits++, 250, MAX_PAUSE_MS[blame])
     if (pauseMs === undefined) this.forget(input)
     else this.#byInput.set(input, { ...attempts, notBefore: now + pauseMs })

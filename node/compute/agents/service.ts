@@ -23,7 +23,7 @@ import type { Ports } from './ports.ts'
 import { agentRecords, data, heads, queues, vaultKeys } from './records.ts'
 import { EventRelay } from './relay.ts'
 import { Router } from './router.ts'
-import { Dealer } from './scaling/dealer.ts'
+import { Dispatcher } from './scaling/dispatcher.ts'
 import { scalingHandlers } from './scaling/handlers.ts'
 import { settingsOf, type Settings } from './settings.ts'
 import { createSkills, skillsOf } from './skills.ts'
@@ -49,18 +49,18 @@ export async function create(node: NodeContext): Promise<RunningFeature> {
   const letters: Context['letters'] = new Batcher((items) => submitLetters(cell, items))
   const context: Context = { node, cell, tokens, barrier, store, router, supervisor, letters, methods: new Map() }
   const hosting = createHosting(context, engine)
-  const dealer = new Dealer(cell)
+  const dispatcher = new Dispatcher(cell)
   const relay = new EventRelay(node, router)
   const stopping = new AbortController()
   const ends: (() => void)[] = []
   const onChange = (keys?: readonly string[]): void => {
     for (const part of [supervisor, relay]) part.onChange(keys)
     hosting.host?.update(keys)
-    void dealer.deal()
+    void dispatcher.dispatch()
   }
   const rounds = [
     ticker(node, 'ping the hosts of agents', 2 * TICK_MS, () => supervisor.ping()),
-    ticker(node, 'supervise agents', TICK_MS, () => supervisor.supervise().finally(() => void dealer.deal())),
+    ticker(node, 'supervise agents', TICK_MS, () => supervisor.supervise().finally(() => void dispatcher.dispatch())),
     ticker(node, 'host agents', TICK_MS, () => enabled && agentRecords.use(cell.tree).keys > 0 && hosting.open()),
   ]
   const own = () => ({ owned: hosting.host?.size ?? 0, awake: engine.awake })

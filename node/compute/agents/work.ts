@@ -31,7 +31,7 @@ export interface Failed {
 }
 
 /** What a step consumes, and what the node adds to the script's outcome. */
-export interface Bookkeeping {
+export interface StepContext {
   mail?: number
   slot?: number
   timer?: string
@@ -106,7 +106,7 @@ export class Work {
   }
 
   /** @returns as `checkLimits` does @throws {CodedError} if the outcome is over a limit */
-  check(done: Outcome, { timer, finished = [] }: Bookkeeping): Error | undefined {
+  check(done: Outcome, { timer, finished = [] }: StepContext): Error | undefined {
     const excess = checkLimits(this.state, done)
     if (done.effects.length > 0 && this.outbox.size - finished.length + done.effects.length > MAX_OUTBOX)
       throw new HinderedStep('more than 100 calls of me.do would be waiting')
@@ -118,22 +118,27 @@ export class Work {
   }
 
   /** Applies a checked outcome to this copy. @returns what to commit, or undefined if nothing has changed */
-  advance(done: Outcome, book: Bookkeeping, now: number): { step: Omit<Step, 'generation'>; keys: number } | undefined {
+  advance(
+    done: Outcome,
+    stepContext: StepContext,
+    now: number,
+  ): { step: Omit<Step, 'generation'>; keys: number } | undefined {
     const vault = this.#vault
-    const { writes, keys } = this.#write(done, book, now)
-    if (writes.length + done.sends.length === 0 && book.mail === undefined && book.slot === undefined) return undefined
+    const { writes, keys } = this.#write(done, stepContext, now)
+    if (writes.length + done.sends.length === 0 && stepContext.mail === undefined && stepContext.slot === undefined)
+      return undefined
     const from = `agent:${this.#name}`
     const sends = done.sends.map(({ to, method, arg }): Step['sends'][number] => [
       to,
       vault.seal(JSON.stringify({ method, arg, from })),
     ])
-    if (book.requeued !== undefined) sends.push([this.#name, vault.seal(JSON.stringify(book.requeued))])
-    const json = book.idHash === undefined ? '' : JSON.stringify(done.reply ?? null)
+    if (stepContext.requeued !== undefined) sends.push([this.#name, vault.seal(JSON.stringify(stepContext.requeued))])
+    const json = stepContext.idHash === undefined ? '' : JSON.stringify(done.reply ?? null)
     const kept = json === '' || Buffer.byteLength(json) > SMALL_VALUE_BYTES ? null : vault.seal(json)
-    const reply: Step['reply'] = book.idHash === undefined ? null : [book.idHash, kept]
-    this.#lastMail = book.mail ?? this.#lastMail
-    this.slot = book.slot ?? this.slot
-    const consumed = { mail: book.mail ?? null, slot: book.slot ?? null }
+    const reply: Step['reply'] = stepContext.idHash === undefined ? null : [stepContext.idHash, kept]
+    this.#lastMail = stepContext.mail ?? this.#lastMail
+    this.slot = stepContext.slot ?? this.slot
+    const consumed = { mail: stepContext.mail ?? null, slot: stepContext.slot ?? null }
     const step = { agent: this.#name, step: this.step++, ...consumed, reply, writes, sends }
     const parts = [...writes, ...sends].reduce((sum, [, box]) => sum + partsIn(box?.length ?? 0), 0)
     return { step, keys: keys + parts + sends.length + Number(reply !== null) }
@@ -145,7 +150,7 @@ export class Work {
     return this.#stateKeys.get(key)!
   }
 
-  #write(done: Outcome, book: Bookkeeping, now: number): { writes: Step['writes']; keys: number } {
+  #write(done: Outcome, stepContext: StepContext, now: number): { writes: Step['writes']; keys: number } {
     const vault = this.#vault
     const writes = new Map<string, Uint8Array | null>()
     let keys = 0
@@ -158,22 +163,23 @@ export class Work {
       put(this.#stateKey(key), [key, value], !this.state.has(key))
       this.state.set(key, JSON.stringify(value))
     }
-    const fired = book.timer === undefined ? [] : [{ name: book.timer, delay: null, data: undefined }]
+    const fired = stepContext.timer === undefined ? [] : [{ name: stepContext.timer, delay: null, data: undefined }]
     for (const { name, delay, data: given } of [...fired, ...done.timers]) {
       if (delay !== null) {
         this.timers.set(name, { name, at: Math.ceil(now + delay), data: given })
         put(`t/${vault.hash(name)}`, this.timers.get(name))
       } else if (this.timers.delete(name)) writes.set(`t/${vault.hash(name)}`, null)
     }
-    for (const key of book.finished ?? []) if (this.outbox.delete(key) || this.failed.delete(key)) writes.set(key, null)
+    for (const key of stepContext.finished ?? [])
+      if (this.outbox.delete(key) || this.failed.delete(key)) writes.set(key, null)
     for (const [at, effect] of done.effects.entries()) {
       const key = `o/${padded(this.step)}.${String(at).padStart(2, '0')}`
       this.outbox.set(key, effect)
       put(key, effect)
     }
-    if (book.aside !== undefined) {
+    if (stepContext.aside !== undefined) {
       this.failed.add(`f/${padded(this.step)}`)
-      put(`f/${padded(this.step)}`, fitted(book.aside))
+      put(`f/${padded(this.step)}`, fitted(stepContext.aside))
     }
     return { writes: [...writes], keys }
   }

@@ -1,7 +1,7 @@
 import { requestOf, type FeatureRequest } from '../../../consensus/cell-state/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { ticker, type Task } from '../../base/host/task.ts'
-import type { Book, Entry } from './book.ts'
+import type { JobStore, Entry } from './job-store.ts'
 import { jobAssign, jobForget, jobReport, MAX_JOBS } from './commands.ts'
 import { place, type Candidate } from './placement.ts'
 import { RETENTION_MS } from './results.ts'
@@ -23,14 +23,14 @@ export class Assigner {
   /** It rests until it is woken. Its runs never overlap, so no slot is given twice. */
   readonly task: Task
   readonly #node: NodeContext
-  readonly #book: Book
+  readonly #jobStore: JobStore
   readonly #roster: Roster
   readonly #submitters: Submitters
   #firstJobAt: number | undefined
 
-  constructor(node: NodeContext, book: Book, roster: Roster, submitters: Submitters) {
+  constructor(node: NodeContext, jobStore: JobStore, roster: Roster, submitters: Submitters) {
     this.#node = node
-    this.#book = book
+    this.#jobStore = jobStore
     this.#roster = roster
     this.#submitters = submitters
     this.task = ticker(
@@ -49,7 +49,7 @@ export class Assigner {
   }
 
   #plan(): FeatureRequest[] {
-    const open = this.#book.open()
+    const open = this.#jobStore.open()
     const requests = this.#forgetting(open)
     if (open.length === 0) return requests
     const nodes = this.#roster.candidates()
@@ -75,14 +75,14 @@ export class Assigner {
 
   #dependency(job: Entry): FeatureRequest | 'waits' | undefined {
     const { after } = job.parsed
-    const previous = after === undefined ? undefined : this.#book.get(after)
+    const previous = after === undefined ? undefined : this.#jobStore.get(after)
     if (after === undefined || previous?.end?.state === 'done') return undefined
     if (previous !== undefined && previous.end === undefined) return 'waits'
     return failure(job, 'final', 'after', `the job ${after}, which it follows, has no result`)
   }
 
   #forgetting(open: readonly Entry[]): FeatureRequest[] {
-    const all = this.#book.all()
+    const all = this.#jobStore.all()
     const needed = new Set(open.map(({ parsed }) => parsed.after))
     // Forgetting a batch at once spares a command for each new job.
     const excess = all.length > MAX_JOBS - KEPT_FREE ? BATCH : 0

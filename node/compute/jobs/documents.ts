@@ -1,5 +1,5 @@
 import { webAdvice } from '../sandbox/index.ts'
-import type { Book, Entry } from './book.ts'
+import type { JobStore, Entry } from './job-store.ts'
 import { heldBy, obstacle, passedOver, wantsWeb, type Candidate, type Need } from './placement.ts'
 import { needOf, type Roster } from './roster.ts'
 import type { JobDocument, NodeVerdict } from './routes.ts'
@@ -19,8 +19,8 @@ export function verdictsOf(roster: Roster, need: Need, nodes: readonly Candidate
   return verdicts.sort((a, b) => (a.node < b.node ? -1 : 1))
 }
 
-function whyWaiting(book: Book, { parsed: { after } }: Entry, nodes: readonly NodeVerdict[]): string {
-  if (after !== undefined && book.get(after)?.end?.state !== 'done') return `it follows the job ${after}`
+function whyWaiting(jobStore: JobStore, { parsed: { after } }: Entry, nodes: readonly NodeVerdict[]): string {
+  if (after !== undefined && jobStore.get(after)?.end?.state !== 'done') return `it follows the job ${after}`
   if (nodes.some(({ obstacle }) => obstacle === null)) return 'it is about to be assigned'
   const groups = [...Map.groupBy(nodes, ({ obstacle }) => obstacle)]
   return groups.map(([obstacle, group]) => `${group.map(({ node }) => node).join(', ')}: ${obstacle}`).join('; ')
@@ -34,21 +34,21 @@ function whyEnded(roster: Roster, { end, terms, node }: Entry, candidates: reado
 }
 
 /** A disputed job has no result, but its message names two. */
-function runtimeOf(book: Book, { id, end }: Entry): string | undefined {
-  const known = book.runtimesOf(id)
+function runtimeOf(jobStore: JobStore, { id, end }: Entry): string | undefined {
+  const known = jobStore.runtimesOf(id)
   if (end?.state !== 'disputed') return known.get(end?.result ?? '')
   const named = [...known].filter(([result]) => end.message?.includes(result))
   return named.map(([result, runtime]) => `${runtime} for ${result}`).join('; ') || undefined
 }
 
 export function documentOf(
-  { book, roster, submitters }: { book: Book; roster: Roster; submitters: Submitters },
+  { jobStore, roster, submitters }: { jobStore: JobStore; roster: Roster; submitters: Submitters },
   job: Entry,
   candidates = roster.candidates(),
 ): JobDocument {
   const { end } = job
   const state = stateOf(job)
-  const runtime = runtimeOf(book, job)
+  const runtime = runtimeOf(jobStore, job)
   const nodes = state === 'waiting' ? verdictsOf(roster, needOf(job), candidates) : undefined
   return {
     id: job.id,
@@ -57,7 +57,7 @@ export function documentOf(
     submitters: [...new Set(submitters.of(job.id).map(({ name }) => name))],
     state,
     node: job.node === undefined || state === 'waiting' ? null : roster.nameOf(job.node),
-    reason: nodes === undefined ? whyEnded(roster, job, candidates) : whyWaiting(book, job, nodes),
+    reason: nodes === undefined ? whyEnded(roster, job, candidates) : whyWaiting(jobStore, job, nodes),
     cause: end?.cause ?? null,
     result: end?.result ?? null,
     ...(runtime !== undefined && { runtime }),

@@ -3,7 +3,7 @@ import { requestOf } from '../../../consensus/cell-state/index.ts'
 import { codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { Sandbox } from '../sandbox/index.ts'
-import type { Book, Entry } from './book.ts'
+import type { JobStore, Entry } from './job-store.ts'
 import { capacityOf } from './capacity.ts'
 import { jobReport, jobReportFrom, type End, type Offer } from './commands.ts'
 import type { JobsConfig } from './config.ts'
@@ -38,17 +38,17 @@ export class Executor {
   readonly sandbox = new Sandbox()
   readonly #node: NodeContext
   readonly #config: JobsConfig
-  readonly #book: Book
+  readonly #jobStore: JobStore
   readonly #idle: IdleWatch
   readonly #checker: Checker
   readonly #runs = new Map<string, Run>()
   readonly #work = new Set<Promise<void>>()
   #isStopped = false
 
-  constructor(node: NodeContext, config: JobsConfig, book: Book) {
+  constructor(node: NodeContext, config: JobsConfig, jobStore: JobStore) {
     this.#node = node
     this.#config = config
-    this.#book = book
+    this.#jobStore = jobStore
     this.#idle = new IdleWatch(config)
     this.#checker = new Checker(node)
   }
@@ -59,7 +59,7 @@ export class Executor {
 
   offer(): Offer {
     // Each change of an offer is a write, so idleness is offered only while a job needs it.
-    const isIdle = this.#idle.isIdle && this.#book.open().some(({ terms }) => terms.isIdle)
+    const isIdle = this.#idle.isIdle && this.#jobStore.open().some(({ terms }) => terms.isIdle)
     return { ...capacityOf(this.#config), isIdle }
   }
 
@@ -78,7 +78,7 @@ export class Executor {
   /** Starts and ends runs, so that they match the agreed state. */
   reconcile(): void {
     if (this.#isStopped) return
-    const own = this.#book.open().filter((job) => this.#isOwn(job))
+    const own = this.#jobStore.open().filter((job) => this.#isOwn(job))
     const hasOrdinary = own.some(({ terms }) => !terms.isIdle)
     for (const [id, run] of this.#runs)
       if (!own.some((job) => job.id === id && job.turn === run.job.turn)) {
@@ -173,7 +173,7 @@ export class Executor {
     const { content } = this.#node
     const { signal } = run.halt
     const { parsed, terms } = run.job
-    const previous = parsed.after && this.#book.get(parsed.after)?.end?.result
+    const previous = parsed.after && this.#jobStore.get(parsed.after)?.end?.result
     // The job that it follows has been submitted again in the meantime.
     if (parsed.after !== undefined && previous === undefined) return YIELDED
     const spec = previous === undefined ? parsed : withPrevious(parsed, previous)

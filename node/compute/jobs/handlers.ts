@@ -6,7 +6,7 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import { demand, mayAccess } from '../../base/http/rights.ts'
 import type { Caller } from '../../base/http/caller.ts'
 import { serve, type Handler } from '../../base/http/serve.ts'
-import type { Book, Entry } from './book.ts'
+import type { JobStore, Entry } from './job-store.ts'
 import { jobCancel, jobs, jobSubmit } from './commands.ts'
 import { documentOf, stateOf, verdictsOf } from './documents.ts'
 import type { Executor } from './executor.ts'
@@ -20,7 +20,7 @@ import type { Submitters } from './submitters.ts'
 
 export interface Parts {
   node: NodeContext
-  book: Book
+  jobStore: JobStore
   roster: Roster
   executor: Executor
   submitters: Submitters
@@ -28,9 +28,9 @@ export interface Parts {
 
 const offerRow = z.object({ slots: z.int(), memoryBytes: z.int(), isIdle: z.boolean() })
 
-function find({ node, book }: Parts, id: string): Entry {
+function find({ node, jobStore }: Parts, id: string): Entry {
   const [first, second] = jobs.keys(node.cellState!.tree, id)
-  if (first !== undefined && second === undefined) return book.get(first)!
+  if (first !== undefined && second === undefined) return jobStore.get(first)!
   const message = first === undefined ? `the cell has no job ${id}` : `several jobs begin with ${id}`
   throw new CodedError('E_JOB_UNKNOWN', message, { hint: '`kairos job ls -l` lists the jobs' })
 }
@@ -44,9 +44,9 @@ function findReadable(parts: Parts, caller: Caller, id: string): Entry {
 async function untilEnded(parts: Parts, id: string, waitSeconds: number, signal: AbortSignal): Promise<Entry> {
   const { promise, resolve } = Promise.withResolvers<void>()
   const finish = (): void => resolve()
-  const check = (): unknown => parts.book.get(id)?.end !== undefined && finish()
+  const check = (): unknown => parts.jobStore.get(id)?.end !== undefined && finish()
   const timer = setTimeout(finish, signal.aborted ? 0 : 1000 * waitSeconds)
-  const unsubscribe = parts.book.onChange(check)
+  const unsubscribe = parts.jobStore.onChange(check)
   signal.addEventListener('abort', finish)
   check()
   await promise
@@ -109,7 +109,7 @@ export function changeHandlers(parts: Parts): Handler[] {
 }
 
 export function readHandlers(parts: Parts): Handler[] {
-  const { node, book, roster } = parts
+  const { node, jobStore, roster } = parts
   const cell = node.cellState!
   return [
     serve(planJob, async ({ params, caller, signal }) => {
@@ -117,14 +117,14 @@ export function readHandlers(parts: Parts): Handler[] {
       await cell.requireKnown(jobSubmit.type)
       const { id, terms, parsed } = await submissionOf(node, await withWholeAfter(parts, params), { caller, signal })
       const [need, nodes] = [{ terms, memoryBytes: parsed.memoryBytes }, await withOffers(parts, signal)]
-      const [chosen, before] = [place(need, nodes), book.get(id)]
+      const [chosen, before] = [place(need, nodes), jobStore.get(id)]
       const result = before?.end?.state === 'done' && before.terms.agree >= terms.agree ? before.end.result! : null
       return { id, node: chosen ? roster.nameOf(chosen.peerId) : null, result, nodes: verdictsOf(roster, need, nodes) }
     }),
     serve(listJobs, async function* ({ params: { state, stale }, caller }) {
       if (!stale) await cell.read()
       const candidates = roster.candidates()
-      for (const job of book.all())
+      for (const job of jobStore.all())
         if ((state === undefined || stateOf(job) === state) && mayAccess(caller, 'job.read', job.id))
           yield documentOf(parts, job, candidates)
     }),

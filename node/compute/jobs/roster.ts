@@ -1,7 +1,7 @@
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { rosterOf } from '../../mesh/cell/index.ts'
 import { lacksWeb } from '../sandbox/index.ts'
-import type { Book, Entry } from './book.ts'
+import type { JobStore, Entry } from './job-store.ts'
 import { offers } from './commands.ts'
 import { probe } from './peers.ts'
 import type { Candidate, Need } from './placement.ts'
@@ -16,20 +16,20 @@ export function needOf({ terms, parsed, retries, node }: Entry): Need {
 /** The members of the cell as candidates for jobs, and which of them answer. */
 export class Roster {
   readonly #node: NodeContext
-  readonly #book: Book
+  readonly #jobStore: JobStore
   readonly #silentSince = new Map<string, number>()
   readonly #probing = new Set<string>()
 
-  constructor(node: NodeContext, book: Book) {
+  constructor(node: NodeContext, jobStore: JobStore) {
     this.#node = node
-    this.#book = book
+    this.#jobStore = jobStore
   }
 
   candidates(): Candidate[] {
     const { cellState, network, membership } = this.#node
     const { tree } = cellState!
     const connected = new Set([membership.self.peerId, ...network.libp2p.getPeers().map(String)])
-    const assigned = this.#book.open().filter(({ isAssigned }) => isAssigned)
+    const assigned = this.#jobStore.open().filter(({ isAssigned }) => isAssigned)
     return rosterOf(tree).map(({ peerId, labels, draining, isQuarantined }) => {
       const own = assigned.filter(({ node }) => node === peerId)
       const idle = own.filter(({ terms }) => terms.isIdle).length

@@ -7,7 +7,7 @@ import { good, warning, type Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { HOST_RUNTIME } from '../sandbox/index.ts'
 import { Assigner } from './assigner.ts'
-import { Book, type Entry } from './book.ts'
+import { JobStore, type Entry } from './job-store.ts'
 import { jobOffer, offers } from './commands.ts'
 import type { JobsConfig } from './config.ts'
 import { documentOf, stateOf } from './documents.ts'
@@ -32,26 +32,26 @@ function servePeers({ node, executor }: Parts, tenantJobs: TenantJobs): Promise<
 }
 
 function checks(parts: Parts): Finding[] {
-  const { node, book } = parts
+  const { node, jobStore } = parts
   const isLate = ({ isAssigned, terms, changedMs }: Entry): boolean =>
     !isAssigned && !terms.isIdle && node.clock.now() - changedMs > LONG_WAIT_MS
-  const late = book.open().find(isLate)
-  const disputed = book.all().find(({ end }) => end?.state === 'disputed')
+  const late = jobStore.open().find(isLate)
+  const disputed = jobStore.all().find(({ end }) => end?.state === 'disputed')
   const job = disputed ?? late
-  if (job === undefined) return [good('jobs', `${book.open().length} waiting or running`)]
+  if (job === undefined) return [good('jobs', `${jobStore.open().length} waiting or running`)]
   const problem = disputed ? 'has a disputed result' : 'has waited for over 10 minutes'
   const message = `a job ${problem}: ${documentOf(parts, job).reason}`
   return [warning('jobs', message, `look at \`kairos job status ${job.id}\``)]
 }
 
 /** Returns the listener that publishes and counts the ends of jobs. */
-function observe({ node, book, executor }: Parts): (changed: readonly Entry[]) => void {
+function observe({ node, jobStore, executor }: Parts): (changed: readonly Entry[]) => void {
   const running = node.metrics.gauge('kairos_jobs_running_entries', 'Jobs that run on this node')
   const waiting = node.metrics.gauge('kairos_jobs_waiting_entries', 'Jobs of the cell that wait for a node')
   const ended = node.metrics.counter('kairos_jobs_ended_total', 'Jobs that ended on this node', ['state'])
   node.metrics.beforeScrape(() => {
     running.set(executor.running)
-    waiting.set(book.open().filter(({ isAssigned }) => !isAssigned).length)
+    waiting.set(jobStore.open().filter(({ isAssigned }) => !isAssigned).length)
   })
   return (changed) => {
     for (const job of changed.filter(({ end }) => end !== undefined)) {
@@ -63,13 +63,13 @@ function observe({ node, book, executor }: Parts): (changed: readonly Entry[]) =
 }
 
 /** Returns a function that has the cell agree on this node's offer, if a job needs it and it has changed. */
-function offering({ node, book, executor }: Parts): () => void {
+function offering({ node, jobStore, executor }: Parts): () => void {
   const cell = node.cellState!
   const self = node.membership.self.peerId
   let isUnderWay = false
   return () => {
     const [offer, agreed] = [executor.offer(), offers.get(cell.tree, self)]
-    if (isUnderWay || isDeepStrictEqual(offer, agreed) || (agreed === undefined && book.open().length === 0)) return
+    if (isUnderWay || isDeepStrictEqual(offer, agreed) || (agreed === undefined && jobStore.open().length === 0)) return
     isUnderWay = true
     const done = (): boolean => (isUnderWay = false)
     cell.submit(requestOf(jobOffer, { node: self, offer })).then(done, done)
@@ -78,13 +78,13 @@ function offering({ node, book, executor }: Parts): () => void {
 
 export function create(node: NodeContext, config: JobsConfig): RunningFeature {
   const cell = node.cellState!
-  const book = new Book(cell)
-  const roster = new Roster(node, book)
-  const executor = new Executor(node, config, book)
-  const submitters = new Submitters(node, book)
-  const assigner = new Assigner(node, book, roster, submitters)
+  const jobStore = new JobStore(cell)
+  const roster = new Roster(node, jobStore)
+  const executor = new Executor(node, config, jobStore)
+  const submitters = new Submitters(node, jobStore)
+  const assigner = new Assigner(node, jobStore, roster, submitters)
   const tenantJobs = new TenantJobs(node, config)
-  const parts: Parts = { node, book, roster, executor, submitters }
+  const parts: Parts = { node, jobStore, roster, executor, submitters }
   const offer = offering(parts)
   let unfollow: (() => void) | undefined
   function react(): void {
@@ -96,20 +96,20 @@ export function create(node: NodeContext, config: JobsConfig): RunningFeature {
   }
   function tick(signal: AbortSignal): Promise<void> {
     executor.tick()
-    if (cell.isLeader && book.open().length > 0) roster.probeAll(signal)
+    if (cell.isLeader && jobStore.open().length > 0) roster.probeAll(signal)
     else roster.forget()
     react()
     return submitters.tidy()
   }
   node.api.recognizeOwners((...question) => submitters.owns(...question))
-  book.onChange(observe(parts))
+  jobStore.onChange(observe(parts))
   // The cell must finish its turn before anything is proposed.
-  book.onChange(() => setImmediate(react))
+  jobStore.onChange(() => setImmediate(react))
   return {
     async start() {
       await submitters.start()
       assigner.task.start()
-      unfollow = book.follow()
+      unfollow = jobStore.follow()
       await servePeers(parts, tenantJobs)
     },
     async stop() {
@@ -127,7 +127,9 @@ export function create(node: NodeContext, config: JobsConfig): RunningFeature {
       },
     },
     status: () =>
-      book.open().length === 0 ? [] : [{ label: 'jobs', text: `${book.open().length} open, ${executor.running} here` }],
+      jobStore.open().length === 0
+        ? []
+        : [{ label: 'jobs', text: `${jobStore.open().length} open, ${executor.running} here` }],
     checks: () => checks(parts),
   }
 }

@@ -4,7 +4,7 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Caller } from '../../base/http/caller.ts'
 import { rootOf } from '../../base/http/uploads.ts'
 import { tokens, type Tokens } from '../../state/tokens/index.ts'
-import type { Book, Entry } from './book.ts'
+import type { JobStore, Entry } from './job-store.ts'
 import {
   jobReport,
   jobSubmit,
@@ -23,15 +23,15 @@ const CANCEL_BATCH = 64
  */
 export class Submitters {
   readonly #node: NodeContext
-  readonly #book: Book
+  readonly #jobStore: JobStore
   readonly #local = new Map<string, Submitter[]>()
   #tokens: Tokens | undefined
   #isBusy = false
   #hasRead = false
 
-  constructor(node: NodeContext, book: Book) {
+  constructor(node: NodeContext, jobStore: JobStore) {
     this.#node = node
-    this.#book = book
+    this.#jobStore = jobStore
   }
 
   async start(): Promise<void> {
@@ -55,7 +55,7 @@ export class Submitters {
       if (codeOf(error) !== 'E_MEMBER_OUTDATED') throw error
     }
     const id = submission.job
-    const before = this.#book.get(id)
+    const before = this.#jobStore.get(id)
     const isRemembered = await execute(cell, jobSubmit, submission)
     const list = withSubmitter(before === undefined ? [] : (this.#local.get(id) ?? []), by, before, isRemembered)
     await this.#record(id, list)
@@ -84,8 +84,8 @@ export class Submitters {
     try {
       const cell = this.#node.cellState!
       const hasTokens = ({ id }: Entry): boolean => this.#tokensOf(id).length > 0
-      if (this.#tokens === undefined && this.#book.open().some(hasTokens)) await this.#loadTokens()
-      const jobs = this.#book.open().filter(({ id }) => cell.isLeader || this.#local.has(id))
+      if (this.#tokens === undefined && this.#jobStore.open().some(hasTokens)) await this.#loadTokens()
+      const jobs = this.#jobStore.open().filter(({ id }) => cell.isLeader || this.#local.has(id))
       const requests = jobs.flatMap((job) => {
         const message = this.withdrawalOf(job)
         if (message === undefined) return []
@@ -114,7 +114,7 @@ export class Submitters {
       if (!this.#hasRead) return
     }
     for (const [id, list] of this.#local) {
-      const job = this.#book.get(id)
+      const job = this.#jobStore.get(id)
       if (job === undefined && this.#local.delete(id)) await this.#store().del(id)
       else if (job?.end !== undefined && list.some(({ isWaiting }) => isWaiting))
         await this.#record(
@@ -132,7 +132,7 @@ export class Submitters {
   /** A job's id stands for the result that it will have. */
   #hasProduced(caller: Caller, root: string | undefined): boolean {
     const hasRoot = ({ id, end }: Entry): boolean => [id, end?.result, end?.log, end?.votes].includes(root)
-    return root !== undefined && this.#book.all().some((job) => hasRoot(job) && this.#isOwn(caller, job.id))
+    return root !== undefined && this.#jobStore.all().some((job) => hasRoot(job) && this.#isOwn(caller, job.id))
   }
 
   #tokensOf(id: string): string[] {
@@ -142,7 +142,7 @@ export class Submitters {
   async #loadTokens(): Promise<void> {
     const loaded = await this.#node.load(tokens)
     // A token that has expired must stay on record, or its jobs would take it for revoked.
-    if (this.#tokens === undefined) loaded.retain(() => this.#book.open().flatMap(({ id }) => this.#tokensOf(id)))
+    if (this.#tokens === undefined) loaded.retain(() => this.#jobStore.open().flatMap(({ id }) => this.#tokensOf(id)))
     this.#tokens = loaded
   }
 

@@ -57,8 +57,8 @@ export class Router implements Inference {
 
   /** @returns undefined if the manifest cannot be read soon */
   manifest(cid: string, signal: AbortSignal): Promise<Manifest | undefined> {
-    const patience = AbortSignal.any([signal, AbortSignal.timeout(MANIFEST_TIMEOUT_MS)])
-    return this.#registry.manifest(cid, patience).catch(() => undefined)
+    const deadline = AbortSignal.any([signal, AbortSignal.timeout(MANIFEST_TIMEOUT_MS)])
+    return this.#registry.manifest(cid, deadline).catch(() => undefined)
   }
 
   async ps(signal: AbortSignal): Promise<PsDocument> {
@@ -149,13 +149,13 @@ export class Router implements Inference {
     const reports: Report[] = []
     const late = new AbortController()
     const timers = [setTimeout(() => late.abort(), STATE_TIMEOUT_MS)]
-    const patience = AbortSignal.any([signal, late.signal])
+    const deadline = AbortSignal.any([signal, late.signal])
     const ask = async (peerId: string): Promise<void> => {
       const isSelf = peerId === this.#self
       if (!isSelf && this.#node.network.link(peerId) === undefined) return
       const asked = isSelf
         ? this.#member.state()
-        : askOnce(askPeer(this.#node, memberId(peerId), { type: 'state' }, patience), memberState)
+        : askOnce(askPeer(this.#node, memberId(peerId), { type: 'state' }, deadline), memberState)
       reports.push({ peerId, state: await asked })
       if (isEnough?.(reports) === true) timers.push(setTimeout(() => late.abort(), GRACE_MS))
     }

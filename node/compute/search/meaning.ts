@@ -72,9 +72,9 @@ export class Meaning {
   }
 
   async probe(model: Model, query: string, signal: AbortSignal): Promise<Probe> {
-    const patience = within(QUERY_TIMEOUT_MS, signal)
-    const [vector] = await this.#embed(model, [query.slice(0, MAX_QUERY_CHARS)], false, patience).catch((error) => {
-      throw patience.aborted && !signal.aborted ? new Error(`the model ${model.name} is busy`) : error
+    const deadline = within(QUERY_TIMEOUT_MS, signal)
+    const [vector] = await this.#embed(model, [query.slice(0, MAX_QUERY_CHARS)], false, deadline).catch((error) => {
+      throw deadline.aborted && !signal.aborted ? new Error(`the model ${model.name} is busy`) : error
     })
     return new Probe(vector!)
   }

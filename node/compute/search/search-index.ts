@@ -21,7 +21,7 @@ import { Shelf } from './store/shelf.ts'
 
 const LOOK_EVERY_MS = 30_000
 /** A search waits for work that is younger than this, so that new content is found but a long build delays nobody. */
-const PATIENCE_MS = 3000
+const TIMEOUT_MS = 3000
 /** The columns leave the memory when nobody has searched for this long. */
 const UNUSED_MS = 600_000
 const NAME = 'search'
@@ -92,10 +92,10 @@ export class SearchIndex {
     const settle = async (): Promise<void> => {
       await this.#look(wait ? 'wait' : 'search')
       for (const stage of this.indexers.flatMap(({ stages }) => stages))
-        await Promise.race([stage.ended, after(stage.begunAt + PATIENCE_MS - performance.now())])
+        await Promise.race([stage.ended, after(stage.begunAt + TIMEOUT_MS - performance.now())])
     }
     await this.#shared.pace
-      .hurrying(() => unlessAborted(Promise.race([settle(), after(PATIENCE_MS)]), signal))
+      .hurrying(() => unlessAborted(Promise.race([settle(), after(TIMEOUT_MS)]), signal))
       .finally(() => done.abort())
   }
 

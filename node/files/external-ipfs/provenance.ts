@@ -10,7 +10,7 @@ import { startOf, type Origins } from './origins.ts'
 
 /** Earlier releases send no `record`. */
 const answerSchema = z.object({ isFromOutside: z.boolean(), record: z.string().optional() })
-const PATIENCE_MS = 3000
+const TIMEOUT_MS = 3000
 
 /** Answers `kairos query outside`, but only to full nodes. They send hashes in place of a CID. */
 export function answerOutside({ membership, content }: NodeContext, origins: Origins): QueryAnswer {
@@ -40,7 +40,7 @@ export async function publishingRisk(
   const { content, membership, operations } = node
   const keys = recordKeysOf(cid)
   if ((await content.built.find(keys)) === 'built') return undefined
-  const patience = AbortSignal.timeout(PATIENCE_MS)
+  const deadline = AbortSignal.timeout(TIMEOUT_MS)
   const params = { start: startOf(cid), ...keys }
   const released: string[] = []
   const isBuilder = (member?: { cell: string; role: string; allow?: string[] }): boolean =>
@@ -49,7 +49,7 @@ export async function publishingRisk(
   const silent = new Map(builders.map(({ peerId, name }) => [peerId, name]))
   let [witness, isInherited]: [string | undefined, boolean] = [undefined, false]
   try {
-    for await (const row of operations.query('outside', { all: true }, AbortSignal.any([signal, patience]), params)) {
+    for await (const row of operations.query('outside', { all: true }, AbortSignal.any([signal, deadline]), params)) {
       const answer = answerSchema.safeParse(row.data).data
       const member = row.peerId === membership.self.peerId ? membership.self : membership.member(row.peerId)
       if (answer?.isFromOutside === true && holds(member?.allow, ['content.add'])) witness ??= row.name
@@ -61,7 +61,7 @@ export async function publishingRisk(
       if (answer ? answer.record === undefined : row.error?.code === 'E_QUERY_UNKNOWN') released.push(row.peerId)
     }
   } catch (error) {
-    if (!patience.aborted) throw error
+    if (!deadline.aborted) throw error
   }
   signal.throwIfAborted()
   if (witness !== undefined) {
@@ -69,7 +69,7 @@ export async function publishingRisk(
     await origins.suspect(cid)
     return `according to ${witness}, ${cid} came from outside, in an incomplete archive or as a single block`
   }
-  const asking = AbortSignal.any([signal, AbortSignal.timeout(PATIENCE_MS)])
+  const asking = AbortSignal.any([signal, AbortSignal.timeout(TIMEOUT_MS)])
   if (isInherited || (await Promise.all(released.map((peer) => content.isHeldBy(peer, cid, asking)))).includes(true))
     return undefined
   const names = [...silent.values()]

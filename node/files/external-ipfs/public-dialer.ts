@@ -18,12 +18,12 @@ const SPECIAL_V6 = new AddressRanges(['2001::/23', '2001:db8::/32', '2002::/16',
 const MAX_ADDRESSES = 4
 const CONNECT_MS = 10_000
 
-export interface Wires {
+export interface Transport {
   resolve(host: string): Promise<string[]>
   dial(address: string, port: number, signal: AbortSignal): Promise<Socket>
 }
 
-export const SYSTEM_WIRES: Wires = {
+export const SYSTEM_TRANSPORT: Transport = {
   resolve: async (host) => (await lookup(host, { all: true })).map(({ address }) => address),
   async dial(host, port, signal) {
     const socket = connect({ host, port })
@@ -46,14 +46,14 @@ function isPublicAddress(address: string): boolean {
  * Connects to a host that a remote party has named. The name is resolved once and the checked address itself is dialled, so a
  * second answer of the name server cannot lead the connection into a private network.
  */
-export async function dialPublic(host: string, port: number, wires: Wires): Promise<Socket> {
-  const addresses = isIP(host) === 0 ? await wires.resolve(host) : [host]
+export async function dialPublic(host: string, port: number, transport: Transport): Promise<Socket> {
+  const addresses = isIP(host) === 0 ? await transport.resolve(host) : [host]
   const refused = addresses.find((address) => !isPublicAddress(address))
   if (refused !== undefined) throw notPublic(refused)
   let failure: unknown = new Error('the name has no address')
   for (const address of addresses.slice(0, MAX_ADDRESSES)) {
     try {
-      const socket = await wires.dial(address, port, AbortSignal.timeout(CONNECT_MS))
+      const socket = await transport.dial(address, port, AbortSignal.timeout(CONNECT_MS))
       const { remoteAddress = 'an unknown address' } = socket
       if (isPublicAddress(remoteAddress)) return socket
       socket.destroy()
@@ -66,10 +66,10 @@ export async function dialPublic(host: string, port: number, wires: Wires): Prom
 }
 
 /** Makes an agent of `node:https` connect only to the host of this URL, and only at a public address. */
-export function dialOnlyPublic(agent: Agent, { hostname, port }: URL, wires: Wires): void {
+export function dialOnlyPublic(agent: Agent, { hostname, port }: URL, transport: Transport): void {
   const host = hostname.replace(/^\[|\]$/g, '')
   agent.createConnection = (_options, done) => {
-    dialPublic(host, Number(port || 443), wires)
+    dialPublic(host, Number(port || 443), transport)
       .then((socket) => connectTls({ socket, host, ...(isIP(host) === 0 && { servername: host }) }))
       .then(
         (socket) => done!(null, socket),

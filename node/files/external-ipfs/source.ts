@@ -1,7 +1,7 @@
 import { Agent, type IncomingMessage } from 'node:http'
 import { Agent as TlsAgent } from 'node:https'
 import { readUpTo, sendRequest } from '../../base/http/outgoing.ts'
-import { dialOnlyPublic, type Wires } from './public-dialer.ts'
+import { dialOnlyPublic, type Transport } from './public-dialer.ts'
 
 export const REQUESTS_AT_ONCE = 8
 const AGENT = { keepAlive: true, maxSockets: REQUESTS_AT_ONCE, timeout: 5000 }
@@ -24,13 +24,13 @@ export class Source {
   readonly #base: string
   readonly #agent: Agent
 
-  /** @param wires - given for an address that came from a router; it may then lead only to public addresses */
-  constructor(url: string, wires?: Wires) {
+  /** @param transport - given for an address that came from a router; it may then lead only to public addresses */
+  constructor(url: string, transport?: Transport) {
     const { host, protocol } = new URL(url)
     this.name = host
     this.#base = url.replace(/\/+$/, '')
-    this.#agent = protocol === 'https:' || wires !== undefined ? new TlsAgent(AGENT) : new Agent(AGENT)
-    if (wires !== undefined) dialOnlyPublic(this.#agent, new URL(url), wires)
+    this.#agent = protocol === 'https:' || transport !== undefined ? new TlsAgent(AGENT) : new Agent(AGENT)
+    if (transport !== undefined) dialOnlyPublic(this.#agent, new URL(url), transport)
   }
 
   /** @throws {StatusError} for any status but 200 */

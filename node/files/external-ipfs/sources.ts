@@ -4,7 +4,7 @@ import { messageOf } from '../../../protocols/shared/errors.ts'
 import { JSON_TYPE } from '../../base/http/route.ts'
 import type { SourceRecord } from '../pins/index.ts'
 import type { IpfsConfig } from './config.ts'
-import { SYSTEM_WIRES, type Wires } from './public-dialer.ts'
+import { SYSTEM_TRANSPORT, type Transport } from './public-dialer.ts'
 import { Source } from './source.ts'
 
 const MAX_PROVIDERS = 5
@@ -25,12 +25,12 @@ export class Sources {
   readonly stallMs: number
   readonly #gateways: Source[]
   readonly #routers: Source[]
-  readonly #wires: Wires
+  readonly #transport: Transport
 
-  constructor({ gateways, routers }: IpfsConfig, { wires = SYSTEM_WIRES, stallMs = STALL_MS } = {}) {
+  constructor({ gateways, routers }: IpfsConfig, { transport = SYSTEM_TRANSPORT, stallMs = STALL_MS } = {}) {
     this.#gateways = gateways.map((url) => new Source(url))
     this.#routers = routers.map((url) => new Source(url))
-    this.#wires = wires
+    this.#transport = transport
     this.stallMs = stallMs
   }
 
@@ -51,7 +51,7 @@ export class Sources {
       for (const url of urls) {
         if (tried.has(url)) continue
         tried.add(url)
-        const provider = new Source(url, this.#wires)
+        const provider = new Source(url, this.#transport)
         try {
           yield provider
         } finally {

@@ -14,7 +14,7 @@ import { tenants as tenantMap } from './commands.ts'
 import { findHeads } from './find.ts'
 import { tenantDocumentOf, Tenants } from './tenants.ts'
 import { Host } from './host.ts'
-import { Keeper } from './keeper.ts'
+import { CopyReconciler } from './copy-reconciler.ts'
 import { PinCopies } from './pin-copies.ts'
 import { allowTenant, removeTenant, showHosting } from './routes.ts'
 import type { HostingDocument } from './schemas.ts'
@@ -28,8 +28,8 @@ export function onFullNode(node: NodeContext, state: CellState): RunningFeature<
   const stopping = new AbortController()
   const tenants = new Tenants(node, state)
   const host = new Host(node, state, tenants, stopping.signal)
-  const keeper = new Keeper(node, state)
-  const pinCopies = new PinCopies(node, state, keeper)
+  const reconciler = new CopyReconciler(node, state)
+  const pinCopies = new PinCopies(node, state, reconciler)
   const parts = { node, state, tenants, host, pinCopies }
   let unsubscribe: (() => void) | undefined
   observe(node, state)
@@ -45,7 +45,7 @@ export function onFullNode(node: NodeContext, state: CellState): RunningFeature<
       await node.network.libp2p.unhandle(HOST.id)
       await Promise.all([host.settled(), pinCopies.settled()])
     },
-    provides: hostingOf(parts, keeper),
+    provides: hostingOf(parts, reconciler),
     handlers: handlersOf(parts),
     answers: {
       async *hosting() {
@@ -68,7 +68,7 @@ function timesOf({ clock, config }: NodeContext): CheckTimes {
   return { now: clock.now(), auditPeriodMs: config.pins.audit_period_s * 1000 }
 }
 
-function hostingOf({ node, state, host, pinCopies }: Parts, keeper: Keeper): Hosting {
+function hostingOf({ node, state, host, pinCopies }: Parts, reconciler: CopyReconciler): Hosting {
   const isWanted = (key: string): boolean => copies.get(state.tree, key)?.isWanted === true
   return {
     async allowance(cell, signal) {
@@ -77,13 +77,13 @@ function hostingOf({ node, state, host, pinCopies }: Parts, keeper: Keeper): Hos
     },
     async keep(cell, wanted, signal) {
       const key = `${wanted.subject}/${cell}`
-      if (!isWanted(key)) await keeper.change(key, 'want')
-      const report = await keeper.visit(cell, wanted, signal)
+      if (!isWanted(key)) await reconciler.change(key, 'want')
+      const report = await reconciler.visit(cell, wanted, signal)
       const ended = { state: 'refused', message: 'the copy has ended', provenAt: null, fault: null } as const
       return copyDocument({ host: cell, ...(report ?? { ...ended, since: node.clock.now() }) })
     },
     async release(cell, subject) {
-      if (isWanted(`${subject}/${cell}`)) await keeper.change(`${subject}/${cell}`, 'end')
+      if (isWanted(`${subject}/${cell}`)) await reconciler.change(`${subject}/${cell}`, 'end')
     },
     place: (cid, hosts, signal) => pinCopies.place(cid, hosts, signal),
     copies: async (subjects) => Object.fromEntries(subjects.map((subject) => [subject, copiesOf(state.tree, subject)])),

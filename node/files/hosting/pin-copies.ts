@@ -6,7 +6,7 @@ import type { CellState } from '../../mesh/cell/index.ts'
 import { claimsOn, copies, isFolder, wantedCopies, type Report } from '../pins/index.ts'
 import { requireOtherCell } from '../../mesh/membership/index.ts'
 import { askHost } from './calls.ts'
-import type { Keeper } from './keeper.ts'
+import type { CopyReconciler } from './copy-reconciler.ts'
 
 const MAX_HOSTS_OF_PIN = 16
 const VISITS_AT_ONCE = 4
@@ -19,17 +19,17 @@ const LOOKS_PER_PERIOD = 12
 export class PinCopies {
   readonly #node: NodeContext
   readonly #state: CellState
-  readonly #keeper: Keeper
+  readonly #reconciler: CopyReconciler
   /** When each copy is looked at next, and how often it was found not to be held. */
   readonly #plans = new Map<string, { dueAt: number; misses: number; form: string }>()
   /** The hosts that are being visited. Each has its own turn, so that a slow host delays no other. */
   readonly #turns = new Map<string, Promise<void>>()
   #scanAt = 0
 
-  constructor(node: NodeContext, state: CellState, keeper: Keeper) {
+  constructor(node: NodeContext, state: CellState, reconciler: CopyReconciler) {
     this.#node = node
     this.#state = state
-    this.#keeper = keeper
+    this.#reconciler = reconciler
   }
 
   /** @param keys - the changed keys of the agreed state; undefined if any may have changed */
@@ -51,7 +51,7 @@ export class PinCopies {
     await this.#state.read()
     for (const host of end) {
       if (copies.get(this.#state.tree, `${cid}/${host}`) !== undefined)
-        await this.#keeper.change(`${cid}/${host}`, 'end')
+        await this.#reconciler.change(`${cid}/${host}`, 'end')
       else {
         // A cell that was restored from a backup may have forgotten the copy.
         requireOtherCell(this.#node, host)
@@ -111,10 +111,10 @@ export class PinCopies {
     const key = `${subject}/${host}`
     if (copies.get(this.#state.tree, key)?.isWanted === true) {
       if (isFolder(subject)) return undefined
-      if (this.#isPinned(subject)) return this.#keeper.visit(host, { subject, roots: [subject] }, signal)
-      await this.#keeper.change(key, 'end')
+      if (this.#isPinned(subject)) return this.#reconciler.visit(host, { subject, roots: [subject] }, signal)
+      await this.#reconciler.change(key, 'end')
     }
-    await this.#keeper.release(host, subject, signal)
+    await this.#reconciler.release(host, subject, signal)
     return undefined
   }
 
@@ -140,8 +140,8 @@ export class PinCopies {
     await askHost(this.#node, host, { op: 'allowance' }, signal).catch((error: unknown) => {
       if (codeOf(error) !== 'E_PEER_UNREACHABLE') throw error
     })
-    await this.#keeper.change(`${cid}/${host}`, 'want')
-    const report = await this.#keeper.visit(host, { subject: cid, roots: [cid] }, signal)
+    await this.#reconciler.change(`${cid}/${host}`, 'want')
+    const report = await this.#reconciler.visit(host, { subject: cid, roots: [cid] }, signal)
     if (report?.state === 'full')
       throw new CodedError('E_HOST_FULL', `${cid} is pinned in this cell only: ${report.message}`, {
         hint: `the copy is made when ${host} allows more space; \`kairos pin add ${cid} --without ${host}\` gives it up`,

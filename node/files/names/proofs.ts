@@ -17,7 +17,7 @@ import { agreedNames, type Versions } from './commands.ts'
 
 /** Members that are asked one after the other, and how long each may take. */
 const MAX_ASKED = 4
-const PATIENCE_MS = 5_000
+const TIMEOUT_MS = 5_000
 /** How long a proof waits for the chain to attest a change, and how often it looks. */
 const ATTESTED_MS = 15_000
 const LOOK_MS = 250
@@ -180,7 +180,7 @@ export class NameProofs {
   async #ask(peer: PeerId, { key, root, what, params }: Question, signal: AbortSignal) {
     if (this.#isSelf(peer) && this.#own !== undefined) return this.#own.proveEntry(key, root)
     const { libp2p } = this.#node.network
-    const until = AbortSignal.any([signal, AbortSignal.timeout(PATIENCE_MS)])
+    const until = AbortSignal.any([signal, AbortSignal.timeout(TIMEOUT_MS)])
     if (libp2p.getConnections(peer).length === 0) await this.#node.network.connect(peer.toString(), until)
     return pathIn(query(libp2p, peer, { what, params }, { signal: until }))
   }

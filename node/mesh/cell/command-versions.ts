@@ -33,7 +33,7 @@ export interface CommandVersionsInit {
   /** The name of a known peer. The tree lacks the names of founders. */
   nameOf?: (peerId: string) => string | undefined
   /** How long commands wait, once for each member, for a version that has not been heard yet. */
-  patienceMs?: number
+  waitMs?: number
 }
 
 /**
@@ -125,7 +125,7 @@ export class CommandVersions {
   #mayTellSoon({ peerId, known }: Lack): boolean {
     if (known !== undefined) return false
     if (!this.#missedSince.has(peerId)) this.#missedSince.set(peerId, performance.now())
-    return performance.now() - this.#missedSince.get(peerId)! < (this.#init.patienceMs ?? 0)
+    return performance.now() - this.#missedSince.get(peerId)! < (this.#init.waitMs ?? 0)
   }
 
   async #lacks(version: number): Promise<Lack[]> {

@@ -88,7 +88,7 @@ export class NodeCell implements CellService {
     this.#generations = new GenerationWatch({ ...init, machine: () => this.#machine, peers: this.#peers })
     const { store, headsOf, membership } = init
     this.#versions = new CommandVersions({
-      patienceMs: 5_000,
+      waitMs: 5_000,
       store,
       headsOf,
       tree: () => this.#machine.tree,

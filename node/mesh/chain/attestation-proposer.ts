@@ -39,7 +39,7 @@ import { signalSites } from './commands.ts'
 import { heldBack, type Newcomers } from './newcomers.ts'
 
 /** An attestation that has not reached the chain after this many epochs is proposed again. */
-export const PATIENCE = 4
+export const RETRY_AFTER_EPOCHS = 4
 /** The minimum time between attestations that change only T, because each costs a log entry and signatures. */
 const T_PACE_MS = 900
 /** With fewer validators of equal power, every one of them is needed for a quorum. */
@@ -143,7 +143,7 @@ export class AttestationProposer {
     const isSaid = shared === 0 && hasT
     if (!isSilent && hasAttestedFacts(operator, facts) && (isEarly || isSaid)) return undefined
     const content = hex(encode({ t, shared, ...facts }))
-    const isInFlight = this.#proposed?.content === content && state.height < this.#proposed.epoch + PATIENCE
+    const isInFlight = this.#proposed?.content === content && state.height < this.#proposed.epoch + RETRY_AFTER_EPOCHS
     return isInFlight ? undefined : { epoch: state.height, t, time: state.time, content }
   }
 

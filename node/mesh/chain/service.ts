@@ -19,10 +19,10 @@ import { countedReport, createEpochPorts } from './epochs/epoch-ports.ts'
 import { EpochReader } from './epochs/epoch-reader.ts'
 import { LocalChain } from './epochs/local-chain.ts'
 import type { Gaps } from './gaps.ts'
-import { keepers } from './keepers.ts'
+import { epochSources } from './epoch-sources.ts'
 import { createFollowing, followProblem, syncClient, type ChainSync } from './sync/sync.ts'
 import { Motions } from './governance.ts'
-import { hearOthers, patienceOf } from './reports/hear-others.ts'
+import { hearOthers, waitMsOf } from './reports/hear-others.ts'
 import { ChainPace } from './pace.ts'
 import { createNaming } from './peer-names.ts'
 import { readMemory } from './recovery/memory-file.ts'
@@ -122,7 +122,7 @@ export class NodeChain implements ChainService {
       log: this.#log,
     })
     this.#localChain = localChain
-    const whole = new WholeEpochs(syncClient(libp2p), () => keepers(this.#init))
+    const whole = new WholeEpochs(syncClient(libp2p), () => epochSources(this.#init))
     this.#reader = new EpochReader({ localChain, genesis, naming: this.#naming, whole })
     const head = await localChain.final(localChain.state.height)
     this.#last = head && lastOf(head)
@@ -215,7 +215,7 @@ export class NodeChain implements ChainService {
       localChain: this.#localChain,
       validating: this.#validating,
       isValidator: () => this.#isValidator,
-      keepers: () => recovery.keepers(),
+      epochSources: () => recovery.epochSources(),
       navigator: this.#catchUp.navigator,
       onDiverged: (peer) => recovery.ask(peer),
       tally: this.#tally,
@@ -231,13 +231,13 @@ export class NodeChain implements ChainService {
   async #release(validating: Validating): Promise<void> {
     const { knowsPeers, membership } = this.#init
     const { signal } = this.#waits
-    const patienceMs = patienceOf({
+    const waitMs = waitMsOf({
       height: this.state.height,
       validators: this.#isValidator ? this.state.validators.length : 1,
       knowsPeers,
       genesisAgeMs: (this.#init.system ?? machineTime)() - membership.genesis.created,
     })
-    if (patienceMs > 0 && this.#follow !== undefined) await hearOthers(this.#follow, patienceMs, signal)
+    if (waitMs > 0 && this.#follow !== undefined) await hearOthers(this.#follow, waitMs, signal)
     if (signal.aborted) return
     await validating.release()
     if (!validating.mayStart && this.#recovery?.mayVote === true)
@@ -302,7 +302,7 @@ export class NodeChain implements ChainService {
     const { state } = this
     if (state.operators.every(({ members }) => members.every((key) => this.#naming.isSelf(key))))
       return { isCutOff: false, silenceMs: 0 }
-    const isAlone = this.#init.pollMs === undefined && keepers(this.#init).length === 0
+    const isAlone = this.#init.pollMs === undefined && epochSources(this.#init).length === 0
     const lacksQuorum = this.#isValidator && missingQuorum(state, this.#naming) !== undefined
     return { isCutOff: isAlone || lacksQuorum || this.#recovery?.isStalled === true, silenceMs: this.pace.silenceMs }
   }

@@ -9,7 +9,7 @@ import { checkCertificate, checkHosts } from './checks.ts'
 import { portOf, type HttpsConfig } from './config.ts'
 import { isSecureAddress } from './feature.ts'
 import { hostOf, isAmong, originOf } from './hosts.ts'
-import { Keeper } from './keeper.ts'
+import { CertificateStore } from './certificate-store.ts'
 import { Pages } from './pages.ts'
 import { renewCertificates, showHttps, type HttpsDocument } from './routes.ts'
 import { PublicServer } from './server.ts'
@@ -19,40 +19,41 @@ const TEND_MS = 5000
 
 export function create(node: NodeContext, config: HttpsConfig): RunningFeature<Https> {
   const url = config.url === undefined ? undefined : new URL(config.url)
-  const ownCertificate = () => url && keeper.certificateFor(hostOf(url))
-  const keeper: Keeper = new Keeper(() => {
+  const ownCertificate = () => url && certificateStore.certificateFor(hostOf(url))
+  const certificateStore: CertificateStore = new CertificateStore(() => {
     const certificate = ownCertificate()
     if (certificate !== undefined) server!.setDefault(certificate.identity)
-    const forMesh = url === undefined ? keeper.all.find(({ name }) => name === 'api.tls')?.certificate : certificate
+    const forMesh =
+      url === undefined ? certificateStore.all.find(({ name }) => name === 'api.tls')?.certificate : certificate
     if (forMesh !== undefined) secureWebSockets(node.network.libp2p, forMesh.identity)
   })
-  const server = url && createServer(node, config, url, keeper)
+  const server = url && createServer(node, config, url, certificateStore)
   const own: Https['own'] = () => {
     const certificate = ownCertificate()
     const isValid = certificate?.covers(hostOf(url!)) && node.clock.system() < certificate.notAfter
     return isValid ? originOf(url!, node.membership.self.peerId) : undefined
   }
   const unused = checkListeners(node, config)
-  observe(node, keeper)
+  observe(node, certificateStore)
   return {
     provides: {
       own,
-      follow: async (section, paths) => void (await keeper.follow(section, paths)),
-      addSite: (site) => addSite(server!, keeper, site),
+      follow: async (section, paths) => void (await certificateStore.follow(section, paths)),
+      addSite: (site) => addSite(server!, certificateStore, site),
     },
     async start() {
       for (const { message, remedy } of unused) node.log.forComponent('kairos:https').warn(message, { remedy })
-      if (node.config.api.tls !== undefined) await keeper.follow('api.tls', node.config.api.tls)
-      await keeper.start(node, config)
-      if (url !== undefined) await keeper.cover([hostOf(url), config.api_host ?? []].flat())
+      if (node.config.api.tls !== undefined) await certificateStore.follow('api.tls', node.config.api.tls)
+      await certificateStore.start(node, config)
+      if (url !== undefined) await certificateStore.cover([hostOf(url), config.api_host ?? []].flat())
       await server?.start()
     },
-    stop: async () => void (await Promise.all([server?.stop(), keeper.stop()])),
+    stop: async () => void (await Promise.all([server?.stop(), certificateStore.stop()])),
     tasks:
       url && config.acme.directory !== undefined
-        ? [{ name: 'renew certificates', everyMs: TEND_MS, run: (signal) => keeper.authority!.tend(signal) }]
+        ? [{ name: 'renew certificates', everyMs: TEND_MS, run: (signal) => certificateStore.authority!.tend(signal) }]
         : [],
-    handlers: handlersOf(node, url, keeper),
+    handlers: handlersOf(node, url, certificateStore),
     answers: {
       async *https() {
         yield* [own()].filter(Boolean)
@@ -63,22 +64,27 @@ export function create(node: NodeContext, config: HttpsConfig): RunningFeature<H
         ? []
         : [{ label: 'https', text: `${url.origin}${own() ? '' : ', without a valid certificate'}` }],
     checks: () => [
-      ...keeper.all.map((kept) => checkCertificate(kept, node.clock.system())),
-      ...checkHosts(keeper.hosts, keeper.all),
+      ...certificateStore.all.map((kept) => checkCertificate(kept, node.clock.system())),
+      ...checkHosts(certificateStore.hosts, certificateStore.all),
       ...unused,
     ],
   }
 }
 
-function createServer(node: NodeContext, config: HttpsConfig, url: URL, keeper: Keeper): PublicServer {
+function createServer(
+  node: NodeContext,
+  config: HttpsConfig,
+  url: URL,
+  certificateStore: CertificateStore,
+): PublicServer {
   const pages = new Pages(node)
   const requests = node.metrics.counter('kairos_https_requests_total', 'Requests for the public origin', ['status'])
   return new PublicServer({
     url,
     host: config.host,
     port: portOf(config),
-    proofs: keeper.proofs,
-    contextFor: (name) => keeper.certificateFor(name)?.context,
+    proofs: certificateStore.proofs,
+    contextFor: (name) => certificateStore.certificateFor(name)?.context,
     pages: (incoming, outgoing) =>
       pages.handle(incoming, outgoing).then(() => requests.inc({ status: outgoing.statusCode })),
     webSocket: adoptWebSockets(node.network.libp2p),
@@ -86,8 +92,8 @@ function createServer(node: NodeContext, config: HttpsConfig, url: URL, keeper: 
   })
 }
 
-async function addSite(server: PublicServer, keeper: Keeper, site: Site): Promise<void> {
-  const taken = keeper.hosts.find((host) => isAmong(host, site.hosts))
+async function addSite(server: PublicServer, certificateStore: CertificateStore, site: Site): Promise<void> {
+  const taken = certificateStore.hosts.find((host) => isAmong(host, site.hosts))
   if (taken !== undefined)
     throw new CodedError(
       'E_CONFIG_INVALID',
@@ -97,7 +103,7 @@ async function addSite(server: PublicServer, keeper: Keeper, site: Site): Promis
       },
     )
   server.sites.push(site)
-  await keeper.cover(site.hosts)
+  await certificateStore.cover(site.hosts)
 }
 
 /** Released versions accepted such an address without a certificate, so the node still starts with it. */
@@ -108,32 +114,32 @@ function checkListeners({ config: { network, api } }: NodeContext, { url }: Http
   return [warning('https', message, 'set https.url or api.tls, or remove the address from network.listen')]
 }
 
-function observe({ metrics, clock }: NodeContext, keeper: Keeper): void {
+function observe({ metrics, clock }: NodeContext, certificateStore: CertificateStore): void {
   const left = metrics.gauge(
     'kairos_https_certificate_remaining_seconds',
     'Time until a certificate expires; 0 if there is none',
     ['certificate'],
   )
   metrics.beforeScrape(() => {
-    for (const { name, certificate } of keeper.all)
+    for (const { name, certificate } of certificateStore.all)
       left.set({ certificate: name }, Math.max(0, (certificate?.notAfter ?? 0) - clock.system()) / 1000)
   })
 }
 
-function handlersOf({ clock, api }: NodeContext, url: URL | undefined, keeper: Keeper): Handler[] {
+function handlersOf({ clock, api }: NodeContext, url: URL | undefined, certificateStore: CertificateStore): Handler[] {
   const show = (): HttpsDocument => ({
     url: url?.origin ?? null,
-    certificates: keeper.all.map((kept) => rowOf(kept, clock.system())),
+    certificates: certificateStore.all.map((kept) => rowOf(kept, clock.system())),
   })
   return [
     serve(showHttps, show),
     serve(renewCertificates, async ({ params }) => {
-      if (keeper.authority === undefined)
+      if (certificateStore.authority === undefined)
         throw new CodedError('E_NO_HTTPS', 'this node gets no certificates from an authority', {
           hint: 'set https.url and https.acme, and restart the node; files that you replace are read again by themselves',
         })
       // An order goes on when its caller leaves, because the authority counts it anyway.
-      await keeper.authority.renew(params.force, api.stopping)
+      await certificateStore.authority.renew(params.force, api.stopping)
       return show()
     }),
   ]

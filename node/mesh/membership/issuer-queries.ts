@@ -6,7 +6,7 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import type { IssuerNetwork } from './issuers.ts'
 
 /** Two rounds of questions must fit into one handshake. */
-const PATIENCE_MS = 2_500
+const TIMEOUT_MS = 2_500
 
 const issuerRow = z.object({ peerId: peerIdSchema })
 
@@ -28,7 +28,7 @@ export function issuerNetwork({ network }: Pick<NodeContext, 'network'>): Issuer
   return {
     connected: () => network.libp2p.getPeers().map(String),
     async ask(peerId, wanted) {
-      const [peer, signal] = [peerIdFromString(peerId), AbortSignal.timeout(PATIENCE_MS)]
+      const [peer, signal] = [peerIdFromString(peerId), AbortSignal.timeout(TIMEOUT_MS)]
       if (network.libp2p.getConnections(peer).length === 0) await network.connect(peerId, signal)
       const issuers: string[] = []
       const request = { what: 'issuers', params: { wanted: wanted.join() } }

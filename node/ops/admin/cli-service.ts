@@ -17,7 +17,7 @@ import { lockHolder } from '../../base/storage/lock.ts'
 import { managerOf } from '../../base/system/services/choose.ts'
 import type { Manager, Service } from '../../base/system/services/manager.ts'
 import { keepInBackground } from '../../base/system/services/task-scheduler.ts'
-import { keep, keeperLock } from './keeper.ts'
+import { keep, supervisorLock } from './supervisor.ts'
 
 const LONGEST_WAIT_S = 180
 const POLL_MS = 200
@@ -140,7 +140,7 @@ async function remove(io: Io, { paths, manager }: Place): Promise<void> {
   const removed = existsSync(manager.file)
   await manager.unregister()
   await rm(manager.file, { force: true })
-  const isDown = async () => (await lockHolder(keeperLock(paths.root))) === undefined
+  const isDown = async () => (await lockHolder(supervisorLock(paths.root))) === undefined
   await waitFor(io, manager, 'the service is removed, but its node has not stopped', isDown)
   if ((await lockHolder(paths.lock)) !== undefined)
     advise(io, 'A node that the service did not start still runs; `kairos stop` stops it.')

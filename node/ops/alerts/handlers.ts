@@ -2,7 +2,7 @@ import { CodedError } from '../../../protocols/shared/errors.ts'
 import { channels } from '../channels/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { serve, type Handler } from '../../base/http/serve.ts'
-import { covers } from './book.ts'
+import { covers } from './tracker.ts'
 import * as route from './routes.ts'
 import { relearnKey, type Watcher } from './watcher.ts'
 

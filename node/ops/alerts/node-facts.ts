@@ -2,7 +2,7 @@ import { sleeps } from '../../../consensus/cell-state/index.ts'
 import { currentMembers } from '../../mesh/cell/index.ts'
 import type { Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import { slug } from './book.ts'
+import { slug } from './tracker.ts'
 import type { WatchConfig } from './config.ts'
 import type { Condition } from './types.ts'
 

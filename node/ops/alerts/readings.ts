@@ -1,7 +1,7 @@
 import { statfs } from 'node:fs/promises'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { SlotEvent } from '../../sensing/signals/index.ts'
-import { slug } from './book.ts'
+import { slug } from './tracker.ts'
 import { SIGNAL_PREFIX, type SeriesSet } from './series.ts'
 
 const MAX_AGE_MS = 30 * 86_400_000

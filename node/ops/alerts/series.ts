@@ -1,6 +1,6 @@
 import { Semaphore } from '../../../protocols/shared/semaphore.ts'
 import type { Sublevel, Write } from '../../base/storage/sublevel.ts'
-import { slug } from './book.ts'
+import { slug } from './tracker.ts'
 import { EPISODE_GAP } from './detector.ts'
 import type { SeriesRow } from './routes.ts'
 import { createWatch, isLearning, observe, type Watch } from './surprises.ts'

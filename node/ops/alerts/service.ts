@@ -5,7 +5,7 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import type { PeriodicTask } from '../../base/host/scheduler.ts'
 import type { WatchConfig } from './config.ts'
 import { changeHandlers, readHandlers } from './handlers.ts'
-import { Teller } from './teller.ts'
+import { Notifier } from './notifier.ts'
 import type { Alerts } from './types.ts'
 import { Watcher } from './watcher.ts'
 
@@ -48,10 +48,10 @@ export function create(node: NodeContext, config: WatchConfig): RunningFeature<A
 function tasksOf(node: NodeContext, config: WatchConfig, watcher: Watcher): PeriodicTask[] {
   const [forMs, stepMs] = [config.for_s * 1000, config.step_s * 1000]
   const examineMs = Math.min(MAX_EXAMINE_MS, Math.max(1000, forMs / 2))
-  // The tellers are tasks of their own, because the cell's may wait for a quorum while the node's tells that it is lost.
-  const tellers = (['node', 'cell'] as const).map((scope) => {
-    const teller = new Teller(node, watcher, scope, forMs)
-    return { name: `send ${scope} alerts`, everyMs: LOOK_MS / 2, delayMs: LOOK_MS / 2, run: () => teller.run() }
+  // The notifiers are tasks of their own, because the cell's may wait for a quorum while the node's tells that it is lost.
+  const notifiers = (['node', 'cell'] as const).map((scope) => {
+    const notifier = new Notifier(node, watcher, scope, forMs)
+    return { name: `send ${scope} alerts`, everyMs: LOOK_MS / 2, delayMs: LOOK_MS / 2, run: () => notifier.run() }
   })
   return [
     { name: 'look for alerts', everyMs: LOOK_MS, run: () => watcher.look() },
@@ -65,7 +65,7 @@ function tasksOf(node: NodeContext, config: WatchConfig, watcher: Watcher): Peri
       idleWithinMs: 600_000,
       run: () => watcher.forecastDisks(),
     },
-    ...tellers,
+    ...notifiers,
   ]
 }
 

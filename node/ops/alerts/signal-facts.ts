@@ -1,5 +1,5 @@
 import type { SignalComparison, Signals } from '../../sensing/signals/index.ts'
-import { slug } from './book.ts'
+import { slug } from './tracker.ts'
 import { NO_QUORUM } from './node-facts.ts'
 import type { Condition } from './types.ts'
 

@@ -1,7 +1,7 @@
 import { diskAction, fillingOf, fillingText } from '../forecast/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { signals as signalsFeature, type Signals } from '../../sensing/signals/index.ts'
-import { Book, covers, isFact, slug, type Entry } from './book.ts'
+import { AlertTracker, covers, isFact, slug, type Entry } from './tracker.ts'
 import { CHAIN_ALERTS, chainFacts } from './chain-facts.ts'
 import type { WatchConfig } from './config.ts'
 import { History } from './history.ts'
@@ -36,7 +36,7 @@ export class Watcher implements Alerts {
   onChange: (change: Change) => void = () => undefined
   readonly #node: NodeContext
   readonly #config: WatchConfig
-  readonly #book: Book
+  readonly #tracker: AlertTracker
   readonly #startedMs: number
   readonly #signalFacts: SignalFacts
   /** The one that was judged longest ago comes first. */
@@ -59,7 +59,7 @@ export class Watcher implements Alerts {
     this.#node = node
     this.#config = config
     this.#startedMs = now()
-    this.#book = new Book(forMs)
+    this.#tracker = new AlertTracker(forMs)
     this.#signalFacts = new SignalFacts({
       forMs,
       maxLagMs: config.max_lag_s && config.max_lag_s * 1000,
@@ -79,7 +79,8 @@ export class Watcher implements Alerts {
     const state = JSON.parse(Buffer.from(stored).toString()) as State
     const nowMs = this.#node.clock.now()
     // Nobody looked while the node was down, so that time counts neither for firing nor for resolving.
-    for (const entry of state.entries) this.#book.entries.set(entry.id, { ...entry, exposedMs: nowMs, lastMs: nowMs })
+    for (const entry of state.entries)
+      this.#tracker.entries.set(entry.id, { ...entry, exposedMs: nowMs, lastMs: nowMs })
     for (const { id } of state.entries) this.#unheard.add(id.split('/')[1] ?? '')
     for (const [name, sites] of state.together) this.#signalFacts.together.set(name, sites)
     this.#silences = new Map(state.silences)
@@ -138,10 +139,10 @@ export class Watcher implements Alerts {
     this.unknown = new Set([
       ...verdicts.flatMap(({ unknown }) => unknown),
       ...(isUnsure ? CHAIN_ALERTS : []),
-      ...this.#book.entries.keys().filter(isUnseen),
+      ...this.#tracker.entries.keys().filter(isUnseen),
     ])
     if (this.alerts().some(isAlarming)) this.#lastFactMs = nowMs
-    for (const { change, entry } of this.#book.step({ nowMs, conditions, unknown: this.unknown }))
+    for (const { change, entry } of this.#tracker.step({ nowMs, conditions, unknown: this.unknown }))
       this.#note({ change, id: entry.id, text: entry.text, alert: this.#alertOf(entry) })
     await this.save()
   }
@@ -159,7 +160,7 @@ export class Watcher implements Alerts {
       this.#isChanged = false
       this.#storedTogether = togetherText
       const state: State = {
-        entries: [...this.#book.entries.values()],
+        entries: [...this.#tracker.entries.values()],
         together,
         silences: [...this.#silences],
         relearned: [...this.#relearned],
@@ -172,7 +173,7 @@ export class Watcher implements Alerts {
   }
 
   alerts(): Alert[] {
-    return [...this.#book.entries.values()].map((entry) => this.#alertOf(entry))
+    return [...this.#tracker.entries.values()].map((entry) => this.#alertOf(entry))
   }
 
   /** The silences that have not ended. */

@@ -17,7 +17,7 @@ import { carryOut, needsDirectory, POLL_MS, UNTIL_DIALLED_MS, type Work } from '
 const UNTIL_CONNECTED_MS = 10_000
 /** A leader that has just gone is missed within this time. */
 const UNTIL_MISSED_MS = 3_000
-const PATIENCE_MS = 45_000
+const TIMEOUT_MS = 45_000
 /** No accident takes more plans than this: four stores, the clock, the cell, the right to invite, the chain and the motions. */
 const MAX_PLANS = 10
 /** Advice with these words is for another machine, where the path of this node would be wrong. */
@@ -111,7 +111,7 @@ async function settledPlan({ io, node, request }: Work): Promise<Plan> {
 
 function isSettled(plan: Plan, facts: Facts, { isFollowUp }: Request, watchedMs: number): boolean {
   if ('fault' in facts) return true
-  if (plan.outlook === 'wait') return watchedMs > PATIENCE_MS
+  if (plan.outlook === 'wait') return watchedMs > TIMEOUT_MS
   if (isFollowUp) return true
   const isCalm = plan.problems.length + plan.advice.length === 0
   const givesUpOnOthers = plan.steps.some(

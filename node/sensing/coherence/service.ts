@@ -83,7 +83,7 @@ export class CoherenceService implements Service {
   readonly #init: CoherenceInit
   readonly #abort = new AbortController()
   readonly #listeners: ((samples: readonly Sample[]) => void)[] = []
-  #patienceMs = 0
+  #staleAfterMs = 0
   #attachedAt = 0
   #lastSample = NEVER
   #done: Promise<void> = Promise.resolve()
@@ -111,12 +111,12 @@ export class CoherenceService implements Service {
 
   /** Whether samples still arrive. Without them, T is neither reported nor shown. */
   get isLive(): boolean {
-    return isWithin(this.#lastSample, this.#patienceMs)
+    return isWithin(this.#lastSample, this.#staleAfterMs)
   }
 
   /** The source is open, but its samples are overdue. */
   get isStalled(): boolean {
-    return this.signal.state === 'running' && !this.isLive && performance.now() - this.#attachedAt > this.#patienceMs
+    return this.signal.state === 'running' && !this.isLive && performance.now() - this.#attachedAt > this.#staleAfterMs
   }
 
   /** The transducers start from T = 0, or from their saved state. The caller makes sure that no other signal is attached. */
@@ -178,11 +178,11 @@ export class CoherenceService implements Service {
 
   #connect(feed: Feed): void {
     const { config, role } = this.#init
-    const patienceS = config.phase.stale_periods * Math.max(config.phase.rate_s, feed.pauseS)
-    const engine = restarting(() => createEngine(engineInit(config, role, feed)), patienceS)
+    const staleAfterS = config.phase.stale_periods * Math.max(config.phase.rate_s, feed.pauseS)
+    const engine = restarting(() => createEngine(engineInit(config, role, feed)), staleAfterS)
     this.engine = withMeshReading(engine, () => this.meshReading(), this.threshold)
     this.feed = feed
-    this.#patienceMs = 1000 * patienceS
+    this.#staleAfterMs = 1000 * staleAfterS
     this.#attachedAt = performance.now()
   }
 

@@ -108,7 +108,7 @@ export function step(state: TransducerState, sample: Sample): TransducerState {
 }
 
 /** Time since the last sample: seconds, and whole samples of a regular stream that never came. */
-interface Passed {
+interface SampleGap {
   readonly elapsed: number
   readonly missed: number
 }
@@ -135,9 +135,9 @@ function referenceAt({ reference, step }: TransducerParams, count: number, time:
   return reference(step === undefined ? count : Math.max(0, Math.round(time / step)))
 }
 
-function advanceLeaky(state: Leaky, params: TransducerParams, product: Complex, passed: Passed): Leaky {
+function advanceLeaky(state: Leaky, params: TransducerParams, product: Complex, sampleGap: SampleGap): Leaky {
   const { tau = 1, step, decay } = params
-  const { elapsed, missed } = passed
+  const { elapsed, missed } = sampleGap
   const valid = product !== ZERO
   if (step !== undefined && decay !== undefined) {
     const held = missed === 0 ? state : leak(state, ZERO, Math.exp((-missed * step) / tau), false)

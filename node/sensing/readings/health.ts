@@ -7,7 +7,7 @@ import type { Site } from './site/site.ts'
 const CHECK = 'readings'
 const NEARLY_FULL = 0.8
 /** A cell that is electing a leader is no incident. */
-const PATIENCE_MS = 5000
+const TIMEOUT_MS = 5000
 
 /** The findings of `doctor`, which become alerts too. */
 export function findingsOf(site: Site, config: ReadingsConfig): Finding[] {
@@ -30,7 +30,7 @@ function findingsOfSignal({ terms: { signal }, failure, refusal, readings }: Kep
   const cause = failure === undefined ? '' : `; the cell does not take the backlog: ${messageOf(failure.error)}`
   if (refusal !== undefined)
     return [bad(check, `new readings are not kept: ${refusal}${cause}`, hint ?? 'make room for the backlog')]
-  if (failure === undefined || performance.now() - failure.since < PATIENCE_MS) return []
+  if (failure === undefined || performance.now() - failure.since < TIMEOUT_MS) return []
   return [
     warning(check, `${readings} readings are only on this node${cause}`, hint ?? 'check the full nodes of the cell'),
   ]

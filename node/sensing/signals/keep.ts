@@ -11,7 +11,7 @@ import { readings, type Recorder } from './optional.ts'
 const SET_BACK_US = 2e6
 
 /** Passes the readings of a kept signal on to its recorder. All times are Unix seconds. */
-export class Keeper {
+export class ReadingWriter {
   readonly recorder: Recorder
   readonly #delayUs: number
   readonly #isPushed: boolean
@@ -42,11 +42,11 @@ export class Keeper {
 }
 
 /** @returns undefined for a signal whose readings are not kept */
-export async function keeperOf(node: NodeContext, settings: SignalSettings): Promise<Keeper | undefined> {
+export async function readingWriterOf(node: NodeContext, settings: SignalSettings): Promise<ReadingWriter | undefined> {
   const { name: signal, keepS, rhythmHz = null, phases = false, with: hosts = [] } = settings
   if (keepS === undefined) return undefined
   const terms = { signal, rhythmHz, slotS: shapeOf(settings).slotUs / 1e6, phases, keepS, hosts: [...new Set(hosts)] }
-  return new Keeper(await (await node.load(readings)).keep(terms, settings.times === 'utc'), settings)
+  return new ReadingWriter(await (await node.load(readings)).keep(terms, settings.times === 'utc'), settings)
 }
 
 export function checkHosts(node: NodeContext, { keepS, with: hosts = [] }: SignalSettings): void {

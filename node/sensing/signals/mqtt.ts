@@ -104,19 +104,19 @@ export async function subscribe(signal: NamedSignal, peerId: string): Promise<()
  * Only messages with times of their own can be delivered late or twice without harm, so only such a kept signal has a
  * session at the broker.
  */
-function sessionOf({ keeper, settings }: NamedSignal, peerId: string): IClientOptions | undefined {
-  if (keeper === undefined || settings.timeField === undefined || settings.times === 'count') return undefined
+function sessionOf({ readingWriter, settings }: NamedSignal, peerId: string): IClientOptions | undefined {
+  if (readingWriter === undefined || settings.timeField === undefined || settings.times === 'count') return undefined
   const id = hash('sha256', `${peerId} ${settings.name} ${brokerOf(settings.mqtt!).topic}`)
   // Every broker must accept an id of 23 letters and digits.
   return { clientId: `kairos${id.slice(0, 17)}`, clean: false }
 }
 
 /** A message that cannot be kept ends the connection, and the broker sends it again. */
-function acknowledgeWhenDurable(client: MqttClient, { keeper }: NamedSignal): void {
+function acknowledgeWhenDurable(client: MqttClient, { readingWriter }: NamedSignal): void {
   client.handleMessage = ({ qos }, done) => {
     if (qos === 0) return done()
     if (client.disconnecting) return
-    keeper!.recorder.sync().then(
+    readingWriter!.recorder.sync().then(
       () => done(),
       (error: Error) => void client.emit('error', error),
     )

@@ -1,7 +1,7 @@
 import { MAX_SLOTS, STEPPED_BOUND_MS, type Slot } from '../../../protocols/signals/index.ts'
 import { areClocksTooCoarse, ASSUMED_ERROR_MS, SlotMaker, CountedTimes } from '../coherence/index.ts'
 import type { MeshTime } from '../../base/host/mesh-time.ts'
-import type { Keeper } from './keep.ts'
+import type { ReadingWriter } from './keep.ts'
 import type { SignalInput, SignalSettings } from './routes.ts'
 import { brokerOf, shapeOf } from './settings.ts'
 import { SlotSeries } from './sites.ts'
@@ -86,7 +86,7 @@ export class NamedSignal implements OwnSignal {
   /** The transducers, if this signal feeds the chain. */
   chain: Consumer | undefined
   /** Present if the readings are kept, including those that come too late for the slots. */
-  keeper: Keeper | undefined
+  readingWriter: ReadingWriter | undefined
   readonly #init: NamedSignalInit
   readonly #maker: SlotMaker
   readonly #counted = new CountedTimes()
@@ -137,8 +137,8 @@ export class NamedSignal implements OwnSignal {
 
   get isStalled(): boolean {
     const isSetUp = this.#init.isNew !== true || this.#counts.readings > 0 || this.connectionProblem !== undefined
-    const patienceMs = Math.max((STALLED_SLOTS * this.series.slotUs) / 1000, isSetUp ? 0 : SET_UP_MS)
-    return this.#init.now() - this.#heardAt > patienceMs
+    const staleAfterMs = Math.max((STALLED_SLOTS * this.series.slotUs) / 1000, isSetUp ? 0 : SET_UP_MS)
+    return this.#init.now() - this.#heardAt > staleAfterMs
   }
 
   /** The newest slot was just made, or was saved so shortly before a restart that it still describes the present. */
@@ -226,7 +226,7 @@ export class NamedSignal implements OwnSignal {
       // Readings have no time until the stream has settled, and none that is plausible while it runs ahead.
       const isPlaced = placed <= monotonic + MAX_EARLY_S
       if (isPlaced) this.#add(placed + toMesh, value)
-      this.keeper?.addUnstamped((isPlaced ? placed : monotonic - (newest - time)) + toMesh, value)
+      this.readingWriter?.addUnstamped((isPlaced ? placed : monotonic - (newest - time)) + toMesh, value)
     }
     return 0
   }
@@ -258,18 +258,18 @@ export class NamedSignal implements OwnSignal {
       this.#isUntimed = Number.isNaN(stamp)
       if (this.#isUntimed) {
         behind += this.#add(now - delay, value) ? 0 : 1
-        this.keeper?.addUnstamped(now - delay, value)
+        this.readingWriter?.addUnstamped(now - delay, value)
       } else if (stamp + offset > now + MAX_AHEAD_S) {
-        if (this.keeper?.takesFuture(stamp) === true) this.keeper.addStamped(stamp, value)
+        if (this.readingWriter?.takesFuture(stamp) === true) this.readingWriter.addStamped(stamp, value)
         else ahead += 1
-        this.note(this.keeper === undefined ? FUTURE : 'readings have times in the future')
+        this.note(this.readingWriter === undefined ? FUTURE : 'readings have times in the future')
       } else {
         if (stamp > this.#lastStamp && this.#add(stamp + offset - delay, value)) this.#lastStamp = stamp
         else behind += 1
-        this.keeper?.addStamped(stamp, value)
+        this.readingWriter?.addStamped(stamp, value)
       }
     }
-    if (this.keeper !== undefined) return ahead
+    if (this.readingWriter !== undefined) return ahead
     if (ahead === 0 && behind > 0) this.note('readings with repeated or backward times were dropped')
     return ahead + behind
   }

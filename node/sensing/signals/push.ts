@@ -35,7 +35,7 @@ export function pushHandlers(node: NodeContext, registry: Registry): Handler[] {
     const { bad, problems, ...batch } = parseLines(text, signal.settings, call.params.precision)
     const { accepted, dropped } = await take(signal, batch)
     // Line protocol has no other way to say that a reading was not kept.
-    if (signal.keeper !== undefined && dropped > 0)
+    if (signal.readingWriter !== undefined && dropped > 0)
       throw new CodedError(
         'E_SIGNAL_INPUT',
         `partial write, readings kept: ${accepted}; ${[`${dropped} with times in the future were dropped`, ...problems].join('; ')}`,
@@ -60,7 +60,7 @@ export function pushHandlers(node: NodeContext, registry: Registry): Handler[] {
         throw new CodedError('E_INVALID_INPUT', `there are ${values.length} values but ${times.length} times`)
       const signal = registry.pushTarget(name)
       // A signal that only measures may have times of any origin.
-      const early = signal.keeper && times?.find((ms) => ms < LEAST_DATE_S * 1000)
+      const early = signal.readingWriter && times?.find((ms) => ms < LEAST_DATE_S * 1000)
       if (early !== undefined)
         throw new CodedError('E_INVALID_INPUT', `the time ${early} is before 1973, so no reading was kept`, {
           hint: 'give the times in milliseconds since 1970',
@@ -73,7 +73,7 @@ export function pushHandlers(node: NodeContext, registry: Registry): Handler[] {
 /** Resolves when the readings are durable, if the signal keeps them. */
 async function take(signal: NamedSignal, batch: Batch): Promise<{ accepted: number; dropped: number }> {
   const counts = signal.take(batch)
-  await signal.keeper?.recorder.sync()
+  await signal.readingWriter?.recorder.sync()
   return counts
 }
 

@@ -7,7 +7,7 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Sublevel } from '../../base/storage/sublevel.ts'
 import { feedChain, requireFreeChain } from './chain.ts'
 import { defaultSignal } from './default-signal.ts'
-import { checkHosts, keeperOf, type Keeper } from './keep.ts'
+import { checkHosts, readingWriterOf, type ReadingWriter } from './keep.ts'
 import { subscribe } from './mqtt.ts'
 import { NamedSignal, type OwnSignal } from './own-signal.ts'
 import type { SignalSettings } from './routes.ts'
@@ -110,9 +110,9 @@ export class Registry {
     return signal instanceof NamedSignal ? signal.settings : undefined
   }
 
-  keeperOf(name: string): Keeper | undefined {
+  readingWriterOf(name: string): ReadingWriter | undefined {
     const signal = this.own.get(name)
-    return signal instanceof NamedSignal ? signal.keeper : undefined
+    return signal instanceof NamedSignal ? signal.readingWriter : undefined
   }
 
   /** @throws {CodedError} E_NO_SIGNAL */
@@ -148,7 +148,7 @@ export class Registry {
       isNew,
       onSlot: (slot) => this.#announce(name, slot),
     })
-    signal.keeper = await keeperOf(this.#node, settings)
+    signal.readingWriter = await readingWriterOf(this.#node, settings)
     const { coherence } = this.#node
     // The configuration may have changed since the signal was added, and it takes precedence.
     if (settings.chain === true && coherence.feed === undefined && coherence.hasTransducers)

@@ -195,7 +195,7 @@ function handlersOf(node: NodeContext, acting: Acting, registry: Registry): Hand
       const warmUpS = params.chain === true ? warmUpOf(node, params) : undefined
       const added = { name: params.name, slotS: shapeOf(params).slotUs / 1e6, token, ...(warmUpS && { warmUpS }) }
       const timeout = AbortSignal.timeout(CELL_MS)
-      return unlessAborted(registry.keeperOf(params.name)?.recorder.drain() ?? Promise.resolve(), timeout).then(
+      return unlessAborted(registry.readingWriterOf(params.name)?.recorder.drain() ?? Promise.resolve(), timeout).then(
         () => added,
         (error: unknown) => ({ ...added, keepProblem: timeout.aborted ? 'it does not answer' : messageOf(error) }),
       )

@@ -22,7 +22,7 @@ const SILENT_PERIODS = 3
 const GRACE_MS = 2000
 
 /** What is said once in each period holds for this long. */
-export function patienceMs(periodMs: number): number {
+export function staleAfterMs(periodMs: number): number {
   return SILENT_PERIODS * periodMs + GRACE_MS
 }
 
@@ -155,7 +155,7 @@ export class PeerSites {
   }
 
   #isSilent({ heardAt, periodMs }: Peer): boolean {
-    return this.#init.now() - heardAt > patienceMs(periodMs)
+    return this.#init.now() - heardAt > staleAfterMs(periodMs)
   }
 
   #forget(): void {

@@ -13,7 +13,7 @@ import { fullNodesOf, openKeyStream } from './peers.ts'
 import { Responder } from './responses.ts'
 
 const MAX_PROOF_BYTES = 6_291_456
-const PATIENCE_MS = 10_000
+const TIMEOUT_MS = 10_000
 
 const proofSchema = z.strictObject({
   path: z.array(bytes(1, MAX_PROOF_BYTES)).max(MAX_PATH),
@@ -79,7 +79,7 @@ export async function readShared(node: PeerNode, cell: string, key: Uint8Array, 
     try {
       const question = { key, root: root! }
       const body = encodeRequest({ type: 'prove', ...question })
-      const options = { signal: AbortSignal.any([ended, AbortSignal.timeout(PATIENCE_MS)]), maxBytes: MAX_PROOF_BYTES }
+      const options = { signal: AbortSignal.any([ended, AbortSignal.timeout(TIMEOUT_MS)]), maxBytes: MAX_PROOF_BYTES }
       for await (const message of askKeys((signal) => openKeyStream(node, peer, signal), { body }, options))
         return verify(question, proofCodec.decode(message))
       why = 'a member gave no answer'

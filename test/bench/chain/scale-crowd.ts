@@ -34,7 +34,7 @@ import { fewAtOnce, LOG, type Host } from './scale-host.ts'
 /** So many hosts join the validator's gossip mesh. Each of them sends it a copy of every summary. */
 const GOSSIP_PEERS = 5
 /** The crowd waits this long for the real cell's summary, and for each step of the real validator. */
-const PATIENCE_MS = 10_000
+const TIMEOUT_MS = 10_000
 
 /** The crowd repeats nothing, so it claims a period that also lasts through a slow epoch. */
 const REPEAT_MS = 20_000
@@ -170,7 +170,7 @@ export class Crowd {
     const proposer = proposerOf(this.localChain.state.validators, height, 0)
     const voter = this.#voters.find(({ host }) => equalBytes(host.key, proposer))
     if (voter === undefined) {
-      if (await patiently(() => this.#heard.block?.height === height, 12 * PATIENCE_MS)) return this.#heard.block!
+      if (await patiently(() => this.#heard.block?.height === height, 12 * TIMEOUT_MS)) return this.#heard.block!
       throw new Error(`the real validator has not proposed epoch ${height}`)
     }
     const block = await this.localChain.application.propose(0, new AbortController().signal)
@@ -271,7 +271,7 @@ export class Crowd {
   }
 }
 
-async function patiently(isDone: () => boolean, ms = PATIENCE_MS): Promise<boolean> {
+async function patiently(isDone: () => boolean, ms = TIMEOUT_MS): Promise<boolean> {
   for (const end = performance.now() + ms; !isDone() && performance.now() < end;) await delay(5)
   return isDone()
 }

@@ -5,7 +5,7 @@ import { eventually } from '../processes.ts'
 
 const REGISTERS = 4
 /** Longer than an election: who waits for an answer no longer calls it unknown and goes on. */
-const PATIENCE_MS = 4_000
+const TIMEOUT_MS = 4_000
 /** Many ask at once, and leave the nodes the time to answer. */
 const PAUSE_MS = 60
 /** These say that nothing was done. */
@@ -74,13 +74,13 @@ export class CellClients {
   async #set(client: number, node: string, key: number): Promise<void> {
     const value = ++this.#value
     const operation = this.#call(client, key, 'set', value)
-    const answer = await this.#cell.setLabel(node, this.#holder, `r${key}`, String(value), PATIENCE_MS)
+    const answer = await this.#cell.setLabel(node, this.#holder, `r${key}`, String(value), TIMEOUT_MS)
     this.#settle(operation, answer, () => 1)
   }
 
   async #get(client: number, node: string, key: number): Promise<void> {
     const operation = this.#call(client, key, 'get', 0)
-    const answer = await this.#cell.call<{ members: CellMemberRow[] }>(node, 'members', { timeoutMs: PATIENCE_MS })
+    const answer = await this.#cell.call<{ members: CellMemberRow[] }>(node, 'members', { timeoutMs: TIMEOUT_MS })
     const first = this.#cell.peerId(this.#holder)
     this.#settle(operation, answer, ({ members }) =>
       Number(members.find(({ peerId }) => peerId === first)?.labels[`r${key}`] ?? 0),

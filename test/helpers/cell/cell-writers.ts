@@ -3,7 +3,7 @@ import { eventually } from '../processes.ts'
 
 // Eight writers share the labels that one member may have.
 const KEYS_PER_WRITER = 8
-const PATIENCE_MS = 4_000
+const TIMEOUT_MS = 4_000
 const PAUSE_MS = 2
 
 /** Values of one key only grow: what is read is at least the last that was acknowledged, at most the last that was tried. */
@@ -67,7 +67,7 @@ export class CellWriters {
       const began = performance.now()
       const { names } = this.#cell
       const node = names[(writer + value) % names.length]!
-      const answer = await this.#cell.setLabel(node, first!, key, String(value), PATIENCE_MS)
+      const answer = await this.#cell.setLabel(node, first!, key, String(value), TIMEOUT_MS)
       if (answer.ok) this.#note(written, value, began)
       else await new Promise((resolve) => setTimeout(resolve, 20))
       await new Promise((resolve) => setTimeout(resolve, PAUSE_MS))

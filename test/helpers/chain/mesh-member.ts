@@ -2,7 +2,7 @@ import type { Stream } from '@libp2p/interface'
 import { MemoryDatastore } from 'datastore-core'
 import { join } from 'node:path'
 import { CID } from 'multiformats/cid'
-import { keepers } from '../../../node/mesh/chain/keepers.ts'
+import { epochSources } from '../../../node/mesh/chain/epoch-sources.ts'
 import { loadConfig } from '../../../node/app/start/configuration.ts'
 import { resolvePaths } from '../../../node/base/config/paths.ts'
 import { createEpochPorts } from '../../../node/mesh/chain/epochs/epoch-ports.ts'
@@ -115,7 +115,7 @@ export class MeshMember {
       localChain,
       validating: undefined,
       isValidator: () => false,
-      keepers: () => keepers({ libp2p: network.libp2p, membership }),
+      epochSources: () => epochSources({ libp2p: network.libp2p, membership }),
       onDiverged: () => undefined,
       tally: new ChainCounters(),
     })

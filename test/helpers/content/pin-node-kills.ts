@@ -14,7 +14,7 @@ const LANES = 4
 const MAX_ANSWERS = 40
 const MAX_PINS = 20
 /** A copy at a node that is dead is not waited for. */
-const PATIENCE_MS = 5_000
+const TIMEOUT_MS = 5_000
 const MAX_MS = 30
 /** The header and its lists. */
 const EPOCH_BLOCKS = 1 + LISTS.length
@@ -131,7 +131,7 @@ export class PinNodeKills {
     if (what === 'again' || what === 'rm') await this.#set(...anyOf(known), what === 'again')
     else {
       const bytes = someBytes()
-      const query = what === 'garbage' ? {} : { pin: true, wait: what === 'wait', waitTimeoutMs: PATIENCE_MS }
+      const query = what === 'garbage' ? {} : { pin: true, wait: what === 'wait', waitTimeoutMs: TIMEOUT_MS }
       const cid = await this.#nodes.add(this.#anyNode(), bytes, query)
       this.#known.set(cid, { bytes, isPinned: what !== 'garbage' })
       this.acknowledged += 1

@@ -1,4 +1,4 @@
-import { Book } from '../../../node/ops/alerts/book.ts'
+import { AlertTracker } from '../../../node/ops/alerts/tracker.ts'
 import { SignalFacts } from '../../../node/ops/alerts/signal-facts.ts'
 import { compareSites } from '../../../node/sensing/signals/compare.ts'
 import { SlotSeries } from '../../../node/sensing/signals/sites.ts'
@@ -9,7 +9,7 @@ export function virtualSites(names: string[], { forMs = 10_000, maxLagMs = undef
   const sites = () => all.map((series, at) => ({ ...series, peerId: names[at], name: names[at], isOwn: at === 0 }))
   const signals = { compare: (name, reference) => ({ ...compareSites(name, sites(), reference), input: null }) }
   const facts = new SignalFacts({ forMs, maxLagMs, startedMs: 0 })
-  const book = new Book(forMs)
+  const tracker = new AlertTracker(forMs)
   let second = 0
   /** @param phases - of each site at a time; undefined for a stalled site @returns what fired and resolved */
   return function run(seconds: number, phases: (second: number) => (number | undefined)[]) {
@@ -23,7 +23,7 @@ export function virtualSites(names: string[], { forMs = 10_000, maxLagMs = undef
         all[at].slots.set(second, all[at].newest)
       }
       const { conditions, unknown } = facts.judge(signals, 'mains', new Map(), nowMs)
-      for (const { change, entry } of book.step({ nowMs, conditions, unknown: new Set(unknown) }))
+      for (const { change, entry } of tracker.step({ nowMs, conditions, unknown: new Set(unknown) }))
         if (change === 'firing' || change === 'resolved')
           changes.push({ change, id: entry.id, text: entry.text, after })
     }

@@ -254,7 +254,7 @@ describe('whom a node believes when it catches up', () => {
       const epochs = new Epochs({
         libp2p: self,
         meshId: cidText(mesh.mesh),
-        keepers: () => [peer.peerId],
+        epochSources: () => [peer.peerId],
         isOfCell: () => isOfCell,
         last: { ...at(3), time: CREATED, signed: 1, trust: 'genesis', recovery: undefined },
         checkpoint: undefined,

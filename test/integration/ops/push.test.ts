@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import { getCACertificates, setDefaultCACertificates } from 'node:tls'
 import { expect } from 'chai'
-import { SYSTEM_WIRES } from '../../../node/files/external-ipfs/index.ts'
+import { SYSTEM_TRANSPORT } from '../../../node/files/external-ipfs/index.ts'
 import { MAX_BROWSERS } from '../../../node/ops/channels/commands.ts'
 import { askPush, channels } from '../../../node/ops/channels/index.ts'
 import { writeCertificate } from '../../helpers/network/https.ts'
@@ -23,7 +23,7 @@ const refused = (call) =>
 // test/internet/push.test.ts uses the real dialler, the page and Firefox.
 describe('notifications in browsers', function () {
   this.timeout(LONGEST_START_MS)
-  const [trusted, wires] = [getCACertificates(), { ...SYSTEM_WIRES }]
+  const [trusted, transport] = [getCACertificates(), { ...SYSTEM_TRANSPORT }]
   const { signal } = new AbortController()
   const nodes = {}
   let stage: Stage
@@ -56,8 +56,8 @@ describe('notifications in browsers', function () {
     const files = await writeCertificate(stage.path('tls'), [PUSH_HOST])
     service = await startPushService(files)
     setDefaultCACertificates([files.ca])
-    SYSTEM_WIRES.resolve = async () => [PUBLIC]
-    SYSTEM_WIRES.dial = async () => {
+    SYSTEM_TRANSPORT.resolve = async () => [PUBLIC]
+    SYSTEM_TRANSPORT.dial = async () => {
       const socket = connect(service.port, '127.0.0.1')
       await once(socket, 'connect')
       return Object.defineProperty(socket, 'remoteAddress', { value: PUBLIC })
@@ -78,7 +78,7 @@ describe('notifications in browsers', function () {
     service.close()
     channels.onDemand.isNeeded = isNeeded
     setDefaultCACertificates(trusted)
-    Object.assign(SYSTEM_WIRES, wires)
+    Object.assign(SYSTEM_TRANSPORT, transport)
   })
 
   it('gives the page and the members one key, and each a channel', async () => {

@@ -4,7 +4,7 @@ import type { MeshNode } from './node.ts'
 import type { SyncedEpoch } from './packets.ts'
 import type { World } from './world.ts'
 
-const PATIENCE_MS = 400
+const TIMEOUT_MS = 400
 const LOOK_MS = 300
 const AT_ONCE = 8
 /** Peers that had nothing new, one after the other, before it rests. */
@@ -74,7 +74,7 @@ export class Following {
     const ticket = ++this.#ticket
     const { promise, resolve } = Promise.withResolvers<readonly SyncedEpoch[]>()
     this.#waiting.set(ticket, resolve)
-    this.#node.after(this.#life, PATIENCE_MS, () => resolve([]))
+    this.#node.after(this.#life, TIMEOUT_MS, () => resolve([]))
     this.#node.say(from, { type: 'want-epochs', from: this.#life.application.height + 1, ticket })
     return promise.finally(() => this.#waiting.delete(ticket))
   }

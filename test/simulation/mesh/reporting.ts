@@ -6,7 +6,7 @@ import type { MeshNode } from './node.ts'
 import type { World } from './world.ts'
 
 /** One that was asked has answered within this, or the next is asked; as `node/mesh/chain/reports/report-fetch.ts` has it. */
-const PATIENCE_MS = 150
+const TIMEOUT_MS = 150
 /** A report is said when its epoch begins and again after these, ms. */
 const AGAIN_MS = [250, 700]
 /** Of 2³⁰. */
@@ -87,7 +87,7 @@ export class Reporting {
   async #untilDone(missing: readonly Named[], signal: AbortSignal): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>()
     const { reports } = this.#life.application
-    const until = this.#world.time.now + PATIENCE_MS
+    const until = this.#world.time.now + TIMEOUT_MS
     const look = (): void => {
       if (signal.aborted || reports.missing(missing).length === 0 || this.#world.time.now >= until) resolve()
       else this.#node.after(this.#life, 10, look)

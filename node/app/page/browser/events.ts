@@ -7,7 +7,7 @@ type Listener = (event: NodeEvent) => void
 
 const AGAIN_MS = 2000
 /** A timeout is needed, because a machine that is down does not even refuse the connection. */
-const PATIENCE_MS = 6000
+const TIMEOUT_MS = 6000
 const TYPES = [
   'folder',
   'peer.connected',
@@ -83,7 +83,7 @@ class Events extends EventTarget {
     setTimeout(() => {
       if (this.#source === source && source.readyState === EventSource.CONNECTING)
         this.#setLost(this.lostSince ?? Date.now())
-    }, PATIENCE_MS)
+    }, TIMEOUT_MS)
     source.addEventListener('open', () => this.#setLost(undefined))
     source.addEventListener('error', () => {
       this.#setLost(this.lostSince ?? Date.now())

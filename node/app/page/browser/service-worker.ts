@@ -21,7 +21,7 @@ const BASE = new URL('..', location.href).pathname
 const PATHS = FILES.map((file) => BASE + file)
 const PAGES = BASE === '/' ? 'page-' : `${BASE} page-`
 /** A machine that is down does not even refuse connections. The timeout is waited for once, and not for each file. */
-const [PATIENCE_MS, SILENT_MS] = [3000, 10_000]
+const [TIMEOUT_MS, SILENT_MS] = [3000, 10_000]
 let silentUntil = 0
 
 const on = (type: string, listener: (event: Asked) => void) => worker.addEventListener(type, listener as EventListener)
@@ -62,7 +62,7 @@ async function answer(request: Request, path: string): Promise<Response> {
   const timer = setTimeout(() => {
     silentUntil = Date.now() + SILENT_MS
     resolve(undefined)
-  }, PATIENCE_MS)
+  }, TIMEOUT_MS)
   const first = await Promise.race([fromNode.catch(() => undefined), late])
   clearTimeout(timer)
   // Files that few browsers need, such as the light node and the palace's picture, are cached on first use.

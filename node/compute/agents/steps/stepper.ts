@@ -7,7 +7,7 @@ import { agentRecords, heads, type AgentRecord } from '../records.ts'
 import { HinderedStep } from '../retries.ts'
 import { checkMethod, settingsOf, type Settings } from '../settings.ts'
 import { sizeOf, VERDICT } from './step-commands.ts'
-import { Work, type Bookkeeping } from '../work.ts'
+import { Work, type StepContext } from '../work.ts'
 
 export const moved = (name: string): CodedError =>
   new CodedError('E_AGENT_MOVED', `${name} is moving or being updated; the message was not handled`, {
@@ -63,10 +63,10 @@ export class Stepper {
   }
 
   /** Runs the script and checks what it did, but changes nothing. The caller must then `commit` the outcome. */
-  async run(message: Message, book: Bookkeeping): Promise<Outcome> {
+  async run(message: Message, stepContext: StepContext): Promise<Outcome> {
     try {
       const done = await this.#ports.engine.run(this.#sandboxed, message)
-      const excess = this.work.check(done, book)
+      const excess = this.work.check(done, stepContext)
       if (excess !== undefined) await this.#ports.requireLarge(excess)
       if (done.timers.some(({ delay }) => delay !== null) && !this.#settings.methods.includes('timer'))
         throw stepFailed('me.after needs a method named timer')
@@ -88,10 +88,10 @@ export class Stepper {
    *
    * @returns undefined when this step and all before it are committed, and otherwise the reason
    */
-  async commit(done: Outcome, book: Bookkeeping): Promise<Error | undefined> {
+  async commit(done: Outcome, stepContext: StepContext): Promise<Error | undefined> {
     const { work } = this
     if (this.isDiscarded) return moved(this.#name)
-    const change = work.advance(done, book, this.#ports.clock.now())
+    const change = work.advance(done, stepContext, this.#ports.clock.now())
     if (change === undefined) {
       this.#ports.count('unchanged')
       return (await work.settled) ? undefined : moved(this.#name)
@@ -100,12 +100,12 @@ export class Stepper {
     const { promise, resolve } = Promise.withResolvers<Error | undefined>()
     work.pending += 1
     work.settled = promise.then((error) => error === undefined)
-    if (book.idHash !== undefined) work.ids.add(book.idHash)
+    if (stepContext.idHash !== undefined) work.ids.add(stepContext.idHash)
     const settle = (verdict: string | Error | undefined): void => {
       const error = this.#errorOf(verdict)
       const wasDiscarded = this.isDiscarded
       work.pending -= 1
-      if (book.idHash !== undefined) work.ids.delete(book.idHash)
+      if (stepContext.idHash !== undefined) work.ids.delete(stepContext.idHash)
       if (error !== undefined) this.discard()
       this.#ports.count(error === undefined ? 'committed' : 'refused')
       resolve(error)

@@ -90,10 +90,10 @@ export async function startLlama(init: LlamaInit, signal: AbortSignal): Promise<
     child.kill('SIGKILL')
     await ended
   }
-  const patience = AbortSignal.any([signal, AbortSignal.timeout(LOAD_TIMEOUT_MS)])
-  while ((await askJson(server, '/health', undefined, patience).catch(() => undefined)) === undefined) {
+  const deadline = AbortSignal.any([signal, AbortSignal.timeout(LOAD_TIMEOUT_MS)])
+  while ((await askJson(server, '/health', undefined, deadline).catch(() => undefined)) === undefined) {
     if (failure !== undefined) throw failure
-    if (patience.aborted) {
+    if (deadline.aborted) {
       await stop()
       throw signal.reason ?? new CodedError('E_ENGINE', 'llama-server did not load the model within ten minutes')
     }

@@ -17,7 +17,7 @@ const [RAW, DAG_PB] = [0x55, 0x70]
 
 class Unavailable extends Error {}
 
-export const fetchPatience = (signal: AbortSignal): AbortSignal =>
+export const fetchDeadline = (signal: AbortSignal): AbortSignal =>
   AbortSignal.any([signal, AbortSignal.timeout(FETCH_TIMEOUT_MS)])
 
 type Reading = Pick<Draft, 'kind' | 'size' | 'skipped' | 'bytes'>
@@ -148,7 +148,7 @@ export class PinReader {
     try {
       const bytes =
         (await this.#content.stored(cid).catch(() => undefined)) ??
-        (await this.#fetch?.(cid, fetchPatience(this.#work.signal)))
+        (await this.#fetch?.(cid, fetchDeadline(this.#work.signal)))
       if (bytes !== undefined) return bytes
     } catch {
       this.#fetch = undefined

@@ -164,10 +164,10 @@ export class Joined {
     })
   }
 
-  /** Scans and merges, but waits only until `patience` aborts. An unfinished scan is never reported as in sync. */
-  async scanned(patience: AbortSignal, options?: { mayDelay: boolean }): Promise<SyncStatus> {
+  /** Scans and merges, but waits only until `deadline` aborts. An unfinished scan is never reported as in sync. */
+  async scanned(deadline: AbortSignal, options?: { mayDelay: boolean }): Promise<SyncStatus> {
     const done = new AbortController()
-    const waited = rest(2 ** 31 - 1, AbortSignal.any([patience, done.signal]))
+    const waited = rest(2 ** 31 - 1, AbortSignal.any([deadline, done.signal]))
     const fresh = await Promise.race([this.#sync?.syncNow(options), waited]).finally(() => done.abort())
     const status = fresh ?? this.status()
     const isUnproven = fresh === undefined && (status.state === 'in sync' || status.state === 'incomplete')

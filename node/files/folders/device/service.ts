@@ -24,7 +24,7 @@ import { membersOf, peerIdFor, requireOwner, setRole, setSymlinks } from './shar
 import { trashHandlers } from './trash.ts'
 
 /** How long a status waits for the scan, and then for the home cell's report of the copies. */
-const PATIENCE_MS = 3000
+const TIMEOUT_MS = 3000
 const FIRST_SCAN_MS = 300
 
 /** What invitations, replacements and search need from the folders of this device. */
@@ -39,7 +39,7 @@ export interface FolderSharing {
   takeOver(peerId: string, signal: AbortSignal): Promise<void>
 }
 
-const briefly = (signal: AbortSignal): AbortSignal => AbortSignal.any([signal, AbortSignal.timeout(PATIENCE_MS)])
+const briefly = (signal: AbortSignal): AbortSignal => AbortSignal.any([signal, AbortSignal.timeout(TIMEOUT_MS)])
 
 function reading(folders: Folders): Handler[] {
   const { node, home } = folders.device

@@ -14,7 +14,7 @@ import { addCheckpoint } from './pruning.ts'
 import { rootsOf, rootsOfHead } from './records.ts'
 
 /** A request waits this long for the first search of a large folder. */
-const PATIENCE_MS = 10_000
+const TIMEOUT_MS = 10_000
 const FETCH_MS = 3000
 const MAX_WHOLE = 500_000
 
@@ -71,7 +71,7 @@ export class Damage {
       found.then(end, end)
     }
     const { found } = survey.running
-    return unlessAborted(found, AbortSignal.timeout(PATIENCE_MS)).catch(() => {
+    return unlessAborted(found, AbortSignal.timeout(TIMEOUT_MS)).catch(() => {
       found.then(
         (late) => late.length > 0 && this.#announce(),
         () => undefined,

@@ -7,7 +7,7 @@ import { isLeaf, linksOf } from '../../content/index.ts'
 import { folders } from './commands.ts'
 import { rootsOf, standsAlone, tipsOf } from './records.ts'
 
-const PATIENCE_MS = 1500
+const TIMEOUT_MS = 1500
 /** A measurement reads every directory, so after a slow one the next waits this many times as long. */
 const REST_FACTOR = 20
 const QUICK_MS = 500
@@ -52,7 +52,7 @@ export class HistorySizes {
       const next: Measurement = { roots, bytes: last?.bytes ?? null, notBefore: Infinity, done }
       this.#known.set(id, (last = next))
     }
-    await unlessAborted(last.done, AbortSignal.timeout(PATIENCE_MS)).catch(() => undefined)
+    await unlessAborted(last.done, AbortSignal.timeout(TIMEOUT_MS)).catch(() => undefined)
     return last.bytes
   }
 

@@ -4,11 +4,11 @@ import { OWNER } from '../../../base/http/caller.ts'
 import { listFolders, shareFolder } from '../device/routes.ts'
 import { foldersOf } from '../home/records.ts'
 
-const PATIENCE_MS = 10_000
+const TIMEOUT_MS = 10_000
 
 /** Returns the commands that take a node off the folders of this cell, and off those that this device syncs. */
 export async function adviceAbout(node: NodeContext, peerId: string): Promise<string[]> {
-  const options = { caller: OWNER, signal: AbortSignal.timeout(PATIENCE_MS) }
+  const options = { caller: OWNER, signal: AbortSignal.timeout(TIMEOUT_MS) }
   const listing = new Set(node.cellState && foldersOf(node.cellState.tree, peerId).map(({ id }) => id))
   const synced = (await hasStoredState(node, 'folder-devices'))
     ? (await node.api.call(listFolders, {}, options)).document.folders

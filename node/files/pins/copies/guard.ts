@@ -10,7 +10,7 @@ const CHECKS_AT_ONCE = 4
 /** The limit on checks that wait, run, or have a result that nobody has taken, and on the failures that are listed. */
 const MAX_CHECKS = 256
 /** A longer check goes on in the background, so that a large pin holds up nothing else. */
-const PATIENCE_MS = 1000
+const TIMEOUT_MS = 1000
 const RESULT_MS = 600_000
 
 export interface CopyGuardInit {
@@ -107,7 +107,7 @@ export class CopyGuard {
     if (!this.#checks.has(key) && this.#isFull) return undefined
     const check = this.#checks.get(key) ?? this.#begin(key, () => this.unreadableAt(pin, holders, signal), holders)
     const pause = new Pause()
-    const failed = await Promise.race([check.result, pause.for(PATIENCE_MS)]).finally(() => pause.end())
+    const failed = await Promise.race([check.result, pause.for(TIMEOUT_MS)]).finally(() => pause.end())
     if (failed === undefined) return void check.result.then((late) => late.length === 0 && onLate?.())
     this.#checks.delete(key)
     return failed

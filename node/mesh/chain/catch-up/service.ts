@@ -6,7 +6,7 @@ import { rest } from '../../../../protocols/shared/pause.ts'
 import { askPath } from '../../../../protocols/sync/index.ts'
 import { checkAgainst } from '../checkpoint.ts'
 import type { LocalChain } from '../epochs/local-chain.ts'
-import { keepers } from '../keepers.ts'
+import { epochSources } from '../epoch-sources.ts'
 import type { ChainRecovery } from '../recovery/service.ts'
 import { HEADS_AT_ONCE } from '../sync/sync-peers.ts'
 import { syncClient } from '../sync/sync.ts'
@@ -16,7 +16,7 @@ import { Navigator, type Skip } from './navigator.ts'
 import { ChainTrust } from './trust.ts'
 
 /** How long `kairos chain follow` waits for the node to reach the checkpoint. */
-const PATIENCE_MS = 20_000
+const TIMEOUT_MS = 20_000
 const POLL_MS = 100
 
 export interface CatchUpInit extends ChainServiceInit {
@@ -44,7 +44,7 @@ export class CatchUp {
     const isFellow = (peer: PeerId): boolean => recovery.isFellow(peer.toString())
     this.#init = init
     this.#configured = config.checkpoint === undefined ? undefined : parseCheckpoint(config.checkpoint)
-    this.trust = new ChainTrust({ localChain, client, now, fellows: () => keepers(init).filter(isFellow) })
+    this.trust = new ChainTrust({ localChain, client, now, fellows: () => epochSources(init).filter(isFellow) })
     this.navigator = new Navigator({
       ...init,
       client,
@@ -107,7 +107,7 @@ export class CatchUp {
       throw new Error(`this node no longer keeps epoch ${checkpoint.height}, and the peer has no later one to compare`)
     }
     try {
-      return await Promise.any(keepers(this.#init).slice(0, HEADS_AT_ONCE).map(prove))
+      return await Promise.any(epochSources(this.#init).slice(0, HEADS_AT_ONCE).map(prove))
     } catch (error) {
       return messageOf((error as AggregateError).errors[0] ?? 'no full node or witness is connected')
     }
@@ -117,7 +117,7 @@ export class CatchUp {
     const { localChain, signal, onBehind } = this.#init
     this.navigator.given = checkpoint
     onBehind(checkpoint.height + 1)
-    const deadline = performance.now() + PATIENCE_MS
+    const deadline = performance.now() + TIMEOUT_MS
     while (localChain.state.height < checkpoint.height) {
       if (signal.aborted || performance.now() > deadline)
         throw new CodedError('E_TIMEOUT', `this node has not reached epoch ${checkpoint.height} yet`, {

@@ -18,7 +18,7 @@ import type { RecoveryDocument } from './routes.ts'
 import type { ChainRecovery } from './service.ts'
 
 /** How long a command waits for what the nodes can do by themselves. */
-const PATIENCE_MS = 25_000
+const TIMEOUT_MS = 25_000
 const POLL_MS = 200
 /** After this silence beyond a stall, the chain counts as halted even if all validators are connected. */
 const HALTED_MARGIN_MS = 30_000
@@ -345,7 +345,7 @@ export class RecoveryOperations {
 
   async #until(holds: () => boolean): Promise<void> {
     const { signal } = this.#init
-    const deadline = performance.now() + PATIENCE_MS
+    const deadline = performance.now() + TIMEOUT_MS
     while (!holds() && performance.now() < deadline && !signal.aborted) await rest(POLL_MS, signal)
   }
 }

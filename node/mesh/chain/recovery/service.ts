@@ -17,8 +17,8 @@ import { MAX_FOLLOWED, RecoveryWire } from '../../../../protocols/recovery/index
 import { sign } from '../../../../protocols/shared/signature.ts'
 import { machineTime } from '../../../base/host/wall-clock.ts'
 import type { LocalChain } from '../epochs/local-chain.ts'
-import { patienceOf } from '../reports/hear-others.ts'
-import { keepers } from '../keepers.ts'
+import { waitMsOf } from '../reports/hear-others.ts'
+import { epochSources } from '../epoch-sources.ts'
 import type { ChainPace } from '../pace.ts'
 import { peerIdOf, peerOf } from '../../../../protocols/shared/peer-of-key.ts'
 import { syncClient } from '../sync/sync.ts'
@@ -135,8 +135,8 @@ export class ChainRecovery {
   }
 
   /** Connected nodes that can have this node's next epoch: not those that are across a recovery from it. */
-  keepers(): PeerId[] {
-    const all = keepers(this.#init)
+  epochSources(): PeerId[] {
+    const all = epochSources(this.#init)
     const { told, accepted } = this.recoverer
     if (told.length === 0 || (accepted.length === 0 && this.#init.hasCheckpoint())) return all
     const across = this.across()
@@ -229,10 +229,10 @@ export class ChainRecovery {
     // A node that begins at a checkpoint takes no earlier epochs.
     if (isBeginning()) return upTo !== undefined
     const client = syncClient(libp2p)
-    const asked = this.keepers().map((peer) => client.head(peer, this.#stopped.signal).catch(() => undefined))
+    const asked = this.epochSources().map((peer) => client.head(peer, this.#stopped.signal).catch(() => undefined))
     const heads = (await Promise.all(asked)).filter((head) => head !== undefined)
     if (this.#stopped.signal.aborted) return false
-    if (heads.length === 0) return upTo !== undefined || performance.now() - this.#startedAt >= this.#patienceMs
+    if (heads.length === 0) return upTo !== undefined || performance.now() - this.#startedAt >= this.#waitMs
     const { height } = localChain.state
     const ahead = heads.filter((head) => head.height > height && (upTo === undefined || head.lowest <= height + 1))
     if (ahead.length === 0) return true
@@ -242,10 +242,10 @@ export class ChainRecovery {
   }
 
   /** A node that has just started waits for others to connect, because they may have later epochs. */
-  get #patienceMs(): number {
+  get #waitMs(): number {
     const { localChain, knowsPeers, membership } = this.#init
     const genesisAgeMs = (this.#init.system ?? machineTime)() - membership.genesis.created
-    return patienceOf({ height: localChain.state.height, validators: 1, knowsPeers, genesisAgeMs })
+    return waitMsOf({ height: localChain.state.height, validators: 1, knowsPeers, genesisAgeMs })
   }
 
   #ports(): RecovererPorts {

@@ -2,7 +2,7 @@ import { rest } from '../../../../protocols/shared/pause.ts'
 import type { ChainSync } from '../sync/sync.ts'
 
 /** The wait is extended while epochs arrive. A peer that lies about its height causes no longer delay than this. */
-const PATIENCE_MS = 10_000
+const TIMEOUT_MS = 10_000
 /** Nodes redial a lost peer every 30 s, so any peer that knows this node would have connected by this time. */
 const UNTIL_DIALLED_MS = 45_000
 /** A genesis older than this has probably been used before. */
@@ -28,10 +28,10 @@ export interface StartFacts {
  *
  * @returns the time in ms; 0 if no peer can be expected to answer
  */
-export function patienceOf({ height, validators, knowsPeers, genesisAgeMs }: StartFacts): number {
+export function waitMsOf({ height, validators, knowsPeers, genesisAgeMs }: StartFacts): number {
   // This validator cannot decide anything without its peers anyway.
   if (validators > 1) return LONGEST_MS
-  if (knowsPeers) return PATIENCE_MS
+  if (knowsPeers) return TIMEOUT_MS
   // If only the key and the genesis were restored, this node knows no peers, but they will dial it.
   return height === 0 && isUsed(genesisAgeMs) ? UNTIL_DIALLED_MS : 0
 }
@@ -44,13 +44,13 @@ export function isUsed(genesisAgeMs: number): boolean {
 /** Resolves when this node has caught up with its peers, when none answers in time, or when the signal aborts. */
 export async function hearOthers(
   follow: Pick<ChainSync, 'answered' | 'current' | 'progress'>,
-  patienceMs: number,
+  waitMs: number,
   signal: AbortSignal,
 ): Promise<void> {
   const isTooLate = (ms: number): Promise<boolean> => rest(ms, signal).then(() => true)
-  if (await Promise.race([follow.answered.then(() => false), isTooLate(patienceMs)])) return
+  if (await Promise.race([follow.answered.then(() => false), isTooLate(waitMs)])) return
   for (let height = -1; height < follow.progress.height && !signal.aborted;) {
     height = follow.progress.height
-    if (!(await Promise.race([follow.current.then(() => false), isTooLate(PATIENCE_MS)]))) return
+    if (!(await Promise.race([follow.current.then(() => false), isTooLate(TIMEOUT_MS)]))) return
   }
 }

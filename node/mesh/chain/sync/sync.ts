@@ -271,7 +271,7 @@ interface FollowingInit extends Pick<ChainServiceInit, 'role' | 'pollMs' | 'libp
   validating: Validating | undefined
   isValidator: () => boolean
   /** Connected nodes that keep epochs. */
-  keepers: () => readonly PeerId[]
+  epochSources: () => readonly PeerId[]
   /** The epochs of this peer do not continue those here. */
   onDiverged: (peer: PeerId) => void
   tally: ChainCounters
@@ -297,7 +297,7 @@ export function createFollowing(init: FollowingInit): ChainSync {
   })
   return createChainSync({
     client: syncClient(libp2p, mayBeThin),
-    peers: init.keepers,
+    peers: init.epochSources,
     chain: intake,
     verify: (epochs) => intake.verify(epochs),
     take: () => intake.take(),

@@ -24,7 +24,7 @@ const MIN_LEEWAY_MS = 0.01
 /** Limits of the leeway that is kept for corrections like the recent ones. */
 const [FIRST_USUAL_MS, MAX_USUAL_MS] = [2, 20]
 /** A node that has listened in vain for this long shows the time of its machine. */
-const PATIENCE_MS = 10_000
+const TIMEOUT_MS = 10_000
 
 /** Whose clocks count. */
 export interface Roster {
@@ -132,7 +132,7 @@ export class Discipline {
     const course = known.size === 1 && known.has(this.#self) ? this.#alone(moment) : this.#courseOf(moment, roster)
     if (course !== undefined) this.#follow(course, now)
     else if (this.#hasJoined) this.#follow({ offset: 0, rate: this.#line.rate - this.#pull, pull: 0 }, now)
-    else if (now - this.#listeningSince > PATIENCE_MS) this.#line = { at: now, time: host, rate: 0 }
+    else if (now - this.#listeningSince > TIMEOUT_MS) this.#line = { at: now, time: host, rate: 0 }
     const leaders = this.#leaders(moment, roster)
     const bounds = leaders.length > 0 ? followingBounds(leaders) : agreedBounds(this.#groups(moment, roster))
     if (this.#hasJoined && Number.isFinite(bounds.boundMs))

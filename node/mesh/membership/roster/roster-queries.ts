@@ -14,7 +14,7 @@ import type { Answer, RosterNetwork } from './learned-entries.ts'
 import { entryOf } from './short-entry.ts'
 
 /** Two rounds of questions must fit into one handshake. */
-const PATIENCE_MS = 2_500
+const TIMEOUT_MS = 2_500
 /** A block of a proof must fit into one row. A larger one leaves the entry unproven. */
 const MAX_BLOCK_BYTES = 48_000
 /** A question names a node, and the issuers of its chain. */
@@ -62,7 +62,7 @@ export function rosterNetwork({
 }: Pick<NodeContext, 'network' | 'chain'>): Pick<RosterNetwork, 'askRoster'> {
   return {
     async askRoster(member, cell, [peer, ...issuers], wantsProof) {
-      const [asked, signal] = [peerIdFromString(member), AbortSignal.timeout(PATIENCE_MS)]
+      const [asked, signal] = [peerIdFromString(member), AbortSignal.timeout(TIMEOUT_MS)]
       if (network.libp2p.getConnections(asked).length === 0) await network.connect(member, signal)
       const attested = wantsProof ? chain.state.operators.find((one) => one.cell === cell)?.attested?.root : undefined
       const params = { peer: peer!, issuers: issuers.join(), ...(attested && { root: cidText(attested) }) }

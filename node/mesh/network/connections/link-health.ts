@@ -3,8 +3,8 @@ import { DEAD_AFTER_MS, PING_INTERVAL_MS } from '../limits.ts'
 /** A watched connection is pinged when nothing has arrived on it for this long. */
 const QUIET_MS = 1_500
 /** A ping that has no answer after this time and four round trips makes its connection suspect. */
-const PATIENCE_MS = 2_000
-const PATIENCE_ROUND_TRIPS = 4
+const TIMEOUT_MS = 2_000
+const TIMEOUT_ROUND_TRIPS = 4
 /** A peer that wakes from a stall reads all its sockets well within this time. */
 const GRACE_MS = 1_000
 
@@ -28,17 +28,17 @@ function silenceMs({ isPingOpen, pingedAt, heardAt }: LinkHealth, now: number): 
   return isPingOpen ? now - Math.max(pingedAt, heardAt) : 0
 }
 
-function patienceMs({ roundTripMs }: LinkHealth): number {
-  return PATIENCE_MS + PATIENCE_ROUND_TRIPS * roundTripMs
+function silenceLimitMs({ roundTripMs }: LinkHealth): number {
+  return TIMEOUT_MS + TIMEOUT_ROUND_TRIPS * roundTripMs
 }
 
 export function isSuspect(link: LinkHealth, now: number): boolean {
-  return silenceMs(link, now) >= patienceMs(link)
+  return silenceMs(link, now) >= silenceLimitMs(link)
 }
 
 /** @returns whether the peer has spoken on `other` at a time when it should long have answered on `link` */
 export function isOutlived(link: LinkHealth, other: LinkHealth): boolean {
-  return silenceMs(link, other.heardAt) >= patienceMs(link) / 2
+  return silenceMs(link, other.heardAt) >= silenceLimitMs(link) / 2
 }
 
 /**

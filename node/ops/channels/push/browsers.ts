@@ -6,7 +6,7 @@ import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { holds } from '../../../base/host/member-limit.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
-import { SYSTEM_WIRES, type Wires } from '../../../files/external-ipfs/index.ts'
+import { SYSTEM_TRANSPORT, type Transport } from '../../../files/external-ipfs/index.ts'
 import { MAX_BROWSERS, pushMap, pushSet } from '../commands.ts'
 import type { Envelope } from '../formats.ts'
 import { openBox, sealBox } from '../sealed.ts'
@@ -27,11 +27,11 @@ export class Browsers {
   readonly #map: SharedMap<Browser>
   readonly #keys: SharedMap<z.output<typeof vapid>>
   readonly #isTaken: (name: string) => boolean
-  readonly #wires: Wires
+  readonly #transport: Transport
   readonly #changing = new Semaphore(1)
 
   /** @param isTaken - whether another kind of channel has this name */
-  constructor(node: NodeContext, isTaken: (name: string) => boolean, wires = SYSTEM_WIRES) {
+  constructor(node: NodeContext, isTaken: (name: string) => boolean, transport = SYSTEM_TRANSPORT) {
     const cell = node.cellState
     const shared = <T>(prefix: string, schema: z.ZodType<T>): SharedMap<T> =>
       new SharedMap(
@@ -48,7 +48,7 @@ export class Browsers {
     this.#map = shared('browser/', browser)
     this.#keys = shared('key/', vapid)
     this.#isTaken = isTaken
-    this.#wires = wires
+    this.#transport = transport
   }
 
   async open(): Promise<void> {
@@ -162,7 +162,7 @@ export class Browsers {
     const kept = this.#keys.all().get(VAPID)
     if (kept === undefined) throw new CodedError('E_INVALID_INPUT', 'the step prepare must come first')
     const secret = await openBox(this.#node, 'push key', kept.box)
-    return { vapid: keyPair(secret), wires: this.#wires, nowMs: this.#node.clock.system() }
+    return { vapid: keyPair(secret), transport: this.#transport, nowMs: this.#node.clock.system() }
   }
 }
 

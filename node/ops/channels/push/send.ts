@@ -4,7 +4,7 @@ import { isIP } from 'node:net'
 import type { Subscription } from '../../../../protocols/push/index.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { sendRequest } from '../../../base/http/outgoing.ts'
-import { dialOnlyPublic, type Wires } from '../../../files/external-ipfs/index.ts'
+import { dialOnlyPublic, type Transport } from '../../../files/external-ipfs/index.ts'
 import { cutToBytes, harmless, type Envelope } from '../formats.ts'
 import { failureOf, problemOf, TIMEOUT_MS, type Failure } from '../send.ts'
 import { authorization, encrypt, keyPair } from './message.ts'
@@ -20,7 +20,7 @@ export interface PushFailure extends Failure {
 
 export interface Sender {
   vapid: ECDH
-  wires: Wires
+  transport: Transport
   nowMs: number
 }
 
@@ -42,7 +42,7 @@ export function checkSubscription({ endpoint, p256dh }: Subscription): void {
 export async function sendPush(
   to: Subscription,
   { id, title = 'Kairos', text, alerts }: Pick<Envelope, 'id' | 'title' | 'text' | 'alerts'>,
-  { vapid, wires, nowMs }: Sender,
+  { vapid, transport, nowMs }: Sender,
   ended: AbortSignal,
 ): Promise<PushFailure | undefined> {
   const url = new URL(to.endpoint)
@@ -57,7 +57,7 @@ export async function sendPush(
     urgency: alerts?.every(({ labels }) => labels['severity'] !== 'critical') ? 'normal' : 'high',
   }
   const agent = new Agent()
-  dialOnlyPublic(agent, url, wires)
+  dialOnlyPublic(agent, url, transport)
   const deadline = AbortSignal.timeout(TIMEOUT_MS)
   try {
     const signal = AbortSignal.any([ended, deadline])

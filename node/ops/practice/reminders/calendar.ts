@@ -1,4 +1,4 @@
-import { titleOf } from './book.ts'
+import { titleOf } from './reminder-store.ts'
 import type { Reminder } from './routes.ts'
 import { DAY_MS, DAYS, nextDue, offsetMs } from './schedule.ts'
 

@@ -8,7 +8,7 @@ import type { ParamsOf } from '../../../base/http/route.ts'
 import { serve, type Call } from '../../../base/http/serve.ts'
 import { getGlyph } from '../../../sensing/glyphs/index.ts'
 import { channels } from '../../channels/index.ts'
-import { Book } from './book.ts'
+import { ReminderStore } from './reminder-store.ts'
 import { calendarOf } from './calendar.ts'
 import { addReminder, CALENDAR_TYPE, exportReminders, listReminders, removeReminder, type Reminder } from './routes.ts'
 import { DAYS, zoneCalled } from './schedule.ts'
@@ -18,7 +18,7 @@ const LOOK_MS = 5000
 
 export function create(node: NodeContext): RunningFeature {
   const given = node.metrics.counter('kairos_practice_reminders_total', 'Practice reminders that fell due')
-  const book = new Book({
+  const reminderStore = new ReminderStore({
     store: node.store('reminders'),
     now: node.clock.now,
     announce(due) {
@@ -27,29 +27,34 @@ export function create(node: NodeContext): RunningFeature {
     },
     send: async (channel, { title, text }) => (await node.load(channels)).notify(channel, { title, text }),
   })
-  const task = { name: 'practice reminders', everyMs: LOOK_MS, isPunctual: true, run: book.giveDue.bind(book) } as const
+  const task = {
+    name: 'practice reminders',
+    everyMs: LOOK_MS,
+    isPunctual: true,
+    run: reminderStore.giveDue.bind(reminderStore),
+  } as const
   let looking: ScheduledTasks | undefined
-  const look = async (isWanted = book.size > 0): Promise<void> => {
+  const look = async (isWanted = reminderStore.size > 0): Promise<void> => {
     const running = looking
     looking = isWanted ? (running ?? node.scheduler.schedule([task])) : undefined
     if (!isWanted) await running?.stop()
   }
   return {
-    start: () => book.open().then(() => look()),
+    start: () => reminderStore.open().then(() => look()),
     stop: () => look(false),
     handlers: [
-      serve(listReminders, () => ({ reminders: book.list() })),
+      serve(listReminders, () => ({ reminders: reminderStore.list() })),
       serve(exportReminders, ({ params: { id } }) => {
-        const chosen = id === undefined ? book.list() : [book.get(id)]
+        const chosen = id === undefined ? reminderStore.list() : [reminderStore.get(id)]
         if (chosen.length > 0) return text(calendarOf(chosen, node.clock.now()), `${CALENDAR_TYPE}; charset=utf-8`)
         throw new CodedError('E_NO_REMINDER', 'this node has no reminders', {
           hint: 'set one with `kairos practice remind`',
         })
       }),
-      serve(addReminder, async (call) => book.add(await wishOf(node, call), call.signal).finally(look)),
-      serve(removeReminder, ({ params: { id }, signal }) => book.remove(id, signal).finally(look)),
+      serve(addReminder, async (call) => reminderStore.add(await wishOf(node, call), call.signal).finally(look)),
+      serve(removeReminder, ({ params: { id }, signal }) => reminderStore.remove(id, signal).finally(look)),
     ],
-    checks: () => Promise.all(book.list().map((reminder) => findingOf(node, reminder))),
+    checks: () => Promise.all(reminderStore.list().map((reminder) => findingOf(node, reminder))),
   }
 }
 

@@ -50,8 +50,8 @@ export async function forget(ports: CellPorts, name: string, site: string, signa
   }
   await ports.node.pins?.removals?.forget(by)
   // Readers ask only the sites that have a record, so a site that goes on recording needs a new one at once.
-  const patience = AbortSignal.any([signal, AbortSignal.timeout(SITE_MS)])
-  await unlessAborted(ports.reader.handIn({ signal: name, site: peerId }, patience), patience).catch(() => undefined)
+  const deadline = AbortSignal.any([signal, AbortSignal.timeout(SITE_MS)])
+  await unlessAborted(ports.reader.handIn({ signal: name, site: peerId }, deadline), deadline).catch(() => undefined)
   return count
 }
 

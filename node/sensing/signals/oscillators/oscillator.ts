@@ -58,12 +58,12 @@ export class Oscillator {
   /** The frequency of the sensors that it follows. */
   #steadyHertz: number | undefined
   #listened = 0
-  readonly #patience: number
+  readonly #listeningSlots: number
   #pairs = new Map<string, { t: number; slots: number }>()
 
   /** @param start - with it, the oscillator does not listen first */
   constructor(rhythmHz: number, start?: Motion, isRestarted = false) {
-    this.#patience = isRestarted ? RECONNECTING_SLOTS : LISTENING_SLOTS
+    this.#listeningSlots = isRestarted ? RECONNECTING_SLOTS : LISTENING_SLOTS
     this.rhythmHz = rhythmHz
     this.motion = start
   }
@@ -75,7 +75,8 @@ export class Oscillator {
   /** Computes the values for the slot that begins at `timeS`. */
   step(timeS: number, heard: Heard): void {
     const { motion: own, rhythmHz } = this
-    if (own === undefined && ++this.#listened <= (heard.peers.length > 0 ? LISTENING_SLOTS : this.#patience)) return
+    if (own === undefined && ++this.#listened <= (heard.peers.length > 0 ? LISTENING_SLOTS : this.#listeningSlots))
+      return
     const others = heard.peers.flatMap(({ motion, ...member }) => (motion === undefined ? [] : { ...member, motion }))
     const all = own === undefined || heard.self === undefined ? others : [...others, { ...heard.self, motion: own }]
     const alone = own ?? { timeS: 0, turns: 0, hertz: rhythmHz }

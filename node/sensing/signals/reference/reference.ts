@@ -4,7 +4,7 @@ import type { NodeContext } from '../../../base/host/node-context.ts'
 import { mayBeSite, SavedState, type MeshComparison, type MeshReading } from '../../coherence/index.ts'
 import { isSameShape } from '../compare.ts'
 import { NamedSignal, type OwnSignal } from '../own-signal.ts'
-import { patienceMs, type Feed, type PeerSites } from '../sites.ts'
+import { staleAfterMs, type Feed, type PeerSites } from '../sites.ts'
 import type { SlotEvent } from '../types.ts'
 import { answerSites, askCell } from './asking.ts'
 import { comparingOnce, readingOf, type Others } from './rules.ts'
@@ -140,7 +140,7 @@ export class MeshReference implements MeshComparison {
     this.#askedRound = round
     const others = await askCell(this.#node, signal.series, this.#stopping.signal)
     if (others === undefined) return
-    this.#answer = { others, until: performance.now() + patienceMs(periodMs) }
+    this.#answer = { others, until: performance.now() + staleAfterMs(periodMs) }
     this.changed()
   }
 

@@ -2,7 +2,7 @@ import { MAX_OFFERS, type SteadySite } from '../../../../protocols/signals/index
 import type { Shape } from '../../coherence/index.ts'
 import { isSameShape } from '../compare.ts'
 import { pairWindows, type Series } from '../pairs.ts'
-import { patienceMs, type Feed } from '../sites.ts'
+import { staleAfterMs, type Feed } from '../sites.ts'
 import { pack, unpack } from './packing.ts'
 import { LEAST_T, type Other, type Others } from './rules.ts'
 import { steadiest, type Steady } from './steady.ts'
@@ -74,7 +74,7 @@ export class MeshView {
   beginRound(): SteadySite | null | undefined {
     const { self, cells, now } = this.#init
     for (const [peerId, { heardAt }] of this.#handedOn)
-      if (now() - heardAt > patienceMs(ROUND_MS)) this.#handedOn.delete(peerId)
+      if (now() - heardAt > staleAfterMs(ROUND_MS)) this.#handedOn.delete(peerId)
     const { shape, steady, running, counted, sites } = (this.#choice = this.#choose())
     const members = cells().find(({ name }) => name === self.cell)?.members ?? []
     if (counted.size === 0 || !members.includes(self.peerId)) return undefined
@@ -141,7 +141,7 @@ export class MeshView {
     const now = this.#init.now()
     const all = members.flatMap((member) => this.#handedOn.get(member) ?? [])
     const within = (ms: number): HandedOn[] => all.filter(({ heardAt }) => now - heardAt <= ms)
-    const said = within(MISSED_MS).length > 0 ? within(MISSED_MS) : within(patienceMs(ROUND_MS))
+    const said = within(MISSED_MS).length > 0 ? within(MISSED_MS) : within(staleAfterMs(ROUND_MS))
     const offers = said.flatMap(({ site }) => (site && isSameShape(site, shape) ? site : [])).slice(0, MAX_OFFERS)
     const share = Math.max(0, ...offers.map((site) => site.share))
     return { ownWeight: 0, others: offers.length === 0 ? [] : [{ weight: weight * share, offers }] }

@@ -17,10 +17,10 @@ import { ACCEPT } from '../../../../protocols/shared/verdict.ts'
 import { until } from '../../../helpers/until.ts'
 
 /** Only says that something hangs: a busy machine may take long for what is quick by itself. */
-const PATIENCE_MS = 60_000
+const TIMEOUT_MS = 60_000
 
 export function patience(): AbortSignal {
-  return AbortSignal.timeout(PATIENCE_MS)
+  return AbortSignal.timeout(TIMEOUT_MS)
 }
 
 /** A founder that is not running yet. */

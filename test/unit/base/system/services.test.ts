@@ -9,7 +9,7 @@ import { launchd } from '../../../../node/base/system/services/launchd.ts'
 import type { Service } from '../../../../node/base/system/services/manager.ts'
 import { systemd } from '../../../../node/base/system/services/systemd.ts'
 import { taskScheduler } from '../../../../node/base/system/services/task-scheduler.ts'
-import { keep, keeperLock } from '../../../../node/ops/admin/keeper.ts'
+import { keep, supervisorLock } from '../../../../node/ops/admin/supervisor.ts'
 import { kairosHere } from '../../../helpers/here.ts'
 import { standInManagers } from '../../../helpers/service-managers.ts'
 import { needs } from '../../../helpers/systems.ts'
@@ -102,7 +102,7 @@ describe('a node as a service', () => {
     })
   })
 
-  describe('under its keeper', () => {
+  describe('under its supervisor', () => {
     async function kept(script: string, maxLogBytes = 1000) {
       const file = join(home, 'definition')
       await writeFile(file, '')
@@ -124,7 +124,7 @@ describe('a node as a service', () => {
       const [file, mark] = ['definition', 'mark'].map((name) => JSON.stringify(join(home, name)))
       await kept(`process.on('disconnect', () => fs.writeFileSync(${mark}, 'in order')); fs.rmSync(${file})`)
       expect(await readFile(join(home, 'mark'), 'utf8')).to.equal('in order')
-      expect(await lockHolder(keeperLock(home))).to.equal(undefined)
+      expect(await lockHolder(supervisorLock(home))).to.equal(undefined)
     })
   })
 })

@@ -41,9 +41,9 @@ describe('the submitters of a job', () => {
       }),
       load: async () => ({ retain() {}, withdrawalOf: () => 'the token was revoked' }),
     }
-    const book = { get() {}, open: () => [{ id: 'j', turn: 1 }] }
-    await new Submitters(node, book).submit({ job: 'j' }, { name: 'token:a', tokenName: 'a/1' })
-    const restarted = new Submitters(node, book)
+    const jobStore = { get() {}, open: () => [{ id: 'j', turn: 1 }] }
+    await new Submitters(node, jobStore).submit({ job: 'j' }, { name: 'token:a', tokenName: 'a/1' })
+    const restarted = new Submitters(node, jobStore)
     await restarted.start()
     // The node has not caught up, so the job's absence proves nothing.
     await restarted.tidy()

@@ -8,8 +8,8 @@ describe('a fetch from outside', () => {
   let source, root, one, two, stored
   const refuse = () => Promise.reject(new Error('the test allows no connection'))
 
-  async function attempt(config, { wires = { resolve: refuse, dial: refuse }, stallMs = 30_000 } = {}) {
-    const sources = new Sources({ gateways: [], routers: [], ...config }, { wires, stallMs })
+  async function attempt(config, { transport = { resolve: refuse, dial: refuse }, stallMs = 30_000 } = {}) {
+    const sources = new Sources({ gateways: [], routers: [], ...config }, { transport, stallMs })
     const blocks = {
       get: async (cid) => stored.get(`${cid}`),
       put: async (cid, bytes) => void stored.set(`${cid}`, bytes),
@@ -75,7 +75,10 @@ describe('a fetch from outside', () => {
         sockets.push(Object.assign(new PassThrough(), { remoteAddress: connectedTo }))
         return sockets.at(-1)
       }
-      const { tallies } = await attempt({ routers: [source.url] }, { wires: { resolve: async () => resolved, dial } })
+      const { tallies } = await attempt(
+        { routers: [source.url] },
+        { transport: { resolve: async () => resolved, dial } },
+      )
       return { dialled: [...new Set(dialled)], sockets, error: tallies[0].error }
     }
 

@@ -23,7 +23,7 @@ const table = createCommandTable([...CORE_COMMANDS, greet])
 const [SELF, OTHER] = [peer('A'), peer('B')]
 
 /** A member of a cell of two, whose other member announces what `heads` say; undefined while it is away. */
-function member(kept = new Map<string, Uint8Array>(), patienceMs = 0) {
+function member(kept = new Map<string, Uint8Array>(), waitMs = 0) {
   const replica = new Replica()
   for (const peerId of [SELF, OTHER]) replica.run({ type: 'member-join', peerId, incarnation: bytes(1) })
   const other: { heads: Record<string, string> | undefined } = { heads: {} }
@@ -36,7 +36,7 @@ function member(kept = new Map<string, Uint8Array>(), patienceMs = 0) {
     headsOf: () => other.heads,
     tree: () => replica.tree,
     self: SELF,
-    patienceMs,
+    waitMs,
   })
   const proposed: Uint8Array[] = []
   const cell = {

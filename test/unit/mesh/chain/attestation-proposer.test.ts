@@ -2,7 +2,7 @@ import { expect } from 'chai'
 import { MAX_SILENCE } from '../../../../consensus/chain/index.ts'
 import { signedAttestationCodec } from '../../../../consensus/chain/attestation-codec.ts'
 import { root } from '../../../../consensus/cell-state/index.ts'
-import { PATIENCE } from '../../../../node/mesh/chain/attestation-proposer.ts'
+import { RETRY_AFTER_EPOCHS } from '../../../../node/mesh/chain/attestation-proposer.ts'
 import { AttestingCell, CELL, inOrder, person, settled, type Member, type Report } from './attesting-cell.ts'
 
 const keysOf = (members: readonly Member[]) => inOrder(members.map(({ person }) => person.raw))
@@ -97,7 +97,7 @@ describe('mesh: what a cell says of itself', () => {
     cell = await AttestingCell.of(3)
     cell.onShare = () => undefined
     await cell.next()
-    for (let at = 0; at < PATIENCE; at++) {
+    for (let at = 0; at < RETRY_AFTER_EPOCHS; at++) {
       expect(attests(cell)).to.have.length(1)
       await cell.next()
     }

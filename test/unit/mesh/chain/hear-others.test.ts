@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import { hearOthers, patienceOf } from '../../../../node/mesh/chain/reports/hear-others.ts'
+import { hearOthers, waitMsOf } from '../../../../node/mesh/chain/reports/hear-others.ts'
 import type { FollowProgress } from '../../../../node/mesh/chain/sync/sync-peers.ts'
 
 const MINUTE = 60_000
@@ -7,14 +7,14 @@ const alone = { height: 5, validators: 1, knowsPeers: false, genesisAgeMs: 60 * 
 
 describe('a validator that comes back', () => {
   it('waits for as long as it takes where it can decide nothing alone, and not at all where it knows nobody', () => {
-    expect(patienceOf(alone)).to.equal(0)
-    expect(patienceOf({ ...alone, validators: 4 })).to.be.above(24 * 60 * MINUTE)
-    expect(patienceOf({ ...alone, knowsPeers: true })).to.be.within(1_000, MINUTE)
+    expect(waitMsOf(alone)).to.equal(0)
+    expect(waitMsOf({ ...alone, validators: 4 })).to.be.above(24 * 60 * MINUTE)
+    expect(waitMsOf({ ...alone, knowsPeers: true })).to.be.within(1_000, MINUTE)
   })
 
   it('gives others time to dial it where only key and genesis are left, but not at its very first start', () => {
-    expect(patienceOf({ ...alone, height: 0 })).to.be.above(30_000)
-    expect(patienceOf({ ...alone, height: 0, genesisAgeMs: 1_000 })).to.equal(0)
+    expect(waitMsOf({ ...alone, height: 0 })).to.be.above(30_000)
+    expect(waitMsOf({ ...alone, height: 0, genesisAgeMs: 1_000 })).to.equal(0)
   })
 
   it('goes on when nobody answers in time, when it has all that others have, or when it is stopped', async () => {

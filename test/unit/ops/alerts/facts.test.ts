@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import { Book } from '../../../../node/ops/alerts/book.ts'
+import { AlertTracker } from '../../../../node/ops/alerts/tracker.ts'
 import { findingFacts } from '../../../../node/ops/alerts/node-facts.ts'
 import { mulberry32 } from '../../../../node/sensing/coherence/index.ts'
 import { asRisk, bad, good, warning } from '../../../../node/base/host/findings.ts'
@@ -9,12 +9,14 @@ const NAMES = ['east', 'north', 'south']
 const together = () => [0, 0.1, 0.2]
 const brief = (changes) => changes.map(({ change, id }) => `${change} ${id}`)
 
-describe('the book of alerts', () => {
+describe('the alert tracker', () => {
   const fact = (id, causes = []) => ({ id, text: id, action: '', severity: 'warning', scope: 'node', causes })
   function play(...looks) {
-    const book = new Book(2)
+    const tracker = new AlertTracker(2)
     return looks.flatMap((conditions, nowMs) =>
-      book.step({ nowMs, conditions, unknown: new Set() }).map(({ change, entry }) => `${nowMs} ${change} ${entry.id}`),
+      tracker
+        .step({ nowMs, conditions, unknown: new Set() })
+        .map(({ change, entry }) => `${nowMs} ${change} ${entry.id}`),
     )
   }
 

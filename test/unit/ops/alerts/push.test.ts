@@ -42,10 +42,13 @@ describe('web push', () => {
 
   it('dials nothing if one address of the name is not public', async () => {
     const dialled = []
-    const wires = { resolve: async () => ['100.128.0.1', '10.0.0.1'], dial: async (address) => dialled.push(address) }
+    const transport = {
+      resolve: async () => ['100.128.0.1', '10.0.0.1'],
+      dial: async (address) => dialled.push(address),
+    }
     const [to, sender] = [
       { ...KEYS, endpoint: 'https://push.example/x' },
-      { vapid: keyPair(), wires, nowMs: 0 },
+      { vapid: keyPair(), transport, nowMs: 0 },
     ]
     const failure = await sendPush(to, { id: '1', text: 'x' }, sender, new AbortController().signal)
     expect([failure, dialled]).to.eql([{ problem: 'its name leads to an address that is not public' }, []])

@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import { Book } from '../../../../node/ops/practice/reminders/book.ts'
+import { ReminderStore } from '../../../../node/ops/practice/reminders/reminder-store.ts'
 import { calendarOf } from '../../../../node/ops/practice/reminders/calendar.ts'
 import { DAYS, nextDue, zoneCalled } from '../../../../node/ops/practice/reminders/schedule.ts'
 
@@ -65,9 +65,9 @@ describe('the reminders of a node', () => {
   let [now, isChannelUp] = [0, true]
 
   /** Starts the node anew at this time, and lets it look twice. */
-  async function restarted(time: string): Promise<Book> {
+  async function restarted(time: string): Promise<ReminderStore> {
     now = Date.parse(`2026-01-${time}Z`)
-    const book = new Book({
+    const reminderStore = new ReminderStore({
       store: {
         entries: () => disk,
         put: async (key, value) => disk.set(key, value),
@@ -77,9 +77,9 @@ describe('the reminders of a node', () => {
       announce: ({ due }) => announced.push(due.slice(8, 16)),
       send: async (_, { due }) => (isChannelUp ? sent.push(due.slice(8, 16)) : Promise.reject(new Error('it is full'))),
     })
-    await book.open()
-    await Promise.all([book.giveDue(signal), book.giveDue(signal)])
-    return book
+    await reminderStore.open()
+    await Promise.all([reminderStore.giveDue(signal), reminderStore.giveDue(signal)])
+    return reminderStore
   }
 
   beforeEach(async () => {
@@ -94,9 +94,9 @@ describe('the reminders of a node', () => {
 
   it('are caught up within an hour, and skipped after that', async () => {
     await restarted('05T21:29')
-    const book = await restarted('06T21:31')
+    const reminderStore = await restarted('06T21:31')
     expect(announced).to.deep.equal(['05T20:30'])
-    expect(book.list()[0].next).to.equal('2026-01-07T20:30:00.000Z')
+    expect(reminderStore.list()[0].next).to.equal('2026-01-07T20:30:00.000Z')
   })
 
   it('go on after a clock that ran far ahead is corrected', async () => {
@@ -113,12 +113,12 @@ describe('the reminders of a node', () => {
   })
 
   it('are not doubled by the same wish, stay removed, and are limited in number', async () => {
-    const book = await restarted('02T10:00')
-    const { id } = await book.add({ ...WISH, channel: null }, signal)
-    expect(book.list().map(({ channel }) => channel)).to.deep.equal([null])
-    await book.remove(id, signal)
+    const reminderStore = await restarted('02T10:00')
+    const { id } = await reminderStore.add({ ...WISH, channel: null }, signal)
+    expect(reminderStore.list().map(({ channel }) => channel)).to.deep.equal([null])
+    await reminderStore.remove(id, signal)
     expect((await restarted('02T20:30')).list()).to.deep.equal([])
-    const adding = Array.from({ length: 65 }, (_, at) => book.add({ ...WISH, glyph: `${at}` }, signal))
+    const adding = Array.from({ length: 65 }, (_, at) => reminderStore.add({ ...WISH, glyph: `${at}` }, signal))
     expect((await Promise.allSettled(adding)).filter(({ status }) => status === 'rejected')).to.have.length(1)
   })
 

@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import { Keeper } from '../../../../node/sensing/signals/keep.ts'
+import { ReadingWriter } from '../../../../node/sensing/signals/keep.ts'
 import { parseLines } from '../../../../node/sensing/signals/line-protocol.ts'
 import { NamedSignal } from '../../../../node/sensing/signals/own-signal.ts'
 
@@ -9,7 +9,7 @@ function keptSignal(given: object) {
   const [settings, clock, timesUs] = [{ name: 'kept', keepS: 60, level: true, ...given }, { ms: 0, hostMs: 0 }, []]
   const meshTime = { now: () => START_MS + clock.ms, boundMs: () => 0, fromHost: (ms) => ms - clock.hostMs }
   const signal = new NamedSignal(settings, { meshTime, now: () => clock.ms, onSlot() {} })
-  signal.keeper = new Keeper({ add: (timeUs) => timesUs.push(timeUs) }, settings)
+  signal.readingWriter = new ReadingWriter({ add: (timeUs) => timesUs.push(timeUs) }, settings)
   return { signal, clock, timesUs }
 }
 

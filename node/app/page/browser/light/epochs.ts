@@ -31,7 +31,7 @@ export interface EpochsInit {
   libp2p: Libp2p
   meshId: string
   /** Connected members that keep epochs. */
-  keepers(): PeerId[]
+  epochSources(): PeerId[]
   /** Whether the peer is a full node of this node's cell: only those are followed across a recovery or a long absence. */
   isOfCell(peer: PeerId): boolean
   /** Verified in an earlier run. */
@@ -71,7 +71,7 @@ export class Epochs {
 
   async #look(): Promise<void> {
     const started = performance.now()
-    for (const peer of shuffled(this.#init.keepers())) if (await this.#ask(peer)) break
+    for (const peer of shuffled(this.#init.epochSources())) if (await this.#ask(peer)) break
     if (this.#stopped.signal.aborted) return
     const restMs = this.last === undefined && this.problem === undefined ? EVERY_MS / 10 : EVERY_MS
     this.#timer = self.setTimeout(() => void this.#look(), Math.max(0, started + restMs - performance.now()))

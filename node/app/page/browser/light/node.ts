@@ -9,7 +9,7 @@ import type { MeshState } from '../../../../../consensus/chain/types.ts'
 import { parseCheckpoint } from '../../../../../consensus/light/index.ts'
 import { peerIdFromKey, type Member } from '../../../../../protocols/admission/index.ts'
 import { FOLDER_HEADS } from '../../../../../protocols/status/index.ts'
-import { keepers } from '../../../../mesh/chain/keepers.ts'
+import { epochSources } from '../../../../mesh/chain/epoch-sources.ts'
 import { SILENT } from '../../../../sensing/coherence/engine.ts'
 import { ReportPublisher } from '../../../../sensing/coherence/reports/report-publisher.ts'
 import { ReportPool } from '../../../../sensing/coherence/reports/reports.ts'
@@ -176,7 +176,7 @@ export class LightNode {
     return new Epochs({
       libp2p,
       meshId: membership.meshId,
-      keepers: () => keepers({ libp2p, membership }),
+      epochSources: () => epochSources({ libp2p, membership }),
       isOfCell: (peer) => {
         const member = membership.member(peer)
         return member?.role === 'full' && member.cell === membership.self.cell

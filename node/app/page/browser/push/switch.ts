@@ -5,7 +5,7 @@ import { problem, withCommands } from '../room.ts'
 import { t } from '../words.ts'
 
 /** A browser that cannot reach its push service may wait for it without end. */
-const PATIENCE_MS = 30_000
+const TIMEOUT_MS = 30_000
 
 /** Turns this browser's notifications on and off. It asks the node nothing until the browser has a subscription. */
 class PushSwitch extends LitElement {
@@ -76,7 +76,7 @@ class PushSwitch extends LitElement {
       await (await pushManager.getSubscription())?.unsubscribe()
       return pushManager.subscribe({ userVisibleOnly: true, applicationServerKey })
     }
-    const late = new Promise<never>((_, reject) => setTimeout(reject, PATIENCE_MS))
+    const late = new Promise<never>((_, reject) => setTimeout(reject, TIMEOUT_MS))
     return Promise.race([subscribe(), late]).catch(() => {
       throw new ApiError(
         'E_CHANNEL_FAILED',

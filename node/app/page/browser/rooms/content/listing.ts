@@ -44,7 +44,7 @@ const PAGE = 200
 const MAX_PAGES = 25
 const MAX_TEXT_BYTES = 65_536
 /** A browser has six connections to a node, and content that no node holds keeps one of them until the timeout. */
-const [AT_ONCE, STAT_TIMEOUT_MS, PATIENCE_MS, RETRY_MS] = [2, 4000, 800, 30_000]
+const [AT_ONCE, STAT_TIMEOUT_MS, TIMEOUT_MS, RETRY_MS] = [2, 4000, 800, 30_000]
 const MAX_MEASURED = 10_000
 
 /** What a CID holds never changes. A number is the time at which the node could not say. */
@@ -79,7 +79,7 @@ async function measure(entries: Entry[], isAll: boolean): Promise<Listing> {
     const worker: Promise<void> = work().then(() => void workers.delete(worker))
     workers.add(worker)
   }
-  await Promise.race([Promise.all(workers), new Promise((resolve) => setTimeout(resolve, PATIENCE_MS))])
+  await Promise.race([Promise.all(workers), new Promise((resolve) => setTimeout(resolve, TIMEOUT_MS))])
   for (const entry of open) {
     const stat = measured.get(entry.cid!)
     if (typeof stat !== 'object') continue

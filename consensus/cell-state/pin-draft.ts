@@ -9,7 +9,7 @@ import { currentSeats, type Seat } from './seats.ts'
 type Refusal = Extract<Result, { ok: false }>
 
 /** The pinset while one command changes it: nothing is written before the whole command is found valid. */
-export class PinBook {
+export class PinDraft {
   readonly #draft: Draft
   readonly #standing: readonly Seat[]
   /** The members that may get copies, ascending by seat, with their pin counts as changed by this command. */

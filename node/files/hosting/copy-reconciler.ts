@@ -43,7 +43,7 @@ interface Visit {
 }
 
 /** Keeps the copies of this cell at its hosts, and checks them. */
-export class Keeper {
+export class CopyReconciler {
   readonly #node: NodeContext
   readonly #state: CellState
   readonly #locks = new KeyedLock()

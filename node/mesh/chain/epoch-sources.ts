@@ -2,7 +2,7 @@ import type { Libp2p, PeerId } from '@libp2p/interface'
 import type { Membership } from '../membership/index.ts'
 
 /** @returns connected nodes that keep epochs */
-export function keepers({
+export function epochSources({
   libp2p,
   membership,
 }: {

@@ -25,7 +25,7 @@ export interface Look {
 }
 
 /** Turns conditions into alerts. It reads no clock and does no I/O. */
-export class Book {
+export class AlertTracker {
   readonly entries = new Map<string, Entry>()
   readonly #forMs: number
 

@@ -8,7 +8,7 @@ export type Entry = Job & { id: string; parsed: Spec }
 const OTHER_KEYS = ['job-offers', 'tokens'].map(featureMapKeys)
 
 /** The cell's jobs, decoded once. Listeners hear of every change of the agreed state that may concern jobs. */
-export class Book {
+export class JobStore {
   readonly #cell: CellState
   readonly #entries = new Map<string, Entry>()
   readonly #open = new Map<string, Entry>()

@@ -20,8 +20,8 @@ const MAX_TOLD_CHARS = 250
 /** Eight channels, and the browsers. */
 const MAX_TOLD_CHANNELS = 9
 
-/** Sends each alert once, and once more when it is resolved. One teller serves the node's alerts, and one the cell's. */
-export class Teller {
+/** Sends each alert once, and once more when it is resolved. One notifier serves the node's alerts, and one the cell's. */
+export class Notifier {
   readonly #node: NodeContext
   readonly #watcher: Watcher
   readonly #scope: Alert['scope']

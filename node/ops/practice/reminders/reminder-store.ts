@@ -31,7 +31,7 @@ export interface Due {
   due: string
 }
 
-interface BookInit {
+interface ReminderStoreInit {
   store: Pick<Sublevel, 'entries' | 'put' | 'del'>
   now(): number
   announce(due: Due): void
@@ -40,12 +40,12 @@ interface BookInit {
 }
 
 /** The reminders of this node. */
-export class Book {
-  readonly #init: BookInit
+export class ReminderStore {
+  readonly #init: ReminderStoreInit
   readonly #all = new Map<string, Stored>()
   readonly #turn = new Semaphore(1)
 
-  constructor(init: BookInit) {
+  constructor(init: ReminderStoreInit) {
     this.#init = init
   }
 

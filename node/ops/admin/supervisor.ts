@@ -18,7 +18,7 @@ export interface Keeping {
 
 const LONGEST_STOP_MS = 25_000
 
-export const keeperLock = (root: string): string => join(root, 'service.lock')
+export const supervisorLock = (root: string): string => join(root, 'service.lock')
 
 /**
  * Does for launchd and the Task Scheduler what systemd does itself: it runs the node, keeps a bounded log, and starts
@@ -28,7 +28,7 @@ export const keeperLock = (root: string): string => join(root, 'service.lock')
  */
 export async function keep(service: Service, keeping: Keeping): Promise<void> {
   const { file, restartMs = 5000, lookMs = 1000, maxLogBytes = 8 * 1024 * 1024 } = keeping
-  const lock = await acquireLock(keeperLock(service.root))
+  const lock = await acquireLock(supervisorLock(service.root))
   const removed = new AbortController()
   const signal = AbortSignal.any([keeping.signal, removed.signal])
   const timer = setInterval(() => existsSync(file) || removed.abort(), lookMs)

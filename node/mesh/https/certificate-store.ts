@@ -8,7 +8,7 @@ import { OwnFiles } from './own-files.ts'
 import type { Proof } from './types.ts'
 
 /** All certificates of a node, whether they come from files or from an authority. */
-export class Keeper {
+export class CertificateStore {
   readonly all: Kept[] = []
   /** The hosts of the public port. */
   readonly hosts: string[] = []

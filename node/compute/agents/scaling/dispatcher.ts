@@ -21,8 +21,8 @@ function fewestToWork(tree: Tree, name: string): number {
   return 0
 }
 
-/** On the leader, it deals out the queues, and adapts the number of active members to the waiting messages. */
-export class Dealer {
+/** On the leader, it assigns the queues to members, and adapts the number of active members to the waiting messages. */
+export class Dispatcher {
   readonly #cell: Pick<CellState, 'tree' | 'isLeader' | 'submit'>
   readonly #now: () => number
   /** When each collective last needed all of its active members. */
@@ -35,7 +35,7 @@ export class Dealer {
   }
 
   /** Deals until nothing is left to deal. A call during another returns at once. */
-  async deal(): Promise<void> {
+  async dispatch(): Promise<void> {
     if (this.#isDealing) return
     if (!this.#cell.isLeader || queues.use(this.#cell.tree).keys === 0) return this.#needed.clear()
     this.#isDealing = true
