@@ -64,11 +64,7 @@ export function registerCoherenceAnalyze(coherence: Command, io: Io): void {
     .addOption(new Option('--form <form>', 'form of the operator').choices(['ref', 'auto', 'cyclic']).default('ref'))
     .option('--lag <n>', 'lag of auto and cyclic, in samples', countArgument(1))
     .option('--tau <s>', 'time constant of the leaky integrator', numberArgument)
-    .option(
-      '--tau-max <s>',
-      'set the time constant by how long a coherent input takes to become phase-locked',
-      numberArgument,
-    )
+    .option('--tau-max <s>', 'set the time constant by how long a coherent input needs for a lock', numberArgument)
     .option('--window <n>', 'average the last N samples instead of using the leaky integrator', countArgument(1))
     .option('--threshold <c>', 'the value of |T|² at which a signal becomes phase-locked', numberArgument, 0.95)
     .option('--bandwidth <part>', 'the fraction of the band that a filtered input occupies', numberArgument)
