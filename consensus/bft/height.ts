@@ -28,7 +28,7 @@ export interface HeightInit {
   onFail(cause: unknown): void
 }
 
-type Held =
+type HeldEffect =
   | Exclude<EngineEffect, { readonly type: 'log' | 'timeout' | 'cancelTimeouts' }>
   | { readonly type: 'block'; readonly round: number; readonly block: ProposedBlock }
 
@@ -46,7 +46,7 @@ export class Height {
   readonly #builder: ProposalBuilder
   readonly #votes: VoteTally
   readonly #ended = Promise.withResolvers<CommitCertificate | undefined>()
-  #outbox: Outbox<Held>
+  #outbox: Outbox<HeldEffect>
   #certificate: CommitCertificate | undefined
   /** True once the engine accepts no more inputs. */
   #isDone = false
@@ -119,8 +119,8 @@ export class Height {
     return new HeightEngine({ number, validators, node, engines, onStart, onEffects, onRunning, onTrap, onFail })
   }
 
-  #newOutbox(): Outbox<Held> {
-    return new Outbox<Held>({
+  #newOutbox(): Outbox<HeldEffect> {
+    return new Outbox<HeldEffect>({
       append: (records) => this.#init.node.wal.append(this.#init.number, records),
       release: (effect) => this.#perform(effect),
       // The decision may depend on this node's own precommit, so the height ends only after that is sent.
@@ -146,7 +146,7 @@ export class Height {
    * @param last - an effect to carry out after all effects of the input
    * @returns whether the engine accepted the input
    */
-  #give(input: EngineInput, { from, last }: { from?: Uint8Array; last?: Held } = {}): boolean {
+  #give(input: EngineInput, { from, last }: { from?: Uint8Array; last?: HeldEffect } = {}): boolean {
     const effects = this.isRunning ? this.#engine.input(input, from) : undefined
     if (effects !== undefined) this.#take(effects, last)
     return effects !== undefined
@@ -156,7 +156,7 @@ export class Height {
    * Timers are set at once. A decision waits only for the effects before it, because the commit stores its certificate.
    * Every other effect waits until the log records before it are durable.
    */
-  #take(effects: readonly EngineEffect[], last?: Held): void {
+  #take(effects: readonly EngineEffect[], last?: HeldEffect): void {
     for (const effect of effects) {
       if (effect.type === 'timeout') this.#timeouts.set(effect.timeout)
       else if (effect.type === 'cancelTimeouts') this.#timeouts.cancelAll()
@@ -170,7 +170,7 @@ export class Height {
     this.#outbox.pump()
   }
 
-  #perform(effect: Held): void {
+  #perform(effect: HeldEffect): void {
     const { transport } = this.#init.node
     const { number: height } = this.#init
     if (effect.type === 'publish') transport.publish(height, effect.bytes)

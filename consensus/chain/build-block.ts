@@ -14,10 +14,10 @@ import { applyCommand } from './governance.ts'
 import { MAX_COMMANDS, MAX_EVIDENCE, MAX_OPERATORS, MAX_SUNDRY_BYTES } from './limits.ts'
 import { compareReports, includedOf, recompute, type IncludedReport } from './reports.ts'
 import { TRUSTED } from './signed-bytes.ts'
-import type { Sundry } from './transition.ts'
+import type { BlockExtras } from './transition.ts'
 import type { MeshState } from './types.ts'
 
-export interface Pending extends Sundry {
+export interface Pending extends BlockExtras {
   /** all that `named` asks for, in any order */
   readonly reports: readonly Uint8Array[]
 }
@@ -63,7 +63,7 @@ function opened(bytes: Uint8Array, { openReport }: Pick<EpochPorts, 'openReport'
  * Selects the pending parts that can go into the block, in the order of application. Their signatures are already
  * checked.
  */
-function takeable(state: MeshState, pending: Sundry): Sundry {
+function takeable(state: MeshState, pending: BlockExtras): BlockExtras {
   const draft = new Draft(state)
   let room = MAX_SUNDRY_BYTES
   const take = (list: readonly Uint8Array[], max: number, apply: (bytes: Uint8Array) => string | undefined) => {

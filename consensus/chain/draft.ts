@@ -83,7 +83,7 @@ export function withOperator(operators: readonly Operator[], operator: Operator)
 }
 
 /** The error codes for the two ways in which a set of operators can be invalid. */
-export interface SetCodes {
+export interface OperatorSetErrorCodes {
   /** No validator would remain. */
   readonly last: string
   /** over the limit of members or validators */
@@ -91,7 +91,7 @@ export interface SetCodes {
 }
 
 /** @returns an error code if no validator would remain, or if a list exceeds its limit */
-export function problemOf(operators: readonly Operator[], { last, full }: SetCodes): string | undefined {
+export function problemOf(operators: readonly Operator[], { last, full }: OperatorSetErrorCodes): string | undefined {
   if (!hasValidator(operators)) return last
   const members = operators.reduce((sum, operator) => sum + operator.members.length, 0)
   const validators = operators.reduce((sum, operator) => sum + operator.validators.length, 0)

@@ -18,7 +18,7 @@ const DECISION_MS = 10_000
 type Pace = Pick<Policy, 'epochMs' | 'idleEpochMs'>
 
 /** When a validator last received a report or summary, by the clock that dates its votes. */
-export interface Heard {
+export interface ReceiptTimes {
   heardAt: number
 }
 
@@ -33,6 +33,6 @@ export function graceMs(policy: Pace, periodMs: number): number {
 }
 
 /** Whether a vote at this time may name what was heard. A clock that was set back proves nothing, so it counts as late. */
-export function isRepeated({ heardAt }: Heard, periodMs: number, now: number): boolean {
+export function isRepeated({ heardAt }: ReceiptTimes, periodMs: number, now: number): boolean {
   return Math.abs(now - heardAt) <= (STALE_PERIODS + 1) * periodMs + DELIVERY_MS
 }

@@ -24,6 +24,6 @@ export { DOMAIN, extensionBody, proposalBody, voteBody, type Verify, type Verify
 export { cidOfState, stateCodec } from './state-codec.ts'
 export { hasVeto, isQuorum, powerOf, proposerOf, totalPower } from './validators.ts'
 export { precommittedIn } from './recovery/precommitted.ts'
-export { Recoverer, type RecovererPorts, type RecoveryPeer, type Told } from './recovery/recoverer.ts'
+export { Recoverer, type RecovererPorts, type RecoveryPeer, type ReportedRecovery } from './recovery/recoverer.ts'
 export { openRecovery, type Recovery } from './recovery/statement.ts'
 export * from './recovery/types.ts'

@@ -11,7 +11,7 @@ import { evidenceCodec, evidenceOf } from './evidence-codec.ts'
 import { applyCommand, holdsFrom } from './governance.ts'
 import { cidOfSet } from './set-codec.ts'
 import { TRUSTED, type Signatures } from './signed-bytes.ts'
-import type { Sundry } from './transition.ts'
+import type { BlockExtras } from './transition.ts'
 import type { Attestation, MeshState, Operator } from './types.ts'
 
 const MAX_COMMANDS_HELD = 128
@@ -84,7 +84,7 @@ export class PendingPool {
   }
 
   /** After an epoch: forgets what it carried, and what cannot go into a block any more. */
-  enter(state: MeshState, block: Sundry): void {
+  enter(state: MeshState, block: BlockExtras): void {
     this.#state = state
     for (const bytes of block.evidence) this.#note(hex(sha256(bytes)))
     const draft = new Draft(state)
@@ -100,7 +100,7 @@ export class PendingPool {
   }
 
   /** All pending items. The builder of a block leaves out those that are not valid in it. */
-  get all(): Sundry {
+  get all(): BlockExtras {
     return {
       attestations: [...this.#attestations.values()].map(({ bytes }) => bytes),
       governance: this.#commands.map(({ bytes }) => bytes),

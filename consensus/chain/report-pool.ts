@@ -3,7 +3,7 @@ import { compareBytes } from '../light/bytes.ts'
 import { maxNames } from './certificate.ts'
 import { extensionCodec } from './certificate-codec.ts'
 import { hex } from './cid.ts'
-import { isRepeated, maxAgeMs, type Heard } from './freshness.ts'
+import { isRepeated, maxAgeMs, type ReceiptTimes } from './freshness.ts'
 import { MAX_REPORT_BYTES, MAX_TIME } from './limits.ts'
 import { moveJudge, valueJudge } from './pace.ts'
 import { nextReference, siteValueOf } from './reference.ts'
@@ -26,14 +26,14 @@ const LATELY_EPOCHS = 2
 /** The period of a report that states none. */
 const LONGEST_PERIOD_MS = 60_000
 
-interface Held extends OpenedReport, Heard {
+interface PooledReport extends OpenedReport, ReceiptTimes {
   readonly bytes: Uint8Array
   readonly digest: Uint8Array
 }
 
 interface Epoch {
-  readonly byDigest: Map<string, Held>
-  readonly byAuthor: Map<string, readonly Held[]>
+  readonly byDigest: Map<string, PooledReport>
+  readonly byAuthor: Map<string, readonly PooledReport[]>
 }
 
 /**
@@ -125,7 +125,7 @@ export class ReportPool {
     return undefined
   }
 
-  #repeated(held: Held, heardAt: number): void {
+  #repeated(held: PooledReport, heardAt: number): void {
     held.heardAt = heardAt
     // A summary that is kept only for a vote may now be the best one again.
     const summary = this.#summaries.find(hex(held.digest))
@@ -144,7 +144,7 @@ export class ReportPool {
   }
 
   /** @param digest - sha-256 of the envelope, in hex */
-  find(digest: string): Held | undefined {
+  find(digest: string): PooledReport | undefined {
     for (const { byDigest } of this.#epochs.values()) {
       const found = byDigest.get(digest)
       if (found !== undefined) return found
@@ -207,7 +207,7 @@ export class ReportPool {
     const { policy } = this.#state
     if (hasSummaries(policy)) return this.#summaries.isMoving(Math.abs(this.#now() - this.#enteredAt))
     const hasMoved = valueJudge(policy, nextReference(this.#state), moveJudge(policy, 0))
-    const isNews = (report: Held): boolean => {
+    const isNews = (report: PooledReport): boolean => {
       const last = this.#counted.get(hex(report.author))
       return last === undefined || hasMoved(last, report)
     }

@@ -13,10 +13,10 @@ import type { Signatures } from './signed-bytes.ts'
 import { hasSummaries } from './sites.ts'
 import type { EpochBlock, EpochHeader, MeshState } from './types.ts'
 
-export type Sundry = Pick<EpochBlock, 'attestations' | 'governance' | 'evidence'>
+export type BlockExtras = Pick<EpochBlock, 'attestations' | 'governance' | 'evidence'>
 
 /** Applies an epoch's parts other than its reports. @returns a code if one part is invalid, which invalidates all */
-export function transition(state: MeshState, sundry: Sundry, signatures: Signatures): Draft | string {
+export function transition(state: MeshState, sundry: BlockExtras, signatures: Signatures): Draft | string {
   const { attestations, governance, evidence } = sundry
   const all = [...attestations, ...governance, ...evidence]
   if (all.reduce((sum, bytes) => sum + bytes.byteLength, 0) > MAX_SUNDRY_BYTES) return 'E_EPOCH_TOO_LARGE'

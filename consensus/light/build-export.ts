@@ -33,14 +33,14 @@ export interface ExportChain {
 }
 
 /** A trusted epoch from which the path continues. */
-interface Stand {
+interface TrustedEpoch {
   readonly height: number
   readonly next: ValidatorSet
   /** The height of the last recovery up to it. */
   readonly recovered?: number | undefined
 }
 
-interface Hop extends Stand {
+interface Hop extends TrustedEpoch {
   readonly bytes: HopBytes
   readonly certificate: CommitCertificate
   /** CID of the state before it */
@@ -75,7 +75,7 @@ export async function buildExport(chain: ExportChain, height: number, from = 0):
 
 async function pathTo(chain: ExportChain, target: Hop, from: number): Promise<Hop[]> {
   const path: Hop[] = []
-  let stand: Stand = { height: 0, next: readSet(encodeSet(foundingSet(readGenesis(chain.genesis).operators))) }
+  let stand: TrustedEpoch = { height: 0, next: readSet(encodeSet(foundingSet(readGenesis(chain.genesis).operators))) }
   const ahead = (chain.recoveries ?? []).filter(({ height }) => from < height && height <= target.height)
   if (from > 0) {
     // The reader may have an epoch that a recovery has skipped, or one that is no longer kept before a recovery.
@@ -98,7 +98,7 @@ async function pathTo(chain: ExportChain, target: Hop, from: number): Promise<Ho
 }
 
 /** The path to the last final epoch before a recovery, whose validators the recovery is compared with; empty if it is not kept. */
-async function approach(chain: ExportChain, stand: Stand, height: number): Promise<Hop[]> {
+async function approach(chain: ExportChain, stand: TrustedEpoch, height: number): Promise<Hop[]> {
   const last = height > stand.height ? await hopAt(chain, height) : undefined
   if (last === undefined) return []
   try {
@@ -109,7 +109,7 @@ async function approach(chain: ExportChain, stand: Stand, height: number): Promi
   }
 }
 
-async function between(chain: ExportChain, start: Stand, target: Hop): Promise<Hop[]> {
+async function between(chain: ExportChain, start: TrustedEpoch, target: Hop): Promise<Hop[]> {
   const path: Hop[] = []
   for (let stand = start; !reaches(stand, target);) {
     const farthest =
@@ -125,7 +125,7 @@ async function between(chain: ExportChain, start: Stand, target: Hop): Promise<H
 /**
  * Validator sets change gradually, so reachable epochs come before unreachable ones. Pruned epochs come before both.
  */
-async function farthestFrom(chain: ExportChain, stand: Stand, target: number): Promise<Hop | undefined> {
+async function farthestFrom(chain: ExportChain, stand: TrustedEpoch, target: number): Promise<Hop | undefined> {
   let farthest: Hop | undefined
   let [near, far] = [stand.height, target]
   while (far - near > 1) {
@@ -142,13 +142,13 @@ async function farthestFrom(chain: ExportChain, stand: Stand, target: number): P
 }
 
 /** The validators of an epoch decide all epochs up to the next change, so that one is always within reach. */
-async function nextChange(chain: ExportChain, stand: Stand, target: number): Promise<Hop | undefined> {
+async function nextChange(chain: ExportChain, stand: TrustedEpoch, target: number): Promise<Hop | undefined> {
   const height = chain.landmarks?.changes.find((change) => stand.height < change && change < target)
   const hop = height === undefined ? undefined : await hopAt(chain, height)
   return hop !== undefined && reaches(stand, hop) ? hop : undefined
 }
 
-function reaches({ height, next, recovered }: Stand, hop: Hop): boolean {
+function reaches({ height, next, recovered }: TrustedEpoch, hop: Hop): boolean {
   // A node that began at a checkpoint does not have the recoveries before it.
   if (hop.recovered !== recovered) return false
   if (hop.height === height + 1) return true

@@ -122,20 +122,20 @@ interface Walk {
 }
 
 /** What a file says besides its epoch. */
-interface Way {
+interface TrustPath {
   readonly mesh: Uint8Array
   readonly genesis: LightGenesis
   readonly hops: readonly Hop[]
 }
 
-function fromGenesis({ mesh, genesis, hops }: Way, target: Target, policy: TrustPolicy): Walk {
+function fromGenesis({ mesh, genesis, hops }: TrustPath, target: Target, policy: TrustPolicy): Walk {
   const next = readSet(encodeSet(foundingSet(genesis.operators)))
   return along({ mesh, height: 0, time: genesis.created, cid: mesh, next }, hops, target, policy)
 }
 
 /** The file's path may begin before the checkpoint. That part is not checked. */
 function fromCheckpoint(checkpoint: Checkpoint) {
-  return ({ mesh, hops }: Way, target: Target, policy: TrustPolicy): Walk => {
+  return ({ mesh, hops }: TrustPath, target: Target, policy: TrustPolicy): Walk => {
     if (!equalBytes(target.header.mesh, mesh)) throw foreign(target.header.mesh, mesh)
     if (target.header.height === checkpoint.height) {
       requireSame(checkpoint, target.cid)

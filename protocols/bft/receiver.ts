@@ -10,7 +10,7 @@ import type { Links } from './links.ts'
 import { PeerRate } from './peer-rate.ts'
 import type { BftPorts } from './ports.ts'
 import type { ReportWants } from './report-wants.ts'
-import { Seen } from './seen.ts'
+import { VerdictCache } from './seen.ts'
 
 export interface ReceiverInit {
   ports: BftPorts
@@ -20,13 +20,13 @@ export interface ReceiverInit {
   assembly: Assembly
   search: BlockSearch
   wants: ReportWants
-  seen: Seen
+  seen: VerdictCache
   refused(peer: PeerId, code: string): void
   judge(peer: PeerId, verdict: Verdict): void
   log: Logger
 }
 
-type Of<T extends BftFrame['type']> = Extract<BftFrame, { type: T }>
+type FrameOf<T extends BftFrame['type']> = Extract<BftFrame, { type: T }>
 
 /** Handles each frame from a peer. */
 export class Receiver {
@@ -86,7 +86,7 @@ export class Receiver {
     return ports.block(peer, { height, round, value, bytes })
   }
 
-  async #wantBlock(peer: PeerId, { height, value }: Of<'want-block'>): Promise<Verdict> {
+  async #wantBlock(peer: PeerId, { height, value }: FrameOf<'want-block'>): Promise<Verdict> {
     const verdict = this.#answers.spend(peer.toString(), 0, performance.now())
     if (verdict.kind !== 'accept') return verdict
     const bytes = await this.#init.ports.readBlock(height, value)
@@ -96,7 +96,7 @@ export class Receiver {
     return ACCEPT
   }
 
-  async #wantReports(peer: PeerId, { epoch, digests }: Of<'want-reports'>): Promise<Verdict> {
+  async #wantReports(peer: PeerId, { epoch, digests }: FrameOf<'want-reports'>): Promise<Verdict> {
     const cost = digests.length * MAX_REPORT_BYTES
     const verdict = this.#answers.spend(peer.toString(), cost, performance.now())
     if (verdict.kind !== 'accept') return verdict
@@ -110,7 +110,7 @@ export class Receiver {
   }
 
   /** A known or duplicate report does not discard the others, because requested reports also arrive by other routes. */
-  async #reports(peer: PeerId, { envelopes }: Of<'reports'>): Promise<Verdict> {
+  async #reports(peer: PeerId, { envelopes }: FrameOf<'reports'>): Promise<Verdict> {
     let told = ACCEPT
     for (const envelope of envelopes) {
       const verdict = await this.#report(peer, envelope)
@@ -127,9 +127,9 @@ export class Receiver {
   }
 
   /** A node that accepts the frame relays it once, so validators need not all hear it from its author. */
-  async #relayed(peer: PeerId, frame: Of<'attestation' | 'governance'>): Promise<Verdict> {
+  async #relayed(peer: PeerId, frame: FrameOf<'attestation' | 'governance'>): Promise<Verdict> {
     const { seen, ports, links } = this.#init
-    const key = Seen.key(frame.type, frame.bytes)
+    const key = VerdictCache.key(frame.type, frame.bytes)
     const known = seen.get(key)
     if (known !== undefined) return known
     const verdict = await ports[frame.type](peer, frame.bytes)

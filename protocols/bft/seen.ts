@@ -3,7 +3,7 @@ import type { Verdict } from '../shared/verdict.ts'
 import { MAX_SEEN } from './constants.ts'
 
 /** Remembers final verdicts, so that each command and attestation is checked and relayed only once. */
-export class Seen {
+export class VerdictCache {
   readonly #verdicts = new Map<string, Verdict>()
 
   static key(kind: string, bytes: Uint8Array): string {

@@ -13,7 +13,7 @@ import type { Rate } from './peer-rate.ts'
 import type { BftPorts } from './ports.ts'
 import { Receiver } from './receiver.ts'
 import { ReportWants } from './report-wants.ts'
-import { Seen } from './seen.ts'
+import { VerdictCache } from './seen.ts'
 
 export interface BftTransportInit {
   libp2p: Libp2p
@@ -68,7 +68,7 @@ class LibP2pTransport implements BftTransport {
   readonly #search: BlockSearch
   readonly #assembly = new Assembly()
   readonly #wants = new ReportWants()
-  readonly #seen = new Seen()
+  readonly #seen = new VerdictCache()
   readonly #onConnect = ({ detail }: CustomEvent<PeerId>): void => this.#links.connected(detail)
 
   constructor(init: BftTransportInit) {
@@ -170,7 +170,7 @@ class LibP2pTransport implements BftTransport {
 
   #tell(type: 'attestation' | 'governance', bytes: Uint8Array): void {
     // Mark it as seen, because peers will relay it back.
-    this.#seen.add(Seen.key(type, bytes), ACCEPT)
+    this.#seen.add(VerdictCache.key(type, bytes), ACCEPT)
     this.#send(type, () => this.#links.toAll({ frame: { type, bytes }, priority: 'other', height: 0 }))
   }
 

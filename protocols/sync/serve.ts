@@ -39,7 +39,7 @@ export interface AnswererInit {
   stallMs: number
 }
 
-interface To {
+interface Recipient {
   readonly stream: Stream
   readonly peer: string
   readonly signal: AbortSignal
@@ -76,7 +76,7 @@ export class Answerer {
   }
 
   /** Sends as many epochs as exist. The caller sees from their heights which are missing. */
-  async #range(to: To, from: number, count: number): Promise<void> {
+  async #range(to: Recipient, from: number, count: number): Promise<void> {
     try {
       for (let height = from; height < from + count && height <= this.#init.chain.head().height; height++) {
         await this.#add(to, await this.#epoch(to, height))
@@ -89,7 +89,7 @@ export class Answerer {
     }
   }
 
-  async #follow(to: To, from: number): Promise<void> {
+  async #follow(to: Recipient, from: number): Promise<void> {
     const { chain } = this.#init
     if (from < chain.head().lowest) throw pruned(from)
     const wake = new Wake()
@@ -106,25 +106,25 @@ export class Answerer {
     }
   }
 
-  async #state(to: To, height: number): Promise<void> {
+  async #state(to: Recipient, height: number): Promise<void> {
     const bytes = await this.#init.chain.state(height)
     if (bytes === undefined) throw new CodedError('E_SYNC_UNKNOWN', `the state after epoch ${height} is not kept here`)
     await this.#send(to, { type: 'state', height, bytes })
   }
 
-  async #epoch({ stream }: To, height: number): Promise<SyncAnswer> {
+  async #epoch({ stream }: Recipient, height: number): Promise<SyncAnswer> {
     const epoch = await this.#init.chain.epoch(height, stream.protocol === THIN_PROTOCOL)
     if (epoch === undefined) throw pruned(height)
     return { type: 'epoch', height, block: epoch.block, certificate: epoch.certificate }
   }
 
-  async #send(to: To, answer: SyncAnswer): Promise<void> {
+  async #send(to: Recipient, answer: SyncAnswer): Promise<void> {
     await this.#add(to, answer)
     await this.#flush(to)
   }
 
   /** Adds an answer to the batch, when the peer's rate allows it. */
-  async #add(to: To, answer: SyncAnswer): Promise<void> {
+  async #add(to: Recipient, answer: SyncAnswer): Promise<void> {
     const { peer, signal, batch } = to
     const frame = answerCodec.encode(answer)
     const cost = Math.max(frame.byteLength, MIN_ANSWER_COST_BYTES)
@@ -137,7 +137,7 @@ export class Answerer {
     batch.push(frame)
   }
 
-  async #flush({ stream, signal, batch }: To): Promise<void> {
+  async #flush({ stream, signal, batch }: Recipient): Promise<void> {
     if (batch.length === 0) return
     signal.throwIfAborted()
     if (sendFrames(stream, batch.splice(0))) return

@@ -38,7 +38,7 @@ export interface RecoveryPeer {
 }
 
 /** A recovery that another node follows, and this one does not. */
-export interface Told extends FollowedRecovery {
+export interface ReportedRecovery extends FollowedRecovery {
   readonly by: RecoveryPeer
 }
 
@@ -84,7 +84,7 @@ export interface RecovererPorts {
   follow(recovery: Recovery): Promise<void>
 }
 
-interface Heard {
+interface PeerStatus {
   readonly peer: RecoveryPeer
   readonly standing: RecoveryStatus
   readonly at: number
@@ -98,7 +98,7 @@ export class Recoverer {
   /** Why the last step did not complete the recovery. */
   obstacles: readonly Obstacle[] = []
   readonly #ports: RecovererPorts
-  readonly #heard = new Map<string, Heard>()
+  readonly #heard = new Map<string, PeerStatus>()
   #memory: RecoveryMemory
   #signed: { readonly statement: Statement; readonly signature: Uint8Array } | undefined
   /** The height of the log before the signature that is being written now. */
@@ -136,7 +136,7 @@ export class Recoverer {
   }
 
   /** Recoveries after this node's last one that other nodes follow, the lowest first. */
-  get told(): Told[] {
+  get told(): ReportedRecovery[] {
     const last = this.#ports.state().recovery?.height ?? 0
     return [...this.#heard.values()]
       .flatMap(({ peer, standing }) => standing.followed.map((one) => ({ ...one, by: peer })))
@@ -145,7 +145,7 @@ export class Recoverer {
   }
 
   /** The recoveries in `told` that this node has a reason to follow and has not passed. */
-  get accepted(): Told[] {
+  get accepted(): ReportedRecovery[] {
     const { height } = this.#ports.state()
     return this.told.filter((one) => one.height > height && (this.#isTrusted(one.value) || this.#isVouched(one)))
   }
@@ -246,14 +246,14 @@ export class Recoverer {
     await this.#save({ trusted: [...trusted.filter((one) => one !== dropped), checkpoint] })
   }
 
-  #isVouched({ by, height, after }: Told): boolean {
+  #isVouched({ by, height, after }: ReportedRecovery): boolean {
     const ports = this.#ports
     // The signers may have had a wrong clock, and their cell must follow all the same.
     if (height > heightLimit(ports.state(), ports.now() + MAX_AHEAD_MS, ports.now())) return false
     return ports.speaksForCell(by) && (ports.state().height <= after + 1 || ports.isStalled())
   }
 
-  async #followOffer({ by, height, after, value }: Told): Promise<void> {
+  async #followOffer({ by, height, after, value }: ReportedRecovery): Promise<void> {
     const ports = this.#ports
     if (ports.state().height < after && !(await ports.isCurrent(after))) return
     const bytes = await ports.fetch(by, height)

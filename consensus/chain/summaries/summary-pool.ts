@@ -1,6 +1,6 @@
 import { compareBytes } from '../../light/bytes.ts'
 import { hex } from '../cid.ts'
-import { isRepeated, STALE_PERIODS, type Heard } from '../freshness.ts'
+import { isRepeated, STALE_PERIODS, type ReceiptTimes } from '../freshness.ts'
 import { moveJudge, valueJudge } from '../pace.ts'
 import { nextReference } from '../reference.ts'
 import { reportersAfter, type OpenedReport } from '../reports.ts'
@@ -10,7 +10,7 @@ import type { Extension, MeshState } from '../types.ts'
 /** Validators wait for a cell that has sent a summary for one of this many latest final epochs. */
 const LATELY_EPOCHS = 2
 
-export interface HeldSummary extends OpenedReport, Heard {
+export interface HeldSummary extends OpenedReport, ReceiptTimes {
   readonly summary: SignedSummary
   readonly bytes: Uint8Array
   readonly digest: Uint8Array

@@ -116,13 +116,13 @@ export function defineRoute<P extends z.ZodObject, A extends Answers>(init: Rout
 /** The parameters as a handler gets them: validated, and with defaults filled in. */
 export type ParamsOf<R extends Route> = z.output<R['params']>
 /** The parameters as a caller gives them. Undefined values are not sent. */
-export type GivenParams<R extends Route> = Loose<z.input<R['params']>>
+export type GivenParams<R extends Route> = OptionalOrUndefined<z.input<R['params']>>
 export type DocumentOf<R extends Route> = R['answers'] extends { document: infer D extends z.ZodType }
   ? z.output<D>
   : never
 export type RowOf<R extends Route> = R['answers'] extends { rows: infer D extends z.ZodType } ? z.output<D> : never
 
-type Loose<T> = { [K in keyof T]: object extends Pick<T, K> ? T[K] | undefined : T[K] }
+type OptionalOrUndefined<T> = { [K in keyof T]: object extends Pick<T, K> ? T[K] | undefined : T[K] }
 
 export function isRoute(value: unknown): value is Route {
   return value !== null && typeof value === 'object' && 'answers' in value && 'params' in value && 'policy' in value

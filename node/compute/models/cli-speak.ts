@@ -24,7 +24,7 @@ interface SpeakFlags {
   breaths?: number
 }
 
-type Say = (text: string) => Promise<Sound>
+type Synthesize = (text: string) => Promise<Sound>
 
 /** Adds `kairos glyph speak`. */
 export const register: Register = (glyph, io) => {
@@ -45,7 +45,7 @@ export const register: Register = (glyph, io) => {
       if (breaths * breath.reduce((sum, seconds) => sum + seconds) > MAX_PACED_S)
         throw new CodedError('E_USAGE', `${breaths} breaths take more than an hour`, { hint: 'lower --breaths' })
       const model = voice ?? (await usualVoice(client))
-      const say: Say = async (words) =>
+      const say: Synthesize = async (words) =>
         soundIn(await buffer(client.bytes(speakWithModel, { model, text: words, speaker, speed })))
       const { rate, pcm } = await readAloud(say, document.glyph.guidance)
       const cycle = breaths === 0 ? Buffer.alloc(0) : await oneBreath(say, breath, rate)
@@ -67,7 +67,7 @@ async function usualVoice(client: Client): Promise<string> {
 }
 
 /** Asks for one sentence at a time, so that guidance of any length fits into the requests. */
-async function readAloud(say: Say, guidance: string): Promise<Sound> {
+async function readAloud(say: Synthesize, guidance: string): Promise<Sound> {
   const sounds: Sound[] = []
   for (const sentence of sentencesOf(spokenText(guidance))) sounds.push(await say(sentence))
   const rate = sounds[0]?.rate
@@ -76,7 +76,7 @@ async function readAloud(say: Say, guidance: string): Promise<Sound> {
 }
 
 /** Each cue begins exactly with its part of the breath, and is cut if the part is shorter. */
-async function oneBreath(say: Say, breath: readonly number[], rate: number): Promise<Buffer> {
+async function oneBreath(say: Synthesize, breath: readonly number[], rate: number): Promise<Buffer> {
   const parts = breath.map((seconds) => silence(seconds, rate))
   for (const [index, part] of parts.entries()) {
     if (part.length === 0) continue

@@ -4,7 +4,7 @@ import { formatOf } from './formats/paths.ts'
 import { VOICE_CARD } from './formats/variant.ts'
 import { parseJson, type Manifest } from './manifest.ts'
 import { SPEECH_TASK } from './schemas.ts'
-import type { About } from './types.ts'
+import type { ManifestFields } from './types.ts'
 
 const CONFIGURATIONS = ['config.json', 'tokenizer_config.json']
 
@@ -26,7 +26,7 @@ export interface SeenFile {
 }
 
 /** Makes the manifest of these files. It does not depend on their order. */
-export function describe(seen: readonly SeenFile[], about: About): Manifest {
+export function describe(seen: readonly SeenFile[], about: ManifestFields): Manifest {
   const files = seen.toSorted((a, b) => (a.path < b.path ? -1 : 1))
   const weights = files.find(({ path }) => formatOf(path) !== undefined)
   const format = about.format ?? formatOf(weights?.path ?? '')

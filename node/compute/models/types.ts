@@ -12,12 +12,12 @@ export interface ModelFile {
 }
 
 /** What the registry cannot learn from the files. Files in a format of Kairos's own need `format` and `task`. */
-export type About = { [Key in Exclude<keyof Manifest, 'v' | 'files'>]?: Manifest[Key] | undefined }
+export type ManifestFields = { [Key in Exclude<keyof Manifest, 'v' | 'files'>]?: Manifest[Key] | undefined }
 
 export interface NewModel {
   name: string
   files: AsyncIterable<ModelFile> | Iterable<ModelFile>
-  about?: About
+  about?: ManifestFields
   /** The size of all files, so that the quota can be checked before the first one is read. */
   bytes?: number | undefined
   /** How many earlier versions stay pinned. The default is the number that the model already has. */

@@ -6,10 +6,10 @@ import type { ParamsOf } from '../../base/http/route.ts'
 import type { Indexer } from './indexer.ts'
 import { reasonOf } from './meaning.ts'
 import { takingTurns } from './pace.ts'
-import { Ranking, type Part, type Query, type Ranked, type Sight } from './rank.ts'
+import { Ranking, type Part, type Query, type Ranked, type Visibility } from './rank.ts'
 import type { findContent, Hit, SearchDocument } from './routes.ts'
 import type { SearchIndex } from './search-index.ts'
-import type { Door, Source } from './sources/source.ts'
+import type { AccessPath, Source } from './sources/source.ts'
 import { DamagedSegment, type Item, type Segment } from './store/segment.ts'
 import { oneLine, snippetOf } from './text/passages.ts'
 import { MAX_QUERY_TERMS, termsOfQuery } from './text/terms.ts'
@@ -30,7 +30,7 @@ interface Request {
   signal: AbortSignal
 }
 
-function addressOf({ address }: Pick<Door, 'address'>, { kind, path }: Item): string {
+function addressOf({ address }: Pick<AccessPath, 'address'>, { kind, path }: Item): string {
   return path === '' ? address : `${address}${kind === 'event' ? ':' : '/'}${path}`
 }
 
@@ -39,7 +39,7 @@ class View {
   readonly indexer: Indexer
   readonly #request: Request
   readonly #within: string | undefined
-  #last: { group: string; doors: Door[] } | undefined
+  #last: { group: string; doors: AccessPath[] } | undefined
 
   constructor(indexer: Indexer, request: Request) {
     this.indexer = indexer
@@ -50,7 +50,7 @@ class View {
       .replace(/^folder:[^/]+/, (name) => name.toLowerCase())
   }
 
-  doorTo(item: Item): Door | undefined {
+  doorTo(item: Item): AccessPath | undefined {
     const { group } = item
     if (this.#last?.group !== group)
       this.#last = { group, doors: this.indexer.source.doorsOf(this.#request.caller, group) }
@@ -59,7 +59,7 @@ class View {
     return undefined
   }
 
-  readonly sightOf = (item: Item): Sight => {
+  readonly sightOf = (item: Item): Visibility => {
     const { kind, from = 0, to = Infinity } = this.#request.params
     const door = kind?.includes(item.kind) === false ? undefined : this.doorTo(item)
     if (door === undefined) return 'none'
@@ -68,7 +68,7 @@ class View {
     return from > 0 || to < Infinity ? 'none' : item.path === '' ? 'text' : 'undated'
   }
 
-  #isWithin(door: Door, item: Item): boolean {
+  #isWithin(door: AccessPath, item: Item): boolean {
     const within = this.#within
     if (within === undefined) return true
     // A folder's name matches in any case.

@@ -21,12 +21,12 @@ const CANDIDATES = 1000
 const [END_OF_ROW, HIDDEN] = [255, 254]
 
 /** How much of an item the caller may see. The name and the time of a pin need a right of their own. */
-export type Sight = 'none' | 'label' | 'text' | 'undated' | 'all'
+export type Visibility = 'none' | 'label' | 'text' | 'undated' | 'all'
 
 export interface Part {
   segment: Segment
   columns: Columns
-  sightOf(item: Item): Sight
+  sightOf(item: Item): Visibility
 }
 
 export interface Query {
@@ -47,7 +47,7 @@ export interface Ranked<P extends Part> {
 }
 
 /** Keeps the best of many candidates. */
-class Top<T extends { score: number; item: Item }> {
+class BestCandidates<T extends { score: number; item: Item }> {
   readonly #size: number
   #kept: T[] = []
   /** A candidate with a lower score is not worth creating. */
@@ -100,8 +100,8 @@ export class Ranking<P extends Part> {
   /** For each term, how many items have it, and the last of these. */
   readonly #frequencies: Int32Array
   readonly #lastItems: Int32Array
-  readonly #near: Top<Ranked<P> & { at: number }>
-  readonly #newest: Top<Ranked<P>>
+  readonly #near: BestCandidates<Ranked<P> & { at: number }>
+  readonly #newest: BestCandidates<Ranked<P>>
   readonly #scanned: { part: P; matches: Uint8Array }[] = []
   /** For the item that is being scored: the count of each term, its last row, and the terms that the item has. */
   readonly #tally: { counts: Float64Array; lastRows: Int32Array; found: Uint8Array }
@@ -117,8 +117,8 @@ export class Ranking<P extends Part> {
     this.#lastItems = new Int32Array(query.terms.size)
     const { size } = query.terms
     this.#tally = { counts: new Float64Array(size), lastRows: new Int32Array(size), found: new Uint8Array(size) }
-    this.#near = new Top(Math.max(CANDIDATES, query.depth))
-    this.#newest = new Top(query.depth)
+    this.#near = new BestCandidates(Math.max(CANDIDATES, query.depth))
+    this.#newest = new BestCandidates(query.depth)
   }
 
   /** The terms that some visible item of the scanned parts has. */
@@ -158,7 +158,7 @@ export class Ranking<P extends Part> {
       const frequency = this.#frequencies[number]!
       return weight * Math.log(1 + (searched - frequency + 0.5) / (frequency + 0.5))
     })
-    const top = new Top<Ranked<P>>(Math.max(CANDIDATES, this.#query.depth))
+    const top = new BestCandidates<Ranked<P>>(Math.max(CANDIDATES, this.#query.depth))
     for (const { part, matches } of this.#scanned) {
       this.#score(part, matches, weights, top)
       await slice()
@@ -166,13 +166,13 @@ export class Ranking<P extends Part> {
     return this.#fused(top.best())
   }
 
-  #list(part: P, item: Item, sight: Sight): void {
+  #list(part: P, item: Item, sight: Visibility): void {
     const score = sight === 'all' || sight === 'label' ? item.time : 0
     if (score >= this.#newest.least)
       this.#newest.add({ part, item, row: Math.min(1, item.passages), score, matched: [] })
   }
 
-  #scanTerms({ termBounds }: Columns, first: number, passages: number, sight: Sight, from: number): number {
+  #scanTerms({ termBounds }: Columns, first: number, passages: number, sight: Visibility, from: number): number {
     const { bounds, numbers } = this.#rows
     const matches = this.#scratch
     const serial = this.counts.searched
@@ -215,7 +215,7 @@ export class Ranking<P extends Part> {
     return true
   }
 
-  #score(part: P, matches: Uint8Array, weights: Float64Array, top: Top<Ranked<P>>): void {
+  #score(part: P, matches: Uint8Array, weights: Float64Array, top: BestCandidates<Ranked<P>>): void {
     const { termBounds } = part.columns
     const averageTerms = this.#textTerms / this.#texts || 1
     const { counts, lastRows, found } = this.#tally

@@ -24,7 +24,7 @@ import { Peers, Slices } from '../learn/index.ts'
 import { checkPart, encrypt, totalsOf } from './elgamal.ts'
 import type { addToTally, openTally, TallyDocument } from './routes.ts'
 import { checkTally, idOf, isSame, signAs } from './signatures.ts'
-import { digestOf, MIN_CONTRIBUTIONS, nameOf, Trustee, type Held } from './trustee.ts'
+import { digestOf, MIN_CONTRIBUTIONS, nameOf, Trustee, type StoredTally } from './trustee.ts'
 
 const MAX_ANSWER_BYTES = 40_000
 const invalid = (message: string, hint?: string) => new CodedError('E_INVALID_INPUT', message, { hint })
@@ -36,7 +36,15 @@ interface Sent {
   expiresMs: number
 }
 
-export function documentOf({ draft, contributors, isClosing, totals, decryption, opener, share }: Held): TallyDocument {
+export function documentOf({
+  draft,
+  contributors,
+  isClosing,
+  totals,
+  decryption,
+  opener,
+  share,
+}: StoredTally): TallyDocument {
   const { name, counters, trustees, expiresMs } = draft
   const isClosed = isSame(opener, share.signer) ? totals !== null : decryption !== null
   const state = isClosed ? 'closed' : isClosing ? 'closing' : 'open'
@@ -129,7 +137,7 @@ export class Tallies {
         hint: 'close it on the node that opened it',
       })
     return this.#lock.run(`own ${name}`, signal, async () => {
-      const held = (): Held => this.trustee.all.get(id)!
+      const held = (): StoredTally => this.trustee.all.get(id)!
       if (held().totals !== null) return documentOf(held())
       const tally = { draft: held().draft, shares: held().shares! }
       // The tally stays open unless every trustee is reachable and willing.
@@ -230,7 +238,12 @@ export class Tallies {
   }
 
   /** Passes on the contributions that a trustee has missed, and asks for its part of the decryption. */
-  async #decrypt({ draft, shares, contributors, sum }: Held, at: number, has: Uint8Array[], signal: AbortSignal) {
+  async #decrypt(
+    { draft, shares, contributors, sum }: StoredTally,
+    at: number,
+    has: Uint8Array[],
+    signal: AbortSignal,
+  ) {
     const [id, tally] = [idOf(draft), { draft, shares: shares! }]
     for (const { signer } of contributors.filter((one) => !has.some((other) => isSame(one.signer, other)))) {
       const contribution = await this.trustee.contribution(id, signer)

@@ -31,7 +31,7 @@ const MAX_KEPT_PER_CELL = 1024
 const MAX_AHEAD_MS = 91 * 86_400_000
 
 /** What a trustee stores about a tally. */
-export interface Held {
+export interface StoredTally {
   draft: Draft
   /** The node that opened the tally. */
   opener: Uint8Array
@@ -72,7 +72,7 @@ export const digestOf = (sum: Ciphertexts | null): Uint8Array => sha256(encode(s
 
 /** Keeps one share of each tally's key, and uses it for one sum only. */
 export class Trustee {
-  readonly all = new Map<string, Held>()
+  readonly all = new Map<string, StoredTally>()
   readonly #init: TrusteeInit
   readonly #own: Uint8Array
   /** Its keys are the names of tallies, because a decision about one draft depends on the others of that name. */
@@ -85,14 +85,14 @@ export class Trustee {
 
   async load(): Promise<void> {
     for await (const [, value] of this.#init.store.entries({ gt: 'held/', lt: 'held0' })) {
-      const held = dagCbor.decode<Held>(value)
+      const held = dagCbor.decode<StoredTally>(value)
       this.all.set(idOf(held.draft), held)
     }
   }
 
   /** Finds a tally that this node has opened. */
   opened(name: string): string | undefined {
-    const isMeant = ({ draft, opener, shares }: Held) =>
+    const isMeant = ({ draft, opener, shares }: StoredTally) =>
       draft.name === name && shares !== null && isSame(opener, this.#own) && draft.expiresMs >= this.#init.now()
     return [...this.all].find(([, held]) => isMeant(held))?.[0]
   }
@@ -122,7 +122,7 @@ export class Trustee {
     })
   }
 
-  update(id: string, changes: Partial<Held>): Promise<void> {
+  update(id: string, changes: Partial<StoredTally>): Promise<void> {
     return this.#lock.run(nameOf(this.#held(id).draft), undefined, () => this.#save({ ...this.#held(id), ...changes }))
   }
 
@@ -148,7 +148,7 @@ export class Trustee {
   }
 
   /** The other drafts of the same name that have not expired. */
-  #rivalsOf(draft: Draft): Held[] {
+  #rivalsOf(draft: Draft): StoredTally[] {
     const isRival = (other: Draft) => nameOf(other) === nameOf(draft) && other.expiresMs >= this.#init.now()
     const id = idOf(draft)
     return [...this.all].flatMap(([other, held]) => (other !== id && isRival(held.draft) ? [held] : []))
@@ -159,7 +159,7 @@ export class Trustee {
   }
 
   /** Only direct contributions count, because the opener could make up those that it passes on. */
-  #requireSafeSum({ draft, contributors, decryption }: Held): void {
+  #requireSafeSum({ draft, contributors, decryption }: StoredTally): void {
     if (decryption !== null) return
     const direct = contributors.filter(({ isDirect }) => isDirect)
     const cells = new Set(direct.flatMap(({ signer, cell }) => cell ?? this.#operatorOf(signer) ?? []))
@@ -175,7 +175,7 @@ export class Trustee {
       throw refused(`another tally called ${nameOf(draft)} has been decrypted`, 'open one with another name')
   }
 
-  #held(id: string): Held {
+  #held(id: string): StoredTally {
     const held = this.all.get(id)
     if (held === undefined || held.draft.expiresMs < this.#init.now())
       throw new CodedError('E_TALLY_UNKNOWN', 'the trustee does not know the tally, or it has expired')
@@ -216,7 +216,7 @@ export class Trustee {
     return shareCodec.encode(share)
   }
 
-  async #seal(held: Held, tally: Tally, slices: Slices): Promise<undefined> {
+  async #seal(held: StoredTally, tally: Tally, slices: Slices): Promise<undefined> {
     await checkTally(tally, this.#init.cellOf, slices)
     if (!tally.shares.some(({ key }) => isSame(key, held.share.key)))
       throw new CodedError('E_TALLY_INVALID', 'the tally lacks the key of this trustee')
@@ -224,7 +224,7 @@ export class Trustee {
   }
 
   /** The opener accepts a contribution first. Other trustees need its receipt, so that they never hold one that it lacks. */
-  async #add(held: Held, { id, contribution, receipt }: RequestOf<'add'>, from: Uint8Array, slices: Slices) {
+  async #add(held: StoredTally, { id, contribution, receipt }: RequestOf<'add'>, from: Uint8Array, slices: Slices) {
     const { signer, a, b } = contribution
     const [isOpener, isDirect] = [isSame(held.opener, this.#own), isSame(signer, from)]
     const cell = this.#operatorOf(signer)
@@ -258,7 +258,7 @@ export class Trustee {
   }
 
   /** The sum is that of everything this trustee holds, so the opener cannot leave a contribution out to isolate another. */
-  async #decrypt(held: Held, { id, sum }: RequestOf<'decrypt'>, slices: Slices): Promise<Uint8Array> {
+  async #decrypt(held: StoredTally, { id, sum }: RequestOf<'decrypt'>, slices: Slices): Promise<Uint8Array> {
     this.#requireSafeSum(held)
     if (!isSame(sum, digestOf(held.sum)))
       throw new CodedError('E_TALLY_INVALID', 'the trustee holds other contributions')
@@ -268,7 +268,7 @@ export class Trustee {
     return decryptionCodec.encode(decryption)
   }
 
-  async #save(held: Held, writes: Write[] = []): Promise<void> {
+  async #save(held: StoredTally, writes: Write[] = []): Promise<void> {
     const id = idOf(held.draft)
     await this.#init.store.batch([{ type: 'put', key: `held/${id}`, value: dagCbor.encode(held) }, ...writes])
     this.all.set(id, held)

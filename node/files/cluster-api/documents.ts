@@ -10,7 +10,7 @@ const NEVER = '0001-01-01T00:00:00Z'
 const VERSION_KEY = 'cid-version'
 const UNIT_SECONDS: Readonly<Record<string, number>> = { h: 3600, m: 60, s: 1, ms: 0.001 }
 
-type Given = Pick<
+type PinParams = Pick<
   ParamsOf<typeof endpoint.pin>,
   | 'name'
   | 'mode'
@@ -23,7 +23,7 @@ type Given = Pick<
 >
 
 /** Translates Cluster's options of a pin. The route that gets them validates them. */
-export function pinOptionsOf(given: Given, now: number, isV0: boolean): Omit<PinOptions, 'follows'> {
+export function pinOptionsOf(given: PinParams, now: number, isV0: boolean): Omit<PinOptions, 'follows'> {
   const { name, mode, replication, 'user-allocations': allocations } = given
   const [min, max] = [replication || given['replication-min'], replication || given['replication-max']]
   const metadata = Object.entries(given).flatMap(([key, value]) =>
@@ -41,7 +41,7 @@ export function pinOptionsOf(given: Given, now: number, isV0: boolean): Omit<Pin
   }
 }
 
-function expiryOf({ 'expire-at': at, 'expire-in': within }: Given, now: number): number | 'never' {
+function expiryOf({ 'expire-at': at, 'expire-in': within }: PinParams, now: number): number | 'never' {
   const hasTime = at !== '' && at !== NEVER
   if (!hasTime && within === '') return 'never'
   const seconds = hasTime ? (Date.parse(at) - now) / 1000 : secondsIn(within)

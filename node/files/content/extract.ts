@@ -12,7 +12,7 @@ import type { FileAttributes } from './types.ts'
 const RESTORED_BITS = 0o1777
 
 /** A path below the first entry of the archive; empty for that entry itself. */
-type Below = string
+type RelativePath = string
 
 /**
  * Unpacks an archive whose entries all lie under its first one, which becomes `target`.
@@ -20,7 +20,7 @@ type Below = string
  * @throws {CodedError} E_EXISTS; E_TAR for an entry that lies elsewhere
  */
 export async function extractTar(archive: AsyncIterable<Uint8Array>, target: string): Promise<void> {
-  const directories: [Below, FileAttributes][] = []
+  const directories: [RelativePath, FileAttributes][] = []
   await createWhole(target, (place) => unpack(archive, place, directories))
   // A read-only directory can be neither filled, moved nor cleaned up, so directories come last, the deepest first.
   for (const [below, attributes] of directories.toReversed()) await restore(encodeName(target + below), attributes)
@@ -29,10 +29,10 @@ export async function extractTar(archive: AsyncIterable<Uint8Array>, target: str
 async function unpack(
   archive: AsyncIterable<Uint8Array>,
   place: string,
-  directories: [Below, FileAttributes][],
+  directories: [RelativePath, FileAttributes][],
 ): Promise<void> {
   let root: string | undefined
-  const made = new Set<Below>()
+  const made = new Set<RelativePath>()
   const links: [path: Buffer, link: string, attributes: FileAttributes][] = []
   for await (const { path, type, content = [], link, size: _size, ...attributes } of readTar(archive)) {
     root ??= path

@@ -28,7 +28,7 @@ export interface FilesOptions {
 }
 
 /** The files that cannot be added as content, by kind. */
-type Others = Map<string, string[]>
+type SkippedFiles = Map<string, string[]>
 
 /**
  * Files, directories and links as entries of an archive, a directory before what it holds, names sorted so that the same
@@ -37,7 +37,7 @@ type Others = Map<string, string[]>
  * @throws {CodedError} E_PATH_KIND, E_NAME_ENCODING; E_USAGE where one would take the place of another
  */
 export async function* localEntries(paths: string[], options: FilesOptions): AsyncIterable<TarEntry> {
-  const others: Others = new Map()
+  const others: SkippedFiles = new Map()
   const roots = await Promise.all(paths.map((path) => rootAt(path, options)))
   if (options.wrap || roots.some(({ found }) => found.isDirectory())) refuseSameNames(roots)
   for (const root of roots) yield* entriesAt(root, { ...options, others })
@@ -90,7 +90,7 @@ interface Place {
   above: readonly string[]
 }
 
-type Walk = FilesOptions & { others: Others }
+type Walk = FilesOptions & { others: SkippedFiles }
 
 /** A pipe that was named itself has no size, and the files of /proc state a size of 0 although they have content. */
 async function hasUnknownSize({ path, found, above }: Place): Promise<boolean> {
@@ -144,7 +144,7 @@ function kindOf(found: Stats): string {
   return found.isFIFO() ? 'named pipe' : 'device'
 }
 
-function leaveOut(others: Others, kind: string, path: string): void {
+function leaveOut(others: SkippedFiles, kind: string, path: string): void {
   if (!others.has(kind)) others.set(kind, [])
   others.get(kind)!.push(path)
 }

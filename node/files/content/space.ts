@@ -13,21 +13,21 @@ const MEASURE_EVERY_MS = 1000
 
 const chainDirectory = ({ data }: Paths): string => resolve(data, '../mesh')
 
-type Beside = NonNullable<RepoStatDocument['beside']>
+type OtherStorage = NonNullable<RepoStatDocument['beside']>
 
 /**
  * Returns a function that measures the stores that lie beside the block store and do not count towards its quota.
  * A measurement visits every file, so callers that poll share one for a second.
  */
-export function besideQuota(paths: Paths, now: () => number = () => performance.now()): () => Promise<Beside> {
-  let last: { at: number; sizes: Promise<Beside> } | undefined
+export function besideQuota(paths: Paths, now: () => number = () => performance.now()): () => Promise<OtherStorage> {
+  let last: { at: number; sizes: Promise<OtherStorage> } | undefined
   return () => {
     if (last === undefined || now() - last.at >= MEASURE_EVERY_MS) last = { at: now(), sizes: measureBeside(paths) }
     return last.sizes
   }
 }
 
-async function measureBeside(paths: Paths): Promise<Beside> {
+async function measureBeside(paths: Paths): Promise<OtherStorage> {
   const { data, memory } = paths
   const [chainBytes, cellBytes, journalBytes, databaseBytes] = await Promise.all([
     directorySize(chainDirectory(paths)),

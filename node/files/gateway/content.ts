@@ -7,7 +7,7 @@ import { decodeNode, joinWithin, readFile, walkTree, writeTar, type UnixFsNode }
 import { headerOf, HttpError, redirect, type Answer, type Blocks, type Request, type Target } from './answer.ts'
 import { answerCar, selectionOf } from './car.ts'
 import { dispositionOf, FORMATS, type Asked, type Format } from './formats.ts'
-import { listDirectory, showDocument, type Shown } from './listing.ts'
+import { listDirectory, showDocument, type DisplayPath } from './listing.ts'
 import { BYTES, SNIFFED_BYTES, typeByContent, typeByName } from './media-types.ts'
 import { ranged, rangedBytes, rangeOf } from './ranges.ts'
 import { locationOf, malformedRedirects, matchRedirect, MAX_REDIRECTS_BYTES, parseRedirects } from './redirects.ts'
@@ -27,7 +27,7 @@ export interface Lookup {
   asked: Asked
   root: CID
   segments: readonly string[]
-  shown: Shown
+  shown: DisplayPath
   /** Whether the request came to the site's own origin. Only there do the rules of `_redirects` apply. */
   isSite: boolean
   blocks: Blocks

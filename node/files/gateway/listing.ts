@@ -13,7 +13,7 @@ const STYLE =
   'h1{font-size:1.1rem}h1,td,pre{overflow-wrap:anywhere}td{padding-right:2rem}pre{white-space:pre-wrap}'
 
 /** The path of a request as people read it. */
-export interface Shown {
+export interface DisplayPath {
   namespace: string
   id: string
   segments: readonly string[]
@@ -37,7 +37,7 @@ function anchor(href: string, text: string): string {
 /** The links have the same form as Kubo's, because the conformance suite and other programs read them. */
 function listingOf(
   entries: readonly { name: string; cid: CID }[],
-  { namespace, id, segments, place: { site, host, base: pathHost } }: Shown,
+  { namespace, id, segments, place: { site, host, base: pathHost } }: DisplayPath,
 ): string {
   const root = `/${namespace}/${id}`
   // A domain with a DNSLink has no host beside it that serves `/ipfs/CID`.
@@ -62,7 +62,7 @@ function listingOf(
 }
 
 /** Lists a directory from its own blocks alone, so that the listing says nothing about which entries the node holds. */
-export async function listDirectory(directory: CID, shown: Shown, from: Blocks): Promise<Answer> {
+export async function listDirectory(directory: CID, shown: DisplayPath, from: Blocks): Promise<Answer> {
   let parts = 0
   const visit = (bytes: Uint8Array, { cid }: { cid: CID }) => {
     const node = decodeNode(cid, bytes)

@@ -7,7 +7,7 @@ import { tenants } from './commands.ts'
 const HOUR_MS = 3_600_000
 const DAY_MS = 24 * HOUR_MS
 
-export interface Trouble {
+export interface HostProblem {
   host: string
   isBad: boolean
   message: string
@@ -20,7 +20,7 @@ export interface CheckTimes {
 }
 
 /** Returns the worst trouble at each host, the bad ones first. */
-export function troublesOf(rows: Iterable<CopyRow>, times: CheckTimes): Trouble[] {
+export function troublesOf(rows: Iterable<CopyRow>, times: CheckTimes): HostProblem[] {
   const all = [...rows].flatMap((row) => troubleOf(row, times) ?? []).sort((a, b) => Number(b.isBad) - Number(a.isBad))
   return [...Map.groupBy(all, ({ host }) => host).values()].map((ofHost) => {
     const more = ofHost.length > 1 ? ` (and ${ofHost.length - 1} more there)` : ''
@@ -28,10 +28,10 @@ export function troublesOf(rows: Iterable<CopyRow>, times: CheckTimes): Trouble[
   })
 }
 
-function troubleOf(row: CopyRow, { now, auditPeriodMs }: CheckTimes): Trouble | undefined {
+function troubleOf(row: CopyRow, { now, auditPeriodMs }: CheckTimes): HostProblem | undefined {
   const { subject, host, state, message, since, provenAt, fault } = row
   const look = isFolder(subject) ? '`kairos folder status`' : `\`kairos pin status ${subject}\``
-  const trouble = (isBad: boolean, text: string, ask: string): Trouble => {
+  const trouble = (isBad: boolean, text: string, ask: string): HostProblem => {
     return {
       host,
       isBad,

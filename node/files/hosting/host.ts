@@ -33,7 +33,7 @@ const MIN_PROOF_COST_BYTES = 4096
 type Holding = AnswerTo<'status'>
 
 /** The full node of a tenant that makes a request. */
-export interface Asker {
+export interface TenantNode {
   cell: string
   peerId: string
 }
@@ -81,7 +81,7 @@ export class Host {
     return { holds: rows, others, head: newest === undefined ? null : keptHeadOf(newest) }
   }
 
-  async hold(asker: Asker, request: RequestOf<'hold'>, signal: AbortSignal): Promise<Holding> {
+  async hold(asker: TenantNode, request: RequestOf<'hold'>, signal: AbortSignal): Promise<Holding> {
     const { cell } = asker
     const { subject, roots } = request
     requireValid(request)
@@ -168,7 +168,7 @@ export class Host {
   }
 
   /** Outlines a head that was not taken, so that a recovery knows of it. The work goes on after the wait, and its failure leaves the answer as it is. */
-  async #outline({ cell, peerId }: Asker, { subject, roots, head }: RequestOf<'hold'>): Promise<void> {
+  async #outline({ cell, peerId }: TenantNode, { subject, roots, head }: RequestOf<'hold'>): Promise<void> {
     const key = `${cell}/${subject}`
     if (head === null || this.#jobs.has(key) || this.#isBusy(cell)) return
     const job = new Outlines(this.#node, this.#tenants, cell, subject)
@@ -193,7 +193,7 @@ export class Host {
   }
 
   /** Waits until all roots are accepted. The fetch goes on after the wait has ended. */
-  async #fetch(asker: Asker, { subject, roots }: RequestOf<'hold'>, waited: AbortSignal): Promise<void> {
+  async #fetch(asker: TenantNode, { subject, roots }: RequestOf<'hold'>, waited: AbortSignal): Promise<void> {
     const { cell } = asker
     const key = `${cell}/${subject}`
     for (;;) {
@@ -219,7 +219,7 @@ export class Host {
     if (stands || !isFull) throw failure.error
   }
 
-  #start({ cell, peerId }: Asker, subject: string, root: string): Promise<void> {
+  #start({ cell, peerId }: TenantNode, subject: string, root: string): Promise<void> {
     const key = `${cell}/${subject}`
     if (this.#isBusy(cell)) throw new CodedError('E_HOST_BUSY', 'it is fetching other content of this cell')
     let freeBytes = this.#freeBytes(cell)

@@ -24,7 +24,7 @@ import {
   requireOwnersRights,
   requirePublishable,
   setMarks,
-  type Vet,
+  type ChangeValidator,
 } from '../pins/index.ts'
 import { agreedNames } from './commands.ts'
 import { Follower } from './follower.ts'
@@ -98,7 +98,7 @@ export function createFollowing(
 }
 
 /** The name may be that of a model, which loses nothing if its name has been removed already. */
-function vetOfUnfollow({ pins, cellState }: NodeContext, caller: Caller, name: string): Vet {
+function vetOfUnfollow({ pins, cellState }: NodeContext, caller: Caller, name: string): ChangeValidator {
   return async (changes) => {
     requireOwnersRights(caller, changes)
     if (agreedNames.get(cellState!.tree, name) !== undefined) await pins?.removals?.note(changes)

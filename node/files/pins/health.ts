@@ -34,7 +34,7 @@ export interface TrackedHealth {
 /** The health of a cell's pinset, as one of its nodes sees it. */
 export interface CellPinHealth {
   agreed: number
-  short: Short
+  short: PinShortage
   /** How many of the pins that were looked at have a copy that failed its proof. */
   unproven: number
   /** Names of members that are not connected. */
@@ -120,7 +120,7 @@ function idleMsOf({ reason, since, progress }: Tracked, now: number): number {
   return progress === null || lastBlock === undefined ? now - since : lastBlock * 1000
 }
 
-export interface Short {
+export interface PinShortage {
   /** How many were looked at. */
   looked: number
   /** How many of these have fewer copies than their min, and no member left to hold another. */
@@ -138,8 +138,8 @@ export async function findShort(
   tree: Tree,
   found: AsyncIterable<AgreedPin> | Iterable<AgreedPin>,
   isThere: (peerId: string) => boolean,
-): Promise<Short> {
-  const seen: Short = { looked: 0, count: 0, first: undefined }
+): Promise<PinShortage> {
+  const seen: PinShortage = { looked: 0, count: 0, first: undefined }
   const byCid = new Map<string, AgreedPin>()
   // The answer is the same for all pins, and asking the network for each copy would take most of the time.
   const present = new Set(seats(tree).flatMap(({ peerId }) => (isThere(peerId) ? peerId : [])))

@@ -45,11 +45,11 @@ const copySchema = z.object({
 const rowSchema = z.object({ cid: z.string().max(256), copies: z.array(copySchema).max(64) })
 const rowsSchema = z.array(rowSchema).max(MAX_ASKED_CIDS)
 
-export type Seen = Omit<PinCopy, 'peerId' | 'name' | 'proven'>
+export type ObservedCopy = Omit<PinCopy, 'peerId' | 'name' | 'proven'>
 
 /** What a holder said about a pin: its copy, or why it could not be asked. Without either, it does not know the pin. */
-export interface Said {
-  copy?: Seen | undefined
+export interface HolderAnswer {
+  copy?: ObservedCopy | undefined
   failure?: unknown
 }
 
@@ -65,8 +65,8 @@ interface Question {
 }
 
 /** Asks one holder about many pins. It rejects only when the signal aborts. */
-export async function askHolder(question: Question, cids: readonly string[]): Promise<Map<string, Said>> {
-  const said = new Map<string, Said>()
+export async function askHolder(question: Question, cids: readonly string[]): Promise<Map<string, HolderAnswer>> {
+  const said = new Map<string, HolderAnswer>()
   for (const some of questionsOf(cids)) {
     const answers = (await askTogether(question, some)) ?? (await askSingly(question, some))
     for (const [at, cid] of some.entries()) said.set(cid, answers[at]!)
@@ -88,7 +88,7 @@ function* questionsOf(cids: readonly string[]): Generator<string[]> {
 }
 
 /** @returns undefined if the holder refuses such a question, as a node of 0.5.0 or a busy one does */
-async function askTogether(question: Question, cids: string[]): Promise<Said[] | undefined> {
+async function askTogether(question: Question, cids: string[]): Promise<HolderAnswer[] | undefined> {
   const { mesh, peerId } = question
   if (mesh.askCopies === undefined || cids.length === 1) return undefined
   try {
@@ -102,9 +102,9 @@ async function askTogether(question: Question, cids: string[]): Promise<Said[] |
   }
 }
 
-async function askSingly(question: Question, cids: readonly string[]): Promise<Said[]> {
+async function askSingly(question: Question, cids: readonly string[]): Promise<HolderAnswer[]> {
   const { mesh, peerId } = question
-  const ask = async (cid: string): Promise<Said> => {
+  const ask = async (cid: string): Promise<HolderAnswer> => {
     try {
       return { copy: await inTime(question, (signal) => copyAt(mesh, { cid, peerId, signal })) }
     } catch (failure) {
@@ -113,7 +113,7 @@ async function askSingly(question: Question, cids: readonly string[]): Promise<S
       return codeOf(failure) === 'E_PIN_UNKNOWN' ? {} : { failure }
     }
   }
-  const answers: Said[] = []
+  const answers: HolderAnswer[] = []
   for (let at = 0; at < cids.length; at += ASKED_AT_ONCE)
     answers.push(...(await Promise.all(cids.slice(at, at + ASKED_AT_ONCE).map(ask))))
   return answers
@@ -132,8 +132,8 @@ async function inTime<T>(question: Question, ask: (signal: AbortSignal) => Promi
   }
 }
 
-function copyIn({ copies }: z.output<typeof rowSchema>, peerId: string): Seen | undefined {
-  return copies.find((copy) => copy.peerId === peerId) as Seen | undefined
+function copyIn({ copies }: z.output<typeof rowSchema>, peerId: string): ObservedCopy | undefined {
+  return copies.find((copy) => copy.peerId === peerId) as ObservedCopy | undefined
 }
 
 /** The answer to `askCopies`. A pin that this node does not know yet has no row. */
@@ -157,7 +157,7 @@ interface CopyOf {
 }
 
 /** What a node tells of its copy of a pin. @throws {CodedError} as the query */
-async function copyAt(mesh: Pick<PinMesh, 'ask'>, { cid, peerId, signal }: CopyOf): Promise<Seen | undefined> {
+async function copyAt(mesh: Pick<PinMesh, 'ask'>, { cid, peerId, signal }: CopyOf): Promise<ObservedCopy | undefined> {
   for await (const row of mesh.ask(peerIdFromString(peerId), { cid }, signal)) {
     const copy = copyIn(rowSchema.parse(row), peerId)
     if (copy !== undefined) return copy

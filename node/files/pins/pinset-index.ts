@@ -30,7 +30,7 @@ export type Index =
   | { readonly by: 'holder'; readonly peerId: string }
   | { readonly by: 'backlog' }
 
-export interface Found {
+export interface IndexedPin {
   readonly cid: string
   /** to go on after it */
   readonly cursor: string
@@ -133,7 +133,7 @@ export class PinsetIndex {
   }
 
   /** @param after - a cursor of the same index */
-  async *find(index: Index, after?: string): AsyncGenerator<Found> {
+  async *find(index: Index, after?: string): AsyncGenerator<IndexedPin> {
     await this.#whole()
     const { gte, lt } = rangeOf(index)
     const from = after === undefined ? { gte } : { gt: Buffer.from(after, 'base64url') }

@@ -9,7 +9,7 @@ import type { PinMesh, PinCell, Proofs } from './ports.ts'
 import type { LocalPins } from '../content/index.ts'
 import { timeOf } from './documents.ts'
 import { reasonOf, type Tracker } from './tracker/index.ts'
-import { ASK_MS, askHolder, MAX_ASKED_CIDS, type Said, type Seen } from './holders.ts'
+import { ASK_MS, askHolder, MAX_ASKED_CIDS, type HolderAnswer, type ObservedCopy } from './holders.ts'
 import type { Observing } from './types.ts'
 import { copiesOf } from './copies/hosted.ts'
 
@@ -112,7 +112,7 @@ export class Observer {
     const [{ cell, mesh }, { local }] = [this.#init, options]
     const holdersOf = ({ allocations }: AgreedPin) => allocations.filter((peerId) => !local || peerId === mesh.self)
     const copies = found.flatMap((pin) => holdersOf(pin).map((peerId) => ({ peerId, cid: pin.cid })))
-    const answers = new Map<string, Map<string, Said>>()
+    const answers = new Map<string, Map<string, HolderAnswer>>()
     const asked = [...Map.groupBy(copies, ({ peerId }) => peerId)].map(async ([peerId, held]) => {
       // A member that sleeps is not dialled.
       if (peerId === mesh.self || (sleeps(cell.tree, peerId) && !mesh.isConnected(peerId))) return
@@ -138,7 +138,7 @@ export class Observer {
     return said
   }
 
-  async #copy(pin: AgreedPin, peerId: string, said: Said | undefined): Promise<PinCopy> {
+  async #copy(pin: AgreedPin, peerId: string, said: HolderAnswer | undefined): Promise<PinCopy> {
     const { mesh, proofs } = this.#init
     const proven = proofs.provenAt(pin.cid, peerId)
     const mark = sleeps(this.#init.cell.tree, peerId) && { sleeps: true as const }
@@ -154,7 +154,7 @@ export class Observer {
     }
   }
 
-  async #own({ cid }: AgreedPin): Promise<Seen> {
+  async #own({ cid }: AgreedPin): Promise<ObservedCopy> {
     const tracked = this.#init.tracker.statusOf(cid)
     if (tracked !== undefined) return { ...tracked, since: timeOf(tracked.since) }
     const held = await this.#init.local.get(CID.parse(cid))
@@ -169,7 +169,7 @@ export class Observer {
   }
 
   /** The silence of a member that sleeps is no error. @param said - undefined if the holder was not asked */
-  #ofOther(peerId: string, said: Said | undefined): Seen {
+  #ofOther(peerId: string, said: HolderAnswer | undefined): ObservedCopy {
     if (said?.copy !== undefined) return said.copy
     const { cell, system = machineTime } = this.#init
     if (said !== undefined && !('failure' in said)) return unseen('it does not know of the pin yet', system())
@@ -201,7 +201,7 @@ export class Observer {
 const LOST: PinCopy['reason'] = { code: 'storage', message: 'this node is to hold it and does not' }
 const UNPROVEN: PinCopy['reason'] = { code: 'proof_failed', message: 'it says that it has it and could not prove it' }
 
-function unseen(message: string, now: number): Seen {
+function unseen(message: string, now: number): ObservedCopy {
   const reason = { code: 'unreachable' as const, message }
   return { status: 'pin_queued', reason, attempts: 0, since: timeOf(now), progress: null }
 }

@@ -122,15 +122,15 @@ export class CommandVersions {
   }
 
   /** The entry that adds a member reaches the others before its status does. */
-  #mayTellSoon({ peerId, known }: Lack): boolean {
+  #mayTellSoon({ peerId, known }: OutdatedMember): boolean {
     if (known !== undefined) return false
     if (!this.#missedSince.has(peerId)) this.#missedSince.set(peerId, performance.now())
     return performance.now() - this.#missedSince.get(peerId)! < (this.#init.waitMs ?? 0)
   }
 
-  async #lacks(version: number): Promise<Lack[]> {
+  async #lacks(version: number): Promise<OutdatedMember[]> {
     const own = ownVersion(version)
-    const lacks: Lack[] = own < version ? [{ peerId: this.#init.self, known: own }] : []
+    const lacks: OutdatedMember[] = own < version ? [{ peerId: this.#init.self, known: own }] : []
     for (const { peerId } of this.#others()) {
       const known = await this.of(peerId)
       if (known === undefined || known < version) lacks.push({ peerId, known })
@@ -138,7 +138,7 @@ export class CommandVersions {
     return lacks
   }
 
-  #namesOf(lacks: readonly Lack[]): string[] {
+  #namesOf(lacks: readonly OutdatedMember[]): string[] {
     const { tree, nameOf } = this.#init
     return lacks.map(({ peerId }) => nameOf?.(peerId) || certifiedName(tree(), peerId) || peerId)
   }
@@ -161,7 +161,7 @@ export class CommandVersions {
     return reported.length === 0 ? undefined : Math.min(...reported)
   }
 
-  #outdated(lacks: readonly Lack[], type: string, version: number): CodedError {
+  #outdated(lacks: readonly OutdatedMember[], type: string, version: number): CodedError {
     const names = this.#namesOf(lacks)
     const { peerId, known } = lacks[0]!
     if (peerId === this.#init.self)
@@ -178,7 +178,7 @@ export class CommandVersions {
   }
 }
 
-interface Lack {
+interface OutdatedMember {
   peerId: string
   known: number | undefined
 }

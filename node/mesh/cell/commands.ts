@@ -18,9 +18,13 @@ import { noteChange } from '../../base/http/call-changes.ts'
 
 type Distribute<T> = T extends unknown ? Omit<T, 'v' | 'id' | 'session' | 'time'> : never
 /** Accepts byte arrays over any kind of buffer. */
-type Loose<T> = T extends Uint8Array ? Uint8Array : T extends object ? { [K in keyof T]: Loose<T[K]> } : T
+type WithAnyBuffer<T> = T extends Uint8Array
+  ? Uint8Array
+  : T extends object
+    ? { [K in keyof T]: WithAnyBuffer<T[K]> }
+    : T
 /** A command without its version, id, session and time, which `Commands` adds. */
-export type Request = Loose<Distribute<Command>>
+export type Request = WithAnyBuffer<Distribute<Command>>
 
 /** The preconditions of a proposal: all members know the command, and this node's clock is right. */
 interface Conditions {

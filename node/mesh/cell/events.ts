@@ -4,7 +4,7 @@ import type { CellService } from './types.ts'
 import type { EventLog } from '../../base/host/events.ts'
 import type { Parts } from '../../base/host/node-context.ts'
 
-type Seen = Pick<CellStatusDocument, 'leader' | 'term' | 'voters' | 'learners' | 'problem'>
+type ObservedStatus = Pick<CellStatusDocument, 'leader' | 'term' | 'voters' | 'learners' | 'problem'>
 type Change = { change: string } & Record<string, unknown>
 
 /** Publishes events for changes of leader, changes of membership, and problems. */
@@ -14,7 +14,7 @@ export function publishCellEvents(
   parts: Pick<Parts, 'membership'>,
 ): void {
   const nameOf = namesOf(parts)
-  let last: Seen = cell.status
+  let last: ObservedStatus = cell.status
   cell.observe.onChange = () => {
     const now = cell.status
     for (const change of changesOf(last, now)) {
@@ -26,7 +26,7 @@ export function publishCellEvents(
   }
 }
 
-function* changesOf(before: Seen, now: Seen): Generator<Change> {
+function* changesOf(before: ObservedStatus, now: ObservedStatus): Generator<Change> {
   if (now.leader !== before.leader) yield { change: 'leader', peerId: now.leader, term: now.term }
   const [was, is] = [membersOf(before), membersOf(now)]
   for (const peerId of is) if (!was.has(peerId)) yield { change: 'joined', peerId }
@@ -40,6 +40,6 @@ function* changesOf(before: Seen, now: Seen): Generator<Change> {
 }
 
 /** Omits members that have a Raft id but no known peer id, because they have not joined yet. */
-function membersOf({ voters, learners }: Seen): Set<string> {
+function membersOf({ voters, learners }: ObservedStatus): Set<string> {
   return new Set([...voters, ...learners].filter((peerId) => !peerId.startsWith('raft id ')))
 }

@@ -1,7 +1,7 @@
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Identity } from '../../base/http/certificate-files.ts'
 import type { Authority } from './acme/authority.ts'
-import type { Certificate, Kept } from './certificate.ts'
+import type { Certificate, ManagedCertificate } from './certificate.ts'
 import { portOf, type HttpsConfig } from './config.ts'
 import { isAmong } from './hosts.ts'
 import { OwnFiles } from './own-files.ts'
@@ -9,7 +9,7 @@ import type { Proof } from './types.ts'
 
 /** All certificates of a node, whether they come from files or from an authority. */
 export class CertificateStore {
-  readonly all: Kept[] = []
+  readonly all: ManagedCertificate[] = []
   /** The hosts of the public port. */
   readonly hosts: string[] = []
   /** What the public port shows to an authority that checks a host, by server name. */

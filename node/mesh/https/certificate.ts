@@ -28,7 +28,7 @@ export class Certificate {
 }
 
 /** A certificate that the node looks after. */
-export interface Kept {
+export interface ManagedCertificate {
   /** The key of the configuration that names its files, or the first of its hosts. */
   readonly name: string
   readonly source: 'files' | 'acme'

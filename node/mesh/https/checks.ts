@@ -1,6 +1,6 @@
 import { humanDuration } from '../../base/cli/text.ts'
 import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
-import type { Certificate, Kept } from './certificate.ts'
+import type { Certificate, ManagedCertificate } from './certificate.ts'
 
 const LONGEST_NOTICE_MS = 14 * 86_400_000
 /** An authority is often away for some minutes, which is no reason to wake anybody. */
@@ -15,7 +15,7 @@ function isEnding({ notBefore, notAfter }: Certificate, now: number): boolean {
 }
 
 /** The alerts take their facts from these findings. */
-export function checkCertificate(kept: Kept, now: number): Finding {
+export function checkCertificate(kept: ManagedCertificate, now: number): Finding {
   const { certificate, problem, failures = Infinity, nextOrderAt = 0 } = kept
   const check = `certificate ${kept.name}`
   const retry = nextOrderAt > now ? `; the next attempt is in ${span(nextOrderAt - now)}` : ''
@@ -35,7 +35,7 @@ export function checkCertificate(kept: Kept, now: number): Finding {
 }
 
 /** Finds the hosts of the public port for which no certificate is there or on its way. */
-export function checkHosts(hosts: readonly string[], all: readonly Kept[]): Finding[] {
+export function checkHosts(hosts: readonly string[], all: readonly ManagedCertificate[]): Finding[] {
   const isMet = (host: string): boolean =>
     all.some((kept) => kept.hosts.includes(host) && (kept.source === 'acme' || kept.certificate?.covers(host)))
   const missing = hosts.filter((host) => !isMet(host))

@@ -1,8 +1,8 @@
 import { CertificateFiles, type Identity } from '../../base/http/certificate-files.ts'
-import { Certificate, type Kept } from './certificate.ts'
+import { Certificate, type ManagedCertificate } from './certificate.ts'
 
 /** A certificate that the operator renews. */
-export class OwnFiles implements Kept {
+export class OwnFiles implements ManagedCertificate {
   readonly source = 'files'
   readonly name: string
   readonly hosts: string[] = []
@@ -16,7 +16,7 @@ export class OwnFiles implements Kept {
     this.#files = new CertificateFiles(section, paths)
   }
 
-  get problem(): Kept['problem'] {
+  get problem(): ManagedCertificate['problem'] {
     const message = this.#files.problem
     return message === undefined ? undefined : { message, hint: `repair ${this.#paths.cert} and ${this.#paths.key}` }
   }

@@ -4,7 +4,7 @@ import { warning, type Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { serve, type Handler } from '../../base/http/serve.ts'
 import { adoptWebSockets, secureWebSockets } from '../network/index.ts'
-import type { Kept } from './certificate.ts'
+import type { ManagedCertificate } from './certificate.ts'
 import { checkCertificate, checkHosts } from './checks.ts'
 import { portOf, type HttpsConfig } from './config.ts'
 import { isSecureAddress } from './feature.ts'
@@ -146,7 +146,7 @@ function handlersOf({ clock, api }: NodeContext, url: URL | undefined, certifica
 }
 
 function rowOf(
-  { name, source, hosts, certificate, nextOrderAt, problem }: Kept,
+  { name, source, hosts, certificate, nextOrderAt, problem }: ManagedCertificate,
   now: number,
 ): HttpsDocument['certificates'][0] {
   const iso = (ms: number | undefined): string | null => (ms === undefined ? null : new Date(ms).toISOString())

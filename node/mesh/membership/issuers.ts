@@ -38,7 +38,7 @@ export interface IssuersInit {
 }
 
 /** What is known of one cell. */
-interface Known {
+interface CellIssuers {
   /** Confirmed by a majority of the cell's members, and kept on disk. */
   readonly confirmed: Set<string>
   /** The last answer of each node that was asked. */
@@ -54,7 +54,7 @@ interface Known {
  */
 export class Issuers {
   readonly #init: IssuersInit
-  readonly #cells = new Map<string, Known>()
+  readonly #cells = new Map<string, CellIssuers>()
   #operators: MeshView['operators'] = []
 
   constructor(init: IssuersInit) {
@@ -106,7 +106,7 @@ export class Issuers {
     return this.#isCertain(peerId, cell) || (member?.cell === cell && member.rights.includes('issue'))
   }
 
-  async #load(cell: string): Promise<Known> {
+  async #load(cell: string): Promise<CellIssuers> {
     const bytes = this.#cells.has(cell) ? undefined : await this.#init.store.get(`issuers/${cell}`)
     const known = this.#cells.get(cell) ?? {
       confirmed: new Set(bytes && codec.decode(bytes)),
@@ -118,7 +118,7 @@ export class Issuers {
     return known
   }
 
-  #beginRound(cell: string, known: Known, network: IssuerNetwork): NonNullable<Known['round']> {
+  #beginRound(cell: string, known: CellIssuers, network: IssuerNetwork): NonNullable<CellIssuers['round']> {
     const issuers = network.connected().filter((peerId) => this.mayIssue(peerId, cell))
     const asked = new Set([...this.membersOf(cell), ...issuers])
     asked.delete(this.#init.self.peerId)
@@ -136,7 +136,7 @@ export class Issuers {
   }
 
   /** A majority of the members that the chain names speaks for the cell, as it does in an attestation. */
-  async #confirm(cell: string, { answers, confirmed }: Known): Promise<void> {
+  async #confirm(cell: string, { answers, confirmed }: CellIssuers): Promise<void> {
     const members = this.membersOf(cell)
     const before = confirmed.size
     for (const issuer of new Set(members.flatMap((member) => [...(answers.get(member) ?? [])]))) {

@@ -3,7 +3,7 @@ import type { Member } from '../../../protocols/admission/index.ts'
 /** The most visitors, and the most other members besides the founders. The one not seen for longest is forgotten. */
 export const MAX_KNOWN_MEMBERS = 4096
 
-interface Known {
+interface KnownMember {
   member: Member
   /** When the member's proof expires, in Unix milliseconds. */
   expires: number
@@ -13,10 +13,10 @@ interface Known {
 export class KnownMembers {
   readonly #lasting: Map<string, Member>
   /** In order of last use. */
-  readonly #met = new Map<string, Known>()
+  readonly #met = new Map<string, KnownMember>()
 
   /** The light nodes of other cells, which must not displace this cell's nodes or the full nodes. */
-  readonly #visitors = new Map<string, Known>()
+  readonly #visitors = new Map<string, KnownMember>()
   readonly #cell: string
 
   /** @param cell - this node's cell */
@@ -47,13 +47,13 @@ export class KnownMembers {
     return [...this.#lasting.values(), ...met.map(({ member }) => member)]
   }
 
-  #touch(known: Known): void {
+  #touch(known: KnownMember): void {
     this.#met.delete(known.member.peerId)
     this.#visitors.delete(known.member.peerId)
     this.#groupOf(known.member).set(known.member.peerId, known)
   }
 
-  #groupOf({ role, cell }: Member): Map<string, Known> {
+  #groupOf({ role, cell }: Member): Map<string, KnownMember> {
     return role === 'light' && cell !== this.#cell ? this.#visitors : this.#met
   }
 }

@@ -100,7 +100,7 @@ export async function createNetwork(init: NetworkInit): Promise<Network> {
   return network
 }
 
-interface Made {
+interface NetworkParts {
   libp2p: MeshLibp2p
   datastore: DhtDatastore
   addressBook: AddressBook
@@ -123,7 +123,7 @@ class MeshNetwork implements Network {
   /** Distinguishes this run of the node from other runs with the same key. */
   readonly #run = randomBytes(8).toString('hex')
   readonly #init: NetworkInit
-  readonly #made: Made
+  readonly #made: NetworkParts
   readonly #now: () => number
   readonly #status: StatusService
   readonly #watchdog: Watchdog
@@ -136,7 +136,7 @@ class MeshNetwork implements Network {
   #starting: Promise<void> | undefined
   #stopping: Promise<void> | undefined
 
-  constructor(init: NetworkInit, made: Made) {
+  constructor(init: NetworkInit, made: NetworkParts) {
     const { libp2p, ledger, share, memory } = made
     const { logger, membership, scheduler } = init
     const shared = { libp2p, logger, scheduler, isLowPower: init.config.isLowPower }

@@ -6,7 +6,7 @@ import { rest } from '../../../protocols/shared/pause.ts'
 import { acquireLock } from '../../base/storage/lock.ts'
 import { FINAL_EXIT_CODES, type Service } from '../../base/system/services/manager.ts'
 
-export interface Keeping {
+export interface SupervisorOptions {
   /** The file that defines the service. The node is stopped when it has gone. */
   file: string
   signal: AbortSignal
@@ -26,7 +26,7 @@ export const supervisorLock = (root: string): string => join(root, 'service.lock
  *
  * @throws {CodedError} E_LOCKED if another process keeps this node
  */
-export async function keep(service: Service, keeping: Keeping): Promise<void> {
+export async function keep(service: Service, keeping: SupervisorOptions): Promise<void> {
   const { file, restartMs = 5000, lookMs = 1000, maxLogBytes = 8 * 1024 * 1024 } = keeping
   const lock = await acquireLock(supervisorLock(service.root))
   const removed = new AbortController()

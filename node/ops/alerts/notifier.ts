@@ -11,7 +11,7 @@ import { humanDuration } from '../../base/cli/text.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { absentMembers, NO_QUORUM } from './node-facts.ts'
 import type { Alert } from './routes.ts'
-import type { Told } from './settings.ts'
+import type { SentAlert } from './settings.ts'
 import type { Watcher } from './watcher.ts'
 
 const REPEAT_MS = 60_000
@@ -25,10 +25,10 @@ export class Notifier {
   readonly #node: NodeContext
   readonly #watcher: Watcher
   readonly #scope: Alert['scope']
-  readonly #ledger: SharedMap<Told>
+  readonly #ledger: SharedMap<SentAlert>
   readonly #forMs: number
   /** What has been queued while the ledger does not say so yet. Null stands for a resolution. */
-  readonly #unrecorded = new Map<string, Told | null>()
+  readonly #unrecorded = new Map<string, SentAlert | null>()
   #speaksSinceMs: number | undefined
   #repeatedMs = -Infinity
 
@@ -83,7 +83,7 @@ export class Notifier {
     current: Alert,
     all: Alert[],
     fresh: string[],
-    before: Told | undefined,
+    before: SentAlert | undefined,
   ): Promise<void> {
     const { id, kind, text, action, severity, scope, sinceMs } = current
     // The severity is a label, and Alertmanager would take another label for another alert.
@@ -95,7 +95,7 @@ export class Notifier {
     this.#unrecorded.set(id, { alert: { ...alert, text: cut(text), action: cut(action) }, channels: channelsTold })
   }
 
-  async #resolve(service: Channels, { alert, channels: names }: Told): Promise<void> {
+  async #resolve(service: Channels, { alert, channels: names }: SentAlert): Promise<void> {
     // A notice has no end that anybody waits for.
     if (alert.severity !== 'info') await notifyAll(service, names, this.#message(alert, [], this.#node.clock.now()))
     this.#unrecorded.set(alert.id, null)
@@ -120,7 +120,7 @@ export class Notifier {
     }
   }
 
-  #message(alert: Told['alert'], effects: string[], endsAtMs?: number): Message {
+  #message(alert: SentAlert['alert'], effects: string[], endsAtMs?: number): Message {
     const { cell, name } = this.#node.membership.self
     const where = alert.scope === 'cell' ? `in cell ${cell}` : `on ${name}`
     if (endsAtMs !== undefined) {
@@ -133,7 +133,10 @@ export class Notifier {
   }
 
   /** The labels of a cell's alert name no node, so that they stay the same when the leader changes. */
-  #labelled({ id, kind, text, action, severity, scope, sinceMs }: Told['alert'], description: string): LabelledAlert {
+  #labelled(
+    { id, kind, text, action, severity, scope, sinceMs }: SentAlert['alert'],
+    description: string,
+  ): LabelledAlert {
     const { self, meshId } = this.#node.membership
     const labels = { alertname: kind, id, severity, mesh: meshId, cell: self.cell }
     const isOfCell = scope === 'cell' && this.#node.cell !== undefined

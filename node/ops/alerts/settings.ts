@@ -12,7 +12,7 @@ const told = z.object({
 })
 export type Silence = z.output<typeof silence>
 /** An alert that has been sent, and where its resolution must go. */
-export type Told = z.output<typeof told>
+export type SentAlert = z.output<typeof told>
 
 export interface Settings {
   /** Its one entry, `all`, lists the channels that alerts go to. */
@@ -21,8 +21,8 @@ export interface Settings {
   /** When each series was last told to relearn. */
   relearned: SharedMap<number>
   /** The cell agrees on what its leader has told, so that the next leader neither repeats it nor forgets to resolve it. */
-  toldByCell: SharedMap<Told>
-  toldByNode: SharedMap<Told>
+  toldByCell: SharedMap<SentAlert>
+  toldByNode: SharedMap<SentAlert>
 }
 
 export function createSettings({ cellState: cell, store }: NodeContext): Settings {

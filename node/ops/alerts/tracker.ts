@@ -17,7 +17,7 @@ export interface Transition {
   entry: Entry
 }
 
-export interface Look {
+export interface Observation {
   nowMs: number
   conditions: readonly Condition[]
   /** The alerts that cannot be judged at the moment. They neither resolve nor advance. */
@@ -33,7 +33,7 @@ export class AlertTracker {
     this.#forMs = forMs
   }
 
-  step({ nowMs, conditions, unknown }: Look): Transition[] {
+  step({ nowMs, conditions, unknown }: Observation): Transition[] {
     const present = new Map(conditions.map((condition) => [condition.id, condition]))
     const transitions: Transition[] = []
     for (const condition of present.values()) {

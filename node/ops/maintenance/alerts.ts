@@ -3,7 +3,7 @@ import { codeOf } from '../../../protocols/shared/errors.ts'
 import { alerts } from '../alerts/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { askPeer } from './node-source.ts'
-import type { Seen } from './survey.ts'
+import type { SurveyedNode } from './survey.ts'
 import type { Missing } from './types.ts'
 
 const QUIET_MS = 300_000
@@ -29,7 +29,11 @@ export async function ownAlerts(node: NodeContext): Promise<z.output<typeof answ
   }
 }
 
-export async function alertsOf(node: NodeContext, { peerId, name }: Seen, signal: AbortSignal): Promise<Missing[]> {
+export async function alertsOf(
+  node: NodeContext,
+  { peerId, name }: SurveyedNode,
+  signal: AbortSignal,
+): Promise<Missing[]> {
   const missing = (message: string): Missing[] => [{ check: 'alerts', message }]
   const request = { what: 'stable', params: { part: 'alerts' } }
   try {

@@ -1,7 +1,7 @@
 import { shortPins } from './pin-checks.ts'
 import { readLeases } from './leases.ts'
 import type { Source } from './source.ts'
-import { cellFault, chainFault, survey, type Seen, type Survey } from './survey.ts'
+import { cellFault, chainFault, survey, type SurveyedNode, type Survey } from './survey.ts'
 import type { Missing } from './types.ts'
 
 export interface CellReport {
@@ -18,7 +18,7 @@ export function reportByStatus(found: Survey, cell: string): CellReport {
   return { cell, epoch: found.chain.height, versions, missing: nodes.flatMap((node) => faultsOf(found, node)) }
 }
 
-function faultsOf(found: Survey, node: Seen): Missing[] {
+function faultsOf(found: Survey, node: SurveyedNode): Missing[] {
   const inCell =
     cellFault(found, node) ?? (node.isVoter || node.isLearner ? undefined : `${node.name} is still joining`)
   if (inCell !== undefined) return [{ check: 'cell', message: inCell }]
@@ -34,7 +34,7 @@ function faultsOf(found: Survey, node: Seen): Missing[] {
 /** Judges the asked node's own cell. Other cells read this report, so it names no content. */
 export async function reportOwnCell(
   source: Source,
-  alertsOf: (node: Seen) => Promise<Missing[]> = async () => [],
+  alertsOf: (node: SurveyedNode) => Promise<Missing[]> = async () => [],
 ): Promise<CellReport> {
   const found = await survey(source, () => false)
   const report = reportByStatus(found, source.self.cell)

@@ -3,7 +3,7 @@ import { pulseMs } from '../../../consensus/chain/pace.ts'
 import { hasRestarted, LEASE_LABEL, LEASE_MS, leaseOf, leaseText, type Lease } from './lease.ts'
 import type { Member, Source } from './source.ts'
 import { hasVeto } from './stop-checks.ts'
-import { statusOf, type Seen, type Survey } from './survey.ts'
+import { statusOf, type SurveyedNode, type Survey } from './survey.ts'
 import { endExpiredTurns, inTurn } from './turn.ts'
 import type { Missing } from './types.ts'
 
@@ -60,7 +60,7 @@ async function endLeaseIf(source: Source, peerId: string, text: string, isRunnin
   })
 }
 
-export function leaseObstacles(holders: readonly Holder[], node: Seen): Missing[] {
+export function leaseObstacles(holders: readonly Holder[], node: SurveyedNode): Missing[] {
   return holders
     .filter(({ peerId }) => peerId !== node.peerId)
     .map(({ name, lease }) => ({
@@ -69,7 +69,7 @@ export function leaseObstacles(holders: readonly Holder[], node: Seen): Missing[
     }))
 }
 
-export interface Taken {
+export interface AcquiredLease {
   untilMs: number
   /** The value of the label. */
   text: string
@@ -78,7 +78,7 @@ export interface Taken {
 }
 
 /** @returns the lease, or the reasons why the node does not get it */
-export async function takeLease(source: Source, node: Seen): Promise<Taken | Missing[]> {
+export async function takeLease(source: Source, node: SurveyedNode): Promise<AcquiredLease | Missing[]> {
   const { peerId } = node
   const taken = await inTurn(source, peerId, async (members) => {
     const holders = holdersAmong(members)
@@ -102,19 +102,24 @@ export async function takeLease(source: Source, node: Seen): Promise<Taken | Mis
 }
 
 /** `kairos stable release` or a released node may have removed the lease while the caller was still checking. */
-export function checkLease({ members, cellProblem }: Survey, node: Seen): Missing[] {
+export function checkLease({ members, cellProblem }: Survey, node: SurveyedNode): Missing[] {
   if (cellProblem !== undefined || holdersAmong(members).some(({ peerId }) => peerId === node.peerId)) return []
   return [{ check: 'lease', message: `the lease of ${node.name} was ended during the checks; ask again` }]
 }
 
 /** Whether the label is still the caller's, and nobody would remove it as finished. */
-export function isStillOwn({ members }: Survey, node: Seen, { text, untilMs }: Taken, now: number): boolean {
+export function isStillOwn(
+  { members }: Survey,
+  node: SurveyedNode,
+  { text, untilMs }: AcquiredLease,
+  now: number,
+): boolean {
   if (node.status !== undefined && hasRestarted(leaseOf(text)!, node.status.startedAt)) return false
   return untilMs > now && members.some(({ peerId, labels }) => peerId === node.peerId && labels[LEASE_LABEL] === text)
 }
 
 /** Moves the node's vote to the other members of its cell, and waits until the chain no longer needs it. */
-export async function handOver(source: Source, { chain }: Survey, node: Seen): Promise<void> {
+export async function handOver(source: Source, { chain }: Survey, node: SurveyedNode): Promise<void> {
   const { epochMs } = chain.policy
   await source.unlist?.(node.peerId, chain.height + Math.ceil(LEASE_MS / epochMs) + HAND_OVER_EPOCHS)
   const deadline =

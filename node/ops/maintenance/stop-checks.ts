@@ -1,13 +1,13 @@
 import { isQuorum } from '../../../consensus/chain/validators.ts'
 import { pinsOnlyAt, type Tally } from './pin-checks.ts'
 import type { Powers, Source } from './source.ts'
-import { cellFault, chainFault, type Seen, type Survey } from './survey.ts'
+import { cellFault, chainFault, type SurveyedNode, type Survey } from './survey.ts'
 import type { Missing } from './types.ts'
 
 /** A pause is an obstacle that waiting does not remove, because the mesh is too small to do without the node. */
 export type Obstacle = Missing & { isPause?: true }
 
-export function checkCell(found: Survey, node: Seen): Obstacle[] {
+export function checkCell(found: Survey, node: SurveyedNode): Obstacle[] {
   if (node.cell === found.ownCell && found.cellProblem !== undefined)
     return [{ check: 'cell', message: found.cellProblem }]
   const voters = found.nodes.filter(({ cell, isVoter }) => cell === node.cell && isVoter)
@@ -40,7 +40,7 @@ export function hasVeto(found: Pick<Survey, 'chain'>, peerId: string): boolean {
   return validatorSets(found, peerId).some((set) => !hasQuorum(set, (other) => other !== peerId))
 }
 
-export function checkChain(found: Survey, node: Seen): Obstacle[] {
+export function checkChain(found: Survey, node: SurveyedNode): Obstacle[] {
   const sets = validatorSets(found, node.peerId)
   const validators = new Set(sets.flat().map(({ peerId }) => peerId))
   if (!validators.has(node.peerId)) return []
@@ -61,15 +61,15 @@ export function checkChain(found: Survey, node: Seen): Obstacle[] {
 }
 
 /** Whether the other voters of the own cell can take over the node's part in the chain. */
-export function canHandOver(found: Survey, node: Seen): boolean {
+export function canHandOver(found: Survey, node: SurveyedNode): boolean {
   const heirs = found.nodes.filter(
     ({ cell, peerId, isVoter }) => cell === node.cell && peerId !== node.peerId && isVoter,
   )
-  const isSound = (heir: Seen): boolean => (cellFault(found, heir) ?? chainFault(found, heir)) === undefined
+  const isSound = (heir: SurveyedNode): boolean => (cellFault(found, heir) ?? chainFault(found, heir)) === undefined
   return node.cell === found.ownCell && node.status !== undefined && heirs.length > 0 && heirs.every(isSound)
 }
 
-export async function checkPins(source: Source, found: Survey, node: Seen): Promise<Obstacle[]> {
+export async function checkPins(source: Source, found: Survey, node: SurveyedNode): Promise<Obstacle[]> {
   const { lone, uncopied } = await pinsOnlyAt(source, found, node.peerId)
   const some = ({ count, first }: Tally): string =>
     count === 1 ? `the pin ${first}` : `${count} pins, such as ${first}`

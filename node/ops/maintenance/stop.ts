@@ -13,7 +13,7 @@ import {
 } from './leases.ts'
 import type { Source } from './source.ts'
 import { canHandOver, checkCell, checkChain, checkPins, hasVeto, type Obstacle } from './stop-checks.ts'
-import { statusOf, survey, type Seen, type Survey } from './survey.ts'
+import { statusOf, survey, type SurveyedNode, type Survey } from './survey.ts'
 import type { Stability, StopQuestion, StopVerdict } from './types.ts'
 
 export const PAUSE_ADVICE = '--allow-pause accepts this'
@@ -40,7 +40,7 @@ export async function askToStop(source: Source, question: StopQuestion): Promise
   return askInOwnCell(source, found, node, question.dryRun, verdict)
 }
 
-async function askInOwnCell(source: Source, found: Survey, node: Seen, isDryRun: boolean, verdict: Verdict) {
+async function askInOwnCell(source: Source, found: Survey, node: SurveyedNode, isDryRun: boolean, verdict: Verdict) {
   const holders = isDryRun
     ? (await readLeases(source, found.members)).held
     : await endFinishedLeases(source, found.members)
@@ -89,7 +89,7 @@ function answering({ nodes }: Survey): string {
 }
 
 /** A member that is off the chain may be about to return to it, so it must be kept off for the whole lease. */
-function needsHandOver(found: Survey, { peerId }: Seen): boolean {
+function needsHandOver(found: Survey, { peerId }: SurveyedNode): boolean {
   const isListed = found.chain.operators.some(({ members }) => members.some((member) => member.peerId === peerId))
   return !isListed || hasVeto(found, peerId)
 }

@@ -8,7 +8,7 @@ const SECOND_LOOK_MS = 500
 const EPOCHS_UNDER_WAY = 1
 
 /** A full node as the survey found it. */
-export interface Seen {
+export interface SurveyedNode {
   peerId: string
   name: string
   cell: string
@@ -29,7 +29,7 @@ export interface Survey {
   cellProblem: string | undefined
   /** The index that members of the own cell must have applied. */
   applied: number
-  nodes: Seen[]
+  nodes: SurveyedNode[]
   ownCell: string | undefined
 }
 
@@ -51,7 +51,7 @@ export async function survey(source: Source, isWanted: (cell: string) => boolean
   }))
   const applied = (await statusOf(source, source.self.peerId))?.cells[0]?.appliedIndex ?? 0
   const found = { chain, members, cellProblem, applied, ownCell }
-  const look = async (node: Omit<Seen, 'status'>): Promise<Seen> => {
+  const look = async (node: Omit<SurveyedNode, 'status'>): Promise<SurveyedNode> => {
     if (node.sleeps) return { ...node, name: node.name || node.peerId, status: undefined }
     const first = { ...node, name: node.name || node.peerId, status: await statusOf(source, node.peerId) }
     if (first.status === undefined || (cellFault(found, first) ?? chainFault(found, first)) === undefined) return first
@@ -72,14 +72,14 @@ async function readMembers(source: Source): Promise<Pick<Survey, 'members' | 'ce
   }
 }
 
-export async function statusOf(source: Source, peerId: string): Promise<Seen['status']> {
+export async function statusOf(source: Source, peerId: string): Promise<SurveyedNode['status']> {
   const { data } = statusSchema.safeParse(await source.status(peerId).catch(() => undefined))
   source.signal.throwIfAborted()
   return data && { ...data, startedAt: source.now() - data.uptimeSeconds * 1000 }
 }
 
 /** @returns why the cell cannot count on this node, or undefined if it can */
-export function cellFault(found: Omit<Survey, 'nodes'>, { name, cell, status }: Seen): string | undefined {
+export function cellFault(found: Omit<Survey, 'nodes'>, { name, cell, status }: SurveyedNode): string | undefined {
   if (status === undefined) return `${name} does not answer`
   const [own] = status.cells
   if (own === undefined) return `${name} takes no part in its cell`
@@ -90,7 +90,7 @@ export function cellFault(found: Omit<Survey, 'nodes'>, { name, cell, status }: 
 }
 
 /** @returns why the chain cannot count on this node, or undefined if it can */
-export function chainFault({ chain }: Omit<Survey, 'nodes'>, { name, status }: Seen): string | undefined {
+export function chainFault({ chain }: Omit<Survey, 'nodes'>, { name, status }: SurveyedNode): string | undefined {
   if (status === undefined) return `${name} does not answer`
   if (status.chain.problem !== null) return `${name}: ${status.chain.problem.message}`
   const behind = chain.height - status.chain.height

@@ -10,13 +10,13 @@ import { quarantineEnd } from './commands.ts'
 import type { QuarantineConfig } from './config.ts'
 import type { Flaps } from './feature.ts'
 import { releaseMember } from './routes.ts'
-import { Warden } from './warden.ts'
+import { QuarantineController } from './warden.ts'
 
 const LOOK_EVERY_MS = 1000
 
 export function create(node: NodeContext, config: QuarantineConfig): RunningFeature<Flaps> {
   const cell = node.cellState!
-  const warden = new Warden(node, config.half_life_s * 1000)
+  const warden = new QuarantineController(node, config.half_life_s * 1000)
   const quarantined = (): string[] => quarantines.keys(cell.tree).toArray()
   const gauge = node.metrics.gauge('kairos_cell_quarantined_entries', 'Members of the cell that are in quarantine')
   node.metrics.beforeScrape(() => gauge.set(quarantined().length))
@@ -50,7 +50,7 @@ export function create(node: NodeContext, config: QuarantineConfig): RunningFeat
   }
 }
 
-async function release(node: NodeContext, warden: Warden, peer: string) {
+async function release(node: NodeContext, warden: QuarantineController, peer: string) {
   const peerId = peerIdNamed(await node.cell!.members(), peer)
   if (peerId === undefined)
     throw new CodedError('E_MEMBER_UNKNOWN', `${peer} is not a member of this cell`, {
@@ -66,17 +66,17 @@ function nameOf({ membership, cellState }: NodeContext, peerId: string): string 
   return membership.member(peerId)?.name || certifiedName(cellState!.tree, peerId) || peerId
 }
 
-function quarantineText(node: NodeContext, warden: Warden, peerId: string): string {
+function quarantineText(node: NodeContext, warden: QuarantineController, peerId: string): string {
   const minutes = Math.max(1, Math.ceil(warden.leftMs(peerId) / 60_000))
   return `${nameOf(node, peerId)} is in quarantine because it kept losing contact; it returns within ${minutes} min`
 }
 
-function quarantineFinding(node: NodeContext, warden: Warden, peerId: string): Finding {
+function quarantineFinding(node: NodeContext, warden: QuarantineController, peerId: string): Finding {
   const remedy = `check its network, power and log; \`kairos member release ${nameOf(node, peerId)}\` ends the quarantine`
   return warning('quarantine', quarantineText(node, warden, peerId), remedy)
 }
 
-function flappingFindings(node: NodeContext, warden: Warden): Finding[] {
+function flappingFindings(node: NodeContext, warden: QuarantineController): Finding[] {
   const { peerIds, isSuspicious } = warden.flapping()
   const free = peerIds.filter((peerId) => warden.leftMs(peerId) === 0)
   if (free.length === 0) return []

@@ -13,7 +13,7 @@ const MIN_EXTENSION_MS = 1000
 type Node = Pick<NodeContext, 'cell' | 'cellState' | 'clock' | 'membership'>
 
 /** Counts the flaps that this node sees. On the leader, it also begins and ends quarantines. */
-export class Warden {
+export class QuarantineController {
   readonly damping: Damping
   readonly #node: Node
   readonly #cell: NonNullable<Node['cellState']>

@@ -30,20 +30,20 @@ export interface Field {
 }
 
 /** A peer's document, in which any field may be missing or have another type. */
-export class Loose implements PeerValue {
+export class UntrustedValue implements PeerValue {
   readonly #value: unknown
 
   constructor(value: unknown) {
     this.#value = value
   }
 
-  at(...path: string[]): Loose {
+  at(...path: string[]): UntrustedValue {
     const inner = path.reduce<unknown>(
       (value, key) =>
         value !== null && typeof value === 'object' ? (value as Record<string, unknown>)[key] : undefined,
       this.#value,
     )
-    return new Loose(inner)
+    return new UntrustedValue(inner)
   }
 
   value(): FieldValue {
@@ -66,8 +66,8 @@ export class Loose implements PeerValue {
     return typeof this.#value === 'boolean' ? (this.#value ? yes : no) : '-'
   }
 
-  list(): Loose[] {
-    return Array.isArray(this.#value) ? this.#value.map((item) => new Loose(item)) : []
+  list(): UntrustedValue[] {
+    return Array.isArray(this.#value) ? this.#value.map((item) => new UntrustedValue(item)) : []
   }
 }
 
@@ -98,7 +98,7 @@ export function fieldNamed(topic: string, given: string): Field {
 
 /** Returns the cursor of the row with which a node says that it has more rows. */
 export function cursorIn(data: unknown): string | undefined {
-  const next = new Loose(data).at('next').value()
+  const next = new UntrustedValue(data).at('next').value()
   return typeof next === 'string' && Object.keys(data as object).length === 1 ? next : undefined
 }
 
@@ -113,12 +113,12 @@ function nameOf(title: string): string {
 function fieldOf([title, width, source]: QueryColumn, isUsual: boolean): Field {
   const column = { name: nameOf(title), title, width, isUsual }
   if (typeof source === 'function') {
-    const text = ({ data }: Answer): string => source(new Loose(data))
+    const text = ({ data }: Answer): string => source(new UntrustedValue(data))
     return { ...column, text, value: (answer) => valueShownAs(text(answer)) }
   }
   const unit = UNITS.find((suffix) => source.endsWith(suffix))
   const keys = source.split('.')
-  const value = ({ data }: Answer): FieldValue => new Loose(data).at(...keys).value()
+  const value = ({ data }: Answer): FieldValue => new UntrustedValue(data).at(...keys).value()
   return { ...column, path: source, unit, value, text: (answer) => textOf(value(answer), unit) }
 }
 

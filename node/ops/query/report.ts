@@ -4,7 +4,7 @@ import { shellWord, someOf } from '../../base/cli/text.ts'
 import { declaredTable } from '../../base/host/catalog.ts'
 import type { GivenParams } from '../../base/http/route.ts'
 import { MAX_LISTED_PEERS } from '../../mesh/network/index.ts'
-import { cursorIn, Loose, type Field } from './fields.ts'
+import { cursorIn, UntrustedValue, type Field } from './fields.ts'
 import { USUAL_ROWS, type queryMesh, type QueryRow } from './routes.ts'
 import { queryHeader, queryLine } from './rows.ts'
 import { QuerySums } from './sums.ts'
@@ -95,7 +95,7 @@ export class Report {
     const isUnmarked = cursor !== 'next' && where === undefined && allRows !== true
     return [...this.#nodes.values()].flatMap(({ name, rows, last, next }) => {
       if (next !== undefined) return { name, next }
-      return isUnmarked && rows === maxRows ? { name, next: new Loose(last).at(cursor).text() } : []
+      return isUnmarked && rows === maxRows ? { name, next: new UntrustedValue(last).at(cursor).text() } : []
     })
   }
 

@@ -1,7 +1,7 @@
 import type { QueryRow, QueryTopic } from './routes.ts'
 import { clipped, LEAST_OF_ID } from '../../base/cli/narrow.ts'
 import { folded, printable } from '../../base/cli/text.ts'
-import { cursorIn, fieldsOf, Loose, type Field } from './fields.ts'
+import { cursorIn, fieldsOf, UntrustedValue, type Field } from './fields.ts'
 
 /** To fit a terminal, the IDS columns are shortened and the DROP columns are left out, in this order, as needed. */
 const IDS = ['CID', 'PEER']
@@ -46,7 +46,7 @@ export function queryLine(what: QueryTopic, row: QueryRow, terminal?: number, ch
   if (next !== undefined) return `${who}more: --after ${printable(next)}\n`
   const cells = columnsOf(what, terminal, chosen).map(({ width, text }) => text(row).padEnd((width || USUAL_WIDTH) - 1))
   const line = `${who}${cells.join(' ')}`.trimEnd()
-  const document = new Loose(data)
+  const document = new UntrustedValue(data)
   if (what === 'doctor' && chosen === undefined) return findingLines(line, document.at('remedy').value(), terminal)
   const past = document.at('history').list().map(pointLine)
   return `${[terminal === undefined ? line : clipped(line, terminal), ...past].join('\n')}\n`
@@ -58,7 +58,7 @@ function findingLines(line: string, remedy: unknown, terminal = Infinity): strin
   return `${texts.flatMap((text) => folded(text, terminal - NAME_WIDTH)).join(`\n${INDENT}`)}\n`
 }
 
-function pointLine(point: Loose): string {
+function pointLine(point: UntrustedValue): string {
   const time = new Date(Number(point.at('time').text()))
   const mesh = point.at('global')
   const at = Number.isNaN(time.getTime()) ? '-' : time.toISOString()

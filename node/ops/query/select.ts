@@ -6,7 +6,7 @@ import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.
 import { declaredTable } from '../../base/host/catalog.ts'
 import type { Parts } from '../../base/host/node-context.ts'
 import { MAX_CONDITIONS, MAX_LABELS, parseConditions, parseLabels } from './conditions.ts'
-import { cursorIn, Loose } from './fields.ts'
+import { cursorIn, UntrustedValue } from './fields.ts'
 import { USUAL_ROWS, type QueryFilter } from './routes.ts'
 
 export const SELECT = 'select'
@@ -119,7 +119,7 @@ async function* fillPage(
         if (room-- === 0) return yield { next: count === 0 ? after : (last ?? (await cursorAfter(page(count)))) }
         yield row
       }
-      last = new Loose(row).at(key).value() ?? undefined
+      last = new UntrustedValue(row).at(key).value() ?? undefined
       // The plain answers of some topics do not mark a full page.
       if (++count >= limit && keeps !== undefined) next = last
     }

@@ -31,7 +31,7 @@ import type { Losses, ReplaceDocument, replaceMember, ReplacementRow } from './r
 const DIAL_MS = 3000
 const MAX_LISTED_PINS = 20
 
-type Old = RosterEntry & { peerId: string }
+type OldMember = RosterEntry & { peerId: string }
 
 /** The replacements that are under way, by the peer id of the old member. */
 export function underWay({ cellState, clock }: NodeContext): Map<string, Replacement> {
@@ -121,7 +121,7 @@ export async function cancel(node: NodeContext, peer: string): Promise<Omit<Repl
 }
 
 /** Finds a member in the present state. One that a recovery has left behind can be replaced too. */
-async function findOld(node: NodeContext, peer: string): Promise<Old> {
+async function findOld(node: NodeContext, peer: string): Promise<OldMember> {
   const cell = node.cellState!
   await cell.read().catch((cause: unknown) => {
     if (codeOf(cause) !== 'E_NO_QUORUM') throw cause

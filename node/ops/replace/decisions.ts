@@ -11,7 +11,7 @@ export interface Party {
   hasSecret: boolean
 }
 
-export interface Situation {
+export interface ReplacementFacts {
   name: string
   old: Party
   successor: Party
@@ -21,13 +21,13 @@ export interface Situation {
 }
 
 /** @returns why the successor must not touch the old member's copies yet */
-export function absenceOf({ name, isRunning, acceptsLoss }: Situation): string | undefined {
+export function absenceOf({ name, isRunning, acceptsLoss }: ReplacementFacts): string | undefined {
   if (isRunning || acceptsLoss) return undefined
   return `${name} does not answer; start it, or run \`kairos member replace ${shellWord(name)}\` again if it is lost`
 }
 
 /** @returns why the cell cannot do without the old member yet, apart from its data */
-export function obstacleOf(situation: Situation): string | undefined {
+export function obstacleOf(situation: ReplacementFacts): string | undefined {
   const { old, successor, isRunning } = situation
   const absence = absenceOf(situation)
   if (absence !== undefined) return absence

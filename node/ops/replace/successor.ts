@@ -21,14 +21,14 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import { folders } from '../../files/folders/index.ts'
 import { holdsSecrets, isAway, namesOf } from '../../mesh/cell/index.ts'
 import { faultOf, pinPages, takeCopies } from './copies.ts'
-import { absenceOf, obstacleOf, type Party, type Situation } from './decisions.ts'
+import { absenceOf, obstacleOf, type Party, type ReplacementFacts } from './decisions.ts'
 
 /** The old member goes on working, so it is asked again if its hand-over is older than this. */
 const FRESH_MS = 30_000
 /** A shorter wait is not worth a commit that tells the other members of it. */
 const QUIET_TRIES = 4
 
-type Look = () => Promise<string | undefined> | string | undefined
+type WaitCheck = () => Promise<string | undefined> | string | undefined
 
 /**
  * The successor's side of a replacement. The steps come in one order, and after a crash all are repeated:
@@ -132,7 +132,7 @@ export class Succession {
   }
 
   /** Repeats `look` until it names nothing to wait for. */
-  async #wait(look: Look, signal: AbortSignal): Promise<void> {
+  async #wait(look: WaitCheck, signal: AbortSignal): Promise<void> {
     for (let tries = 0; ; tries++) {
       const reason = await look()
       if (reason === undefined) return tries > QUIET_TRIES ? this.#tell('') : undefined
@@ -169,7 +169,7 @@ export class Succession {
     throw new CodedError('E_REPLACEMENT_UNKNOWN', 'the replacement has ended')
   }
 
-  get #situation(): Situation {
+  get #situation(): ReplacementFacts {
     const [node, { old }] = [this.#node, this.#named]
     const [{ tree }, { self }] = [node.cellState!, node.membership]
     const signers = node.chain.state.operators.find(({ cell }) => cell === self.cell)?.members.map(peerIdOf) ?? []

@@ -20,7 +20,7 @@ const OWNERS = { apt: ['dpkg-query', '-S'], dnf: ['rpm', '-qf'], pacman: ['pacma
 const STORES = { Nix: /^\/nix\/store\//, Guix: /^\/gnu\/store\//, Homebrew: /\/Cellar\//, snap: /^\/snap\// }
 
 /** What decides whether a node may update itself. */
-export interface Surroundings {
+export interface InstallationFacts {
   isOwnProcess: boolean
   needsPassphrase: boolean
   isContainer: boolean
@@ -35,7 +35,7 @@ export async function needsPassphrase({ key }: Pick<Paths, 'key'>): Promise<bool
 
 let ownAdvice: Promise<string | undefined> | undefined
 
-export async function surroundingsOf(paths: Paths): Promise<Surroundings> {
+export async function surroundingsOf(paths: Paths): Promise<InstallationFacts> {
   return {
     isOwnProcess: isOwnProcess(),
     needsPassphrase: await needsPassphrase(paths),
@@ -45,7 +45,7 @@ export async function surroundingsOf(paths: Paths): Promise<Surroundings> {
 }
 
 /** @returns why the node cannot update itself, with what to do instead; undefined if it can */
-export function obstacleOf({ method, hook, image }: UpdateConfig, found: Surroundings): CodedError | undefined {
+export function obstacleOf({ method, hook, image }: UpdateConfig, found: InstallationFacts): CodedError | undefined {
   const byHand = (why: string, hint: string) => new CodedError('E_UPDATE_BY_HAND', why, { hint })
   if (method === 'off') return byHand('update.method is off on this node', `install the release by hand, ${ONE_BY_ONE}`)
   if (found.needsPassphrase)

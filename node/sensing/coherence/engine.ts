@@ -15,7 +15,7 @@ export interface EngineInit {
   phaseThreshold: number
 }
 
-interface Own {
+interface OwnCoherence {
   t: Complex
   nEff: number
   collapsed: boolean
@@ -28,7 +28,7 @@ export interface Engine {
   /** @param onLatch - is called after each sample that changes `own.collapsed`, with the sample's time */
   advance(batch: readonly Sample[], onLatch?: (timeS: number) => void): void
   /** T_P of this node: T_sync, or the T of the one transducer that runs. */
-  readonly own: Own
+  readonly own: OwnCoherence
   document(): Pick<CoherenceDocument, 'emissary' | 'master' | 'sync'>
   standing(): LockStatus | null
   /** Returns the sums of the transducers and the time of their last sample, or undefined before the first sample. */
@@ -172,7 +172,7 @@ function valueOf(state: TransducerState): CoherenceValue {
 
 /** Adds the false-alarm rate, which must accompany every coherence value (docs/internals/coherence.md P5). */
 export function coherenceValue(
-  { t, nEff, collapsed }: Own,
+  { t, nEff, collapsed }: OwnCoherence,
   alarm: (nEff: number, power: number) => number,
 ): CoherenceValue {
   const power = magnitudeSquared(t)

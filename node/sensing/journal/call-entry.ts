@@ -1,4 +1,4 @@
-import type { Said } from './entries.ts'
+import type { UntimedEntry } from './entries.ts'
 
 /*
  * Released witnesses and verifiers check an entry against a strict schema, so a call cannot get new fields. The caller
@@ -17,7 +17,7 @@ interface RecordedCall {
   outcome: string
 }
 
-export function callEntry({ method, path, caller, subject, outcome }: RecordedCall): Said {
+export function callEntry({ method, path, caller, subject, outcome }: RecordedCall): UntimedEntry {
   // Without brackets, a name cannot pass for another caller's suffix.
   const name = caller.replace(/[[\]]/g, '_').slice(0, MAX_CALLER_CHARS).toWellFormed() || '_'
   return {

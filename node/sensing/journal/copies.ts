@@ -19,7 +19,7 @@ import type { Database } from '../../base/storage/database.ts'
 import type { Sublevel } from '../../base/storage/sublevel.ts'
 import type { Log } from '../../base/telemetry/log.ts'
 import type { Membership } from '../../mesh/membership/index.ts'
-import type { Said } from './entries.ts'
+import type { UntimedEntry } from './entries.ts'
 import { keyOfOrigin, parseOrigin } from './origin.ts'
 import { PRUNE_MS } from './journal.ts'
 import type { WitnessRow } from './schemas.ts'
@@ -61,7 +61,7 @@ export interface CopiesInit {
   /** Without this, the journals of revoked nodes count like all others. */
   membership?: Pick<Membership, 'self' | 'member' | 'isRevoked'>
   maxJournals?: number
-  say: (said: Said) => void
+  say: (said: UntimedEntry) => void
   /** Returns the time before which entries are pruned, in Unix ms. */
   keptFrom: () => number
   judge: (peer: PeerId, verdict: Verdict) => void

@@ -74,7 +74,7 @@ export type Entry = z.output<typeof entry>
 export type PhaseEntry = z.output<typeof phase>
 type Distribute<T> = T extends unknown ? Omit<T, 'v' | 't'> : never
 /** An entry without its timestamp. */
-export type Said = Distribute<Entry>
+export type UntimedEntry = Distribute<Entry>
 
 export const entryCodec = defineCodec<Entry>('journal entry', MAX_ENTRY_BYTES, entry)
 

@@ -11,7 +11,7 @@ import {
 } from '../../../consensus/tlog/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { Pause } from '../../../protocols/shared/pause.ts'
-import { MAX_ENTRY_BYTES, type Entry, type Said } from './entries.ts'
+import { MAX_ENTRY_BYTES, type Entry, type UntimedEntry } from './entries.ts'
 import { ready, type JournalStore, type Ready } from './store.ts'
 
 /** The most entries that may wait to be written, so that a stalled disk does not exhaust the memory. */
@@ -69,7 +69,7 @@ export class Journal {
     return this.#waiting.length
   }
 
-  say(said: Said): void {
+  say(said: UntimedEntry): void {
     // The node's stop is an event too, so entries can still arrive here.
     if (this.#isBroken || this.#isClosed) return
     if (this.#waiting.length >= MAX_WAITING) return void (this.#lost += 1)

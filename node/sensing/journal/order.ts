@@ -30,7 +30,7 @@ interface Place {
 type Step = Omit<OrderDocument['steps'][number], 'name' | 'seenName'>
 
 /** A range of a journal's entries that these steps prove to precede the later of the two compared entries. */
-interface Known {
+interface ProvenRange {
   readonly peerId: string
   readonly store: JournalStore
   readonly begin: number
@@ -123,7 +123,7 @@ class Search {
     /** For each journal, the number of entries that are known to be older than `last`. */
     const reached = new Map([[last.origin, last.index + 1]])
     const { peerId, store } = last
-    const queue: Known[] = [{ peerId, store, begin: await store.indexAt(since), end: last.index + 1, steps: [] }]
+    const queue: ProvenRange[] = [{ peerId, store, begin: await store.indexAt(since), end: last.index + 1, steps: [] }]
     for (let known = queue.shift(); known !== undefined && this.#left > 0; known = queue.shift()) {
       const begin = Math.max(known.begin, known.end - READ_AT_ONCE)
       for await (const [index, { origin, size, root, t }] of this.#seenIn({ ...known, begin })) {
@@ -160,7 +160,7 @@ class Search {
   }
 
   /** Yields the newest entry first. */
-  async *#seenIn({ store, begin, end }: Known): AsyncGenerator<[number, SeenEntry]> {
+  async *#seenIn({ store, begin, end }: ProvenRange): AsyncGenerator<[number, SeenEntry]> {
     this.#left -= Math.max(0, end - begin)
     for await (const [index, entry] of entriesBefore(store, end, { begin, kind: 'seen', signal: this.#signal }))
       if (entry.kind === 'seen') yield [index, entry]

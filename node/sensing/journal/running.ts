@@ -15,7 +15,7 @@ import { journalRemedy } from '../../base/storage/storage-error.ts'
 import type { JournalConfig } from './config.ts'
 import { JournalCopies, MAX_JOURNALS } from './copies.ts'
 import { Cosignatures } from './cosignatures.ts'
-import { readEntry, type Said } from './entries.ts'
+import { readEntry, type UntimedEntry } from './entries.ts'
 import { Journal } from './journal.ts'
 import { sparingLowPower } from './low-power.ts'
 import { lostHeadIn } from './lost-head.ts'
@@ -362,13 +362,13 @@ export class RunningJournal {
   }
 
   /** Switches to a new journal that starts with `first`. Several peers may report the same lost head at once. */
-  async #leave(origin: string, first: Said, why = 'this node was restored from an older copy'): Promise<void> {
+  async #leave(origin: string, first: UntimedEntry, why = 'this node was restored from an older copy'): Promise<void> {
     if (origin !== this.#journal.origin || !this.#isStarted) return this.#leaving
     this.#leaving ??= this.#beginNext(first, why).finally(() => (this.#leaving = undefined))
     return this.#leaving
   }
 
-  async #beginNext(first: Said, why: string): Promise<void> {
+  async #beginNext(first: UntimedEntry, why: string): Promise<void> {
     const old = this.#journal
     await old.settled()
     const generation = this.#generation + 1

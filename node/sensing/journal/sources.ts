@@ -1,7 +1,7 @@
 import { JOURNAL_PACE_S, quantise } from '../coherence/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { callEntry } from './call-entry.ts'
-import { LAYERS, type EntryKind, type Said } from './entries.ts'
+import { LAYERS, type EntryKind, type UntimedEntry } from './entries.ts'
 
 /** The interval between two coherence values, which gives 8640 a day. */
 const PHASE_MS = 1000 * JOURNAL_PACE_S
@@ -19,10 +19,10 @@ type Sources = Pick<NodeContext, 'config' | 'scheduler' | 'events' | 'coherence'
  *
  * @returns `stop`, and `notePhase`, which records the coherence at once
  */
-export function listen(node: Sources, say: (said: Said) => void): { stop(): void; notePhase(): void } {
+export function listen(node: Sources, say: (said: UntimedEntry) => void): { stop(): void; notePhase(): void } {
   const noted = kindsOf(node.config)
   const log = node.config.logging.witness_logs ? node.log.forComponent('kairos:journal') : undefined
-  const note = (said: Said): void => {
+  const note = (said: UntimedEntry): void => {
     if (!noted.has(said.kind)) return
     say(said)
     log?.debug('noted', { ...said })
@@ -67,7 +67,7 @@ export function kindsOf({ memory, witnessing }: Sources['config']): ReadonlySet<
   return new Set(kinds.filter(isKept))
 }
 
-type Json = Extract<Said, { kind: 'event' }>['data']
+type Json = Extract<UntimedEntry, { kind: 'event' }>['data']
 
 async function noteEvents(
   { events }: Sources,
@@ -95,7 +95,7 @@ function paced({ kairos, ...config }: Sources['config'], transducer: 'emissary' 
 export function phaseOf(
   { coherence, pool, chain }: Sources,
   isDue = { emissary: (): boolean => true, master: (): boolean => true },
-): Said {
+): UntimedEntry {
   const { emissary, master } = coherence.document()
   const { t, nEff, collapsed } = coherence.engine.own
   const global = pool.global()

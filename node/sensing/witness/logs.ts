@@ -32,7 +32,7 @@ export interface LogsInit {
   tell: (event: { state: 'signed' | 'rewritten'; origin: string; size: number; root: string }) => void
 }
 
-interface Known {
+interface WitnessedLog {
   /** The hash of the log's origin. */
   hash: string
   head: Pick<Checkpoint, 'size' | 'root'>
@@ -46,12 +46,12 @@ interface Known {
   toldAt: number
 }
 
-type Kept = Pick<Known, 'checkpoint' | 'conflict' | 'checkedAt'>
+type Kept = Pick<WitnessedLog, 'checkpoint' | 'conflict' | 'checkedAt'>
 
 /** The witnessed logs, each with the newest head that this node signed for it. */
 export class WitnessedLogs {
   readonly #init: LogsInit
-  readonly #known = new Map<string, Known>()
+  readonly #known = new Map<string, WitnessedLog>()
 
   private constructor(init: LogsInit) {
     this.#init = init
@@ -126,7 +126,7 @@ export class WitnessedLogs {
   }
 
   /** Checks that a known log has signed the checkpoint. */
-  #check({ old, checkpoint }: AddCheckpoint): Known {
+  #check({ old, checkpoint }: AddCheckpoint): WitnessedLog {
     const { origin, size, note } = checkpoint
     const known = this.#known.get(origin) ?? raise('E_WITNESS_LOG', `no log in witness.logs is called ${origin}`)
     const words = this.#init.keys.get(origin)!.map((key) => wordOf(note, key))
@@ -137,7 +137,7 @@ export class WitnessedLogs {
   }
 
   /** Checks that the log has only grown. */
-  #compare(known: Known, { checkpoint, proof }: AddCheckpoint): void {
+  #compare(known: WitnessedLog, { checkpoint, proof }: AddCheckpoint): void {
     const { origin, size, root } = checkpoint
     if (size === known.head.size && Buffer.compare(root, known.head.root) !== 0) {
       if (known.conflict === null && known.checkpoint !== null) {
@@ -151,7 +151,7 @@ export class WitnessedLogs {
       raise('E_WITNESS_PROOF', `the proof does not lead from ${known.head.size} entries to ${size}`)
   }
 
-  async #read(origin: string): Promise<Known> {
+  async #read(origin: string): Promise<WitnessedLog> {
     const bytes = await this.#init.rows.get(origin)
     const none: Kept = { checkpoint: null, conflict: null, checkedAt: null }
     const kept = bytes === undefined ? none : (JSON.parse(Buffer.from(bytes).toString()) as Kept)
@@ -159,7 +159,7 @@ export class WitnessedLogs {
     return { ...kept, hash: hash('sha256', origin), head, kept: Promise.resolve(), toldAt: 0 }
   }
 
-  #tell(known: Known, state: 'signed' | 'rewritten', { origin, size, root }: Checkpoint): void {
+  #tell(known: WitnessedLog, state: 'signed' | 'rewritten', { origin, size, root }: Checkpoint): void {
     known.toldAt = this.#init.now()
     this.#init.tell({ state, origin, size, root: Buffer.from(root).toString('base64') })
   }
@@ -170,7 +170,7 @@ export class WitnessedLogs {
     return formatNote({ text, signatures: signatures.filter(({ name }) => names.includes(name)) })
   }
 
-  #keep(origin: string, { checkpoint, conflict, checkedAt }: Known): Promise<void> {
+  #keep(origin: string, { checkpoint, conflict, checkedAt }: WitnessedLog): Promise<void> {
     const kept: Kept = { checkpoint, conflict, checkedAt }
     const written = this.#init.rows.put(origin, Buffer.from(JSON.stringify(kept)))
     // It is possible that nobody awaits the write. A failing store stops the node by itself.

@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path'
 
 type Library = typeof BiscuitModule
 /** Notes an object of the library, so that its memory is freed afterwards. */
-type Own = <T extends { free(): void }>(object: T) => T
+type FreeLater = <T extends { free(): void }>(object: T) => T
 
 /** The project's types describe only the asynchronous half of this API. */
 declare const WebAssembly: {
@@ -23,7 +23,7 @@ const LOADED = Symbol.for('kairos.biscuit')
 const shared = globalThis as { [LOADED]?: Loaded }
 
 /** Runs a function with the Biscuit library, which is loaded on first use. The library throws plain objects. */
-export function withBiscuit<T>(work: (library: Library, own: Own) => T): T {
+export function withBiscuit<T>(work: (library: Library, own: FreeLater) => T): T {
   const { library, moveStack } = (shared[LOADED] ??= load())
   const stack = moveStack(0)
   const owned: { free(): void }[] = []

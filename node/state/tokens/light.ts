@@ -22,7 +22,7 @@ const RECHECK_MS = 1000
 const MAX_UNCONFIRMED_MS = 10_000
 
 /** A token in use. It lives as long as its caller or that caller's signal. */
-interface Held {
+interface ActiveToken {
   grant: Grant
   verdict: Verdict
   caller: Caller
@@ -34,8 +34,8 @@ class LightVerifier {
   readonly #asker: Pick<TokenStatusAsker, 'ask'>
   readonly #now: () => number
   readonly #grants = new Map<string, Grant>()
-  readonly #held = new Map<string, WeakRef<Held>>()
-  readonly #byUser = new WeakMap<Caller | AbortSignal, Held>()
+  readonly #held = new Map<string, WeakRef<ActiveToken>>()
+  readonly #byUser = new WeakMap<Caller | AbortSignal, ActiveToken>()
 
   constructor(asker: Pick<TokenStatusAsker, 'ask'>, now: () => number) {
     this.#asker = asker
@@ -58,7 +58,7 @@ class LightVerifier {
     return held.caller
   }
 
-  heldBy(caller: Caller): Pick<Held, 'grant' | 'verdict'> | undefined {
+  heldBy(caller: Caller): Pick<ActiveToken, 'grant' | 'verdict'> | undefined {
     return this.#byUser.get(caller)
   }
 
@@ -78,7 +78,7 @@ class LightVerifier {
     }
   }
 
-  #hold(grant: Grant, verdict: Verdict): Held {
+  #hold(grant: Grant, verdict: Verdict): ActiveToken {
     const ending = new AbortController()
     setMaxListeners(0, ending.signal)
     const caller = limitedCaller({
@@ -89,17 +89,17 @@ class LightVerifier {
       end: () => this.#end(held),
       ended: () => ending.signal,
     })
-    const held: Held = { grant, verdict, caller, ending, isAsking: false }
+    const held: ActiveToken = { grant, verdict, caller, ending, isAsking: false }
     this.#byUser.set(caller, held).set(ending.signal, held)
     return held
   }
 
-  #learn(held: Held, verdict: Verdict): void {
+  #learn(held: ActiveToken, verdict: Verdict): void {
     if (verdict.askedAt >= held.verdict.askedAt || verdict.standing !== 'valid') held.verdict = verdict
     this.#end(held)
   }
 
-  #end({ grant, verdict, ending }: Held): CodedError | undefined {
+  #end({ grant, verdict, ending }: ActiveToken): CodedError | undefined {
     const isOld = performance.now() - verdict.askedAt > MAX_UNCONFIRMED_MS
     const error = endError(verdict.standing, grant, this.#now())
     if (error !== undefined || isOld) ending.abort(error ?? unchecked('its cell has not answered for 10 s'))

@@ -11,12 +11,12 @@ interface Desktop {
 const desktop = (): Desktop | undefined => (globalThis as { kairosDesktop?: Desktop }).kairosDesktop
 
 /** Runs work and shows its error, as `Action` does. */
-interface Doing {
+interface ActionRunner {
   run(work: () => Promise<unknown>): Promise<void>
 }
 
 /** Only the desktop application has this button. */
-export function revealButton(path: string, doing: Doing): TemplateResult | typeof nothing {
+export function revealButton(path: string, doing: ActionRunner): TemplateResult | typeof nothing {
   if (desktop() === undefined) return nothing
   const explain = (): never => {
     throw new ApiError('E_INTERNAL', t('No file manager could show {0}. Open this path yourself.', path))
@@ -27,7 +27,7 @@ export function revealButton(path: string, doing: Doing): TemplateResult | typeo
 }
 
 /** The field `directory` of a form. A browser cannot learn a path, so only the desktop application offers a chooser. */
-export function directoryField(label: string, doing: Doing): TemplateResult {
+export function directoryField(label: string, doing: ActionRunner): TemplateResult {
   const choose = ({ target }: Event) => {
     const input = (target as HTMLElement).parentElement!.querySelector('input')!
     return doing.run(async () => (input.value = (await desktop()!.chooseFolder()) ?? input.value))

@@ -8,13 +8,13 @@ import { storedAs } from './address.ts'
 const PREFIX = storedAs('kept ')
 const WRITE_MS = 60_000
 
-interface Kept {
+interface CachedAnswer {
   /** Unix ms at which the node said it. */
   at: number
   value: unknown
 }
 
-const heard = new Map<string, Kept>()
+const heard = new Map<string, CachedAnswer>()
 const unwritten = new Set<string>()
 
 export function keep(name: string, value: unknown): void {
@@ -25,7 +25,7 @@ export function keep(name: string, value: unknown): void {
 /** @returns undefined if nothing is stored under this name */
 export function recall<T>(name: string): { at: number; value: T } | undefined {
   const written = heard.has(name) ? null : localStorage.getItem(PREFIX + name)
-  const kept = written === null ? heard.get(name) : (JSON.parse(written) as Kept)
+  const kept = written === null ? heard.get(name) : (JSON.parse(written) as CachedAnswer)
   return kept as { at: number; value: T } | undefined
 }
 

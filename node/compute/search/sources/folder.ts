@@ -5,7 +5,7 @@ import type { Details, Item } from '../store/segment.ts'
 import type { Shelf } from '../store/shelf.ts'
 import { hasDocumentName } from '../documents/kinds.ts'
 import { hasBinaryName } from '../text/decode.ts'
-import { maxBytesOf, put, type Door, type Draft, type Source, type Work } from './source.ts'
+import { maxBytesOf, put, type AccessPath, type Draft, type Source, type Work } from './source.ts'
 
 /** A search waits for a scan that has just begun, but not for a long transfer. */
 const YOUNG_SYNC_MS = 3000
@@ -76,7 +76,7 @@ export class FolderSource implements Source {
     this.#indexedAt = performance.now()
   }
 
-  doorsOf(caller: Caller): Door[] {
+  doorsOf(caller: Caller): AccessPath[] {
     const { id, name } = this.#folder
     if (!mayAccess(caller, 'folder.read', name)) return []
     // A read-only session of the page may list a private folder, but not open its files.

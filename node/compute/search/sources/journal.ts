@@ -5,7 +5,7 @@ import { ALL_RESOURCES, mayAccess } from '../../../base/http/rights.ts'
 import { journalStatus, listJournal, type JournalHead, type JournalRow } from '../../../sensing/journal/index.ts'
 import type { Shelf } from '../store/shelf.ts'
 import { oneLine } from '../text/passages.ts'
-import { put, stampOf, type Door, type Source, type Work } from './source.ts'
+import { put, stampOf, type AccessPath, type Source, type Work } from './source.ts'
 
 /** The index keeps the newest events and calls, and looks for them only among the newest entries. */
 const MAX_EVENTS = 10_000
@@ -14,7 +14,7 @@ const MAX_LABEL_CHARS = 1000
 const PAGE = 1000
 /** Without searches, the index follows the journal only to forget what the journal has pruned. */
 const TIMER_LOOK_MS = 3_600_000
-const DOOR: Door = { address: 'journal', place: { kind: 'journal', id: 'journal', name: 'Journal' } }
+const DOOR: AccessPath = { address: 'journal', place: { kind: 'journal', id: 'journal', name: 'Journal' } }
 
 function valuesIn(value: unknown): string[] {
   if (value === null || typeof value === 'boolean') return []
@@ -78,7 +78,7 @@ export class JournalSource implements Source {
     this.#indexed = { head, losses }
   }
 
-  doorsOf(caller: Caller, group: string): Door[] {
+  doorsOf(caller: Caller, group: string): AccessPath[] {
     return group === this.#head?.origin && mayRead(caller) ? [DOOR] : []
   }
 

@@ -5,7 +5,7 @@ import { ALL_RESOURCES, type Resource } from '../../../base/http/rights.ts'
 import type { Shelf } from '../store/shelf.ts'
 import type { Catalog, Pinned } from './catalog.ts'
 import { fetchDeadline, PinReader } from './pin-reader.ts'
-import { put, stampOf, type Door, type Source, type Work } from './source.ts'
+import { put, stampOf, type AccessPath, type Source, type Work } from './source.ts'
 
 /** A pin that found no room or lacked a block is read again after this time, or when this node has pinned it. */
 const RETRY_MS = 600_000
@@ -73,7 +73,7 @@ export class PinSource implements Source {
   /** A token may learn the state of a pin if it may read the pin's top, or a name that points to it. */
   #knowsOneOf(groups: ReadonlySet<string>, caller: Caller | undefined): boolean {
     if (caller?.may === undefined) return groups.size > 0
-    const isTold = ({ address, allows }: Door): boolean =>
+    const isTold = ({ address, allows }: AccessPath): boolean =>
       (allows?.('') ?? true) || (address.startsWith('@') && may(caller, 'name.read', address.slice(1)))
     return groups.values().some((group) => this.doorsOf(caller, group).some(isTold))
   }
@@ -190,7 +190,7 @@ export class PinSource implements Source {
   }
 
   /** A token finds only what it could find and read without a search, because a CID is as good as the content. */
-  doorsOf(caller: Caller, group: string): Door[] {
+  doorsOf(caller: Caller, group: string): AccessPath[] {
     if (group.startsWith('@')) {
       const name = group.slice(1)
       return this.#catalog.names.has(name) && may(caller, 'name.read', name) ? [{ address: group, place: NAMES }] : []
@@ -199,7 +199,7 @@ export class PinSource implements Source {
     if (pin === undefined) return []
     if (pin.sort === 'glyph') return may(caller, 'glyph.read', ALL_RESOURCES) ? [{ address: group, place: GLYPHS }] : []
     const hidesLabel = !may(caller, 'pin.read', ALL_RESOURCES)
-    const doorAt = (address: string, name: string, needs: [action: string, top: string][]): Door => {
+    const doorAt = (address: string, name: string, needs: [action: string, top: string][]): AccessPath => {
       const isWhole = needs.every(([action, top]) => may(caller, action, { prefix: `${top}/` }))
       const allows = (path: string): boolean =>
         isWhole || needs.every(([action, top]) => may(caller, action, below(top, path)))

@@ -15,7 +15,7 @@ import { termsOfLabel, termsOfText } from '../text/terms.ts'
 const PIECE_CHARS = 16_384
 
 /** One way in which a caller may reach the items of a group, such as a name that points to a pin. */
-export interface Door {
+export interface AccessPath {
   /** The address of the group's top. */
   address: string
   place: Hit['place']
@@ -52,7 +52,7 @@ export interface Source {
   /** Whether something was left out because the index was full; with a caller, something that this caller may see. */
   isFull(caller?: Caller): boolean
   update(work: Work): Promise<void>
-  doorsOf(caller: Caller, group: string): Door[]
+  doorsOf(caller: Caller, group: string): AccessPath[]
   /** Checks a hit against content that can change unnoticed. */
   holds?(item: Item, details: Details): Promise<boolean>
 }

@@ -49,7 +49,7 @@ export interface StoreOptions {
 
 type Check = 'hash' | 'checksum'
 
-interface Keeping {
+interface WriteOptions {
   isDeferred: boolean
   /** The row of a block that is damaged, or whose file is gone. */
   known: Row | undefined
@@ -214,7 +214,11 @@ export class BlockStorage {
     return stored != null && Buffer.compare(stored, bytes) === 0
   }
 
-  async #keep({ multihash, code }: CID, bytes: Uint8Array, { known, release, isDeferred }: Keeping): Promise<void> {
+  async #keep(
+    { multihash, code }: CID,
+    bytes: Uint8Array,
+    { known, release, isDeferred }: WriteOptions,
+  ): Promise<void> {
     const packed = bytes.byteLength < PACKED_BELOW_BYTES
     const row = { bytes: bytes.byteLength, packed, codecs: [code] }
     const change = {

@@ -54,7 +54,7 @@ export class ExpectedRoots {
   }
 }
 
-export interface SparingInit {
+export interface SweepLeasesInit {
   expected: ExpectedRoots
   store: Pick<PinStore, 'has' | 'get'>
   lease: OwnLease
@@ -62,12 +62,12 @@ export interface SparingInit {
 }
 
 /** Leases the stored blocks of all expected roots for the duration of one sweep. */
-export class Sparing {
-  readonly #init: SparingInit
+export class SweepLeases {
+  readonly #init: SweepLeasesInit
   readonly #seen = new Set<string>()
   #version = -1
 
-  constructor(init: SparingInit) {
+  constructor(init: SweepLeasesInit) {
     this.#init = init
   }
 
@@ -103,7 +103,7 @@ export class Sparing {
 /** Yields each block below a root that is in the store once for each codec, parents before their children. */
 export async function* storedBlocks(
   root: CID,
-  { store, signal }: Pick<SparingInit, 'store' | 'signal'>,
+  { store, signal }: Pick<SweepLeasesInit, 'store' | 'signal'>,
 ): AsyncGenerator<CID> {
   const seen = new Set<string>()
   const waiting = [root]
@@ -118,7 +118,7 @@ export async function* storedBlocks(
   }
 }
 
-async function storedLinks(cid: CID, store: SparingInit['store']): Promise<CID[]> {
+async function storedLinks(cid: CID, store: SweepLeasesInit['store']): Promise<CID[]> {
   const parts: Uint8Array[] = []
   try {
     for await (const part of store.get(cid)) parts.push(part)

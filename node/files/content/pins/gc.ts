@@ -4,7 +4,7 @@ import { keyOf } from '../../../../protocols/shared/key-of.ts'
 import type { GcRow } from '../schemas.ts'
 import type { Sublevel } from '../../../base/storage/sublevel.ts'
 import { GC_PAGE_BLOCKS, GC_PAGE_BLOCKS_BUSY } from './constants.ts'
-import type { Sparing } from './gc-roots.ts'
+import type { SweepLeases } from './gc-roots.ts'
 import type { Leases } from './leases.ts'
 import { countKey, keyEnd } from './records.ts'
 import type { PinStore } from './types.ts'
@@ -16,7 +16,7 @@ export interface GcInit {
   sublevel: Sublevel
   leases: Leases
   /** The blocks that this sweep must spare. */
-  sparing: Sparing
+  sparing: SweepLeases
   store: PinStore
   signal: AbortSignal
 }

@@ -6,7 +6,7 @@ import type { GcRow, VerifyRow } from '../schemas.ts'
 import type { Sublevel } from '../../../base/storage/sublevel.ts'
 import { PIN_LIMITS } from './constants.ts'
 import { discard } from './discard.ts'
-import { ExpectedRoots, Sparing, storedBlocks } from './gc-roots.ts'
+import { ExpectedRoots, SweepLeases, storedBlocks } from './gc-roots.ts'
 import { collectGarbage } from './gc.ts'
 import { Leases } from './leases.ts'
 import { Ledger, type Transaction } from './ledger.ts'
@@ -212,7 +212,7 @@ class PinIndex implements LocalPins {
     this.#checkOpen()
     const [store, sublevel, leases, signal] = [this.#store, this.#sublevel, this.#leases, this.#closing]
     const lease = leases.hold()
-    const sparing = new Sparing({ expected: this.#expected, store, lease, signal })
+    const sparing = new SweepLeases({ expected: this.#expected, store, lease, signal })
     const endSweep = this.#expected.beginSweep()
     try {
       await discard(roots, { store, sublevel, leases, sparing, signal })
@@ -228,7 +228,7 @@ class PinIndex implements LocalPins {
     if (this.#young !== undefined) throw new CodedError('E_GC_RUNNING', 'the block store is being swept already')
     const lease = (this.#young = this.#leases.hold())
     const [store, sublevel, leases] = [this.#store, this.#sublevel, this.#leases]
-    const sparing = new Sparing({ expected: this.#expected, store, lease, signal })
+    const sparing = new SweepLeases({ expected: this.#expected, store, lease, signal })
     const endSweep = this.#expected.beginSweep()
     try {
       yield* collectGarbage({ store, sublevel, leases, sparing, signal })

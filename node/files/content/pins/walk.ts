@@ -130,7 +130,7 @@ async function writeBlock(
  */
 export async function walk(root: CID, begun: PinRecord | undefined, outer: WalkInit): Promise<PinRecord | undefined> {
   const failed = new LinkedAbort(outer.signal)
-  const ahead = new Ahead()
+  const ahead = new ReadAhead()
   const init: WalkInit = { ...outer, signal: failed.signal, blockBytes: () => ahead.averageBytes }
   const frontier = new Frontier(init.sublevel, root.bytes, begun === undefined)
   if (begun === undefined) frontier.add([asV1(root)], 0)
@@ -180,7 +180,7 @@ export async function walk(root: CID, begun: PinRecord | undefined, outer: WalkI
 const NOTHING_YET = { blocks: 0, bytes: 0, totalBytes: null }
 
 /** How many blocks to have under way: many small ones, few large ones. */
-class Ahead {
+class ReadAhead {
   averageBytes = PIN_AHEAD_BYTES / MIN_PIN_CONCURRENCY
 
   get blocks(): number {

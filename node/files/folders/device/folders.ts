@@ -30,7 +30,7 @@ import { commitVersion, Vault, type Device } from './vault.ts'
 const NAME = /^[\p{L}\p{N}][\p{L}\p{N}\p{M}._-]{0,63}$/u
 const MIN_ID_CHARS = 8
 
-export interface Found {
+export interface FoundFolder {
   name: string
   id: string
   vault: Vault
@@ -47,7 +47,7 @@ export const isCalled = (folder: { name: string; id: string }, given: string): b
   isIdOf(folder, given) || (folder.name.toLowerCase() === given.toLowerCase() && !/^[0-9a-f]{64}$/.test(given))
 
 /** Any cell can share a folder of any name with this node, and joining it would hand that cell the directory's files. */
-function refuseGuess({ id, vault }: Found, given: string, silent: readonly string[]): void {
+function refuseGuess({ id, vault }: FoundFolder, given: string, silent: readonly string[]): void {
   if (silent.length === 0 || isIdOf({ id }, given)) return
   const { cell } = vault.address
   throw new CodedError(
@@ -96,7 +96,7 @@ export class Folders {
   }
 
   /** Finds a folder that this device syncs, or one that is shared with it. */
-  async find(name: string, signal: AbortSignal): Promise<Found> {
+  async find(name: string, signal: AbortSignal): Promise<FoundFolder> {
     const folder = this.local(name)
     if (folder === undefined) return this.#discover(name, undefined, signal)
     return { name: folder.record.name, id: folder.record.id, vault: folder.vault }
@@ -247,9 +247,9 @@ export class Folders {
   }
 
   /** Opens the folders of a cell that list this node, because only their keyrings hold their names. */
-  async #shared(cell: string, signal: AbortSignal): Promise<Found[]> {
+  async #shared(cell: string, signal: AbortSignal): Promise<FoundFolder[]> {
     const { node } = this.device
-    const open = async ({ id, version }: { id: string; version: string }): Promise<Found[]> => {
+    const open = async ({ id, version }: { id: string; version: string }): Promise<FoundFolder[]> => {
       const vault = new Vault(this.device, { id, cell })
       try {
         // This getter soon gives up on blocks that are lost, so such a folder does not hold up the others.
@@ -266,8 +266,8 @@ export class Folders {
   }
 
   /** @param silent - receives the cells that did not answer */
-  async #sharedIn(cells: readonly string[], silent: string[], signal: AbortSignal): Promise<Found[]> {
-    const ask = (cell: string): Promise<Found[]> =>
+  async #sharedIn(cells: readonly string[], silent: string[], signal: AbortSignal): Promise<FoundFolder[]> {
+    const ask = (cell: string): Promise<FoundFolder[]> =>
       this.#shared(cell, signal).catch((error: unknown) => {
         if (codeOf(error) !== 'E_MEMBER_OUTDATED') silent.push(cell)
         return []
@@ -282,9 +282,13 @@ export class Folders {
     return [...cells]
   }
 
-  async #discover(name: string, cell: string | undefined, signal: AbortSignal): Promise<Found & { silent: string[] }> {
+  async #discover(
+    name: string,
+    cell: string | undefined,
+    signal: AbortSignal,
+  ): Promise<FoundFolder & { silent: string[] }> {
     const { self } = this.device.node.membership
-    const matches = (folder: Found): boolean => isCalled(folder, name)
+    const matches = (folder: FoundFolder): boolean => isCalled(folder, name)
     const all = await this.#shared(cell ?? self.cell, signal)
     const silent: string[] = []
     if (!all.some(matches) && cell === undefined)
@@ -303,7 +307,7 @@ export class Folders {
   }
 
   /** The folder that was asked for may be one whose name this node cannot read. */
-  #adviceOnNameless(shared: readonly Found[]): string[] {
+  #adviceOnNameless(shared: readonly FoundFolder[]): string[] {
     const lost = shared.filter(({ isUnreadable }) => isUnreadable).slice(0, 4)
     return [
       ...lost.map(

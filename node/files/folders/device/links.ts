@@ -11,7 +11,7 @@ import { linkIdOf, openLabel, sealLabel, Tree, writeLink, type Entry, type FileE
 import { namesOf } from '../home/releases.ts'
 import { realDisk } from '../sync/disk.ts'
 import { noPut, putUnder } from './blocks.ts'
-import type { Folders, Found } from './folders.ts'
+import type { Folders, FoundFolder } from './folders.ts'
 import { addFolderLink, listFolderLinks, revokeFolderLink, type LinkRow } from './link-routes.ts'
 import { pathInFolder } from './paths.ts'
 import { requireOwner } from './sharing.ts'
@@ -84,7 +84,7 @@ async function differs(path: string, stored: Entry | undefined): Promise<boolean
 }
 
 /** A person means the file that they see, so an earlier version is never linked in its place. */
-async function fileMeant(folders: Folders, { name, id, vault }: Found, given: string, signal: AbortSignal) {
+async function fileMeant(folders: Folders, { name, id, vault }: FoundFolder, given: string, signal: AbortSignal) {
   const joined = folders.local(id)
   const directory = joined?.record.directory
   const typed = (await pathInFolder(directory, given)).split('/').filter((one) => one !== '' && one !== '.')

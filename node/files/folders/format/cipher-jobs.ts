@@ -19,7 +19,7 @@ export interface CutPiece {
   sealed?: Sealed
 }
 
-export type Cutting = Parameters<typeof cut>[1] & { recipient?: Uint8Array }
+export type ChunkOptions = Parameters<typeof cut>[1] & { recipient?: Uint8Array }
 
 async function seal(plain: Uint8Array, recipient: Uint8Array): Promise<Sealed> {
   const blocks: Sealed['blocks'] = []
@@ -28,7 +28,7 @@ async function seal(plain: Uint8Array, recipient: Uint8Array): Promise<Sealed> {
 }
 
 /** Each call returns the pieces that its parts have completed. */
-function cutter({ recipient, ...cutting }: Cutting) {
+function cutter({ recipient, ...cutting }: ChunkOptions) {
   const known = new Set(cutting.like.map(({ hash }) => hash))
   const pieces: CutPiece[] = []
   let input = Promise.withResolvers<{ parts: Uint8Array[]; isLast: boolean }>()

@@ -1,6 +1,6 @@
 /** A file is cut into pieces, and each piece is an age file. */
 import type { Keyring } from './access.ts'
-import type { CutPiece, Cutting } from './cipher-jobs.ts'
+import type { CutPiece, ChunkOptions } from './cipher-jobs.ts'
 import { begin, runOnce } from './cipher-thread.ts'
 import { MAX_PIECE_BYTES, type Piece } from './listing.ts'
 import { getDecrypted, putSealed } from './sealed.ts'
@@ -21,7 +21,7 @@ export interface SimilarFile {
 const secretOf = ({ identities }: Keyring): Uint8Array => identities.at(-1)!.secret
 
 /** Reads the next chunk while the one before it is cut. */
-async function* cutInThread(content: AsyncIterable<Uint8Array>, cutting: Cutting): AsyncGenerator<CutPiece> {
+async function* cutInThread(content: AsyncIterable<Uint8Array>, cutting: ChunkOptions): AsyncGenerator<CutPiece> {
   const job = begin('cut', cutting, cutting.size)
   let completed: Promise<CutPiece[]> = Promise.resolve([])
   try {

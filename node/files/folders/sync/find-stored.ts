@@ -2,7 +2,7 @@ import type { CopyState, Located, VersionStore } from './ports.ts'
 
 const CHECKED_AT_ONCE = 64
 
-export interface Sought {
+export interface WantedFile {
   path: string
   hash: string
   /** The search sets this if a version lists the file, but its copy did not pass the check. */
@@ -10,7 +10,7 @@ export interface Sought {
 }
 
 /** Yields the files that some version of the history has, at their path and with their hash, in a copy that can be read. */
-export async function* findStored<File extends Sought>(
+export async function* findStored<File extends WantedFile>(
   store: VersionStore,
   files: File[],
   likely: string[],

@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { hashOf, readUnchanged } from './content.ts'
 import { codeOf, ensureDirectory, readText, unlessAbsent, type Disk, type Facts } from './disk.ts'
-import { findStored, type Sought } from './find-stored.ts'
+import { findStored, type WantedFile } from './find-stored.ts'
 import { faultOfListing, OWN_DIRECTORY, TRASH_DIRECTORY } from './names.ts'
 import type { SyncOptions } from './ports.ts'
 import type { RemoteEntry, Tree } from './tree.ts'
@@ -42,7 +42,7 @@ export interface Trashed {
   isLitter?: boolean
 }
 
-type Wanted = Sought & { file: Trashed }
+type Wanted = WantedFile & { file: Trashed }
 type OnFailure = (file: Trashed, error: unknown) => void
 
 const isFull = (error: unknown): boolean => ['ENOSPC', 'EDQUOT'].includes(codeOf(error))

@@ -21,7 +21,7 @@ interface FindOptions {
   isFresh?: boolean
 }
 
-interface Known {
+interface CachedRecord {
   record: IpnsRecord | undefined
   until: number
 }
@@ -33,7 +33,7 @@ export class IpnsResolver {
   readonly #content: Pick<Content, 'resolve'>
   readonly #own: (address: string) => string | undefined
   /** By address; those found last are at the end. */
-  readonly #known = new Map<string, Known>()
+  readonly #known = new Map<string, CachedRecord>()
 
   /** @param own - returns the CID of a name that this node's cell publishes, which needs no lookup */
   constructor(

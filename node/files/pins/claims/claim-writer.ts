@@ -18,7 +18,7 @@ import { claimOf, GLYPH, isImplied, OWNER, type ClaimedPin } from './claims.ts'
 import { claimsReduce, claimsSet } from '../commands.ts'
 import { hasOwnerMark, withOwnerMark } from '../marks/marks.ts'
 import type { PinCell } from '../ports.ts'
-import type { Vet } from './owners.ts'
+import type { ChangeValidator } from './owners.ts'
 import { guardPublicClaims, type PublicLeave } from './public-claims.ts'
 
 /** One of several concurrent changes of a pin wins each round. */
@@ -29,7 +29,7 @@ export interface Proposer extends PublicLeave {
   /** The peer id of this node. */
   self: string
   /** Absent where a feature changes its own claims. */
-  vet?: Vet
+  vet?: ChangeValidator
 }
 
 /**

@@ -10,7 +10,7 @@ import { claimantOf, OWNER, type ClaimedPin } from './claims.ts'
 export type ClaimChange = readonly [cid: string, before: ClaimedPin | undefined, after: ClaimedPin | undefined]
 
 /** Checks changes of pins before they are made. @throws {CodedError} E_FORBIDDEN */
-export type Vet = (changes: readonly ClaimChange[]) => void | Promise<void>
+export type ChangeValidator = (changes: readonly ClaimChange[]) => void | Promise<void>
 
 interface Owner {
   what: string

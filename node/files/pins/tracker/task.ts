@@ -2,14 +2,14 @@ import type { FetchProblem, PinWalkProgress } from '../../content/index.ts'
 import type { PinReason } from '../schemas.ts'
 import type { Tracked, Wanted } from './types.ts'
 
-export type Aim = 'pin' | 'unpin'
+export type PinOperation = 'pin' | 'unpin'
 
 /** A pin that is being pinned or unpinned. */
 export interface Task {
   /** made when somebody waits for it */
   done?: AbortController
   pin: Wanted
-  aim: Aim
+  aim: PinOperation
   state: 'queued' | 'running' | 'failed'
   /** Unix milliseconds when the state was entered */
   since: number
@@ -21,7 +21,7 @@ export interface Task {
 }
 
 export interface Running {
-  aim: Aim
+  aim: PinOperation
   controller: AbortController
   startedAt: number
   /** when the last block came */
@@ -33,7 +33,7 @@ export interface Running {
   problem: FetchProblem | undefined
 }
 
-export function newTask(pin: Wanted, aim: Aim, now: number): Task {
+export function newTask(pin: Wanted, aim: PinOperation, now: number): Task {
   return {
     pin,
     aim,

@@ -4,7 +4,7 @@ import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { machineTime } from '../../../base/host/wall-clock.ts'
 import { RetryTimes, TaskQueue } from './queue.ts'
 import { isForGood, reasonOf } from './reasons.ts'
-import { newTask, trackedOf, type Aim, type Running, type Task } from './task.ts'
+import { newTask, trackedOf, type PinOperation, type Running, type Task } from './task.ts'
 import { TRACKER_LIMITS, type Tracked, type TrackerInit, type TrackerLimits, type Wanted } from './types.ts'
 
 const LOOK_MS = 500
@@ -122,7 +122,7 @@ export class Tracker {
     await Promise.all(this.#ends)
   }
 
-  #aim(pin: Wanted, aim: Aim): void {
+  #aim(pin: Wanted, aim: PinOperation): void {
     if (this.#isStopped) return
     if (aim === 'pin') this.#init.pins.expect?.(pin.cid)
     const task = this.#tasks.get(pin.cid)
@@ -136,7 +136,7 @@ export class Tracker {
     this.#pump()
   }
 
-  #redirect(task: Task, pin: Wanted, aim: Aim): void {
+  #redirect(task: Task, pin: Wanted, aim: PinOperation): void {
     const isSame = task.aim === aim && task.pin.mode === pin.mode
     this.#forgetPlace(task)
     task.pin = pin

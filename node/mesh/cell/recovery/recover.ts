@@ -10,7 +10,7 @@ import { currentMembers } from '../members/membership-queries.ts'
 import { planRecovery } from './recovery-plan.ts'
 import { nextStepsText, planText } from './recovery-text.ts'
 import { startGeneration } from './start-generation.ts'
-import { openSurvived, withStoppedCell, type StoppedCell, type Survived } from './stopped-cell.ts'
+import { openSurvived, withStoppedCell, type StoppedCell, type SurvivingState } from './stopped-cell.ts'
 import { readSuperseded } from './superseded.ts'
 
 export interface RecoverFlags {
@@ -35,7 +35,7 @@ export function recoverCell(io: Io, flags: RecoverFlags): Promise<void> {
   })
 }
 
-async function recoverFrom(io: Io, stopped: StoppedCell, survived: Survived, flags: RecoverFlags): Promise<void> {
+async function recoverFrom(io: Io, stopped: StoppedCell, survived: SurvivingState, flags: RecoverFlags): Promise<void> {
   const { yes, dryRun, rm = [] } = flags
   if (departureOf(survived.state.tree, stopped) !== undefined)
     throw hasLeft(stopped.self.cell, 'cannot continue that cell; recover it on a member, or restore a backup')

@@ -16,7 +16,7 @@ import { openDatabase } from '../../../base/storage/database.ts'
 import { CommandVersions } from '../command-versions.ts'
 import { certifiedName, originOf, currentMembers } from '../members/membership-queries.ts'
 import { GENERATIONS_SINCE } from '../members/outdated.ts'
-import type { StoppedCell, Survived } from './stopped-cell.ts'
+import type { StoppedCell, SurvivingState } from './stopped-cell.ts'
 import { readSuperseded } from './superseded.ts'
 
 export interface NamedNode {
@@ -52,7 +52,7 @@ export interface RecoveryPlan {
  */
 export async function planRecovery(
   stopped: StoppedCell,
-  { state: { tree, applied }, unconfirmed, isLogDamaged }: Survived,
+  { state: { tree, applied }, unconfirmed, isLogDamaged }: SurvivingState,
   remove: readonly string[],
 ): Promise<RecoveryPlan> {
   const { self, genesis, directory } = stopped

@@ -81,7 +81,7 @@ export async function withStoppedCell<T>(
 }
 
 /** All that a node has of its cell's state. */
-export interface Survived {
+export interface SurvivingState {
   /** With every entry of the log applied. */
   readonly state: State
   /** How many of those entries the node did not know to be committed. */
@@ -93,7 +93,7 @@ export interface Survived {
 }
 
 /** @returns undefined if the node has never had any state. @throws {CodedError} as `openCellStores` */
-export async function openSurvived(stopped: StoppedCell): Promise<Survived | undefined> {
+export async function openSurvived(stopped: StoppedCell): Promise<SurvivingState | undefined> {
   const { directory } = stopped
   if (!existsSync(directory)) return undefined
   try {
@@ -105,9 +105,9 @@ export async function openSurvived(stopped: StoppedCell): Promise<Survived | und
   return stored && { state: stateOf(stored.tree), unconfirmed: 0, isLogDamaged: true, close: stored.close }
 }
 
-async function openWithLog({ directory, owner }: StoppedCell): Promise<Survived | undefined> {
+async function openWithLog({ directory, owner }: StoppedCell): Promise<SurvivingState | undefined> {
   const stores = await openCellStores({ ...owner, directory, onFatal: () => undefined })
-  let survived: Survived | undefined
+  let survived: SurvivingState | undefined
   try {
     const { snapshot, entries, hardState } = await stores.log.read()
     const { tree, applied } = stores.state

@@ -27,7 +27,7 @@ export interface IntakeInit {
   readonly now: () => number
 }
 
-interface Taken {
+interface ImportedBlock {
   readonly block: Uint8Array
   readonly result: Followed
   readonly at: number
@@ -43,9 +43,9 @@ interface Taken {
 export class EpochIntake {
   readonly #init: IntakeInit
   /** The epochs that were accepted but are not final here yet, oldest first. */
-  #ahead: Taken[] = []
+  #ahead: ImportedBlock[] = []
   /** The consecutive epochs that the last `verify` approved. */
-  #checked: Taken[] = []
+  #checked: ImportedBlock[] = []
   #writing: Promise<unknown> | undefined
 
   constructor(init: IntakeInit) {
@@ -105,7 +105,7 @@ export class EpochIntake {
     await this.#writing
   }
 
-  async #commit(taken: readonly Taken[]): Promise<void> {
+  async #commit(taken: readonly ImportedBlock[]): Promise<void> {
     const { height } = this.#init.state()
     const due = taken.filter(({ result }) => result.header.height > height)
     if (due.length === 0) return
@@ -116,7 +116,7 @@ export class EpochIntake {
   }
 
   /** The epochs that were accepted but are not final here yet. */
-  get #pending(): Taken[] {
+  get #pending(): ImportedBlock[] {
     const { height } = this.#init.state()
     return this.#ahead.filter(({ result }) => result.header.height > height)
   }

@@ -5,14 +5,14 @@ import { defineCodec } from '../../../../protocols/shared/codec.ts'
 /** Each round can bring another block, and the votes of the latest rounds matter. */
 const MAX_BLOCKS = 16
 
-type Seen = [height: number, value: Uint8Array, time: number]
+type SeenBlock = [height: number, value: Uint8Array, time: number]
 
 const bytes = z.custom<Uint8Array>((value) => value instanceof Uint8Array)
-const codec = defineCodec<Seen[]>('seen blocks', 2048, z.array(z.tuple([z.int(), bytes, z.int()])).max(MAX_BLOCKS))
+const codec = defineCodec<SeenBlock[]>('seen blocks', 2048, z.array(z.tuple([z.int(), bytes, z.int()])).max(MAX_BLOCKS))
 
 /** Remembers when a validator first had each valid block of the height that it is deciding. */
 export class SeenBlocks {
-  #seen: Seen[]
+  #seen: SeenBlock[]
 
   constructor(stored?: Uint8Array) {
     this.#seen = stored === undefined ? [] : codec.decode(stored)

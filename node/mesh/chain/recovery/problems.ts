@@ -1,10 +1,10 @@
-import type { MeshState, Obstacle, Told } from '../../../../consensus/chain/index.ts'
+import type { MeshState, Obstacle, ReportedRecovery } from '../../../../consensus/chain/index.ts'
 import { cidText } from '../../../../consensus/light/text.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { Naming } from '../documents.ts'
 import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
 
-export function checkpointText({ height, value }: Pick<Told, 'height' | 'value'>): string {
+export function checkpointText({ height, value }: Pick<ReportedRecovery, 'height' | 'value'>): string {
   return `${height}:${cidText(value)}`
 }
 
@@ -64,7 +64,7 @@ export function abstaining({ height, operators }: MeshState): CodedError {
   })
 }
 
-export function leftBehind(told: Told, { height }: MeshState, { named }: Naming): CodedError {
+export function leftBehind(told: ReportedRecovery, { height }: MeshState, { named }: Naming): CodedError {
   const message =
     `${named(told.by.key).name} of cell ${told.by.cell} follows a recovery of the chain after epoch ${told.after}, ` +
     'which this operator has not signed'

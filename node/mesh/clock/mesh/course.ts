@@ -37,7 +37,7 @@ export interface Reading {
 }
 
 /** How a node wants to correct its clock. `pull` is the part of the rate that leads towards the machines' clocks. */
-export interface Course {
+export interface ClockCorrection {
   offset: number
   rate: number
   pull: number
@@ -62,7 +62,7 @@ export function joinedOnly(groups: Groups): Groups {
  *
  * @returns undefined unless more than two thirds of the weight answer
  */
-export function agreedCourse(groups: Groups): Course | undefined {
+export function agreedCourse(groups: Groups): ClockCorrection | undefined {
   const third = weightOf(groups) / 3
   const offsets = votesOf(groups, ({ offset }) => offset)
   if (weightOf(offsets) <= 2 * third) return undefined
@@ -99,7 +99,7 @@ function hostEnds(groups: Groups, side: 0 | 1) {
  * A listening node takes the time of those that have joined, so that its own machine's clock disturbs nobody. If all are
  * listening, they meet at the median.
  */
-export function joiningCourse(groups: Groups): Course | undefined {
+export function joiningCourse(groups: Groups): ClockCorrection | undefined {
   const seen = groups.map(({ weight, members }) => {
     const joined = members.filter((one) => one?.hasJoined === true)
     const answering = members.filter((one) => one !== undefined)
@@ -118,7 +118,7 @@ export function joiningCourse(groups: Groups): Course | undefined {
 }
 
 /** A node that is no validator trusts the validators of its own cell. */
-export function followingCourse(leaders: readonly Reading[]): Course {
+export function followingCourse(leaders: readonly Reading[]): ClockCorrection {
   const median = (values: number[]): number => midpoint(medianOf(values))
   return { offset: median(leaders.map(({ offset }) => offset)), rate: median(leaders.map(({ rate }) => rate)), pull: 0 }
 }

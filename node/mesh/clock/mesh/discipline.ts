@@ -8,7 +8,7 @@ import {
   joinedOnly,
   joiningCourse,
   type Bounds,
-  type Course,
+  type ClockCorrection,
   type Reading,
 } from './course.ts'
 import { clamp, timeAt, type Line } from './line.ts'
@@ -166,18 +166,18 @@ export class Discipline {
   }
 
   /** The only validator of a mesh has nobody to agree with, so its machine's clock is the mesh time. */
-  #alone({ monotonic, host }: Moment): Course {
+  #alone({ monotonic, host }: Moment): ClockCorrection {
     return { offset: host - timeAt(this.#line, monotonic), rate: 0, pull: 0 }
   }
 
-  #courseOf(moment: Moment, roster: Roster): Course | undefined {
+  #courseOf(moment: Moment, roster: Roster): ClockCorrection | undefined {
     const leaders = this.#leaders(moment, roster)
     if (leaders.length > 0) return followingCourse(leaders)
     const groups = this.#groups(moment, roster)
     return this.#hasJoined ? agreedCourse(joinedOnly(groups)) : joiningCourse(groups)
   }
 
-  #follow({ offset, rate, pull }: Course, now: number): void {
+  #follow({ offset, rate, pull }: ClockCorrection, now: number): void {
     const current = this.#line
     const wanted = { at: now, time: timeAt(current, now) + offset, rate: clamp(rate, -MAX_RATE, MAX_RATE) }
     // A promise from before a suspend has expired in fact, although the monotonic clock does not show it.

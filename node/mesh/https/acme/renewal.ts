@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
 import type { Sublevel } from '../../../base/storage/sublevel.ts'
-import { Certificate, type Kept } from '../certificate.ts'
+import { Certificate, type ManagedCertificate } from '../certificate.ts'
 import { hasCome, pauseAfterFailuresMs, renewalTime, usualPauseMs } from './timing.ts'
 
 const MIN_ASK_MS = 60_000
@@ -35,7 +35,7 @@ export interface RenewalInit {
 }
 
 /** Keeps one certificate valid. The caller must not let two of its methods run at once. */
-export class Renewal implements Kept {
+export class Renewal implements ManagedCertificate {
   readonly source = 'acme'
   readonly name: string
   readonly hosts: readonly string[]
@@ -58,7 +58,7 @@ export class Renewal implements Kept {
     this.#record = record
   }
 
-  get problem(): Kept['problem'] {
+  get problem(): ManagedCertificate['problem'] {
     return (this.#shown ?? this.#record).problem
   }
 

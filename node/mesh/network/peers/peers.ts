@@ -52,7 +52,7 @@ function othersOf({ libp2p, members }: Pick<PeersInit, 'libp2p' | 'members'>): L
   return members().filter(({ peerId }) => peerId !== self)
 }
 
-interface Known {
+interface KnownPeer {
   status: PeerStatus | undefined
   link: Link | undefined
   score: number
@@ -63,7 +63,7 @@ interface Known {
   rememberedAt: number | undefined
 }
 
-function row({ peerId, name, role, cell, allow }: ListedMember, known: Known): NetworkPeer {
+function row({ peerId, name, role, cell, allow }: ListedMember, known: KnownPeer): NetworkPeer {
   const { status, link, score, connections, stored, traffic } = known
   const seenAt = traffic?.heardAt ?? known.rememberedAt
   // A direct connection says more than a relayed one.

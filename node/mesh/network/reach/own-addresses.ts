@@ -9,7 +9,7 @@ import { componentsOf } from '../patches/libp2p.ts'
 const MAX_DIRECT_ADDRESSES = MAX_ADDRESSES_PER_PEER - 4
 
 /** What the node has found out about itself while it runs. */
-export interface Learnt {
+export interface ObservedReachability {
   isHidden: boolean
   /** Addresses at which a member has dialled this node back. */
   confirmed: Multiaddr[]
@@ -25,7 +25,7 @@ export interface Learnt {
 export class OwnAddresses {
   /** From `network.announce`. */
   readonly configured: Multiaddr[]
-  learnt: Learnt = { isHidden: false, confirmed: [], mapped: [], circuits: [] }
+  learnt: ObservedReachability = { isHidden: false, confirmed: [], mapped: [], circuits: [] }
   #libp2p: Libp2p | undefined
 
   constructor(announce: string[]) {

@@ -2,16 +2,16 @@ import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { MAX_PENDING } from '../limits.ts'
 
 /** The part of a connection that is needed to abort its handshake. */
-export interface Knock {
+export interface PendingConnection {
   abort(error: Error): void
   addEventListener(type: 'close', listener: () => void, options: { once: true }): void
 }
 
 /** Tracks pending handshakes, oldest first. At the limit the oldest is aborted, never the new one. */
 export class PendingHandshakes {
-  readonly #owners = new Map<Knock, string>()
+  readonly #owners = new Map<PendingConnection, string>()
 
-  add(owner: string, knock: Knock, maxOfOwner: number): void {
+  add(owner: string, knock: PendingConnection, maxOfOwner: number): void {
     const ofOwner = [...this.#owners].filter(([, other]) => other === owner)
     const crowded = ofOwner.length >= maxOfOwner ? ofOwner[0]?.[0] : this.#oldestWhenFull()
     if (crowded !== undefined) {
@@ -22,11 +22,11 @@ export class PendingHandshakes {
     knock.addEventListener('close', () => this.remove(knock), { once: true })
   }
 
-  remove(knock: Knock): void {
+  remove(knock: PendingConnection): void {
     this.#owners.delete(knock)
   }
 
-  #oldestWhenFull(): Knock | undefined {
+  #oldestWhenFull(): PendingConnection | undefined {
     return this.#owners.size < MAX_PENDING ? undefined : this.#owners.keys().next().value
   }
 }

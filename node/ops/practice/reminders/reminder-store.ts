@@ -9,9 +9,9 @@ const MAX_REMINDERS = 64
 /** A reminder that the node slept through is still given within this time. Later it would only disturb. */
 const MAX_LATE_MS = 3_600_000
 
-type Wish = Omit<Reminder, 'id' | 'next' | 'problem'>
+type ReminderRequest = Omit<Reminder, 'id' | 'next' | 'problem'>
 
-interface Stored extends Wish {
+interface Stored extends ReminderRequest {
   v: 1
   id: string
   /** Everything that was due up to this time has been dealt with. */
@@ -75,7 +75,7 @@ export class ReminderStore {
     return { id, glyph, cid, at, days, zone, channel, next: new Date(this.#dueMs(stored)).toISOString(), problem }
   }
 
-  add(wish: Wish, signal: AbortSignal): Promise<Reminder> {
+  add(wish: ReminderRequest, signal: AbortSignal): Promise<Reminder> {
     const id = hash('sha256', JSON.stringify([wish.glyph, wish.at, wish.days, wish.zone])).slice(0, 8)
     return this.#turn.run(async () => {
       if (!this.#all.has(id) && this.size >= MAX_REMINDERS)

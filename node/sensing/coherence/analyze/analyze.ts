@@ -107,7 +107,7 @@ async function run(options: AnalyzeOptions, signal: SignalConfig, deps: IngestDe
   const omega = signalOmega(signal)
   let state = createTransducer(transducerOf(options, signal, omega))
   const trace = createTrace(options.every)
-  const heard: Heard = { input: '', samples: 0, bad: 0, silent: 0, warnings: [] }
+  const heard: IngestSummary = { input: '', samples: 0, bad: 0, silent: 0, warnings: [] }
   const onEvent = (event: IngestEvent) => {
     hear(heard, event)
     deps.onEvent?.(event)
@@ -125,7 +125,7 @@ async function run(options: AnalyzeOptions, signal: SignalConfig, deps: IngestDe
   return resultOf({ state, trace, omega, heard, isRaw: options.block !== undefined })
 }
 
-function hear(heard: Heard, event: IngestEvent): void {
+function hear(heard: IngestSummary, event: IngestEvent): void {
   if (event.type === 'input') heard.input = event.text
   if (event.type === 'end') heard.samples = event.readings
   if (event.type === 'bad-sample') heard.bad += 1
@@ -139,7 +139,7 @@ function emptyInput(options: AnalyzeOptions, samples: number): CodedError {
 }
 
 /** What the ingest reported in addition to the samples. */
-interface Heard {
+interface IngestSummary {
   input: string
   samples: number
   bad: number
@@ -152,7 +152,7 @@ interface Run {
   readonly state: TransducerState
   readonly trace: Trace
   readonly omega: number
-  readonly heard: Heard
+  readonly heard: IngestSummary
   readonly isRaw: boolean
 }
 

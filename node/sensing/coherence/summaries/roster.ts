@@ -14,7 +14,7 @@ export interface RosterInit {
   now: () => number
 }
 
-interface Known {
+interface KnownRoster {
   roster: Roster | undefined
   listed: ReadonlySet<string>
   unlisted: readonly string[]
@@ -31,7 +31,7 @@ export class CellRoster {
   readonly #init: RosterInit
   /** When each site's last report becomes stale. */
   readonly #heard = new Map<string, number>()
-  #known: Known | undefined
+  #known: KnownRoster | undefined
 
   constructor(init: RosterInit) {
     this.#init = init

@@ -17,7 +17,7 @@ export const KINDS = ['live', 'imported'] as const
 export type Kind = (typeof KINDS)[number]
 
 /** Some rows of a backlog. */
-export interface Taken {
+export interface BacklogRows {
   columns: Columns
   keys: string[]
   /** Whether all their times come from GNSS or PTP. */
@@ -107,7 +107,7 @@ export class Backlog {
   }
 
   /** Yields the rows with numbers below `before`, oldest first, in portions that fit into memory. */
-  async *portions(kind: Kind, before: number): AsyncGenerator<Taken> {
+  async *portions(kind: Kind, before: number): AsyncGenerator<BacklogRows> {
     const lt = this.#key(kind, Math.min(before, (kind === 'imported' ? this.#importingFrom : undefined) ?? before))
     for (let gt = this.#key(kind, 0); ;) {
       const [rows, keys] = [[] as Columns[], [] as string[]]

@@ -9,7 +9,7 @@ import type { NodeContext } from '../../../base/host/node-context.ts'
 import { fullNodesOf } from '../../../mesh/membership/index.ts'
 import type { Shape } from '../../coherence/index.ts'
 import { packOthers, unpackOthers } from './packing.ts'
-import { NEEDED_WEIGHT, type Others } from './rules.ts'
+import { NEEDED_WEIGHT, type OtherSites } from './rules.ts'
 import type { MeshView } from './view.ts'
 
 const TIMEOUT_MS = 3000
@@ -32,7 +32,7 @@ export async function answerSites(node: NodeContext, view: MeshView, stopped: Ab
   await serveCalls(network.libp2p, PHASES, answer, stopped)
 }
 
-function weightOf({ ownWeight, others }: Others): number {
+function weightOf({ ownWeight, others }: OtherSites): number {
   return others.length === 0 ? 0 : others.reduce((sum, { weight }) => sum + weight, ownWeight)
 }
 
@@ -41,13 +41,13 @@ function weightOf({ ownWeight, others }: Others): number {
  *
  * @returns undefined if none has answered
  */
-export async function askCell(node: NodeContext, shape: Shape, stopped: AbortSignal): Promise<Others | undefined> {
+export async function askCell(node: NodeContext, shape: Shape, stopped: AbortSignal): Promise<OtherSites | undefined> {
   const { libp2p } = node.network
   const connected = fullNodesOf(node, node.membership.self.cell).filter((one) => libp2p.getConnections(one).length > 0)
   // Sites begin at different full nodes, which spreads the load and limits what one of them can sway.
   const first = node.privateKey.publicKey.raw[0]!
   const request = { omega: shape.omega ?? 0, slotUs: shape.slotUs }
-  let best: Others | undefined
+  let best: OtherSites | undefined
   for (let at = 0; at < Math.min(MAX_ASKED, connected.length); at++) {
     const peer = connected[(first + at) % connected.length]!
     const signal = AbortSignal.any([stopped, AbortSignal.timeout(TIMEOUT_MS)])

@@ -1,6 +1,6 @@
 import { MAX_PHASES, type PackedOthers, type Phases, type Slot } from '../../../../protocols/signals/index.ts'
 import type { Series } from '../pairs.ts'
-import type { Others } from './rules.ts'
+import type { OtherSites } from './rules.ts'
 
 const [LOST, NO_RHYTHM, FIRST_PHASE] = [0, 1, 2]
 /** A step of 1.4° adds a tenth of the timing noise that a lock tolerates. */
@@ -40,10 +40,10 @@ function packOnce(series: Series): Phases[] {
   return [packed.get(series.newest)!]
 }
 
-export function packOthers({ ownWeight, others }: Others): PackedOthers {
+export function packOthers({ ownWeight, others }: OtherSites): PackedOthers {
   return { ownWeight, others: others.map(({ weight, offers }) => ({ weight, offers: offers.flatMap(packOnce) })) }
 }
 
-export function unpackOthers({ ownWeight, others }: PackedOthers): Others {
+export function unpackOthers({ ownWeight, others }: PackedOthers): OtherSites {
   return { ownWeight, others: others.map(({ weight, offers }) => ({ weight, offers: offers.map(unpack) })) }
 }

@@ -7,12 +7,12 @@ import { NamedSignal, type OwnSignal } from '../own-signal.ts'
 import { staleAfterMs, type Feed, type PeerSites } from '../sites.ts'
 import type { SlotEvent } from '../types.ts'
 import { answerSites, askCell } from './asking.ts'
-import { comparingOnce, readingOf, type Others } from './rules.ts'
+import { comparingOnce, readingOf, type OtherSites } from './rules.ts'
 import { resumeSlots, saveSlots } from './saved.ts'
 import { MeshView, ROUND_MS } from './view.ts'
 import { ChainWeights } from './weights.ts'
 
-const NOBODY: Others = { ownWeight: 0, others: [] }
+const NOBODY: OtherSites = { ownWeight: 0, others: [] }
 /** A limited site of a small mesh asks this often. */
 const QUICK_ROUND_MS = 2000
 /** A light site asks this long after the round has begun, when the cells have spoken. The sites spread over the span. */
@@ -38,9 +38,9 @@ export class MeshReference implements MeshComparison {
   #round = NaN
   #askedRound = NaN
   /** What a full node last answered, and until when that holds. */
-  #answer: { others: Others; until: number } | undefined
+  #answer: { others: OtherSites; until: number } | undefined
   /** The sites of the small mesh stand in until the cells of a mesh that has become large have spoken. */
-  #bridge: { others: Others; until: number } | undefined
+  #bridge: { others: OtherSites; until: number } | undefined
 
   constructor(node: NodeContext, own: ReadonlyMap<string, OwnSignal>, peers: PeerSites) {
     const weights = new ChainWeights(node)
@@ -175,7 +175,7 @@ export class MeshReference implements MeshComparison {
     return membership.self.role === 'light' && (network.isLarge || !holds(membership.self.allow, ['signal.read']))
   }
 
-  #others({ series }: NamedSignal): Others {
+  #others({ series }: NamedSignal): OtherSites {
     const { network, membership } = this.#node
     const held = [this.#bridge, this.#answer].find((one) => one !== undefined && performance.now() < one.until)
     if (held !== undefined && (held === this.#bridge || this.#asks)) return held.others

@@ -14,7 +14,7 @@ const MAX_BEHIND_S = 60
 const MAX_BEHIND_SLOTS = 3
 
 /** Another site, or the steady site that stands for a cell. Stalled sites are left out, so they count as 0. */
-export interface Other {
+export interface OtherSite {
   /** The share of the whole mesh's weight. */
   readonly weight: number
   /** Several members may speak for a cell. The best of them counts, so that none of them can block alone. */
@@ -22,9 +22,9 @@ export interface Other {
 }
 
 /** The mesh as one site sees it. */
-export interface Others {
+export interface OtherSites {
   readonly ownWeight: number
-  readonly others: readonly Other[]
+  readonly others: readonly OtherSite[]
 }
 
 export type Compare = (own: Series, other: Series) => PairWindows
@@ -44,7 +44,7 @@ function lastTaken(ownWeight: number, values: readonly { weight: number; value: 
 /** @param nearHz - a coarse measure of the site's frequency, as for `meanFrequency` */
 export function readingOf(
   own: Series & Shape,
-  { ownWeight, others }: Others,
+  { ownWeight, others }: OtherSites,
   { nearHz, compare = pairWindows }: { nearHz?: number | null | undefined; compare?: Compare } = {},
 ): MeshReading {
   const slotS = own.slotUs / 1e6

@@ -4,7 +4,7 @@ import { isSameShape } from '../compare.ts'
 import { pairWindows, type Series } from '../pairs.ts'
 import { staleAfterMs, type Feed } from '../sites.ts'
 import { pack, unpack } from './packing.ts'
-import { LEAST_T, type Other, type Others } from './rules.ts'
+import { LEAST_T, type OtherSite, type OtherSites } from './rules.ts'
 import { steadiest, type Steady } from './steady.ts'
 
 /** The cells of a large mesh hand on their steady sites once in each round of mesh time. */
@@ -89,10 +89,10 @@ export class MeshView {
   }
 
   /** @param peerId - this node, or a site of its cell. It never gets its own slots. */
-  othersOf(peerId: string, shape: Shape, isLarge = this.#init.isLarge()): Others {
+  othersOf(peerId: string, shape: Shape, isLarge = this.#init.isLarge()): OtherSites {
     const { self, cells, feeds } = this.#init
     const heard = isLarge ? undefined : feeds()
-    const parts = cells().map((cell): Others => {
+    const parts = cells().map((cell): OtherSites => {
       if (heard !== undefined) return everySite(cell, heard.get(cell.name) ?? [], peerId, shape)
       return cell.name === self.cell ? this.#ownCell(cell, peerId, shape) : this.#otherCell(cell, shape)
     })
@@ -127,7 +127,7 @@ export class MeshView {
     }
   }
 
-  #ownCell({ weight }: Cell, peerId: string, shape: Shape): Others {
+  #ownCell({ weight }: Cell, peerId: string, shape: Shape): OtherSites {
     const { shape: usual, steady, running, counted, sites } = (this.#choice ??= this.#choose())
     const ownWeight = counted.has(peerId) ? weight / sites : 0
     const other = steady.find((site) => site.peerId !== peerId)
@@ -137,7 +137,7 @@ export class MeshView {
   }
 
   /** What a member said in an earlier round holds only while no other member has taken over. */
-  #otherCell({ weight, members }: Cell, shape: Shape): Others {
+  #otherCell({ weight, members }: Cell, shape: Shape): OtherSites {
     const now = this.#init.now()
     const all = members.flatMap((member) => this.#handedOn.get(member) ?? [])
     const within = (ms: number): HandedOn[] => all.filter(({ heardAt }) => now - heardAt <= ms)
@@ -159,9 +159,9 @@ function sharers(listed: number, feeds: readonly Feed[]): number {
 }
 
 /** However many sites a cell has, they share its weight. */
-function everySite(cell: Cell, feeds: readonly Feed[], peerId: string, shape: Shape): Others {
+function everySite(cell: Cell, feeds: readonly Feed[], peerId: string, shape: Shape): OtherSites {
   const weight = cell.weight / sharers(cell.sites, feeds)
-  const others = feeds.flatMap((feed): Other[] =>
+  const others = feeds.flatMap((feed): OtherSite[] =>
     feed.peerId === peerId || feed.isStalled || !isSameShape(feed.series, shape)
       ? []
       : [{ weight, offers: [feed.series] }],

@@ -10,7 +10,7 @@ import {
 } from '../../../../consensus/cell-state/index.ts'
 import { Commands } from '../../../../node/mesh/cell/commands.ts'
 import { COMMANDS } from '../../../../node/ops/quarantine/commands.ts'
-import { Warden } from '../../../../node/ops/quarantine/warden.ts'
+import { QuarantineController } from '../../../../node/ops/quarantine/warden.ts'
 import { Damping } from '../../../../node/ops/quarantine/damping.ts'
 
 const MINUTE = 60_000
@@ -95,7 +95,7 @@ describe('the warden of a cell', () => {
       clock: { now },
       membership: { self: { peerId: cell.peers[0] } },
     }
-    const warden = new Warden(node, 15 * MINUTE)
+    const warden = new QuarantineController(node, 15 * MINUTE)
     const flap = (peerId) => {
       for (const ago of [3000, 2000, 1000]) warden.damping.flapped(peerId, performance.now() - ago)
     }

@@ -6,7 +6,7 @@ import { expect } from 'chai'
 import { afterTrial, beginTrial, endTrial, ownFormats } from '../../../../node/base/host/trial.ts'
 import { openDatabase, setVersion } from '../../../../node/base/storage/database.ts'
 import { section } from '../../../../node/ops/update/config.ts'
-import { obstacleOf, packageAdvice, type Surroundings } from '../../../../node/ops/update/method.ts'
+import { obstacleOf, packageAdvice, type InstallationFacts } from '../../../../node/ops/update/method.ts'
 import { membership, mesh } from '../../protocols/admission/fixtures.ts'
 
 describe('a release on trial', () => {
@@ -48,7 +48,7 @@ describe('a release on trial', () => {
 
 describe('a node that cannot update itself', () => {
   const PLAIN = { isOwnProcess: true, needsPassphrase: false, isContainer: false, packageAdvice: undefined }
-  const hint = (found: Partial<Surroundings>, config = {}) =>
+  const hint = (found: Partial<InstallationFacts>, config = {}) =>
     obstacleOf(section.parse(config), { ...PLAIN, ...found })?.hint
 
   it('says how to update instead', () => {

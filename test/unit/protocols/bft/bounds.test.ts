@@ -8,7 +8,7 @@ import { frameCodec, type BftFrame } from '../../../../protocols/bft/codec.ts'
 import * as limits from '../../../../protocols/bft/constants.ts'
 import { PeerRate } from '../../../../protocols/bft/peer-rate.ts'
 import { ReportWants } from '../../../../protocols/bft/report-wants.ts'
-import { Seen } from '../../../../protocols/bft/seen.ts'
+import { VerdictCache } from '../../../../protocols/bft/seen.ts'
 import * as phase from '../../../../protocols/phase/constants.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { ACCEPT, ignore, reject } from '../../../../protocols/shared/verdict.ts'
@@ -143,8 +143,8 @@ describe('the rate of a peer', () => {
 
 describe('what was judged', () => {
   it('is known again, but for what was merely ignored; the oldest is forgotten', () => {
-    const seen = new Seen()
-    const key = (i: number): string => Seen.key('governance', Uint8Array.from([i % 256, i >> 8]))
+    const seen = new VerdictCache()
+    const key = (i: number): string => VerdictCache.key('governance', Uint8Array.from([i % 256, i >> 8]))
     seen.add(key(0), ignore('E_STALE'))
     expect(seen.get(key(0))).to.equal(undefined)
     seen.add(key(0), reject('E_BAD'))
@@ -152,7 +152,7 @@ describe('what was judged', () => {
     expect(seen.get(key(0))).to.deep.equal(reject('E_BAD'))
     seen.add(key(limits.MAX_SEEN), ACCEPT)
     expect([seen.get(key(0)), seen.get(key(1))]).to.deep.equal([undefined, ACCEPT])
-    expect(seen.get(Seen.key('attestation', Uint8Array.from([1, 0]))), 'of another kind').to.equal(undefined)
+    expect(seen.get(VerdictCache.key('attestation', Uint8Array.from([1, 0]))), 'of another kind').to.equal(undefined)
   })
 })
 

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import type { Ed25519PrivateKey } from '@libp2p/interface'
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import { expect } from 'chai'
-import type { Said } from '../../../../node/sensing/journal/entries.ts'
+import type { UntimedEntry } from '../../../../node/sensing/journal/entries.ts'
 import type { Journal } from '../../../../node/sensing/journal/journal.ts'
 import { originOf } from '../../../../node/sensing/journal/origin.ts'
 import { entriesFrom as entriesFromIndex } from '../../../../node/sensing/journal/reader.ts'
@@ -40,7 +40,7 @@ describe('a witness of journals', () => {
   let database: Database
   let shown: Journal
   let told: JournalRequest[]
-  let said: Said[]
+  let said: UntimedEntry[]
   let judged: Verdict[]
   let watching: JournalCopies
   const revoked = new Set<string>()

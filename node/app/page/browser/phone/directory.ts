@@ -9,13 +9,13 @@ import { kindOfFile } from '../rooms/content/kinds.ts'
 import { locale, t } from '../words.ts'
 import { FileDialog } from './file-dialog.ts'
 import { phone } from './link.ts'
-import type { Kept, Listed, Spot } from './messages.ts'
+import type { OfflineFile, Listed, FolderPath } from './messages.ts'
 
 const PAGE = 100
 const { compare } = new Intl.Collator(locale, { numeric: true })
 
 /** The place is kept in the history's state, so that no address has the name of a directory. */
-export function go(place: Spot | 'offline' | null): void {
+export function go(place: FolderPath | 'offline' | null): void {
   history.pushState(place, '')
   phone.dispatchEvent(new Event('change'))
   scrollTo(0, 0)
@@ -29,7 +29,7 @@ export function entry(kind: Icon, name: string, facts: unknown, open: () => unkn
   </li>`
 }
 
-export function fileEntry(name: string, file: Kept, isKept: boolean): TemplateResult {
+export function fileEntry(name: string, file: OfflineFile, isKept: boolean): TemplateResult {
   const facts = html`${bytes(file.entry.size)} ·
   ${date(file.entry.mtimeMs)}${isKept ? html` · <span class="good">${t('offline')}</span>` : nothing}`
   return entry(kindOfFile(name) as Icon, name, facts, () => present(Object.assign(new FileDialog(), { file })))
@@ -37,7 +37,7 @@ export function fileEntry(name: string, file: Kept, isKept: boolean): TemplateRe
 
 /** The entries of one directory. Another directory needs another element. */
 class PhoneDirectory extends Room {
-  spot!: Spot
+  spot!: FolderPath
   /** It is null if the directory was never opened while the phone had a connection. */
   #entries: Listed[] | null | undefined
   #error: ApiError | undefined

@@ -10,7 +10,7 @@ import { textOf } from '../text.ts'
 import { t } from '../words.ts'
 import { askToPersist } from './door.ts'
 import { phone } from './link.ts'
-import type { Kept } from './messages.ts'
+import type { OfflineFile } from './messages.ts'
 import { previewTypeOf } from './preview.ts'
 
 /** A larger file is fetched only when the person asks for it, because mobile data costs money. */
@@ -19,7 +19,7 @@ const TEXT_BYTES = 65_536
 
 /** One file: its preview, and what can be done with it. */
 export class FileDialog extends Dialog {
-  file!: Kept
+  file!: OfflineFile
   readonly #doing = new Action(this)
   #preview: TemplateResult | undefined
   #url = ''
@@ -70,7 +70,7 @@ export class FileDialog extends Dialog {
     return previewTypeOf(this.heading())
   }
 
-  get #kept(): Kept | undefined {
+  get #kept(): OfflineFile | undefined {
     return phone.state?.kept.find(({ folder, path }) => folder === this.file.folder && path === this.file.path)
   }
 

@@ -11,7 +11,7 @@ import { locale, t } from '../words.ts'
 import { entry, fileEntry, go } from './directory.ts'
 import { ticketIn } from './door.ts'
 import { phone, trusted } from './link.ts'
-import type { PhoneFolder, PhoneState, Spot } from './messages.ts'
+import type { PhoneFolder, PhoneState, FolderPath } from './messages.ts'
 import { explained } from './problems.ts'
 import { SettingsDialog } from './settings.ts'
 import { uploadList } from './uploads.ts'
@@ -59,7 +59,7 @@ class KairosPhone extends Room {
       </nav>`
   }
 
-  #adder({ uploads }: PhoneState, spot: Spot): TemplateResult {
+  #adder({ uploads }: PhoneState, spot: FolderPath): TemplateResult {
     if (this.#adding.isBusy) return html`<button class="main" disabled>${t('Queueing…')}</button>`
     if (uploads.some(({ step }) => step === 'shared'))
       return html`<button class="main" @click=${() => this.#adding.run(() => phone.call('uploadShared', spot))}>
@@ -76,7 +76,7 @@ class KairosPhone extends Room {
 }
 
 /** The files after a failure are not queued either, so the error says where to go on. */
-async function queueAll(files: File[], spot: Spot): Promise<void> {
+async function queueAll(files: File[], spot: FolderPath): Promise<void> {
   for (const [at, file] of files.entries())
     await phone.call('upload', [file], spot).catch(({ code, message, hint }: ApiError) => {
       const left = t('Not queued: {0} of {1}, beginning with {2}.', files.length - at, files.length, file.name)
@@ -96,7 +96,7 @@ function stopped(trouble: NonNullable<typeof phone.trouble>): TemplateResult {
     <button class="main" @click=${() => phone.start()}>${t('Try again')}</button>`
 }
 
-function wayUp({ folders }: PhoneState, spot: Spot | undefined): TemplateResult {
+function wayUp({ folders }: PhoneState, spot: FolderPath | undefined): TemplateResult {
   if (spot === undefined || (spot.path === '' && folders.length === 1))
     return html`<img class="mark" src="page/icon.svg" alt="" />`
   const up = (): void => go(spot.path === '' ? null : { ...spot, path: parentOf(spot.path) })
@@ -108,7 +108,7 @@ function connection({ isConnected, problem: why }: PhoneState): TemplateResult {
   return html`<small class="watch" role="status">${why === null ? t('Connecting…') : t('Not connected')}</small>`
 }
 
-function contents(state: PhoneState, folder: PhoneFolder | undefined, spot: Spot | undefined): unknown {
+function contents(state: PhoneState, folder: PhoneFolder | undefined, spot: FolderPath | undefined): unknown {
   if (folder?.isWithdrawn)
     return problem(
       new ApiError(

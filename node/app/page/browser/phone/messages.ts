@@ -4,7 +4,7 @@ import type { FileEntry } from '../../../../files/folders/format/listing.ts'
 import type { LightError } from '../light/messages.ts'
 
 /** A file or directory in a folder. The top directory has the empty path. */
-export interface Spot {
+export interface FolderPath {
   /** The folder's id. */
   folder: string
   path: string
@@ -25,7 +25,7 @@ export interface PhoneFolder {
 export type Listed = [name: string, entry: FileEntry | { kind: 'directory'; files: number }]
 
 /** A file that stays on the phone. */
-export interface Kept extends Spot {
+export interface OfflineFile extends FolderPath {
   entry: FileEntry
 }
 
@@ -52,7 +52,7 @@ export interface PhoneState {
   problem: LightError | null
   folders: PhoneFolder[]
   uploads: UploadRow[]
-  kept: Kept[]
+  kept: OfflineFile[]
   /** The paths of the kept files whose new content has not found room. */
   outdated: string[]
   /** The progress of each file that is being fetched, by its hash. */
@@ -67,15 +67,15 @@ export interface PhoneCalls {
   /** The phone has changed its network, so its connections are dead. */
   reconnect(): Promise<void>
   /** Without a connection it returns what it returned last, or undefined. */
-  list(directory: Spot): Promise<Listed[] | undefined>
-  fetch(file: Kept): Promise<Blob>
+  list(directory: FolderPath): Promise<Listed[] | undefined>
+  fetch(file: OfflineFile): Promise<Blob>
   stopFetching(hash: string): Promise<void>
-  keep(file: Kept): Promise<void>
-  release(file: Spot): Promise<void>
+  keep(file: OfflineFile): Promise<void>
+  release(file: FolderPath): Promise<void>
   /** Resolves when the files are in the browser's storage. */
-  upload(files: File[], directory: Spot): Promise<void>
+  upload(files: File[], directory: FolderPath): Promise<void>
   /** Queues the files from the share sheet. */
-  uploadShared(directory: Spot): Promise<void>
+  uploadShared(directory: FolderPath): Promise<void>
   retry(id: string): Promise<void>
   /** Takes uploads off the list, and gives up those that are not done. */
   discard(ids: string[]): Promise<void>

@@ -1,6 +1,6 @@
 /** What the phone keeps in IndexedDB, besides the key of its light node. */
 import { clear, createStore, del, get, promisifyRequest, set } from 'idb-keyval'
-import type { Spot } from './messages.ts'
+import type { FolderPath } from './messages.ts'
 
 const database = createStore('kairos-phone', 'values')
 
@@ -37,7 +37,7 @@ export interface Queued {
   id: string
   file: File
   /** It is absent for a file from the share sheet. */
-  directory?: Spot
+  directory?: FolderPath
 }
 
 export const queue = new Records<Queued>('upload')
@@ -45,7 +45,7 @@ export const queue = new Records<Queued>('upload')
 let added = 0
 
 /** The ids sort in the order in which the files were added. */
-export async function enqueue(file: File, directory?: Spot): Promise<Queued> {
+export async function enqueue(file: File, directory?: FolderPath): Promise<Queued> {
   const id = `${Date.now()}-${String(added++).padStart(6, '0')}-${crypto.randomUUID().slice(0, 8)}`
   const queued = { id, file, ...(directory && { directory }) }
   await queue.set(id, queued)

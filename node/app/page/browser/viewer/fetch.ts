@@ -5,7 +5,7 @@ import { base64url } from 'multiformats/bases/base64'
 import { equals } from 'multiformats/bytes'
 import { openChunks } from '../../../../files/folders/format/age-stream.ts'
 import type { Manifest } from '../../../../files/folders/format/link.ts'
-import { Trouble, type Word } from './words.ts'
+import { ViewerError, type Word } from './words.ts'
 
 /** Messengers sometimes take the punctuation after a link for a part of it. */
 const ADDRESS = /^\/s\/(bafkrei[a-z2-7]{52})#([\w-]{43})(?![\w-])/
@@ -21,7 +21,7 @@ export interface Link {
 
 export function linkIn({ pathname, hash }: Location): Link {
   const [, cid, key] = ADDRESS.exec(pathname + hash) ?? []
-  if (cid === undefined || key === undefined) throw new Trouble('cut')
+  if (cid === undefined || key === undefined) throw new ViewerError('cut')
   return { cid, key }
 }
 
@@ -31,7 +31,7 @@ async function fetchOnce(path: string): Promise<Uint8Array<ArrayBuffer>> {
   let [timer, ifBroken]: [ReturnType<typeof wait>, Word] = [wait(), 'offline']
   try {
     const answer = await fetch(path, { signal: silence.signal })
-    if (!answer.ok) throw new Trouble(answer.status === 410 ? 'ended' : 'unavailable')
+    if (!answer.ok) throw new ViewerError(answer.status === 410 ? 'ended' : 'unavailable')
     if (navigator.onLine) ifBroken = 'unavailable'
     const chunks: Uint8Array[] = []
     for (const reader = answer.body!.getReader(); ;) {
@@ -42,7 +42,7 @@ async function fetchOnce(path: string): Promise<Uint8Array<ArrayBuffer>> {
       timer = wait()
     }
   } catch (error) {
-    throw error instanceof Trouble ? error : new Trouble(navigator.onLine ? ifBroken : 'offline')
+    throw error instanceof ViewerError ? error : new ViewerError(navigator.onLine ? ifBroken : 'offline')
   } finally {
     clearTimeout(timer)
   }
@@ -53,7 +53,7 @@ async function fetchPart({ cid }: Link, part: 'manifest' | number): Promise<Uint
     try {
       return await fetchOnce(`/s/${cid}/${part}`)
     } catch (error) {
-      if ((error as Trouble).word === 'ended' || attempt === PAUSES_MS.length) throw error
+      if ((error as ViewerError).word === 'ended' || attempt === PAUSES_MS.length) throw error
       await new Promise((resolve) => setTimeout(resolve, PAUSES_MS[attempt]))
     }
   }
@@ -70,19 +70,19 @@ function decrypt(payload: Uint8Array, key: string, ifWrong: Word): Uint8Array<Ar
     const secret = base64url.baseDecode(key)
     return joined(openChunks(payload, (nonce, sealed) => chacha20poly1305(secret, nonce).decrypt(sealed)))
   } catch {
-    throw new Trouble(ifWrong)
+    throw new ViewerError(ifWrong)
   }
 }
 
 async function requireHash(bytes: Uint8Array<ArrayBuffer>, hash: Uint8Array): Promise<void> {
-  if (!equals(new Uint8Array(await crypto.subtle.digest('SHA-256', bytes)), hash)) throw new Trouble('damaged')
+  if (!equals(new Uint8Array(await crypto.subtle.digest('SHA-256', bytes)), hash)) throw new ViewerError('damaged')
 }
 
 export async function fetchManifest(link: Link): Promise<Manifest> {
   const sealed = await fetchPart(link, 'manifest')
   await requireHash(sealed, base32.decode(link.cid).subarray(-HASH_BYTES))
   const manifest = JSON.parse(new TextDecoder().decode(decrypt(sealed, link.key, 'wrongKey'))) as Manifest
-  if (manifest.v !== 1) throw new Trouble('unsupported')
+  if (manifest.v !== 1) throw new ViewerError('unsupported')
   return manifest
 }
 

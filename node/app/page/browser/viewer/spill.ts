@@ -1,5 +1,5 @@
 /** Moves bytes from memory to the browser's disk. */
-import { Trouble } from './words.ts'
+import { ViewerError } from './words.ts'
 
 const STORE = 'pieces'
 let database: Promise<IDBDatabase | undefined> | undefined
@@ -38,7 +38,7 @@ export async function spill(bytes: Uint8Array<ArrayBuffer>): Promise<Blob> {
     await stored.slice(-1).arrayBuffer()
     return stored
   } catch (error) {
-    if ((error as DOMException | null)?.name === 'QuotaExceededError') throw new Trouble('full')
+    if ((error as DOMException | null)?.name === 'QuotaExceededError') throw new ViewerError('full')
     return blob
   }
 }

@@ -6,7 +6,7 @@ import type { Manifest } from '../../../../files/folders/format/link.ts'
 import { save } from '../save.ts'
 import { fetchManifest, fetchPiece, linkIn, type Link } from './fetch.ts'
 import { spill } from './spill.ts'
-import { language, Trouble, WORDS, type Word } from './words.ts'
+import { language, ViewerError, WORDS, type Word } from './words.ts'
 
 const IN_MEMORY_BYTES = 20_000_000
 const UNITS = ['byte', 'kilobyte', 'megabyte', 'gigabyte']
@@ -30,7 +30,7 @@ async function run(action: () => Promise<void>): Promise<void> {
   try {
     await action()
   } catch (error) {
-    const word = error instanceof Trouble ? error.word : 'unsupported'
+    const word = error instanceof ViewerError ? error.word : 'unsupported'
     progress.hidden ||= !WORTH_REPEATING.includes(word)
     show(undefined, WORTH_REPEATING.includes(word) ? ['tryAgain', action] : undefined, WORDS[word])
   }

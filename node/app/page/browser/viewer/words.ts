@@ -45,7 +45,7 @@ export const language =
 export const WORDS = language === 'de' ? DE : EN
 
 /** A failure that the viewer can explain. */
-export class Trouble extends Error {
+export class ViewerError extends Error {
   readonly word: Word
 
   constructor(word: Word) {

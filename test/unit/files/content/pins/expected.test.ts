@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import { ExpectedRoots, Sparing } from '../../../../../node/files/content/pins/gc-roots.ts'
+import { ExpectedRoots, SweepLeases } from '../../../../../node/files/content/pins/gc-roots.ts'
 import { Leases } from '../../../../../node/files/content/pins/leases.ts'
 import { MemoryBlocks, NEVER, node, rawBlock } from '../../../../helpers/content/pin-fixtures.ts'
 
@@ -12,7 +12,7 @@ async function spared(limit: number) {
   for (const { cid, bytes } of chain) await store.put(cid, bytes)
   const [expected, leases] = [new ExpectedRoots(), new Leases(limit)]
   expected.add(chain[0]!.cid.toString())
-  const sparing = new Sparing({ expected, store, lease: leases.hold(), signal: NEVER })
+  const sparing = new SweepLeases({ expected, store, lease: leases.hold(), signal: NEVER })
   await sparing.update()
   return { reads: store.reads, isAllHeld: chain.every(({ cid }) => leases.isHeld(cid)), sparing, expected }
 }

@@ -43,10 +43,16 @@ export function createPublicKey({ key }: { key: Uint8Array | { x: string } }): U
   return 'x' in key ? Buffer.from(key.x, 'base64url') : key.slice(-KEY_BYTES)
 }
 
-type Told = (error: null, isValid: boolean) => void
+type VerifyCallback = (error: null, isValid: boolean) => void
 
 /** ed25519 alone, by the same strict rule as in Node. */
-export function verify(_: null, message: Uint8Array, key: Uint8Array, signature: Uint8Array, tell?: Told): boolean {
+export function verify(
+  _: null,
+  message: Uint8Array,
+  key: Uint8Array,
+  signature: Uint8Array,
+  tell?: VerifyCallback,
+): boolean {
   const isValid = verifyStrict(key, message, signature)
   tell?.(null, isValid)
   return isValid

@@ -4,7 +4,7 @@ import { Pause } from '../../../../../../protocols/shared/pause.ts'
 const IDLE_MS = 600_000
 
 /** Work that runs when it is woken, and again after a failure. */
-export class Chore {
+export class BackgroundTask {
   readonly #pause = new Pause()
   #isWoken = false
 

@@ -5,9 +5,9 @@ import { Semaphore } from '../../../../../../protocols/shared/semaphore.ts'
 import { readPieces } from '../../../../../files/folders/format/pieces.ts'
 import { hashed } from '../../../../../files/folders/format/sealed.ts'
 import { nameOf, parentOf } from '../../../../../files/folders/sync/tree.ts'
-import type { Kept, Spot } from '../messages.ts'
+import type { OfflineFile, FolderPath } from '../messages.ts'
 import { Records } from '../records.ts'
-import { Chore } from './chore.ts'
+import { BackgroundTask } from './chore.ts'
 import { fetched, told, writeAll } from './disk.ts'
 import type { Home } from './home.ts'
 import { descend } from './placing.ts'
@@ -16,18 +16,18 @@ import { descend } from './placing.ts'
 const LINGER_MS = 600_000
 const ATTEMPTS = 4
 
-const keptRecords = new Records<Kept>('kept')
+const keptRecords = new Records<OfflineFile>('kept')
 /** The time of the last use of each file that is whole and checked, by its hash. */
 const uses = new Records<number>('fetched')
 
-const keyOf = ({ folder, path }: Spot): string => `${folder} ${path}`
+const keyOf = ({ folder, path }: FolderPath): string => `${folder} ${path}`
 
 export class Downloads {
   /** The progress of each running fetch, by its hash. */
   readonly progress: Record<string, number> = {}
   /** Brings the kept files up to date. */
-  readonly chore = new Chore()
-  kept: Kept[] = []
+  readonly chore = new BackgroundTask()
+  kept: OfflineFile[] = []
   /** The paths of changed files that did not fit, by their new hashes. They are tried again when the page starts. */
   readonly outdated = new Map<string, string>()
   readonly #running = new Map<string, { file: Promise<Blob>; cancel: AbortController }>()
@@ -44,7 +44,7 @@ export class Downloads {
   }
 
   /** @throws {CodedError} E_FOLDER_INVALID if the content differs from the listing */
-  fetch(home: Home, wanted: Kept, stopped: AbortSignal): Promise<Blob> {
+  fetch(home: Home, wanted: OfflineFile, stopped: AbortSignal): Promise<Blob> {
     const { hash } = wanted.entry
     if (!this.#running.has(hash)) {
       const cancel = new AbortController()
@@ -62,13 +62,13 @@ export class Downloads {
     this.#running.get(hash)?.cancel.abort(new CodedError('E_ABORTED', 'cancelled'))
   }
 
-  async keep(home: Home, file: Kept, signal: AbortSignal): Promise<void> {
+  async keep(home: Home, file: OfflineFile, signal: AbortSignal): Promise<void> {
     await this.fetch(home, file, signal)
     await keptRecords.set(keyOf(file), file)
     await this.load()
   }
 
-  async release(file: Spot): Promise<void> {
+  async release(file: FolderPath): Promise<void> {
     const { entry } = (await keptRecords.get(keyOf(file))) ?? {}
     await keptRecords.delete(keyOf(file))
     this.outdated.clear()
@@ -109,7 +109,7 @@ export class Downloads {
     })
   }
 
-  async #replace(home: Home, file: Kept, signal: AbortSignal): Promise<void> {
+  async #replace(home: Home, file: OfflineFile, signal: AbortSignal): Promise<void> {
     try {
       await this.fetch(home, file, signal)
       if ((await keptRecords.get(keyOf(file))) !== undefined) await this.keep(home, file, signal)
@@ -121,7 +121,7 @@ export class Downloads {
     }
   }
 
-  async #get(home: Home, wanted: Kept, signal: AbortSignal): Promise<Blob> {
+  async #get(home: Home, wanted: OfflineFile, signal: AbortSignal): Promise<Blob> {
     const { hash } = wanted.entry
     await this.tidy()
     const isWhole = this.kept.some(({ entry }) => entry.hash === hash) || (await uses.get(hash)) !== undefined
@@ -139,7 +139,7 @@ export class Downloads {
     return (await fetched.read(hash))!
   }
 
-  async #write(home: Home, wanted: Kept, signal: AbortSignal): Promise<void> {
+  async #write(home: Home, wanted: OfflineFile, signal: AbortSignal): Promise<void> {
     const { hash, size } = wanted.entry
     this.#advance(hash, 0)
     const file = await fetched.open(hash)
@@ -166,7 +166,7 @@ export class Downloads {
 }
 
 /** Continues after a broken connection with the piece that was missing. */
-async function* piecesOf(home: Home, { folder, entry }: Kept, signal: AbortSignal): AsyncGenerator<Uint8Array> {
+async function* piecesOf(home: Home, { folder, entry }: OfflineFile, signal: AbortSignal): AsyncGenerator<Uint8Array> {
   let opened = await home.open(folder, signal)
   for (let [done, failures] = [0, 0]; done < entry.pieces.length;) {
     const attempt = new AbortController()

@@ -3,9 +3,9 @@ import { sleep } from '../../../../../../protocols/shared/pause.ts'
 import type { LightError } from '../../light/messages.ts'
 import { LightNode } from '../../light/node.ts'
 import type { Place } from '../../light/store.ts'
-import type { Listed, Spot } from '../messages.ts'
+import type { Listed, FolderPath } from '../messages.ts'
 import { Records } from '../records.ts'
-import { Chore } from './chore.ts'
+import { BackgroundTask } from './chore.ts'
 import { told } from './disk.ts'
 import type { Downloads } from './downloads.ts'
 import { folderRecords, Home } from './home.ts'
@@ -28,11 +28,11 @@ export interface MemberInit {
 export class Member {
   readonly node: LightNode
   readonly home: Home
-  readonly sending = new Chore()
+  readonly sending = new BackgroundTask()
   isConnected = false
   #problem: LightError | null = null
   readonly #init: MemberInit
-  readonly #following = new Chore()
+  readonly #following = new BackgroundTask()
   readonly #stop = new AbortController()
   /** The access lists that the last round has seen. */
   #access = ''
@@ -71,7 +71,7 @@ export class Member {
     this.#following.wake()
   }
 
-  async list({ folder, path }: Spot): Promise<Listed[] | undefined> {
+  async list({ folder, path }: FolderPath): Promise<Listed[] | undefined> {
     const [key, opened] = [`${folder} ${path}`, this.home.last(folder)]
     if (opened === undefined || !this.isConnected) return listings.get(key)
     const { rest, entries: all } = await descend(this.home.lister(opened, this.signal), opened.version.tree, path)

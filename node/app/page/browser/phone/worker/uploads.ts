@@ -2,7 +2,7 @@
 import { CodedError } from '../../../../../../protocols/shared/errors.ts'
 import { readPieces } from '../../../../../files/folders/format/pieces.ts'
 import { Tree } from '../../../../../files/folders/format/tree.ts'
-import type { Spot, UploadRow } from '../messages.ts'
+import type { FolderPath, UploadRow } from '../messages.ts'
 import { enqueue, queue, type Queued } from '../records.ts'
 import { outgoing, told } from './disk.ts'
 import type { Home } from './home.ts'
@@ -37,11 +37,11 @@ export class Uploads {
     for (const id of await outgoing.names()) if (!this.#all.has(id)) await dropSpool(id)
   }
 
-  async add(file: File, directory: Spot): Promise<void> {
+  async add(file: File, directory: FolderPath): Promise<void> {
     this.#list(await enqueue(file, directory))
   }
 
-  async placeShared(directory: Spot): Promise<void> {
+  async placeShared(directory: FolderPath): Promise<void> {
     for (const { queued } of this.#all.values()) {
       if (queued.directory !== undefined) continue
       await queue.set(queued.id, { ...queued, directory })

@@ -9,7 +9,7 @@ import type { VerifiedEpoch } from '../../verified.ts'
 import { t } from '../../words.ts'
 
 /** What the node reports about itself and its peers. A field is undefined if it is unavailable or not loaded yet. */
-export interface Known {
+export interface OverviewData {
   status: StatusDocument
   coherence: CoherenceDocument | undefined
   peers: readonly PeerRow[] | undefined
@@ -52,7 +52,7 @@ export interface MeshNode {
 }
 
 /** Every node that is known here, this one first, then by operator and name. */
-export function nodesOf({ status, coherence, peers = [] }: Known): MeshNode[] {
+export function nodesOf({ status, coherence, peers = [] }: OverviewData): MeshNode[] {
   const reports = new Map(coherence?.reports.filter(({ state }) => state === 'fresh').map((row) => [row.peerId, row]))
   const heard = (peerId: string) => {
     const report = reports.get(peerId)
@@ -84,7 +84,7 @@ export function nodesOf({ status, coherence, peers = [] }: Known): MeshNode[] {
 }
 
 /** The number of nodes in each cell. This node does not know all sites of other cells, but their summaries count them. */
-export function sizesOf({ status, coherence, cells = [] }: Known): Map<string, number> {
+export function sizesOf({ status, coherence, cells = [] }: OverviewData): Map<string, number> {
   const sizes = new Map(cells.map(({ cell, peers }) => [cell, peers]))
   sizes.set(status.cell, (sizes.get(status.cell) ?? 0) + 1)
   for (const { cell, sites } of coherence?.cells ?? []) sizes.set(cell, Math.max(sites, sizes.get(cell) ?? 0))
@@ -110,7 +110,7 @@ export interface Overview {
 }
 
 /** Whether all is well, in words. */
-export function overviewOf(known: Known, nodes: readonly MeshNode[]): Overview {
+export function overviewOf(known: OverviewData, nodes: readonly MeshNode[]): Overview {
   const { status, validators } = known
   const notes = [
     ...problemsOf(known),
@@ -133,7 +133,7 @@ export function overviewOf(known: Known, nodes: readonly MeshNode[]): Overview {
   return { tone: 'good', notes, title: t('{0}, all is well', who) }
 }
 
-function problemsOf({ status: { ready, reasons, chain, cells, warnings } }: Known): Note[] {
+function problemsOf({ status: { ready, reasons, chain, cells, warnings } }: OverviewData): Note[] {
   const problems = [chain.problem, ...cells.map(({ problem }) => problem)].flatMap((problem) => problem?.message ?? [])
   const told = ready ? [] : reasons
   // A reason also says where the problem is.
@@ -147,7 +147,7 @@ function problemsOf({ status: { ready, reasons, chain, cells, warnings } }: Know
   ]
 }
 
-function reachNotes({ status: { network } }: Known): Note[] {
+function reachNotes({ status: { network } }: OverviewData): Note[] {
   if (network.reachability !== 'hidden') return []
   if (network.relays.length === 0)
     return [{ tone: 'watch', text: t('This node is not directly reachable and has no relay') }]
@@ -163,7 +163,7 @@ function someOf(names: readonly string[]): string {
 }
 
 /** Light nodes come and go. In a large mesh, only the full nodes of one cell and the validators stay connected to each other. */
-function absencesOf({ status, validators, isLarge }: Known, nodes: readonly MeshNode[]): Note[] {
+function absencesOf({ status, validators, isLarge }: OverviewData, nodes: readonly MeshNode[]): Note[] {
   const members = status.chain.role === 'validator' ? validators?.operators.flatMap((one) => one.members) : []
   const isExpected = ({ peerId, cell }: MeshNode): boolean =>
     !isLarge ||
@@ -177,7 +177,7 @@ function absencesOf({ status, validators, isLarge }: Known, nodes: readonly Mesh
 }
 
 /** A copy that is still being made is not reported. */
-function pinNotes({ lacking = [] }: Known): Note[] {
+function pinNotes({ lacking = [] }: OverviewData): Note[] {
   const failed = lacking.filter(({ copies }) => copies.some(({ status }) => /_error$|^unexpectedly/.test(status)))
   const names = failed.slice(0, 3).map(({ cid, name }) => name || cid)
   if (failed.length > names.length) names.push(t('{0} more', count(failed.length - names.length)))
@@ -191,7 +191,7 @@ function outOfPhase(nodes: readonly MeshNode[]): Note[] {
   return [{ tone: 'quiet', text: t('Not phase-locked with the mesh: {0}', someOf(others)) }]
 }
 
-function beliefOf({ believed, recovery }: Known): Note[] {
+function beliefOf({ believed, recovery }: OverviewData): Note[] {
   if (recovery !== undefined) {
     const text = t(
       'The chain halted after epoch {0}, and its operators recovered it at epoch {1}.',

@@ -19,7 +19,7 @@ import './ask.ts'
 import './node.ts'
 import './picture.ts'
 import type { NodeDialog } from './node.ts'
-import { nodesOf, overviewOf, sizesOf, type Known, type MeshNode, type Overview } from './overview.ts'
+import { nodesOf, overviewOf, sizesOf, type OverviewData, type MeshNode, type Overview } from './overview.ts'
 import { isNewcomer } from './steps.ts'
 import type { VerifiedEpoch } from '../../verified.ts'
 import { t } from '../../words.ts'
@@ -93,7 +93,7 @@ export default class MeshRoom extends Room {
   override render(): TemplateResult {
     const status = this.#status.value
     if (status === undefined) return html`${missing(this.#status.error)}`
-    const known: Known = {
+    const known: OverviewData = {
       status,
       coherence: this.#coherence.value,
       peers: this.#peers.value?.peers,
@@ -137,7 +137,7 @@ export default class MeshRoom extends Room {
       ></node-dialog>`
   }
 
-  #steps({ status, peers }: Known, nodes: readonly MeshNode[]): TemplateResult | typeof nothing {
+  #steps({ status, peers }: OverviewData, nodes: readonly MeshNode[]): TemplateResult | typeof nothing {
     if (!this.canChange || peers === undefined || !isNewcomer(status, nodes.length)) return nothing
     return html`<first-steps .nodes=${nodes.length} .hasRhythm=${status.global.weightReporting > 0}></first-steps>`
   }
@@ -249,7 +249,7 @@ function figure(name: string, value: unknown, more: unknown): TemplateResult {
   </div>`
 }
 
-function phase({ status: { global }, coherence }: Known): TemplateResult | typeof nothing {
+function phase({ status: { global }, coherence }: OverviewData): TemplateResult | typeof nothing {
   const { magnitudeSquared, collapsed, weightAgreeing, weightReporting, falseAlarm } = global
   if (weightReporting === 0) return nothing
   if (global.isUnknown) return figure(t('Signals'), t('Unknown'), t('This node does not hear enough of the mesh.'))
@@ -271,7 +271,7 @@ function phase({ status: { global }, coherence }: Known): TemplateResult | typeo
 }
 
 function held(
-  { status: { pins, cell }, lacking = [], isLackingCut }: Known,
+  { status: { pins, cell }, lacking = [], isLackingCut }: OverviewData,
   error: ApiError | undefined,
 ): TemplateResult | typeof nothing {
   if (pins?.pinned === 0 && isExcluded(error)) return nothing

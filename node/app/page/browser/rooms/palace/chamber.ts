@@ -19,7 +19,7 @@ const MAX_HITS = 100
 const CORRIDOR = { things: 24, rows: 3 }
 const MAX_KEPT_PLOTS = 10_000
 
-export interface Thing extends Pick<Entry, 'name' | 'kind' | 'size' | 'time'> {
+export interface PalaceItem extends Pick<Entry, 'name' | 'kind' | 'size' | 'time'> {
   /** The way from the courtyard, with a pin named by its CID. A hit lights each thing whose trail begins its own. */
   trail: string
   href: string
@@ -35,7 +35,7 @@ export interface Chamber {
   name: string
   /** The rooms on the way here. */
   way: { name: string; href: string }[]
-  things: Thing[]
+  things: PalaceItem[]
   isAll: boolean
   isMeasured: boolean
   /** The file that the address names. */
@@ -50,13 +50,13 @@ const FROM_HALL = [{ name: t('Palace'), href: HALL }]
 const WHOLE = { isAll: true, isMeasured: true }
 const TIME = { name: t('Corridor of time'), trail: 'time', href: `${HALL}/time`, kind: 'event' as Kind }
 const GLYPHS = { name: t('Glyphs'), trail: 'glyphs', href: `${HALL}/glyphs`, kind: 'glyph' as Kind }
-const LANDMARKS: Thing[] = [
+const LANDMARKS: PalaceItem[] = [
   { ...TIME, size: null, time: null, landmark: 'tower', plot: [-2, -2] },
   { ...GLYPHS, size: null, time: null, landmark: 'temple', plot: [2, -2] },
 ]
 
 /** Gives each thing its plot. The browser stores the plans of the last rooms, in which names are only hashes. */
-function placed(room: string, things: Omit<Thing, 'plot'>[], reserved: Plot[] = []): Thing[] {
+function placed(room: string, things: Omit<PalaceItem, 'plot'>[], reserved: Plot[] = []): PalaceItem[] {
   const byAge = things.toSorted((a, b) => (a.time ?? '').localeCompare(b.time ?? '') || (a.trail < b.trail ? -1 : 1))
   // The key is the name, so that the next version of a pin stands where the last one stood.
   const names = new Set<string>()
@@ -70,7 +70,7 @@ function placed(room: string, things: Omit<Thing, 'plot'>[], reserved: Plot[] = 
   return byAge.map((thing, at) => ({ ...thing, plot: plots[at]! }))
 }
 
-function thingOf({ place, name, kind, size, time }: Entry, cid?: string): Omit<Thing, 'plot'> {
+function thingOf({ place, name, kind, size, time }: Entry, cid?: string): Omit<PalaceItem, 'plot'> {
   return { name, kind, size, time, trail: trailOf(place, cid), href: hrefIn(place) }
 }
 
@@ -112,7 +112,7 @@ async function corridor(search: Search, signal: AbortSignal): Promise<Chamber> {
   const { hits, more, complete } = await findInPalace(search, signal, search.query.trim() ? MAX_HITS : CORRIDOR.things)
   const byAge = hits.toSorted((a, b) => (a.time ?? '').localeCompare(b.time ?? ''))
   const half = Math.floor(byAge.length / CORRIDOR.rows / 2)
-  const things = byAge.map((hit, at): Thing => {
+  const things = byAge.map((hit, at): PalaceItem => {
     const { size, time, trail, href } = hit
     const isDated = at === byAge.length - 1 || time?.slice(0, 10) !== byAge[at - 1]?.time?.slice(0, 10)
     const note = isDated && time !== null ? date(time) : ''

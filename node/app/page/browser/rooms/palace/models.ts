@@ -1,6 +1,6 @@
 /** Describes the palace as simple solids. This module draws nothing. */
 import type { Kind } from '../content/kinds.ts'
-import type { Chamber, Thing } from './chamber.ts'
+import type { Chamber, PalaceItem } from './chamber.ts'
 import { hashOf, MIN_REACH } from './plots.ts'
 
 export type Shape = 'box' | 'drum' | 'ball' | 'dome' | 'spire' | 'gable' | 'door' | 'arch' | 'ring' | 'beam'
@@ -154,7 +154,7 @@ const EXHIBITS: Partial<Record<Kind, (tint: number) => Part[]>> = {
 }
 
 /** A directory is a building, and a file stands on a pedestal in a shape that tells its kind. */
-export function modelOf({ name, kind, landmark }: Thing): Part[] {
+export function modelOf({ name, kind, landmark }: PalaceItem): Part[] {
   if (landmark !== undefined) return landmark === 'tower' ? tower() : temple()
   if (kind === 'folder' || kind === 'private') return kind === 'folder' ? house(tintOf(name)) : vault()
   return [

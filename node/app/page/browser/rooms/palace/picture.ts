@@ -2,7 +2,7 @@ import { html, nothing, type PropertyValues, type TemplateResult } from 'lit'
 import { Room } from '../../room.ts'
 import { t } from '../../words.ts'
 import { isDirectory } from '../content/listing.ts'
-import type { Chamber, Thing } from './chamber.ts'
+import type { Chamber, PalaceItem } from './chamber.ts'
 import type { PalaceScene, Viewpoint } from './scene.ts'
 
 const MAX_SIGNS = 80
@@ -32,7 +32,7 @@ class PalacePicture extends Room {
   #view = START
   /** Descriptions of what was last built and drawn. A frame may take a second without a graphics card. */
   #last = { room: '', built: '', drawn: '' }
-  #signs: Thing[] = []
+  #signs: PalaceItem[] = []
   #drag: { x: number; y: number; from: Viewpoint; hasMoved: boolean } | undefined
   #frame = 0
 
@@ -112,7 +112,7 @@ class PalacePicture extends Room {
     this.#frame = requestAnimationFrame(() => this.#draw())
   }
 
-  #isLit({ trail }: Thing): boolean {
+  #isLit({ trail }: PalaceItem): boolean {
     return this.hits?.has(trail) === true || trail === this.chamber.chosen?.trail
   }
 
@@ -131,7 +131,7 @@ class PalacePicture extends Room {
 
   /** Signs are put up in the order of their importance, and one that would cover another is left out. */
   #putSigns(scene: PalaceScene, width: number, height: number): void {
-    const rank = (thing: Thing) =>
+    const rank = (thing: PalaceItem) =>
       4 * Number(Boolean(thing.note)) + 2 * Number(this.#isLit(thing)) + Number(isDirectory(thing))
     const inSight = this.chamber.things.filter((thing) => scene.footOf(thing).every((share) => share > 0 && share < 1))
     const ranked = inSight.toSorted((a, b) => rank(b) - rank(a))
@@ -157,7 +157,7 @@ class PalacePicture extends Room {
     }
   }
 
-  #write(sign: HTMLElement, thing: Thing): HTMLElement {
+  #write(sign: HTMLElement, thing: PalaceItem): HTMLElement {
     const { name, trail, note = '' } = thing
     const hits = this.hits?.get(trail) ?? 0
     if (sign.textContent !== name) sign.textContent = name
@@ -167,7 +167,7 @@ class PalacePicture extends Room {
     return sign
   }
 
-  #thingAt({ target, clientX, clientY }: MouseEvent): Thing | undefined {
+  #thingAt({ target, clientX, clientY }: MouseEvent): PalaceItem | undefined {
     const { x, y, width, height } = this.querySelector('canvas')!.getBoundingClientRect()
     const sign = [...this.querySelector('.signs')!.children].indexOf(target as Element)
     return this.#signs[sign] ?? this.#scene?.pick((clientX - x) / width, (clientY - y) / height)

@@ -12,7 +12,7 @@ import { hrefOf, TOP } from '../content/places.ts'
 import '../content/view.ts'
 import { hrefOfSearch, searchOf } from '../search/hits.ts'
 import { filtersOf, itemOf, summaryOf } from '../search/results.ts'
-import { chamberAt, countHits, findInPalace, HALL, type Chamber, type Found, type Thing } from './chamber.ts'
+import { chamberAt, countHits, findInPalace, HALL, type Chamber, type Found, type PalaceItem } from './chamber.ts'
 import './picture.ts'
 
 /** The files of a private folder and the journal change without an event. */
@@ -90,7 +90,7 @@ export default class PalaceRoom extends Room {
             .chamber=${chamber}
             .hits=${hits}
             .pointed=${this.#pointed}
-            @pick=${({ detail }: CustomEvent<Thing>) => (location.hash = this.#to(detail.href))}
+            @pick=${({ detail }: CustomEvent<PalaceItem>) => (location.hash = this.#to(detail.href))}
           ></palace-picture>
           <div class="guide">
             ${chamber.chosen && this.#file(chamber.chosen)} ${isSearch ? this.#results(search.query, found) : nothing}
@@ -132,12 +132,12 @@ export default class PalaceRoom extends Room {
   }
 
   #list({ style, things, isAll, chosen }: Chamber, hits: Map<string, number> | undefined): TemplateResult {
-    const rank = (thing: Thing) => (thing.landmark === undefined ? Number(isDirectory(thing)) : -1)
+    const rank = (thing: PalaceItem) => (thing.landmark === undefined ? Number(isDirectory(thing)) : -1)
     const sorted =
       style === 'corridor'
         ? things.toReversed()
         : things.toSorted((a, b) => rank(b) - rank(a) || names.compare(a.name, b.name))
-    const row = (thing: Thing) => {
+    const row = (thing: PalaceItem) => {
       const { name, kind, href, trail, landmark } = thing
       const point = (at: string | undefined) => () => {
         this.#pointed = at

@@ -25,7 +25,7 @@ import {
   WebGLRenderer,
   type BufferGeometry,
 } from 'three'
-import type { Chamber, Thing } from './chamber.ts'
+import type { Chamber, PalaceItem } from './chamber.ts'
 import { LAMP, LIGHT, mixed, modelOf, moved, PLOT, reachOf, settingOf, type Part, type Shape } from './models.ts'
 
 /** From where the viewer looks: the turn about the vertical, the magnification, and the shift as a share of the whole. */
@@ -41,7 +41,7 @@ interface Batch {
   shape: Shape
   material: 'plain' | 'lit' | 'lamp' | 'beam'
   parts: Part[]
-  owners: (Thing | undefined)[]
+  owners: (PalaceItem | undefined)[]
 }
 
 const ELEVATION = 0.68
@@ -101,7 +101,7 @@ export class PalaceScene {
     beam: new MeshBasicMaterial({ vertexColors: true, transparent: true, depthWrite: false }),
   }
   /** The thing that each instance of a mesh belongs to. */
-  readonly #owners = new Map<Object3D, (Thing | undefined)[]>()
+  readonly #owners = new Map<Object3D, (PalaceItem | undefined)[]>()
   #half = { x: 1, z: 1 }
 
   constructor(canvas: HTMLCanvasElement, context: WebGL2RenderingContext) {
@@ -114,9 +114,9 @@ export class PalaceScene {
   }
 
   /** @param lit - the things that shine; while there is a search, the others are dimmed */
-  build(chamber: Chamber, lit: (thing: Thing) => boolean, dims: boolean): void {
+  build(chamber: Chamber, lit: (thing: PalaceItem) => boolean, dims: boolean): void {
     const batches = new Map<string, Batch>()
-    const add = (parts: Part[], owner?: Thing) => {
+    const add = (parts: Part[], owner?: PalaceItem) => {
       const isLit = owner !== undefined && lit(owner)
       for (const part of parts) {
         if (dims && !isLit) part[1] = mixed(part[1], DIMMED, owner === undefined ? 0.2 : 0.55)
@@ -184,13 +184,13 @@ export class PalaceScene {
   }
 
   /** Where the foot of a thing is in the last picture, as shares of its width and height. */
-  footOf({ plot }: Thing): [x: number, y: number] {
+  footOf({ plot }: PalaceItem): [x: number, y: number] {
     const { x, y } = new Vector3(plot[0] * PLOT + 0.3, 0, plot[1] * PLOT + 0.4).project(this.#camera)
     return [(x + 1) / 2, (1 - y) / 2]
   }
 
   /** The nearest thing at a point of the last picture. Trees and walls do not get in the way. */
-  pick(x: number, y: number): Thing | undefined {
+  pick(x: number, y: number): PalaceItem | undefined {
     const ray = new Raycaster()
     ray.setFromCamera(new Vector2(2 * x - 1, 1 - 2 * y), this.#camera)
     const crossed = ray.intersectObjects([...this.#owners.keys()])

@@ -4,7 +4,7 @@ import { pauseUnseen } from '../../seen.ts'
 
 const RETRY_MS = 2000
 
-type Tell = (rows: WatchRow[], error?: ApiError) => void
+type WatchListener = (rows: WatchRow[], error?: ApiError) => void
 
 interface Position {
   /** In base64. */
@@ -14,7 +14,7 @@ interface Position {
 }
 
 /** Watches a prefix until the signal aborts. It pauses in a hidden tab, and tells what it has missed when the tab is shown. */
-export function watchKeys(prefix: string, ended: AbortSignal, tell: Tell): void {
+export function watchKeys(prefix: string, ended: AbortSignal, tell: WatchListener): void {
   const position: Position = { prefix, from: undefined }
   let running: AbortController | undefined
   const resume = (): void => {
@@ -29,7 +29,7 @@ export function watchKeys(prefix: string, ended: AbortSignal, tell: Tell): void 
 }
 
 /** After a failure it resumes, unless the history that it needs is gone. */
-async function follow(position: Position, signal: AbortSignal, tell: Tell): Promise<void> {
+async function follow(position: Position, signal: AbortSignal, tell: WatchListener): Promise<void> {
   while (!signal.aborted) {
     try {
       const response = await send(`/api/v1/kv/watch${queryOf({ ...position, encoding: 'base64' })}`, { signal })
