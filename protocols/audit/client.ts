@@ -58,7 +58,7 @@ async function ask(libp2p: Libp2p, peer: PeerId, request: AuditRequest, options:
     if (options.signal.aborted) throw new CodedError('E_ABORTED', 'cancelled', { cause: error })
     if (deadline.aborted)
       throw new CodedError('E_TIMEOUT', `no answer within ${options.deadlineMs} ms`, { cause: error })
-    throw error instanceof CodedError ? error : failure(error, 'E_AUDIT_PROTOCOL', 'the answer broke off')
+    throw error instanceof CodedError ? error : failure(error, 'E_AUDIT_PROTOCOL', 'the answer was interrupted')
   }
 }
 
@@ -82,8 +82,9 @@ async function exchange(stream: Stream, request: Uint8Array, signal: AbortSignal
     await writeFrame(stream, request, signal)
     await stream.close({ signal })
     const { done, value } = await first
-    if (done === true) throw new CodedError('E_AUDIT_PROTOCOL', 'the peer said nothing')
-    if ((await frames.next()).done !== true) throw new CodedError('E_AUDIT_PROTOCOL', 'a second answer on one stream')
+    if (done === true) throw new CodedError('E_AUDIT_PROTOCOL', 'the peer sent no message')
+    if ((await frames.next()).done !== true)
+      throw new CodedError('E_AUDIT_PROTOCOL', 'the peer sent a second answer on one stream')
     return answerCodec.decode(value)
   } finally {
     await frames.return(undefined)
@@ -91,7 +92,7 @@ async function exchange(stream: Stream, request: Uint8Array, signal: AbortSignal
 }
 
 function unasked(): CodedError {
-  return new CodedError('E_AUDIT_PROTOCOL', 'an answer to what was not asked')
+  return new CodedError('E_AUDIT_PROTOCOL', 'the peer answered a request that was not made')
 }
 
 function failure(cause: unknown, code: string, what: string): CodedError {

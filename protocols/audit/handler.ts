@@ -36,7 +36,7 @@ export function createAuditHandler(init: AuditHandlerInit): Handler {
 
   async function answer(request: AuditRequest, peer: PeerId, signal: AbortSignal): Promise<AuditAnswer> {
     const asker = peer.toString()
-    if (!budget.has(asker)) throw new CodedError('E_AUDIT_BUDGET', 'no more is read for you in this minute')
+    if (!budget.has(asker)) throw new CodedError('E_AUDIT_BUDGET', 'your read limit has been reached for this minute')
     if (request.type === 'challenge') {
       const { source, libp2p } = init
       return prove(request, { source, budget, self: libp2p.peerId.toString() }, { peer: asker, signal })

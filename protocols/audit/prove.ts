@@ -29,7 +29,7 @@ export async function prove(
   const hash = new ProofHash(salt)
   for (const block of blocks) {
     signal.throwIfAborted()
-    if (!budget.has(peer)) throw new CodedError('E_AUDIT_BUDGET', 'no more is read for you in this minute')
+    if (!budget.has(peer)) throw new CodedError('E_AUDIT_BUDGET', 'your read limit has been reached for this minute')
     const bytes = await source.read(block)
     budget.spend(peer, bytes?.byteLength ?? 0)
     if (bytes === undefined) return { type: 'missing', block }

@@ -126,7 +126,7 @@ class PushStream implements Push {
       for await (const frame of readFrames(this.#stream, { maxFrameBytes: MAX_FRAME_BYTES })) {
         const answer = answerCodec.decode(frame)
         if (answer.type === 'refused') throw new CodedError(answer.code, answer.message)
-        if (answer.type !== 'stored') throw new CodedError('E_BLOCKS_PROTOCOL', 'blocks in answer to a push')
+        if (answer.type !== 'stored') throw new CodedError('E_BLOCKS_PROTOCOL', 'the peer answered a push with blocks')
         for (const cid of answer.cids) this.#onStored(cid)
       }
       this.#end(new CodedError('E_STREAM_CLOSED', 'the member closed the stream'))
@@ -137,7 +137,8 @@ class PushStream implements Push {
 
   #onStored(cid: Uint8Array): void {
     const sent = this.#sent.get(keyOf(cid))
-    if (sent === undefined) throw new CodedError('E_BLOCKS_PROTOCOL', 'an acknowledgement of what was not pushed')
+    if (sent === undefined)
+      throw new CodedError('E_BLOCKS_PROTOCOL', 'the peer acknowledged a block that was not pushed')
     this.#sent.delete(keyOf(cid))
     this.#bytes -= sent.bytes
     this.#unacknowledged--
@@ -158,5 +159,5 @@ class PushStream implements Push {
 
 function asError(error: unknown): Error {
   if (error instanceof CodedError) return error
-  return new CodedError('E_STREAM_CLOSED', 'the stream broke off', { cause: error })
+  return new CodedError('E_STREAM_CLOSED', 'the stream was interrupted', { cause: error })
 }

@@ -34,7 +34,8 @@ export async function servePush(
   const push = new Push(served, sink, lease)
   const next = (): Promise<Request | undefined> => push.unlessFailed(within(idleMs, served.next()))
   for (let request = await next(); request !== undefined; request = await next()) {
-    if (request.type !== 'push') throw new CodedError('E_BLOCKS_PROTOCOL', 'wants on a stream of a push')
+    if (request.type !== 'push')
+      throw new CodedError('E_BLOCKS_PROTOCOL', 'the peer requested blocks on a stream for a push')
     push.accept(request.blocks)
   }
   await push.settled()
@@ -98,7 +99,8 @@ class Push {
   #count({ bytes }: Block): void {
     this.#bytes += bytes.byteLength
     this.#blocks++
-    if (++this.#total > MAX_PUSHED_BLOCKS) throw new CodedError('E_BLOCKS_BUSY', 'no more in one push: it is fetched')
+    if (++this.#total > MAX_PUSHED_BLOCKS)
+      throw new CodedError('E_BLOCKS_BUSY', 'the push has reached its limit, so the rest will be fetched')
     if (this.#bytes > PUSH_WINDOW_BYTES || this.#blocks > PUSH_WINDOW_BLOCKS) {
       throw new CodedError('E_BLOCKS_LIMIT', 'more was pushed than was acknowledged and the window allows')
     }

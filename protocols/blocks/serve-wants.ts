@@ -63,7 +63,8 @@ export async function serveWants(served: Served, service: WantService): Promise<
 
 async function readWants(next: Served['next'], queue: WantQueue): Promise<void> {
   for (let request = await next(); request !== undefined; request = await next()) {
-    if (request.type !== 'want') throw new CodedError('E_BLOCKS_PROTOCOL', 'a push on a stream of wants')
+    if (request.type !== 'want')
+      throw new CodedError('E_BLOCKS_PROTOCOL', 'the peer pushed a block on a stream for block requests')
     request.cids.forEach(parseCid)
     queue.add(request)
   }

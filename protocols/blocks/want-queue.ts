@@ -14,7 +14,8 @@ export class WantQueue {
   /** @throws {CodedError} E_BLOCKS_LIMIT, E_BLOCKS_PROTOCOL for a duplicate want */
   add({ cids, cancel }: Extract<Request, { type: 'want' }>): void {
     for (const cid of cids) {
-      if (this.#wants.has(keyOf(cid))) throw new CodedError('E_BLOCKS_PROTOCOL', 'a block wanted twice at once')
+      if (this.#wants.has(keyOf(cid)))
+        throw new CodedError('E_BLOCKS_PROTOCOL', 'the peer requested the same block twice at once')
       this.#wants.set(keyOf(cid), cid)
     }
     // A want whose answer is already being sent gets no second answer.

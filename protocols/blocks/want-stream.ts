@@ -96,7 +96,9 @@ export class WantStream {
     } catch (error) {
       const cause = error instanceof CodedError ? undefined : error
       this.end(
-        error instanceof CodedError ? error : new CodedError('E_STREAM_CLOSED', 'the stream broke off', { cause }),
+        error instanceof CodedError
+          ? error
+          : new CodedError('E_STREAM_CLOSED', 'the stream was interrupted', { cause }),
       )
     }
   }
@@ -126,7 +128,7 @@ export class WantStream {
     if (this.pending === 0) this.#lastHeardMs = performance.now()
     if (asked?.want !== undefined || this.#waiting.has(key)) {
       // An operation asks for a block only once, and two operations share their fetch before it gets here.
-      want.result.reject(new CodedError('E_BLOCKS_PROTOCOL', 'a block wanted twice at once'))
+      want.result.reject(new CodedError('E_BLOCKS_PROTOCOL', 'the peer requested the same block twice at once'))
     } else if (asked !== undefined) asked.want = want
     else this.#waiting.set(key, want)
     this.#flushSoon()
@@ -170,13 +172,14 @@ export class WantStream {
       // What waits to be sent is bounded by MAX_WANTS.
       sendFrame(stream, requestCodec.encode({ type: 'want', cids, cancel }))
     } catch (cause) {
-      this.end(new CodedError('E_STREAM_CLOSED', 'the stream broke off', { cause }))
+      this.end(new CodedError('E_STREAM_CLOSED', 'the stream was interrupted', { cause }))
     }
   }
 
   #onAnswer(answer: Answer): void {
     if (answer.type === 'refused') throw new CodedError(answer.code, answer.message)
-    if (answer.type === 'stored') throw new CodedError('E_BLOCKS_PROTOCOL', 'an answer to a push')
+    if (answer.type === 'stored')
+      throw new CodedError('E_BLOCKS_PROTOCOL', 'the peer sent an unexpected answer to a push')
     for (const block of answer.blocks) this.#onBlock(block)
     for (const cid of answer.absent) this.#onAbsent(cid)
     this.#flushSoon()
@@ -213,7 +216,7 @@ export class WantStream {
   #answered(cid: Uint8Array): Asked {
     const key = keyOf(cid)
     const asked = this.#asked.get(key)
-    if (asked === undefined) throw new CodedError('E_BLOCKS_PROTOCOL', 'an answer that was not asked for')
+    if (asked === undefined) throw new CodedError('E_BLOCKS_PROTOCOL', 'the peer sent an answer without a request')
     this.#asked.delete(key)
     return asked
   }

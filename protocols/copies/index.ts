@@ -4,7 +4,7 @@ import type { Protocol } from '../shared/call.ts'
 import { defineCodec } from '../shared/codec.ts'
 import { bytes } from '../shared/fields.ts'
 
-/** At most 64 MiB, which a slow disk reads long before the asker gives up. */
+/** At most 64 MiB, which a slow disk reads long before the requester gives up. */
 export const MAX_CHECKED_BLOCKS = 32
 
 const request = z.union([

@@ -51,7 +51,7 @@ export async function* askModels(
       throw new CodedError('E_FRAME_TOO_LARGE', 'a message of the peer is longer than 64 MiB')
     if (answer.isLast) yield Buffer.concat(parts.splice(0))
   }
-  throw new CodedError(brokenCode, 'the answer of the peer broke off')
+  throw new CodedError(brokenCode, 'the answer of the peer was interrupted')
 }
 
 interface ServeInit {
@@ -81,7 +81,7 @@ export async function serveModels(init: ServeInit): Promise<void> {
 async function respond(init: ServeInit, stream: Stream, peer: PeerId, signal: AbortSignal): Promise<void> {
   const options = { timeoutMs: REQUEST_TIMEOUT_MS, faultCode: 'E_FRAME_MALFORMED', signal }
   const { call } = await readRequest(stream, requestCodec, options)
-  // Loading a model or reading a long prompt can take minutes, and the asker must tell that from a member that hangs.
+  // Loading a model or reading a long prompt can take minutes, and the requester must tell that from a member that hangs.
   const alive = setInterval(() => {
     const canWrite = stream.status === 'open' && stream.writeStatus === 'writable' && !stream.writableNeedsDrain
     if (canWrite) sendFrame(stream, answerCodec.encode({ type: 'alive' }))

@@ -78,7 +78,7 @@ async function* rowsOf(frames: AsyncIterable<Uint8Array>): AsyncGenerator<unknow
     else yield frame.row
   }
   if (last?.type === 'error') throw new CodedError(last.code, last.message, { hint: last.hint })
-  if (last?.type !== 'end') throw new CodedError('E_QUERY_PROTOCOL', 'the answer broke off')
+  if (last?.type !== 'end') throw new CodedError('E_QUERY_PROTOCOL', 'the answer was interrupted')
   if (last.rows !== rows) throw new CodedError('E_QUERY_PROTOCOL', `${rows} rows came, ${last.rows} were sent`)
 }
 
@@ -86,7 +86,7 @@ function failure(cause: unknown, wasOpen: boolean): CodedError {
   if (isUnsupported(cause)) {
     return new CodedError('E_QUERY_UNSUPPORTED', 'the peer does not answer queries', { cause })
   }
-  if (wasOpen) return new CodedError('E_QUERY_PROTOCOL', `the answer broke off: ${messageOf(cause)}`, { cause })
+  if (wasOpen) return new CodedError('E_QUERY_PROTOCOL', `the answer was interrupted: ${messageOf(cause)}`, { cause })
   return new CodedError('E_PEER_UNREACHABLE', `the peer cannot be reached: ${messageOf(cause)}`, {
     hint: 'see with `kairos peers` who is connected',
     cause,

@@ -8,7 +8,7 @@ import { MAX_BLOCK_BYTES, MAX_BLOCKS_BYTES } from './constants.ts'
 
 /** Supplies the data for answers to requests. */
 export interface RequestPorts {
-  /** @throws {CodedError} told to the asker as a refusal */
+  /** @throws {CodedError} told to the requester as a refusal */
   join(peer: PeerId, incarnation: Uint8Array, signal: AbortSignal): Promise<JoinAnswer>
   /** @returns a block of a kept snapshot */
   block(cid: CID, signal: AbortSignal): Promise<Uint8Array | undefined>
@@ -50,7 +50,7 @@ export function parseCid(bytes: Uint8Array): CID {
   try {
     return CID.decode(bytes)
   } catch (cause) {
-    throw new CodedError('E_RAFT_PROTOCOL', 'a CID that is none', { cause })
+    throw new CodedError('E_RAFT_PROTOCOL', 'the peer sent an invalid CID', { cause })
   }
 }
 

@@ -58,7 +58,7 @@ export async function requestBlocks(
     else break
     if (blocks.length > cids.length || total > MAX_BLOCKS_BYTES) break
   }
-  throw new CodedError('E_RAFT_PROTOCOL', 'an answer that is not what was asked for')
+  throw new CodedError('E_RAFT_PROTOCOL', 'the answer of the peer does not match the request')
 }
 
 async function* request(

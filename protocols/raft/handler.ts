@@ -106,7 +106,8 @@ class Handler implements RaftHandler {
     const admitted = await this.#lanes.run(`${peer.toString()} ${lane}`, stream, async () => {
       for await (const bytes of frames) {
         // Asked again: membership may have ended since.
-        if (this.#init.memberOf(peer) === undefined) throw new CodedError('E_RAFT_STRANGER', 'no member any more')
+        if (this.#init.memberOf(peer) === undefined)
+          throw new CodedError('E_RAFT_STRANGER', 'the peer is no longer a member')
         const waiting = this.#init.onFrame(peer, messageCodec.decode(bytes))
         if (waiting !== undefined) await waiting
       }
@@ -139,14 +140,17 @@ class Handler implements RaftHandler {
 }
 
 async function readOpening(stream: Stream, frames: AsyncGenerator<Uint8Array>): Promise<Opening> {
-  const timer = setTimeout(() => stream.abort(new CodedError('E_TIMEOUT', 'no opening frame')), OPEN_TIMEOUT_MS)
+  const timer = setTimeout(
+    () => stream.abort(new CodedError('E_TIMEOUT', 'the stream did not begin with an opening frame')),
+    OPEN_TIMEOUT_MS,
+  )
   try {
     const first = await frames.next()
     if (first.done === true) throw unasked(stream, 'E_RAFT_PROTOCOL')
     const opening = openingCodec.decode(first.value)
     // After its request, a caller must send nothing more and close its end.
     if (opening.type !== 'messages' && (await frames.next()).done !== true) {
-      throw new CodedError('E_RAFT_PROTOCOL', 'a second request on one stream')
+      throw new CodedError('E_RAFT_PROTOCOL', 'the peer sent a second request on one stream')
     }
     return opening
   } finally {

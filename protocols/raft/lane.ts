@@ -61,5 +61,5 @@ export class Lane {
 function refusalOf(frame: Uint8Array): Error {
   const answer = answerCodec.decode(frame)
   if (answer.type === 'refused') return new CodedError(answer.code, answer.message)
-  return new CodedError('E_RAFT_PROTOCOL', 'an answer on a stream of messages')
+  return new CodedError('E_RAFT_PROTOCOL', 'the peer sent an answer on a stream for messages')
 }

@@ -10,7 +10,7 @@ export interface AskOptions {
   timeoutMs?: number
   /** The longest wait for the next frame, including the dial. Time spent in a slow local reader does not count. */
   silenceMs?: number
-  /** The error code for an answer that breaks off. */
+  /** The error code for an answer that is interrupted. */
   brokenCode: string
 }
 
@@ -47,7 +47,8 @@ export async function* ask(
     throw deadline.failure(error, stream === undefined ? undefined : options.brokenCode)
   } finally {
     deadline.rest()
-    if (stream?.status === 'open') stream.abort(new CodedError('E_STREAM_ABANDONED', 'the asker has what it needs'))
+    if (stream?.status === 'open')
+      stream.abort(new CodedError('E_STREAM_ABANDONED', 'the requesting peer needs no more data'))
   }
 }
 
@@ -95,7 +96,7 @@ class RequestDeadline {
     if (this.#late.signal.aborted) return new CodedError('E_TIMEOUT', `nothing came for ${silenceMs} ms`, { cause })
     if (cause instanceof CodedError) return cause
     if (brokenCode !== undefined)
-      return new CodedError(brokenCode, `the answer broke off: ${messageOf(cause)}`, { cause })
+      return new CodedError(brokenCode, `the answer was interrupted: ${messageOf(cause)}`, { cause })
     return new CodedError('E_PEER_UNREACHABLE', `the peer cannot be reached: ${messageOf(cause)}`, {
       hint: 'see with `kairos peers` who is connected',
       cause,

@@ -26,7 +26,7 @@ export const callFrameCodec = defineCodec(
 export interface Protocol<Request> {
   id: string
   requests: Codec<Request>
-  /** The error code for an exchange that breaks off. */
+  /** The error code for an exchange that is interrupted. */
   brokenCode: string
 }
 
@@ -54,7 +54,7 @@ export async function callPeer<Request>(
       throw new CodedError(brokenCode, 'the answer of the peer is too long')
     parts.push(frame.bytes)
   }
-  throw new CodedError(brokenCode, 'the answer of the peer broke off')
+  throw new CodedError(brokenCode, 'the answer of the peer was interrupted')
 }
 
 /** Registers a protocol of calls. The caller removes it with `libp2p.unhandle`. */

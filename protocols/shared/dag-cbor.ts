@@ -59,7 +59,7 @@ function isPlain(value: object): value is Record<string, unknown> {
 
 function writeList(values: readonly unknown[], depth: number): boolean {
   writeHead(LIST, values.length)
-  // Not `every`: it passes over holes.
+  // Not `every`: it skips holes.
   for (const value of values) if (!write(value, depth + 1)) return false
   return true
 }

@@ -39,7 +39,7 @@ export class FrameBytes {
     const end = prefix.findIndex((byte) => byte < 0x80)
     if (end < 0) {
       if (prefix.byteLength === MAX_PREFIX_BYTES)
-        throw new CodedError('E_FRAME_TOO_LARGE', 'a length prefix over 4 bytes')
+        throw new CodedError('E_FRAME_TOO_LARGE', 'the length prefix of a frame is longer than 4 bytes')
       this.#needed = prefix.byteLength + 1
       return undefined
     }

@@ -23,7 +23,7 @@ export interface FrameOptions {
  * wait, and resumed only when the queue is empty. Must be called in the same turn as the stream
  * is handed out. The stream is aborted when the consumer leaves early or the peer breaks the framing.
  *
- * @throws {CodedError} E_FRAME_TOO_LARGE, E_FRAME_TRUNCATED; E_STREAM_CLOSED where it broke off inside a frame
+ * @throws {CodedError} E_FRAME_TOO_LARGE, E_FRAME_TRUNCATED; E_STREAM_CLOSED where it was interrupted inside a frame
  */
 export async function* readFrames(stream: Stream, options: FrameOptions): AsyncGenerator<Uint8Array> {
   const inbox = new Inbox(stream, options)
@@ -53,7 +53,7 @@ export async function* readFrames(stream: Stream, options: FrameOptions): AsyncG
 function brokenFrame(isClosed: boolean): CodedError {
   return isClosed
     ? new CodedError('E_FRAME_TRUNCATED', 'the stream ended inside a frame')
-    : new CodedError('E_STREAM_CLOSED', 'the stream broke off inside a frame')
+    : new CodedError('E_STREAM_CLOSED', 'the stream was interrupted inside a frame')
 }
 
 /** Hands one frame to the stream. @returns false when the peer is slower than we are: then wait with `drained` */

@@ -2,7 +2,7 @@ import type { Connection, Libp2p, PeerId, Stream } from '@libp2p/interface'
 
 /**
  * Opens a stream on the best connection that there is, a relayed one included, and dials only
- * without one. `libp2p.dialProtocol` passes over a relayed connection and dials a direct one, which
+ * without one. `libp2p.dialProtocol` skips a relayed connection and dials a direct one, which
  * fails for a peer that nobody can dial (libp2p 3.3, `findExistingConnection`).
  */
 export async function openStream(

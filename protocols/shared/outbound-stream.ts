@@ -76,7 +76,7 @@ export class OutboundStream {
   }
 
   stop(): void {
-    const reason = new CodedError('E_STOPPING', 'no member any more, or the node is stopping')
+    const reason = new CodedError('E_STOPPING', 'the peer is no longer a member, or this node is stopping')
     this.#stopped.abort(reason)
     clearTimeout(this.#later)
     this.#init.queue.clear()

@@ -14,7 +14,7 @@ export interface RequestOptions {
 /**
  * Reads a caller's single request frame. The caller must then close its end.
  *
- * @throws {CodedError} `faultCode`, E_FRAME_*; E_STREAM_CLOSED where the asker left; E_ABORTED when it takes too long,
+ * @throws {CodedError} `faultCode`, E_FRAME_*; E_STREAM_CLOSED where the requester left; E_ABORTED when it takes too long,
  * and the stream is reset
  */
 export async function readRequest<T>(
@@ -28,7 +28,8 @@ export async function readRequest<T>(
   const first = await frames.next()
   if (first.done === true) throw unasked(stream, faultCode)
   const request = codec.decode(first.value)
-  if ((await frames.next()).done !== true) throw new CodedError(faultCode, 'a second request on one stream')
+  if ((await frames.next()).done !== true)
+    throw new CodedError(faultCode, 'the peer sent a second request on one stream')
   return request
 }
 
@@ -36,5 +37,5 @@ export async function readRequest<T>(
 export function unasked(stream: Stream, faultCode: string): CodedError {
   return stream.status === 'open'
     ? new CodedError(faultCode, 'no request')
-    : new CodedError('E_STREAM_CLOSED', 'the asker left')
+    : new CodedError('E_STREAM_CLOSED', 'the requesting peer has closed the stream')
 }

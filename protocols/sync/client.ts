@@ -130,7 +130,7 @@ function headOf({ height, value, lowest }: SyncHead): SyncHead {
 
 /** The peer stopped or the connection was lost. A reset stream looks like one that was closed. */
 function brokenOff(): CodedError {
-  return new CodedError('E_STREAM_CLOSED', 'the answer broke off')
+  return new CodedError('E_STREAM_CLOSED', 'the answer was interrupted')
 }
 
 function broken(what: string): CodedError {

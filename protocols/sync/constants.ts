@@ -3,7 +3,7 @@ export const SYNC_PROTOCOL = '/kairos/sync/1.0.0'
 export const PROOF_PROTOCOL = '/kairos/sync/1.1.0'
 /** The sync protocol for nodes that only follow. Its epochs may be thin. */
 export const THIN_PROTOCOL = '/kairos/sync/1.2.0'
-/** The sync protocol for nodes that skip. A proof may begin before the epoch that the asker names. */
+/** The sync protocol for nodes that skip. A proof may begin before the epoch that the requester names. */
 export const PATH_PROTOCOL = '/kairos/sync/1.3.0'
 
 /** CID bytes of a header. */

@@ -61,7 +61,7 @@ export function createSyncHandler(init: SyncHandlerInit): Handler {
     init.log('a request of %p ended - %s %s', peer, code, messageOf(error))
     const isFault = FAULT.test(code)
     const canBeTold = stream.status === 'open' && !isStopping
-    // It is not a refusal if the asker has left or this node is stopping.
+    // It is not a refusal if the requester has left or this node is stopping.
     if (isFault || canBeTold) init.refused(peer, code)
     if (isFault) init.judge(peer, reject(code))
     if (!canBeTold) return stream.abort(new Error(code))

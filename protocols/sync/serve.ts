@@ -15,7 +15,7 @@ const BATCH_BYTES = 49_152
 export interface SyncChain {
   head(): SyncHead
   /**
-   * @param mayBeThin - whether the asker can do without summaries and vote extensions
+   * @param mayBeThin - whether the requester can do without summaries and vote extensions
    * @returns undefined for what is not final here, or no longer kept
    */
   epoch(height: number, mayBeThin: boolean): Promise<SyncEpoch | undefined>

@@ -43,7 +43,7 @@ export type SignedTime = z.output<typeof signedTime>
 export type Question = z.output<typeof question>
 export type Answer = z.output<typeof answer>
 
-/** Four readings of monotonic clocks: the asker's `asked` and `answered`, and the peer's `received` and `sent`. */
+/** Four readings of monotonic clocks: the requester's `asked` and `answered`, and the peer's `received` and `sent`. */
 export interface Exchange {
   asked: number
   received: number

@@ -49,7 +49,7 @@ export class TimeHandler {
 
   async #serve(stream: Stream, peer: PeerId): Promise<void> {
     const idle = setTimeout(
-      () => stream.abort(new CodedError('E_TIMEOUT', 'the peer is idle')),
+      () => stream.abort(new CodedError('E_TIMEOUT', 'the stream was closed because the peer was idle')),
       IDLE_TIMEOUT_MS,
     ).unref()
     const peerId = peer.toString()

@@ -44,7 +44,8 @@ export class TimeLink {
 
   /** A question that is waiting for its answer fails. */
   close(): void {
-    if (this.isOpen) this.#stream.abort(new CodedError('E_STREAM_ABANDONED', 'the asker has left'))
+    if (this.isOpen)
+      this.#stream.abort(new CodedError('E_STREAM_ABANDONED', 'the requesting peer has closed the stream'))
   }
 
   async #ask<Type extends Answer['type']>(question: Question): Promise<AnswerOf<Type>> {

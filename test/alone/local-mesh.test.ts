@@ -261,7 +261,7 @@ describe('local mesh', () => {
       expect([code, stdout]).to.deep.equal([130, ''])
     })
 
-    it('6 for a directory that cannot be one, 128 for an option that is none', async () => {
+    it('6 for a directory that cannot be one, 128 for an invalid option', async () => {
       await writeFile(stage.path('file'), '')
       const unusable = await launch('--once', '--path', stage.path('file')).end
       expect(unusable.code).to.equal(6)

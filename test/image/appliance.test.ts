@@ -133,7 +133,7 @@ describe('the appliance', () => {
     await machine.shows(READY)
   })
 
-  it('refuses an update that is none, and a rollback with nothing to return to', async () => {
+  it('refuses an invalid update, and a rollback with nothing to return to', async () => {
     expect(await failureOf(machine.ssh('appliance install /etc/motd'))).to.include('no whole system image')
     expect(await failureOf(machine.ssh('appliance rollback'))).to.include('no earlier version')
   })

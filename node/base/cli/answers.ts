@@ -98,7 +98,7 @@ function isLastError(row: unknown): row is ErrorBody {
 
 function cutShort(cause: unknown): CodedError {
   const why = cause === undefined ? 'connection closed' : messageOf(cause)
-  return new CodedError('E_NODE_UNREACHABLE', `the node broke off in the middle of its answer (${why})`, {
+  return new CodedError('E_NODE_UNREACHABLE', `the node’s answer was interrupted (${why})`, {
     hint: 'see its log for details: `kairos log tail`',
     cause,
   })

@@ -32,7 +32,7 @@ export function fitHeapToLoad(): void {
   let [before, share] = [cpuMs(), 0]
   setInterval(() => {
     const now = cpuMs()
-    // The average passes over a single costly request, and over a short pause in a burst.
+    // The average smooths out a single costly request, and a short pause in a burst.
     share += ((now - before) / CALM.checkedEveryMs - share) / 4
     before = now
     const isCalm = share < CALM.share

@@ -104,7 +104,7 @@ export class Router {
     let polls = 0
     const timer = setInterval(() => {
       const hasMoved = agentRecords.get(this.#node.cellState!.tree, call.agent)?.owner !== owner
-      if (performance.now() >= deadline) ended.abort(new CodedError('E_TIMEOUT', 'the time is over'))
+      if (performance.now() >= deadline) ended.abort(new CodedError('E_TIMEOUT', 'the time limit has passed'))
       else if (hasMoved && ++polls > POLLS_AFTER_MOVE)
         ended.abort(new CodedError('E_OUTCOME_UNKNOWN', 'the agent has moved'))
     }, POLL_MS)

@@ -118,7 +118,7 @@ export class Participant {
   async answer(request: LearnRequest, peer: PeerId, signal: AbortSignal): Promise<Uint8Array | undefined> {
     if (request.type === 'offer') return void (await this.plans.accept(request.plan, peer))
     if (this.plans.all.get(request.plan)?.participants.includes(this.#peers.cellOf(peer) ?? '') !== true)
-      throw new CodedError('E_PLAN_UNKNOWN', 'this node knows no such plan with the asker in it')
+      throw new CodedError('E_PLAN_UNKNOWN', 'this node knows no such plan that includes the requesting cell')
     const held = new AbortController()
     const timer = setTimeout(() => held.abort(), HOLD_MS)
     try {

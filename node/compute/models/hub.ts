@@ -145,7 +145,7 @@ export class Hub {
       } catch (error) {
         signal.throwIfAborted()
         stalled.signal.throwIfAborted()
-        throw error instanceof CodedError ? error : this.#failed(`broke off its answer (${reasonOf(error)})`)
+        throw error instanceof CodedError ? error : this.#failed(`interrupted its answer (${reasonOf(error)})`)
       } finally {
         clearTimeout(timer)
       }

@@ -132,7 +132,7 @@ export class Host {
     const hash = new ProofHash(salt)
     for (const block of blocks) {
       if (this.#proofs.left(cell, PROOF_BYTES, performance.now()) <= 0)
-        throw new CodedError('E_HOST_BUSY', 'no more is read for audits in this minute')
+        throw new CodedError('E_HOST_BUSY', 'the read limit for audits has been reached for this minute')
       const bytes = await read(block)
       this.#proofs.charge(cell, PROOF_BYTES, performance.now(), Math.max(bytes?.length ?? 0, MIN_PROOF_COST_BYTES))
       if (bytes === undefined) {

@@ -4,7 +4,7 @@ import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { AttestingState } from '../../mesh/cell/index.ts'
 import { agreedNames, type Versions } from './commands.ts'
 
-/** An asker may be some epochs behind. States share unchanged parts, but each takes some MB if the cell writes much. */
+/** A requester may be some epochs behind. States share unchanged parts, but each takes some MB if the cell writes much. */
 const KEPT = 4
 
 /** The states that this node's cell has attested of late: other cells know their roots. */

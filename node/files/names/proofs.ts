@@ -206,6 +206,6 @@ function unproven(cell: string, why: string, what = 'names'): CodedError {
 /** @returns the root that a peer asks about @throws {CodedError} E_INVALID_INPUT */
 export function rootIn(text: unknown): Uint8Array {
   const root = typeof text === 'string' ? parseCid(text) : undefined
-  if (root === undefined) throw new CodedError('E_INVALID_INPUT', 'the root is no CID of a state')
+  if (root === undefined) throw new CodedError('E_INVALID_INPUT', 'the root is not the CID of a cell state')
   return root
 }

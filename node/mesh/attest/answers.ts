@@ -10,7 +10,7 @@ import { answerChallenge, bindingOf, identify, makeQuote, quotedOf } from '../..
 import type { AttestConfig } from './config.ts'
 import { question, type Question } from './questions.ts'
 
-/** The query protocol bounds how many questions wait, and each leaves the queue when its asker does. */
+/** The query protocol bounds how many questions wait, and each leaves the queue when its requester does. */
 export function answerer(node: NodeContext, config: AttestConfig): QueryAnswer {
   const turns = new Semaphore(1)
   return async function* (params, { signal }) {

@@ -98,7 +98,7 @@ export class Motions {
     const key = this.#init.privateKey.publicKey.raw
     if (this.#init.localChain.state.validators.some((validator) => equalBytes(validator.key, key))) return key
     const names = this.#init.localChain.state.validators.slice(0, 3).map((one) => this.#init.naming.named(one.key).name)
-    throw new CodedError('E_NOT_VALIDATOR', 'only validators move and vote, and this node is none now', {
+    throw new CodedError('E_NOT_VALIDATOR', 'only validators can move and vote, and this node is not a validator now', {
       hint: `run the command on a validator, such as ${names.join(' or ')}`,
     })
   }

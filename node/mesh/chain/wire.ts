@@ -142,7 +142,7 @@ export function createServing({ libp2p, membership, judge, log, localChain, read
   })
 }
 
-/** A recovery epoch travels by `/kairos/recovery`, because the asker must decide whether it follows. */
+/** A recovery epoch travels by `/kairos/recovery`, because the requester must decide whether it follows. */
 function requireNoRecovery({ chain, recoveries }: LocalChain, height: number): void {
   const next = chain.gaps.atOrAfter(height)
   const { record } = recoveries.find(({ certificate }) => certificate.height === next)?.statement ?? {}

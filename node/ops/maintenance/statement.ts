@@ -15,7 +15,7 @@ const LATEST_TIME = 8.64e15
 
 const statement = z.strictObject({
   mesh: z.string().max(128),
-  /** The asker chooses it, so all statements of one answer were made for that question. */
+  /** The requester chooses it, so all statements of one answer were made for that question. */
   nonce: bytes(NONCE_BYTES),
   cell: z.string().max(64),
   time: z.int().min(0).max(LATEST_TIME),

@@ -1,5 +1,5 @@
 // Conditions travel to the asked node in the topic `select` (protocols/query/spec.md). A node of an earlier release refuses
-// that topic, so the asker puts the plain question and applies the conditions itself.
+// that topic, so the requester puts the plain question and applies the conditions itself.
 import { labelsOf } from '../../../consensus/cell-state/index.ts'
 import type { QueryParams, QueryRequest } from '../../../protocols/query/index.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
@@ -12,7 +12,7 @@ import { USUAL_ROWS, type QueryFilter } from './routes.ts'
 export const SELECT = 'select'
 
 const PAGE_ROWS = 1000
-/** An asked node looks through this many pages, and then returns a cursor with which the asker continues. */
+/** An asked node looks through this many pages, and then returns a cursor with which the requester continues. */
 const MAX_PAGES_FOR_PEER = 10
 /** A peer could send pages for ever. */
 const MAX_PAGES = 10_000

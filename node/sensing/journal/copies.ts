@@ -358,7 +358,7 @@ export class JournalCopies {
   async #follow(peer: PeerId, origin: string): Promise<Followed> {
     const known = this.#followed.get(origin)
     if (known !== undefined) return known
-    if (this.isFull) throw new CodedError('E_JOURNAL_FULL', 'as many journals are followed as may be')
+    if (this.isFull) throw new CodedError('E_JOURNAL_FULL', 'the limit of followed journals has been reached')
     await this.#dropOldestRevoked()
     const store = await this.#open(origin)
     const kept = { peerId: peer.toString(), name: '', checkpoint: '', conflict: undefined, checkedAt: 0 }

@@ -12,7 +12,7 @@ export const STOPPED = { state: 'stopped' }
 export const GAP = 'journal.gap'
 /** This event follows the phase entry of a snapshot. */
 export const SNAPSHOT = 'snapshot'
-/** The asker's clock may be this far ahead of the node's. */
+/** The requester's clock may be this far ahead of the node's. */
 const SKEW_MS = 5000
 /** A running node notes its state much more often, so a longer silence shows that it slept or hung. */
 const LONGEST_SILENCE_MS = 2 * SILENT_MS

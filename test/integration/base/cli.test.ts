@@ -92,7 +92,7 @@ describe('command line', () => {
       expect([result.code, errorOf(result).error.code]).to.deep.equal([7, 'E_TIMEOUT'])
     })
 
-    it('8: a token that is none', async () => {
+    it('8: an invalid token', async () => {
       const { path, url } = await node()
       const denied = await kairosHere(['id', '--api', url, '--token', 'wrong', '--json'])
       expect([denied.code, errorOf(denied).error.code]).to.deep.equal([8, 'E_UNAUTHORIZED'])

@@ -182,7 +182,7 @@ describe('wasm bft: what is refused', () => {
     expect(given({ type: 'timeout', timeout: { kind: 'propose', round: 3 } }), 'late is no fault').to.equal(undefined)
   })
 
-  it('E_BFT_INPUT: a start that is none', () => {
+  it('E_BFT_INPUT: an invalid start', () => {
     const { validators } = mesh
     const good = { mesh: MESH, height: HEIGHT, validators, seed: new Uint8Array(32), log: [] }
     const many = keysOf(bft, 65).map(({ key }) => ({ key, power: 1 }))

@@ -49,7 +49,7 @@ export class Checker {
     this.#node = node
   }
 
-  /** Checks run one after another, because a peer keeps only one round for each asker. */
+  /** Checks run one after another, because a peer keeps only one round for each requester. */
   check(spec: Spec, terms: Terms, own: Exited, signal: AbortSignal): Promise<End> {
     const checked = this.#rounds.run(() => this.#round(specCodec.encode(spec), terms, own, signal))
     return unlessAborted(checked, signal)

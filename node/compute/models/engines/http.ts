@@ -29,7 +29,7 @@ export async function* runOpenAi(server: Server, model: string, job: Job, signal
     if (data === '[DONE]') return
     if (data !== undefined) yield messageIn(server, data)
   }
-  throw new CodedError('E_ENGINE', `${server.name} broke off its answer`)
+  throw new CodedError('E_ENGINE', `${server.name} interrupted its answer`)
 }
 
 export function cannotSpeak({ name }: Server): CodedError {
@@ -105,7 +105,7 @@ async function* piecesOf({ name }: Server, response: IncomingMessage, signal: Ab
     yield* response.setEncoding('utf8') as AsyncIterable<string>
   } catch (cause) {
     signal.throwIfAborted()
-    throw new CodedError('E_ENGINE', `${name} broke off its answer`, { cause })
+    throw new CodedError('E_ENGINE', `${name} interrupted its answer`, { cause })
   }
 }
 

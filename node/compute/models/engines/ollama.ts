@@ -47,7 +47,7 @@ export async function* runOllama(
     yield { ...head, choices: [{ ...choice, ...logprobs }], ...(isDone && { usage }) }
     if (isDone) return
   }
-  throw new CodedError('E_ENGINE', `${server.name} broke off its answer`)
+  throw new CodedError('E_ENGINE', `${server.name} interrupted its answer`)
 }
 
 function toolCallOf(call: Message, index: number): Message {

@@ -8,7 +8,7 @@ interface Shared<T> {
 }
 
 /** This is created once, because `abort` without a reason would create an error with a stack for every block. */
-const LEFT = new CodedError('E_ABORTED', 'nobody waits for it any more')
+const LEFT = new CodedError('E_ABORTED', 'the request was cancelled because no caller is waiting for it')
 
 /**
  * Runs a task once for all concurrent callers with the same key. It is cancelled only when the last caller has left. A

@@ -146,7 +146,7 @@ export class Tracker {
       this.#enqueue(task)
     } else if (!isSame) {
       // It is queued again when it has ended.
-      task.running.controller.abort(new CodedError('E_ABORTED', 'wanted otherwise meanwhile'))
+      task.running.controller.abort(new CodedError('E_ABORTED', 'the request was replaced by a newer one'))
     }
   }
 

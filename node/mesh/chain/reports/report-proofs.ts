@@ -27,7 +27,7 @@ const ANSWER_MS = 3000
 /** A proof costs a hash for each report of the cell. A journal's search asks for up to 33 in a row. */
 const PEER_BUDGET = { ratePerSecond: 10, burst: 100 }
 const MAX_ASKERS = 4096
-/** Stands for the root of the cell's summary in the final epoch, if the asker does not have that summary. */
+/** Stands for the root of the cell's summary in the final epoch, if the requester does not have that summary. */
 const ANY_ROOT = new Uint8Array(32)
 
 const reportsCodec: Codec<readonly Uint8Array[]> = defineCanonical(

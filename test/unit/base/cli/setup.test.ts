@@ -103,7 +103,7 @@ describe('command line: making a node', () => {
       expect(await files()).to.deep.equal([])
     })
 
-    it('refuses an address that is none before anything is written', async () => {
+    it('refuses an invalid address before anything is written', async () => {
       const ticket = await strangeTicket()
       for (const address of [
         '192.0.2.7',

@@ -144,7 +144,7 @@ describe('API streams', () => {
     expect(operations.calls).to.deep.equal(['add docs/ 0', 'add docs/large 3000000'])
   })
 
-  it('answers 400 to an archive that is none', async () => {
+  it('answers 400 to an invalid archive', async () => {
     const { api } = await start()
     const asked = { method: 'POST', headers: { 'content-type': TAR_TYPE }, body: 'x'.repeat(1024) }
     const answer = await ask(api, '/api/v1/add', asked)

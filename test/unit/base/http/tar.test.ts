@@ -85,7 +85,7 @@ describe('tar', () => {
         expect(found[2]?.bytes.toString()).to.equal('hello')
       })
 
-    it('reads links, and passes over extended attributes that are no text', async function () {
+    it('reads links, and skips extended attributes that are no text', async function () {
       needs(this, 'POSIX')
       const link = `${'up/'.repeat(50)}there`
       await mkdir(join(directory, 'own'))

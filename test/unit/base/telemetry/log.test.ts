@@ -66,7 +66,7 @@ describe('log', () => {
       expect(lines().map(({ msg }) => msg)).to.deep.equal(['shown'])
     })
 
-    it('refuses a level that is none', () => {
+    it('refuses an invalid level', () => {
       expect(() => capture().log.setLevel('loud'))
         .to.throw(CodedError)
         .with.property('code', 'E_LOG_LEVEL')

@@ -100,7 +100,7 @@ describe('a pin that follows its name', () => {
     expect(follows.get(cell.tree, 'model')).to.include({ next: V2 })
   })
 
-  it('passes over a version that was never held', async () => {
+  it('skips a version that was never held', async () => {
     cell.newest = V2
     await cell.steps(2)
     cell.newest = V3

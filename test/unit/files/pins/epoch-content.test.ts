@@ -173,7 +173,7 @@ describe('epochs as content', () => {
     expect(held.has(blocksOf(blockAt(1))[0].cid.toString())).to.equal(false)
   })
 
-  it('passes over the heights that a recovery has skipped, and does not count them as kept epochs', async () => {
+  it('skips the heights that a recovery has skipped, and does not count them as kept epochs', async () => {
     keep = 600
     await service.start()
     final(300)

@@ -16,7 +16,7 @@ async function read(text: string | Uint8Array, chunkBytes = 7) {
 }
 
 describe('lists of pins', () => {
-  it('go on after a line that is none, and name it with its cause', async () => {
+  it('go on after an invalid line, and name it with its cause', async () => {
     const good = (name: string) => JSON.stringify({ cid: CID, name })
     const text = Buffer.concat([
       Buffer.from(`${good('a')}\r\n{"cid":"${CID}","name":"a\\tb"}\r\n`),

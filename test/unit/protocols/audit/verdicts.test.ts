@@ -142,7 +142,7 @@ describe('audit: what is found out', () => {
       expect(own.page(2 ** 50).rows).to.have.length(1)
     })
 
-    it('tells no misses, and passes over them', async () => {
+    it('tells no misses, and skips them', async () => {
       await own.miss('x', B)
       const page = own.page(0)
       expect(page.rows).to.deep.equal([])
