@@ -18,7 +18,9 @@ import type { Finding } from '../../base/host/findings.ts'
 import type { Parts } from '../../base/host/node-context.ts'
 import { isRelayed, withoutPeer } from '../network/index.ts'
 import { addressAdvice, findingOf } from './address-advice.ts'
+import { requireProofOfFound } from './found-proof.ts'
 import { parseLimit } from './limits.ts'
+import { lineageAbove } from './lineage.ts'
 import type { InviteDocument, InviteRequest } from './routes.ts'
 import { chooseRoutes, MAX_HELPERS, mixFamilies, takeTurns, type Helper, type RouteChoice } from './ticket-routes.ts'
 
@@ -41,6 +43,7 @@ export async function invite(node: Inviter, { through, ...request }: InviteReque
     addresses,
     checkpoint: await checkpointFor(node),
   })
+  if (cell !== self.cell && !node.membership.hasChainFor({ role, cell, rights })) requireFound(node, document.ticket)
   const advice =
     (limit && outdatedAdvice(node)) ??
     foundAdvice(node, { role, cell, rights }) ??
@@ -51,6 +54,12 @@ export async function invite(node: Inviter, { through, ...request }: InviteReque
     ...(request.sleeps ? { sleeps: true } : isFellow && twoVotersAdvice(node, document.uses)),
     ...(advice === undefined ? {} : { warning: advice }),
   }
+}
+
+function requireFound({ membership: { genesis, self, verifier }, chain: { state } }: Inviter, ticket: string): void {
+  const { chain } = parseTicket(ticket)
+  const lineage = verifier.roster === undefined ? [] : lineageAbove(genesis, chain, verifier.roster)
+  requireProofOfFound({ genesis, self, links: [...lineage, ...chain], state })
 }
 
 /** The operator has chosen the public port for those who are invited, so its address needs no advice. */

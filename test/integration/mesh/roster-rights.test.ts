@@ -37,8 +37,15 @@ describe('a cell that has removed its founder', function () {
     const [, motion] = /`kairos (validator move found \w+)`/.exec((await mesh.kairos('new', 'doctor', '--json')).stdout)
     await mesh.succeeds('new', ...motion.split(' '))
     await eventually('it has the right', async () => (await mesh.json('new', 'id')).rights.includes('found'))
-    await mesh.join('beta', 'new', '--cell', 'beta', '--rights', 'issue')
+    await mesh.join('beta', 'new', '--cell', 'beta', '--rights', 'issue', 'found')
     await mesh.admit('beta', 'new')
     await mesh.connect('laptop', 'beta')
+  })
+
+  it('leaves an operator that it has invited no ticket that other cells would refuse', async () => {
+    await mesh.succeeds('beta', 'members')
+    const { code, stderr } = await mesh.kairos('beta', 'invite', '--cell', 'gamma')
+    expect(code).to.equal(8)
+    expect(stderr).to.include('validator move found')
   })
 })
