@@ -53,7 +53,7 @@ describe('the replacement of a member', function () {
     cid = await pin('old', 'precious')
     await mkdir(mesh.stage.path('photos'))
     await writeFile(mesh.stage.path('photos', 'cat.txt'), 'a cat')
-    await mesh.did('old', 'folder', 'add', mesh.stage.path('photos'))
+    await mesh.did('old', 'folder', 'add', mesh.stage.path('photos'), '--key-file', mesh.stage.path('photos.key'))
     await mesh.did('old', 'folder', 'key', 'add', 'photos')
     await mesh.did('old', ...'signal add heat --push --level --slot 1h --keep 1d'.split(' '))
     await writeFile(mesh.stage.path('heat.csv'), 'time,value\n2025-01-31 10:00,21.5\n')
@@ -122,6 +122,7 @@ describe('the replacement of a member', function () {
     const asked = await mesh.kairos('two', 'member', 'replace', 'new')
     expect(asked.code).not.to.equal(0)
     expect(asked.stderr).to.include(only).and.include('no other owner').and.include('right found').and.include('--yes')
+    expect(asked.stderr).to.include('is lost:\n')
     expect(await underWay('two')).to.deep.equal([])
     await enter('four', await mesh.did('two', 'member', 'replace', 'new', '--yes', '-q'))
     await mesh.run('four')
@@ -129,6 +130,12 @@ describe('the replacement of a member', function () {
     const [{ members }] = (await mesh.json('two', 'validators')).operators
     expect(members.filter(({ isValidator }) => isValidator).map(({ name }) => name)).to.deep.equal(['four'])
     expect((await mesh.json('four', 'id')).rights).to.include('found')
+  })
+
+  it('gives the files of a dead owner’s folder to its recovery key, without a host', async () => {
+    const [saved, key] = [mesh.stage.path('saved'), mesh.stage.path('photos.key')]
+    await mesh.succeeds('four', 'folder', 'recover', saved, '--key-file', key)
+    expect(await readFile(mesh.stage.path('saved', 'dog.txt'), 'utf8')).to.equal('a dog')
   })
 
   it('points to a recovery when the cell has no quorum', async () => {

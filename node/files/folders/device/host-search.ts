@@ -88,7 +88,7 @@ async function askCell({ node, home }: Device, host: string, keys: string[], sig
   return answers.length === 0 ? undefined : answers.flatMap(({ value }) => value)
 }
 
-/** A cell that was restored without the key of an owner keeps its own folders as a host does, for the recovery key alone. */
+/** A cell that has lost all owners of a folder keeps it as a host does, for the recovery key alone. */
 async function orphansFor(node: NodeContext, locator: Uint8Array, further: string): Promise<Offer[]> {
   const { cell } = node.membership.self
   const get: Get = async (cid) => (await node.content.stored(cid)) ?? Promise.reject(new Error('it is not here'))

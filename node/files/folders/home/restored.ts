@@ -17,12 +17,15 @@ export const adviceWhenBehind = (id: string): string =>
   `If this lasts, access was also changed after the restore: get the host's files with "kairos folder recover", run ` +
   `"kairos folder rm ${id.slice(0, 12)} --everywhere", add the directory again with "kairos folder add DIRECTORY --with HOST", and share it again`
 
-/** Returns the folders of a restored cell whose owners are all gone. */
+/** Returns the folders whose owners are all revoked, or gone since a restore. */
 export function orphansOf({ cellState, membership }: NodeContext): { id: string; version: string; at: number }[] {
-  if (cellState === undefined || generationOf(cellState.tree) === undefined) return []
+  if (cellState === undefined) return []
   const { tree } = cellState
+  const isRestored = generationOf(tree) !== undefined
   const isGone = (peerId: string): boolean =>
-    peerId !== membership.self.peerId && (membership.member(peerId) === undefined || isLeftBehind(tree, peerId))
+    peerId !== membership.self.peerId &&
+    (membership.isRevoked(peerId, undefined) ||
+      (isRestored && (membership.member(peerId) === undefined || isLeftBehind(tree, peerId))))
   return folders
     .entries(tree)
     .filter(([id, { isRemoved }]) => !isRemoved && folderRoles.get(tree, id)?.owner.every(isGone) === true)
@@ -31,10 +34,11 @@ export function orphansOf({ cellState, membership }: NodeContext): { id: string;
 }
 
 export const adviceOnOrphan = (id: string): string =>
-  `get its files with "kairos folder recover DIRECTORY --key-file FILE" unless you still have them, add the directory ` +
+  `if an owner's machine still exists and was not revoked, run "kairos recover" there; otherwise ` +
+  `get the folder's files with "kairos folder recover DIRECTORY --key-file FILE" unless you still have them, add the directory ` +
   `with "kairos folder add", and free the old folder with "kairos folder rm ${id.slice(0, 12)} --everywhere"`
 
 export const checkOrphans = (node: NodeContext): Finding[] =>
   orphansOf(node).map(({ id }) =>
-    warning('folder owners', `no owner of folder ${id.slice(0, 12)} is a member since the restore`, adviceOnOrphan(id)),
+    warning('folder owners', `no owner of folder ${id.slice(0, 12)} is a member any more`, adviceOnOrphan(id)),
   )
