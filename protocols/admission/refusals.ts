@@ -26,7 +26,7 @@ export const REFUSALS = {
   E_VERSION_UNSUPPORTED: refusal('the two nodes speak different versions of admission', UPDATE, UPDATE),
   E_CERT_MISSING: refusal('the node is neither a founder nor shows a certificate or ticket', NEW_TICKET, THEIR_TICKET),
   E_CERT_REVOKED: refusal(
-    "the node's membership was taken back, or its certificate comes from a node whose was",
+    'the node was revoked, or its certificate comes from a revoked node',
     'ask the operator of the cell; another key needs another ticket',
     'nothing to do: `kairos members` shows who belongs here',
   ),

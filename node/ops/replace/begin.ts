@@ -47,10 +47,20 @@ export function rowOf(node: NodeContext, old: string, record: Replacement | unde
   if (peerId === undefined) return { ...row, successor: null, waiting: 'no node has joined with the ticket yet' }
   const successor = { peerId, name: nameOf(peerId) }
   // The old member never applies its own revocation, so this is the last that it knows.
-  if (old === node.membership.self.peerId && isRemoved(node, old, record))
-    return { ...row, successor, waiting: 'stop this node once `kairos status` on the successor no longer names it' }
+  if (isRetired(node, old, record)) {
+    const isRevoked = node.refusals.ofThisNode().some((one) => one.code === 'E_CERT_REVOKED' && one.peerId === peerId)
+    const waiting = isRevoked
+      ? 'the successor has taken over and revoked this node, so stop it'
+      : 'stop this node once `kairos status` on the successor no longer names it'
+    return { ...row, successor, waiting }
+  }
   const waiting = isAway(node, peerId) ? 'the successor does not answer; start it' : record.waiting
   return { ...row, successor, waiting: waiting || 'the successor is taking over' }
+}
+
+/** Whether this node is the old member, and has lost its vote to its successor. */
+export function isRetired(node: NodeContext, old: string, record: Replacement): boolean {
+  return old === node.membership.self.peerId && isRemoved(node, old, record)
 }
 
 function isRemoved({ cellState }: NodeContext, old: string, { successor }: Replacement): boolean {
@@ -75,9 +85,9 @@ export async function replaceOld(
       hint: `start it, or run \`kairos member replace ${shellWord(row.name)}\` again, which lists the losses and asks`,
     })
   if (record !== undefined && row.successor !== null) {
-    if (acceptsLoss)
-      await cell.submit(requestOf(successorUpdate, { old, nonce: record.nonce, change: { acceptsLoss } }))
-    return plan
+    if (!acceptsLoss) return plan
+    await cell.submit(requestOf(successorUpdate, { old, nonce: record.nonce, change: { acceptsLoss } }))
+    return isAway(node, row.successor.peerId) ? plan : { ...plan, waiting: 'the successor goes on without it' }
   }
   await node.cell!.requireRoster()
   const request = { role: 'full' as const, ...lifetime, ...(sleeps && { sleeps }) }

@@ -58,7 +58,10 @@ async function replace(io: Io, peer: string, flags: Flags): Promise<void> {
     const listed = lossesText(plan.name, plan.losses, plan.rights)
     // Whoever is asked must see the list, even with --quiet.
     if (flags.yes) io.note(listed)
-    else await confirm(io, `${listed}\nThe successor will revoke ${printable(plan.name)} for good.`)
+    else {
+      io.stderr.write(`${listed}\n`)
+      await confirm(io, `The successor will revoke ${printable(plan.name)} for good.`)
+    }
   }
   const document = await client.ask(replaceMember, { peer: plan.peerId, ...lifetime, acceptLoss: plan.losses !== null })
   if (document.ticket !== null) io.note(stepsText(document))

@@ -65,7 +65,8 @@ export async function faultOf(
     return pin.allocations.includes(old) ? { reason: 'it has no other holder yet', isLost: false } : undefined
   const found = await check(holders)
   if (found.state === 'readable') return undefined
-  const { reason } = found
+  // Only the new holders were asked, so a block that they lack may be whole elsewhere.
+  const reason = found.state === 'unreadable' ? `the block ${found.block} has not arrived` : found.reason
   if (!isAway(node, old) && (await check([old], top)).state !== 'unreadable') return { reason, isLost: false }
   // The old member has nothing to give, so only content that another member has is worth waiting for.
   if (!holders.includes(successor)) return { reason, isLost: true }

@@ -5,7 +5,7 @@ import { warning } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { ScheduledTasks } from '../../base/host/scheduler.ts'
 import { serve } from '../../base/http/serve.ts'
-import { agree, cancel, replaceOld, rowOf, underWay } from './begin.ts'
+import { agree, cancel, isRetired, replaceOld, rowOf, underWay } from './begin.ts'
 import { handOver } from './predecessor.ts'
 import { agreeToReplacement, cancelReplacement, listReplacements, replaceMember } from './routes.ts'
 import { Succession } from './successor.ts'
@@ -47,7 +47,10 @@ export function create(node: NodeContext): RunningFeature {
     ],
     warnings: () => rows().map(progressText),
     checks: () =>
-      rows().map((row) => {
+      Array.from(underWay(node), ([old, record]) => {
+        const row = rowOf(node, old, record)
+        if (isRetired(node, old, record))
+          return warning('replacement', progressText(row), 'the other findings about this node need no action')
         const ending = `\`kairos member replace ${shellWord(row.name)} --cancel\` ends the replacement`
         return warning('replacement', progressText(row), `keep both machines running; ${ending}`)
       }),

@@ -22,7 +22,7 @@ export function lossesText(name: string, { pinCount, pins, folders }: Losses, ri
     ...(pinCount > pins.length ? [`  ${counted(pinCount - pins.length, 'further pin')}`] : []),
     ...folders.map(
       (id) =>
-        `  the folder ${shortId(id)}, which has no other owner; \`kairos folder recover\` needs its recovery key and a host`,
+        `  the folder ${shortId(id)}, which has no other owner; \`kairos folder recover\` gets its files only with its recovery key`,
     ),
     '  any folder of another cell that has no other owner, which this node cannot list',
     '  the readings that it has not handed in, and the changes of folders that it has not sent',

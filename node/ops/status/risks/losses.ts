@@ -9,6 +9,7 @@ export function invitations(
   mayInvite: boolean,
   others: readonly { name: string; isAway: boolean }[],
   hasOtherMembers: boolean,
+  mayFound = true,
 ): Finding {
   const check = 'right to invite'
   const names = (some: typeof others): string => some.map(({ name }) => name).join(', ')
@@ -16,7 +17,7 @@ export function invitations(
   if (present.length > 0) return good(check, `${names(present)} can still invite`)
   const remedy = hasOtherMembers
     ? 'Let another member invite too: `kairos member grant NAME issue`.'
-    : 'Invite the next full node with that right: `kairos invite --role full --rights issue found`.'
+    : `Invite the next full node with that right: \`kairos invite --role full --rights issue${mayFound ? ' found' : ''}\`.`
   if (others.length > 0) return warning(check, `the other members that may invite are away: ${names(others)}`, remedy)
   const who = mayInvite ? 'only this node may invite' : 'no member of the cell is known to have the right to invite'
   return warning(check, `${who}, so nobody could join until the cell grants the right`, remedy)

@@ -62,7 +62,12 @@ function invitations(node: NodeContext, tree: Tree): Finding {
   const issuers = others
     .filter(mayInvite)
     .map((peerId) => ({ name: namesOf(node)(peerId), isAway: isAway(node, peerId) }))
-  return loss.invitations(mayInvite(self.peerId), issuers, others.length > 0)
+  return loss.invitations(
+    mayInvite(self.peerId),
+    issuers,
+    others.length > 0,
+    hasRight(node, tree, self.peerId, 'found'),
+  )
 }
 
 async function singleCopies(tree: Tree, self: string): Promise<loss.SingleCopies> {
