@@ -381,7 +381,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
       this.#requireToFollow(hello)
       // Who may be among the missing revocations is known only when the network is.
       if (this.#awaitsNetwork && this.revocations?.gaps().length) await soon(this.#network.promise)
-      if (this.revocations?.isUnconfirmed(member)) throw refuse('E_ADMISSION_UNAVAILABLE', 'revocations are missing')
+      if (this.revocations?.isUncertain(member)) throw refuse('E_ADMISSION_UNAVAILABLE', 'revocations are missing')
       return { member, ...optionalExpiry(chain) }
     }
     this.verifier.requireGoodStatus(peerId, chain)

@@ -33,7 +33,7 @@ export class OlderRevocations {
   }
 
   start(): void {
-    this.#kept.isUnconfirmed = (member) => this.#closed().includes(member.cell) && this.#mayWait(member)
+    this.#kept.isUncertain = (member) => this.#closed().includes(member.cell) && this.#mayWait(member)
     this.#kept.onChange = () => {
       if (this.#gaps().length > 0) this.#running ??= this.#run().finally(() => (this.#running = undefined))
     }

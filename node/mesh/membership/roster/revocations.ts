@@ -49,7 +49,7 @@ export class MeshRevocations {
   /** Is called when the chain's list has changed. */
   onChange = (): void => {}
   /** Whether the member may be among revocations that this node still lacks. It is refused for now. */
-  isUnconfirmed = (_member: Member): boolean => false
+  isUncertain = (_member: Member): boolean => false
   /** This node's cell, whose revocations have no limit. */
   readonly #ownCell: string | undefined
   readonly #store: LedgerStore
