@@ -1,7 +1,7 @@
 import type { Timeout } from '../../wasm/bft/types.ts'
 import type { BftOptions, Clock, Pace } from './ports.ts'
 
-/** One wait at a time, which can be ended early. */
+/** Allows one wait at a time, and lets the caller end it early. */
 export class InterruptibleTimer {
   readonly #clock: Clock
   #end = () => {}

@@ -9,7 +9,7 @@ export interface StateChange {
   readonly value: Uint8Array | null
 }
 
-/** A state while one entry is applied to it: the tree so far, and what was written. */
+/** A working copy of the state while one entry is applied. It holds the changed tree and the writes. */
 export class Draft {
   tree: Tree
   /** index of the entry */

@@ -8,7 +8,7 @@ import { currentSeats, type Seat } from './seats.ts'
 
 type Refusal = Extract<Result, { ok: false }>
 
-/** The pinset while one command changes it: nothing is written before the whole command is found valid. */
+/** Collects one command's changes to the pinset, and writes them only if the whole command is valid. */
 export class PinDraft {
   readonly #draft: Draft
   readonly #standing: readonly Seat[]

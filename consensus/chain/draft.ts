@@ -3,7 +3,7 @@ import { powersOf } from '../light/powers.ts'
 import { MAX_MEMBERS, MAX_OUT, MAX_REVOKED, MAX_VALIDATORS } from './limits.ts'
 import type { MeshState, Motion, Operator, Policy, Resolution, Revocation } from './types.ts'
 
-/** A state while one epoch is applied to it. */
+/** A working copy of the chain's state while one epoch is applied. */
 export class Draft {
   readonly before: MeshState
   /** The height of the epoch that is being applied. */

@@ -73,5 +73,5 @@ function firstPolicy({ version = 1, epochMs, idleEpochMs, collapseThreshold }: G
 export function keyOf(peerId: string): Uint8Array {
   const key = keyOfPeerId(peerId)
   if (key !== undefined) return key
-  throw new CodedError('E_KEY_WEAK', `${peerId} is no peer id of an ed25519 key`)
+  throw new CodedError('E_KEY_WEAK', `${peerId} is not the peer id of an ed25519 key`)
 }

@@ -22,7 +22,7 @@ export interface BftHandlerInit {
   rate?: Rate
 }
 
-/** Reads the streams of others: one of each peer, at a bounded rate, of full nodes only. */
+/** Reads inbound streams at a bounded rate. It accepts one stream from each full node, and none from other peers. */
 export class BftHandler {
   readonly #init: BftHandlerInit
   readonly #lanes = new InboundLanes('E_BFT_REPLACED', REPLACE_TIMEOUT_MS)

@@ -149,7 +149,7 @@ class Fetch {
       return this.#init.links(block)
     } catch (cause) {
       this.#init.judge(this.#init.peer, reject('E_RAFT_BLOCK_WRONG'))
-      throw new CodedError('E_RAFT_BLOCK_WRONG', `${block.cid} is no block of a state`, { cause })
+      throw new CodedError('E_RAFT_BLOCK_WRONG', `${block.cid} is not a block of a cell state`, { cause })
     }
   }
 }

@@ -19,7 +19,7 @@ export interface LaneInit {
   onWritten(): void
 }
 
-/** One of the two streams to a member, and what waits for it. */
+/** One of the two streams to a member, with its send queue. */
 export class Lane {
   readonly #init: LaneInit
   readonly #queue: SendQueue

@@ -8,7 +8,7 @@ export interface QueueLimits {
   readonly drop: 'newest' | 'oldest'
 }
 
-/** What waits for one member on one lane, within limits. */
+/** The bounded send queue of one lane to one member. */
 export class SendQueue {
   readonly #limits: QueueLimits
   #items: Uint8Array[] = []

@@ -12,7 +12,7 @@ export interface Offer {
 
 export type BeforeSnapshot = (meta: SnapshotMeta, from: PeerId, signal: AbortSignal) => Promise<void>
 
-/** One fetch at a time, and one offer that waits for its end; a newer offer takes an older one's place. */
+/** Fetches one snapshot at a time. One further offer can wait, and a newer offer replaces it. */
 export class SnapshotGate {
   readonly #before: BeforeSnapshot
   #current: Offer | undefined

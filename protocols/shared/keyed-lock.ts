@@ -6,7 +6,7 @@ interface Queue {
   controllers: Set<AbortController>
 }
 
-/** One task at a time for each key, in their order. */
+/** Runs the tasks of each key one at a time, in the order of their arrival. */
 export class KeyedLock {
   readonly #queues = new Map<string, Queue>()
 

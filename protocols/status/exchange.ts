@@ -16,7 +16,7 @@ export type StatusOutcome =
   | { kind: 'accepted'; status: PeerStatus }
   | { kind: 'refused'; side: 'local' | 'remote'; refusal: StatusRefusal }
 
-/** One stream, one frame at a time, all under one deadline. */
+/** Exchanges frames on one stream, one at a time, under a single deadline. */
 export class StatusLine {
   readonly #stream: Stream
   readonly #signal: AbortSignal

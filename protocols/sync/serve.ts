@@ -47,7 +47,7 @@ interface Recipient {
   readonly batch: Uint8Array[]
 }
 
-/** Answers one request: epochs are read when those before have been taken, so that a slow reader holds one batch at most. */
+/** Answers one request. It reads the next batch only after the peer has taken the last, so a slow peer holds one batch. */
 export class Answerer {
   readonly #init: AnswererInit
 

@@ -154,7 +154,7 @@ function tokenNeeded(url: string): CodedError {
 
 function checkedUrl(url: string): string {
   if (/^https?:\/\//.test(url) && URL.canParse(url)) return url.replace(/\/+$/, '')
-  throw new CodedError('E_USAGE', `${url} is no URL of an API`, { hint: 'give one such as http://127.0.0.1:3333' })
+  throw new CodedError('E_USAGE', `${url} is not the URL of an API`, { hint: 'give one such as http://127.0.0.1:3333' })
 }
 
 interface Target {

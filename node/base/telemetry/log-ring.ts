@@ -13,7 +13,7 @@ export interface LogLine {
 /** The number of recent lines that are kept, which is also the most that wait for one slow reader. */
 export const RING_LINES = 1000
 
-/** The last lines of the log, and those to come. */
+/** Keeps the last lines of the log, and passes new lines to followers. */
 export class LogRing {
   readonly #limit: number
   readonly #lines: string[] = []

@@ -82,7 +82,7 @@ export class Schedule {
   next(after: number): number {
     if (this.#known?.after !== after) {
       let next = after
-      // In an hour that a change of the clocks repeats, the answer may lie in its first pass.
+      // When daylight saving time ends, an hour occurs twice, and the result may be in its first occurrence.
       for (let from = after; next <= after; from += HOUR_MS / 60)
         next = this.#cron.nextRun(new Date(from))?.getTime() ?? Infinity
       this.#known = { after, next }

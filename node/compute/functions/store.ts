@@ -69,7 +69,7 @@ export class Store {
     return { bundle, parts: all.length }
   }
 
-  /** Reads the parts before its first pause, so a later command cannot take them away. */
+  /** Reads the parts before its first `await`, so a later command cannot remove them. */
   async get(name: string, { bundle, parts: length }: Version): Promise<Bundle> {
     const box = Buffer.concat(
       Array.from({ length }, (_, at) => parts.get(this.#cell.tree, `${name}/${bundle}/${at}`)![1]),

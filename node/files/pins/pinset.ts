@@ -40,7 +40,7 @@ export interface AgreedInit {
   clock?: WallClock
 }
 
-/** The pinset that the cell agrees on: what is asked of it, and its pages. */
+/** Proposes changes to the pinset that the cell agrees on, and lists it in pages. */
 export class AgreedPins {
   readonly #init: AgreedInit
   readonly #clock: WallClock

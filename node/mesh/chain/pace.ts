@@ -23,7 +23,7 @@ export interface ChainPaceInit {
   pollMs?: number | undefined
 }
 
-/** Asks a quiet chain for the epochs that something waits for, and tells its silence from a halt (protocols/pace/spec.md). */
+/** Requests epochs from a quiet chain when a caller waits for them, and distinguishes quiet from a halt (protocols/pace/spec.md). */
 export class ChainPace {
   readonly #init: ChainPaceInit
   readonly #needs = new Set<() => boolean>()

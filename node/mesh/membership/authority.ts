@@ -24,7 +24,7 @@ const RIGHTS = ['issue', 'found'] as const
 
 type AuthorityInit = Pick<VerifierInit, 'genesis' | 'self' | 'chain' | 'clock' | 'record'>
 
-/** Decides what the members of this node's cell may give, and which certificates a new one needs above it. */
+/** Decides which rights the members of this node's cell may grant, and which issuer chain a new certificate needs. */
 export class Authority {
   readonly #genesis: Genesis
   readonly #self: Member

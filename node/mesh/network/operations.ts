@@ -50,7 +50,7 @@ export function peerIdOf(text: string): PeerId {
   try {
     return peerIdFromString(text)
   } catch (cause) {
-    throw new CodedError('E_PEER_ID_INVALID', `no node that is known here is called ${text}, and it is no peer id`, {
+    throw new CodedError('E_PEER_ID_INVALID', `no node that is known here is called ${text}, and it is not a peer id`, {
       hint: '`kairos peers` lists them',
       cause,
     })

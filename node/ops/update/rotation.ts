@@ -27,7 +27,7 @@ export async function shareRoot({ node, board, driver }: Updates, release: strin
   await board.change(() => ({ rotation: { cid, version, expiresMs } }))
 }
 
-/** Verifies the roots that another member has shared. The record only says where to look. */
+/** Verifies the roots that another member has shared. The shared record is not trusted; it only says where the roots are. */
 export async function followRoot({ node, board, driver }: Updates, signal: AbortSignal): Promise<void> {
   const [{ rotation }, chosen] = [board.view(), driver.trust.own]
   if (rotation === undefined || chosen === undefined || rotation.expiresMs < node.clock.earliest()) return

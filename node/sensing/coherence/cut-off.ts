@@ -8,7 +8,7 @@ export interface Contact {
   readonly silenceMs: number
 }
 
-/** Tells a mesh whose sites are silent from a mesh that this node does not hear. */
+/** Distinguishes a mesh whose sites are silent from a mesh that this node is cut off from. */
 export class CutOff {
   readonly #contact: () => Contact
   readonly #now: () => number

@@ -3,7 +3,7 @@ import { TokenBuckets } from '../../../protocols/shared/token-bucket.ts'
 /** A signal that hovers at the threshold, or a recording at full speed, must not flood the journal. */
 const ALLOWANCE = { ratePerSecond: 5, burst: 200 }
 
-/** Finds the changes of one lock. Beyond its allowance it counts them, and the next change that passes has the count. */
+/** Detects when one phase lock begins or ends. Changes over the rate limit are counted, and reported with the next one. */
 export class LockChanges {
   readonly #buckets = new TokenBuckets(1)
   #isLocked = false

@@ -132,7 +132,7 @@ function withText({ cid, ...entry }: { cid: CID }) {
 }
 
 function invalid(why: string, cause?: unknown): CodedError {
-  return new CodedError('E_GLYPH_INVALID', `this is no glyph: ${why}`, {
+  return new CodedError('E_GLYPH_INVALID', `this is not a glyph: ${why}`, {
     hint: '`kairos glyph ls` lists the glyphs',
     cause,
   })

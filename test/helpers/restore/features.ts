@@ -84,7 +84,7 @@ const FILES: Record<string, Data> = {
     },
     async use(cell) {
       if (!cell.has.key) {
-        cell.wasTold(/hosts and guests.*--without.*kairos host rm/)
+        cell.wasTold(/hosts and tenants.*--without.*kairos host rm/)
         await cell.did(`pin add ${cell.made.hosted} --without friend`)
         await cell.did('host rm friend --now --yes')
         return

@@ -147,7 +147,7 @@ describe('glyphs on a node', () => {
     const file = (await stage.did('node', ['add', '-Q', join(ROOT, 'README.md')])).trim()
     const { code, stderr } = await kairos('show', file)
     expect([code, stderr]).to.satisfy(
-      ([code, text]: [number, string]) => code === 3 && text.includes('this is no glyph'),
+      ([code, text]: [number, string]) => code === 3 && text.includes('this is not a glyph'),
     )
     await stage.did('node', ['pin', 'add', file, '--metadata', 'type=glyph'])
     expect((await kairos('ls', 'nowhere')).stderr).to.match(/^1 could not be read now/)

@@ -2,7 +2,7 @@
 import { Console } from 'node:console'
 import { formatWithOptions, inspect } from 'node:util'
 
-/** A number is the place of an object in the description. */
+/** A number refers to an object by its index in the description. */
 type Reference = string | boolean | null | number | [type: string, text: string]
 
 interface Described {

@@ -17,7 +17,7 @@ export interface HolderFacts {
   roundTripMs(peer: PeerId): number
 }
 
-/** The peers worth asking in one operation. */
+/** The peers that one operation should ask for blocks. */
 export class Holders {
   readonly #holders = new Map<string, Holder>()
   readonly #facts: HolderFacts

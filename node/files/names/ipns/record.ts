@@ -37,7 +37,7 @@ export async function readRecord(key: PeerId, bytes: Uint8Array): Promise<IpnsRe
     await validate(recordKey(key), bytes)
     return await decode(bytes)
   } catch (cause) {
-    throw new CodedError('E_IPNS_RECORD', `this is no valid record of the IPNS name: ${messageOf(cause)}`, {
+    throw new CodedError('E_IPNS_RECORD', `this is not a valid record of the IPNS name: ${messageOf(cause)}`, {
       hint: 'ask whoever publishes the name for a new one',
       cause,
     })

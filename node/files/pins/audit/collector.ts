@@ -17,7 +17,7 @@ export interface CollectorInit {
   now: () => number
 }
 
-/** Asks the other members what they have found out. */
+/** Asks the other members for the results of their audits. */
 export class Collector {
   readonly #init: CollectorInit
   readonly #cursors = new Map<string, number>()

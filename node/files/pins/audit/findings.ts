@@ -18,7 +18,7 @@ export interface FindingsInit {
   limit?: number
 }
 
-/** What this node and the others of its cell have found out, together; in memory alone. */
+/** Combines the audit results of this node and of its cell's other members, in memory only. */
 export class Findings implements Proofs {
   readonly #init: FindingsInit
   /** by CID, the one that was changed last is last */

@@ -33,7 +33,7 @@ export interface PrecomputedInit {
   maxPins?: number
 }
 
-/** Challenges for content that is held elsewhere alone, computed while it was here. Each is used once. */
+/** Challenges for content that only other nodes hold, computed while this node had it. Each is used once. */
 export class Precomputed {
   readonly #init: PrecomputedInit
   /** how many are left, by CID */

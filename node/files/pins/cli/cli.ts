@@ -145,7 +145,7 @@ async function add(io: Io, text: string, flags: AddFlags, show: Show): Promise<v
 
 async function followed(client: Client, path: string, pin: PinOptions, marks: MarkOptions): Promise<PinDocument> {
   if (!isNamed(path))
-    throw new CodedError('E_USAGE', `${path} is no name to follow`, { hint: 'give @NAME or @CELL/NAME' })
+    throw new CodedError('E_USAGE', `${path} is not a name that can be followed`, { hint: 'give @NAME or @CELL/NAME' })
   return client.ask(followName, { name: path, pin, ...marks })
 }
 

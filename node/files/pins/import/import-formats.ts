@@ -46,7 +46,9 @@ function parsed(text: string): unknown {
   try {
     return JSON.parse(text)
   } catch (cause) {
-    throw new CodedError('E_JSON', `the line begins with no CID, and is no JSON: ${messageOf(cause)}`, { cause })
+    throw new CodedError('E_JSON', `the line does not begin with a CID, and is not JSON: ${messageOf(cause)}`, {
+      cause,
+    })
   }
 }
 

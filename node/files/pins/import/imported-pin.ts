@@ -113,7 +113,7 @@ export function refusedRow(line: number, cid: string, error: unknown): PinRefuse
   return { type: 'refused', line, cid, code: codeOf(error), message: messageOf(error) }
 }
 
-/** Counts what became of the lines of an import. */
+/** Counts the outcomes of the lines of an import. */
 export class ImportTotals {
   imported = 0
   readonly #noted = { refused: 0, skipped: 0, replaced: 0 }

@@ -2,7 +2,7 @@ import type { Task } from './task.ts'
 
 const PRIORITIES = 10
 
-/** Tasks by priority, in each in the order in which they came. */
+/** A priority queue of tasks. Tasks of equal priority keep their order of arrival. */
 export class TaskQueue {
   readonly #classes = Array.from({ length: PRIORITIES }, () => new Set<Task>())
   #size = 0

@@ -5,7 +5,7 @@ import { memberId } from '../../../../protocols/shared/peer-id.ts'
 import { isAnswering } from '../../network/index.ts'
 import type { LinkMap, LinkReport } from './link-map.ts'
 
-/** Finds out which full nodes of the cell reach which. */
+/** Finds out which full nodes of the cell can reach each other. */
 export class LinkSurvey {
   readonly #libp2p: Libp2p
   readonly #isOfCell: (peer: PeerId) => boolean

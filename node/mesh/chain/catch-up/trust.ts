@@ -21,7 +21,7 @@ export interface ChainTrustInit {
   now: () => number
 }
 
-/** Knows whether the stored epochs are known to be the mesh's own, and names checkpoints for other nodes. */
+/** Tracks whether the stored epochs are confirmed as the mesh's own, and gives checkpoints to other nodes. */
 export class ChainTrust {
   readonly #init: ChainTrustInit
 

@@ -54,7 +54,7 @@ export async function readBounded(
   const { MAX_EXPORT_BYTES } = await import('../../../../consensus/light/index.ts')
   const limit = maxBytes ?? MAX_EXPORT_BYTES
   const found = await stat(file)
-  if (!found.isFile() && !found.isFIFO()) throw new CodedError('E_LIGHT_FILE', `${file} is no file`, { hint })
+  if (!found.isFile() && !found.isFIFO()) throw new CodedError('E_LIGHT_FILE', `${file} is not a file`, { hint })
   const chunks: Uint8Array[] = []
   let size = 0
   for await (const chunk of readInput(file, signal)) {

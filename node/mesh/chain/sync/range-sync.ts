@@ -260,7 +260,7 @@ class FollowRange {
         if (reading.signal.aborted) return false
       }
       if (got < count && !reading.signal.aborted)
-        throw new CodedError('E_SYNC_SHORT', `${got} epochs came of ${count} that it said it has`)
+        throw new CodedError('E_SYNC_SHORT', `${got} of the ${count} epochs that the peer announced have arrived`)
       return true
     } catch (error) {
       // An abort is no fault of the source, unless it was too slow.

@@ -18,7 +18,7 @@ const HINTS: Readonly<Record<string, string>> = {
   userActionRequired: 'do what the authority asks, and then run `kairos https renew`',
 }
 
-/** The authority has answered, and the answer is no. */
+/** The certificate authority has refused the request. */
 export class Refusal extends CodedError {
   /** The last part of the problem's type, such as `badNonce`. */
   readonly kind: string

@@ -14,7 +14,7 @@ export function readAddress(text: string, hint = 'one looks like /ip4/192.0.2.7/
     if (address.getComponents().length > 0) return address
     throw new Error('it has no part')
   } catch (cause) {
-    throw new CodedError('E_ADDRESS_INVALID', `${text} is no multiaddr`, { hint, cause })
+    throw new CodedError('E_ADDRESS_INVALID', `${text} is not a multiaddr`, { hint, cause })
   }
 }
 

@@ -6,7 +6,7 @@ export function remoteHostOf({ remoteAddress = '' }: Pick<Socket, 'remoteAddress
   return remoteAddress.replace(/^::ffff:(?=\d+\.)/, '')
 }
 
-/** Counts what each address has in use. All addresses of one IPv6 network count as one. */
+/** Counts the resources that each address uses. All addresses of one IPv6 network count as one. */
 export class Shares {
   total = 0
   readonly #counts = new Map<string, number>()

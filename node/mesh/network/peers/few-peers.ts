@@ -24,7 +24,7 @@ export interface FewPeersInit extends Scheduled {
   now?: () => number
 }
 
-/** Holds a light node of a large mesh at two full nodes of its cell, and closes the connections that it has finished with. */
+/** Keeps a light node of a large mesh connected to two full nodes of its cell, and closes unused connections. */
 export class FewPeers implements Service {
   readonly name = 'few peers'
   readonly #init: FewPeersInit

@@ -48,7 +48,7 @@ export interface ProbesInit {
   onChange(): void
 }
 
-/** Asks a few members to dial this node back, and keeps what came of it for as long as they are connected. */
+/** Asks a few members to dial this node back, and keeps the results for as long as they are connected. */
 export class Probes {
   readonly #init: ProbesInit
   readonly #probes = new Map<Connection, Probe>()

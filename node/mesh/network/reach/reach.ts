@@ -33,7 +33,7 @@ export interface ReachInit extends Pick<NetworkInit, 'membership' | 'config' | '
   status: Pick<StatusService, 'latest' | 'refresh'>
 }
 
-/** Makes this node and its peers reachable for each other, wherever they stand. docs/operate/network.md describes how. */
+/** Lets this node and its peers reach each other, also behind NAT. docs/operate/network.md describes how. */
 export class Reach implements Service, SocketHooks {
   readonly name = 'reach'
   readonly #init: ReachInit

@@ -17,7 +17,7 @@ export interface RelayCandidate {
   isPublic: boolean
 }
 
-/** Keeps a place at two of the members that would relay for this node, nearest first. */
+/** Keeps relay reservations with two members, and prefers the nearest. */
 export class Reservations {
   readonly #libp2p: Libp2p
   readonly #onChange: () => void

@@ -28,7 +28,7 @@ const NO_TEXT = [
 function refuseNoText(bytes: Buffer): void {
   for (const [beginning, what, hint] of NO_TEXT) {
     if (bytes.toString('latin1', 0, beginning.length) !== beginning) continue
-    throw new CodedError('E_INPUT_SYNTAX', `the recording is no text, but ${what}`, { hint })
+    throw new CodedError('E_INPUT_SYNTAX', `the recording is not text, but ${what}`, { hint })
   }
 }
 

@@ -24,7 +24,9 @@ export class SeriesRows {
     this.#wanted = where.map((condition) => {
       const [, name, value = ''] = /^([^=]+)=(.*)$/.exec(condition) ?? []
       if (name === undefined)
-        throw new CodedError('E_INPUT_COLUMN', `${excerpt(condition)} is no condition`, { hint: 'write COLUMN=VALUE' })
+        throw new CodedError('E_INPUT_COLUMN', `${excerpt(condition)} is not a condition`, {
+          hint: 'write COLUMN=VALUE',
+        })
       const column = columnOf(names, name, from)
       if (column < 0) throw noColumn(from, name, names)
       return [column, value.trim()] as const

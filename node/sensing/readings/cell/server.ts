@@ -42,7 +42,7 @@ export class CellServer {
       await this.#cell.read()
       // It is not forbidden for good: a block that a newer root has replaced has no claim either.
       if (!this.#isReadable(cid, asker))
-        throw new CodedError('E_CONTENT_NOT_FOUND', `${cid} is no part of the readings that ${asker.name} may read`)
+        throw new CodedError('E_CONTENT_NOT_FOUND', `${cid} is not part of the readings that ${asker.name} may read`)
     }
     const fetch = content.fetch([], { members: pinOf(this.#cell.tree, cid)?.allocations ?? [] })
     const timeout = AbortSignal.timeout(BLOCK_MS)

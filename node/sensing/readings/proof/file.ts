@@ -79,7 +79,7 @@ export function decodeProof(bytes: Uint8Array): ReadingsProof {
       segments: byCid('segment', file.segments),
     }
   } catch (cause) {
-    throw new CodedError('E_LIGHT_FILE', `the file is no proof of readings: ${messageOf(cause)}`, {
+    throw new CodedError('E_LIGHT_FILE', `the file is not a proof of readings: ${messageOf(cause)}`, {
       hint: 'give a whole file that `kairos signal prove` wrote',
       cause,
     })

@@ -84,7 +84,8 @@ describe('IPNS records', () => {
       expect(addressOf(keyIn(text))).to.equal(address)
     const rsa = 'QmaCpDMGvV2BGHeYERUEnRQAwe3N8SzbUtfsmvsqQLuvuJ'
     expect(keyIn(addressOf(peerIdFromString(rsa))).toString()).to.equal(rsa)
-    for (const text of ['example.org', '', 'k51', VALUE.slice(6)]) expect(() => keyIn(text), text).to.throw('is no key')
+    for (const text of ['example.org', '', 'k51', VALUE.slice(6)])
+      expect(() => keyIn(text), text).to.throw('is not a key')
     expect(ipnsPath(` /ipns/${address}/a b/c`)).to.deep.equal([address, 'a b', 'c'])
     expect(ipnsPath(`ipns://${address}`)).to.deep.equal([address])
     for (const text of ['ipns/site', '@ipns/site', '@site', VALUE]) expect(ipnsPath(text), text).to.equal(undefined)

@@ -49,7 +49,7 @@ describe('the block of a glyph', () => {
     const error = await blockOf(await signedGlyph({ mood: 1 })).catch((refused: unknown) => refused)
     expect([codeOf(error), String(error)]).to.deep.equal([
       'E_GLYPH_INVALID',
-      'CodedError: this is no glyph: has no field mood',
+      'CodedError: this is not a glyph: has no field mood',
     ])
   })
 

@@ -101,7 +101,7 @@ class LightWorker {
   /** Fetches run one at a time, because each needs the bitswap protocol for itself. */
   #fetch(path: string): Promise<Blob> {
     const node = this.#node
-    if (node === undefined) throw new CodedError('E_MEMBERSHIP_MISSING', 'this browser is no node of the mesh')
+    if (node === undefined) throw new CodedError('E_MEMBERSHIP_MISSING', 'this browser is not a node of the mesh')
     return this.#fetching.run(() => node.fetch(path))
   }
 
