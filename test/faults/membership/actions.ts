@@ -87,6 +87,21 @@ async function replace(turn: Turn, old: Machine, isDead: boolean): Promise<Machi
   return successor
 }
 
+/** Somebody switches a machine on that has left, and tries to get it going. @returns whether it began a generation */
+async function revive(world: World, machine: Machine): Promise<boolean> {
+  await world.stop(machine)
+  await world.start(machine)
+  await followAdviceOn(world, machine)
+  await world.stop(machine)
+  if ((await world.run(machine, 'cell recover --yes')).code !== 0) return false
+  for (let looks = 0; looks < 3; looks++) {
+    await world.start(machine)
+    await delay(5000)
+    await followAdviceOn(world, machine)
+  }
+  return true
+}
+
 async function leave(turn: Turn, machine: Machine): Promise<void> {
   const { world, dice } = turn
   machine.state = 'new'
@@ -100,17 +115,7 @@ async function leave(turn: Turn, machine: Machine): Promise<void> {
       throw new NotYet(stderr)
     }),
   )
-  await world.stop(machine)
-  // Somebody switches the machine on again, and tries to get it going.
-  await world.start(machine)
-  await followAdviceOn(world, machine)
-  await world.stop(machine)
-  const hasRecovered = (await world.run(machine, 'cell recover --yes')).code === 0
-  for (let looks = 0; hasRecovered && looks < 3; looks++) {
-    await world.start(machine)
-    await delay(5000)
-    await followAdviceOn(world, machine)
-  }
+  const hasRecovered = await world.outage(() => revive(world, machine))
   if (hasRecovered || dice.chance(0.5)) return world.destroy(machine)
   machine.label = undefined
   await join(world, machine)

@@ -32,7 +32,7 @@ export const MUTANTS: Mutant[] = [
       ['node/mesh/membership/verifier.ts', 'if (isLeft && ', 'if (false && '],
     ],
     steps: [[['leave', 0, 'voter']]],
-    failure: /no doctor fails|lacks acknowledged keys|has the members/,
+    failure: /was stopped by a new generation/,
   },
   {
     fault: 'a cell that continues on a member that slept counts as absent',

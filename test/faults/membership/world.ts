@@ -122,6 +122,8 @@ export class World {
         void started.end.then(({ code, stderr }) => {
           if (machine.process === started) machine.process = undefined
           this.note(`${machine.id} has ended with ${code} ${code ? oneLine(stderr).slice(-400) : ''}`)
+          if (stderr.includes('E_CELL_SUPERSEDED') && machine.state === 'member' && !machine.cell.isAtRisk)
+            this.#end.abort(new Error(`${machine.id} was stopped by a new generation, although its cell worked`))
         })
       } catch (error) {
         this.note(`${machine.id} does not start: ${oneLine(String(error)).slice(-600)}`)
