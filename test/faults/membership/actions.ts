@@ -72,6 +72,7 @@ async function replace(turn: Turn, old: Machine, isDead: boolean): Promise<Machi
   const command = ['member', 'replace', old.peerId, ...(isDead ? ['--yes'] : [])]
   await withKill(turn, [successor, successor], 4000, async () => {
     await redeem(world, successor, () => ticketFrom(world, world.members(cell), command))
+    if (!isDead) await world.insist(old, [...command, '--agree'])
     await world.start(successor)
     // The old node fails its own `doctor` as soon as it is removed.
     if (!isDead) old.state = 'new'

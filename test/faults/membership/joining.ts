@@ -26,6 +26,10 @@ export async function ticketFrom(world: World, machines: Machine[], command: str
     if (code === 0) return json.ticket
     refusals.push(stderr)
   }
+  // The member that may invite can be one that sleeps, and the refusal says what to do then.
+  const grant = /`kairos (member grant \S+ issue)`/.exec(refusals.join(' '))?.[1]
+  const isAnyAway = world.machines.some(({ cell, state }) => cell === machines[0]?.cell && state === 'away')
+  if (grant !== undefined && isAnyAway) await world.run(machines[0]!, grant)
   throw new NotYet(refusals.join(' '))
 }
 
