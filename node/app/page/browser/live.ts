@@ -8,11 +8,17 @@ interface LiveOptions {
   on?: readonly EventType[]
   /** The minimum time between requests, because many events may arrive at once. */
   restMs?: number
+  /** Whether an answer can be hard work for the node. The rest then grows with the time that the answer took. */
+  isCostly?: boolean
   /** The polling interval, for data that changes without an event. */
   everyMs?: number
   /** The name under which the browser stores the document for use without the node. A function may return no name. */
   kept?: string | (() => string | undefined)
 }
+
+/** A costly document keeps the node busy for at most a fifth of the time. */
+const REST_PER_WORK = 4
+const MAX_REST_MS = 60_000
 
 /**
  * A document of the node that is refreshed on events while its element is on the page. If a request fails, the last
@@ -67,6 +73,7 @@ export class Live<T> implements ReactiveController {
     while (this.#isOutdated && !signal.aborted) {
       this.#isOutdated = false
       const name = this.#name
+      const startedMs = performance.now()
       try {
         const value = await this.#load(signal)
         if (signal.aborted) return
@@ -82,7 +89,9 @@ export class Live<T> implements ReactiveController {
         this.error = isTold ? undefined : error instanceof ApiError ? error : new ApiError('E_INTERNAL', String(error))
       }
       this.#host.requestUpdate()
-      await new Promise((resolve) => setTimeout(resolve, this.#options.restMs ?? 500))
+      const { restMs = 500, isCostly } = this.#options
+      const earnedMs = isCostly ? Math.min(MAX_REST_MS, REST_PER_WORK * (performance.now() - startedMs)) : 0
+      await new Promise((resolve) => setTimeout(resolve, Math.max(restMs, earnedMs)))
     }
     if (!signal.aborted) this.#isAsking = false
   }

@@ -21,6 +21,8 @@ export const deChain = {
     'Eine gespeicherte Epoche wird in dieser Seite geprüft. Die Datei wird nirgendwohin gesendet.',
   'Choose a file': 'Datei wählen',
   Epochs: 'Epochen',
+  'Only the newest {0} epochs are shown. `kairos epoch ls --from HEIGHT` lists older ones.':
+    'Nur die neuesten {0} Epochen werden gezeigt. `kairos epoch ls --from HEIGHT` listet ältere auf.',
   'No epoch is final yet.': 'Noch ist keine Epoche endgültig.',
   Epoch: 'Epoche',
   'Agreed frequency': 'Vereinbarte Frequenz',

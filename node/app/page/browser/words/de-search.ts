@@ -13,6 +13,8 @@ export const deSearch = {
   'Results for “{0}”': 'Ergebnisse für „{0}“',
   'Open the content with this CID': 'Den Inhalt mit dieser CID öffnen',
   'Nothing was found.': 'Es wurde nichts gefunden.',
+  'Only the first {0} hits are shown. Add a word or choose a filter to find others.':
+    'Nur die ersten {0} Treffer werden gezeigt. Ein weiteres Wort oder ein Filter findet andere.',
   'Nothing was found so far.': 'Bisher wurde nichts gefunden.',
   'No word matched as typed, so similar words were searched.':
     'Kein Wort passte genau, daher wurden ähnliche Wörter gesucht.',

@@ -5,7 +5,7 @@ import type { DocumentOf } from '../../../../../base/http/route.ts'
 import { get, list, post } from '../../api.ts'
 import { clock, count, date, decimal, shortCid } from '../../format.ts'
 import { Action, Live } from '../../live.ts'
-import { missing, problem, Room, sentence } from '../../room.ts'
+import { missing, problem, Room, sentence, withCommands } from '../../room.ts'
 import { tableOf } from '../../table.ts'
 import type { CheckedFile } from '../../verified.ts'
 import { hrefOf, placeAt } from '../content/places.ts'
@@ -112,7 +112,8 @@ export default class ChainRoom extends Room {
           )}
         </tbody>
       </table>
-      ${epochs.length < this.#limit || this.#limit === MOST ? nothing : html`<p><button @click=${more}>${t('Show more')}</button></p>`}`
+      ${epochs.length < this.#limit || this.#limit === MOST ? nothing : html`<p><button @click=${more}>${t('Show more')}</button></p>`}
+      ${epochs.length < MOST ? nothing : html`<p class="quiet">${withCommands(t('Only the newest {0} epochs are shown. `kairos epoch ls --from HEIGHT` lists older ones.', count(MOST)))}</p>`}`
   }
 
   #motion({ id, text, by, yes, no, state, holdsFrom, expires }: Motion): TemplateResult {

@@ -65,7 +65,7 @@ export default class MeshRoom extends Room {
   readonly #lacking = new Live(
     this,
     (signal) => get<typeof listPinStatuses>('/api/v1/pins/statuses', { statuses: LACKING, limit: MAX_LACKING }, signal),
-    { kept: 'lacking', on: [...PEERS, 'pin'], restMs: 3000 },
+    { kept: 'lacking', on: [...PEERS, 'pin'], restMs: 3000, isCostly: true },
   )
   readonly #members = new Live(
     this,

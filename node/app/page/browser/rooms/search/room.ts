@@ -56,6 +56,7 @@ export default class SearchRoom extends Room {
           </ol>`
     }
     ${more && this.#limit < MOST ? html`<p><button @click=${showMore}>${t('Show more')}</button></p>` : nothing}
+    ${more && hits.length >= MOST ? html`<p class="quiet">${t('Only the first {0} hits are shown. Add a word or choose a filter to find others.', MOST)}</p>` : nothing}
     ${notice === null ? nothing : html`<p class="quiet">${withCommands(sentence(notice))}</p>`}`
   }
 }
