@@ -55,7 +55,9 @@ export async function runCommand(args: string[], streams: Streams, interrupt: Ab
     if (!args.includes('--all')) useOverview(program)
     await registerVerbs(program, io, words[0])
     program.hook('preAction', () => limitTime(io, timeout))
-    await program.parseAsync(isHelp ? helpOf(program, words) : args, { from: 'user' })
+    await program.parseAsync(isHelp ? helpOf(program, words) : withValuesJoined(verbIn(program, words), args), {
+      from: 'user',
+    })
     return io.exitCode
   } catch (error) {
     if (error instanceof CommanderError && error.exitCode === 0) return EXIT.ok
@@ -65,6 +67,16 @@ export async function runCommand(args: string[], streams: Streams, interrupt: Ab
     if (args.includes('--json')) program.setOptionValue('json', true)
     return report(io, calledElsewhere(words, error) ?? usageError(error, verb))
   }
+}
+
+/** commander reads global flags first, and would take the start of the value in `--sort -quota` for `-q`. */
+function withValuesJoined(verb: Command, args: readonly string[]): string[] {
+  const joined: string[] = []
+  for (const arg of args) {
+    const isValue = /^-q./.test(arg) && verb.options.some(({ long, required }) => required && long === joined.at(-1))
+    joined.push(isValue && !joined.includes('--') ? `${joined.pop()}=${arg}` : arg)
+  }
+  return joined
 }
 
 /** Loads the verb that was called. Help, completion and an unknown verb load all of them. */

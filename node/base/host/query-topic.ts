@@ -35,7 +35,7 @@ export interface QueryDeclaration {
   cursor?: string
   /** An answer ends after this many rows, whatever `limit` says. */
   maxRows?: number
-  /** For a topic that ends at `maxRows` and has no pages: what is left out, and where to find it. */
+  /** For a topic that ends at `maxRows` and has no pages: where the rest is. Its answer must heed `uncapped`. */
   rest?: string
   /** Whom a question to all reaches in a large mesh, for a topic that is asked too often to dial every light node. */
   inLargeMesh?: 'connected' | 'known'

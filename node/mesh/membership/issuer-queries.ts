@@ -13,7 +13,7 @@ const issuerRow = z.object({ peerId: peerIdSchema })
 /** Answers the query `issuers`. The grantees that were asked about come first, then the members, then the newest. */
 export async function* answerIssuers(
   { cellState }: Pick<NodeContext, 'cellState'>,
-  { wanted }: Readonly<Record<string, unknown>>,
+  { wanted, uncapped }: Readonly<Record<string, unknown>>,
 ): AsyncGenerator<unknown> {
   if (cellState === undefined) return
   const { tree } = cellState
@@ -21,7 +21,7 @@ export async function* answerIssuers(
   const all = grantees(tree)
   const members = all.filter((peerId) => memberOf(tree, peerId)?.status !== 'removed')
   const ordered = new Set([...all.filter((peerId) => asked.includes(peerId)), ...members, ...all])
-  for (const peerId of [...ordered].slice(0, MAX_GRANTS)) yield { peerId }
+  for (const peerId of [...ordered].slice(0, uncapped === true ? Infinity : MAX_GRANTS)) yield { peerId }
 }
 
 export function issuerNetwork({ network }: Pick<NodeContext, 'network'>): IssuerNetwork {

@@ -99,8 +99,8 @@ async function* ownRows(operations: Operations, { membership }: Node, question: 
     for await (const data of isFiltered(question) ? selectRows(source, self.name, question) : source(question))
       yield { ...self, data }
   } catch (error) {
-    // A failure of this node must not hide the answers of the others.
-    if ('local' in target || signal.aborted) throw error
+    // A failure of this node must not hide the answers of the others, but they would all refuse a mistaken condition.
+    if ('local' in target || signal.aborted || codeOf(error) === 'E_INVALID_INPUT') throw error
     yield { ...self, error: errorDocument(error) }
   }
 }

@@ -65,7 +65,7 @@ export const register: Register = (program, io) => {
     'kairos query status --cell alpha',
     'kairos query status --sum',
     'kairos query status --all --where ready=no',
-    'kairos query host --role full --sort free --columns free,disk,load',
+    'kairos query host --role full --sort -quota-used --columns free,quota-used,load',
     'kairos query doctor --all',
     'kairos query pins --all --where status=pin_error',
     'kairos query coherence --all --json',
@@ -99,6 +99,8 @@ async function askOnce(io: Io, client: Client, params: Params, flags: Flags): Pr
   const { all, cell, role, label, nodes, afterNode } = params
   const isLocal = (flags.peer ?? all ?? cell ?? role ?? label ?? nodes ?? afterNode) === undefined
   if (what === 'block' && where === undefined) io.note('None of the asked nodes holds the block.')
+  else if (where?.some((text) => /=.*,[^=<>~]*$/.test(text)))
+    io.note("Nothing matches. Alternatives are separated by `|`, as in 'role=full|light'.")
   else if (isLocal && what !== 'block' && where) io.note('No row of this node matches; --all asks the whole mesh.')
   else if (where ?? role ?? label) io.note('Nothing matches.')
 }

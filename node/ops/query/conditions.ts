@@ -1,4 +1,5 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { usualTime } from '../../../protocols/shared/usual-time.ts'
 import { printable } from '../../base/cli/text.ts'
 import { parseDuration, parseSize } from '../../base/config/units.ts'
 import { fieldNamed, numberIn, textOf, type Answer, type Field, type FieldValue } from './fields.ts'
@@ -9,6 +10,8 @@ export const MAX_LABELS = 4
 const CONDITION = /^([^=!<>~]+)(==|!=|<=|>=|!~|=|<|>|~)(.*)$/s
 /** A comma separates two conditions only if a field and a comparison follow it. */
 const BETWEEN_CONDITIONS = /,(?= *[\w.-]+ *(?:!?[=~]|[<>]))/
+const JOINED_BY_WORD = /\s(and|or|&&|\|\|)\s+[\w.-]+ *(!?[=~]|[<>])/i
+const TIME = /^\d{4}-\d\d-\d\dT[\d:.]+Z$/
 const ORDERS: Readonly<Record<string, (order: number) => boolean>> = {
   '<': (order) => order < 0,
   '<=': (order) => order <= 0,
@@ -29,8 +32,12 @@ export function parseConditions(topic: string, texts: readonly string[]): (answe
 
 function parseCondition(topic: string, text: string): (answer: Answer) => boolean {
   const [, name, operator = '', rest = ''] = CONDITION.exec(text) ?? []
-  const wanted = rest.trim()
-  if (name === undefined || /^[=<>~]/.test(wanted) || (wanted === '' && !['=', '==', '!='].includes(operator)))
+  const wanted = rest.trim().replace(/^(["'])(.*)\1$/s, '$2')
+  if (wanted === rest.trim() && JOINED_BY_WORD.test(wanted))
+    throw new CodedError('E_INVALID_INPUT', `"${printable(text)}" is more than one condition`, {
+      hint: "give --where once for each condition; `|` separates alternatives, as in 'role=full|light'",
+    })
+  if (name === undefined || /^[=<>~]/.test(rest.trim()) || (wanted === '' && !['=', '==', '!='].includes(operator)))
     throw new CodedError('E_INVALID_INPUT', `"${printable(text)}" is not a condition`, {
       hint: "write a field, one of = != < <= > >= ~ !~ and a value, in quotes for the shell: 'peers<3'",
     })
@@ -46,7 +53,10 @@ function parseCondition(topic: string, text: string): (answer: Answer) => boolea
   const bound = amountOf(field, wanted) ?? wanted
   return (answer) => {
     const value = field.value(answer)
-    // A number is neither above nor below a word.
+    if (typeof value === 'string' && TIME.test(value)) return holds(Date.parse(value) - timeOf(field, wanted))
+    // An empty table would look like good news.
+    if (typeof value === 'number' && typeof bound === 'string' && !/^\d+(\.\d+){2}/.test(bound))
+      throw incomparable(field, wanted, 'a number')
     if (value === null || (typeof value === 'number' && typeof bound === 'string')) return false
     return holds(compareValues(value, typeof value === 'number' ? bound : wanted))
   }
@@ -55,18 +65,36 @@ function parseCondition(topic: string, text: string): (answer: Answer) => boolea
 function equalTo(field: Field, wanted: string): (value: FieldValue) => boolean {
   const amount = wanted === '-' ? undefined : amountOf(field, wanted)
   return (value) => {
-    if (typeof value === 'number' && amount !== undefined) return value === amount
+    if (typeof value === 'number' && amount !== undefined)
+      // The table rounds amounts, and people type what they see there.
+      return value === amount || textOf(value, field.unit).replaceAll(' ', '') === wanted.replaceAll(' ', '')
+    if (typeof value === 'string' && TIME.test(value) && value.startsWith(`${wanted}T`)) return true
     if (typeof value === 'boolean' && wanted === String(value)) return true
     return matchesPattern(typeof value === 'string' ? value : textOf(value), wanted)
   }
 }
 
-function amountOf({ name, unit }: Field, text: string): number | undefined {
+function amountOf(field: Field, text: string): number | undefined {
+  const { unit } = field
   if (unit === undefined) return numberIn(text)
   const amount = AMOUNTS[unit].read(text)
   if (amount !== undefined) return amount
-  throw new CodedError('E_INVALID_INPUT', `the field ${name} cannot be compared with "${printable(text)}"`, {
-    hint: `give ${AMOUNTS[unit].example}`,
+  throw incomparable(field, text, AMOUNTS[unit].example)
+}
+
+/** A time without a zone is in UTC, as in the table, because the asked nodes may be in different zones. */
+function timeOf(field: Field, text: string): number {
+  const spelled = [usualTime(text), usualTime(`${text}Z`), `${text}T00:00:00Z`].find((one) =>
+    /^\d{4}-\d\d-\d\dT[\d:.]+(Z|[+-]\d\d:\d\d)$/.test(one),
+  )
+  const time = Date.parse(spelled ?? '')
+  if (Number.isNaN(time)) throw incomparable(field, text, 'a time such as 2026-03-01 or 2026-03-01T12:00Z')
+  return time
+}
+
+function incomparable({ name }: Field, text: string, example: string): CodedError {
+  return new CodedError('E_INVALID_INPUT', `the field ${name} cannot be compared with "${printable(text)}"`, {
+    hint: `give ${example}`,
   })
 }
 

@@ -33,7 +33,7 @@ export const QUERIES: Record<string, QueryDeclaration> = {
     need: ['status.read'],
     columns: [
       ['VERDICT', 8, 'verdict'],
-      ['CHECK', 16, 'check'],
+      ['CHECK', 18, 'check'],
       ['MESSAGE', 0, 'message'],
     ],
     moreColumns: [

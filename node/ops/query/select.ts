@@ -98,9 +98,15 @@ async function* fillPage(
   fetch: (params: QueryParams) => AsyncIterable<unknown>,
   { keeps, maxPages }: { keeps?: (data: unknown) => boolean; maxPages: number },
 ): AsyncGenerator<unknown> {
-  const key = declaredTable('queries')[what]?.cursor
+  const { cursor: key, maxRows = Infinity } = declaredTable('queries')[what] ?? {}
   if (key === undefined || params['cid'] !== undefined) {
-    for await (const row of fetch(params)) if (keeps?.(row) ?? true) yield row
+    // The cap of a topic without pages applies to the matches, so that no match hides behind other rows.
+    let left = maxRows
+    for await (const row of fetch(keeps && left < Infinity ? { ...params, uncapped: true } : params)) {
+      if (!(keeps?.(row) ?? true)) continue
+      yield row
+      if (--left === 0) break
+    }
     return
   }
   const wanted = Math.min(PAGE_ROWS, Math.max(1, Math.trunc(Number(params['limit'])) || USUAL_ROWS))

@@ -22,6 +22,12 @@ const EPOCHS_TO_CARRY = 3
 const CARRY_TIMEOUT_MS = 8000
 const LIMIT_PACE = { everyMs: 600_000, delayMs: 10_000 }
 
+async function* knownWitnesses({ network }: NodeContext, most: number): AsyncGenerator<object> {
+  const known = await network.peers({ role: 'witness' })
+  const best = known.sort((a, b) => Number(b.connected) - Number(a.connected)).slice(0, most)
+  yield* best.map(({ peerId, name, role, cell, addresses }) => ({ peerId, name, role, cell, addresses }))
+}
+
 /** The journal on this node, and the answers to questions about it. */
 export function create(node: NodeContext, config: JournalConfig): RunningFeature {
   const running = new RunningJournal(node, config)
@@ -38,11 +44,7 @@ export function create(node: NodeContext, config: JournalConfig): RunningFeature
         yield await running.head()
       },
       witness: () => running.witnessed(),
-      async *witnesses() {
-        const known = await node.network.peers({ role: 'witness' })
-        const best = known.sort((a, b) => Number(b.connected) - Number(a.connected)).slice(0, MAX_LISTED_WITNESSES)
-        yield* best.map(({ peerId, name, role, cell, addresses }) => ({ peerId, name, role, cell, addresses }))
-      },
+      witnesses: ({ uncapped }) => knownWitnesses(node, uncapped === true ? Infinity : MAX_LISTED_WITNESSES),
     },
     handlers: [
       serve(route.listJournal, async (call) => {

@@ -1,5 +1,5 @@
 import type { Cases } from '../scene.ts'
 
 export const CASES: Cases = {
-  query: { args: ['status', '--peer', 'tw*', '--where', 'role=full'], says: /two/, has: 'data' },
+  query: { args: ['host', '--peer', 'tw*', '--where', 'role=full', '--sort', '-quota-used'], says: /two/, has: 'data' },
 }

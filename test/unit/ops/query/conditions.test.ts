@@ -26,6 +26,8 @@ describe('query: conditions', () => {
       'version!=0.9.0': ['web-10', 'odd'],
       'free=-': ['odd'],
       'node=web-?|odd': ['web-2', 'odd'],
+      'free=1.0 TiB': ['web-2'],
+      'node="odd"': ['odd'],
       'node~WEB': ['web-10', 'web-2'],
       'node!~web': ['odd'],
       'node=web*,disk>50': ['web-10'],
@@ -34,12 +36,26 @@ describe('query: conditions', () => {
   })
 
   it('are refused if they cannot be understood, with the fields of the topic', () => {
-    for (const where of ['free', '=1', 'free<', 'free=>1', 'free<much', 'constructor=1'])
+    for (const where of ['free', '=1', 'free<', 'free=>1', 'free<much', 'constructor=1', 'load>0 and disk>1'])
       expect(() => meeting(where), where).to.throw(CodedError)
     expect(() => meeting('colour=red'))
       .to.throw('has no field "colour"')
       .with.property('hint')
       .that.includes('node, disk, free')
+  })
+
+  it('compare times as times, and refuse a value of another kind', () => {
+    const row = { name: 'one', data: { copies: [{ since: '2026-03-01T12:00:30.000Z' }], load: { oneMinute: 2 } } }
+    for (const where of [
+      '>2026-03-01',
+      '=2026-03-01',
+      '>2026-03-01T12:00Z',
+      '<2026-03-01 12:01',
+      '>2026-03-01T13:00+02',
+    ])
+      expect(parseConditions('pins', [`since${where}`])(row), where).to.equal(true)
+    expect(() => parseConditions('pins', ['since>1h'])(row)).to.throw('cannot be compared with "1h"')
+    expect(() => parseConditions('host', ['load>high'])(row)).to.throw('cannot be compared with "high"')
   })
 
   it('order rows by value, with missing values last', () => {
@@ -111,6 +127,17 @@ describe('query: a filter over many pages', () => {
     }
     const rows = selectRows(source, 'one', { what: 'names', params: { limit: 1 }, where: ['name=n25*'] })
     expect(await Array.fromAsync(rows)).to.eql([{ name: 'n2500' }, { next: 'n2500' }])
+  })
+
+  it('applies the cap of a topic without pages to the matches', async () => {
+    const witnesses = Array.from({ length: 200 }, (_, at) => ({ name: `w${at}` }))
+    async function* source({ params: { uncapped } }: any) {
+      yield* witnesses.slice(0, uncapped ? Infinity : 64)
+    }
+    const found = (where: string) =>
+      Array.fromAsync(selectRows(source, 'one', { what: 'witnesses', params: {}, where: [where] }))
+    expect(await found('witness=w199')).to.eql([{ name: 'w199' }])
+    expect(await found('witness=w*')).to.have.length(64)
   })
 
   it('gives up on a peer that repeats its page', async () => {
