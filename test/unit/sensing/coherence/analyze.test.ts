@@ -145,7 +145,7 @@ describe('coherence analyze: the verb', () => {
 
   it('prints a table and a plot, the false-alarm rate beside each coherence, in plain text off a TTY', async () => {
     const { stdout } = await run(flags, csv(tone(400)))
-    expect(stdout).to.match(/\|T\|²:.*collapsed/)
+    expect(stdout).to.match(/\|T\|²:.*phase-locked/)
     expect(stdout.match(/false alarm/g)).to.have.length(2)
     expect(stdout).to.match(/first phase lock:\s+0\.91 s/)
     expect(stdout).to.match(/[\u2801-\u28ff]/)
