@@ -2,9 +2,6 @@ import type { PeerId } from '@libp2p/interface'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { fullNodesOf, type PeerNode } from './peers.ts'
 
-/** After a write was sent, these codes leave open whether it was applied. */
-const NO_ANSWER = /^E_(PEER_UNREACHABLE|TIMEOUT|STREAM_CLOSED|FRAME_TRUNCATED|\w+_(BROKEN|PROTOCOL))$/
-
 /** How one feature asks cells. It is a constant, because the order of the nodes is remembered for each such object. */
 export interface AskRules {
   /** The codes that every full node of the cell would answer. After any other failure the next node is asked. */
@@ -29,7 +26,7 @@ const histories = new WeakMap<object, Map<AskRules, History>>()
  * Asks the full nodes of a cell in turn: first the one that answered last, and last the one that failed last.
  *
  * @param ask - must call `sending` before it sends a request that may not be repeated. No other node is asked after that.
- * @throws {CodedError} the cell's refusal, E_PEER_UNREACHABLE, or E_OUTCOME_UNKNOWN if such a request got no answer
+ * @throws {CodedError} the cell's refusal, E_PEER_UNREACHABLE, or the failure of such a request
  */
 export async function askCell<T>(
   node: PeerNode,
@@ -54,7 +51,7 @@ export async function askCell<T>(
       if (rules.final?.test(codeOf(error))) throw error
       signal?.throwIfAborted()
       askLast(node, rules, cell, `${peer}`)
-      if (isSent) throw NO_ANSWER.test(codeOf(error)) ? outcomeUnknown(error) : error
+      if (isSent) throw error
       failures.push({ name: node.membership.member(peer)?.name ?? `${peer}`, error })
     }
   }
@@ -72,14 +69,6 @@ export function askLast(node: PeerNode, rules: AskRules, cell: string, peerId: s
 
 export function unreachable(message: string): CodedError {
   return new CodedError('E_PEER_UNREACHABLE', message, { hint: '`kairos peers` shows the connections' })
-}
-
-export function outcomeUnknown(cause: unknown): CodedError {
-  const hint = 'look whether it took effect before you try again'
-  return new CodedError('E_OUTCOME_UNKNOWN', 'the full node did not answer: the request may have been applied', {
-    hint,
-    cause,
-  })
 }
 
 function historyOf({ network }: PeerNode, rules: AskRules): History {

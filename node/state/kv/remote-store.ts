@@ -2,7 +2,7 @@ import * as dagCbor from '@ipld/dag-cbor'
 import type { Stream } from '@libp2p/interface'
 import { askKeys } from '../../../protocols/kv/index.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
-import { askCell, type AskRules, askLast, outcomeUnknown, type PeerNode } from '../../mesh/membership/index.ts'
+import { askCell, type AskRules, askLast, type PeerNode } from '../../mesh/membership/index.ts'
 import { checkRange, checkRequest, encodeRequest, isOperation, kvError, needsVersion6 } from './check.ts'
 import { isPageable, pagedRange } from './listing.ts'
 import { fullNodesOf, openKeyStream } from './peers.ts'
@@ -42,7 +42,13 @@ export class RemoteStore implements Store {
     } catch (cause) {
       if (mayList && call.type === 'range' && codeOf(cause) === 'E_KV_TOO_LARGE' && isPageable(call))
         return (await pagedRange(call, (page) => this.call({ ...page, type: 'range' }, subject))) as Answers[C['type']]
-      throw READS.has(call.type) || !BROKEN.has(codeOf(cause)) ? cause : outcomeUnknown(cause)
+      if (READS.has(call.type) || !BROKEN.has(codeOf(cause))) throw cause
+      const details = { hint: 'look whether it took effect before you try again', cause }
+      throw new CodedError(
+        'E_OUTCOME_UNKNOWN',
+        'the full node did not answer: the request may have been applied',
+        details,
+      )
     }
   }
 

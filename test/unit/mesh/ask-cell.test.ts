@@ -37,7 +37,7 @@ describe('asking a cell', () => {
   })
 
   it('never repeats a write that was sent, and asks that node last from then on', async () => {
-    expect(await outcome({ a: 'E_TIMEOUT' }, 'abc')).to.equal('a E_OUTCOME_UNKNOWN')
+    expect(await outcome({ a: 'E_TIMEOUT' }, 'abc')).to.equal('a E_TIMEOUT')
     expect(await outcome({ b: 'E_NO_QUORUM' }, 'abc')).to.equal('b E_NO_QUORUM')
   })
 
