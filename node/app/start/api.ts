@@ -21,7 +21,7 @@ export class Api {
   constructor(runtime: Runtime) {
     const { config, metrics, log } = runtime
     this.#runtime = runtime
-    this.#host = new ApiHost({ loadRoutes, token: this.#token, config, metrics, log })
+    this.#host = new ApiHost({ loadRoutes, token: this.#token, config, metrics, log, scheduler: runtime.scheduler })
     this.hooks = this.#host.hooks
     for (const feature of allFeatures())
       if (feature.authenticator) this.hooks.admit(feature.authenticator(() => runtime.features.load(feature)))

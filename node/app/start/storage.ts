@@ -53,7 +53,8 @@ export async function openStorage(runtime: Runtime, passphrase?: AskPassphrase):
   )
   const clock = await life.hold(
     'clock',
-    () => NodeClock.open(database.sublevel('clock'), clockConfigOf(config).max_jump_s * 1000, runtime.systemTime),
+    () =>
+      NodeClock.open(database.sublevel('clock'), clockConfigOf(config).max_jump_s * 1000, runtime.systemTime, runtime),
     (open) => open.close(),
   )
   runtime.late.clock = clock

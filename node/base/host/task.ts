@@ -90,7 +90,7 @@ export class Task {
       failures: this.#failures,
       last: this.#last,
       nextAt: this.#nextAt,
-      isOverdue: isNeeded === undefined && this.#now() - this.#succeededAt > overdueMs,
+      isOverdue: (isNeeded === undefined || this.#failures > 0) && this.#now() - this.#succeededAt > overdueMs,
     }
   }
 
@@ -114,6 +114,8 @@ export class Task {
     if (this.#isRunning || this.#life === undefined) return
     clearTimeout(this.#timer)
     this.#timer = undefined
+    // The time of a rest does not count towards being overdue.
+    if (this.spec.isNeeded !== undefined && this.#failures === 0) this.#succeededAt = this.#now()
     this.#isRunning = true
     this.#running = this.#runOnce(this.#life.signal, idleWithinMs)
   }

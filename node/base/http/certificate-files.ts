@@ -4,6 +4,7 @@ import { createSecureContext } from 'node:tls'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { EXIT } from '../host/error-kinds.ts'
 import { exitCodeOf } from '../host/errors.ts'
+import { ticker, type Scheduled, type Task } from '../host/task.ts'
 
 /** Polling also notices a replaced link or folder, which is how most tools install a certificate. */
 const POLL_MS = 5000
@@ -31,7 +32,7 @@ export class CertificateFiles {
   readonly #section: string
   readonly #paths: Identity
   #identity: Identity | undefined
-  #timer: NodeJS.Timeout | undefined
+  #task: Task | undefined
 
   /** @param section - the key of the configuration that names the files */
   constructor(section: string, paths: Identity) {
@@ -57,23 +58,22 @@ export class CertificateFiles {
   }
 
   /** Calls `onChange` with each good pair that follows the one that was read last. */
-  watch(onChange: (identity: Identity) => void): void {
-    const look = async (): Promise<void> => {
+  watch(onChange: (identity: Identity) => void, host: Scheduled = {}): void {
+    const look = async (stopped: AbortSignal): Promise<void> => {
       const before = this.#identity
       try {
         const identity = await this.read()
-        if (identity !== before && this.#timer !== undefined) onChange(identity)
+        if (identity !== before && !stopped.aborted) onChange(identity)
         this.problem = undefined
       } catch (error) {
         this.problem = messageOf(error)
       }
-      this.#timer?.refresh()
     }
-    this.#timer = setTimeout(() => void look(), POLL_MS).unref()
+    this.#task = ticker(host, `watch ${this.#section}`, POLL_MS, look)
+    this.#task.start()
   }
 
   stop(): void {
-    clearTimeout(this.#timer)
-    this.#timer = undefined
+    void this.#task?.stop()
   }
 }

@@ -5,6 +5,7 @@ import type { TLSSocket } from 'node:tls'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import type { Service } from '../host/service.ts'
 import type { Log } from '../telemetry/log.ts'
+import type { Scheduled } from '../host/task.ts'
 import { App, type AppOptions } from './app.ts'
 import { CertificateFiles, type Identity } from './certificate-files.ts'
 import { Connections } from './connections.ts'
@@ -20,7 +21,7 @@ const MAX_UPGRADED = 16_384
 /** How long open answers may continue after the listener has begun to stop. */
 const STOP_GRACE_MS = 1000
 
-export interface ListenerOptions extends AppOptions {
+export interface ListenerOptions extends AppOptions, Scheduled {
   /** The section of the configuration that holds `host` and `port`. Error messages name it. */
   name: string
   host: string
@@ -83,7 +84,7 @@ export class Listener implements Service {
     server.on('upgrade', this.#onUpgrade)
     await listen(server, options)
     this.#server = server
-    this.#files?.watch((identity) => (server as TlsServer).setSecureContext({ ...identity, minVersion: 'TLSv1.2' }))
+    this.#files?.watch((pair) => (server as TlsServer).setSecureContext({ ...pair, minVersion: 'TLSv1.2' }), options)
     this.url = urlOf(options, server.address() as AddressInfo)
   }
 

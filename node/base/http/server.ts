@@ -4,6 +4,7 @@ import type { Config } from '../config/schema.ts'
 import type { Service } from '../host/service.ts'
 import type { NodeLog } from '../telemetry/log.ts'
 import type { Metrics } from '../telemetry/metrics.ts'
+import type { Scheduled } from '../host/task.ts'
 import type { Admit, Caller } from './caller.ts'
 import { Dispatcher, type ApiCall, type Authorizer, type Ownership } from './dispatcher.ts'
 import { Listener, type ListenerOptions } from './listener.ts'
@@ -57,7 +58,7 @@ export interface Api extends Service {
   readonly url: string
 }
 
-export interface ApiInit {
+export interface ApiInit extends Scheduled {
   loadRoutes(): Promise<readonly Route[]>
   token: string
   config: Pick<Config, 'api'>
@@ -147,7 +148,8 @@ export class ApiHost {
   }
 
   #listen(options: ListenerOptions): Listener {
-    return new Listener(options, this.#dispatcher, this.#init.log.forComponent(`kairos:${options.name}`))
+    const { log, scheduler } = this.#init
+    return new Listener({ ...options, scheduler }, this.#dispatcher, log.forComponent(`kairos:${options.name}`))
   }
 
   #whileServing(handler: Handler): Handler {

@@ -18,6 +18,8 @@ import type { Order, Report, Turn } from './worker-messages.ts'
 
 const MAX_OUTPUT_CHARS = 524_288
 const MAX_LOG_LINES = 100
+/** Some operations of the engine cannot be interrupted, so a turn that takes this much processor time ends its worker. */
+const MAX_TURN_CPU_MS = 3000
 /** Less memory in discarded instances is not worth a collection. */
 const GARBAGE_BYTES = 16_777_216
 
@@ -117,6 +119,7 @@ async function handle(order: Order): Promise<void> {
     return void scripts.set(code, { script, web: isMarked(script) || needsWeb(script) ? webOf(script) : undefined })
   }
   turn = { now: order.now, deadlineMs: Infinity, isOver: false, logs: [] }
+  link.watch(1, cpuMs() + MAX_TURN_CPU_MS)
   const result = await run(order).then(
     (output) => ({ output }),
     (error: Error) => {
@@ -125,6 +128,7 @@ async function handle(order: Order): Promise<void> {
       return { failure: failure.slice(0, 1000) }
     },
   )
+  link.watch(0, 0)
   const bytes = instances.get(order.instance)?.bytes
   link.send({ ...result, isAwake: bytes !== undefined, bytes: bytes ?? 0, logs: turn.logs } satisfies Report)
 }

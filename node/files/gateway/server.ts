@@ -5,6 +5,7 @@ import type { AddressInfo, Server, Socket } from 'node:net'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { CertificateFiles } from '../../base/http/certificate-files.ts'
 import { Shares } from '../../mesh/network/index.ts'
+import type { Scheduled } from '../../base/host/task.ts'
 import { HttpError, type Answer, type Request } from './answer.ts'
 import type { GatewayApp } from './app.ts'
 import type { GatewayConfig } from './config.ts'
@@ -13,7 +14,7 @@ import type { RequestAddress } from './hosts.ts'
 const LIMITS = { answers: 256, answersPerAddress: 32, connections: 2048, connectionsPerAddress: 256, stallMs: 30_000 }
 const HEADER_LIMITS = { maxHeaderSize: 16_384, headersTimeout: 10_000, connectionsCheckingInterval: 1000 }
 
-export interface ServerInit extends Pick<GatewayConfig, 'host'>, Partial<Pick<GatewayConfig, 'tls'>> {
+export interface ServerInit extends Scheduled, Pick<GatewayConfig, 'host'>, Partial<Pick<GatewayConfig, 'tls'>> {
   /** Without one, requests come only through `handle`. */
   port: number | undefined
   app: Pick<GatewayApp, 'answer' | 'refusal'>
@@ -99,7 +100,7 @@ export class GatewayServer {
       maxSessionMemory: 3 * this.#limits.answersPerAddress,
     })
     server.setTimeout(idleMs)
-    this.#files.watch((identity) => server.setSecureContext({ ...identity, minVersion: 'TLSv1.2' }))
+    this.#files.watch((identity) => server.setSecureContext({ ...identity, minVersion: 'TLSv1.2' }), this.#init)
     return server
   }
 

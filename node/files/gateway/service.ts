@@ -46,7 +46,8 @@ export function create(node: NodeContext, given: GatewayConfig): RunningFeature<
   const log = node.log.forComponent('kairos:gateway')
   const onError = (error: unknown): void => log.error('the gateway could not answer a request', { error })
   const app = new GatewayApp(config, access, onError, dnsLinks && { links: dnsLinks, apiHosts })
-  const server = new GatewayServer({ ...config, port, app, divert: functions.divert, onAnswered: observe(node, index) })
+  const hooks = { divert: functions.divert, onAnswered: observe(node, index), scheduler: node.scheduler }
+  const server = new GatewayServer({ ...config, ...hooks, port, app })
   const summary = (): string => `${index().pins} public pins with ${index().blocks} blocks`
   return {
     provides,

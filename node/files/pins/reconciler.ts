@@ -1,6 +1,7 @@
 import { CID } from 'multiformats/cid'
 import { pinOf, pinsHeldBy, seats, type AgreedPin } from '../../../consensus/cell-state/index.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
+import { backoffMs } from '../../../protocols/shared/backoff.ts'
 import type { LocalPins } from '../content/index.ts'
 import { machineTime } from '../../base/host/wall-clock.ts'
 import { isWorthKeeping, type CopyGuard } from './copies/guard.ts'
@@ -330,7 +331,7 @@ function wantedOf({ cid, mode, priority, origins, owner, allocations, metadata }
 
 interface Wait {
   dueAt: number
-  ms: number
+  attempts: number
 }
 
 /** CIDs that are looked at again and again, after a wait that doubles each time, until they are deleted. */
@@ -353,7 +354,7 @@ class RecheckQueue {
 
   /** Due at once, also when it is there: something about it has changed. */
   add(cid: string): void {
-    this.#waits.set(cid, { dueAt: this.#now(), ms: FIRST_WAIT_MS })
+    this.#waits.set(cid, { dueAt: this.#now(), attempts: 0 })
   }
 
   delete(cid: string): void {
@@ -370,8 +371,7 @@ class RecheckQueue {
       this.#waits.delete(cid)
       this.#waits.set(cid, wait)
       if (wait.dueAt > now) continue
-      wait.dueAt = now + wait.ms
-      wait.ms = Math.min(2 * wait.ms, LAST_WAIT_MS)
+      wait.dueAt = now + backoffMs(wait.attempts++, FIRST_WAIT_MS, LAST_WAIT_MS)
       due.push(cid)
     }
     return due

@@ -1,5 +1,6 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { sleep } from '../../../protocols/shared/pause.ts'
+import { backoffMs } from '../../../protocols/shared/backoff.ts'
 import type { PinCopy, PinStatusDocument, PinWait } from './schemas.ts'
 import { isForGood } from './tracker/index.ts'
 
@@ -28,14 +29,14 @@ export async function* untilPinned(
   const deadline = timeoutMs === undefined ? Infinity : now() + timeoutMs
   let last = ''
   let stuckSince: number | undefined
-  for (let ms = FIRST_LOOK_MS; ; ms = Math.min(ms * 2, LAST_LOOK_MS)) {
+  for (let looks = 0; ; looks += 1) {
     const wake = doneHere?.aborted === false ? AbortSignal.any([signal, doneHere]) : signal
     const status = await look()
     refuseTooMany(status, copies)
     const text = JSON.stringify(status)
     if (text !== last) {
       yield status
-      ms = Math.min(ms, 4 * FIRST_LOOK_MS)
+      looks = Math.min(looks, 2)
     }
     last = text
     if (isEnough(status, copies)) return
@@ -43,6 +44,7 @@ export async function* untilPinned(
     stuckSince = timeoutMs === undefined && lacksOnlyUnreachable(status) ? (stuckSince ?? now()) : undefined
     const stuckMs = stuckSince === undefined ? 0 : now() - stuckSince
     if (stuckMs >= SPARE_HOLDER_MS && copies === undefined && hasMinimum(status)) return
+    const ms = backoffMs(looks, FIRST_LOOK_MS, LAST_LOOK_MS)
     if (now() + ms > deadline) throw late(status, copies)
     await sleep(ms, wake).catch(() => signal.throwIfAborted())
   }

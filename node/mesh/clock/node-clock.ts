@@ -1,5 +1,6 @@
 import { machineTime, type WallClock } from '../../base/host/wall-clock.ts'
 import type { Sublevel } from '../../base/storage/sublevel.ts'
+import { ticker, type Scheduled, type Task } from '../../base/host/task.ts'
 import { StoredDeadlines } from './deadlines.ts'
 import type { UnconfirmedSpan } from './unconfirmed-spans.ts'
 import { GuardedClock, TOLERATED_AHEAD_MS, type GuardedClockInit } from './guarded-clock.ts'
@@ -18,28 +19,30 @@ export class NodeClock extends GuardedClock implements WallClock {
   readonly #store: Sublevel
   readonly #resetSteps: ResetStep[] = []
   readonly #listeners: (() => void)[] = []
-  readonly #timer: NodeJS.Timeout
+  readonly #task: Task
   #remembered = { second: 0, saved: Promise.resolve() }
 
-  private constructor(store: Sublevel, init: Omit<GuardedClockInit, 'monotonic'>) {
+  private constructor(store: Sublevel, init: Omit<GuardedClockInit, 'monotonic'>, host: Scheduled) {
     super({ ...init, monotonic: () => performance.now(), onChange: () => queueMicrotask(() => this.#changed()) })
     this.#store = store
     this.deadlines = new StoredDeadlines(store, this)
     // A database that cannot be written stops the node by itself.
     const tend = (): void => void Promise.allSettled([this.save(), this.deadlines.forgetPassed()])
-    this.#timer = setInterval(tend, SAVE_EVERY_MS).unref()
+    this.#task = ticker(host, 'save the time', SAVE_EVERY_MS, tend)
+    this.#task.start()
   }
 
-  static async open(store: Sublevel, maxJumpMs: number, system = machineTime): Promise<NodeClock> {
+  static async open(
+    store: Sublevel,
+    maxJumpMs: number,
+    system = machineTime,
+    host: Scheduled = {},
+  ): Promise<NodeClock> {
     const textOf = async (key: string): Promise<string> => Buffer.from((await store.get(key)) ?? []).toString()
     const stored = Number(await textOf(KEY))
     const unconfirmedSpans = JSON.parse((await textOf(SPANS_KEY)) || '[]') as UnconfirmedSpan[]
-    const clock = new NodeClock(store, {
-      trustedMs: stored > 0 ? stored : undefined,
-      unconfirmedSpans,
-      maxJumpMs,
-      system,
-    })
+    const trustedMs = stored > 0 ? stored : undefined
+    const clock = new NodeClock(store, { trustedMs, unconfirmedSpans, maxJumpMs, system }, host)
     if (unconfirmedSpans.length > 0) await clock.deadlines.open()
     await clock.save({ sync: stored === 0 })
     return clock
@@ -75,7 +78,7 @@ export class NodeClock extends GuardedClock implements WallClock {
   }
 
   async close(): Promise<void> {
-    clearInterval(this.#timer)
+    void this.#task.stop()
     this.#listeners.length = 0
     await this.save({ sync: false }).catch(() => undefined)
   }

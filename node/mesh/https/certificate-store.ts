@@ -1,5 +1,6 @@
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Identity } from '../../base/http/certificate-files.ts'
+import type { Scheduled } from '../../base/host/task.ts'
 import type { Authority } from './acme/authority.ts'
 import type { Certificate, ManagedCertificate } from './certificate.ts'
 import { portOf, type HttpsConfig } from './config.ts'
@@ -17,12 +18,14 @@ export class CertificateStore {
   authority: Authority | undefined
   readonly #onChange: () => void
   #publicFiles: OwnFiles | undefined
+  #host: Scheduled | undefined
 
   constructor(onChange: () => void) {
     this.#onChange = onChange
   }
 
   async start(node: NodeContext, config: HttpsConfig): Promise<void> {
+    this.#host = node
     if (config.url === undefined) return
     if (config.tls !== undefined) this.#publicFiles = await this.follow('https.tls', config.tls)
     if (config.acme.directory === undefined) return
@@ -45,7 +48,7 @@ export class CertificateStore {
   async follow(section: string, paths: Identity): Promise<OwnFiles> {
     const files = new OwnFiles(section, paths)
     this.all.push(files)
-    await files.start(this.#onChange)
+    await files.start(this.#onChange, this.#host)
     return files
   }
 

@@ -1,4 +1,5 @@
 import { CertificateFiles, type Identity } from '../../base/http/certificate-files.ts'
+import type { Scheduled } from '../../base/host/task.ts'
 import { Certificate, type ManagedCertificate } from './certificate.ts'
 
 /** A certificate that the operator renews. */
@@ -21,13 +22,13 @@ export class OwnFiles implements ManagedCertificate {
     return message === undefined ? undefined : { message, hint: `repair ${this.#paths.cert} and ${this.#paths.key}` }
   }
 
-  async start(onChange: () => void): Promise<void> {
+  async start(onChange: () => void, host?: Scheduled): Promise<void> {
     const use = (identity: Identity): void => {
       this.certificate = new Certificate(identity)
       onChange()
     }
     use(await this.#files.read())
-    this.#files.watch(use)
+    this.#files.watch(use, host)
   }
 
   stop(): void {

@@ -222,6 +222,7 @@ class MeshNetwork implements Network {
     const { libp2p } = this
     const { logger, membership } = this.#init
     const neighbourhood = new DhtDiscovery({
+      scheduler: this.#init.scheduler,
       libp2p,
       logger,
       protocol: dhtProtocol(membership.meshId),

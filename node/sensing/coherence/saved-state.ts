@@ -1,4 +1,5 @@
 import { messageOf } from '../../../protocols/shared/errors.ts'
+import { backoffMs } from '../../../protocols/shared/backoff.ts'
 import type { Sublevel } from '../../base/storage/sublevel.ts'
 import type { Log } from '../../base/telemetry/log.ts'
 
@@ -15,7 +16,7 @@ export class SavedState {
   #encode: (() => Uint8Array | undefined) | undefined
   #timer: NodeJS.Timeout | undefined
   #writing: Promise<void> = Promise.resolve()
-  #pauseMs = FIRST_PAUSE_MS
+  #writes = 0
   #writtenAt = -Infinity
   #syncedAt = performance.now()
 
@@ -36,7 +37,8 @@ export class SavedState {
    */
   changed(encode: () => Uint8Array | undefined): void {
     this.#encode = encode
-    const waitMs = Math.max(0, this.#writtenAt + this.#pauseMs - performance.now())
+    const pauseMs = backoffMs(this.#writes, FIRST_PAUSE_MS, LONGEST_PAUSE_MS)
+    const waitMs = Math.max(0, this.#writtenAt + pauseMs - performance.now())
     this.#timer ??= setTimeout(() => void this.flush(performance.now() - this.#syncedAt >= SYNC_MS), waitMs).unref()
   }
 
@@ -49,7 +51,7 @@ export class SavedState {
     const bytes = encode()
     this.#writtenAt = performance.now()
     if (sync) this.#syncedAt = this.#writtenAt
-    this.#pauseMs = bytes === undefined ? FIRST_PAUSE_MS : Math.min(2 * this.#pauseMs, LONGEST_PAUSE_MS)
+    this.#writes = bytes === undefined ? 0 : this.#writes + 1
     const write = () => (bytes ? this.#store.put(this.#key, bytes, { sync }) : this.#store.del(this.#key, { sync }))
     return (this.#writing = this.#writing.then(write).catch((error: unknown) => {
       this.#log.warn('the state of the transducers was not saved', { reason: messageOf(error) })

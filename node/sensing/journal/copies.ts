@@ -19,6 +19,7 @@ import type { Database } from '../../base/storage/database.ts'
 import type { Sublevel } from '../../base/storage/sublevel.ts'
 import type { Log } from '../../base/telemetry/log.ts'
 import type { Membership } from '../../mesh/membership/index.ts'
+import { Task, type Scheduled } from '../../base/host/task.ts'
 import type { UntimedEntry } from './entries.ts'
 import { keyOfOrigin, parseOrigin } from './origin.ts'
 import { PRUNE_MS } from './journal.ts'
@@ -46,7 +47,7 @@ export const MAX_JOURNALS = 2_560
 /** The number of visitors whose journals are checked at the same time. */
 const MAX_VISITORS = 8
 
-export interface CopiesInit {
+export interface CopiesInit extends Scheduled {
   libp2p: Libp2p
   meshId: string
   /** This node's origin, under which it signs. */
@@ -96,12 +97,23 @@ export class JournalCopies {
   /** The checks that run or wait, by peer id. Two checks must not append to one copy. */
   readonly #checks = new Map<string, Promise<void>>()
   readonly #visitors = new Semaphore(MAX_VISITORS)
+  readonly #task: Task
   #prunedAt = 0
-  #timer: NodeJS.Timeout | undefined
-  #looking: Promise<void> | undefined
 
   constructor(init: CopiesInit) {
     this.#init = init
+    const followed = this.#followed
+    this.#task = new Task(
+      {
+        name: 'follow journals',
+        get everyMs() {
+          return init.lookMs ?? Math.max(LOOK_MS, followed.size * LOOK_MS_EACH)
+        },
+        isPunctual: true,
+        run: () => this.#look(),
+      },
+      init.scheduler,
+    )
   }
 
   async start(): Promise<void> {
@@ -111,13 +123,12 @@ export class JournalCopies {
       const origin = Buffer.from(key).toString()
       this.#followed.set(origin, { peerId, ...kept, store: await this.#open(origin), notedAt: 0 })
     }
-    this.#lookIn(Math.min(FIRST_LOOK_MS, this.#init.lookMs ?? LOOK_MS))
+    this.#task.start(Math.min(FIRST_LOOK_MS, this.#init.lookMs ?? LOOK_MS))
   }
 
   async stop(): Promise<void> {
     this.#stopped.abort()
-    clearTimeout(this.#timer)
-    await Promise.all([this.#looking, ...this.#checks.values()])
+    await Promise.all([this.#task.stop(), ...this.#checks.values()])
   }
 
   get stores(): JournalStore[] {
@@ -202,14 +213,6 @@ export class JournalCopies {
     await this.#heads.del(origin)
     const mirror = this.#mirror(origin)
     for await (const key of mirror.keys()) await mirror.del(key, { sync: false })
-  }
-
-  #lookIn(ms: number): void {
-    if (this.#stopped.signal.aborted) return
-    this.#timer = setTimeout(() => {
-      const restMs = this.#init.lookMs ?? Math.max(LOOK_MS, this.#followed.size * LOOK_MS_EACH)
-      this.#looking = this.#look().finally(() => this.#lookIn(restMs))
-    }, ms)
   }
 
   async #look(): Promise<void> {

@@ -9,6 +9,7 @@ import { backoffMs } from '../../../protocols/shared/backoff.ts'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { good, warning, type Finding } from '../../base/host/findings.ts'
 import type { Log } from '../../base/telemetry/log.ts'
+import { ticker, type Scheduled, type Task } from '../../base/host/task.ts'
 import { askWitness, OTHER_PAST_HINT, shownBy } from './ask-witness.ts'
 import type { JournalConfig } from './config.ts'
 import type { Cosignatures } from './cosignatures.ts'
@@ -28,7 +29,7 @@ const AWAY_MS = 1_800_000
 /** A witness's state may change between requests. */
 const MAX_TRIES = 3
 
-export interface OutsideInit {
+export interface OutsideInit extends Scheduled {
   witnesses: JournalConfig['witnesses']
   /** Returns the node's current journal, its cosignatures, and its size when the node started. */
   current: () => { journal: Journal; cosignatures: Cosignatures; sizeAtStart: number }
@@ -62,21 +63,20 @@ export class OutsideWitnesses {
   #asked: Asked[] = []
   #journal: Journal | undefined
   #head: { checkpoint: Checkpoint; until: number } | undefined
-  #timer: NodeJS.Timeout | undefined
-  #looking: Promise<void> | undefined
+  readonly #task: Task
 
   constructor(init: OutsideInit) {
     this.#init = init
+    this.#task = ticker(init, 'ask outside witnesses', LONGEST_MS, () => this.#lookAndPlan())
   }
 
   start(): void {
-    if (this.#init.witnesses.length > 0) this.#lookIn(FIRST_MS)
+    if (this.#init.witnesses.length > 0) this.#task.start(FIRST_MS)
   }
 
   async stop(): Promise<void> {
     this.#stopped.abort()
-    clearTimeout(this.#timer)
-    await this.#looking
+    await this.#task.stop()
   }
 
   checks(now = performance.now()): Finding[] {
@@ -178,15 +178,12 @@ export class OutsideWitnesses {
     })
   }
 
-  #lookIn(ms: number): void {
-    if (this.#stopped.signal.aborted) return
-    this.#timer = setTimeout(() => {
-      // Only a disk failure can make this fail, and that stops the node.
-      this.#looking = this.look().then(
-        () => this.#lookIn(Math.max(LEAST_MS, Math.min(...this.#asked.map(({ dueAt }) => dueAt)) - performance.now())),
-        (error: unknown) => this.#init.log.warn('the journal cannot be shown to witnesses', { error }),
-      )
-    }, ms)
+  #lookAndPlan(): Promise<void> {
+    // Only a disk failure can make this fail, and that stops the node.
+    return this.look().then(
+      () => this.#task.wake(Math.max(LEAST_MS, Math.min(...this.#asked.map(({ dueAt }) => dueAt)) - performance.now())),
+      (error: unknown) => this.#init.log.warn('the journal cannot be shown to witnesses', { error }),
+    )
   }
 }
 

@@ -90,6 +90,7 @@ export class RunningJournal {
     })
     this.#outside = new OutsideWitnesses({
       witnesses: config.witnesses,
+      scheduler: node.scheduler,
       current: () => ({
         journal: this.#journal,
         cosignatures: this.#cosignatures,
@@ -309,6 +310,7 @@ export class RunningJournal {
       copies === 'cell' ? isOfCell(membership, peer, MEMBERS) : membership.member(peer) !== undefined
     const isDue = sparingLowPower(network)
     this.#copies = new JournalCopies({
+      scheduler: this.#node.scheduler,
       now: this.#node.clock.now,
       libp2p: network.libp2p,
       meshId: membership.meshId,

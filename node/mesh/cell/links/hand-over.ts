@@ -1,4 +1,5 @@
 import { messageOf } from '../../../../protocols/shared/errors.ts'
+import { backoffMs } from '../../../../protocols/shared/backoff.ts'
 import type { Log } from '../../../base/telemetry/log.ts'
 import type { CellService } from '../types.ts'
 import { betterLeader } from './link-map.ts'
@@ -32,7 +33,7 @@ export class HandOver {
   #outreachedAt: number | undefined
   #notBefore = -Infinity
   #handedOverAt = -Infinity
-  #pauseMs = FIRST_PAUSE_MS
+  #repeats = 0
 
   constructor(init: HandOverInit) {
     this.#init = { now: () => performance.now(), ...init }
@@ -67,9 +68,9 @@ export class HandOver {
   async #transfer({ peerId, name }: { peerId: string; name: string }): Promise<void> {
     const { cell, log, now } = this.#init
     const isRepeated = now() - this.#handedOverAt < 2 * LONGEST_PAUSE_MS
-    this.#pauseMs = isRepeated ? Math.min(2 * this.#pauseMs, LONGEST_PAUSE_MS) : FIRST_PAUSE_MS
+    this.#repeats = isRepeated ? this.#repeats + 1 : 0
     this.#handedOverAt = now()
-    this.#notBefore = now() + this.#pauseMs
+    this.#notBefore = now() + backoffMs(this.#repeats, FIRST_PAUSE_MS, LONGEST_PAUSE_MS)
     this.#outreachedAt = undefined
     log.info('this node cannot reach every member of its cell, so it hands the leadership over', { to: name })
     await cell.transfer(peerId).catch((error: unknown) => {

@@ -1,6 +1,8 @@
 import type { ComponentLogger, Connection, IdentifyResult, Libp2p, PeerId } from '@libp2p/interface'
 import { codeOf } from '../../../../protocols/shared/errors.ts'
+import { backoffMs } from '../../../../protocols/shared/backoff.ts'
 import type { Service } from '../../../base/host/service.ts'
+import { Task, type Scheduled } from '../../../base/host/task.ts'
 
 /** The pause before each query, which leaves time to dial the peers from the last answer. */
 const PAUSE_MS = 500
@@ -8,7 +10,7 @@ const PAUSE_MS = 500
 const LONGEST_PAUSE_MS = 60_000
 const ANSWER_TIMEOUT_MS = 5_000
 
-export interface DhtDiscoveryInit {
+export interface DhtDiscoveryInit extends Scheduled {
   libp2p: Pick<Libp2p, 'addEventListener' | 'removeEventListener'>
   logger: ComponentLogger
   /** The DHT's protocol id. Light nodes do not serve it. */
@@ -29,27 +31,37 @@ export interface DhtDiscoveryInit {
 export class DhtDiscovery implements Service {
   readonly name = 'neighbourhood'
   readonly #init: DhtDiscoveryInit
-  readonly #stopped = new AbortController()
+  readonly #task: Task
   /** Both sets are in query order, so a peer that keeps reconnecting cannot overtake other new peers. */
   readonly #unasked = new Set<Connection>()
   readonly #asked = new Set<Connection>()
-  #pauseMs = PAUSE_MS
-  /** Undefined while a query is pending. */
-  #timer: NodeJS.Timeout | undefined
+  /** The number of rounds in a row that left no new peer to ask. */
+  #quietRounds = Infinity
 
   constructor(init: DhtDiscoveryInit) {
     this.#init = init
+    const pauseMs = (): number => backoffMs(this.#quietRounds, PAUSE_MS, LONGEST_PAUSE_MS)
+    this.#task = new Task(
+      {
+        name: 'find neighbours',
+        get everyMs() {
+          return pauseMs()
+        },
+        isPunctual: true,
+        run: (signal) => this.#askNext(signal),
+      },
+      init.scheduler,
+    )
   }
 
   async start(): Promise<void> {
     this.#init.libp2p.addEventListener('peer:identify', this.#onPeer)
-    this.#pause(LONGEST_PAUSE_MS)
+    this.#task.start(LONGEST_PAUSE_MS)
   }
 
   async stop(): Promise<void> {
     this.#init.libp2p.removeEventListener('peer:identify', this.#onPeer)
-    this.#stopped.abort()
-    clearTimeout(this.#timer)
+    void this.#task.stop()
   }
 
   readonly #onPeer = ({ detail: { connection, protocols } }: CustomEvent<IdentifyResult>): void => {
@@ -57,31 +69,25 @@ export class DhtDiscovery implements Service {
     if (!protocols.includes(this.#init.protocol) || this.#asked.has(connection)) return
     this.#dropClosed()
     this.#unasked.add(connection)
-    if (this.#timer !== undefined && this.#pauseMs > PAUSE_MS) this.#pause(PAUSE_MS)
+    if (this.#quietRounds === 0) return
+    this.#quietRounds = 0
+    this.#task.wake(PAUSE_MS)
   }
 
-  #pause(ms: number): void {
-    clearTimeout(this.#timer)
-    this.#pauseMs = ms
-    this.#timer = setTimeout(() => void this.#askNext(), ms)
-  }
-
-  async #askNext(): Promise<void> {
-    this.#timer = undefined
+  async #askNext(stopped: AbortSignal): Promise<void> {
     this.#dropClosed()
     const isWanted = this.#init.wanted()
     const [next] = this.#unasked.size > 0 ? this.#unasked : this.#asked
-    if (isWanted && next !== undefined) await this.#ask(next)
-    if (this.#stopped.signal.aborted) return
+    if (isWanted && next !== undefined) await this.#ask(next, stopped)
     const isAnyNew = isWanted && this.#unasked.size > 0
-    this.#pause(isAnyNew ? PAUSE_MS : Math.min(2 * this.#pauseMs, LONGEST_PAUSE_MS))
+    this.#quietRounds = isAnyNew ? 0 : this.#quietRounds + 1
   }
 
-  async #ask(connection: Connection): Promise<void> {
+  async #ask(connection: Connection, stopped: AbortSignal): Promise<void> {
     this.#unasked.delete(connection)
     this.#asked.delete(connection)
     this.#asked.add(connection)
-    const signal = AbortSignal.any([this.#stopped.signal, AbortSignal.timeout(ANSWER_TIMEOUT_MS)])
+    const signal = AbortSignal.any([stopped, AbortSignal.timeout(ANSWER_TIMEOUT_MS)])
     try {
       await this.#init.ask(connection.remotePeer, signal)
     } catch (error) {
