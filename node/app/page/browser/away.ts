@@ -1,21 +1,18 @@
-import { html, LitElement, nothing, type TemplateResult } from 'lit'
+import { html, nothing, type TemplateResult } from 'lit'
 import { addressOf } from './address.ts'
 import { events } from './events.ts'
 import { clock, date, list } from './format.ts'
 import { outbox } from './outbox.ts'
 import { sentence } from './room.ts'
 import { t } from './words.ts'
+import { PageElement } from './element.ts'
 
 const DAY_MS = 86_400_000
 
 /** A notice under the menu. It says that the node does not answer, what is queued, or that the node has a new page. */
-class AwayNotice extends LitElement {
+class AwayNotice extends PageElement {
   static override properties = { isOld: { state: true } }
   declare isOld: boolean
-
-  override createRenderRoot(): this {
-    return this
-  }
 
   override connectedCallback(): void {
     super.connectedCallback()

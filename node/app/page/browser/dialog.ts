@@ -1,19 +1,16 @@
-import { html, LitElement, type TemplateResult } from 'lit'
+import { html, type TemplateResult } from 'lit'
 import { ApiError } from './api.ts'
 import { t } from './words.ts'
+import { PageElement } from './element.ts'
 
 /** A form or question above the room. Escape closes it, and the focus returns to where it was. */
-export abstract class Dialog extends LitElement {
+export abstract class Dialog extends PageElement {
   abstract heading(): string
   abstract content(): TemplateResult
 
   /** Whether closing the dialog now would lose something. */
   get mustStay(): boolean {
     return false
-  }
-
-  override createRenderRoot(): this {
-    return this
   }
 
   async open(): Promise<void> {

@@ -1,4 +1,4 @@
-import { html, LitElement, nothing, type TemplateResult } from 'lit'
+import { html, nothing, type TemplateResult } from 'lit'
 import { addressOf } from './address.ts'
 import type { endSessions, PageSession, showSession, signIn } from '../routes.ts'
 import './away.ts'
@@ -9,6 +9,7 @@ import './light/link.ts'
 import { problem, type Room } from './room.ts'
 import { loadRoom, ROOMS, SEARCH } from './rooms.ts'
 import { locale, t } from './words.ts'
+import { PageElement } from './element.ts'
 
 /** The paths that the features declare as their `rooms`. The build fills them in. */
 declare const DECLARED_ROOMS: readonly string[]
@@ -19,7 +20,7 @@ const RENEW_MS = 86_400_000
 const CODE = '#code='
 
 /** The frame around the rooms. It shows who is signed in, the current room, and whether the node answers. */
-class KairosPage extends LitElement {
+class KairosPage extends PageElement {
   static override properties = { session: { state: true }, error: { state: true }, room: { state: true } }
   declare session: PageSession | undefined
   declare error: ApiError | undefined
@@ -28,10 +29,6 @@ class KairosPage extends LitElement {
   /** It differs from `#path` while the next room loads. */
   #shownPath = ''
   #isAsking = false
-
-  override createRenderRoot(): this {
-    return this
-  }
 
   override connectedCallback(): void {
     super.connectedCallback()

@@ -1,19 +1,15 @@
-import { html, LitElement, nothing, type PropertyDeclarations, type TemplateResult } from 'lit'
+import { html, nothing, type PropertyDeclarations, type TemplateResult } from 'lit'
 import { isAway, type ApiError } from './api.ts'
 import { t } from './words.ts'
+import { PageElement } from './element.ts'
 
 /** One view of the page. Its element exists only while it is shown. */
-export abstract class Room extends LitElement {
+export abstract class Room extends PageElement {
   static override properties: PropertyDeclarations = { canChange: { attribute: false }, subpath: { attribute: false } }
   /** Whether the signed-in user may change things. */
   declare canChange: boolean
   /** What follows the room's path in the address, such as `/pin/CID` or `?q=words`. */
   declare subpath: string
-
-  /** One style sheet serves the whole page. */
-  override createRenderRoot(): this {
-    return this
-  }
 }
 
 /** Whether the node's role or the limits of its invitation exclude what was asked for. That is no fault. */

@@ -1,15 +1,12 @@
-import { html, LitElement, type TemplateResult } from 'lit'
+import { html, type TemplateResult } from 'lit'
 import { t } from './words.ts'
+import { PageElement } from './element.ts'
 
 /** A long secret, such as a ticket or a token, with a button that copies it. */
-class TicketText extends LitElement {
+class TicketText extends PageElement {
   static override properties = { text: { attribute: false }, copied: { state: true } }
   declare text: string
   declare copied: string | undefined
-
-  override createRenderRoot(): this {
-    return this
-  }
 
   override render(): TemplateResult {
     return html`<pre class="ticket" tabindex="0">${this.text}</pre>

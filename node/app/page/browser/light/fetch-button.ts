@@ -1,22 +1,19 @@
-import { html, LitElement, nothing, type TemplateResult } from 'lit'
+import { html, nothing, type TemplateResult } from 'lit'
 import { Action } from '../live.ts'
 import { problem } from '../room.ts'
 import { save } from '../save.ts'
 import { t } from '../words.ts'
+import { PageElement } from '../element.ts'
 import { light } from './link.ts'
 
 /** Gets a file without the node that serves the page, where this browser is a node itself. */
-class LightFetch extends LitElement {
+class LightFetch extends PageElement {
   static override properties = { path: {}, name: {} }
   /** `CID[/path/in/it]` */
   declare path: string
   /** The name to save the file under. The default is the end of its path. */
   declare name: string | undefined
   readonly #doing = new Action(this)
-
-  override createRenderRoot(): this {
-    return this
-  }
 
   override render(): TemplateResult | typeof nothing {
     if (!light.state?.name) return nothing

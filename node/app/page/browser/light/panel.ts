@@ -1,4 +1,4 @@
-import { html, LitElement, nothing, type TemplateResult } from 'lit'
+import { html, nothing, type TemplateResult } from 'lit'
 import type { inviteMember } from '../../../../mesh/membership/routes.ts'
 import type { showPeerOverview } from '../../../../mesh/network/routes.ts'
 import type { showId, showStatus } from '../../../../ops/status/routes.ts'
@@ -10,12 +10,13 @@ import { saveFile } from './fetch-button.ts'
 import { light } from './link.ts'
 import type { LightEpoch, LightError, LightState } from './messages.ts'
 import { t } from '../words.ts'
+import { PageElement } from '../element.ts'
 
 const TICKET_S = 300
 const LOOK_MS = 15_000
 
 /** This browser as a node of its own. */
-class LightPanel extends LitElement {
+class LightPanel extends PageElement {
   static override properties = { canChange: { attribute: false } }
   declare canChange: boolean
   readonly #doing = new Action(this)
@@ -23,10 +24,6 @@ class LightPanel extends LitElement {
   readonly #changed = () => {
     this.requestUpdate()
     if (light.state?.name && light.state.connected.length === 0) void this.#lookForOthers()
-  }
-
-  override createRenderRoot(): this {
-    return this
   }
 
   override connectedCallback(): void {

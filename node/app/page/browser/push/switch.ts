@@ -1,24 +1,21 @@
-import { html, LitElement, nothing, type PropertyDeclarations, type TemplateResult } from 'lit'
+import { html, nothing, type PropertyDeclarations, type TemplateResult } from 'lit'
 import type { PushAnswer, PushRequest, Subscription } from '../../../../../protocols/push/index.ts'
 import { ApiError, refusalOf } from '../api.ts'
 import { problem, withCommands } from '../room.ts'
 import { t } from '../words.ts'
+import { PageElement } from '../element.ts'
 
 /** A browser that cannot reach its push service may wait for it without end. */
 const TIMEOUT_MS = 30_000
 
 /** Turns this browser's notifications on and off. It asks the node nothing until the browser has a subscription. */
-class PushSwitch extends LitElement {
+class PushSwitch extends PageElement {
   static override properties: PropertyDeclarations = { call: { attribute: false } }
   /** Takes a request to a node that sends notifications. */
   declare call: (request: PushRequest) => Promise<PushAnswer>
   #answer: PushAnswer | undefined
   #error: ApiError | undefined
   #isBusy = false
-
-  override createRenderRoot(): this {
-    return this
-  }
 
   override firstUpdated(): void {
     if (isSupported()) void this.#run(() => this.#look())

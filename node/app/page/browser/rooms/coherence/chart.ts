@@ -1,18 +1,18 @@
-import { html, LitElement, type PropertyValues, type TemplateResult } from 'lit'
+import { html, type PropertyValues, type TemplateResult } from 'lit'
 import uPlot, { type AlignedData, type Options, type Series } from 'uplot'
 import type { Forecast } from '../../../../../ops/forecast/routes.ts'
 import { chance, date, decimal, shortTime } from '../../format.ts'
 import { drawBand, endOf } from './band.ts'
 import { stretchesOf, type EpochMark, type Past, type Range, type Stretch } from './past.ts'
 import { t } from '../../words.ts'
+import { PlotElement } from './plot-element.ts'
 
-const scheme = matchMedia('(prefers-color-scheme: dark)')
 const HEIGHT = 0.42
 
 /**
  * Plots |T|² of several nodes over time, with bands where each was phase-locked, and describes the selected moment in words.
  */
-class CoherenceChart extends LitElement {
+class CoherenceChart extends PlotElement {
   static override properties = {
     pasts: { attribute: false },
     range: { attribute: false },
@@ -27,28 +27,8 @@ class CoherenceChart extends LitElement {
   declare forecast: Forecast | undefined
   /** The index of the time that the user is pointing at. */
   declare at: number | undefined
-  #plot: uPlot | undefined
   #stretches: Stretch[][] = []
   #data: AlignedData = [[]]
-  readonly #resized = new ResizeObserver(() => this.#fit())
-
-  override createRenderRoot(): this {
-    return this
-  }
-
-  override connectedCallback(): void {
-    super.connectedCallback()
-    this.#resized.observe(this)
-    scheme.addEventListener('change', this.#draw)
-  }
-
-  override disconnectedCallback(): void {
-    super.disconnectedCallback()
-    this.#resized.disconnect()
-    scheme.removeEventListener('change', this.#draw)
-    this.#plot?.destroy()
-    this.#plot = undefined
-  }
 
   override willUpdate(changed: PropertyValues<this>): void {
     if (!changed.has('pasts')) return
@@ -93,13 +73,13 @@ class CoherenceChart extends LitElement {
     const names = (pasts: readonly Past[] = []) => pasts.map(({ name }) => name).join('\n')
     const isOther = changed.has('pasts') && names(changed.get('pasts')) !== names(this.pasts)
     // Creating a new plot would lose the cursor's position.
-    if (this.#plot === undefined || isOther) this.#draw()
-    else this.#plot.setData(this.#data)
+    if (this.plot === undefined || isOther) this.draw()
+    else this.plot.setData(this.#data)
   }
 
   picture(): Promise<Blob | null> {
     const { promise, resolve } = Promise.withResolvers<Blob | null>()
-    const drawn = this.#plot!.ctx.canvas
+    const drawn = this.plot!.ctx.canvas
     const canvas = document.createElement('canvas')
     Object.assign(canvas, { width: drawn.width, height: drawn.height })
     const ctx = canvas.getContext('2d')!
@@ -110,16 +90,16 @@ class CoherenceChart extends LitElement {
     return promise
   }
 
-  readonly #draw = (): void => {
+  protected draw(): void {
     const target = this.querySelector<HTMLElement>('.plot')
     if (target === null || this.clientWidth === 0) return
-    this.#plot?.destroy()
+    this.plot?.destroy()
     const plot = new uPlot({ ...this.#size(), ...this.#options() }, this.#data, target)
     // The plot follows a mouse by itself, but follows a finger only when it taps.
     plot.over.addEventListener('pointermove', ({ pointerType, offsetX }) => {
       if (pointerType === 'touch') plot.setCursor({ left: offsetX, top: 0 })
     })
-    this.#plot = plot
+    this.plot = plot
   }
 
   #size(): { width: number; height: number } {
@@ -127,9 +107,9 @@ class CoherenceChart extends LitElement {
     return { width, height: Math.round(Math.min(Math.max(width * HEIGHT, 260), window.innerHeight * 0.62)) }
   }
 
-  #fit(): void {
-    if (this.#plot === undefined) this.#draw()
-    else this.#plot.setSize(this.#size())
+  protected override fit(): void {
+    if (this.plot === undefined) this.draw()
+    else this.plot.setSize(this.#size())
   }
 
   #options(): Omit<Options, 'width' | 'height'> {
@@ -191,7 +171,7 @@ class CoherenceChart extends LitElement {
 
   #slide(event: InputEvent): void {
     const time = this.#data[0][(event.target as HTMLInputElement).valueAsNumber]
-    if (time !== undefined) this.#plot?.setCursor({ left: this.#plot.valToPos(time, 'x'), top: 0 })
+    if (time !== undefined) this.plot?.setCursor({ left: this.plot.valToPos(time, 'x'), top: 0 })
   }
 
   #selected(plot: uPlot): void {

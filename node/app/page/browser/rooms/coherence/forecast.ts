@@ -1,4 +1,4 @@
-import { html, LitElement, nothing, type TemplateResult } from 'lit'
+import { html, nothing, type TemplateResult } from 'lit'
 import uPlot from 'uplot'
 import type { listSeries } from '../../../../../ops/alerts/routes.ts'
 import type { Forecast } from '../../../../../ops/forecast/routes.ts'
@@ -9,19 +9,16 @@ import { Live } from '../../live.ts'
 import { problemOfPart, withCommands } from '../../room.ts'
 import { locale, t } from '../../words.ts'
 import { coverageText, drawBand, endOf, forecastOf } from './band.ts'
+import { PlotElement } from './plot-element.ts'
 
 const MIB = 2 ** 20
-const scheme = matchMedia('(prefers-color-scheme: dark)')
 
 /** The recent means of any watched series, with its forecast as a band. */
-class ForecastChart extends LitElement {
+class ForecastChart extends PlotElement {
   static override properties = { isOptional: { attribute: false } }
   /** Whether the element stays empty until there is a forecast to draw. */
   declare isOptional: boolean
   #chosen: string | undefined
-  #plot: uPlot | undefined
-  readonly #redraw = (): void => this.updated()
-  readonly #resized = new ResizeObserver(this.#redraw)
   readonly #shown = new Live(
     this,
     async (signal) => {
@@ -32,24 +29,6 @@ class ForecastChart extends LitElement {
     },
     { everyMs: 15_000 },
   )
-
-  override createRenderRoot(): this {
-    return this
-  }
-
-  override connectedCallback(): void {
-    super.connectedCallback()
-    this.#resized.observe(this)
-    scheme.addEventListener('change', this.#redraw)
-  }
-
-  override disconnectedCallback(): void {
-    super.disconnectedCallback()
-    this.#resized.disconnect()
-    scheme.removeEventListener('change', this.#redraw)
-    this.#plot?.destroy()
-    this.#plot = undefined
-  }
 
   override render(): TemplateResult | typeof nothing {
     const { names = [], name, forecast } = this.#shown.value ?? {}
@@ -71,11 +50,15 @@ class ForecastChart extends LitElement {
   }
 
   override updated(): void {
-    this.#plot?.destroy()
-    this.#plot = undefined
+    this.draw()
+  }
+
+  protected draw(): void {
+    this.plot?.destroy()
+    this.plot = undefined
     const target = this.querySelector<HTMLElement>('.forecast-plot')
     const forecast = this.#shown.value?.forecast
-    if (target !== null && forecast !== undefined) this.#plot = plotOf(forecast, target)
+    if (target !== null && forecast !== undefined) this.plot = plotOf(forecast, target)
   }
 
   #choose({ target }: Event): void {

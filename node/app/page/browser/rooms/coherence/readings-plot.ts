@@ -1,41 +1,21 @@
-import { html, LitElement, type PropertyValues, type TemplateResult } from 'lit'
+import { html, type PropertyValues, type TemplateResult } from 'lit'
 import uPlot from 'uplot'
 import type { ChartPoint, ReadingsChart } from '../../../../../sensing/readings/read-routes.ts'
 import { count, shortTime } from '../../format.ts'
 import { locale, t } from '../../words.ts'
 import type { Range } from './past.ts'
+import { PlotElement } from './plot-element.ts'
 
-const scheme = matchMedia('(prefers-color-scheme: dark)')
 const COLOURS = 6
 const moment = new Intl.DateTimeFormat(locale, { dateStyle: 'medium', timeStyle: 'medium' })
 const numberText = (value: number): string => value.toLocaleString(locale, { maximumSignificantDigits: 6 })
 const middleOf = ({ fromMs, toMs }: ChartPoint): number => (fromMs + toMs) / 2
 
 /** Draws each site as a line with a band, and says in words what the user points at. */
-class ReadingsPlot extends LitElement {
+class ReadingsPlot extends PlotElement {
   static override properties = { chart: { attribute: false }, atMs: { state: true } }
   declare chart: ReadingsChart
   declare atMs: number | undefined
-  #plot: uPlot | undefined
-  readonly #resized = new ResizeObserver(() => this.#plot?.width !== this.clientWidth && this.#draw())
-
-  override createRenderRoot(): this {
-    return this
-  }
-
-  override connectedCallback(): void {
-    super.connectedCallback()
-    this.#resized.observe(this)
-    scheme.addEventListener('change', this.#draw)
-  }
-
-  override disconnectedCallback(): void {
-    super.disconnectedCallback()
-    this.#resized.disconnect()
-    scheme.removeEventListener('change', this.#draw)
-    this.#plot?.destroy()
-    this.#plot = undefined
-  }
 
   override render(): TemplateResult {
     const { sites, fromMs, toMs } = this.chart
@@ -54,10 +34,14 @@ class ReadingsPlot extends LitElement {
 
   override updated(changed: PropertyValues<this>): void {
     // A new plot would end a drag that is under way.
-    if (changed.has('chart') && !this.matches(':active')) this.#draw()
+    if (changed.has('chart') && !this.matches(':active')) this.draw()
   }
 
-  readonly #draw = (): void => {
+  protected override fit(): void {
+    if (this.plot?.width !== this.clientWidth) this.draw()
+  }
+
+  protected draw(): void {
     const target = this.querySelector<HTMLElement>('.forecast-plot')
     if (target === null || this.clientWidth === 0) return
     const { sites, fromMs, toMs } = this.chart
@@ -84,8 +68,8 @@ class ReadingsPlot extends LitElement {
         setSelect: [(plot) => this.#selected(plot)],
       },
     }
-    this.#plot?.destroy()
-    this.#plot = new uPlot(options, [Float64Array.of(fromMs / 1000, toMs / 1000), [least, greatest]], target)
+    this.plot?.destroy()
+    this.plot = new uPlot(options, [Float64Array.of(fromMs / 1000, toMs / 1000), [least, greatest]], target)
   }
 
   #drawSites(plot: uPlot): void {

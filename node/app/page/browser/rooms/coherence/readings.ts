@@ -1,4 +1,4 @@
-import { html, LitElement, nothing, type TemplateResult } from 'lit'
+import { html, nothing, type TemplateResult } from 'lit'
 import type { chartReadings, exportReadings, listKept } from '../../../../../sensing/readings/read-routes.ts'
 import type { ReadingsChart } from '../../../../../sensing/readings/read-routes.ts'
 import { bytes, get } from '../../api.ts'
@@ -7,6 +7,7 @@ import { Action, Live } from '../../live.ts'
 import { ended, problem, problemOfPart } from '../../room.ts'
 import { save } from '../../save.ts'
 import { t } from '../../words.ts'
+import { PageElement } from '../../element.ts'
 import type { Range } from './past.ts'
 import './readings-plot.ts'
 
@@ -23,16 +24,12 @@ const MAX_SAVED = 1_000_000
 const ZOOM = 4
 
 /** The kept readings of one signal at all of its sites. It stays empty while no signal is kept. */
-class ReadingsSection extends LitElement {
+class ReadingsSection extends PageElement {
   #chosen: string | undefined
   /** The length of a span that ends now, or a fixed range. */
   #view: number | Range = Infinity
   readonly #shown = new Live(this, (signal) => this.#load(signal), { everyMs: 10_000, restMs: 50 })
   readonly #saving = new Action(this)
-
-  override createRenderRoot(): this {
-    return this
-  }
 
   async #load(signal: AbortSignal): Promise<{ names: string[]; chart?: ReadingsChart }> {
     const names = (await get<typeof listKept>('/api/v1/readings', {}, signal)).signals.map(({ name }) => name)

@@ -1,4 +1,4 @@
-import { html, LitElement, nothing, type TemplateResult } from 'lit'
+import { html, nothing, type TemplateResult } from 'lit'
 import type { showPinStatus } from '../../../../../files/pins/routes.ts'
 import { get } from '../../api.ts'
 import { bytes, count } from '../../format.ts'
@@ -7,6 +7,7 @@ import { problem } from '../../room.ts'
 import { copiesOf } from './pin.ts'
 import { send, type Dropped, type Upload } from './upload.ts'
 import { t } from '../../words.ts'
+import { PageElement } from '../../element.ts'
 
 /** The number of concurrent uploads. */
 const AT_ONCE = 2
@@ -17,7 +18,7 @@ const MAX_SHOWN = 20
 const MAX_ASKED = 10
 
 /** Shows the progress of the uploads. */
-class ContentUploads extends LitElement {
+class ContentUploads extends PageElement {
   #uploads: Upload[] = []
   /** Uploads are polled in turn, so that a copy that cannot be made does not block the others. */
   #turn = 0
@@ -25,10 +26,6 @@ class ContentUploads extends LitElement {
   constructor() {
     super()
     void new Live(this, (signal) => this.#look(signal), { on: ['pin'], everyMs: 1000 })
-  }
-
-  override createRenderRoot(): this {
-    return this
   }
 
   async add(dropped: readonly Dropped[]): Promise<void> {

@@ -1,7 +1,8 @@
-import { LitElement, nothing, svg, html, type TemplateResult } from 'lit'
+import { nothing, svg, html, type TemplateResult } from 'lit'
 import type { CellRow } from '../../../../../sensing/coherence/schemas.ts'
 import { plural } from '../../format.ts'
 import { t } from '../../words.ts'
+import { PageElement } from '../../element.ts'
 import { Hands, type Hand } from './hands.ts'
 import { layoutOf, type Group, type Place } from './layout.ts'
 import { sumOf, type MeshNode } from './overview.ts'
@@ -14,7 +15,7 @@ const LONGEST_HAND = 0.82
 const scheme = matchMedia('(prefers-color-scheme: dark)')
 
 /** The mesh: operators as rings around their nodes, lines where this node is connected, a hand for each signal. */
-class MeshPicture extends LitElement {
+class MeshPicture extends PageElement {
   static override properties = {
     nodes: { attribute: false },
     sizes: { attribute: false },
@@ -30,10 +31,6 @@ class MeshPicture extends LitElement {
   #box = { x: 0, y: 0, width: 1, height: 1 }
   #drawn: Hand[] = []
   readonly #hands = new Hands()
-
-  override createRenderRoot(): this {
-    return this
-  }
 
   override connectedCallback(): void {
     super.connectedCallback()

@@ -1,4 +1,4 @@
-import { html, LitElement, nothing, type TemplateResult } from 'lit'
+import { html, nothing, type TemplateResult } from 'lit'
 import type { listTimeSources, TimeSource } from '../../../../../mesh/clock/routes.ts'
 import { get } from '../../api.ts'
 import { decimal } from '../../format.ts'
@@ -7,6 +7,7 @@ import { measureTime } from '../../mesh-time.ts'
 import { missing, problem } from '../../room.ts'
 import { tableOf } from '../../table.ts'
 import { t } from '../../words.ts'
+import { PageElement } from '../../element.ts'
 
 const REFRESH_MS = 8000
 const STATES = {
@@ -18,16 +19,12 @@ const STATES = {
 }
 
 /** Mesh time, which ticks at the same moment on every page of the mesh, and the clocks that it comes from. */
-class MeshClock extends LitElement {
+class MeshClock extends PageElement {
   readonly #time = new Live(this, measureTime, { everyMs: REFRESH_MS })
   readonly #sources = new Live(this, (signal) => get<typeof listTimeSources>('/api/v1/time/sources', {}, signal), {
     everyMs: REFRESH_MS,
   })
   #timer = 0
-
-  override createRenderRoot(): this {
-    return this
-  }
 
   override disconnectedCallback(): void {
     super.disconnectedCallback()

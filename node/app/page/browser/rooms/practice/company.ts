@@ -1,10 +1,11 @@
-import { html, LitElement, nothing, type TemplateResult } from 'lit'
+import { html, nothing, type TemplateResult } from 'lit'
 import type { hidePractice, Person, showPractice } from '../../../../../ops/practice/company/routes.ts'
 import type { queryMesh } from '../../../../../ops/query/routes.ts'
 import type { QueryRow } from '../../../../../ops/query/routes.ts'
 import { post, queryOf, send } from '../../api.ts'
 import { decimal } from '../../format.ts'
 import { t } from '../../words.ts'
+import { PageElement } from '../../element.ts'
 import { inStep, type Phasor } from './in-step.ts'
 import { LEAST_BREATHS, type Listening } from './listening.ts'
 
@@ -24,7 +25,7 @@ interface Seen extends Person {
 /**
  * Shows who else in the mesh is practising. Seeing others means being seen, so this element exists only with consent.
  */
-class PracticeCompany extends LitElement {
+class PracticeCompany extends PageElement {
   static override properties = {
     name: { attribute: false },
     glyph: { attribute: false },
@@ -44,10 +45,6 @@ class PracticeCompany extends LitElement {
   ).join('')
   readonly #others = new Map<string, Seen>()
   #timer = 0
-
-  override createRenderRoot(): this {
-    return this
-  }
 
   override connectedCallback(): void {
     super.connectedCallback()

@@ -1,8 +1,9 @@
-import { html, LitElement, svg, type TemplateResult } from 'lit'
+import { html, svg, type TemplateResult } from 'lit'
 import type { GlyphDocument } from '../../../../../sensing/glyphs/routes.ts'
 import { queryOf } from '../../api.ts'
 import { cycleOf, momentOf, type Breath } from './breath.ts'
 import { t } from '../../words.ts'
+import { PageElement } from '../../element.ts'
 
 const RING = 92
 /** The sizes of the breathing disc when empty and when full. */
@@ -17,7 +18,7 @@ const stillness = matchMedia('(prefers-reduced-motion: reduce)')
  * the breath. It is drawn from the time alone, so a late frame never delays a breath. With reduced motion it shows a
  * count and a bar. At rest it shows the glyph.
  */
-class PracticePacer extends LitElement {
+class PracticePacer extends PageElement {
   static override properties = {
     glyph: { attribute: false },
     breath: { attribute: false },
@@ -31,10 +32,6 @@ class PracticePacer extends LitElement {
   /** The text that is shown now. It changes once a second. */
   declare shown: string
   #frame = 0
-
-  override createRenderRoot(): this {
-    return this
-  }
 
   override connectedCallback(): void {
     super.connectedCallback()

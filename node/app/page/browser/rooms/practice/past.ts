@@ -1,4 +1,4 @@
-import { html, LitElement, nothing, type TemplateResult } from 'lit'
+import { html, nothing, type TemplateResult } from 'lit'
 import type { PinDocument } from '../../../../../files/pins/schemas.ts'
 import { date, duration } from '../../format.ts'
 import { Action, Live } from '../../live.ts'
@@ -7,6 +7,7 @@ import { curve } from './curve.ts'
 import type { Heard } from './listening.ts'
 import { forget, kept, recall } from './memory.ts'
 import { t } from '../../words.ts'
+import { PageElement } from '../../element.ts'
 
 const SHOWN = 20
 const SOURCES: Record<string, string> = {
@@ -16,7 +17,7 @@ const SOURCES: Record<string, string> = {
 }
 
 /** Sessions that were kept on this node. */
-class PracticePast extends LitElement {
+class PracticePast extends PageElement {
   static override properties = { canChange: { attribute: false } }
   declare canChange: boolean
   readonly #kept = new Live(this, kept, { kept: 'sessions', on: ['pin'] })
@@ -24,10 +25,6 @@ class PracticePast extends LitElement {
   #limit = SHOWN
   #open: { cid: string; heard: Heard[] } | undefined
   #removing: string | undefined
-
-  override createRenderRoot(): this {
-    return this
-  }
 
   override render(): TemplateResult | typeof nothing {
     const { value = [], error } = this.#kept

@@ -1,4 +1,4 @@
-import { html, LitElement, nothing, type TemplateResult } from 'lit'
+import { html, nothing, type TemplateResult } from 'lit'
 import type {
   addReminder,
   exportReminders,
@@ -13,9 +13,10 @@ import { Action, Live } from '../../live.ts'
 import { problem, problemOfPart } from '../../room.ts'
 import { save } from '../../save.ts'
 import { t } from '../../words.ts'
+import { PageElement } from '../../element.ts'
 
 /** The reminders of this node, and a form for a daily one. */
-class PracticeReminders extends LitElement {
+class PracticeReminders extends PageElement {
   static override properties = { canChange: { attribute: false }, chosen: { attribute: false }, due: { state: true } }
   declare canChange: boolean
   declare chosen: { cid: string; name: string } | undefined
@@ -27,10 +28,6 @@ class PracticeReminders extends LitElement {
   })
   readonly #doing = new Action(this)
   #forget: (() => void) | undefined
-
-  override createRenderRoot(): this {
-    return this
-  }
 
   override connectedCallback(): void {
     super.connectedCallback()

@@ -1,4 +1,4 @@
-import { html, LitElement, nothing, type TemplateResult } from 'lit'
+import { html, nothing, type TemplateResult } from 'lit'
 import { pacedBreath } from '../../../../../sensing/glyphs/breath.ts'
 import type { GlyphDocument } from '../../../../../sensing/glyphs/routes.ts'
 import { isAway } from '../../api.ts'
@@ -20,6 +20,7 @@ import './sound.ts'
 import { explained, Strap, type Silence, type StrapEvents } from './strap.ts'
 import './voice.ts'
 import { t } from '../../words.ts'
+import { PageElement } from '../../element.ts'
 
 const SOURCES = [
   ['none', t('Nothing, only breathe')],
@@ -37,7 +38,7 @@ let unsaved: Practice[] = []
 let calledBefore = ''
 
 /** A session: it paces the breath by a glyph, measures the person's coherence, and shows the result. */
-class PracticeSession extends LitElement {
+class PracticeSession extends PageElement {
   static override properties = {
     document: { attribute: false },
     about: { attribute: false },
@@ -61,10 +62,6 @@ class PracticeSession extends LitElement {
   readonly #leader = new Leader(this)
   readonly #opening = new Action(this)
   readonly #keeping = new Action(this)
-
-  override createRenderRoot(): this {
-    return this
-  }
 
   override disconnectedCallback(): void {
     super.disconnectedCallback()

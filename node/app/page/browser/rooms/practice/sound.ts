@@ -1,10 +1,11 @@
-import { html, LitElement, nothing, type PropertyValues, type TemplateResult } from 'lit'
+import { html, nothing, type PropertyValues, type TemplateResult } from 'lit'
 import type { Breath } from './breath.ts'
 import { isAudible, Tone } from './tone.ts'
 import { t } from '../../words.ts'
+import { PageElement } from '../../element.ts'
 
 /** Plays the tone of a glyph on request. */
-class PracticeSound extends LitElement {
+class PracticeSound extends PageElement {
   static override properties = {
     frequency: { attribute: false },
     breath: { attribute: false },
@@ -17,10 +18,6 @@ class PracticeSound extends LitElement {
   declare since: number | undefined
   declare tone: Tone | undefined
   #volume = 0.5
-
-  override createRenderRoot(): this {
-    return this
-  }
 
   override disconnectedCallback(): void {
     super.disconnectedCallback()

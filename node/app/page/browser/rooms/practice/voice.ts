@@ -1,9 +1,10 @@
-import { html, LitElement, nothing, type PropertyValues, type TemplateResult } from 'lit'
+import { html, nothing, type PropertyValues, type TemplateResult } from 'lit'
 import type { Glyph } from '../../../../../sensing/glyphs/schema.ts'
 import { sentencesOf, spokenText } from '../../../../../sensing/glyphs/spoken.ts'
 import { Action } from '../../live.ts'
 import { problem } from '../../room.ts'
 import { t } from '../../words.ts'
+import { PageElement } from '../../element.ts'
 import type { Breath } from './breath.ts'
 import { ClipSpeaker } from './clip-speaker.ts'
 import { cuesBetween, type Speaker } from './cues.ts'
@@ -13,7 +14,7 @@ import { LocalSpeaker } from './local-speaker.ts'
 const [EVERY_MS, AHEAD_MS] = [500, 2500]
 
 /** Speaks the cues of the pacer, and reads the guidance aloud, on request. */
-class PracticeVoice extends LitElement {
+class PracticeVoice extends PageElement {
   static override properties = {
     glyph: { attribute: false },
     breath: { attribute: false },
@@ -28,10 +29,6 @@ class PracticeVoice extends LitElement {
   readonly #opening = new Action(this)
   #reading: Action | undefined
   #timer = 0
-
-  override createRenderRoot(): this {
-    return this
-  }
 
   override disconnectedCallback(): void {
     super.disconnectedCallback()
