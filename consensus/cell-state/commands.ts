@@ -32,7 +32,6 @@ export const CORE_COMMANDS = [
 ] as const
 
 export type Command = CommandOfDefinition<(typeof CORE_COMMANDS)[number]>
-export type CommandOf<Type extends Command['type']> = Extract<Command, { type: Type }>
 
 /** The core commands, without those of features. */
 export const CORE_TABLE = createCommandTable(CORE_COMMANDS)

@@ -11,7 +11,7 @@ export {
   type CommandTable,
   type FeatureRequest,
 } from './command-table.ts'
-export { commandCodec, CORE_COMMANDS, CORE_TABLE, versionOf, type Command, type CommandOf } from './commands.ts'
+export { commandCodec, CORE_COMMANDS, CORE_TABLE, versionOf, type Command } from './commands.ts'
 export type { Draft, StateChange } from './draft.ts'
 export { noteShared } from './epochs.ts'
 export { defineFeatureMap, featureMapHasEntries, featureMapKeys, type FeatureMap } from './feature-map.ts'

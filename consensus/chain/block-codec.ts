@@ -1,6 +1,6 @@
 import type { Codec } from '../../protocols/shared/codec.ts'
 import type { CommitCertificate } from '../../wasm/bft/types.ts'
-import { certificateCodec, readCertificate, writeCertificate } from './certificate-codec.ts'
+import { readCertificate, writeCertificate } from './certificate-codec.ts'
 import { cidOf } from './cid.ts'
 import { bytes, defineCanonical, listOf, orNull, tuple } from './fields.ts'
 import { headerCodec } from './header-codec.ts'
@@ -17,7 +17,7 @@ import {
   MAX_REPORTS,
   MAX_SUMMARY_BYTES,
 } from './limits.ts'
-import type { EpochBlock, EpochHeader, FinalEpoch } from './types.ts'
+import type { EpochBlock, EpochHeader } from './types.ts'
 
 const AS_VIEWS = { asViews: true }
 
@@ -118,24 +118,4 @@ export const blockCodec: Codec<EpochBlock> = {
 /** @returns the header of an encoded block; the rest is bounded, not read. @throws {CodedError} E_FRAME_… */
 export function headerOf(block: Uint8Array): EpochHeader {
   return headerCodec.decode(partsCodec.decode(block).header)
-}
-
-const finalPair = tuple<readonly [Uint8Array, Uint8Array]>(part, bytes(1, MAX_CERTIFICATE_BYTES))
-
-/** ≤ 1.5 MiB: [block, certificate] as bytes. */
-export const finalPartsCodec: Codec<readonly [block: Uint8Array, certificate: Uint8Array]> = defineCanonical(
-  'final epoch as bytes',
-  MAX_BLOCK_BYTES + MAX_CERTIFICATE_BYTES + 16,
-  finalPair,
-)
-
-export const finalCodec: Codec<FinalEpoch> = {
-  name: 'final epoch',
-  maxBytes: finalPartsCodec.maxBytes,
-  encode: ({ block, certificate }) =>
-    finalPartsCodec.encode([blockCodec.encode(block), certificateCodec.encode(certificate)]),
-  decode: (bytes) => {
-    const [block, certificate] = finalPartsCodec.decode(bytes)
-    return { block: blockCodec.decode(block), certificate: certificateCodec.decode(certificate) }
-  },
 }

@@ -14,13 +14,8 @@ import {
 import { withResolution } from './resolutions.ts'
 import { DOMAIN, type Signatures } from './signed-bytes.ts'
 import { countsSites, hasSummaries, MEMBERS_VERSION, namesReference, REFERENCE_VERSION } from './sites.ts'
-import type { Ballot, Change, MeshState, Motion, Move, Operator, Policy, Resolution } from './types.ts'
+import type { Ballot, Change, Motion, Move, Operator, Policy, Resolution } from './types.ts'
 import { inOrder, includesKey, isOneHonest, isQuorum, powerOf, totalPower } from './validators.ts'
-
-/** @returns an error code if the command is refused, so that the user learns this before it is sent */
-export function checkGovernance(state: MeshState, bytes: Uint8Array, signatures: Signatures): string | undefined {
-  return applyCommand(new Draft(state), bytes, signatures)
-}
 
 /** One signed command of a validator that decides this epoch. @returns a code when it is not taken */
 export function applyCommand(draft: Draft, bytes: Uint8Array, signatures: Signatures): string | undefined {

@@ -1,50 +1,6 @@
-const HIGH = 2 ** 32
+export const HIGH = 2 ** 32
 /** Rounds stay below this, so that a signed number has room for `none`. */
-const MAX_ROUND = 2 ** 31 - 1
-
-/** Fields of a message, big-endian, as `crates/bft/src/message.rs` reads them. */
-export class FieldWriter {
-  readonly #bytes: Uint8Array<ArrayBuffer>
-  readonly #view: DataView
-  #at = 0
-
-  constructor(capacity: number) {
-    this.#bytes = new Uint8Array(capacity)
-    this.#view = new DataView(this.#bytes.buffer)
-  }
-
-  byte(value: number): this {
-    this.#view.setUint8(this.#at++, value)
-    return this
-  }
-
-  u32(value: number): this {
-    this.#view.setUint32(this.#at, value)
-    this.#at += 4
-    return this
-  }
-
-  /** @throws {RangeError} for what is no height or round */
-  place({ height, round }: { readonly height: number; readonly round: number }): this {
-    if (!Number.isSafeInteger(height) || height < 0) throw new RangeError(`${height} is no height`)
-    if (!Number.isInteger(round) || round < 0 || round >= MAX_ROUND) throw new RangeError(`${round} is no round`)
-    return this.u32(Math.floor(height / HIGH))
-      .u32(height % HIGH)
-      .u32(round)
-  }
-
-  /** @throws {RangeError} if the value has another length */
-  raw(value: Uint8Array, length: number): this {
-    if (value.length !== length) throw new RangeError(`${value.length} bytes where ${length} must be`)
-    this.#bytes.set(value, this.#at)
-    this.#at += length
-    return this
-  }
-
-  end(): Uint8Array {
-    return this.#bytes.slice(0, this.#at)
-  }
-}
+export const MAX_ROUND = 2 ** 31 - 1
 
 /** Every method throws a RangeError where the bytes end early or hold what is out of range. */
 export class FieldReader {

@@ -12,7 +12,7 @@
  * value: 0 u8 for none, or 1 u8 and 36 bytes; extension: 0 u8 for none, or 1 u8, length u32 (≤ 65 536), bytes, signature 64.
  * A height is under 2^53, a round under 2^31 − 1.
  */
-import { FieldReader, FieldWriter } from './fields.ts'
+import { FieldReader } from './fields.ts'
 import {
   type BftMessage,
   EngineRefusal,
@@ -30,32 +30,9 @@ import {
   type VoteKind,
 } from './types.ts'
 
-const KINDS = ['prevote', 'precommit'] as const satisfies VoteKind[]
-const CAUSES = ['precommit', 'skip'] as const satisfies RoundCertificate['cause'][]
+export const KINDS = ['prevote', 'precommit'] as const satisfies VoteKind[]
+export const CAUSES = ['precommit', 'skip'] as const satisfies RoundCertificate['cause'][]
 const READERS = [readVote, readProposal, readPolka, readRound] as const
-
-/** The size of the longest message without an extension, which is a round certificate. */
-const FIXED_BYTES = 16 + MAX_VALIDATORS * (2 + VALUE_BYTES + KEY_BYTES + SIGNATURE_BYTES)
-
-/** @throws {RangeError} for fields that are out of range */
-export function encodeMessage(message: BftMessage): Uint8Array {
-  const extension = message.type === 'vote' ? (message.extension?.bytes.length ?? 0) : 0
-  const writer = new FieldWriter(FIXED_BYTES + extension)
-  switch (message.type) {
-    case 'vote':
-      writeVote(writer, message)
-      break
-    case 'proposal':
-      writeProposal(writer, message)
-      break
-    case 'polka':
-      writePolka(writer, message)
-      break
-    case 'round':
-      writeRound(writer, message)
-  }
-  return writer.end()
-}
 
 /**
  * Checks neither signatures nor who may send the message.
@@ -74,20 +51,6 @@ export function decodeMessage(bytes: Uint8Array): BftMessage {
   }
 }
 
-function writeVote(writer: FieldWriter, vote: Vote): void {
-  writer.byte(1)
-  writeKind(writer, vote.kind)
-  writeValue(writer.place(vote), vote.value)
-  writer.raw(vote.validator, KEY_BYTES).raw(vote.signature, SIGNATURE_BYTES)
-  writer.byte(Number(vote.extension !== undefined))
-  if (vote.extension !== undefined) writeExtension(writer, vote.extension)
-}
-
-function writeExtension(writer: FieldWriter, { bytes, signature }: SignedExtension): void {
-  if (bytes.length > MAX_EXTENSION_BYTES) throw new RangeError(`an extension of ${bytes.length} bytes`)
-  writer.u32(bytes.length).raw(bytes, bytes.length).raw(signature, SIGNATURE_BYTES)
-}
-
 function readVote(reader: FieldReader): Vote {
   const kind = reader.oneOf(KINDS)
   const { height, round } = reader.place()
@@ -101,14 +64,6 @@ function readExtension(reader: FieldReader): SignedExtension {
   return { bytes: reader.raw(length), signature: reader.raw(SIGNATURE_BYTES) }
 }
 
-function writeProposal(writer: FieldWriter, proposal: Proposal): void {
-  const { polRound } = proposal
-  writer.byte(2).place(proposal)
-  if (!isPolRound(polRound, proposal.round)) throw new RangeError(`${polRound} is no earlier round`)
-  writer.u32(polRound >>> 0).raw(proposal.value, VALUE_BYTES)
-  writer.raw(proposal.validator, KEY_BYTES).raw(proposal.signature, SIGNATURE_BYTES)
-}
-
 function readProposal(reader: FieldReader): Proposal {
   const { height, round } = reader.place()
   const polRound = reader.i32()
@@ -117,16 +72,8 @@ function readProposal(reader: FieldReader): Proposal {
   return { type: 'proposal', height, round, value, polRound, validator, signature: reader.raw(SIGNATURE_BYTES) }
 }
 
-function isPolRound(polRound: number, round: number): boolean {
+export function isPolRound(polRound: number, round: number): boolean {
   return Number.isInteger(polRound) && polRound >= -1 && polRound < round
-}
-
-function writePolka(writer: FieldWriter, polka: PolkaCertificate): void {
-  writer.byte(3).place(polka).raw(polka.value, VALUE_BYTES)
-  writeCount(writer, polka.signatures)
-  for (const { validator, signature } of polka.signatures) {
-    writer.raw(validator, KEY_BYTES).raw(signature, SIGNATURE_BYTES)
-  }
 }
 
 function readPolka(reader: FieldReader): PolkaCertificate {
@@ -134,19 +81,6 @@ function readPolka(reader: FieldReader): PolkaCertificate {
   const value = reader.raw(VALUE_BYTES)
   const readOne = () => ({ validator: reader.raw(KEY_BYTES), signature: reader.raw(SIGNATURE_BYTES) })
   return { type: 'polka', height, round, value, signatures: reader.list(MAX_VALIDATORS, readOne) }
-}
-
-function writeRound(writer: FieldWriter, certificate: RoundCertificate): void {
-  writer
-    .byte(4)
-    .place(certificate)
-    .byte(1 + CAUSES.indexOf(certificate.cause))
-  writeCount(writer, certificate.votes)
-  for (const { kind, value, validator, signature } of certificate.votes) {
-    writeKind(writer, kind)
-    writeValue(writer, value)
-    writer.raw(validator, KEY_BYTES).raw(signature, SIGNATURE_BYTES)
-  }
 }
 
 function readRound(reader: FieldReader): RoundCertificate {
@@ -159,20 +93,6 @@ function readRound(reader: FieldReader): RoundCertificate {
   return { type: 'round', height, round, cause, votes }
 }
 
-function writeKind(writer: FieldWriter, kind: VoteKind): void {
-  writer.byte(1 + KINDS.indexOf(kind))
-}
-
-function writeValue(writer: FieldWriter, value: Uint8Array | undefined): void {
-  writer.byte(Number(value !== undefined))
-  if (value !== undefined) writer.raw(value, VALUE_BYTES)
-}
-
 function readValue(reader: FieldReader): Uint8Array | undefined {
   return reader.option(() => reader.raw(VALUE_BYTES))
-}
-
-function writeCount(writer: FieldWriter, items: readonly unknown[]): void {
-  if (items.length > MAX_VALIDATORS) throw new RangeError(`${items.length} of at most ${MAX_VALIDATORS}`)
-  writer.byte(items.length)
 }

@@ -12,8 +12,8 @@ import {
 import { concatBytes } from '../../../consensus/light/bytes.ts'
 import { signReport } from '../../../protocols/phase/index.ts'
 import { loadBft, type Bft } from '../../../wasm/bft/load.ts'
-import { encodeMessage } from '../../../wasm/bft/messages.ts'
 import type { Proposal, SignedExtension, Vote } from '../../../wasm/bft/types.ts'
+import { encodeMessage } from './bft-messages.ts'
 
 const ONE = 2 ** 30
 

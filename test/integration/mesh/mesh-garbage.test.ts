@@ -3,11 +3,11 @@ import { expect } from 'chai'
 import { SYNC_PROTOCOL } from '../../../protocols/sync/index.ts'
 import { requestCodec } from '../../../protocols/sync/codec.ts'
 import { writeFrame } from '../../../protocols/shared/frames.ts'
-import { encodeMessage } from '../../../wasm/bft/messages.ts'
 import { garbage, isRefused, partOf, proposeWrongly, refusals } from '../../helpers/chain/mesh-garbage.ts'
 import type { MeshMember } from '../../helpers/chain/mesh-member.ts'
 import { Operators } from '../../helpers/chain/operators.ts'
 import { eventually } from '../../helpers/processes.ts'
+import { encodeMessage } from '../../helpers/chain/bft-messages.ts'
 
 const FOUR = ['alpha', 'beta', 'gamma', 'delta']
 const HONEST = FOUR.slice(0, 3)

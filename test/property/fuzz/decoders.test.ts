@@ -5,10 +5,10 @@ import { expect } from 'chai'
 import * as fc from 'fast-check'
 import { CID } from 'multiformats/cid'
 import { formatTicket, parseGenesis, parseTicket } from '../../../protocols/admission/index.ts'
-import { DECODERS } from '../../../protocols/decoders.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { rounds, SEED } from '../../helpers/seeds.ts'
 import { SAMPLES, TICKET } from './samples.ts'
+import { DECODERS } from './decoders.ts'
 
 const MUTATIONS = rounds(1_000)
 /** fast-check shows with a failure how to get there from this seed. */

@@ -21,9 +21,9 @@ import { concatBytes, equalBytes } from '../../../consensus/light/bytes.ts'
 import { agree, countedReport, createEpochPorts } from '../../../node/mesh/chain/epochs/epoch-ports.ts'
 import { decodeReport, encodeReport, envelopeCodec } from '../../../protocols/phase/codec.ts'
 import { loadBft, type Bft } from '../../../wasm/bft/load.ts'
-import { encodeMessage } from '../../../wasm/bft/messages.ts'
 import type { Proposal, SignedExtension, Vote } from '../../../wasm/bft/types.ts'
 import { reportBy, withT } from '../../unit/protocols/phase/reports.ts'
+import { encodeMessage } from '../../helpers/chain/bft-messages.ts'
 
 export const CREATED = 1_700_000_000_000
 const PEER_ID_PREFIX = Uint8Array.of(0x00, 0x24, 0x08, 0x01, 0x12, 0x20)

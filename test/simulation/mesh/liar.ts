@@ -1,6 +1,7 @@
 import { openBlock } from '../../../consensus/chain/index.ts'
-import { encodeMessage, decodeMessage } from '../../../wasm/bft/messages.ts'
+import { decodeMessage } from '../../../wasm/bft/messages.ts'
 import type { Equivocation, Proposal, Vote } from '../../../wasm/bft/types.ts'
+import { encodeMessage } from '../../helpers/chain/bft-messages.ts'
 import type { Dice } from '../dice.ts'
 import { falseEpochs } from './false-epochs.ts'
 import { otherBlock, spoiltBlock } from './false-blocks.ts'

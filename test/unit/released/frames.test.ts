@@ -1,6 +1,6 @@
 import { expect } from 'chai'
-import { DECODERS } from '../../../protocols/decoders.ts'
 import { RELEASES, readFrames } from '../../helpers/releases.ts'
+import { DECODERS } from '../../property/fuzz/decoders.ts'
 
 for (const release of RELEASES) {
   describe(`bytes that nodes of release ${release} sent`, () => {

@@ -1,7 +1,7 @@
 import { expect } from 'chai'
 import { type Bft, loadBft } from '../../../wasm/bft/load.ts'
-import { encodeMessage } from '../../../wasm/bft/messages.ts'
 import { type EngineEffect, EngineRefusal } from '../../../wasm/bft/types.ts'
+import { encodeMessage } from '../../helpers/chain/bft-messages.ts'
 import { BftMesh, contradictions, HOST, hex, type Member, MESH, restless, valueOf } from './bft-mesh.ts'
 
 /** Two runs: the first proposer is heard, or keeps silent until another takes its place. */

@@ -1,6 +1,5 @@
 import type { Bft } from '../../../wasm/bft/load.ts'
-import { decodeMessage, encodeMessage } from '../../../wasm/bft/messages.ts'
-import { extensionBytes, proposalBytes, voteBytes } from '../../../wasm/bft/signed-bytes.ts'
+import { decodeMessage } from '../../../wasm/bft/messages.ts'
 import {
   type BftMessage,
   type CommitCertificate,
@@ -14,6 +13,8 @@ import {
   type Validator,
   type Vote,
 } from '../../../wasm/bft/types.ts'
+import { voteBytes, proposalBytes, extensionBytes } from '../../helpers/chain/bft-signed-bytes.ts'
+import { encodeMessage } from '../../helpers/chain/bft-messages.ts'
 
 export const MESH = new Uint8Array(36).fill(0x42)
 export const HEIGHT = 7

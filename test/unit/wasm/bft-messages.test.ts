@@ -1,8 +1,9 @@
 import { expect } from 'chai'
 import { readFileSync } from 'node:fs'
 import { type Bft, loadBft } from '../../../wasm/bft/load.ts'
-import { decodeMessage, encodeMessage } from '../../../wasm/bft/messages.ts'
+import { decodeMessage } from '../../../wasm/bft/messages.ts'
 import { type BftMessage, type Engine, EngineRefusal, MAX_EXTENSION_BYTES } from '../../../wasm/bft/types.ts'
+import { encodeMessage } from '../../helpers/chain/bft-messages.ts'
 import { BftMesh, HEIGHT, hex, valueOf } from './bft-mesh.ts'
 
 const MUTATIONS = 10_000

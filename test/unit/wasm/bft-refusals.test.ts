@@ -1,7 +1,5 @@
 import { expect } from 'chai'
 import { type Bft, loadBft } from '../../../wasm/bft/load.ts'
-import { encodeMessage } from '../../../wasm/bft/messages.ts'
-import { voteBytes } from '../../../wasm/bft/signed-bytes.ts'
 import {
   type BftMessage,
   type EngineInput,
@@ -11,6 +9,8 @@ import {
   type PolkaCertificate,
   type RoundCertificate,
 } from '../../../wasm/bft/types.ts'
+import { voteBytes } from '../../helpers/chain/bft-signed-bytes.ts'
+import { encodeMessage } from '../../helpers/chain/bft-messages.ts'
 import { BftMesh, HEIGHT, HOST, keysOf, MESH, valueOf } from './bft-mesh.ts'
 
 const MAX_ROUND = 2 ** 31 - 2

@@ -3,7 +3,6 @@ import {
   blockCodec,
   certificateCodec,
   EpochApplication,
-  finalCodec,
   hex,
   openBlock,
   stateCodec,
@@ -97,7 +96,6 @@ describe('epoch: application', () => {
     expect(store.epochs[2]!.state).to.deep.equal(first)
     expect(finals[2]!.block.reports).to.have.length(4)
     expect(finals[2]!.certificate).to.deep.equal(certificateCodec.decode(store.epochs[2]!.certificate))
-    expect(finalCodec.decode(finalCodec.encode(finals[2]!))).to.have.property('certificate')
   })
 
   it('fetches what a block must carry and it does not hold', async () => {

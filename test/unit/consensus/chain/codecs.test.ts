@@ -4,10 +4,8 @@ import { CID } from 'multiformats/cid'
 import { encodeLists, partsCodec } from '../../../../consensus/chain/block-codec.ts'
 import {
   blockCodec,
-  certificateCodec,
   cidOfState,
   extensionCodec,
-  finalPartsCodec,
   headerOf,
   LISTS,
   MAX_STATE_BYTES,
@@ -183,9 +181,5 @@ describe('epoch: codecs', () => {
     const { sha256 } = await import('multiformats/hashes/sha2')
     const cid = CID.createV1(dagCbor.code, await sha256.digest(stateCodec.encode(value)))
     expect(cidOfState(value)).to.deep.equal(cid.bytes)
-  })
-
-  it('keep a final epoch with its certificate under the sum of their limits', () => {
-    expect(finalPartsCodec.maxBytes).to.be.above(MAX_BLOCK_BYTES + certificateCodec.maxBytes)
   })
 })

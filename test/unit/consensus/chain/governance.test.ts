@@ -1,12 +1,6 @@
 import { expect } from 'chai'
-import {
-  checkGovernance,
-  MOVE_WINDOW,
-  powerOf,
-  totalPower,
-  type Change,
-  type Motion,
-} from '../../../../consensus/chain/index.ts'
+import { MOVE_WINDOW, powerOf, totalPower, type Change, type Motion } from '../../../../consensus/chain/index.ts'
+import { checkGovernance } from '../../../helpers/chain/governance.ts'
 import { keysOf, TestMesh, TestNode } from './mesh.ts'
 
 const POLICY: Change = { type: 'policy-set', policy: { epochMs: 50, idleEpochMs: 500 } }

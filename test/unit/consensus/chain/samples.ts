@@ -6,7 +6,6 @@ import {
   certificateCodec,
   evidenceCodec,
   extensionCodec,
-  finalCodec,
   headerCodec,
   stateCodec,
   validatorsCodec,
@@ -51,6 +50,5 @@ export function epochSamples(): Record<string, Sample> {
     evidence: of(evidenceCodec, evidence),
     reports: of(LIST.reports, block.reports),
     block: of(blockCodec, whole),
-    final: of(finalCodec, { block: whole, certificate }),
   }
 }

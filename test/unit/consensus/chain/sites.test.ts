@@ -2,7 +2,7 @@ import { expect } from 'chai'
 import { ReportPool, stateCodec } from '../../../../consensus/chain/index.ts'
 import { applyAttestation } from '../../../../consensus/chain/attestations.ts'
 import { Draft } from '../../../../consensus/chain/draft.ts'
-import { checkGovernance } from '../../../../consensus/chain/governance.ts'
+import { checkGovernance } from '../../../helpers/chain/governance.ts'
 import { keysOf, TestMesh, type TestNode } from './mesh.ts'
 
 const at = (degrees: number) =>

@@ -1,0 +1,83 @@
+import { admissionCodecs } from '../../../protocols/admission/index.ts'
+import { agentsCodecs } from '../../../protocols/agents/index.ts'
+import { auditCodecs } from '../../../protocols/audit/index.ts'
+import { bftCodecs } from '../../../protocols/bft/index.ts'
+import { blocksCodecs } from '../../../protocols/blocks/index.ts'
+import { COPIES, copiesAnswerCodec, drainedAnswerCodec } from '../../../protocols/copies/index.ts'
+import { foldersCodecs } from '../../../protocols/folders/index.ts'
+import { hostCodecs } from '../../../protocols/host/index.ts'
+import { journalCodecs } from '../../../protocols/journal/index.ts'
+import { jobsCodecs } from '../../../protocols/jobs/index.ts'
+import { kvCodecs } from '../../../protocols/kv/index.ts'
+import { learnCodecs } from '../../../protocols/learn/index.ts'
+import { linksCodecs } from '../../../protocols/links/index.ts'
+import { modelsCodecs } from '../../../protocols/models/index.ts'
+import { NAMES } from '../../../protocols/names/index.ts'
+import { oscillatorsCodec } from '../../../protocols/oscillators/index.ts'
+import { phaseCodecs } from '../../../protocols/phase/index.ts'
+import { pinsCodecs } from '../../../protocols/pins/index.ts'
+import { PUSH, pushAnswerCodec } from '../../../protocols/push/index.ts'
+import { queryCodecs } from '../../../protocols/query/index.ts'
+import { raftCodecs } from '../../../protocols/raft/index.ts'
+import { reachCodecs } from '../../../protocols/reach/index.ts'
+import { answerCodec as readingsAnswerCodec, READINGS } from '../../../protocols/readings/index.ts'
+import { recoveryCodecs } from '../../../protocols/recovery/index.ts'
+import { othersCodec, PHASES, signalsCodec } from '../../../protocols/signals/index.ts'
+import { registersCodecs } from '../../../protocols/registers/index.ts'
+import { paceCodec } from '../../../protocols/pace/index.ts'
+import { statusCodec } from '../../../protocols/status/index.ts'
+import { INCLUSION } from '../../../protocols/summary/index.ts'
+import { syncCodecs } from '../../../protocols/sync/index.ts'
+import { frameCodec as topicsCodec } from '../../../protocols/topics/index.ts'
+import { timeCodecs } from '../../../protocols/time/index.ts'
+import { webRtcCodecs } from '../../../protocols/webrtc/index.ts'
+
+/** Anything that turns a peer's bytes into values, with its size limit. */
+export interface Decoder {
+  readonly name: string
+  readonly maxBytes: number
+  decode(bytes: Uint8Array): unknown
+}
+
+/** Every decoder of a peer's bytes. The fuzz test fails if a new decoder is not listed here. */
+export const DECODERS: readonly Decoder[] = [
+  ...admissionCodecs,
+  ...agentsCodecs,
+  ...auditCodecs,
+  ...bftCodecs,
+  ...blocksCodecs,
+  COPIES.requests,
+  copiesAnswerCodec,
+  drainedAnswerCodec,
+  ...foldersCodecs,
+  ...hostCodecs,
+  ...journalCodecs,
+  ...jobsCodecs,
+  ...kvCodecs,
+  ...learnCodecs,
+  ...linksCodecs,
+  ...modelsCodecs,
+  NAMES.requests,
+  ...phaseCodecs,
+  ...pinsCodecs,
+  PUSH.requests,
+  pushAnswerCodec,
+  ...queryCodecs,
+  ...raftCodecs,
+  ...reachCodecs,
+  READINGS.requests,
+  readingsAnswerCodec,
+  ...recoveryCodecs,
+  signalsCodec,
+  PHASES.requests,
+  othersCodec,
+  oscillatorsCodec,
+  ...registersCodecs,
+  statusCodec,
+  paceCodec,
+  INCLUSION.requests,
+  ...syncCodecs,
+  topicsCodec,
+  ...timeCodecs,
+  ...webRtcCodecs,
+]
