@@ -1,3 +1,4 @@
+import { weightOf } from '../../protocols/shared/weight.ts'
 import { compareBytes } from '../light/bytes.ts'
 import { MAX_HEADER_DISSENTERS, MAX_OMEGA } from './limits.ts'
 import { REFERENCE_VERSION, rhythmOf } from './sites.ts'
@@ -166,8 +167,4 @@ function dissentOf(dissenters: readonly (WeighedSite & { isIsland: boolean })[])
     .slice(0, MAX_HEADER_DISSENTERS)
     .map(({ key, cell, isIsland }) => ({ key, cell, isIsland }))
   return { sites: dissenters.length, islands: dissenters.filter(({ isIsland }) => isIsland).length, named }
-}
-
-function weightOf(sites: readonly { weight: number }[]): number {
-  return sites.reduce((sum, { weight }) => sum + weight, 0)
 }

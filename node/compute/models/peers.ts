@@ -34,12 +34,6 @@ export function readCall(bytes: Uint8Array, role: string | undefined): PeerCall 
   return call
 }
 
-/** Whether a peer may use the models of this node's cell. Witnesses and relays may not. */
-export function isOfCell({ membership }: NodeContext, peer: PeerId): boolean {
-  const member = membership.member(peer)
-  return member?.cell === membership.self.cell && (member.role === 'light' || member.role === 'full')
-}
-
 export async function* askPeer(
   node: NodeContext,
   peer: PeerId,

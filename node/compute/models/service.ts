@@ -6,6 +6,7 @@ import type { RunningFeature } from '../../base/host/feature.ts'
 import { holds, requireRight, type Limit } from '../../base/host/member-limit.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Handler } from '../../base/http/serve.ts'
+import { usesCell } from '../../mesh/membership/index.ts'
 import type { ModelsConfig } from './config.ts'
 import { Disk } from './disk.ts'
 import type { Message } from './engines/engine.ts'
@@ -13,7 +14,7 @@ import { inferenceHandlers } from './handlers.ts'
 import { embed, type Inference } from './inference.ts'
 import { Member } from './member.ts'
 import { openAiHandlers } from './openai.ts'
-import { isOfCell, readCall, type PeerCall } from './peers.ts'
+import { readCall, type PeerCall } from './peers.ts'
 import { readingHandlers, writingHandlers } from './registry-handlers.ts'
 import { Registry } from './registry.ts'
 import { createRelay } from './relay.ts'
@@ -69,7 +70,7 @@ function createFull(node: NodeContext, cell: CellState, config: ModelsConfig): R
         for await (const message of answerPeer(member, router, { call, limit }, signal))
           yield Buffer.from(JSON.stringify(message))
       }
-      await serveModels({ libp2p, isOfCell: (peer) => isOfCell(node, peer), answer, signal: stopped.signal })
+      await serveModels({ libp2p, isOfCell: (peer) => usesCell(node, peer), answer, signal: stopped.signal })
     },
     async stop() {
       stopped.abort(new CodedError('E_STOPPING', 'the node is stopping'))
@@ -79,7 +80,7 @@ function createFull(node: NodeContext, cell: CellState, config: ModelsConfig): R
     answers: {
       async *models(_, { peer }) {
         const mayRead =
-          peer === undefined || (isOfCell(node, peer) && holds(node.membership.limitOf(peer), ['model.read']))
+          peer === undefined || (usesCell(node, peer) && holds(node.membership.limitOf(peer), ['model.read']))
         if (mayRead) yield* member.pool.list()
       },
     },

@@ -19,12 +19,11 @@ import type {
   WalkEntry,
   YieldingContent,
 } from './types.ts'
-import type { PutOptions } from './blocks/index.ts'
+import { BlockStore, collect, type PutOptions } from './blocks/index.ts'
 import type { AddRow, LsRow, StatDocument } from './schemas.ts'
 import { addEntries } from './add.ts'
 import { importCar } from './import-car.ts'
 import { createBlockService, type BlockService } from './block-service.ts'
-import { BlockStore, collect } from './blocks/index.ts'
 import { isRecorded, markAsRecorded } from './blocks/records-mark.ts'
 import { BUILT_BATCH, BuiltRoots } from './built.ts'
 import { MAX_BLOCK_BYTES } from './constants.ts'

@@ -78,7 +78,8 @@ export function ownDocumentOf(
   }
 }
 
-export function matcherOf({ name, metadata, mode, createdAfter, createdBefore }: PinFilter): (pin: OwnPin) => boolean {
+export function matcherOf(filter: PinFilter): (pin: Pick<OwnPin, 'name' | 'mode' | 'created' | 'metadata'>) => boolean {
+  const { name, metadata, mode, createdAfter, createdBefore } = filter
   const [from, to] = [Date.parse(createdAfter ?? ''), Date.parse(createdBefore ?? '')]
   return (pin) =>
     (name === undefined || pin.name.startsWith(name)) &&

@@ -26,6 +26,7 @@ import type { PinsetIndex, Index } from './pinset-index.ts'
 import { claimDocumentOf, documentOf, exportRowOf, pinRequestOf, pinCidOf } from './documents.ts'
 import type { PinCell, PinContent, PinMesh } from './ports.ts'
 import { beginPeriod } from './claims/timed-claims.ts'
+import { matcherOf } from './own-pin.ts'
 
 /** Pins that are looked at for one page: a filter that matches nothing must not go through a million at once. */
 const MAX_LOOKED_AT = 20_000
@@ -209,15 +210,8 @@ function createdBetween(after: string | undefined, before: string | undefined): 
 }
 
 function matcher(filter: PinFilter, holder: string | undefined): (pin: AgreedPin) => boolean {
-  const { name, metadata, mode, createdAfter, createdBefore } = filter
-  const [from, to] = [Date.parse(createdAfter ?? ''), Date.parse(createdBefore ?? '')]
-  return (pin) =>
-    (name === undefined || pin.name.startsWith(name)) &&
-    (mode === undefined || pin.mode === mode) &&
-    (holder === undefined || pin.allocations.includes(holder)) &&
-    !(pin.created < from) &&
-    !(pin.created >= to) &&
-    Object.entries(metadata ?? {}).every(([key, value]) => pin.metadata[key] === value)
+  const matches = matcherOf(filter)
+  return (pin) => matches(pin) && (holder === undefined || pin.allocations.includes(holder))
 }
 
 function notLocal(): CodedError {

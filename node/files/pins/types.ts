@@ -1,4 +1,4 @@
-import type { VerifyRow } from '../content/index.ts'
+import type { VerifyRow, AddEntry, AddOptions, AddRow, ContentOperations } from '../content/index.ts'
 import type { PinFilter, PinPage } from './routes.ts'
 import type {
   PinDocument,
@@ -17,7 +17,6 @@ import type {
   PinWait,
   RepairPlanDocument,
 } from './schemas.ts'
-import type { AddEntry, AddOptions, AddRow, ContentOperations } from '../content/index.ts'
 import type { AddPinRow } from './schemas.ts'
 
 /**

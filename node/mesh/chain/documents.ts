@@ -21,6 +21,7 @@ import { reportCount, summaryRows } from './reports/summary-rows.ts'
 import { dissentIn, valueRow, verdictRow } from './reports/verdict-rows.ts'
 import type { MotionRow } from './types.ts'
 import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
+import { totalPower } from '../../../consensus/chain/index.ts'
 import type { Named } from './peer-names.ts'
 import type { ChainHead } from './chain.ts'
 import { wayOut } from './recovery/problems.ts'
@@ -99,7 +100,7 @@ function certificateDocument(
     power: powers.get(text(validator)) ?? 0,
   }))
   const power = signers.reduce((sum, signer) => sum + signer.power, 0)
-  return { round, signers, power, total: totalOf(validators) }
+  return { round, signers, power, total: totalPower(validators) }
 }
 
 function listRows({ block }: FinalEpoch, naming: Names, before: MeshState | undefined) {
@@ -190,7 +191,7 @@ export function validatorsDocument(
       inForce: nextReference(state),
     },
     ...(state.resolutions && { resolutions: [...state.resolutions] }),
-    total: totalOf(state.validators),
+    total: totalPower(state.validators),
     toleratedFaults: toleratedFaults(state),
     next: {
       height: state.height + 2,
@@ -203,10 +204,10 @@ export function validatorsDocument(
 
 export function motionRow(motion: Motion, state: MeshState, { named }: Names): MotionRow {
   const { id, change, by, opened, expires, yes, no, carried } = motion
-  const total = totalOf(state.validators)
+  const total = totalPower(state.validators)
   const part = (keys: readonly Uint8Array[]): number => {
     const voted = new Set(keys.map(text))
-    const power = totalOf(state.validators.filter(({ key }) => voted.has(text(key))))
+    const power = totalPower(state.validators.filter(({ key }) => voted.has(text(key))))
     return total === 0 ? 0 : power / total
   }
   return {
@@ -259,10 +260,6 @@ export function complexOf([re, im]: ComplexQ30): [re: number, im: number] {
 
 function squared([re, im]: readonly [number, number]): number {
   return re * re + im * im
-}
-
-function totalOf(validators: readonly Validator[]): number {
-  return validators.reduce((sum, { power }) => sum + power, 0)
 }
 
 function text(key: Uint8Array): string {

@@ -2,7 +2,7 @@ import { bandPpm } from '../../../consensus/chain/reference.ts'
 import type { Policy } from '../../../consensus/chain/types.ts'
 import type { ChainSummary, Dissenter, EpochDocument, EpochRow, ValidatorsDocument, Verdict } from './schemas.ts'
 import { narrowTable } from '../../base/cli/narrow.ts'
-import { list, printable, table, humanDuration } from '../../base/cli/text.ts'
+import { list, printable, table, humanDuration, counted } from '../../base/cli/text.ts'
 import type { MotionDocument } from './types.ts'
 
 type Pair = [label: string, value: string]
@@ -203,10 +203,6 @@ export function point([re, im]: [re: number, im: number]): string {
 /** A part as percent. */
 export function share(part: number, total: number): string {
   return total === 0 ? '0 %' : `${((100 * part) / total).toFixed(1)} %`
-}
-
-export function counted(count: number, what: string): string {
-  return `${count} ${what}${count === 1 ? '' : 's'}`
 }
 
 function power(magnitudeSquared: number, collapsed: boolean): string {

@@ -11,3 +11,7 @@ export function isOfCell(
   const found = membership.member(peer.toString())
   return found?.cell === membership.self.cell && roles.includes(found.role)
 }
+
+/** Whether a peer may use what this node's cell offers, such as its keys and models. Witnesses and relays may not. */
+export const usesCell = (node: { membership: Membership }, peer: PeerId): boolean =>
+  isOfCell(node.membership, peer, ['full', 'light'])

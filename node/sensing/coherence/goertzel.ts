@@ -1,6 +1,5 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import type { Complex } from './complex.ts'
-import { ZERO } from './complex.ts'
+import { ZERO, type Complex } from './complex.ts'
 import { MAX_BLOCK } from './constants.ts'
 import { BATCH_LEAST, type UnitPhasors } from './kernels.ts'
 import { phasorFromComplex } from './phasor.ts'

@@ -1,6 +1,5 @@
 import { createHmac } from 'node:crypto'
-import type { Complex } from './complex.ts'
-import { unit } from './complex.ts'
+import { unit, type Complex } from './complex.ts'
 
 /** y_k, the reference phasor in the rotating frame, for sample index k ≥ 0. */
 export type Reference = (index: number) => Complex

@@ -1,4 +1,5 @@
 import type { Reference } from '../../../consensus/chain/types.ts'
+import { weightOf } from '../../../protocols/shared/weight.ts'
 import { RELEASE_THRESHOLD } from './constants.ts'
 import type { GlobalCoherence, Outlook, ReportRow, LockStatus } from './schemas.ts'
 
@@ -52,10 +53,6 @@ export function outlookOf({ global, reports, threshold, reference, together }: O
   }
   const mayAgree = isEnough(...agreeing, ...untold) || (untold.length > 0 && isEnough(...off, ...untold))
   return of(mayAgree ? 'unknown' : 'apart')
-}
-
-function weightOf(rows: readonly ReportRow[]): number {
-  return rows.reduce((sum, { weight }) => sum + weight, 0)
 }
 
 function leftOf({ collapsed, standing }: ReportRow): number {

@@ -1,5 +1,4 @@
-import type { Complex } from './complex.ts'
-import { unit, ZERO } from './complex.ts'
+import { unit, ZERO, type Complex } from './complex.ts'
 
 // Under this a square or hypot of doubles loses bits, and z/|z| would leave the unit circle.
 const SMALLEST_MAGNITUDE = 1e-290

@@ -1,5 +1,4 @@
-import type { Complex } from './complex.ts'
-import { inner, unit, ZERO } from './complex.ts'
+import { inner, unit, ZERO, type Complex } from './complex.ts'
 
 /**
  * `ref`: lock-in against the node's own oscillator; over time |T| is the phase-locking value (mean resultant length).

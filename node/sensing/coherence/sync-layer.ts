@@ -1,9 +1,7 @@
-import type { Complex } from './complex.ts'
-import { inner, magnitude, magnitudeSquared, ZERO } from './complex.ts'
+import { inner, magnitude, magnitudeSquared, ZERO, type Complex } from './complex.ts'
 import { COLLAPSE_THRESHOLD, EMISSARY_TAU_MAX_S, MIN_EFFECTIVE_SAMPLES, PHASE_THRESHOLD } from './constants.ts'
 import { syncFalseAlarm, syncGreatestAngle, syncLeastMagnitude } from './statistics.ts'
-import type { Sample, TransducerState } from './transducer.ts'
-import { restart, step } from './transducer.ts'
+import { restart, step, type Sample, type TransducerState } from './transducer.ts'
 
 /** When a sync layer becomes phase-locked. */
 export interface SyncParams {

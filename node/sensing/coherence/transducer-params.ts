@@ -1,8 +1,7 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { COLLAPSE_THRESHOLD, MAX_LAG, MAX_OMEGA, MAX_WINDOW_SAMPLES, MIN_EFFECTIVE_SAMPLES } from './constants.ts'
 import type { Reference } from './keyed.ts'
-import type { LatchParams } from './latch.ts'
-import { latchParams } from './latch.ts'
+import { latchParams, type LatchParams } from './latch.ts'
 import type { Form } from './product.ts'
 import { collapseTaus, decayFor, effectiveSamples, falseAlarm, tauOf } from './statistics.ts'
 

@@ -1,5 +1,4 @@
-import type { Complex } from './complex.ts'
-import { magnitudeSquared, ZERO } from './complex.ts'
+import { magnitudeSquared, ZERO, type Complex } from './complex.ts'
 import { MAX_TIME_S } from './constants.ts'
 import type { Boxcar, Integrator, Leaky } from './integrator.ts'
 import { boxcarZero, leak, LEAKY_ZERO, leakyEffectiveSamples, slide } from './integrator.ts'

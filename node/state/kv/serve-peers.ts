@@ -10,6 +10,7 @@ import { holds, requireRight, type Limit } from '../../base/host/member-limit.ts
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { ALL_RESOURCES } from '../../base/http/rights.ts'
 import { names } from '../../files/names/index.ts'
+import { usesCell } from '../../mesh/membership/index.ts'
 import { isOperation } from './check.ts'
 import type { LocalStore } from './local-store.ts'
 import { needsOf, READ, resourceOf, WRITE } from './rights.ts'
@@ -40,12 +41,6 @@ const otherCall = z.discriminatedUnion('type', [
     requireLeader: flag,
   }),
 ])
-
-/** Whether a peer may use the keys of this node's cell. Witnesses and relays may not. */
-export function usesKeys({ membership }: Pick<NodeContext, 'membership'>, peer: PeerId): boolean {
-  const member = membership.member(peer)
-  return member?.cell === membership.self.cell && (member.role === 'light' || member.role === 'full')
-}
 
 /** A limited member needs the same rights for a call as a token does (guard.ts). */
 function authorize(limit: Limit, call: Call | z.output<typeof otherCall>): void {
@@ -82,5 +77,5 @@ export function servePeers(node: NodeContext, store: LocalStore, signal: AbortSi
     if (call.type !== 'watch') return yield dagCbor.encode(await store.call(call, owner))
     for await (const response of store.watch(call, ended).responses) yield dagCbor.encode(response)
   }
-  return serveKeys({ libp2p: node.network.libp2p, isOfCell: (peer) => usesKeys(node, peer), answer, signal })
+  return serveKeys({ libp2p: node.network.libp2p, isOfCell: (peer) => usesCell(node, peer), answer, signal })
 }

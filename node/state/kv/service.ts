@@ -2,6 +2,7 @@ import { KV_PROTOCOL } from '../../../protocols/kv/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import { usesCell } from '../../mesh/membership/index.ts'
 import { checkValues } from '../schemas/index.ts'
 import type { KeysConfig } from './config.ts'
 import { KeyDisk } from './disk.ts'
@@ -10,7 +11,7 @@ import { createHandlers } from './handlers.ts'
 import { LocalStore, type Validate } from './local-store.ts'
 import { RemoteStore } from './remote-store.ts'
 import { checkRoom } from './room.ts'
-import { servePeers, usesKeys } from './serve-peers.ts'
+import { servePeers } from './serve-peers.ts'
 import type { KeyService } from './types.ts'
 
 export function create(node: NodeContext, config: KeysConfig): RunningFeature<KeyService> {
@@ -46,7 +47,7 @@ export function create(node: NodeContext, config: KeysConfig): RunningFeature<Ke
     ],
     answers: {
       async *kv(_params, { peer }) {
-        if (peer === undefined || usesKeys(node, peer)) yield local.status()
+        if (peer === undefined || usesCell(node, peer)) yield local.status()
       },
     },
     checks: () => [checkRoom(local.status(), disk.isFull)],

@@ -1,10 +1,9 @@
 import type { CID } from 'multiformats/cid'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
-import type { PinMode } from './types.ts'
+import type { PinMode, HeldStat } from './types.ts'
 import type { Transaction } from './ledger.ts'
 import * as rows from './records.ts'
 import type { PinRecord } from './records.ts'
-import type { HeldStat } from './types.ts'
 
 /** A block that is durable and leased, with what the walk found in it. */
 export interface HeldBlock {

@@ -7,8 +7,7 @@ import { BusyFiles } from './busy-files.ts'
 import { Chores } from './chores.ts'
 import { codeOf, realDisk, reasonOf } from './disk.ts'
 import { Healer } from './healer.ts'
-import { Merger } from './merger.ts'
-import type { Outcome } from './merger.ts'
+import { Merger, type Outcome } from './merger.ts'
 import {
   StaleContent,
   type FolderSync,

@@ -2,8 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { mkdir, rmdir, unlink } from 'node:fs/promises'
 import { join } from 'node:path'
 import { syncDirectory, writeFileDurable } from '../../../base/storage/files.ts'
-import { readText, realDisk } from './disk.ts'
-import type { Disk, Facts } from './disk.ts'
+import { readText, realDisk, type Disk, type Facts } from './disk.ts'
 import { OWN_DIRECTORY, TRASH_DIRECTORY } from './names.ts'
 
 const markerFile = (directory: string): string => join(directory, OWN_DIRECTORY, 'id')

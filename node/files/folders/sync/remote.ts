@@ -2,8 +2,7 @@ import { inParallel } from './content.ts'
 import { reasonOf } from './disk.ts'
 import { faultOfListing, faultOfName, isTooDeep, MAX_ENTRIES, TOO_DEEP, TOO_MANY_FILES } from './names.ts'
 import type { StoredEntry, VersionReader } from './ports.ts'
-import { childOf, parentOf, same } from './tree.ts'
-import type { RemoteEntry, Tree } from './tree.ts'
+import { childOf, parentOf, same, type RemoteEntry, type Tree } from './tree.ts'
 
 /** Lists a stored directory. @throws if it cannot be read or has a name that could leave it */
 export async function listChecked(

@@ -1,6 +1,5 @@
 import { Changed, hashOf, inParallel, readUnchanged, stampOf, trustedStamp } from './content.ts'
-import { isAbsence, readBytes, reasonOf } from './disk.ts'
-import type { Facts } from './disk.ts'
+import { isAbsence, readBytes, reasonOf, type Facts } from './disk.ts'
 import type { Folder } from './folder.ts'
 import { ignoresOfAll, isRuleCopy, MAX_IGNORE_BYTES, MAX_RULE_COPIES, parseIgnores, rulesIn } from './ignore.ts'
 import type { Ignores } from './ignore.ts'

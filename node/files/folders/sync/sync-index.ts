@@ -1,10 +1,8 @@
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
-import { readText } from './disk.ts'
-import type { Disk } from './disk.ts'
-import { Tree } from './tree.ts'
-import type { BaseEntry, LocalFile } from './tree.ts'
+import { readText, type Disk } from './disk.ts'
+import { Tree, type BaseEntry, type LocalFile } from './tree.ts'
 
 export type Entries = Array<[path: string, entry: BaseEntry | null]>
 

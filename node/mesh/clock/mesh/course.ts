@@ -1,15 +1,6 @@
+import { weightOf } from '../../../../protocols/shared/weight.ts'
 import { clamp } from './line.ts'
-import {
-  enclose,
-  medianOf,
-  medianRange,
-  midpoint,
-  trimmed,
-  votesOf,
-  weightOf,
-  type Group,
-  type Range,
-} from './votes.ts'
+import { enclose, medianOf, medianRange, midpoint, trimmed, votesOf, type Group, type Range } from './votes.ts'
 
 /** Mesh time closes its distance to the machines' clocks with this time constant, which is 64 rounds. */
 const PULL_MS = 512_000

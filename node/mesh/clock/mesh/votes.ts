@@ -1,3 +1,5 @@
+import { weightOf } from '../../../../protocols/shared/weight.ts'
+
 /** The validators of one operator, with one value each. The value of a silent validator is undefined. */
 export interface Group<T> {
   readonly weight: number
@@ -12,10 +14,6 @@ export interface Vote {
 export type Range = readonly [low: number, high: number]
 
 export const midpoint = ([low, high]: Range): number => (low + high) / 2
-
-export function weightOf(items: readonly { weight: number }[]): number {
-  return items.reduce((sum, { weight }) => sum + weight, 0)
-}
 
 /** The lowest and the highest value that remain when just under `weight` is dropped from each end. */
 export function trimmed(votes: readonly Vote[], weight: number): Range {

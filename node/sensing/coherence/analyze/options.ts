@@ -1,6 +1,5 @@
 import { CodedError } from '../../../../protocols/shared/errors.ts'
-import type { SignalConfig } from '../ingest/config.ts'
-import { signalStep } from '../ingest/config.ts'
+import { signalStep, type SignalConfig } from '../ingest/config.ts'
 import type { Form } from '../product.ts'
 import type { TransducerConfig, Window } from '../transducer-params.ts'
 

@@ -1,11 +1,9 @@
 import { untilAborted } from '../../../../protocols/shared/until-aborted.ts'
-import type { BlockParams, BlockState, Reading } from '../goertzel.ts'
-import { blockStep, createBlocks } from '../goertzel.ts'
+import { blockStep, createBlocks, type BlockParams, type BlockState, type Reading } from '../goertzel.ts'
 import { BATCH_LEAST, type KernelSource, UnitPhasors } from '../kernels.ts'
 import { phasorFromPhase } from '../phasor.ts'
 import type { Sample } from '../transducer.ts'
-import type { SignalConfig } from './config.ts'
-import { signalOmega } from './config.ts'
+import { signalOmega, type SignalConfig } from './config.ts'
 import type { Clock } from './events.ts'
 import { gaussian, mulberry32 } from './random.ts'
 

@@ -5,8 +5,7 @@ import { z } from 'zod'
 import { defineCodec } from '../../../../protocols/shared/codec.ts'
 import { sha256 } from '../../../../protocols/shared/sha256.ts'
 import { LAST_US } from '../../../../protocols/readings/limits.ts'
-import { cutEvery, DAY_US, HOUR_US, overlaps, summaryOf } from './columns.ts'
-import type { Columns, Span, Summary } from './columns.ts'
+import { cutEvery, DAY_US, HOUR_US, overlaps, summaryOf, type Columns, type Span, type Summary } from './columns.ts'
 
 /** A block with this many entries gets a sibling, so that the cost of adding a segment is bounded. */
 const FULL_ENTRIES = 256

@@ -1,7 +1,6 @@
 // One oscillator (protocols/oscillators/spec.md). It has no clock and no network: its driver calls `step` once a slot.
 import { latch, latchParams } from '../../coherence/index.ts'
-import { midpointOf, phaseAt, reachedBy, trimmedMidpoint, wrapped } from './motion.ts'
-import type { Motion, WeightedMotion } from './motion.ts'
+import { midpointOf, phaseAt, reachedBy, trimmedMidpoint, wrapped, type Motion, type WeightedMotion } from './motion.ts'
 import type { Tracked } from './tracking.ts'
 
 /** A new oscillator listens for this many slots, so that it joins a group without moving it. */

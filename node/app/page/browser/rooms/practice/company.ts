@@ -1,7 +1,6 @@
 import { html, nothing, type TemplateResult } from 'lit'
 import type { hidePractice, Person, showPractice } from '../../../../../ops/practice/company/routes.ts'
-import type { queryMesh } from '../../../../../ops/query/routes.ts'
-import type { QueryRow } from '../../../../../ops/query/routes.ts'
+import type { queryMesh, QueryRow } from '../../../../../ops/query/routes.ts'
 import { post, queryOf, send } from '../../api.ts'
 import { decimal } from '../../format.ts'
 import { t } from '../../words.ts'
