@@ -20,8 +20,6 @@ export interface AdmissionEncrypterInit {
   protocol: string
   /** For the inner handshake and the exchange together, milliseconds. */
   timeoutMs?: number
-  /** Longest wait for a refused peer to hang up, milliseconds. */
-  lingerMs?: number
 }
 
 type Secure = (connection: MessageStream, options: SecureConnectionOptions) => Promise<SecuredConnection>
@@ -50,14 +48,12 @@ class AdmissionEncrypter implements ConnectionEncrypter {
   readonly #inner: ConnectionEncrypter
   readonly #host: AdmissionHost
   readonly #timeoutMs: number
-  readonly #lingerMs: number
 
   constructor(inner: ConnectionEncrypter, host: AdmissionHost, init: AdmissionEncrypterInit) {
     this.protocol = init.protocol
     this.#inner = inner
     this.#host = host
     this.#timeoutMs = init.timeoutMs ?? ADMISSION_TIMEOUT_MS
-    this.#lingerMs = init.lingerMs ?? REFUSAL_LINGER_MS
   }
 
   secureInbound(connection: MessageStream, options: SecureConnectionOptions = {}): Promise<SecuredConnection> {
@@ -80,7 +76,7 @@ class AdmissionEncrypter implements ConnectionEncrypter {
       return { line, admission: asked.then(() => undefined) }
     })
     const inner = await this.#introduce(outer.connection, { ...bare, remotePeer: via.to })
-    await hangUp(inner.connection, this.#lingerMs)
+    await hangUp(inner.connection, REFUSAL_LINGER_MS)
     throw new JoinerForwarded('the exchange through the relay is over')
   }
 
@@ -139,7 +135,7 @@ class AdmissionEncrypter implements ConnectionEncrypter {
     if (error instanceof PeerRefused) {
       if (error.challenge !== undefined) this.#host.challenged?.(error.challenge)
       const refused = refusalError(error.code, 'remote', error.detail)
-      await hangUp(connection, this.#lingerMs)
+      await hangUp(connection, REFUSAL_LINGER_MS)
       this.#report(error.code, 'remote', refused.message, remotePeer)
       return refused
     }
@@ -147,9 +143,9 @@ class AdmissionEncrypter implements ConnectionEncrypter {
     if (connection.status !== 'open') return error instanceof Error ? error : new Error(messageOf(error))
     const code = tellable(error)
     // A peer that has already timed out gets no time to hang up.
-    const lingerMs = code === 'E_ADMISSION_TIMEOUT' ? 0 : this.#lingerMs
+    const lingerMs = code === 'E_ADMISSION_TIMEOUT' ? 0 : REFUSAL_LINGER_MS
     await line.turnAway(code, lingerMs, error instanceof Challenge ? error.bytes : undefined)
-    await hangUp(connection, this.#lingerMs)
+    await hangUp(connection, REFUSAL_LINGER_MS)
     const refused = refusalError(code, 'local', code === codeOf(error) ? messageOf(error) : undefined, error)
     this.#report(code, 'local', refused.message, remotePeer)
     return refused

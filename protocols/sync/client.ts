@@ -30,9 +30,8 @@ export interface SyncClient {
 
 export type SyncFollowed = { readonly epoch: SyncEpoch } | { readonly head: SyncHead }
 
-/** Longest waits, ms: a whole `head` or `state`; between two frames of a range; of a peer that is followed. */
+/** Longest waits, ms: between two frames of a range, and of a peer that is followed. */
 export interface SyncTimeouts {
-  requestMs?: number
   rangeSilenceMs?: number
   followSilenceMs?: number
 }
@@ -55,7 +54,7 @@ class Client implements SyncClient {
   }
 
   async head(peer: PeerId, signal: AbortSignal): Promise<SyncHead> {
-    for await (const answer of this.#ask(peer, { type: 'head' }, signal, this.#whole)) {
+    for await (const answer of this.#ask(peer, { type: 'head' }, signal, { timeoutMs: REQUEST_TIMEOUT_MS })) {
       if (answer.type === 'head') return headOf(answer)
       throw broken('no head came')
     }
@@ -93,15 +92,11 @@ class Client implements SyncClient {
   }
 
   async state(peer: PeerId, height: number, signal: AbortSignal): Promise<Uint8Array> {
-    for await (const answer of this.#ask(peer, { type: 'state', height }, signal, this.#whole)) {
+    for await (const answer of this.#ask(peer, { type: 'state', height }, signal, { timeoutMs: REQUEST_TIMEOUT_MS })) {
       if (answer.type === 'state' && answer.height === height) return answer.bytes
       throw broken('no state came')
     }
     throw brokenOff()
-  }
-
-  get #whole(): { timeoutMs: number } {
-    return { timeoutMs: this.#timeouts.requestMs ?? REQUEST_TIMEOUT_MS }
   }
 
   async *#ask(
