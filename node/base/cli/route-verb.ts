@@ -38,6 +38,8 @@ interface RouteVerb<R extends Route> extends Typed<R> {
   text(answer: DocumentOf<R> | RowOf<R>, width: number | undefined): string
   /** Says how to get the rest of a list that is cut. It is given the document, or the last row and the number of rows. */
   cut?(answer: DocumentOf<R> | RowOf<R>, given: GivenParams<R>, rowCount: number): string | undefined
+  /** The note for a list without rows. */
+  none?: string
   /** Of a document that is bad news. */
   exitCode?(document: DocumentOf<R>): ExitCode
 }
@@ -64,6 +66,7 @@ export function routeVerb<R extends Route>(parent: Command, io: Io, route: R, ve
         await io.row(row, (width) => text(row, width))
         ;[last, count] = [row, count + 1]
       }
+      if (count === 0 && verb.none !== undefined) io.note(verb.none)
       return noteCut(io, last && verb.cut?.(last, params, count))
     }
     const document = await client.ask(route, params)
