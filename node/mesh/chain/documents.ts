@@ -15,6 +15,7 @@ import { cidText } from '../../../consensus/light/text.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { Q30_ONE } from '../../../wasm/index.ts'
 import { someOf } from '../../base/cli/text.ts'
+import { givenFound } from '../membership/index.ts'
 import { countedReport } from './epochs/epoch-ports.ts'
 import type { EpochDocument, EpochRow, ValidatorsDocument, ChainSummary } from './schemas.ts'
 import { reportCount, summaryRows } from './reports/summary-rows.ts'
@@ -224,6 +225,13 @@ export function motionRow(motion: Motion, state: MeshState, { named }: Names): M
   }
 }
 
+/** The document of this resolution is a member's key, which nobody can read. */
+function foundText(name: string, document: string): string | undefined {
+  const cell = name.slice(name.indexOf('.') + 1)
+  const peerId = givenFound(cell, [{ name, document }])
+  return peerId && `${peerId} of cell ${cell} may invite new operators`
+}
+
 /** Describes a change in words. */
 export function changeText(change: Change): string {
   switch (change.type) {
@@ -242,7 +250,7 @@ export function changeText(change: Change): string {
     case 'resolution':
       return change.document === null
         ? `the resolution ${change.name} is repealed`
-        : `resolution ${change.name}: ${change.document}`
+        : `resolution ${change.name}: ${foundText(change.name, change.document) ?? change.document}`
     case 'policy-set':
       return `policy: ${Object.entries(change.policy)
         .map(([key, value]) => `${key} ${value ?? 'auto'}`)

@@ -327,15 +327,17 @@ export function motionText(motion: MotionDocument): string {
   return list([
     ['motion', id],
     ['change', printable(text)],
-    ...documentPairs(motion.change),
+    ...documentPairs(motion),
     ['moved by', `${by} in epoch ${opened}`],
     ['state', state === 'carried' ? `carried, holds from epoch ${holdsFrom}` : `open until epoch ${expires}`],
     ['votes', `${share(yes, 1)} for, ${share(no, 1)} against; more than 66.7 % carries it`],
   ])
 }
 
-function documentPairs(change: MotionDocument['change']): Pair[] {
-  return change.type === 'resolution' && change.document !== null ? [['read it', `kairos get ${change.document}`]] : []
+/** A resolution that the text describes in words has no document to read. */
+function documentPairs({ change, text }: MotionDocument): Pair[] {
+  if (change.type !== 'resolution' || change.document === null || !text.includes(change.document)) return []
+  return [['read it', `kairos get ${change.document}`]]
 }
 
 function motionColumns({ id, state, yes, no, expires, holdsFrom, text }: MotionDocument): string[] {

@@ -12,7 +12,10 @@ export function foundResolutionName(cell: string): string {
 }
 
 /** @returns the member of the cell to which the operators have given the right */
-export function givenFound(cell: string, resolutions: readonly Resolution[] = []): string | undefined {
+export function givenFound(
+  cell: string,
+  resolutions: readonly Pick<Resolution, 'name' | 'document'>[] = [],
+): string | undefined {
   const document = resolutions.find(({ name }) => name === foundResolutionName(cell))?.document
   try {
     return document && peerIdFromCID(CID.parse(document)).toString()

@@ -316,7 +316,7 @@ export class Folders {
       ),
       ...orphansOf(this.device.node)
         .slice(0, 4)
-        .map(({ id }) => `The folder ${id.slice(0, 12)} has had no owner since the restore; ${adviceOnOrphan(id)}`),
+        .map(({ id }) => `The folder ${id.slice(0, 12)} has no owner any more; ${adviceOnOrphan(id)}`),
     ]
   }
 }
