@@ -117,6 +117,8 @@ describe('the replacement of a member', function () {
     await mesh.join('three', 'new')
     await mesh.signers('two', ['new', 'two', 'three'])
     await mesh.did('two', 'member', 'grant', 'two', 'issue')
+    const copies = () => mesh.did('new', 'folder', 'status', 'photos')
+    await eventually('the folder has a second copy', async () => /complete on [23] nodes/.test(await copies()), 200_000)
     await mesh.end('new')
     await mesh.succeeds('two', 'members')
     const asked = await mesh.kairos('two', 'member', 'replace', 'new')

@@ -23,6 +23,7 @@ import type { Device } from './vault.ts'
 
 const CONNECTING_MS = 15_000
 const ANSWER_MS = 60_000
+const ORPHAN_BLOCK_MS = 10_000
 const MAX_ROWS = 64
 const NODES_OF_CELL = 3
 const CELLS_AT_ONCE = 16
@@ -89,9 +90,17 @@ async function askCell({ node, home }: Device, host: string, keys: string[], sig
 }
 
 /** A cell that has lost all owners of a folder keeps it as a host does, for the recovery key alone. */
-async function orphansFor(node: NodeContext, locator: Uint8Array, further: string): Promise<Offer[]> {
+async function orphansFor(
+  node: NodeContext,
+  locator: Uint8Array,
+  further: string,
+  signal: AbortSignal,
+): Promise<Offer[]> {
   const { cell } = node.membership.self
-  const get: Get = async (cid) => (await node.content.stored(cid)) ?? Promise.reject(new Error('it is not here'))
+  // Not every member holds a copy, and the content may be lost altogether.
+  const get: Get = async (cid) =>
+    (await node.content.stored(cid)) ??
+    hostBlocks(node, [cell], AbortSignal.any([signal, AbortSignal.timeout(ORPHAN_BLOCK_MS)]))(cid)
   const offers: Offer[] = []
   for (const { version, at } of orphansOf(node)) {
     const read = await readVersion(get, version).catch(() => undefined)
@@ -116,7 +125,7 @@ async function offersFor(
   for (; ; await sleep(1500, signal)) {
     const { heads, silent } = await service.find(locator, signal)
     const offers = heads.map((head): Offer => ({ ...head, state: 'head' }))
-    offers.push(...(await orphansFor(device.node, locator, further)))
+    offers.push(...(await orphansFor(device.node, locator, further, signal)))
     const older: string[] = []
     const ask = async (host: string): Promise<void> => {
       const rows = await askCell(device, host, [Buffer.from(locator).toString('hex'), further], signal)

@@ -30,7 +30,7 @@ async function isRefused(...failures: string[]): Promise<boolean> {
   const older = new OlderRevocations(node as any, kept)
   older.start()
   await until(() => failed >= voters.size)
-  const verdict = kept.isUnconfirmed({ peerId: 'sensor', cell: 'alpha', role: 'light' })
+  const verdict = kept.isUncertain({ peerId: 'sensor', cell: 'alpha', role: 'light' })
   await older.stop()
   return verdict
 }
