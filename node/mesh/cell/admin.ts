@@ -13,7 +13,7 @@ import {
   neededVersion,
   rosterEntry,
 } from '../../../consensus/cell-state/index.ts'
-import { CodedError } from '../../../protocols/shared/errors.ts'
+import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import type { Commands } from './commands.ts'
 import { memberRows } from './documents.ts'
 import type { CellServiceInit } from './init.ts'
@@ -64,10 +64,7 @@ export class CellAdmin implements Omit<CellService, 'name' | 'start' | 'stop' | 
   async grant(peerId: string): Promise<void> {
     const { cell, commands } = this.#init.running()
     await cell.read(READ_TIMEOUT_MS)
-    if (!this.#members().some((member) => member.peerId === peerId))
-      throw new CodedError('E_MEMBER_UNKNOWN', `${this.#nameOf(peerId) || peerId} is not a member of this cell`, {
-        hint: 'only a full node that `kairos members` lists can get a right',
-      })
+    if (!this.#members().some((member) => member.peerId === peerId)) throw this.#notFullNode(peerId, 'get a right')
     await commands.submit(grantRequest(this.#tree, peerId, this.#init.membership.self.peerId))
   }
 
@@ -119,7 +116,11 @@ export class CellAdmin implements Omit<CellService, 'name' | 'start' | 'stop' | 
   }
 
   async setLabel(peerId: string, key: string, value: string | null): Promise<void> {
-    await this.#init.running().commands.submit({ type: 'label-set', peerId, key, value })
+    try {
+      await this.#init.running().commands.submit({ type: 'label-set', peerId, key, value })
+    } catch (error) {
+      throw codeOf(error) === 'E_MEMBER_UNKNOWN' ? this.#notFullNode(peerId, 'have labels') : error
+    }
   }
 
   async drain(peerId: string, on: boolean): Promise<void> {
@@ -159,6 +160,12 @@ export class CellAdmin implements Omit<CellService, 'name' | 'start' | 'stop' | 
 
   get #tree() {
     return this.#init.machine.tree
+  }
+
+  #notFullNode(peerId: string, purpose: string): CodedError {
+    return new CodedError('E_MEMBER_UNKNOWN', `${this.#nameOf(peerId) || peerId} is not a member of this cell`, {
+      hint: `only a full node that \`kairos members\` lists can ${purpose}`,
+    })
   }
 
   #members() {
