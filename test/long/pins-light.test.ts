@@ -2,7 +2,7 @@ import { expect } from 'chai'
 import { randomBytes } from 'node:crypto'
 import { RealCell } from '../helpers/cell/cell.ts'
 import { PinNodes } from '../helpers/content/pin-nodes.ts'
-import { eventually } from '../helpers/processes.ts'
+import { document, eventually } from '../helpers/processes.ts'
 
 const FULL_NODES = ['a', 'b', 'c']
 
@@ -15,13 +15,13 @@ describe('the pins of a light node', () => {
     cell = await RealCell.of(3, { apart: true })
     const nodes = new PinNodes(cell.stage)
     await cell.enter('light', (await cell.stage.did('a', ['invite', '--role', 'light', '-q'])).trim())
-    await cell.run('light')
+    await cell.stage.run('light')
     const cid = await nodes.add('a', randomBytes(1000), { pin: true, wait: true })
     // The test cannot know which node is asked first, so each is frozen in turn. A frozen node keeps its connections.
     for (const name of FULL_NODES) {
       await eventually('the light node is connected to all full nodes', async () => {
-        const { peers } = await cell.get<{ peers: { connected: number } }>('light', 'status')
-        return peers.connected === FULL_NODES.length
+        const status = await document<{ peers: { connected: number } }>(cell.stage.path('light'), 'status')
+        return status?.peers.connected === FULL_NODES.length
       })
       await cell.leader()
       process.kill(cell.pid(name), 'SIGSTOP')
