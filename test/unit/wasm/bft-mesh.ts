@@ -13,7 +13,7 @@ import {
   type Validator,
   type Vote,
 } from '../../../wasm/bft/types.ts'
-import { voteBytes, proposalBytes, extensionBytes } from '../../helpers/chain/bft-signed-bytes.ts'
+import { voteBytes, proposalBytes, extensionBytes } from '../../../wasm/bft/signed-bytes.ts'
 import { encodeMessage } from '../../helpers/chain/bft-messages.ts'
 
 export const MESH = new Uint8Array(36).fill(0x42)

@@ -9,7 +9,7 @@ import {
   type PolkaCertificate,
   type RoundCertificate,
 } from '../../../wasm/bft/types.ts'
-import { voteBytes } from '../../helpers/chain/bft-signed-bytes.ts'
+import { voteBytes } from '../../../wasm/bft/signed-bytes.ts'
 import { encodeMessage } from '../../helpers/chain/bft-messages.ts'
 import { BftMesh, HEIGHT, HOST, keysOf, MESH, valueOf } from './bft-mesh.ts'
 

@@ -2,7 +2,7 @@ import { expect } from 'chai'
 import { type Bft, loadBft } from '../../../wasm/bft/load.ts'
 import { decodeMessage } from '../../../wasm/bft/messages.ts'
 import type { CommitCertificate, Vote } from '../../../wasm/bft/types.ts'
-import { voteBytes, extensionBytes } from '../../helpers/chain/bft-signed-bytes.ts'
+import { voteBytes, extensionBytes } from '../../../wasm/bft/signed-bytes.ts'
 import { BftMesh, HEIGHT, hex, MESH, valueOf } from './bft-mesh.ts'
 
 for (const variant of [undefined, 'tokens'] as const) {

@@ -1,8 +1,8 @@
 /**
- * What validators sign (`wasm/crates/bft/src/signed.rs` says the same): a domain, a zero byte, then fixed fields, big-endian.
+ * What validators sign (`crates/bft/src/signed.rs` says the same): a domain, a zero byte, then fixed fields, big-endian.
+ * Whoever verifies a record needs these: nothing here needs Node or wasm.
  */
-import type { Proposal, Vote } from '../../../wasm/bft/types.ts'
-import { concatBytes } from '../../../consensus/light/bytes.ts'
+import type { Proposal, Vote } from './types.ts'
 
 const HIGH = 2 ** 32
 /** Bytes of a height and a round. */
@@ -17,14 +17,14 @@ export interface Place {
 /** Returns the signed bytes of a vote. @param mesh - the mesh id, 36 bytes */
 export function voteBytes(mesh: Uint8Array, vote: Pick<Vote, 'kind' | 'value'> & Place): Uint8Array {
   const kind = Uint8Array.of(vote.kind === 'prevote' ? 1 : 2, Number(vote.value !== undefined))
-  return concatBytes(domain('vote'), mesh, place(vote), kind, vote.value ?? new Uint8Array(0))
+  return join(domain('vote'), mesh, place(vote), kind, vote.value ?? new Uint8Array(0))
 }
 
 /** Returns the signed bytes of a proposal. */
 export function proposalBytes(mesh: Uint8Array, proposal: Pick<Proposal, 'polRound' | 'value'> & Place): Uint8Array {
   const polRound = new Uint8Array(4)
   new DataView(polRound.buffer).setInt32(0, proposal.polRound)
-  return concatBytes(domain('proposal'), mesh, place(proposal), polRound, proposal.value)
+  return join(domain('proposal'), mesh, place(proposal), polRound, proposal.value)
 }
 
 /** Returns the signed bytes of a precommit's extension. */
@@ -33,7 +33,7 @@ export function extensionBytes(
   vote: { readonly value: Uint8Array; readonly validator: Uint8Array } & Place,
   extension: Uint8Array,
 ): Uint8Array {
-  return concatBytes(domain('extension'), mesh, place(vote), vote.value, vote.validator, extension)
+  return join(domain('extension'), mesh, place(vote), vote.value, vote.validator, extension)
 }
 
 function domain(name: string): Uint8Array {
@@ -47,4 +47,14 @@ function place({ height, round }: Place): Uint8Array {
   view.setUint32(4, height % HIGH)
   view.setUint32(8, round)
   return bytes
+}
+
+function join(...parts: readonly Uint8Array[]): Uint8Array {
+  const joined = new Uint8Array(parts.reduce((length, part) => length + part.length, 0))
+  let at = 0
+  for (const part of parts) {
+    joined.set(part, at)
+    at += part.length
+  }
+  return joined
 }
