@@ -257,12 +257,13 @@ export class RecoveryOperations {
     return missingQuorum(this.#state, { ...naming, isConnected }) !== undefined
   }
 
-  /** Whether this validator skips the next epoch, because it has lost its log, although the others need its vote. */
+  /** Whether this validator skips the next epoch, because it has lost its log, although the connected ones need its vote. */
   get #withholdsQuorum(): boolean {
     const { localChain, naming } = this.#init
     const { height, validators } = this.#state
     if (localChain.wal?.height !== height + 2 || validators.length < 2) return false
-    return !isQuorum(totalPower(validators.filter(({ key }) => !naming.isSelf(key))), totalPower(validators))
+    const others = validators.filter(({ key }) => !naming.isSelf(key) && naming.isConnected(key))
+    return !isQuorum(totalPower(others), totalPower(validators))
   }
 
   /** Only a validator is sure to be connected to all other validators. */
