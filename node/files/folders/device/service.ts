@@ -2,7 +2,6 @@ import type { RunningFeature } from '../../../base/host/feature.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { demand, mayAccess } from '../../../base/http/rights.ts'
 import { serve, type Handler } from '../../../base/http/serve.ts'
-import type { Member } from '../format/index.ts'
 import { folderHome } from '../home/feature.ts'
 import { accessStatus, checkAccess } from './access-health.ts'
 import { listFiles, sendFiles, settle } from './browse.ts'
@@ -27,12 +26,9 @@ import { trashHandlers } from './trash.ts'
 const TIMEOUT_MS = 3000
 const FIRST_SCAN_MS = 300
 
-/** What invitations, replacements and search need from the folders of this device. */
+/** What replacements and search need from the folders of this device. */
 export interface FolderSharing {
   contents(): FolderContents[]
-  /** @throws {CodedError} E_FOLDER_UNKNOWN, and E_FOLDER_DENIED unless this device owns the folder */
-  idOf(name: string, signal: AbortSignal): Promise<string>
-  share(id: string, peerId: string, role: Member['role'], signal: AbortSignal): Promise<void>
   /** Makes a node an owner of all that this device owns, and sends this device's changes. */
   handOver(peerId: string, requireConsent: () => void, signal: AbortSignal): Promise<void>
   /** Takes a node off the folders that this device owns. */
@@ -183,13 +179,6 @@ export async function create(node: NodeContext): Promise<RunningFeature<FolderSh
       contents: () => [...folders.joined].flatMap(({ contents }) => contents ?? []),
       handOver: (...call) => handOver(folders, ...call),
       takeOver: (...call) => takeOver(folders, ...call),
-      async idOf(name, signal) {
-        const { id, vault } = await folders.find(name, signal)
-        requireOwner(node, (await vault.open(signal)).version.access)
-        return id
-      },
-      share: async (id, peerId, role, signal) =>
-        void (await setRole(folders.device, (await folders.find(id, signal)).vault, { peerId, role }, signal)),
     },
     handlers: [
       reading,
