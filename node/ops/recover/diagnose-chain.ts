@@ -268,7 +268,9 @@ function acceptancePlan(facts: RunningFacts, { accept, isFollowUp }: Request): P
     const advice = ['This validator has voted. The change holds when more than two thirds of the voting power agree.']
     return planOf(steps.length > 0 ? { problems, steps, losses: [caution] } : { advice })
   }
-  if (isFollowUp && chain.underWay !== null) return waitingPlan(chain.underWay, null)
+  // If this cell has had an accident too, the others must accept its line in return.
+  const line = chain.unaccepted === null ? null : lineOf(facts.meshId, termsOf(facts, without.toSorted()))
+  if (isFollowUp && chain.underWay !== null) return waitingPlan(chain.underWay, line)
   const speakers = wanted.flatMap(({ change }) => ('members' in change ? change.members : []))
   const plan = recoveryPlan(chain, without.sort(), speakers)
   return { ...plan, problems, losses: [...plan.losses, caution] }

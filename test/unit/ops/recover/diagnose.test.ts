@@ -226,6 +226,13 @@ describe('the diagnosis of kairos recover', () => {
       expect(planFor(facts).steps).to.deep.equal([])
     })
 
+    it('prints a line in return if this cell has a new generation too', () => {
+      const unaccepted = { type: 'cell-generation', cell: 'home', generation: 1, members: [TWO] }
+      const facts = mesh({ chain: { problem: HALT, unaccepted, underWay: { without: [], waiting: [] } } })
+      const { line } = planFor(facts, accept({ generation: 1, members: ['heir'] }), true)
+      expect(readLine('mesh', line)).to.deep.include({ cell: 'home', members: [TWO] })
+    })
+
     it('refuses a line that is cut, of another mesh, or against an operator who is there', () => {
       const [line] = accept({ without: ['gamma'] }).accept
       for (const wrong of [
