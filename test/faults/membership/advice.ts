@@ -70,7 +70,12 @@ async function type(world: World, machine: Machine, words: string[], lines: Map<
   const isRecovery = /recovery of the chain/.test(String([json.problems, json.done]))
   const cells = world.cells.filter((cell) => cell !== machine.cell)
   const all = isRecovery ? cells.flatMap((cell) => world.voters(cell).slice(0, 1)) : await validators(world)
-  await Promise.all(all.filter((one) => one !== machine).map(accept))
+  const others = all.filter((one) => one !== machine)
+  const answers = await Promise.all(others.map(accept))
+  // An operator who has had an accident too answers with a line of their own.
+  const answered = others.filter((_, at) => typeof answers[at]!.json.line === 'string')
+  for (const other of answered) lines.set(other.cell, answers[others.indexOf(other)]!.json.line)
+  if (answered.length > 0) await accept(machine)
 }
 
 /** Follows the advice on one machine, whatever its state. */
