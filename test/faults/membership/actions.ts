@@ -8,7 +8,7 @@ import { NotYet, type Cell, type Kind, type Machine, type World } from './world.
 
 const MAX_FULL_NODES = 3
 
-export interface Turn {
+interface Turn {
   world: World
   dice: Dice
   cell: Cell
@@ -19,7 +19,7 @@ export interface Turn {
 }
 
 /** @returns the work, or undefined if the cell does not allow this action now */
-export type Action = (turn: Turn) => (() => Promise<unknown>) | undefined
+type Action = (turn: Turn) => (() => Promise<unknown>) | undefined
 
 function all({ world, cell }: Turn): Machine[] {
   return world.machines.filter((one) => one.cell === cell && (one.state === 'member' || one.state === 'away'))

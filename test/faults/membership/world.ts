@@ -39,7 +39,7 @@ export interface Machine {
   process?: { end: Promise<Ended>; stop(signal?: NodeJS.Signals): Promise<Ended> }
 }
 
-export interface Said extends Ended {
+interface Said extends Ended {
   /** The last document that the command printed. */
   json: any
 }
