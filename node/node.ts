@@ -1,4 +1,6 @@
 import type { Helia } from 'helia'
+// oxlint-disable-next-line import/no-unassigned-import -- it registers the features, which some routes read as they load
+import './features.ts'
 import { checkConfig } from './sensing/coherence/check-config.ts'
 import { applyConfiguredPaths } from './base/config/paths.ts'
 import type { NodeContext } from './base/host/node-context.ts'

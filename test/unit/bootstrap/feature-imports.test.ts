@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process'
 import { existsSync, globSync, readFileSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
 import { expect } from 'chai'
@@ -62,5 +63,12 @@ describe('the index of a feature', () => {
     const ofOthers = loaded.filter((file) => /^node\/(?!(ops\/status|base)\/)/.test(file))
     expect(ofOthers.filter((file) => !file.endsWith('text.ts'))).to.deep.equal([])
     expect(loaded.filter((name) => /libp2p|helia|classic-level/.test(name))).to.deep.equal([])
+  })
+})
+
+describe('the library of a whole node', () => {
+  it('loads in a process that has not loaded the features yet', () => {
+    const { status, stderr } = spawnSync(process.execPath, [join(root, 'node/index.ts')], { encoding: 'utf8' })
+    expect(status, stderr).to.equal(0)
   })
 })
