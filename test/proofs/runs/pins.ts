@@ -20,7 +20,7 @@ class Member {
 
   constructor(world, number) {
     Object.assign(this, { world, number, self: PEERS[number], isWhole: number === 0, tree: world.trees[0] })
-    const local = { get: async () => (this.isWhole ? { state: 'pinned', since: 0 } : undefined) }
+    const local = { get: async () => (this.isWhole ? { state: 'pinned', since: 0, bytes: 1 } : undefined) }
     const tracker = {
       want: () => (this.isWanted = true),
       drop: () => (this.isWhole = false),
