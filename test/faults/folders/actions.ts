@@ -278,6 +278,7 @@ export const EXCLUSIVE: Record<string, Action> = {
     await during(world, dice, 'desk', `cell transfer ${spare}`)
     await world.insist('desk', 'member undrain desk')
     await during(world, dice, 'desk', `member sleeps ${spare}`, `member always-on ${spare}`)
+    await during(world, dice, 'desk', `member replace ${spare} --dry-run`, `member rename ${spare} ${spare}-renamed`)
     await transfer(world, dice, 'laptop')
     await world.alone('desk', async () => {
       const stall = world.hasLostBlocks ? /no member has a whole copy/ : undefined
