@@ -39,7 +39,10 @@ import type { CellService } from './types.ts'
 import { CellAdmin } from './admin.ts'
 import { cellStreams, createTransport } from './transport.ts'
 import { DEFAULT_VOTERS, heirsOfVotes, voterLimitOf, voterLimitSet } from './members/voter-limit.ts'
+import { rest } from '../../../protocols/shared/pause.ts'
 
+/** Requests wait this long for a new member to join its cell. It asks twice a second. */
+const JOIN_WAIT_MS = 3_000
 const HAND_OVER_MS = 1_000
 const SLOW_FLUSH_MS = 500
 
@@ -53,6 +56,7 @@ export class NodeCell implements CellService {
     cell: () => this.#cell,
     running: () => this.#running(),
     founding: () => this.#leaderTasks?.founding,
+    joining: () => this.#firstTry,
   })
   readonly roster: CellRoster
   readonly #init: CellServiceInit
@@ -77,6 +81,7 @@ export class NodeCell implements CellService {
   #leaderTasks: LeaderTasks | undefined
   #identity!: RaftIdentity
   #joining: Promise<void> | undefined
+  #firstTry: Promise<void> | undefined
   readonly #clocks = new MemberClocks()
   #isHandingOver = false
   #hasSummaries = false
@@ -149,8 +154,10 @@ export class NodeCell implements CellService {
     this.#keepVersions()
     await this.#memberDialer.start()
     const raftId = await this.#identity.known()
-    if (raftId === undefined) this.#joining = this.#join()
-    else await this.#run(raftId)
+    if (raftId !== undefined) return this.#run(raftId)
+    this.#joining = this.#join()
+    const tried = Promise.race([this.#joining, rest(JOIN_WAIT_MS, this.#abort.signal)])
+    this.#firstTry = tried.finally(() => (this.#firstTry = undefined))
   }
 
   async #open(): Promise<void> {

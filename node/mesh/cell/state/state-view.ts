@@ -12,6 +12,8 @@ export interface StateViewInit {
   /** @throws {CodedError} if this node is not taking part in its cell */
   running: () => { cell: Cell; commands: Commands }
   founding: () => Promise<void> | undefined
+  /** Present for a moment after the first start of a new member, so that its first command need not fail. */
+  joining?: () => Promise<void> | undefined
 }
 
 /** The agreed state as other services of the node see it. */
@@ -44,17 +46,24 @@ export class StateView implements CellState {
     return this.#init.machine().attested
   }
 
+  get #joining(): Promise<void> | undefined {
+    return this.#init.joining?.()
+  }
+
   async read(): Promise<void> {
+    if (this.#joining) await this.#joining
     await this.#init.running().cell.read(READ_TIMEOUT_MS)
     // A new cell answers reads before its founder is a member, and callers would find nobody to place work on.
     await this.#init.founding()
   }
 
   async submit(request: Request | FeatureRequest): Promise<unknown> {
+    if (this.#joining) await this.#joining
     return this.#init.running().commands.submit(request)
   }
 
   async requireKnown(type: string): Promise<void> {
+    if (this.#joining) await this.#joining
     await this.#init.running().commands.requireKnown(type)
   }
 
