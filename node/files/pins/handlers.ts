@@ -121,6 +121,8 @@ async function addHere(node: NodeContext, { params, caller, signal }: Pick<AddCa
   const { path, wait, public: isPublic, confirmPublic, outside, maxBytes, ...options } = params
   const marks = marksAskedBy(caller, { public: isPublic, confirmPublic, outside, maxBytes })
   await requirePinnableHere(node.content, path, options.mode).catch(async (error: unknown) => {
+    // The check of what may be published refuses such content too, and its cause matters more.
+    if (marks.public === true && confirmPublic !== true && outside !== true) return
     // A request without a mode leaves a direct pin as it is.
     const before = options.mode === undefined ? await pins.get(path, signal).catch(() => undefined) : undefined
     if (before?.mode !== 'direct') throw error
