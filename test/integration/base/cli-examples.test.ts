@@ -40,6 +40,8 @@ const ELSEWHERE = [
   'kairos journal verify',
   'kairos mcp',
   'kairos member release',
+  'kairos member rename',
+  'kairos member replace',
   'kairos memory',
   'kairos name verify',
   'kairos time',
