@@ -364,6 +364,8 @@ export const WITHOUT_DATA = [
   'update',
   'quarantine',
   'replace',
+  'recover',
+  'public-peer',
   'chaos',
   'scale',
   'page',
