@@ -64,7 +64,7 @@ export class Home {
     const context = {
       membership,
       network: { libp2p, connect },
-      get mesh() {
+      get chain() {
         return { state: { operators: operators() } }
       },
     }
