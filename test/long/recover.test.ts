@@ -5,7 +5,7 @@ import { eventually } from '../helpers/processes.ts'
 describe('kairos recover in a household that shares its mesh with a friend', function () {
   this.timeout(300_000)
   let mesh: Household
-  const generation = async (name) => (await mesh.json(name, 'cell', 'status')).generation
+  const generation = async (name) => JSON.parse((await mesh.kairos(name, 'cell', 'status', '--json')).stdout).generation
   const chain = async (name) => JSON.parse((await mesh.kairos(name, 'chain', 'status', '--json')).stdout)
 
   before(async () => {
