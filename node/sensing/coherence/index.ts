@@ -2,6 +2,7 @@
 export { analyze, type AnalysisResult, type AnalyzeOptions } from './analyze/analyze.ts'
 export { readColumn } from './analyze/column.ts'
 export { DatedReader, type DatedOptions } from './analyze/dated.ts'
+export { UNSET_YEARS } from './analyze/doubtful-times.ts'
 export { checkConfig } from './check-config.ts'
 export { inner, magnitude, magnitudeSquared, unit, type Complex } from './complex.ts'
 export { decide } from './global/decision.ts'

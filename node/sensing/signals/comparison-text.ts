@@ -2,7 +2,7 @@ import { narrowTable } from '../../base/cli/narrow.ts'
 import { printable, someOf } from '../../base/cli/text.ts'
 import { rhythmText, lockStatusText } from '../coherence/index.ts'
 import type { SignalComparison, SignalSite } from './routes.ts'
-import { frequencyText, lagText, togetherText } from './text.ts'
+import { frequencyText, gapText, lagText, togetherText } from './text.ts'
 
 export function shapeText({ rhythmHz }: { rhythmHz: number | null }): string {
   return rhythmHz === null ? 'level' : rhythmText(rhythmHz)
@@ -53,8 +53,15 @@ export function comparisonText(signal: SignalComparison, width: number | undefin
     : togetherText(signal)
   const head = `together: ${together}\n${table}${measured ? spanText(measured) : ''}${chainText(signal)}`
   if (input === null) return head
-  const { source, times, readings, dropped, bad, skipped = 0, problem } = input
-  const others = skipped === 0 ? '' : `; ${skipped} messages without the field`
+  const { source, times, readings, dropped, bad, skipped = 0, retained = 0, reads, gaps = [], problem } = input
+  const others =
+    (skipped === 0 ? '' : `; ${skipped} messages without the field`) +
+    (retained === 0 ? '' : `; ${retained} retained messages ignored`)
   const counts = `input: ${source}, times: ${times}; ${readings} readings, ${dropped} dropped, ${bad} bad${others}`
-  return `${head}${printable(counts)}\n${problem === null ? '' : printable(`problem: ${problem}`)}`
+  const lines = [
+    ...(reads === undefined ? [] : [`reads: ${reads}`]),
+    ...gaps.map((gap) => `gap: ${gapText(gap)}`),
+    counts,
+  ]
+  return `${head}${lines.map((line) => printable(line)).join('\n')}\n${problem === null ? '' : printable(`problem: ${problem}`)}`
 }

@@ -121,7 +121,7 @@ export function sendSlots(
     farewells = signals.length > 0 ? FAREWELLS : farewells - 1
     if (farewells < 0 && steady === undefined) return
     const isQuick = signals.some(
-      ({ isLive, isStalled, series }) => isLive && !isStalled && series.slotUs < SLOW_MS * 1000,
+      ({ isLive, isStalled, isSilent = isStalled, series }) => isLive && !isSilent && series.slotUs < SLOW_MS * 1000,
     )
     const feed = reference.signal
     const quickMs = !isLarge ? TICK_MS : feed !== undefined && reference.isUsed ? SITE_MS : SLOW_MS

@@ -2,10 +2,13 @@ import { DEFAULT_SIGNAL } from '../../../protocols/signals/index.ts'
 import { good, warning, type Finding } from '../../base/host/findings.ts'
 import type { Metrics } from '../../base/telemetry/metrics.ts'
 import type { SignalComparison } from './routes.ts'
-import { showCommand } from './text.ts'
+import { gapText, showCommand } from './text.ts'
+
+/** A loss at the broker is a warning for this long. */
+const GAP_WARNING_MS = 86_400_000
 
 /** Checks the signals that this node takes part in. */
-export function findingsOf(signals: readonly SignalComparison[], self: string): Finding[] {
+export function findingsOf(signals: readonly SignalComparison[], self: string, nowMs = 0): Finding[] {
   return signals.flatMap(({ name, input, sites }) => {
     if (input === null) return []
     const check = `signal ${name}`
@@ -16,9 +19,12 @@ export function findingsOf(signals: readonly SignalComparison[], self: string): 
     // The check `signal` already covers this node's own part of `default`.
     const isDefault = name === DEFAULT_SIGNAL
     if (!isDefault && own.state === 'stalled') {
-      const cause = input.problem ?? 'no reading has arrived for three slots'
+      const cause = input.problem ?? 'the readings have stopped'
       return [warning(check, `stalled: ${cause}`, `check the sensor and its connection (${input.source})`)]
     }
+    const gap = input.gaps?.findLast(({ cause, noticedMs }) => cause !== 'away' && nowMs - noticedMs < GAP_WARNING_MS)
+    if (gap !== undefined && input.problem === null)
+      return [warning(check, gapText(gap), 'in Mosquitto, set `persistence true` and raise `max_queued_messages`')]
     // A device that sends only what has changed may not have sent the field yet.
     const isEarly = (input.skipped ?? 0) > 0 && input.readings + input.dropped + input.bad === 0
     if (isEarly) return [good(check, `waiting for the first reading: ${input.problem}`)]
@@ -35,7 +41,7 @@ export function registerMetrics(metrics: Metrics, all: () => SignalComparison[])
   const together = metrics.gauge('kairos_signal_together_ratio', 'How far the sites of a signal move together', [
     'signal',
   ])
-  const stalled = metrics.gauge('kairos_signal_stalled_ratio', '1 if a site has had no reading for three slots', bySite)
+  const stalled = metrics.gauge('kairos_signal_stalled_ratio', '1 if the readings of a site have stopped', bySite)
   const lag = metrics.gauge('kairos_signal_lag_seconds', 'How far a site is behind the reference site', bySite)
   const level = metrics.gauge('kairos_signal_level_value', 'The mean of the last slot of a level', bySite)
   const amplitude = metrics.gauge('kairos_signal_amplitude_value', 'The amplitude in the last slot of a rhythm', bySite)

@@ -1,114 +1,153 @@
-import type { Batch } from './own-signal.ts'
-import { MAX_READING, type SignalSettings } from './routes.ts'
-
-type Selection = Pick<SignalSettings, 'field' | 'measurement' | 'tag'>
+// InfluxDB's line protocol. test/interop/line-protocol.test.ts compares this parser with InfluxDB's, and lists where they differ.
+import { MAX_READING } from './routes.ts'
 
 const SECONDS = { ns: 1e-9, n: 1e-9, '': 1e-9, us: 1e-6, u: 1e-6, ms: 1e-3, s: 1, m: 60, h: 3600 }
-/** Unix time in 1973. An earlier time was almost certainly sent in another unit. */
-export const LEAST_DATE_S = 1e8
-const MAX_NAMED_LINES = 10
-const NUMBER = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?$|^[+-]?\d+i$|^\d+u$/
+export type Precision = keyof typeof SECONDS
+
+const MAX_SERIES_CHARS = 65_535
+const [LF, SPACE, QUOTE, HASH, COMMA, EQUALS, BACKSLASH] = [10, 32, 34, 35, 44, 61, 92]
+/** Besides spaces, these may surround the parts of a line: NUL, tab, CR and the byte order mark. */
+const BLANKS: readonly number[] = [SPACE, 0, 9, 13, 0xfeff]
+export const DECIMAL = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?$/
+const INTEGER = /^[+-]?\d+i$|^\d+u$/
 const BOOLEAN = /^(?:t|true|f|false)$/i
+const NO_FIELDS = 'a line needs a measurement, a space and fields, as in `volts value=230.1`'
 
-export interface ParsedLines extends Batch {
-  bad: number
-  /** What is wrong with the first few bad lines, each with its number. */
-  problems: string[]
+export interface Series {
+  readonly measurement: string
+  /** Ordered by key. */
+  readonly tags: ReadonlyMap<string, string>
+  /** The series as line protocol writes it, with its tags in order. */
+  readonly key: string
 }
 
-/** Reads the selected field from InfluxDB line protocol. A bad line costs only that line. */
-export function parseLines(text: string, selection: Selection, precision: keyof typeof SECONDS): ParsedLines {
-  const parsed: ParsedLines = { values: [], times: [], bad: 0, problems: [] }
-  const refuse = (line: number, problem: string): void => {
-    if (++parsed.bad <= MAX_NAMED_LINES) parsed.problems.push(`line ${line}: ${problem}`)
+export interface Point {
+  readonly line: number
+  /** The lines of one batch that write a series in the same way share this object. */
+  readonly series: Series
+  /** Each value as it was written, for `fieldValue`. That of a text field begins with a quote. */
+  readonly fields: ReadonlyMap<string, string>
+  /** Unix seconds, or NaN if the line has no time. */
+  readonly time: number
+}
+
+export interface BadLine {
+  readonly line: number
+  readonly problem: string
+  /** A stray quote also takes the following lines with it. */
+  readonly lines: number
+  /** Present if the problem concerns only this series. */
+  readonly series: Series | undefined
+}
+
+export function* parsePoints(text: string, precision: Precision): Generator<Point | BadLine> {
+  const known = new Map<string, Series | string>()
+  for (let [at, line] = [0, 1]; at < text.length; at++, line++) {
+    const from = skipBlanks(text, at)
+    const lineEnd = endOfLine(text, from)
+    at = lineEnd
+    if (from === lineEnd || text.charCodeAt(from) === HASH) continue
+    const seriesEnd = find(text, from, SPACE)
+    const written = text.slice(from, seriesEnd)
+    let series = known.get(written)
+    if (series === undefined) known.set(written, (series = seriesOf(written)))
+    const { fields, end, problem: fieldProblem } = readFields(text, skipBlanks(text, seriesEnd))
+    if (end > lineEnd) at = endOfLine(text, end)
+    const stamp = text.slice(skipBlanks(text, end), at).trimEnd()
+    const lines = at === lineEnd ? 1 : text.slice(from, at).trimEnd().split('\n').length
+    const problem =
+      fieldProblem ?? (/^(?:-?\d+)?$/.test(stamp) ? undefined : `the time ${quoted(stamp)} is not a whole number`)
+    if (typeof series === 'string') yield { line, problem: series, lines, series: undefined }
+    else if (problem !== undefined)
+      yield { line, problem, lines, series: lines === 1 && problem !== NO_FIELDS ? series : undefined }
+    // A double holds the present to a quarter of a microsecond, which is finer than any clock bound.
+    else yield { line, series, fields, time: stamp === '' ? NaN : Number(stamp) * SECONDS[precision] }
+    line += lines - 1
   }
-  let firstWithoutField = 0
-  for (const [at, raw] of text.split('\n').entries()) {
-    const line = raw.trim()
-    if (line === '' || line.startsWith('#')) continue
-    const reading = readLine(line, selection, SECONDS[precision])
-    if (reading === OTHER_SERIES) continue
-    if (reading === OTHER_FIELDS) {
-      firstWithoutField ||= at + 1
-      continue
-    }
-    const isBad = typeof reading === 'string'
-    if (isBad) refuse(at + 1, reading)
-    // A bad line keeps its place, or every later reading of a counted stream would be too early.
-    parsed.values.push(isBad ? NaN : reading[0])
-    parsed.times.push(isBad ? NaN : reading[1])
+}
+
+/** @returns the number that a field stands for, or why it cannot be a reading */
+export function fieldValue(text: string): number | string {
+  if (BOOLEAN.test(text)) return Number(/^t/i.test(text))
+  const isInteger = INTEGER.test(text)
+  if (!isInteger && !DECIMAL.test(text)) return `${quoted(text)} is not a number`
+  const value = Number.parseFloat(text)
+  if (!(Math.abs(value) <= MAX_READING)) return `${quoted(text)} is too large`
+  const isRounded = isInteger && !Number.isSafeInteger(value) && BigInt(value) !== BigInt(text.slice(0, -1))
+  return isRounded ? `${quoted(text)} has more digits than a reading can hold` : value
+}
+
+/** @returns the series, or what is wrong with it */
+function seriesOf(text: string): Series | string {
+  if (text.length > MAX_SERIES_CHARS)
+    return `the measurement and its tags are longer than ${MAX_SERIES_CHARS} characters`
+  const [name = '', ...written] = text.split(/(?<!\\),/)
+  if (name === '') return NO_FIELDS
+  const pairs = written.map((tag) => tag.split(/(?<!\\)=/)).sort(([a], [b]) => (a! < b! ? -1 : 1))
+  const bad = pairs.find((pair) => pair.length !== 2 || pair.includes(''))
+  if (bad !== undefined) return `the tag ${quoted(bad.join('='))} is not written as name=value`
+  const tags = new Map(pairs.map((pair) => pair.map((part) => part.replace(/\\([ ,=])/g, '$1')) as [string, string]))
+  if (tags.size < pairs.length) return 'a tag occurs twice'
+  return { measurement: unescaped(name), tags, key: [name, ...pairs.map((pair) => pair.join('='))].join(',') }
+}
+
+/** Reads to the end of the fields even if one is malformed, so that the rest of a text is never taken for a line. */
+function readFields(
+  text: string,
+  from: number,
+): { fields: Map<string, string>; end: number; problem?: string | undefined } {
+  const fields = new Map<string, string>()
+  let problem = from === text.length || text.charCodeAt(from) === LF ? NO_FIELDS : undefined
+  for (let at = from; ; at++) {
+    const nameEnd = find(text, at, SPACE, COMMA, EQUALS)
+    const end = text.charCodeAt(nameEnd) === EQUALS ? endOfValue(text, nameEnd + 1) : nameEnd
+    if (end < 0) return { fields, end: text.length, problem: 'a quote is not closed' }
+    const value = text.slice(nameEnd + 1, end).trimEnd()
+    const isWhole = value.charCodeAt(0) === QUOTE ? value.endsWith('"') : /^[^"\\=]+$/.test(value)
+    if (nameEnd === at || !isWhole) problem ??= 'a field must be written as name=value or name="text"'
+    fields.set(unescaped(text.slice(at, nameEnd)), value)
+    if (text.charCodeAt((at = end)) !== COMMA) return { fields, end, problem }
   }
-  if (parsed.values.length === 0 && firstWithoutField > 0)
-    refuse(firstWithoutField, `there is no field ${quoted(selection.field!)}`)
-  return parsed
 }
 
-const OTHER_SERIES = Symbol('other series')
-const OTHER_FIELDS = Symbol('other fields')
-
-/** @returns the value and its time, or what is wrong */
-function readLine(line: string, selection: Selection, unitS: number) {
-  const seriesEnd = find(line, ' ', 0, false)
-  if (seriesEnd === line.length) return 'a line needs a measurement, a space and fields, as in `volts value=230.1`'
-  if (!isSelected(line.slice(0, seriesEnd), selection)) return OTHER_SERIES
-  const rest = line.slice(seriesEnd).trimStart()
-  const fieldsEnd = find(rest, ' ', 0, true)
-  const fields = split(rest.slice(0, fieldsEnd), true).map(pairOf)
-  const wanted = selection.field ?? (fields.length === 1 ? fields[0]![0] : 'value')
-  if (fields.some(([key, value]) => key === '' || value === '')) return 'a field must be written as name=value'
-  const [, text] = fields.find(([key]) => key === wanted) ?? []
-  if (text === undefined)
-    return selection.field === undefined
-      ? 'the line has several fields and none is called value; add the signal with --field'
-      : OTHER_FIELDS
-  const value = NUMBER.test(text) ? Number.parseFloat(text) : BOOLEAN.test(text) ? Number(/^t/i.test(text)) : NaN
-  if (!(Math.abs(value) <= MAX_READING)) return `${quoted(text)} is not a number`
-  const stamp = rest.slice(fieldsEnd).trimStart()
-  if (stamp === '') return [value, NaN] as const
-  if (!/^-?\d{1,19}$/.test(stamp)) return `the time ${quoted(stamp)} is not a whole number`
-  // A double holds the present to a quarter of a microsecond, which is finer than any clock bound.
-  const time = Number(stamp) * unitS
-  return time < LEAST_DATE_S
-    ? `the time ${stamp} is before 1973; check the parameter precision`
-    : ([value, time] as const)
-}
-
-function isSelected(series: string, { measurement, tag }: Selection): boolean {
-  if (measurement === undefined && tag === undefined) return true
-  const [name = '', ...tags] = split(series, false)
-  if (measurement !== undefined && unescaped(name) !== measurement) return false
-  const pairs = tags.map(pairOf)
-  return Object.entries(tag ?? {}).every(([key, value]) => pairs.some(([k, v]) => k === key && unescaped(v) === value))
-}
-
-/** @returns where `mark` occurs outside escapes and quoted values, or the length of the text */
-function find(text: string, mark: string, from: number, hasQuotes: boolean): number {
+/** @returns -1 if a quote is still open at the end of the text */
+function endOfValue(text: string, from: number): number {
   let isQuoted = false
   for (let at = from; at < text.length; at++) {
-    const character = text[at]
-    if (character === '\\') at++
-    else if (hasQuotes && character === '"' && (isQuoted || text[at - 1] === '=')) isQuoted = !isQuoted
-    else if (character === mark && !isQuoted) return at
+    const code = text.charCodeAt(at)
+    if (code === BACKSLASH) at++
+    else if (code === QUOTE) isQuoted = !isQuoted
+    else if (!isQuoted && (code === COMMA || code === SPACE || code === LF)) return at
+  }
+  return isQuoted ? -1 : text.length
+}
+
+/** In a name, a backslash escapes a mark even if it follows another backslash. @returns the end of the name */
+function find(text: string, from: number, mark: number, second = mark, third = mark): number {
+  for (let at = from, backslashes = 0; at < text.length; at++) {
+    const code = text.charCodeAt(at)
+    if (code === LF ? backslashes % 2 === 0 : backslashes === 0 && (code === mark || code === second || code === third))
+      return at
+    backslashes = code === BACKSLASH ? backslashes + 1 : 0
   }
   return text.length
 }
 
-function split(text: string, hasQuotes: boolean): string[] {
-  const parts: string[] = []
-  for (let from = 0; from <= text.length; from += parts.at(-1)!.length + 1)
-    parts.push(text.slice(from, find(text, ',', from, hasQuotes)))
-  return parts
+function skipBlanks(text: string, from: number): number {
+  let at = from
+  while (BLANKS.includes(text.charCodeAt(at))) at++
+  return at
 }
 
-function pairOf(text: string): [key: string, value: string] {
-  const at = find(text, '=', 0, false)
-  return [unescaped(text.slice(0, at)), text.slice(at + 1)]
+function endOfLine(text: string, from: number): number {
+  const end = text.indexOf('\n', from)
+  return end < 0 ? text.length : end
 }
 
-function unescaped(text: string): string {
-  return text.includes('\\') ? text.replace(/\\([ ,=\\])/g, '$1') : text
+function unescaped(name: string): string {
+  return name.includes('\\') ? name.replace(/\\([ ,="])/g, '$1') : name
 }
 
-export function quoted(text: string): string {
-  return JSON.stringify(text.length > 40 ? `${text.slice(0, 40)}…` : text)
+export function quoted(text: string, most = 40): string {
+  return JSON.stringify(text.length > most ? `${text.slice(0, most)}…` : text)
 }

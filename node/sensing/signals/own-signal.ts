@@ -2,6 +2,7 @@ import { MAX_SLOTS, STEPPED_BOUND_MS, type Slot } from '../../../protocols/signa
 import { areClocksTooCoarse, ASSUMED_ERROR_MS, SlotMaker, CountedTimes } from '../coherence/index.ts'
 import type { MeshTime } from '../../base/host/mesh-time.ts'
 import type { ReadingWriter } from './keep.ts'
+import { FIRST_PACE_MS, Learned } from './learned.ts'
 import type { SignalInput, SignalSettings } from './routes.ts'
 import { brokerOf, shapeOf } from './settings.ts'
 import { SlotSeries } from './sites.ts'
@@ -28,6 +29,8 @@ export interface OwnSignal {
   /** The slots that have not been sent yet. */
   readonly unsent: Slot[]
   readonly isStalled: boolean
+  /** No reading has arrived for three slots, which a slow sensor may do without having stalled. */
+  readonly isSilent?: boolean
   /** False for a recording, whose slots nobody waits for. */
   readonly isLive: boolean
   readonly input: SignalInput
@@ -64,6 +67,7 @@ export interface NamedSignalInit {
   onSlot(slot: Slot): void
   /** It was just added, and not read from the store. */
   isNew?: boolean
+  learned?: Learned
 }
 
 /** Mesh time less monotonic time. A busy machine may pause between two clocks, which would misplace a whole batch. */
@@ -81,8 +85,11 @@ export class NamedSignal implements OwnSignal {
   readonly series: SlotSeries
   readonly unsent: Slot[] = []
   readonly isLive = true
+  readonly learned: Learned
   /** Why the broker or the serial port cannot be reached. */
   connectionProblem: string | undefined
+  /** How many retained messages were ignored. */
+  retained = 0
   /** The transducers, if this signal feeds the chain. */
   chain: Consumer | undefined
   /** Present if the readings are kept, including those that come too late for the slots. */
@@ -105,13 +112,14 @@ export class NamedSignal implements OwnSignal {
   #isUntimed = false
   #heardAt: number
   #slotAt = -Infinity
-  /** A message without the field has arrived since the last reading. */
-  #lacksField = false
+  /** Why the messages since the last reading were skipped. */
+  #miss: string | undefined
   #problem = { text: '', at: -Infinity }
 
   constructor(settings: SignalSettings, init: NamedSignalInit) {
     this.settings = settings
     this.#init = init
+    this.learned = init.learned ?? new Learned()
     this.series = new SlotSeries(shapeOf(settings))
     this.#heardAt = init.now()
     this.#times = settings.times ?? 'host'
@@ -135,9 +143,20 @@ export class NamedSignal implements OwnSignal {
     return this.#init.meshTime.boundMs() + (isLate ? ASSUMED_ERROR_MS : 0)
   }
 
+  /** A rhythm needs readings in every slot, whereas the sensor of a level may keep its own pace. */
   get isStalled(): boolean {
+    const { slotS, rateHz } = this.settings
+    const isGuess = (slotS ?? rateHz) !== undefined && this.learned.paceMs === FIRST_PACE_MS
+    return this.#isOverdue(this.connectionProblem !== undefined || isGuess ? 0 : this.learned.paceMs)
+  }
+
+  get isSilent(): boolean {
+    return this.#isOverdue(0)
+  }
+
+  #isOverdue(paceMs: number): boolean {
     const isSetUp = this.#init.isNew !== true || this.#counts.readings > 0 || this.connectionProblem !== undefined
-    const staleAfterMs = Math.max((STALLED_SLOTS * this.series.slotUs) / 1000, isSetUp ? 0 : SET_UP_MS)
+    const staleAfterMs = Math.max(STALLED_SLOTS * Math.max(this.series.slotUs / 1000, paceMs), isSetUp ? 0 : SET_UP_MS)
     return this.#init.now() - this.#heardAt > staleAfterMs
   }
 
@@ -153,27 +172,32 @@ export class NamedSignal implements OwnSignal {
     const broker = this.settings.mqtt === undefined ? undefined : brokerOf(this.settings.mqtt)
     const recent = this.#init.now() - this.#problem.at < PROBLEM_MS ? this.#problem.text : null
     // Such messages are normal between readings. Without readings, they suggest that the field is misspelt.
-    const isMissed = this.#lacksField && (this.#counts.readings === 0 || this.isStalled)
-    const missed = isMissed
-      ? `messages arrive, but have no field "${this.settings.field ?? 'value'}"; see --field`
-      : null
+    const missed = this.#counts.readings === 0 || this.isStalled ? this.#miss : undefined
+    const { source, gaps } = this.learned.facts
+    const isUnheard = broker !== undefined && source === undefined && this.#counts.bad === 0 && this.isStalled
+    const unheard = isUnheard
+      ? `no message arrives on ${broker.topic}; check the topic, and the broker’s access rules`
+      : undefined
     const isDisplaced = this.settings.chain === true && this.chain === undefined
     return {
       source: broker === undefined ? (this.settings.serial ?? 'push') : `${broker.url}/${broker.topic}`,
       times: this.#times,
       ...this.#counts,
-      problem: this.connectionProblem ?? recent ?? missed ?? (isDisplaced ? DISPLACED : null),
+      ...(this.retained > 0 && { retained: this.retained }),
+      ...(source !== undefined && { reads: [source.series, source.field ?? []].flat().join(' ') }),
+      ...(gaps !== undefined && { gaps }),
+      problem: this.connectionProblem ?? recent ?? missed ?? unheard ?? (isDisplaced ? DISPLACED : null),
     }
   }
 
-  /** No later reading will complete the last slot of a level that has stalled. */
+  /** No later reading will complete the last slot of a level that has fallen silent. */
   tick(): void {
-    if (this.series.omega === null && this.isStalled) this.#maker.flush()
+    if (this.series.omega === null && this.isSilent) this.#maker.flush()
   }
 
-  noteSkipped(): void {
+  noteSkipped(why = `messages arrive, but have no field "${this.settings.field ?? 'value'}"; see --field`): void {
     this.#counts.skipped += 1
-    this.#lacksField = true
+    this.#miss = why
   }
 
   noteBad(problem: string, count = 1): void {
@@ -198,9 +222,14 @@ export class NamedSignal implements OwnSignal {
     this.chain?.end()
     this.#counts.readings += present - dropped
     this.#counts.dropped += dropped
-    if (present > dropped) this.#heardAt = this.#init.now()
-    if (present > 0) this.#lacksField = false
+    if (present > dropped) this.#noteHeard()
+    if (present > 0) this.#miss = undefined
     return { accepted: present - dropped, dropped }
+  }
+
+  #noteHeard(): void {
+    this.#heardAt = this.#init.now()
+    if (this.series.omega === null) this.learned.heard(this.#heardAt)
   }
 
   #count(values: readonly number[], rateHz: number): number {

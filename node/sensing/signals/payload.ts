@@ -1,9 +1,11 @@
 import type { Zone } from '../../base/host/time-zone.ts'
-import { quoted } from './line-protocol.ts'
+import { LEAST_DATE_S, liveTimeProblem } from './clocks.ts'
+import { DECIMAL, quoted } from './line-protocol.ts'
 import type { Batch, NamedSignal } from './own-signal.ts'
 import { MAX_READING, type SignalSettings } from './routes.ts'
+import { anotherSource } from './selection.ts'
 
-interface Selection extends Pick<SignalSettings, 'field' | 'timeField' | 'rateHz' | 'level'> {
+interface Selection extends Pick<SignalSettings, 'field' | 'timeField' | 'rateHz' | 'level' | 'times'> {
   /** The zone of times that name none. */
   zone?: Zone | undefined
   /** When the message arrived. It decides between the two meanings of a local time in the hour that occurs twice. */
@@ -12,7 +14,10 @@ interface Selection extends Pick<SignalSettings, 'field' | 'timeField' | 'rateHz
 
 export const MAX_MESSAGE_BYTES = 65_536
 
-const DECIMAL = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?$/
+/** A string of JSON, or a word that C, Python or Arduino print for a failed measurement. */
+const STRING_OR_NAN = /"(?:[^"\\]|\\.)*"?|([+-]?\b(?:nan|inf|infinity|ovf|none|undefined)\b)/gi
+/** A local time that occurs twice is believed only this close to its arrival. */
+const MAX_LATE_S = 900
 const SWITCH = /^(?:(on|true)|off|false)$/i
 const ISO_TIME = /^(\d{4}-\d\d-\d\d)[T ]([\d:]+)(\.\d+)? ?(Z|[+-]\d\d:?\d\d)?$/
 const NEEDS_RATE = 'an array of samples needs a rate; add the signal with --rate'
@@ -23,16 +28,32 @@ export interface ParsedPayload extends Batch {
   lacksField?: true
 }
 
-/** Gives the readings of an MQTT message or of a serial line to the signal, and counts what is wrong with it. */
-export function receive(signal: NamedSignal, message: string, zone: Zone | undefined): void {
-  const { problems, lacksField, ...batch } = parsePayload(message, {
-    ...signal.settings,
-    zone,
-    arrivedMs: signal.meshTimeMs,
-  })
-  if (lacksField && batch.values.length === 0) signal.noteSkipped()
+/**
+ * Gives the readings of an MQTT message or of a serial line to the signal, and counts what is wrong with it. The signal
+ * reads only the topic of its first reading.
+ *
+ * @returns the Unix time in seconds of the message's last reading, if it has one
+ */
+export function receive(
+  signal: NamedSignal,
+  message: string,
+  zone: Zone | undefined,
+  topic?: string,
+): number | undefined {
+  const selection = { ...signal.settings, zone, arrivedMs: signal.meshTimeMs }
+  const { problems, lacksField, ...batch } = parsePayload(message, selection)
+  const hasReadings = !batch.values.every(Number.isNaN)
+  const read = signal.learned.facts.source?.series
+  if (topic !== undefined && read === undefined && hasReadings) signal.learned.note({ source: { series: topic } })
+  if (topic !== undefined && read !== undefined && topic !== read) {
+    if (hasReadings) signal.noteBad(anotherSource('topic', topic, read, '--mqtt'))
+    else signal.noteSkipped(`messages arrive, but none on ${read} has a reading`)
+    return undefined
+  }
   if (problems.length > 0) signal.noteBad(problems[0]!, problems.length)
+  else if (!hasReadings) signal.noteSkipped(lacksField ? undefined : 'messages arrive, but their values are null')
   signal.take(batch)
+  return batch.times.findLast(Number.isFinite)
 }
 
 /** Reads a message: a number, a JSON object with a number or an array of samples, or an array of either. */
@@ -60,25 +81,25 @@ function jsonOf(text: string): unknown {
   try {
     return JSON.parse(text)
   } catch {
-    return text
+    const mended = /^[[{]/.test(text) ? text.replace(STRING_OR_NAN, (all, word) => (word ? `"${word}"` : all)) : text
+    try {
+      return JSON.parse(mended)
+    } catch {
+      return text
+    }
   }
 }
 
-function readItem(
-  item: unknown,
-  { field, timeField, rateHz, zone, arrivedMs = 0 }: Selection,
-  parsed: ParsedPayload,
-): void {
+function readItem(item: unknown, selection: Selection, parsed: ParsedPayload): void {
+  const { field, timeField, rateHz } = selection
   const found = isObject(item) ? valueAt(item, field ?? 'value') : item
-  // Devices publish words such as Online beside their JSON.
+  // Devices publish words such as Online, and other numbers, beside their JSON.
   const isWord = field !== undefined && typeof item === 'string' && /^\p{L}/u.test(item)
-  if (found === undefined || isWord) return void (parsed.lacksField = true)
-  const time = timeField === undefined ? NaN : timeOf(valueAt(item, timeField), zone, arrivedMs)
+  const isUnnamed = !isObject(item) && !['value', '0'].includes(field ?? 'value') && !Number.isNaN(numberOf(item))
+  if (found === undefined || isWord || isUnnamed) return void (parsed.lacksField = true)
+  const time = timeField === undefined ? NaN : believedTime(valueAt(item, timeField), selection)
+  if (typeof time === 'string') return void parsed.problems.push(`the field ${quoted(timeField!)} ${time}`)
   const samples: unknown[] = Array.isArray(found) ? found : [found]
-  if (timeField !== undefined && Number.isNaN(time))
-    return void parsed.problems.push(
-      `the field ${quoted(timeField)} holds no Unix time and no ISO 8601 time with a zone; for local times, add the signal with --zone`,
-    )
   if (timeField !== undefined && samples.length > 1 && rateHz === undefined)
     return void parsed.problems.push(`${NEEDS_RATE}, or choose one element with --field ${field ?? 'value'}.0`)
   for (const [k, sample] of samples.entries()) {
@@ -111,14 +132,26 @@ function numberOf(sample: unknown): number {
   return Math.abs(value) <= MAX_READING ? value : NaN
 }
 
-/** @returns Unix seconds. The magnitude of a number tells seconds from milliseconds, microseconds and nanoseconds. */
-function timeOf(stamp: unknown, zone: Zone | undefined, arrivedMs: number): number {
+/** @returns Unix seconds, or what is wrong with the field that holds the time */
+function believedTime(stamp: unknown, { zone, arrivedMs, times: mode }: Selection): number | string {
+  const times = timesOf(stamp, zone)
+  if (times.length === 0)
+    return 'holds no Unix time after 1973 and no ISO 8601 time with a zone; for local times, add the signal with --zone'
+  if (arrivedMs === undefined || mode === 'count') return times[0]!
+  const now = arrivedMs / 1000
+  const time = times.length === 1 ? times[0] : times.find((one) => Math.abs(one - now) <= MAX_LATE_S)
+  if (time === undefined) return `holds ${quoted(String(stamp))}, which occurs twice because the clocks go back`
+  const wrong = liveTimeProblem(time, now)
+  return wrong === undefined ? time : `holds ${quoted(String(stamp))}, which ${wrong}; check the sensor’s clock`
+}
+
+/** The magnitude of a number tells seconds from milliseconds, microseconds and nanoseconds. */
+function timesOf(stamp: unknown, zone: Zone | undefined): number[] {
   const number = numberOf(stamp)
-  if (number >= 1e8) return number / (number < 1e11 ? 1 : number < 1e14 ? 1e3 : number < 1e17 ? 1e6 : 1e9)
+  if (number >= LEAST_DATE_S) return [number / (number < 1e11 ? 1 : number < 1e14 ? 1e3 : number < 1e17 ? 1e6 : 1e9)]
   const [, date, clock, fraction = 0, offset] = (typeof stamp === 'string' ? ISO_TIME.exec(stamp) : null) ?? []
-  // `Date.parse` would cut the fraction to milliseconds, which are 18° of mains.
-  const time = date === undefined ? NaN : Date.parse(`${date}T${clock}${offset ?? 'Z'}`) / 1000 + Number(fraction)
-  if (offset !== undefined || Number.isNaN(time)) return time
-  const distance = (one: number): number => Math.abs(one - arrivedMs / 1000)
-  return zone?.timesOf(time).sort((a, b) => distance(a) - distance(b))[0] ?? NaN
+  // `Date.parse` would move 30 February into March, and cut the fraction to milliseconds, which are 18° of mains.
+  if (date === undefined || new Date(date).getUTCDate() !== Number(date.slice(-2))) return []
+  const time = Date.parse(`${date}T${clock}${offset ?? 'Z'}`) / 1000 + Number(fraction)
+  return Number.isNaN(time) ? [] : offset === undefined ? (zone?.timesOf(time) ?? []) : [time]
 }

@@ -5,15 +5,19 @@ import { errorBody, kindOf } from '../../base/host/errors.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { json } from '../../base/http/answer.ts'
 import { Reply } from '../../base/http/reply.ts'
-import { MAX_BODY_BYTES } from '../../base/http/request.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
 import { serve, type Call, type Handler } from '../../base/http/serve.ts'
-import { LEAST_DATE_S, parseLines } from './line-protocol.ts'
+import { pushedTimeProblem } from './clocks.ts'
+import type { Precision } from './line-protocol.ts'
 import type { Batch, NamedSignal } from './own-signal.ts'
 import { SECRET_PREFIX, type Registry } from './registry.ts'
 import { pushReadings, writeV1, writeV2 } from './routes.ts'
+import { parseLines } from './selection.ts'
 
 type WriteCall = Call<ParamsOf<typeof writeV1> & ParamsOf<typeof writeV2>>
+
+/** InfluxDB's clients send 5000 lines at a time, and Telegraf's lines can have kilobytes. */
+const MAX_BODY_BYTES = 16 * 2 ** 20
 
 /** The codes of InfluxDB 2 by status. */
 const INFLUX_CODES: Readonly<Record<number, string>> = {
@@ -31,26 +35,8 @@ export function pushHandlers(node: NodeContext, registry: Registry): Handler[] {
   async function write(call: WriteCall): Promise<Reply> {
     const name = await authorizedSignal(node, registry, call)
     const text = await readBody(call)
-    const signal = registry.pushTarget(name)
-    const { bad, problems, ...batch } = parseLines(text, signal.settings, call.params.precision)
-    const { accepted, dropped } = await take(signal, batch)
-    // Line protocol has no other way to say that a reading was not kept.
-    if (signal.readingWriter !== undefined && dropped > 0)
-      throw new CodedError(
-        'E_SIGNAL_INPUT',
-        `partial write, readings kept: ${accepted}; ${[`${dropped} with times in the future were dropped`, ...problems].join('; ')}`,
-        {
-          hint: 'check the clock of the sensor, and the parameter precision',
-        },
-      )
-    // Once the field has arrived, a batch with only other fields is no mistake.
-    const isOther = bad > 0 && batch.values.length === 0 && signal.input.readings > 0
-    if (isOther) signal.noteSkipped()
-    if (bad === 0 || isOther) return new Reply(204, {})
-    signal.noteBad(problems[0]!, bad)
-    const more = bad > problems.length ? `; and ${bad - problems.length} more` : ''
-    // Telegraf does not send a batch again if the message contains "partial write".
-    throw new CodedError('E_SIGNAL_INPUT', `partial write, readings kept: ${accepted}; ${problems.join('; ')}${more}`)
+    await takeLines(registry.pushTarget(name), text, call.params.precision)
+    return new Reply(204, {})
   }
   return [
     { ...serve(writeV2, write), formatError },
@@ -60,20 +46,48 @@ export function pushHandlers(node: NodeContext, registry: Registry): Handler[] {
         throw new CodedError('E_INVALID_INPUT', `there are ${values.length} values but ${times.length} times`)
       const signal = registry.pushTarget(name)
       // A signal that only measures may have times of any origin.
-      const early = signal.readingWriter && times?.find((ms) => ms < LEAST_DATE_S * 1000)
+      const early = signal.readingWriter && times?.find((ms) => pushedTimeProblem(ms / 1000))
       if (early !== undefined)
-        throw new CodedError('E_INVALID_INPUT', `the time ${early} is before 1973, so no reading was kept`, {
-          hint: 'give the times in milliseconds since 1970',
-        })
+        throw new CodedError(
+          'E_INVALID_INPUT',
+          `the time ${early} ${pushedTimeProblem(early / 1000)}, so no reading was kept`,
+          {
+            hint: 'give the times in milliseconds since 1970, and check the sensor’s clock',
+          },
+        )
       return take(signal, { values, times: times?.map((ms) => ms / 1000) ?? [] })
     }),
   ]
 }
 
+async function takeLines(signal: NamedSignal, text: string, precision: Precision): Promise<void> {
+  const known = signal.learned.facts.source
+  const { bad, problems, source, miss, ...batch } = parseLines(text, signal.settings, precision, known)
+  if (source !== undefined && known === undefined) signal.learned.note({ source })
+  if (bad > 0) signal.noteBad(problems[0]!, bad)
+  // Once the field has arrived, a batch with only other fields is no mistake.
+  const lacksField = miss?.lacksField === true && known === undefined && signal.input.readings === 0
+  if (lacksField) signal.noteBad(miss.text)
+  else if (miss !== undefined) signal.noteSkipped(miss.lacksField ? undefined : miss.text)
+  const { accepted, dropped } = await take(signal, batch)
+  // Line protocol has no other way to say that a reading was not kept.
+  const isAhead = signal.readingWriter !== undefined && dropped > 0
+  const reasons = [
+    ...(isAhead ? [`${dropped} with times in the future were dropped`] : []),
+    ...(lacksField ? [miss.text] : problems),
+    ...(bad > problems.length ? [`${bad} lines were refused in all`] : []),
+  ]
+  if (reasons.length === 0) return
+  // Telegraf does not send a batch again if the message contains "partial write".
+  throw new CodedError('E_SIGNAL_INPUT', `partial write, readings kept: ${accepted}; ${reasons.join('; ')}`, {
+    hint: isAhead ? 'check the clock of the sensor, and the parameter precision' : undefined,
+  })
+}
+
 /** Resolves when the readings are durable, if the signal keeps them. */
 async function take(signal: NamedSignal, batch: Batch): Promise<{ accepted: number; dropped: number }> {
   const counts = signal.take(batch)
-  await signal.readingWriter?.recorder.sync()
+  await Promise.all([signal.readingWriter?.recorder.sync(), signal.learned.saved])
   return counts
 }
 

@@ -8,7 +8,8 @@ import type { Sublevel } from '../../base/storage/sublevel.ts'
 import { feedChain, requireFreeChain } from './chain.ts'
 import { defaultSignal } from './default-signal.ts'
 import { checkHosts, readingWriterOf, type ReadingWriter } from './keep.ts'
-import { subscribe } from './mqtt.ts'
+import { Learned, type Facts } from './learned.ts'
+import { endSession, subscribe } from './mqtt.ts'
 import { NamedSignal, type OwnSignal } from './own-signal.ts'
 import type { SignalSettings } from './routes.ts'
 import { checkSettings } from './settings.ts'
@@ -25,6 +26,9 @@ interface Stored {
   settings: SignalSettings
   /** The SHA-256 hash of the secret. */
   secretHash?: string
+  /** Tells the signal's session at its broker from that of a removed signal with the same name. */
+  nonce?: string
+  facts?: Facts
 }
 
 /** The signals of this node. A change is on disk before it is acknowledged. */
@@ -35,7 +39,10 @@ export class Registry {
   readonly #store: Sublevel
   readonly #onSlot: (event: SlotEvent) => void
   readonly #attach: Attach
-  readonly #inputs = new Map<string, { secretHash: string | undefined; disconnect(): void }>()
+  readonly #inputs = new Map<
+    string,
+    { secretHash: string | undefined; disconnect(): void; onRemoved?(): Promise<void> }
+  >()
   readonly #changes = new Semaphore(1)
 
   constructor(node: NodeContext, onSlot: (event: SlotEvent) => void, attach: Attach = async () => () => undefined) {
@@ -55,11 +62,12 @@ export class Registry {
     })
   }
 
-  stop(): Promise<void> {
-    return this.#changes.run(async () => {
+  async stop(): Promise<void> {
+    await this.#changes.run(async () => {
       for (const { disconnect } of this.#inputs.values()) disconnect()
       this.#inputs.clear()
     })
+    await this.#changes.settled()
   }
 
   /** @returns the secret of a signal that accepts pushes */
@@ -81,7 +89,11 @@ export class Registry {
       this.#requireFreePort(settings)
       if (settings.chain === true) requireFreeChain(this.#node.coherence)
       const secret = settings.push === true ? `${SECRET_PREFIX}${randomBytes(24).toString('base64url')}` : null
-      const stored: Stored = { settings, ...(secret !== null && { secretHash: hash('sha256', secret) }) }
+      const stored: Stored = {
+        settings,
+        nonce: randomBytes(8).toString('hex'),
+        ...(secret !== null && { secretHash: hash('sha256', secret) }),
+      }
       await this.#store.put(name, Buffer.from(JSON.stringify(stored)))
       await this.#run(stored, true)
       return secret
@@ -96,12 +108,14 @@ export class Registry {
         })
       if (!this.#inputs.has(name)) throw noSignal(`this node has no signal ${name}`)
       await this.#store.del(name)
-      this.#inputs.get(name)?.disconnect()
+      const input = this.#inputs.get(name)!
+      input.disconnect()
       if (this.#node.coherence.feed?.name === name) this.#node.coherence.detach()
       const isKept = this.settingsOf(name)?.keepS !== undefined
       this.#inputs.delete(name)
       this.own.delete(name)
       if (isKept) await (await this.#node.load(readings)).release(name)
+      await input.onRemoved?.()
     })
   }
 
@@ -138,11 +152,13 @@ export class Registry {
       })
   }
 
-  async #run({ settings, secretHash }: Stored, isNew = false): Promise<void> {
+  async #run(stored: Stored, isNew = false): Promise<void> {
+    const { settings, secretHash, nonce } = stored
     const { name } = settings
     if (settings.oscillator === true)
       return void this.#inputs.set(name, { secretHash, disconnect: await this.#attach(settings, isNew) })
-    const signal = new NamedSignal(settings, {
+    const signal: NamedSignal = new NamedSignal(settings, {
+      learned: new Learned(stored.facts, () => this.#saveFacts(signal, stored)),
       meshTime: this.#node.meshTime,
       now: () => performance.now(),
       isNew,
@@ -153,14 +169,25 @@ export class Registry {
     // The configuration may have changed since the signal was added, and it takes precedence.
     if (settings.chain === true && coherence.feed === undefined && coherence.hasTransducers)
       signal.chain = feedChain(coherence, signal)
-    const close = await connect(signal, this.#node.membership.self.peerId)
+    const owner = [this.#node.membership.self.peerId, nonce ?? []].flat().join(' ')
+    const close = await connect(signal, owner)
     this.own.set(name, signal)
     const detach = await this.#attach(settings, isNew)
     const disconnect = (): void => {
       close?.()
       detach()
     }
-    this.#inputs.set(name, { secretHash, disconnect })
+    this.#inputs.set(name, { secretHash, disconnect, onRemoved: () => endSession(signal, owner) })
+  }
+
+  #saveFacts(signal: NamedSignal, stored: Stored): Promise<void> {
+    const { name } = stored.settings
+    return this.#changes.run(async () => {
+      const { facts } = signal.learned
+      if (this.own.get(name) !== signal || stored.facts === facts) return
+      await this.#store.put(name, Buffer.from(JSON.stringify({ ...stored, facts })))
+      stored.facts = facts
+    })
   }
 
   #announce(signal: string, slot: Slot): void {
@@ -172,9 +199,9 @@ export class Registry {
 }
 
 /** @returns a function that closes the signal's input, unless its readings are pushed */
-async function connect(signal: NamedSignal, peerId: string): Promise<(() => void) | undefined> {
+async function connect(signal: NamedSignal, owner: string): Promise<(() => void) | undefined> {
   if (signal.settings.serial !== undefined) return (await import('./serial.ts')).readSerial(signal)
-  return signal.settings.mqtt === undefined ? undefined : subscribe(signal, peerId)
+  return signal.settings.mqtt === undefined ? undefined : subscribe(signal, owner)
 }
 
 export function noSignal(message: string): CodedError {

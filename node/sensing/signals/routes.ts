@@ -75,6 +75,21 @@ export function needsOf({ name, chain, keepS, publish, with: hosts = [] }: Signa
   ]
 }
 
+const gap = z
+  .object({
+    fromMs: z.number(),
+    toMs: z.number(),
+    noticedMs: meshTime,
+    cause: z
+      .enum(['away', 'session', 'queue', 'dropped'])
+      .describe(
+        'The broker holds nothing while the node is away, lost the session, had a full queue, or dropped messages',
+      ),
+    messages: count.exactOptional().describe('How many messages the broker dropped'),
+  })
+  .meta({ id: 'SignalGap' })
+export type Gap = z.output<typeof gap>
+
 const ownInput = z
   .object({
     source: z
@@ -83,8 +98,14 @@ const ownInput = z
     times: z.enum(['host', 'utc', 'count', 'recorded']),
     readings: count.describe('Readings that were accepted since the node started'),
     dropped: count.describe('Readings with a future time, and unless they are kept, with a repeated or backward one'),
-    bad: count.describe('Lines or messages that could not be read'),
-    skipped: count.exactOptional().describe('Messages and pushed batches without the field'),
+    bad: count.describe('Lines or messages that were refused'),
+    skipped: count.exactOptional().describe('Messages and pushed batches without the field or the series'),
+    retained: count.exactOptional().describe('Retained messages, which are ignored'),
+    reads: z
+      .string()
+      .exactOptional()
+      .describe('The topic, or the series and field, of the first reading. Others are refused'),
+    gaps: z.array(gap).exactOptional().describe('The latest spans in which kept readings from a broker may be missing'),
     problem: z.string().nullable().describe('What is wrong with the input, or the last bad reading'),
   })
   .meta({ id: 'SignalInput' })

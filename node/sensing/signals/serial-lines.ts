@@ -57,7 +57,7 @@ function withColumns(line: string): string {
     .split(/[:=]/)
     .map((part) => part.trim())
     .join(':')
-    .split(/[,;]\s*|\s+/)
+    .split(/\s+(?:[,;]\s*)?|[,;]\s*/)
   if (columns.length === 1 && !line.includes(':') && !line.includes('=')) return line
   return JSON.stringify(
     Object.fromEntries(columns.map((column, at) => (column.includes(':') ? column.split(':', 2) : [at, column]))),

@@ -86,7 +86,10 @@ export function create(node: NodeContext): RunningFeature<Signals> {
         : []),
     ],
     handlers: [...handlersOf(node, acting, registry), ...pushHandlers(node, registry)],
-    checks: () => [...findingsOf(compared([...registry.own.keys()]), membership.self.peerId), ...acting.findings()],
+    checks: () => [
+      ...findingsOf(compared([...registry.own.keys()]), membership.self.peerId, node.meshTime.now()),
+      ...acting.findings(),
+    ],
     warnings: () =>
       [...registry.own].flatMap(([name, { isStalled }]) =>
         isStalled && name !== DEFAULT_SIGNAL ? [`the signal ${name} has stalled`] : [],

@@ -1,5 +1,5 @@
 import { rhythmText, spanText, tenths, withPoint } from '../coherence/index.ts'
-import type { SignalComparison, SignalSite } from './routes.ts'
+import type { Gap, SignalComparison, SignalSite } from './routes.ts'
 
 /** Above this chance, a value may well be noise, and the text says so. */
 const DOUBTFUL = 1e-3
@@ -20,6 +20,19 @@ export function togetherText({ together, falseAlarm, compared, sites, frequencyH
   }
   const doubt = falseAlarm! > DOUBTFUL ? `; false alarm ${falseAlarm!.toPrecision(2)}` : ''
   return `${together.toFixed(3)} (${compared} of ${sites.length} sites)${at}${doubt}`
+}
+
+export function gapText({ fromMs, toMs, cause, messages }: Gap): string {
+  const [from, to] = [Math.floor(fromMs / 1000), Math.ceil(toMs / 1000)].map((seconds) =>
+    new Date(1000 * seconds).toISOString().replace('.000', ''),
+  )
+  const why = {
+    away: 'the node was not connected, and the broker held no messages for it',
+    session: 'the broker has lost the session',
+    queue: 'the broker’s queue seems to have been full',
+    dropped: `the broker has dropped about ${messages} messages`,
+  }
+  return `readings may be missing from ${from} to ${to}, because ${why[cause]}`
 }
 
 /** Six digits show a tenth of a millihertz of the mains. */

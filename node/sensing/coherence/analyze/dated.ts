@@ -2,6 +2,7 @@ import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { lineBytes } from '../ingest/lines.ts'
 import { FILE_AHEAD } from '../ingest/sources.ts'
 import { TableReader } from '../ingest/table.ts'
+import { RepeatedHour, UnsetClock } from './doubtful-times.ts'
 import { namingFlags } from './flag-words.ts'
 import type { AnalyzeOptions } from './options.ts'
 
@@ -29,6 +30,9 @@ export class DatedReader {
   missing = 0
   readonly #table: TableReader
   readonly #options: DatedOptions
+  readonly #hour: RepeatedHour
+  readonly #unset: UnsetClock
+  #refusal: CodedError | undefined
 
   /** @param take - gets each reading with its Unix time in seconds. An error that it throws gets the line's number. */
   constructor(options: DatedOptions, take: (time: number, value: number) => void) {
@@ -40,14 +44,19 @@ export class DatedReader {
     }
     const how = { findsTime: true, keepsTimes: true, isRaw: true, ahead: FILE_AHEAD } as const
     this.#options = options
+    this.#unset = new UnsetClock({
+      take,
+      refuse: (error, rows) => void (onBadSample === 'invalid' ? (this.bad += rows) : (this.#refusal ??= error)),
+    })
+    this.#hour = new RepeatedHour(this.#unset)
     this.#table = new TableReader(
       { ...how, values, time: timeColumn, zone, where, missing, onBadSample, arrival, isDayFirst },
       {
         open: (names) => this.#open(names),
-        row: (time, [value = NaN]) => {
+        row: (time, [value = NaN], second = time) => {
           if (time < LEAST_DATE_S) this.#checkDate(time)
           if (Number.isNaN(value)) this.missing += 1
-          else take(time, value)
+          this.#hour.add(time, second, value)
         },
         bad: () => void (this.bad += 1),
         warn: (text) => void this.warnings.push(withoutKeys(text)),
@@ -65,6 +74,9 @@ export class DatedReader {
     try {
       for await (const lines of lineBytes()(file)) yield this.#table.take(lines)
       this.#table.end()
+      this.#hour.end()
+      this.warnings.push(...this.#unset.end())
+      if (this.#refusal !== undefined) throw this.#refusal
     } catch (error) {
       if (!(error instanceof CodedError)) throw error
       const hint = error.hint?.replace('the rate in place of the times', '--dates dmy or --dates mdy')

@@ -44,8 +44,8 @@ export interface TableOptions extends Wanted {
 export interface TableSink {
   /** Called once before the first row, with the names of the columns and of those omitted for an empty first cell. */
   open?(names: readonly string[], unclear: readonly string[]): void
-  /** @param values - NaN for a missing one; written over by the next row */
-  row(time: number, values: Float64Array): void
+  /** @param values - NaN for a missing one; written over by the next row. @param second - see {@link TimeReader.second} */
+  row(time: number, values: Float64Array, second?: number): void
   /** a cell or a whole line that was taken as missing */
   bad(error: CodedError, line: number): void
   /** Reports a warning about the input. */
@@ -307,7 +307,7 @@ export class TableReader {
 
   #keep(time: number, line: number): void {
     try {
-      this.#sink.row(time, this.#values)
+      this.#sink.row(time, this.#values, this.#times.second)
     } catch (error) {
       this.#refuse(error, line)
     }

@@ -80,7 +80,7 @@ export class TimeReader {
    */
   learn(cells: readonly string[], name: string, isAll: boolean): boolean {
     const [, offset] = HEADER_ZONE.exec(name) ?? []
-    this.#wall = new WallClock(this.#zone ?? (offset === undefined ? undefined : new Zone(offset)))
+    this.#wall = new WallClock(this.#zone ?? (offset === undefined ? undefined : new Zone(offset)), this.#keepsTimes)
     const first = cells
       .slice(0, ORDER_ROWS)
       .map((cell) => cell.trim())
@@ -126,6 +126,7 @@ export class TimeReader {
    * @throws CodedError E_INPUT_NUMBER, E_INPUT_TIME, without line number
    */
   read(cell: string, name: string): number {
+    if (this.#wall !== undefined) this.#wall.second = undefined
     const digitDate = this.#digitDate
     const text = digitDate === undefined ? cell.trim() : cell.trim().replace(digitDate.form, digitDate.text)
     const colon = text.indexOf(':')
@@ -144,6 +145,11 @@ export class TimeReader {
   /** Places a date without a time of day, or a spreadsheet's day number, in the zone that was named. */
   #local(wall: number): number {
     return this.#keepsTimes && this.#wall?.hasZone === true ? this.#wall.next(wall, true) : wall
+  }
+
+  /** The later meaning of the time that was read last, if that was a local time. */
+  get second(): number | undefined {
+    return this.#wall?.second
   }
 
   /** The divisor that converts this file's numbers to seconds; undefined if the file has dates. */

@@ -14,12 +14,16 @@ const LEAST_BACK_S = 300
 export class WallClock {
   /** The local time of the first row after an inferred change. */
   changedAt: number | undefined
+  /** If the times are kept, the caller places a time that occurs twice: `next` gives the earlier one, and this is the later. */
+  second: number | undefined
   readonly #zone: Zone | undefined
+  readonly #keepsTimes: boolean
   #last = -Infinity
   #step = NaN
   #shift = 0
 
-  constructor(zone: Zone | undefined) {
+  constructor(zone: Zone | undefined, keepsTimes = false) {
+    this.#keepsTimes = keepsTimes
     this.#zone = zone
   }
 
@@ -39,6 +43,8 @@ export class WallClock {
 
   #zoned(wall: number, zone: Zone): number {
     const [first = NaN, second = first] = zone.timesOf(wall)
+    this.second = second
+    if (this.#keepsTimes) return first
     // A time that repeats is the second hour in an hourly file, and otherwise a row of the same packet.
     return first > this.#last || (first === this.#last && this.#step < HOUR_S) ? first : second
   }

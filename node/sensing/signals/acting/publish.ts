@@ -1,5 +1,4 @@
 import { hash } from 'node:crypto'
-import { Socket } from 'node:net'
 import type { MqttClient } from 'mqtt'
 import { keepConnected } from '../mqtt.ts'
 import type { WatchRow } from '../routes.ts'
@@ -36,7 +35,6 @@ export class Publisher implements Listener {
       options: { will, clientId },
       onProblem: (problem) => void (this.problem = problem),
       onClient: (client) => {
-        if (client.stream instanceof Socket) client.stream.setNoDelay()
         client.on('connect', () => {
           this.#client = client
           this.problem = undefined

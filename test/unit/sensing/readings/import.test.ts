@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import { DatedReader } from '../../../../node/sensing/coherence/index.ts'
+import { DatedReader, mulberry32 } from '../../../../node/sensing/coherence/index.ts'
 
 async function read(file: string | Buffer, options = {}) {
   const rows: [string, number][] = []
@@ -49,6 +49,64 @@ describe('the file of an import', () => {
       /^line 3: .*rounded the time to 1.7683E\+12/,
     )
     expect(await read('time,v\n1.768302e+12,20.5\n1.7683026E+12,-3.25\n')).to.deep.equal(rows)
+  })
+
+  describe('in the night when the clocks go back', () => {
+    const berlin = { zone: 'Europe/Berlin' }
+    /** Rows from 23:00 UTC on, whose values are their minutes since then. */
+    const night = (stepMin: number, hours: number, fromMin = 0) =>
+      Array.from({ length: (60 * hours) / stepMin }, (_, k) => {
+        const minutes = fromMin + k * stepMin
+        const wall = new Date(Date.UTC(2025, 9, 25, 23, minutes + (minutes < 120 ? 120 : 60)))
+        return `${wall.toISOString().slice(0, 16)},${minutes}`
+      })
+    const fileOf = (lines: string[]) => `time,v\n${lines.join('\n')}\n`
+    async function outcome(lines: string[]): Promise<string> {
+      const found = await read(fileOf(lines), berlin).catch(
+        ({ message }) => expect(message).to.contain('twice') && undefined,
+      )
+      if (found === undefined) return 'refused'
+      const isRight = found.every(([time, minutes]) => Date.parse(time) === Date.UTC(2025, 9, 25, 23, minutes))
+      return isRight && found.length === lines.length ? 'right' : 'wrong'
+    }
+
+    it('is right with the oldest or the newest row first, and where two downloads overlap', async () => {
+      for (const step of [1, 10, 30, 60]) {
+        const lines = night(step, 48, -24 * 60)
+        for (const order of [lines, lines.toReversed(), [...lines, ...lines]])
+          expect(await outcome(order)).to.equal('right')
+      }
+    })
+
+    it('is right or refused in any other order, and if it holds only one of the two hours', async () => {
+      const random = mulberry32(1)
+      for (const lines of [night(30, 4), night(10, 5)]) {
+        const shuffles = Array.from({ length: 40 }, () =>
+          lines
+            .map((line) => [random(), line])
+            .sort(([a], [b]) => a - b)
+            .map(([, line]) => line),
+        )
+        for (const order of [
+          ...shuffles,
+          lines.toSorted(),
+          [...lines, ...lines],
+          lines.flatMap((line) => [line, line]),
+        ])
+          expect(await outcome(order), order.join(' ')).to.not.equal('wrong')
+      }
+      expect(await outcome(night(10, 3, 120))).to.equal('refused')
+      expect(await read(fileOf(night(10, 3, 120)), { ...berlin, onBadSample: 'invalid' })).to.have.length(12)
+    })
+  })
+
+  it('is refused if some rows come from an unset clock, but not if it reaches back that far', async () => {
+    for (const year of [1970, 2000]) {
+      const file = `time,v\n2026-01-13 11:00:00,1\n${year}-01-01 00:00:03,2\n2026-01-13 12:00:00,3\n`
+      expect(await refusal(file)).to.contain('has not been set')
+      expect(await read(file, { onBadSample: 'invalid' })).to.have.length(2)
+      expect(await read(`time,v\n${year}-01-01 00:00:03,1\n${year}-03-01 00:00:03,2\n`)).to.have.length(2)
+    }
   })
 
   it('has its columns listed if the wanted one is missing', async () => {

@@ -37,7 +37,9 @@ describe('the lines of a serial port', () => {
   })
 
   it('have columns by position or by label once a field is chosen', () => {
-    expect(read(['1.5,20\n', '1.5\t21\n', '1.5; 22\n'], '1').values).to.deep.equal([20, 21, 22])
+    expect(read(['1.5,20\n', '1.5\t21\n', '1.5; 22\n', '1.5 , 23\n', '1.5\n'], '1').values).to.deep.equal([
+      20, 21, 22, 23,
+    ])
     expect(read(['volts:1.5 amps:20\n', 'volts: 1.5, amps = 21\n'], 'amps').values).to.deep.equal([20, 21])
   })
 })

@@ -1,0 +1,22 @@
+import { UNSET_YEARS } from '../coherence/index.ts'
+
+const [DAY_S, YEAR_S] = [86_400, 31_557_600]
+/** Unix time in 1973. An earlier time comes from an unset clock, or was sent in another unit. */
+export const LEAST_DATE_S = 1e8
+/** Many clocks start at the year in which their firmware was written. Only a push can bring older readings. */
+const MAX_AGE_YEARS = 5
+const UNSET_SPANS = UNSET_YEARS.map((year) => [year, Date.UTC(year) / 1000, Date.UTC(year + 1) / 1000] as const)
+
+/** @returns why the time of a pushed reading is not believed. Times in the future are left to the signal. */
+export function pushedTimeProblem(time: number): string | undefined {
+  if (time < LEAST_DATE_S) return 'is before 1973'
+  for (const [year, from, to] of UNSET_SPANS)
+    if (time >= from && time < to) return `is in ${year}, as on a clock that has not been set`
+  return undefined
+}
+
+/** @returns why the time of a message that arrives now is not believed */
+export function liveTimeProblem(time: number, now: number): string | undefined {
+  if (time > now + DAY_S) return 'is more than a day ahead'
+  return time < now - MAX_AGE_YEARS * YEAR_S ? `is more than ${MAX_AGE_YEARS} years ago` : undefined
+}

@@ -1,0 +1,108 @@
+import { pushedTimeProblem } from './clocks.ts'
+import {
+  fieldValue,
+  parsePoints,
+  quoted,
+  type BadLine,
+  type Point,
+  type Precision,
+  type Series,
+} from './line-protocol.ts'
+import type { Batch } from './own-signal.ts'
+import type { SignalSettings } from './routes.ts'
+
+type Selection = Pick<SignalSettings, 'field' | 'measurement' | 'tag'>
+
+const MAX_NAMED_LINES = 10
+const MAX_NAME_CHARS = 200
+
+/** The one series and field that a signal reads. */
+export interface Source {
+  /** A series of line protocol, or a topic. */
+  series: string
+  field?: string
+}
+
+export interface ParsedLines extends Batch {
+  bad: number
+  /** What is wrong with the first few bad lines, each with its number. */
+  problems: string[]
+  source: Source | undefined
+  /** Why no line was selected. */
+  miss?: { text: string; lacksField: boolean }
+}
+
+/**
+ * Reads the selected field from line protocol. Where the selection fits several series or fields, only that of the first
+ * reading is read, and the others are refused.
+ *
+ * @param source - that of the signal's earlier readings
+ */
+export function parseLines(text: string, selection: Selection, precision: Precision, source?: Source): ParsedLines {
+  const parsed: ParsedLines = { values: [], times: [], bad: 0, problems: [], source }
+  let [otherSeries, otherFields]: (Point | undefined)[] = []
+  for (const point of parsePoints(text, precision)) {
+    if (point.series !== undefined && !isSelected(point.series, selection)) {
+      if ('fields' in point) otherSeries ??= point
+    } else if ('problem' in point) refuse(parsed, point, point.problem + swallowed(point))
+    else if (selection.field !== undefined && !point.fields.has(selection.field)) otherFields ??= point
+    else readPoint(parsed, point, selection.field ?? (point.fields.size === 1 ? [...point.fields.keys()][0]! : 'value'))
+  }
+  if (parsed.values.length + parsed.bad > 0) return parsed
+  if (otherFields !== undefined)
+    parsed.miss = { text: `line ${otherFields.line}: there is no field ${quoted(selection.field!)}`, lacksField: true }
+  else if (otherSeries !== undefined) {
+    const example = quoted(otherSeries.series.key, MAX_NAME_CHARS)
+    parsed.miss = { text: `lines such as ${example} arrive, but none matches ${flagsOf(selection)}`, lacksField: false }
+  }
+  return parsed
+}
+
+function readPoint(parsed: ParsedLines, point: Point, field: string): void {
+  const { series, fields, time } = point
+  const { source } = parsed
+  const text = fields.get(field)
+  if (text === undefined)
+    return refuse(parsed, point, 'the line has several fields and none is called value; add the signal with --field')
+  if (source !== undefined && source.series !== series.key)
+    return refuse(parsed, point, anotherSource('series', series.key, source.series, '--measurement or --tag'), false)
+  if (source !== undefined && source.field !== field)
+    return refuse(parsed, point, anotherSource('field', field, source.field ?? '', '--field'), false)
+  const value = fieldValue(text)
+  if (typeof value === 'string') return refuse(parsed, point, value)
+  const wrong = pushedTimeProblem(time)
+  if (wrong !== undefined)
+    return refuse(parsed, point, `the time ${wrong}; check the sensor’s clock and the parameter precision`)
+  parsed.source ??= { series: series.key, field }
+  parsed.values.push(value)
+  parsed.times.push(time)
+}
+
+function refuse(parsed: ParsedLines, point: Point | BadLine, problem: string, mayBeOwn = true): void {
+  parsed.bad += 'lines' in point ? point.lines : 1
+  if (parsed.problems.length < MAX_NAMED_LINES) parsed.problems.push(`line ${point.line}: ${problem}`)
+  const isOther = parsed.source !== undefined && point.series !== undefined && point.series.key !== parsed.source.series
+  if (!mayBeOwn || (isOther && 'fields' in point)) return
+  // A bad line keeps its place, or every later reading of a counted stream would be too early.
+  parsed.values.push(NaN)
+  parsed.times.push(NaN)
+}
+
+function swallowed({ line, lines }: BadLine): string {
+  return lines > 1 ? `, which costs all lines up to ${line + lines - 1}` : ''
+}
+
+export function anotherSource(kind: string, refused: string, read: string, choice: string): string {
+  const [one, other] = [refused, read].map((name) => quoted(name, MAX_NAME_CHARS))
+  return `the ${kind} ${one} is refused, because the signal reads ${other}; choose one with ${choice}, or keep all with --series`
+}
+
+function isSelected({ measurement: name, tags }: Series, { measurement = name, tag }: Selection): boolean {
+  for (const key in tag) if (tags.get(key) !== tag[key]) return false
+  return name === measurement
+}
+
+function flagsOf({ measurement, tag = {} }: Selection): string {
+  const tags = Object.entries(tag).map(([key, value]) => `--tag ${key}=${value}`)
+  return [...(measurement === undefined ? [] : [`--measurement ${measurement}`]), ...tags].join(' ')
+}
