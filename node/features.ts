@@ -47,6 +47,7 @@ import { registers } from './state/registers/feature.ts'
 import { replace } from './ops/replace/feature.ts'
 import { resolutions } from './ops/resolutions/feature.ts'
 import { risks } from './ops/status/risks/feature.ts'
+import { remoteRead } from './sensing/remote-read/feature.ts'
 import { rollups } from './sensing/rollups/feature.ts'
 import { scale } from './ops/autoscale/feature.ts'
 import { schemas } from './state/schemas/feature.ts'
@@ -121,6 +122,7 @@ export const OPTIONAL: readonly Feature[] = [
   suggestions,
   resolutions,
   readings,
+  remoteRead,
   channels,
   alerts,
   reminders,

@@ -1,3 +1,5 @@
 // What other features may import from this one.
 export { readings } from './feature.ts'
+export { labelled } from './past/sites.ts'
+export type { ReadingsStore } from './types.ts'
 export { chartReadings, type ReadingsChart } from './read-routes.ts'

@@ -27,8 +27,8 @@ export const signals = defineFeature<Signals>({
   manualGossip: (meshId, cell) => [cellSignalsTopic(meshId, cell)],
   service: () => import('./service.ts'),
   onDemand: {
-    paths: ['/api/v1/signals', '/api/v2/write', '/write'],
-    openPaths: ['/api/v2/write', '/write'],
+    paths: ['/api/v1/signals', '/api/v2/write', '/write', '/ping$'],
+    openPaths: ['/api/v2/write', '/write', '/ping$'],
     isNeeded: ({ config, store }) => config.signal.source !== 'none' || hasStoredState({ store }, 'signals'),
   },
   limits: {

@@ -61,8 +61,16 @@ export class Learned {
     this.note({ gaps: gaps.slice(-MAX_GAPS) })
   }
 
-  /** @param at - when readings arrived, in monotonic milliseconds */
-  heard(at: number): void {
+  /**
+   * @param at - when readings arrived, in monotonic milliseconds
+   * @param times - their own times in seconds, which can show the pace at the first arrival
+   */
+  heard(at: number, times: readonly number[]): void {
+    const stepMs =
+      this.#pausesMs.length > 0
+        ? 0
+        : times.reduce((most, time, k) => Math.max(most, 1000 * Math.abs(time - times[k - 1]!) || 0), 0)
+    if (stepMs >= 1000) this.#pausesMs.push(Math.min(stepMs, FIRST_PACE_MS - 1))
     if (this.#heardAt !== undefined && at - this.#countedAt >= 1000) {
       if (this.#pausesMs.push(at - this.#heardAt) > PAUSES) this.#pausesMs.shift()
       this.#countedAt = at

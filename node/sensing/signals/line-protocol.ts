@@ -71,7 +71,8 @@ export function fieldValue(text: string): number | string {
   if (BOOLEAN.test(text)) return Number(/^t/i.test(text))
   const isInteger = INTEGER.test(text)
   if (!isInteger && !DECIMAL.test(text)) return `${quoted(text)} is not a number`
-  const value = Number.parseFloat(text)
+  // An integer has no negative zero.
+  const value = isInteger ? Number.parseFloat(text) + 0 : Number.parseFloat(text)
   if (!(Math.abs(value) <= MAX_READING)) return `${quoted(text)} is too large`
   const isRounded = isInteger && !Number.isSafeInteger(value) && BigInt(value) !== BigInt(text.slice(0, -1))
   return isRounded ? `${quoted(text)} has more digits than a reading can hold` : value
@@ -83,7 +84,7 @@ function seriesOf(text: string): Series | string {
     return `the measurement and its tags are longer than ${MAX_SERIES_CHARS} characters`
   const [name = '', ...written] = text.split(/(?<!\\),/)
   if (name === '') return NO_FIELDS
-  const pairs = written.map((tag) => tag.split(/(?<!\\)=/)).sort(([a], [b]) => (a! < b! ? -1 : 1))
+  const pairs = written.map((tag) => tag.split(/(?<!\\|[^\\]=)=/)).sort(([a], [b]) => (a! < b! ? -1 : 1))
   const bad = pairs.find((pair) => pair.length !== 2 || pair.includes(''))
   if (bad !== undefined) return `the tag ${quoted(bad.join('='))} is not written as name=value`
   const tags = new Map(pairs.map((pair) => pair.map((part) => part.replace(/\\([ ,=])/g, '$1')) as [string, string]))
@@ -100,26 +101,28 @@ function readFields(
   let problem = from === text.length || text.charCodeAt(from) === LF ? NO_FIELDS : undefined
   for (let at = from; ; at++) {
     const nameEnd = find(text, at, SPACE, COMMA, EQUALS)
-    const end = text.charCodeAt(nameEnd) === EQUALS ? endOfValue(text, nameEnd + 1) : nameEnd
+    const { end, hasEquals } = text.charCodeAt(nameEnd) === EQUALS ? scanValue(text, nameEnd + 1) : { end: nameEnd }
     if (end < 0) return { fields, end: text.length, problem: 'a quote is not closed' }
     const value = text.slice(nameEnd + 1, end).trimEnd()
-    const isWhole = value.charCodeAt(0) === QUOTE ? value.endsWith('"') : /^[^"\\=]+$/.test(value)
-    if (nameEnd === at || !isWhole) problem ??= 'a field must be written as name=value or name="text"'
+    const isWhole = value.charCodeAt(0) === QUOTE ? value.endsWith('"') : /^[^"\\]+$/.test(value)
+    if (nameEnd === at || !isWhole || hasEquals) problem ??= 'a field must be written as name=value or name="text"'
     fields.set(unescaped(text.slice(at, nameEnd)), value)
     if (text.charCodeAt((at = end)) !== COMMA) return { fields, end, problem }
   }
 }
 
-/** @returns -1 if a quote is still open at the end of the text */
-function endOfValue(text: string, from: number): number {
-  let isQuoted = false
+/** The end is -1 if a quote is still open at the end of the text. An equals sign outside quotes means that a comma is missing. */
+function scanValue(text: string, from: number): { end: number; hasEquals?: boolean } {
+  let [isQuoted, hasEquals] = [false, false]
   for (let at = from; at < text.length; at++) {
     const code = text.charCodeAt(at)
     if (code === BACKSLASH) at++
     else if (code === QUOTE) isQuoted = !isQuoted
-    else if (!isQuoted && (code === COMMA || code === SPACE || code === LF)) return at
+    else if (isQuoted) continue
+    else if (code === COMMA || code === SPACE || code === LF) return { end: at, hasEquals }
+    else hasEquals ||= code === EQUALS
   }
-  return isQuoted ? -1 : text.length
+  return { end: isQuoted ? -1 : text.length, hasEquals }
 }
 
 /** In a name, a backslash escapes a mark even if it follows another backslash. @returns the end of the name */

@@ -222,14 +222,14 @@ export class NamedSignal implements OwnSignal {
     this.chain?.end()
     this.#counts.readings += present - dropped
     this.#counts.dropped += dropped
-    if (present > dropped) this.#noteHeard()
+    if (present > dropped) this.#noteHeard(times)
     if (present > 0) this.#miss = undefined
     return { accepted: present - dropped, dropped }
   }
 
-  #noteHeard(): void {
+  #noteHeard(times: readonly number[]): void {
     this.#heardAt = this.#init.now()
-    if (this.series.omega === null) this.learned.heard(this.#heardAt)
+    if (this.series.omega === null) this.learned.heard(this.#heardAt, times)
   }
 
   #count(values: readonly number[], rateHz: number): number {

@@ -11,13 +11,16 @@ import { pushedTimeProblem } from './clocks.ts'
 import type { Precision } from './line-protocol.ts'
 import type { Batch, NamedSignal } from './own-signal.ts'
 import { SECRET_PREFIX, type Registry } from './registry.ts'
-import { pushReadings, writeV1, writeV2 } from './routes.ts'
+import { pingInflux, pushReadings, writeV1, writeV2 } from './routes.ts'
 import { parseLines } from './selection.ts'
 
 type WriteCall = Call<ParamsOf<typeof writeV1> & ParamsOf<typeof writeV2>>
 
 /** InfluxDB's clients send 5000 lines at a time, and Telegraf's lines can have kilobytes. */
 const MAX_BODY_BYTES = 16 * 2 ** 20
+
+/** This release of InfluxDB takes writes at both paths. */
+const INFLUX_VERSION = '1.8.10'
 
 /** The codes of InfluxDB 2 by status. */
 const INFLUX_CODES: Readonly<Record<number, string>> = {
@@ -41,6 +44,12 @@ export function pushHandlers(node: NodeContext, registry: Registry): Handler[] {
   return [
     { ...serve(writeV2, write), formatError },
     { ...serve(writeV1, write), formatError },
+    serve(pingInflux, ({ params: { verbose = '' } }) => {
+      const { status, headers, body } = ['', '0', 'false'].includes(verbose)
+        ? new Reply(204, {})
+        : json({ version: INFLUX_VERSION })
+      return new Reply(status, { ...headers, 'x-influxdb-version': INFLUX_VERSION, 'x-influxdb-build': 'OSS' }, body)
+    }),
     serve(pushReadings, ({ params: { name, values, times } }) => {
       if (times !== undefined && times.length !== values.length)
         throw new CodedError('E_INVALID_INPUT', `there are ${values.length} values but ${times.length} times`)

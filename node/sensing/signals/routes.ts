@@ -315,3 +315,12 @@ export const writeV1 = defineRoute({
     'Accepts line protocol as InfluxDB 1 does. The password is a signal’s secret, or a token with `signal.push`.',
   params: z.object({ db: target, precision, p: z.string().exactOptional().describe('The password') }),
 })
+
+export const pingInflux = defineRoute({
+  method: 'GET',
+  path: '/ping',
+  policy: 'none',
+  summary: 'Answers 204 with the version of InfluxDB whose writes the node accepts, or 200 if it is `verbose`.',
+  params: z.object({ verbose: z.string().exactOptional() }),
+  answers: { document: z.object({ version: z.string() }) },
+})

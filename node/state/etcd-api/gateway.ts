@@ -43,7 +43,8 @@ export function gatewayHandlers(backend: Backend, router: Router, outcomes: Outc
     serve(showEtcdVersion, () => ({ etcdserver: VERSION, etcdcluster: VERSION, storage: VERSION })),
     serve(showEtcdHealth, async ({ params: { serializable, exclude } }) => {
       const reason = await illnessOf(backend, router, !serializable, exclude)
-      return json({ health: String(reason === ''), reason }, reason === '' ? 200 : 503)
+      const forInflux = { name: 'kairos', status: reason === '' ? 'pass' : 'fail', message: reason || 'ready' }
+      return json({ health: String(reason === ''), reason, ...forInflux }, reason === '' ? 200 : 503)
     }),
     serve(callEtcdGateway, (http) => {
       const name = BY_PATH.get(http.params.rest)

@@ -14,13 +14,22 @@ export const showEtcdHealth = defineRoute({
   method: 'GET',
   path: '/health',
   policy: 'none',
-  summary: 'etcd’s health check: answers 503 while the cell has no leader or its key store is full.',
+  summary:
+    'The health check of etcd and of InfluxDB: answers 503 while the cell has no leader or its key store is full.',
   params: z.looseObject({
     serializable: z.boolean().default(false).describe('Check only this node, and not the quorum'),
     exclude: z.array(z.string()).default([]).describe('Alarms to ignore, such as NOSPACE'),
   }),
   repeatsLists: true,
-  answers: { document: z.object({ health: z.enum(['true', 'false']), reason: z.string() }) },
+  answers: {
+    document: z.object({
+      health: z.enum(['true', 'false']),
+      reason: z.string(),
+      name: z.string(),
+      status: z.enum(['pass', 'fail']),
+      message: z.string(),
+    }),
+  },
 })
 
 /** The handler checks the token or certificate itself, because etcd's clients send tokens and read errors in their own way. */

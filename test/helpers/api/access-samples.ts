@@ -31,6 +31,7 @@ export const PUBLIC_ROUTES: Record<string, string> = {
   '/version': 'it reveals nothing',
   '/health': 'it reveals only whether the cell works, as in etcd',
   '/v3/*': 'its handler checks the token or certificate, as gRPC does',
+  '/ping': 'it reveals nothing',
   '/write': 'its handler checks the signal’s secret or the token',
   '/api/v2/write': 'its handler checks the signal’s secret or the token',
 }

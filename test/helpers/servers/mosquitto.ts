@@ -12,8 +12,12 @@ export const MOSQUITTO = [...(process.env['PATH'] ?? '').split(delimiter), '/usr
   .find((path) => existsSync(path))
 
 /** Starts a broker on loopback. @returns a function that stops it */
-export async function startMosquitto(configPath: string, port: number): Promise<() => Promise<unknown>> {
-  await writeFile(configPath, `listener ${port} 127.0.0.1\nallow_anonymous true\nmax_queued_messages 10000\n`)
+export async function startMosquitto(
+  configPath: string,
+  port: number,
+  queue = 10_000,
+): Promise<() => Promise<unknown>> {
+  await writeFile(configPath, `listener ${port} 127.0.0.1\nallow_anonymous true\nmax_queued_messages ${queue}\n`)
   const child = spawn(MOSQUITTO!, ['-c', configPath], { stdio: 'ignore' })
   const exited = once(child, 'exit')
   await eventually('Mosquitto listens', async () => {

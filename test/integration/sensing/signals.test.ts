@@ -103,9 +103,27 @@ describe('named signals on two nodes', function () {
     await stage.kairos('one', ['signal', 'rm', 'meter'])
   })
 
+  it('reads one series of a batch of 5000 long lines, says so if none matches, and answers a ping', async () => {
+    const room = await add('one', 'room --push --level --measurement climate')
+    expect((await push(room, 'Climate value=1')).status).to.equal(204)
+    expect((await shown('one', 'room')).input.problem).to.contain('none matches --measurement climate')
+    const lines = Array(5000).fill(`climate,room=kitchen note="${'x'.repeat(300)}\n",value=21`)
+    expect((await push(room, lines.join('\n'))).status).to.equal(204)
+    const other = await push(room, 'climate,room=freezer value=-18')
+    expect([other.status, other.text.includes('--tag')]).to.deep.equal([400, true])
+    expect((await shown('one', 'room')).input).to.include({
+      readings: 5000,
+      bad: 1,
+      reads: 'climate,room=kitchen value',
+    })
+    const ping = await fetch(`${await fileOf('one', 'api')}/ping`)
+    expect([ping.status, ping.headers.has('x-influxdb-version')]).to.deep.equal([204, true])
+    await stage.did('one', ['signal', 'rm', 'room'])
+  })
+
   it('lets a secret push to its own signal and do nothing else, and limits the body', async () => {
     const [mine, other] = [await add('one', 'mine --push --level'), await add('one', 'other --push --level')]
-    const large = '#'.repeat(2 ** 20 + 1)
+    const large = '#'.repeat(2 ** 24 + 1)
     const answers = [
       await post(mine.url, 't c=1'),
       await push({ ...other, token: mine.token }, 't c=1'),
@@ -132,15 +150,18 @@ describe('named signals on two nodes', function () {
     expect((await (await list(reader)).json()).signals.map(({ name }) => name)).to.deep.equal(['mine'])
   })
 
-  it('has at most 32 signals, and keeps them and their secrets across a restart', async () => {
+  it('has at most 32 signals, and keeps them, their secrets and their series across a restart', async () => {
     const { token } = await add('two', 's0 --push --level')
     for (let at = 1; at < 32; at++) await add('two', `s${at} --push --level`)
     const refusal = async (name) => (await stage.kairos('two', ['signal', 'add', name, '--push', '--level'])).stderr
     expect(await refusal('s0')).to.contain('already has')
     expect(await refusal('more')).to.contain('at most 32')
+    const write = async (body) =>
+      (await push({ url: `${await fileOf('two', 'api')}/api/v2/write`, token }, body)).status
+    await write('t c=1')
     await two.stop()
     await stage.run('two')
-    expect((await push({ url: `${await fileOf('two', 'api')}/api/v2/write`, token }, 't c=1')).status).to.equal(204)
+    expect([await write('other c=1'), await write('t c=1')]).to.deep.equal([400, 204])
   })
 
   it('reads from Mosquitto, ignores a retained message, and goes on after the broker was away', async function () {
@@ -164,7 +185,8 @@ describe('named signals on two nodes', function () {
       await eventually('readings arrive', async () => (await input()).readings > 0)
       expect(await input()).to.include({
         readings: 3,
-        bad: 1,
+        bad: 2,
+        retained: 1,
         times: 'count',
         source: `mqtt://127.0.0.1:${port}/hall/#`,
       })
@@ -187,7 +209,7 @@ describe('named signals on two nodes', function () {
         if (packet[0] === 0x10) socket.write(Buffer.of(0x20, 2, 0, packet[8] === 4 ? 0 : 1))
         if (packet[0] !== 0x82) return
         socket.write(Buffer.of(0x90, 3, packet[2], packet[3], 0, 0x30, 4, 0, 1, 0x74, 0x37))
-        socket.write(Buffer.concat([Buffer.of(0x30, 0xff, 0xff, 0xff, 0x7f), Buffer.alloc(2 ** 21)]))
+        socket.write(Buffer.concat([Buffer.of(0x30, 0x80, 0x80, 0x80, 1), Buffer.alloc(2 ** 21)]))
       })
     }).listen(0, '127.0.0.1')
     await once(broker, 'listening')

@@ -173,7 +173,7 @@ describe('etcd’s gRPC protocol', () => {
       for (const query of ['', '?serializable=true&exclude=NOSPACE'])
         expect(await requestJson(`${url}/health${query}`)).to.deep.equal({
           status: 200,
-          body: { health: 'true', reason: '' },
+          body: { health: 'true', reason: '', name: 'kairos', status: 'pass', message: 'ready' },
         })
     })
 
