@@ -2,6 +2,8 @@ import { z } from 'zod'
 import type { Protocol } from '../shared/call.ts'
 import { defineCodec } from '../shared/codec.ts'
 import { bytes } from '../shared/fields.ts'
+import { MAX_KEEP_S } from './limits.ts'
+import { MAX_SERIES, MAX_SERIES_BYTES } from './series.ts'
 
 export const MAX_BLOCK_BYTES = 1_048_576
 /** One commit carries at most so many segments, with so many bytes in all. */
@@ -9,12 +11,19 @@ export const MAX_COMMIT_SEGMENTS = 8
 export const MAX_COMMIT_BYTES = 1_572_864
 /** A site with a larger backlog hands it in before it answers `open`. */
 export const MAX_OPEN_READINGS = 262_144
+const MAX_OPEN_SERIES_BYTES = 16 * MAX_OPEN_READINGS + MAX_SERIES * MAX_SERIES_BYTES
 export const MAX_RECORDS = 16_384
 
 const whole = z.int().min(0)
 const signal = z.string().regex(/^[a-z0-9][a-z0-9._-]{0,63}$/)
 const cid = z.string().regex(/^baf[ky]rei[a-z2-7]{52}$/)
-const segment = z.strictObject({ bytes: bytes(1, MAX_BLOCK_BYTES), isImported: z.boolean(), isRepeat: z.boolean() })
+const segment = z.strictObject({
+  bytes: bytes(1, MAX_BLOCK_BYTES),
+  isImported: z.boolean(),
+  isRepeat: z.boolean(),
+  /** The small segment of series that this one includes and replaces. */
+  merges: cid.exactOptional(),
+})
 
 const request = z.discriminatedUnion('op', [
   z.strictObject({ op: z.literal('roots'), signal: signal.nullable() }),
@@ -27,6 +36,9 @@ const request = z.discriminatedUnion('op', [
   }),
   z.strictObject({ op: z.literal('open'), signal, fromUs: whole, toUs: whole }),
   z.strictObject({ op: z.literal('hand-in'), signal }),
+  // A node of 0.5.0 knows neither of these.
+  z.strictObject({ op: z.literal('open-series'), signal, fromUs: whole, toUs: whole }),
+  z.strictObject({ op: z.literal('lengthen'), signal, keepS: z.number().min(1).max(MAX_KEEP_S), fromUs: whole }),
 ])
 export type ReadingsRequest = z.output<typeof request>
 export type Op = ReadingsRequest['op']
@@ -39,13 +51,15 @@ const answers = {
   commit: z.null(),
   open: bytes(0, 16 * MAX_OPEN_READINGS),
   'hand-in': z.null(),
+  'open-series': bytes(0, MAX_OPEN_SERIES_BYTES),
+  lengthen: z.strictObject({ segments: whole, nextUs: whole.nullable() }),
 }
 export type Answers = { [Of in Op]: z.output<(typeof answers)[Of]> }
 
 /** An answer is a map whose only key is the operation. */
 export const answerCodec = defineCodec(
   'answer about readings',
-  16 * MAX_OPEN_READINGS + 1024,
+  MAX_OPEN_SERIES_BYTES + 1024,
   z
     .strictObject(answers)
     .partial()

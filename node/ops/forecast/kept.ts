@@ -28,6 +28,8 @@ export async function keptSeries(
     return (answer as { document: ReadingsChart }).document
   }
   const whole = await chart({ points: 1, ...(wanted !== undefined && { site: wanted }) })
+  if (whole.sites.some((site) => site.series !== undefined))
+    throw new CodedError('E_NO_SERIES', `the signal ${name} has many series, and a forecast needs a plain signal`)
   const sites = whole.sites.filter(({ points }) => points.length > 0)
   const site = sites.length === 1 ? sites[0] : sites.find(({ peerId }) => peerId === node.membership.self.peerId)
   if (site === undefined)

@@ -6,7 +6,7 @@ import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { askCell, reachFeature, type AskRules } from '../../mesh/membership/index.ts'
 
-const ASKING: AskRules = { final: /^E_(READINGS_(INVALID|CHANGED|FULL)|FORBIDDEN)$/ }
+const ASKING: AskRules = { final: /^E_(READINGS_(INVALID|CHANGED|FULL)|FORBIDDEN|NOT_KEPT)$/ }
 const OPEN_TIMEOUT_MS = 5000
 
 export type Answerer = (request: ReadingsRequest, peerId: string, signal: AbortSignal) => Promise<Answers[Op]>

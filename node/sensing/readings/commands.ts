@@ -7,7 +7,10 @@ import {
   pinChangeSchema,
   pinCidSchema,
   preparePinChanges,
+  requestOf,
   requireVersion,
+  type Draft,
+  type PinChange,
   type Result,
 } from '../../../consensus/cell-state/index.ts'
 import { copySet } from '../../files/hosting/index.ts'
@@ -21,10 +24,11 @@ const recordSchema = z.strictObject({
   /** The room that the segments take, as pairs of a time and the bytes that are free by then. */
   expiring: z.array(z.tuple([whole, whole])).max(32),
 })
-export type AgreedRecord = z.output<typeof recordSchema>
+const amendedSchema = recordSchema.extend({ amendments: pinCidSchema.exactOptional() })
+export type AgreedRecord = z.output<typeof amendedSchema>
 
 /** The key is `SIGNAL/SITE`. */
-export const records = defineFeatureMap('readings', recordSchema, { maxKeys: 16_384, maxBytes: 16_777_216 })
+export const records = defineFeatureMap('readings', amendedSchema, { maxKeys: 16_384, maxBytes: 16_777_216 })
 
 /**
  * Replaces the root of a record and changes its pins in one compare-and-swap. `copies` are the keys of the copies that
@@ -41,24 +45,65 @@ export const readingsSet = defineCommand({
     copies: z.array(z.string().max(256)).max(MAX_GROWTH - 1),
   },
   grows: ({ record, was }) => (record === null || record.root === was ? 0 : MAX_GROWTH),
-  apply(draft, { key, was, record, pins, copies }): Result {
-    if ((records.get(draft.tree, key)?.root ?? null) !== was) return { ok: false, code: 'E_READINGS_CHANGED' }
-    const writePins = preparePinChanges(draft, pins)
-    if (typeof writePins !== 'function') return writePins
-    const results = [
-      record === null ? records.delete(draft, key) : records.set(draft, key, record),
-      ...copies.map((copy) => copySet.apply(draft, { key: copy, change: 'want' })),
-    ]
-    const refused = results.find((result) => !result.ok)
-    if (refused !== undefined) {
-      draft.discard()
-      return refused
-    }
-    // An earlier release would let a light node end these claims.
-    requireVersion(draft, 7)
-    noteShared(draft)
-    return writePins()
-  },
+  apply: (draft, change) => applyChange(draft, change, 7),
 })
 
-export const COMMANDS = [readingsSet]
+/** Like `readings-set`, for a record with series or amendments. `wasAmended` is the CID of the amendments before. */
+export const readingsAmend = defineCommand({
+  type: 'readings-amend',
+  since: 8,
+  schema: {
+    key: z.string().max(256),
+    was: pinCidSchema.nullable(),
+    wasAmended: pinCidSchema.nullable(),
+    record: amendedSchema.nullable(),
+    pins: z.array(pinChangeSchema).max(192),
+    copies: z.array(z.string().max(256)).max(MAX_GROWTH - 1),
+  },
+  // An erasure must work in a full state.
+  grows: ({ record, was, copies }) => (record === null || record.root === was ? copies.length : MAX_GROWTH),
+  apply: (draft, change) => applyChange(draft, change, 8),
+})
+
+interface Change {
+  key: string
+  was: string | null
+  wasAmended?: string | null
+  record: AgreedRecord | null
+  pins: PinChange[]
+  copies: string[]
+}
+
+function applyChange(
+  draft: Draft,
+  { key, was, wasAmended = null, record, pins, copies }: Change,
+  since: number,
+): Result {
+  const { root = null, amendments = null } = records.get(draft.tree, key) ?? {}
+  if (root !== was || amendments !== wasAmended) return { ok: false, code: 'E_READINGS_CHANGED' }
+  const writePins = preparePinChanges(draft, pins)
+  if (typeof writePins !== 'function') return writePins
+  const results = [
+    record === null ? records.delete(draft, key) : records.set(draft, key, record),
+    ...copies.map((copy) => copySet.apply(draft, { key: copy, change: 'want' })),
+  ]
+  const refused = results.find((result) => !result.ok)
+  if (refused !== undefined) {
+    draft.discard()
+    return refused
+  }
+  // An earlier release would let a light node end these claims, or misread the record.
+  requireVersion(draft, since)
+  noteShared(draft)
+  return writePins()
+}
+
+/** Chooses the released command where it is enough, so that a cell with older members can keep plain signals. */
+export function changeRequest(before: AgreedRecord | undefined, change: Omit<Change, 'was'>, hasSeries = false) {
+  const { root: was = null, amendments: wasAmended = null } = before ?? {}
+  return hasSeries || wasAmended !== null || change.record?.amendments !== undefined
+    ? requestOf(readingsAmend, { ...change, was, wasAmended })
+    : requestOf(readingsSet, { ...change, was })
+}
+
+export const COMMANDS = [readingsSet, readingsAmend]

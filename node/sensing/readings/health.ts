@@ -24,12 +24,14 @@ function riskOf(waiting: number, { hand_in_s: handInS }: ReadingsConfig): Findin
   return asRisk(warning('backlog', `the readings that wait to be handed in would be lost: ${waiting}`, remedy))
 }
 
-function findingsOfSignal({ terms: { signal }, failure, refusal, readings }: KeptSignal): Finding[] {
+function findingsOfSignal({ terms: { signal }, failure, refusal, readings, series }: KeptSignal): Finding[] {
   const check = `${CHECK} of ${signal}`
   const hint = failure?.error instanceof CodedError ? failure.error.hint : undefined
   const cause = failure === undefined ? '' : `; the cell does not take the backlog: ${messageOf(failure.error)}`
   if (refusal !== undefined)
     return [bad(check, `new readings are not kept: ${refusal}${cause}`, hint ?? 'make room for the backlog')]
+  if (failure === undefined && series.refusal !== undefined)
+    return [bad(check, series.refusal, 'narrow what is sent to the signal, or raise readings.max_series')]
   if (failure === undefined || performance.now() - failure.since < TIMEOUT_MS) return []
   return [
     warning(check, `${readings} readings are only on this node${cause}`, hint ?? 'check the full nodes of the cell'),

@@ -2,4 +2,5 @@
 export { readings } from './feature.ts'
 export { labelled } from './past/sites.ts'
 export type { ReadingsStore } from './types.ts'
+export { mayReadSeries } from './rights.ts'
 export { chartReadings, type ReadingsChart } from './read-routes.ts'

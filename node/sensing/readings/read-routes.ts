@@ -19,11 +19,15 @@ const time = z
   .number()
   .min(0)
   .max(LAST_US / 1000)
+const tags = z
+  .record(lineOfText(512), lineOfText(512))
+  .refine((given) => Object.keys(given).length <= 16, 'give at most 16 tags')
 const span = {
   name,
   from: time.exactOptional().describe('Unix milliseconds; by default the oldest reading that is still kept'),
   to: time.exactOptional().describe('Unix milliseconds, not included; by default there is no end'),
   site: lineOfText(200).exactOptional().describe('The name or peer id of one site; by default all sites'),
+  where: tags.exactOptional().describe('Only the series with all of these tags. The tag `series` is the whole name'),
 }
 export type SpanParams = z.output<z.ZodObject<typeof span>>
 
@@ -31,11 +35,16 @@ const reading = {
   method: 'GET',
   policy: 'read',
   action: 'readings.read',
-  resources: ({ name: signal }: { name: string }): string[] => [signal],
+  // The handler checks a selection, for which the right to any one of its tags is enough.
+  resources: ({ name: signal, where }: { name: string; where?: object }): string[] => (where ? [] : [signal]),
 } as const
 const partial = z.boolean().exactOptional().describe('Answer even if a site is away or readings have expired')
 const missing = z.array(z.string()).describe('A sentence for each cell and site whose readings may be incomplete')
 const ms = z.number().describe('Unix milliseconds')
+const series = z
+  .string()
+  .exactOptional()
+  .describe('Present if the signal has series. A site then appears once for each')
 const maybe = z.number().nullable()
 
 export const listKept = defineRoute({
@@ -49,6 +58,7 @@ export const listKept = defineRoute({
       signals: z.array(
         z.object({
           name: z.string(),
+          hasSeries: z.literal(true).exactOptional(),
           sites: z.array(
             z.object({
               name: z.string(),
@@ -64,15 +74,75 @@ export const listKept = defineRoute({
   },
 })
 
+export const listSeries = defineRoute({
+  ...reading,
+  path: '/api/v1/readings/{name}/series',
+  summary: 'Lists the series of a signal at each site. Counts include whole hours, and readings that have expired.',
+  params: z.strictObject(span),
+  answers: {
+    document: z.object({
+      name: z.string(),
+      missing,
+      series: z.array(
+        z.object({
+          series: z.string(),
+          tags: z.record(z.string(), z.string()),
+          site: z.string(),
+          peerId: z.string(),
+          readings: count,
+          firstMs: ms,
+          lastMs: ms,
+        }),
+      ),
+    }),
+  },
+})
+
+export const eraseReadings = defineRoute({
+  method: 'POST',
+  path: '/api/v1/readings/{name}/erase',
+  policy: 'admin',
+  action: 'readings.forget',
+  resources: reading.resources,
+  summary: 'Removes the readings of a span from this cell, and corrects the sums. Only a full node can do this.',
+  params: z.strictObject({
+    ...span,
+    to: time.exactOptional().describe('Unix milliseconds, not included; by default now'),
+  }),
+  answers: {
+    document: z.object({
+      name: z.string(),
+      sites: z.array(
+        z.object({
+          name: z.string(),
+          peerId: z.string(),
+          readings: count,
+          isPending: z.boolean().describe('The site is away, and its backlog is erased when it is handed in'),
+          hosts: z.array(z.string()).describe('The cells that hold copies until they learn of the erasure'),
+        }),
+      ),
+      otherCells: z.array(z.string()).describe('The cells that may keep this signal too, and have erased nothing'),
+    }),
+  },
+})
+
 export const exportReadings = defineRoute({
   ...reading,
   path: '/api/v1/readings/{name}/export',
-  summary: 'Exports readings, ordered by site and time. The answer fails if a part of the span is unavailable.',
+  summary:
+    'Exports readings, ordered by site, and each series by time. The answer fails if a part of the span is unavailable.',
   params: z.strictObject({
     ...span,
     partial,
     format: z.enum(['csv', 'ndjson', 'parquet']).default('csv'),
     stepS: z.number().min(0.001).max(1e9).exactOptional().describe('Gives the mean, least and greatest of each step'),
+    zone: lineOfText(200).exactOptional().describe('The time zone whose days the steps follow; by default UTC'),
+    strict: z
+      .boolean()
+      .exactOptional()
+      .describe(
+        'Without `from`: refuse instead of leaving out the steps for which the sums of expired readings are too coarse',
+      ),
   }),
   answers: { bytes: Object.values(EXPORT_TYPES) },
 })
@@ -97,7 +167,7 @@ const chart = z.object({
   toMs: ms,
   stepMs: z.number(),
   missing,
-  sites: z.array(z.object({ name: z.string(), peerId: z.string(), points: z.array(chartPoint) })),
+  sites: z.array(z.object({ name: z.string(), peerId: z.string(), series, points: z.array(chartPoint) })),
 })
 export type ReadingsChart = z.output<typeof chart>
 
@@ -116,6 +186,7 @@ const comparedSite = z
   .object({
     name: z.string(),
     peerId: z.string(),
+    series,
     isDifferent: z.boolean().describe('The site has another rhythm or slot than the reference'),
     readings: count,
     firstMs: ms.nullable(),
@@ -176,11 +247,14 @@ export const importReadings = defineRoute({
   path: '/api/v1/readings/{name}/import',
   policy: 'admin',
   action: 'readings.import',
-  resources: reading.resources,
+  resources: ({ name: signal }) => [signal],
   summary:
     'Adds earlier readings to a signal that this node keeps. The body holds two little-endian doubles for each: its ' +
     'time in whole Unix microseconds, and its value. Nothing is stored unless the whole body arrives and is valid.',
-  params: z.strictObject({ name }),
+  params: z.strictObject({
+    name,
+    tag: tags.exactOptional().describe('The tags of the series, if the signal has series'),
+  }),
   accepts: [BYTES_TYPE],
   answers: { rows: z.object({ name: z.string(), readings: count }) },
 })

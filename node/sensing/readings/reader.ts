@@ -6,20 +6,23 @@ import { LAST_US } from '../../../protocols/readings/limits.ts'
 import { namedNow } from './past/sites.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Calls } from './calls.ts'
-import { areReadings, fromBytes, ordered, within, without, type Columns, type Span } from './format/columns.ts'
-import { merged, type Run } from './format/merge.ts'
-import type { Root } from './format/root.ts'
+import { amendmentsCodec, amendmentsIn, withoutErased, type Amendments, type Erasure } from './format/amendments.ts'
+import { areReadings, fromBytes, NO_READINGS, ordered, spanOf, within, without, type Span } from './format/columns.ts'
+import { hasSeries, touched } from './format/series-entry.ts'
+import { endsOf, mapped, tableFromBytes, tableOf, type IsWanted, type Table } from './format/table.ts'
+import { merged, type Run, type SeriesRun } from './format/merge.ts'
+import { recordKey, type Root } from './format/root.ts'
 import { entriesIn, indexCodec, isBlockOf, isSegment, type Entry, type SegmentEntry } from './format/tree.ts'
-import { readSegment } from './segments.ts'
+import { readTable } from './segments.ts'
 import { checkedRoot } from './signed-root.ts'
-import type { Found, Named, ReadingsStore, SiteRecord, SiteView, View } from './types.ts'
+import type { Found, Named, ReadChoice, ReadingsStore, SiteRecord, SiteView, View } from './types.ts'
 
 const CACHED_BYTES = 2_097_152
 const CALLS_AT_ONCE = 16
 
 /** A site's answer to `open`, or the code of its failure. */
 interface Open {
-  readonly columns?: Columns
+  readonly table?: Table
   readonly code?: string
 }
 
@@ -50,12 +53,20 @@ export class Reader implements Omit<ReadingsStore, 'import'> {
     const ask = async (cell: string): Promise<void> => {
       const { cids, isStale } = await this.#calls.cell(cell, { op: 'roots', signal: name ?? null }, signal)
       if (isStale) silent.add(cell)
+      const [roots, amended] = [[] as SiteRecord[], new Map<string, NonNullable<SiteRecord['amendments']>>()]
       const add = async (cid: string): Promise<void> => {
-        const root = await this.root(cell, cid, signal)
-        const renamed = this.#node.membership.names.of({ peerId: root.site, cell })
-        if ((name ?? root.signal) === root.signal) sites.push({ cid, root, ...(renamed && { renamed }) })
+        const bytes = await this.block(cell, cid, signal)
+        const amendments = amendmentsIn(bytes)
+        if (amendments === undefined) roots.push({ cid, root: checkedRoot(bytes, undefined, cell) })
+        else amended.set(recordKey(amendments.signal, amendments.site), { ...amendments, cid })
       }
       await Promise.all(cids.map((cid) => turns.run(() => add(cid), signal).catch((error) => fail(cell, error))))
+      for (const { cid, root } of roots.filter((one) => (name ?? one.root.signal) === one.root.signal)) {
+        const renamed = this.#node.membership.names.of({ peerId: root.site, cell })
+        const amendments = amended.get(recordKey(root.signal, root.site))
+        const entries = (amendments ?? root).entries
+        sites.push({ cid, root: { ...root, entries }, ...(amendments && { amendments }), ...(renamed && { renamed }) })
+      }
     }
     await Promise.all([...cells].map((cell) => ask(cell).catch((error) => fail(cell, error))))
     const orderOf = ({ root }: SiteRecord): string => `${root.signal} ${root.siteName} ${root.site}`
@@ -72,20 +83,22 @@ export class Reader implements Omit<ReadingsStore, 'import'> {
       .flatMap((peerId) => (peerId === membership.self.peerId ? membership.self : membership.member(peerId)) ?? [])
       .map(({ peerId, name: siteName, cell }) => ({ site: peerId, siteName, cell }))
       .filter(isWanted)
-    const recorded = (await this.records(name, signal)).sites.map(namedNow).filter(isWanted)
+    const { sites: before } = await this.records(name, signal)
+    const recorded = before.map(namedNow).filter(isWanted)
+    const opOf = (site: string) =>
+      before.some(({ root }) => root.site === site && root.v > 1) ? 'open-series' : 'open'
     const asked = new Set([...recorded, ...heard].map(({ site }) => site))
-    const ask = async (site: string) => opens.set(site, await this.#open(name, site, span, signal))
+    const ask = async (site: string) => opens.set(site, await this.#open(opOf(site), name, site, span, signal))
     await Promise.all([...asked].map((site) => turns.run(() => ask(site), signal)))
     const found = await this.records(name, signal)
     const sites: SiteView[] = []
     for (const site of found.sites.filter((one) => isWanted(namedNow(one)))) {
-      const { columns, code = 'E_PEER_UNREACHABLE' } = opens.get(site.root.site) ?? {}
-      const open = columns && (await this.unknownTo(site.root, columns, this.#node.clock.now(), signal))
+      const { table, code = 'E_PEER_UNREACHABLE' } = opens.get(site.root.site) ?? {}
+      const open = table && (await this.#unknownTo(site.root, withoutErased(table, pendingOf(site)), signal))
       sites.push({ ...site, open, isBehind: code !== 'E_PEER_UNREACHABLE' })
       opens.delete(site.root.site)
     }
-    const hasReadings = ({ columns, code }: Open = {}): boolean =>
-      Boolean(columns?.values.length) || code === 'E_READINGS_PARTIAL'
+    const hasReadings = ({ table, code }: Open = {}): boolean => Boolean(table?.size) || code === 'E_READINGS_PARTIAL'
     const waiting = heard
       .filter(({ site, cell }) => !found.silentCells.includes(cell) && hasReadings(opens.get(site)))
       .map(({ siteName }) => siteName)
@@ -95,6 +108,10 @@ export class Reader implements Omit<ReadingsStore, 'import'> {
   async root(cell: string, cid: string, signal: AbortSignal): Promise<Root> {
     // A cell that was restored as a new mesh still has the readings of its old sites.
     return checkedRoot(await this.block(cell, cid, signal), undefined, cell)
+  }
+
+  async amendments(cell: string, cid: string | undefined, signal: AbortSignal): Promise<Amendments | undefined> {
+    return cid === undefined ? undefined : amendmentsCodec.decode(await this.block(cell, cid, signal))
   }
 
   async block(cell: string, cid: string, signal: AbortSignal): Promise<Uint8Array> {
@@ -120,30 +137,40 @@ export class Reader implements Omit<ReadingsStore, 'import'> {
     return indexCodec.decode(await this.block(cell, cid, signal)).entries
   }
 
-  async segment(cell: string, cid: string, signal: AbortSignal): Promise<Columns> {
-    return readSegment(await this.block(cell, cid, signal))
+  async table(cell: string, cid: string, signal: AbortSignal, isWanted?: IsWanted): Promise<Table> {
+    return readTable(await this.block(cell, cid, signal), isWanted)
   }
 
-  async *read({ root, open }: SiteView, span: Span, signal: AbortSignal): AsyncGenerator<Columns> {
-    const runs: Run[] = open?.values.length ? [{ firstUs: open.timesUs[0]!, load: () => open }] : []
-    for await (const { cid, firstUs, expiresMs, isImported } of this.segmentsIn(root, span, signal))
-      if (expiresMs > this.#node.clock.now())
-        runs.push({ firstUs, isImported, load: () => this.segment(root.cell, cid, signal) })
+  async *read(site: SiteView, span: Span, signal: AbortSignal, choice: ReadChoice = {}): AsyncGenerator<SeriesRun> {
+    const [{ root }, { isWanted = () => true, nowMs = this.#node.clock.now() }] = [site, choice]
+    const open = mapped(site.open ?? new Map(), (columns, series) => (isWanted(series) ? columns : undefined))
+    const runs: Run[] = open.size > 0 ? [{ firstUs: endsOf(open).firstUs, load: () => open }] : []
+    const loader = (cid: string) => async () =>
+      withoutErased(await this.table(root.cell, cid, signal, isWanted), pendingOf(site))
+    for await (const entry of this.segmentsIn(root, span, signal))
+      if (entry.expiresMs > nowMs && hasSeries(entry, isWanted))
+        runs.push({ firstUs: entry.firstUs, isImported: entry.isImported, load: loader(entry.cid) })
     yield* merged(runs, span)
   }
 
-  async *segmentsIn({ cell, entries }: Root, span: Span, signal: AbortSignal): AsyncGenerator<SegmentEntry> {
+  async *segmentsIn(
+    { cell, entries }: Pick<Root, 'cell' | 'entries'>,
+    span: Span,
+    signal: AbortSignal,
+  ): AsyncGenerator<SegmentEntry> {
     for await (const entry of entriesIn(entries, span, (cid) => this.entries(cell, cid, signal)))
       if (isSegment(entry)) yield entry
   }
 
   /** Returns those of the ordered readings that no segment of a record holds at this time. */
-  async unknownTo(root: Root, columns: Columns, nowMs: number, signal: AbortSignal): Promise<Columns> {
-    if (columns.values.length === 0) return columns
-    let rest = columns
-    for await (const { cid, firstUs, lastUs, expiresMs } of this.segmentsIn(root, spanOf(columns), signal)) {
-      const isTouched = within(rest, { fromUs: firstUs, toUs: lastUs + 1 }).values.length > 0
-      if (isTouched && expiresMs > nowMs) rest = without(rest, await this.segment(root.cell, cid, signal))
+  async #unknownTo(root: Root, table: Table, signal: AbortSignal): Promise<Table> {
+    if (table.size === 0) return table
+    let rest = table
+    for await (const entry of this.segmentsIn(root, spanOf(endsOf(table)), signal)) {
+      const shared = touched(entry, rest)
+      if (shared.size === 0 || entry.expiresMs <= this.#node.clock.now()) continue
+      const known = await this.table(root.cell, entry.cid, signal, (series) => shared.has(series))
+      rest = mapped(rest, (columns, series) => without(columns, known.get(series) ?? NO_READINGS))
     }
     return rest
   }
@@ -152,12 +179,14 @@ export class Reader implements Omit<ReadingsStore, 'import'> {
     await this.#calls.peer(memberId(site), { op: 'hand-in', signal: name }, signal)
   }
 
-  async #open(name: string, site: string, span: Span, signal: AbortSignal): Promise<Open> {
+  async #open(op: 'open' | 'open-series', name: string, site: string, span: Span, signal: AbortSignal): Promise<Open> {
     const whole = (timeUs: number): number => Math.min(Math.max(0, Math.ceil(timeUs)), LAST_US + 1)
-    const request = { op: 'open', signal: name, fromUs: whole(span.fromUs), toUs: whole(span.toUs) } as const
+    const request = { op, signal: name, fromUs: whole(span.fromUs), toUs: whole(span.toUs) } as const
     try {
-      const columns = fromBytes(await this.#calls.peer(memberId(site), request, signal))
-      return areReadings(columns) ? { columns: within(ordered(columns), span) } : { code: 'E_READINGS_INVALID' }
+      const bytes = await this.#calls.peer<typeof op>(memberId(site), request, signal)
+      const table = op === 'open' ? tableOf(fromBytes(bytes)) : tableFromBytes(bytes)
+      if (!table.values().every(areReadings)) return { code: 'E_READINGS_INVALID' }
+      return { table: mapped(table, (columns) => within(ordered(columns), span)) }
     } catch (error) {
       signal.throwIfAborted()
       this.#node.log.forComponent('kairos:readings').debug('a site did not answer', { site, reason: messageOf(error) })
@@ -166,7 +195,6 @@ export class Reader implements Omit<ReadingsStore, 'import'> {
   }
 }
 
-/** The readings must be ordered, and there must be at least one. */
-export function spanOf({ timesUs }: Columns): Span {
-  return { fromUs: timesUs[0]!, toUs: timesUs.at(-1)! + 1 }
+function pendingOf({ amendments }: SiteRecord): Erasure[] {
+  return amendments?.erasures.filter(({ isPending }) => isPending) ?? []
 }

@@ -1,6 +1,9 @@
 import { zstdCompressSync, zstdDecompressSync } from 'node:zlib'
 import { ByteWriter, ParquetWriter, type SchemaElement } from 'hyparquet-writer'
 import { cutEvery, DAY_US, joined, sliced, type Columns } from './format/columns.ts'
+import { entrySizeOf, MAX_ENTRY_BYTES } from './format/series-entry.ts'
+import { countOf, directoryOf, PLAIN, rowsOf, tableOf, united, type IsWanted, type Table } from './format/table.ts'
+import { decodeTable, DIRECTORY_KEY, GROUP_ROWS, MAX_SERIES_READINGS, type Unzstd } from './format/segment.ts'
 import { decodeSegment, MAX_SEGMENT_BYTES, MAX_SEGMENT_READINGS, UTC_MARK } from './format/segment.ts'
 import { keyOf } from './format/tree.ts'
 
@@ -20,30 +23,87 @@ const SCHEMA: SchemaElement[] = [
   { name: 'value', type: 'DOUBLE', repetition_type: 'REQUIRED' },
 ]
 
+const SERIES_SCHEMA: SchemaElement[] = [
+  { name: 'readings', num_children: 3 },
+  ...SCHEMA.slice(1),
+  { name: 'series', type: 'BYTE_ARRAY', repetition_type: 'REQUIRED', converted_type: 'UTF8' },
+]
+
+const unzstd: Unzstd = (packed, length) => zstdDecompressSync(packed, { maxOutputLength: length })
+
 export function readSegment(bytes: Uint8Array): Columns {
-  return decodeSegment(bytes, (packed, length) => zstdDecompressSync(packed, { maxOutputLength: length }))
+  return decodeSegment(bytes, unzstd)
 }
 
-/** @param record - says whose readings these are, so that equal readings of two sites are two files */
-export function writeSegment({ timesUs, values }: Columns, record: string, isUtc = false): Uint8Array {
-  const writer = new ByteWriter()
+export function readTable(bytes: Uint8Array, isWanted?: IsWanted): Table {
+  return decodeTable(bytes, unzstd, isWanted)
+}
+
+/**
+ * @param readings - ordered; a table is either plain or has only named series, in the order of their names
+ * @param record - says whose readings these are, so that equal readings of two sites are two files
+ */
+export function writeSegment(readings: Columns | Table, record: string, isUtc = false): Uint8Array {
+  const [table, writer] = [tableOf(readings), new ByteWriter()]
+  const [{ timesUs, values }, isPlain] = [joined([...table.values()]), table.has(PLAIN)]
+  const marks = isPlain ? (isUtc ? [UTC_MARK] : []) : [{ key: DIRECTORY_KEY, value: directoryOf(table) }]
   const file = new ParquetWriter({
     writer,
-    schema: SCHEMA,
+    schema: isPlain ? SCHEMA : SERIES_SCHEMA,
     codec: 'ZSTD',
     compressors: { ZSTD: (page) => zstdCompressSync(page) },
     statistics: false,
-    kvMetadata: [{ key: 'kairos', value: record }, ...(isUtc ? [UTC_MARK] : [])],
+    kvMetadata: [{ key: 'kairos', value: record }, ...marks],
   })
   const times = new BigInt64Array(timesUs.length)
   for (let at = 0; at < times.length; at++) times[at] = BigInt(timesUs[at]!)
-  const columnData = [
-    { name: 'time', data: times, encoding: 'DELTA_BINARY_PACKED' as const },
-    { name: 'value', data: values, encoding: encodingFor(values.subarray(0, SAMPLE_READINGS)) },
-  ]
-  void file.write({ columnData, rowGroupSize: MAX_SEGMENT_READINGS, pageSize: MAX_SEGMENT_BYTES })
+  const names: string[] = []
+  for (const [series, { values: own }] of isPlain ? [] : table) for (let k = 0; k < own.length; k++) names.push(series)
+  const rowGroupSize = isPlain ? MAX_SEGMENT_READINGS : GROUP_ROWS
+  for (let at = 0; at < times.length; at += rowGroupSize) {
+    const [end, data] = [at + rowGroupSize, values.subarray(at, at + rowGroupSize)]
+    const columnData = [
+      { name: 'time', data: times.subarray(at, end), encoding: 'DELTA_BINARY_PACKED' as const },
+      { name: 'value', data, encoding: encodingFor(data.subarray(0, SAMPLE_READINGS)) },
+      ...(isPlain ? [] : [{ name: 'series', data: names.slice(at, end), encoding: 'RLE_DICTIONARY' as const }]),
+    ]
+    void file.write({ columnData, rowGroupSize, pageSize: MAX_SEGMENT_BYTES })
+  }
   void file.finish()
   return writer.getBytes().slice()
+}
+
+/** Writes ordered series as one segment. @returns undefined if they do not fit into one */
+export function writeIfFitting(table: Table, record: string): Uint8Array | undefined {
+  if (countOf(table) > MAX_SERIES_READINGS || entrySizeOf(table) > MAX_ENTRY_BYTES) return undefined
+  const bytes = writeSegment(table, record)
+  return bytes.length <= MAX_SEGMENT_BYTES ? bytes : undefined
+}
+
+/** Writes ordered series of one month as one segment, or as several if they do not fit. */
+export function* writeHalving(table: Table, record: string): Generator<{ table: Table; bytes: Uint8Array }> {
+  const bytes = writeIfFitting(table, record)
+  if (bytes !== undefined) return yield { table, bytes }
+  const half = countOf(table) >> 1
+  for (const rows of [rowsOf(table, 0, half), rowsOf(table, half)]) yield* writeHalving(rows, record)
+}
+
+/** Cuts ordered series into days. Sparse days of one month stay together. */
+export function cutIntoDays(table: Table): Table[] {
+  const days = new Map<number, Map<string, Columns>>()
+  for (const [series, columns] of table) {
+    for (const piece of cutEvery(columns, DAY_US)) {
+      const day = Math.floor(piece.timesUs[0]! / DAY_US)
+      days.set(day, (days.get(day) ?? new Map<string, Columns>()).set(series, piece))
+    }
+  }
+  const groups: { month: string; count: number; tables: Table[] }[] = []
+  for (const [day, one] of [...days].sort(([a], [b]) => a - b)) {
+    const [month, count, last] = [keyOf(day * DAY_US, 'month'), countOf(one), groups.at(-1)]
+    if (last?.month !== month || last.count + count > SPARSE_READINGS) groups.push({ month, count, tables: [one] })
+    else Object.assign(last, { count: last.count + count, tables: [...last.tables, one] })
+  }
+  return groups.map(({ tables }) => united(tables))
 }
 
 /** Rounded values repeat and pack best as they are. Others pack better with their bytes sorted by position. */

@@ -4,18 +4,21 @@ import { answerCodec, READINGS } from '../../../protocols/readings/index.ts'
 import type { Member } from '../../../protocols/admission/index.ts'
 import { backoffMs } from '../../../protocols/shared/backoff.ts'
 import { serveCalls } from '../../../protocols/shared/call.ts'
-import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
+import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { sleep } from '../../../protocols/shared/pause.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import { holds, requireRight } from '../../base/host/member-limit.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { checkStored } from '../../files/pins/index.ts'
 import { Calls, type Answerer } from './calls.ts'
-import type { CellPorts } from './cell/commit.ts'
+import { lengthenAll, type Amender } from './cell/amend.ts'
+import type { CellPorts } from './cell/change.ts'
+import { amendingHandlers } from './cell/handlers.ts'
 import { forget } from './cell/forget.ts'
 import { CellServer } from './cell/server.ts'
 import type { ReadingsConfig } from './config.ts'
 import { NO_READINGS, toBytes } from './format/columns.ts'
+import { NO_TABLE, PLAIN, tableToBytes } from './format/table.ts'
 import { findingsOf } from './health.ts'
 import { createReading } from './read-handlers.ts'
 import { Reader } from './reader.ts'
@@ -40,13 +43,15 @@ export function create(node: NodeContext, config: ReadingsConfig): RunningFeatur
   const backlog = metrics.gauge('kairos_readings_backlog_bytes', 'Readings that this node has not handed in yet')
   metrics.beforeScrape(() => backlog.set(site.backlogBytes))
   const allowanceOf = ({ role }: Member): number | null => (role === 'full' ? null : config.allowance_bytes)
-  const ports = { node, reader, allowanceOf }
-  const answer = answererOf(node, site, cellState && new CellServer(ports, cellState))
-  const provides = serviceOf(ports, site)
-  const reading = createReading(node, provides)
+  const ports = { node, reader, allowanceOf, stopped: stopping.signal }
+  const server = cellState && new CellServer(ports, cellState)
+  const answer = answererOf(node, site, server)
+  const provides = serviceOf(ports, site, calls)
+  const reading = createReading(node, provides, server?.amender)
   return {
     provides,
     ...reading,
+    handlers: [...reading.handlers, ...amendingHandlers(ports, () => amenderOf(server))],
     async start() {
       await site.start()
       await serveCalls(
@@ -89,20 +94,25 @@ export async function isLost(node: NodeContext, cids: readonly string[], signal:
   }
 }
 
-function serviceOf(ports: CellPorts, site: Site): Readings {
+function serviceOf(ports: CellPorts, site: Site, calls: Calls): Readings {
   const { node, reader } = ports
   return {
     records: reader.records.bind(reader),
     view: reader.view.bind(reader),
     block: reader.block.bind(reader),
     entries: reader.entries.bind(reader),
-    segment: reader.segment.bind(reader),
+    table: reader.table.bind(reader),
     read: reader.read.bind(reader),
     handIn: reader.handIn.bind(reader),
-    import: async (name, batches) => site.recording(name).import(batches),
+    import: async (name, batches, series) => site.recording(name).import(batches, series),
     keep: (terms, isUtc) => site.keep(terms, isUtc),
     async handInAll(signal) {
       for (const kept of site.signals.values()) if (kept.readings > 0) await kept.handInNow(signal)
+    },
+    lengthen(name, keepS, signal) {
+      const ask = (fromUs: number) =>
+        calls.cell(node.membership.self.cell, { op: 'lengthen', signal: name, keepS, fromUs }, signal)
+      return site.recording(name).lengthen(keepS, () => lengthenAll(ask).catch(notLengthened), signal)
     },
     release: (name) => site.release(name),
     async forget(...call) {
@@ -116,18 +126,35 @@ function answererOf({ membership }: NodeContext, site: Site, server: CellServer 
   return async (request, peerId, signal) => {
     const asker = peerId === membership.self.peerId ? membership.self : membership.member(peerId)
     if (asker === undefined) throw new CodedError('E_FORBIDDEN', 'only members can ask for readings')
-    if (request.op === 'open' || request.op === 'hand-in') {
+    if (request.op === 'open' || request.op === 'open-series' || request.op === 'hand-in') {
       requireRight(asker.allow, ['readings.read'], request.signal)
       const kept = site.signals.get(request.signal)
-      if (request.op === 'open') return toBytes((await kept?.open(request, signal)) ?? NO_READINGS)
-      await kept?.handInNow(signal)
-      return null
+      if (request.op === 'hand-in') return (await kept?.handInNow(signal), null)
+      const table = (await kept?.open(request, signal)) ?? NO_TABLE
+      if (request.op === 'open-series') return tableToBytes(table)
+      if (table.keys().every((series) => series === PLAIN)) return toBytes(table.get(PLAIN) ?? NO_READINGS)
+      throw new CodedError('E_READINGS_PARTIAL', 'the backlog has series')
     }
     if (server === undefined) throw notFull()
     if (request.op === 'roots') return server.roots(request, asker)
+    if (request.op === 'lengthen') return server.lengthen(request, asker, signal)
     if (request.op === 'head') return server.head(request, asker)
     return request.op === 'block' ? server.block(request, asker, signal) : server.commit(request, asker, signal)
   }
+}
+
+/** A cell that has no record yet has nothing to lengthen. */
+function notLengthened(cause: unknown): number {
+  if (codeOf(cause) === 'E_NOT_KEPT') return 0
+  throw new CodedError(codeOf(cause), `the cell did not give the kept readings a longer time: ${messageOf(cause)}`, {
+    hint: 'the settings are unchanged; try again when the cell can be reached and all of its full nodes are upgraded',
+    cause,
+  })
+}
+
+function amenderOf(server: CellServer | undefined): Amender {
+  if (server === undefined) throw notFull()
+  return server.amender
 }
 
 function notFull(): CodedError {

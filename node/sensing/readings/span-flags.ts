@@ -1,6 +1,7 @@
 import type { Command } from 'commander'
 import { codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import type { Io } from '../../base/cli/io.ts'
+import { pairArgument } from '../../base/cli/program.ts'
 import { printable } from '../../base/cli/text.ts'
 import { timeArgument } from '../../base/cli/time-argument.ts'
 
@@ -8,10 +9,11 @@ export interface SpanFlags {
   from?: number
   to?: number
   site?: string
+  where?: Record<string, string>
   partial?: true
 }
 
-export function spanFlags(command: Command): Command {
+export function selectionFlags(command: Command): Command {
   return command
     .argument('<name>', 'the signal')
     .option(
@@ -21,7 +23,14 @@ export function spanFlags(command: Command): Command {
     )
     .option('--to <time>', 'end before this time, or this long ago', timeArgument)
     .option('--site <site>', 'only this site; by default all sites')
-    .option('--partial', 'go on with a warning if a site is away, or if readings have expired')
+    .option('--where <tag=value>', 'only the series with this tag; repeatable', pairArgument)
+}
+
+export function spanFlags(command: Command): Command {
+  return selectionFlags(command).option(
+    '--partial',
+    'go on with a warning if a site is away, or if readings have expired',
+  )
 }
 
 /** Asks for the whole span first, even with --partial, because the node's refusal says what is missing. */
@@ -29,21 +38,23 @@ export class SpanBytes {
   /** What the answer lacks; null if it is whole. */
   missing: string | null = null
 
+  /** @param ask - `strict` asks the node to refuse an export from which it would leave out steps */
   async *read(
     io: Io,
     { partial }: SpanFlags,
-    ask: (partial: true | undefined) => AsyncIterable<Uint8Array>,
+    ask: (how: { partial?: true; strict?: true }) => AsyncIterable<Uint8Array>,
   ): AsyncGenerator<Uint8Array> {
     let hasBegun = false
     try {
-      for await (const chunk of ask(undefined)) {
+      for await (const chunk of ask({ strict: true })) {
         hasBegun = true
         yield chunk
       }
     } catch (error) {
-      if (partial !== true || hasBegun || codeOf(error) !== 'E_READINGS_PARTIAL') throw error
+      const isAllowed = codeOf(error) === 'E_READINGS_EXPIRED' || (partial && codeOf(error) === 'E_READINGS_PARTIAL')
+      if (hasBegun || isAllowed !== true) throw error
       this.missing = messageOf(error)
-      yield* ask(true)
+      yield* ask({ ...(partial && { partial }) })
       io.note(`warning: ${printable(this.missing)}`)
     }
   }

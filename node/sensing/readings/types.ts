@@ -1,12 +1,17 @@
 import type { Recording } from '../signals/index.ts'
 import type { Columns, Span } from './format/columns.ts'
+import type { Amendments } from './format/amendments.ts'
+import type { SeriesRun } from './format/merge.ts'
+import type { IsWanted, Table } from './format/table.ts'
 import type { Root } from './format/root.ts'
 import type { Entry } from './format/tree.ts'
 
 /** The readings that one site has handed in for one signal. Its root's signature has been checked. */
 export interface SiteRecord {
   readonly cid: string
+  /** If the record has amendments, `entries` are those of the amended index. */
   readonly root: Root
+  readonly amendments?: Amendments & { readonly cid: string }
   /** The site's present name, if its cell has renamed it. */
   readonly renamed?: string
 }
@@ -17,7 +22,7 @@ export interface SiteView extends SiteRecord {
    * The site's further readings in the span, ordered, and without those that the record has. It is undefined if the site
    * did not answer, and readings may then be missing, above all those after `root.atMs`.
    */
-  readonly open: Columns | undefined
+  readonly open: Table | undefined
   /** The site was reached but gave no readings, so its backlog may hold some of any time. */
   readonly isBehind: boolean
 }
@@ -38,6 +43,13 @@ export interface Found<Site> {
   readonly lackingCells: string[]
 }
 
+export interface ReadChoice {
+  /** By default all series are read. */
+  readonly isWanted?: IsWanted
+  /** The time at which segments count as expired; by default the present. */
+  readonly nowMs?: number
+}
+
 /** Reads the records of all cells, on any member. The caller checks the rights of its own caller. */
 export interface ReadingsStore {
   /** Returns the records of one signal or of all. It asks no site. */
@@ -48,18 +60,18 @@ export interface ReadingsStore {
   block(cell: string, cid: string, signal: AbortSignal): Promise<Uint8Array>
   /** Like `block`, but decoded and cached. Use it with `entriesIn`. */
   entries(cell: string, cid: string, signal: AbortSignal): Promise<readonly Entry[]>
-  segment(cell: string, cid: string, signal: AbortSignal): Promise<Columns>
-  /** Yields the readings of a span in order, each once. It skips expired segments, and throws if another is unavailable. */
-  read(site: SiteView, span: Span, signal: AbortSignal): AsyncGenerator<Columns>
+  table(cell: string, cid: string, signal: AbortSignal, isWanted?: IsWanted): Promise<Table>
+  /** Yields the readings of a span, each once and each series in order. It skips expired segments, and throws if another is unavailable. */
+  read(site: SiteView, span: Span, signal: AbortSignal, choice?: ReadChoice): AsyncGenerator<SeriesRun>
   /** Has a site hand in its readings. Resolves when its cell has agreed on the root. @throws if the site is away */
   handIn(root: Pick<Root, 'signal' | 'site'>, signal: AbortSignal): Promise<void>
   /**
    * Adds earlier readings, in any order, to a signal that this node keeps. If `batches` throws, nothing is stored.
    *
    * @returns the number of readings, repeated ones included, once they are durable on this node
-   * @throws {CodedError} E_NOT_KEPT, E_READINGS_INVALID, E_READINGS_FULL, E_DISK_FULL
+   * @throws {CodedError} E_NOT_KEPT, E_READINGS_INVALID, E_READINGS_FULL, E_READINGS_SERIES, E_DISK_FULL
    */
-  import(name: string, batches: AsyncIterable<Columns>): Promise<number>
+  import(name: string, batches: AsyncIterable<Columns>, series?: string): Promise<number>
 }
 
 /** What other features get from `await node.load(readings)`. */

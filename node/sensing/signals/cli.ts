@@ -14,21 +14,38 @@ import {
   type Register,
 } from '../../base/cli/program.ts'
 import { routeVerb } from '../../base/cli/route-verb.ts'
-import { humanDuration, humanSize, list, printable } from '../../base/cli/text.ts'
+import { counted, humanDuration, humanSize, list, printable } from '../../base/cli/text.ts'
 import { watch } from '../../base/cli/watch.ts'
 import { parseDuration, parseRate } from '../../base/config/units.ts'
 import { timeArgument } from '../../base/cli/time-argument.ts'
 import { allFeatures } from '../../base/host/catalog.ts'
 import { actingText, registerWatch } from './acting/cli.ts'
 import { comparisonText, shapeText } from './comparison-text.ts'
-import { addSignal, forgetReadings, listSignals, removeSignal, showSignal } from './routes.ts'
-import type { SignalComparison, SignalSettings } from './routes.ts'
+import {
+  addSignal,
+  changeSignal,
+  forgetReadings,
+  lengthenReadings,
+  listSignals,
+  removeSignal,
+  showSignal,
+} from './routes.ts'
+import type { SignalChange, SignalComparison, SignalSettings } from './routes.ts'
 import { LATER_SUBCOMMANDS, showCommand } from './text.ts'
 
 type AddFlags = Omit<SignalSettings, 'name'> &
   Partial<Record<'rhythm' | 'rate' | 'slot' | 'delay' | 'window' | 'keep' | 'startPhase', number>>
 
-type ShowFlags = { reference?: string; from?: number; to?: number; watch?: true; every: number }
+type SetFlags = { site?: string; unset?: string[] }
+
+type ShowFlags = {
+  reference?: string
+  from?: number
+  to?: number
+  where?: Record<string, string>
+  watch?: true
+  every: number
+}
 
 export const register: Register = (program, io) => {
   const signal = program.command('signal').description('add sensors, and compare their signals between sites')
@@ -36,6 +53,7 @@ export const register: Register = (program, io) => {
   const displaced = yieldToSignalNames(program, signal)
   registerShow(signal, io, displaced)
   registerAdd(signal, io)
+  registerSet(signal, io)
   registerWatch(signal, io)
   routeVerb(signal, io, listSignals, {
     name: 'ls',
@@ -83,9 +101,12 @@ function registerShow(signal: Command, io: Io, displaced: () => Command | undefi
     .option('--reference <site>', 'the site that lags are measured against; by default this node')
     .option('--from <time>', 'compare the kept readings from this time on, or from this long ago', timeArgument)
     .option('--to <time>', 'compare the kept readings before this time, or this long ago', timeArgument)
+    .option('--where <tag=value>', 'with --from or --to: only the series with this tag; repeatable', pairArgument)
     .option('--watch', 'refresh until Ctrl-C')
     .option('--every <duration>', 'the refresh interval for --watch', limitArgument, 1)
-    .action(async (name: string | undefined, { from, to, ...flags }: ShowFlags) => {
+    .action(async (name: string | undefined, { from, to, where, ...flags }: ShowFlags) => {
+      if (where !== undefined && (from ?? to) === undefined)
+        throw new CodedError('E_USAGE', '--where needs --from or --to')
       const client = createClient(io)
       const subcommand = displaced()
       // Without such a signal, the subcommand says what it lacks.
@@ -97,7 +118,7 @@ function registerShow(signal: Command, io: Io, displaced: () => Command | undefi
           const comparePast = allFeatures().find((feature) => feature.comparePast)?.comparePast
           if (comparePast === undefined)
             throw new CodedError('E_NOT_IN_ROLE', 'this program was built without readings')
-          return comparePast(io, name, { from, to, reference: flags.reference })
+          return comparePast(io, name, { from, to, where, reference: flags.reference })
         }
         if (name === undefined) {
           const document = await client.ask(listSignals)
@@ -110,10 +131,8 @@ function registerShow(signal: Command, io: Io, displaced: () => Command | undefi
   examples(command, 'kairos signal heat', 'kairos signal heat --from 2h --to 1h', 'kairos signal heat --json')
 }
 
-function registerAdd(signal: Command, io: Io): void {
-  const command = signal
-    .command('add')
-    .description('add a signal to this node, without a restart')
+function settingFlags(command: Command): Command {
+  return command
     .argument('<name>', 'the same name means the same quantity at every site')
     .option('--mqtt <url>', 'subscribe to mqtt[s]://[USER:PASSWORD@]HOST[:PORT]/TOPIC')
     .option('--serial <device>', 'read lines from a serial port, such as /dev/ttyUSB0')
@@ -131,6 +150,7 @@ function registerAdd(signal: Command, io: Io): void {
     .option('--chain', 'feed T_sync and the chain with this rhythm; a node has one such signal')
     .option('--window <duration>', 'with --chain: how long the rhythm must be steady; by default 30s', durationArgument)
     .option('--keep <duration>', 'keep the readings in the cell for this long, such as 365d', durationArgument)
+    .option('--series', 'with --keep: keep every numeric field of every topic or set of tags apart')
     .option('--with <cells>', 'have these other operators keep a copy of the readings', listArgument)
     .option('--phases', 'the readings are phases in rad instead of samples of a wave')
     .option('--rate <rate>', 'readings per second if they have no times, such as 1000 or 1/10s', rateArgument)
@@ -146,23 +166,31 @@ function registerAdd(signal: Command, io: Io): void {
     .option('--zone <zone>', 'the time zone of times that name none, such as Europe/Berlin')
     .option('--measurement <name>', 'read only the lines of this measurement')
     .option('--tag <key=value>', 'read only the lines with this tag; repeatable', pairArgument)
-    .action((name: string, flags: AddFlags) => add(io, name, flags))
+}
+
+function registerAdd(signal: Command, io: Io): void {
+  const command = settingFlags(signal.command('add').description('add a signal to this node, without a restart'))
+  command.action((name: string, flags: AddFlags) => add(io, name, flags))
   examples(
     command,
     'kairos signal add mains --mqtt mqtt://localhost/hall/volts --rhythm 50Hz --rate 1000 --chain --keep 1d',
     'kairos signal add heat --push --level --keep 365d',
+    "kairos signal add home --mqtt 'mqtt://localhost/#' --series --keep 365d",
     'kairos signal add pulse --oscillator --rhythm 1s --publish mqtt://localhost/lamp',
   )
 }
 
-async function add(
-  io: Io,
-  name: string,
-  { rhythm, rate, slot, delay, window, keep, startPhase, ...flags }: AddFlags,
-): Promise<void> {
-  const client = createClient(io)
+function registerSet(signal: Command, io: Io): void {
+  const command = settingFlags(signal.command('set').description('change the options of a signal, and keep its secret'))
+    .option('--unset <options>', 'remove these options, such as field,tag', listArgument)
+    .option('--site <site>', 'on a full node: only give a longer --keep to what the cell holds of this site')
+    .action((name: string, flags: AddFlags & SetFlags) => set(io, name, flags))
+  examples(command, 'kairos signal set heat --keep 730d', 'kairos signal set heat --field temp --unset tag')
+}
+
+function settingsOf(name: string, { rhythm, rate, slot, delay, window, keep, startPhase, ...flags }: AddFlags) {
   const delayMs = delay === undefined ? undefined : 1000 * delay
-  const added = await client.ask(addSignal, {
+  return {
     ...flags,
     name,
     rhythmHz: rhythm,
@@ -172,11 +200,52 @@ async function add(
     windowS: window,
     keepS: keep,
     startDegrees: startPhase,
+  }
+}
+
+/** Returns the setting that a flag such as `time-field` gives. */
+function settingNamed(flag: string): NonNullable<SignalChange['unset']>[number] {
+  const key = flag.replace(/^--/, '').replace(/-./g, (pair) => pair[1]!.toUpperCase())
+  const [setting] = Object.entries(settingsOf('', { [key]: 1 })).find(([, value]) => value) ?? []
+  if (setting !== 'name' && Object.hasOwn(addSignal.params.shape, setting ?? '')) return setting as never
+  throw new CodedError('E_USAGE', `a signal has no option ${flag}`, { hint: '`kairos signal set --help` lists them' })
+}
+
+async function set(io: Io, name: string, { site, unset, ...flags }: AddFlags & SetFlags): Promise<void> {
+  const [client, given] = [createClient(io), Object.keys({ ...flags, ...(unset && { unset }) }).join()]
+  const longer = (segments: number): string => `gave ${counted(segments, 'kept segment')} the longer time\n`
+  if (site !== undefined) {
+    if (given !== 'keep') throw new CodedError('E_USAGE', '--site goes with --keep, and with no other option')
+    const document = await client.ask(lengthenReadings, { name, site, keepS: flags.keep! })
+    await io.document(document, () => longer(document.segments))
+    return io.note('Readings that the site hands in later get the time that is set on the site.')
+  }
+  if (given === '')
+    throw new CodedError('E_USAGE', 'there is nothing to change', { hint: 'give an option such as --keep 365d' })
+  const changed = await client.ask(changeSignal, { ...settingsOf(name, flags), unset: unset?.map(settingNamed) })
+  const { segments, token, keepProblem } = changed
+  await io.document(changed, () => {
+    if (io.flags.quiet) return token ?? ''
+    return `changed the signal ${name}\n${segments > 0 ? longer(segments) : ''}${token ? list([['token', token]]) : ''}`
   })
+  if (flags.keep !== undefined && segments === 0) io.note('What is already kept expires as before.')
+  noteKeepProblem(io, keepProblem)
+}
+
+function noteKeepProblem(io: Io, problem: string | undefined): void {
+  if (problem !== undefined)
+    io.note(printable(`The readings wait on this node, because the cell does not take them yet: ${problem}`))
+}
+
+async function add(io: Io, name: string, flags: AddFlags): Promise<void> {
+  const [client, { keep, rate }] = [createClient(io), flags]
+  const added = await client.ask(addSignal, settingsOf(name, flags))
   const url = added.token === null ? null : `${await client.url()}/api/v2/write?bucket=${name}`
   const head = flags.oscillator
     ? `added the oscillator ${name}\n`
-    : `added the signal ${name}, with slots of ${added.slotS} s\n${warmUpText(added.warmUpS)}`
+    : flags.series
+      ? `added the signal ${name}, which keeps many series\n`
+      : `added the signal ${name}, with slots of ${added.slotS} s\n${warmUpText(added.warmUpS)}`
   const access = (): string =>
     list([
       ['url', url!],
@@ -188,10 +257,10 @@ async function add(
   })
   if (url !== null) io.note('Send line protocol with "Authorization: Token TOKEN". The token is shown only once.')
   else if (flags.oscillator) io.note(`\`kairos signal watch ${name} --beats\` shows its lock and its beats.`)
+  else if (flags.series) io.note(`\`kairos signal series ${name}\` lists the series that have arrived.`)
   else io.note(`\`${showCommand(name)}\` shows whether readings arrive.`)
   if (keep !== undefined) io.note(keepText(keep, rate))
-  if (added.keepProblem !== undefined)
-    io.note(printable(`The readings wait on this node, because the cell does not take them yet: ${added.keepProblem}`))
+  noteKeepProblem(io, added.keepProblem)
 }
 
 function keepText(keepS: number, rateHz: number | undefined): string {

@@ -29,15 +29,15 @@ export class ReadingWriter {
   }
 
   /** A stamp is kept without the present offset to mesh time, so that a batch that is sent again has the same times. */
-  addStamped(stamp: number, value: number): void {
-    this.recorder.add(Math.max(0, Math.round(stamp * 1e6) - this.#delayUs), value)
+  addStamped(stamp: number, value: number, series?: string): void {
+    this.recorder.add(Math.max(0, Math.round(stamp * 1e6) - this.#delayUs), value, false, series)
   }
 
   /** Each such reading gets a microsecond of its own, because equal values at one time would count as one. */
-  addUnstamped(time: number, value: number): void {
+  addUnstamped(time: number, value: number, series?: string): void {
     const timeUs = Math.max(0, Math.round(time * 1e6))
     this.#lastUs = timeUs > this.#lastUs || timeUs < this.#lastUs - SET_BACK_US ? timeUs : this.#lastUs + 1
-    this.recorder.add(this.#lastUs, value, true)
+    this.recorder.add(this.#lastUs, value, true, series)
   }
 }
 
@@ -45,7 +45,15 @@ export class ReadingWriter {
 export async function readingWriterOf(node: NodeContext, settings: SignalSettings): Promise<ReadingWriter | undefined> {
   const { name: signal, keepS, rhythmHz = null, phases = false, with: hosts = [] } = settings
   if (keepS === undefined) return undefined
-  const terms = { signal, rhythmHz, slotS: shapeOf(settings).slotUs / 1e6, phases, keepS, hosts: [...new Set(hosts)] }
+  const terms = {
+    signal,
+    rhythmHz,
+    slotS: shapeOf(settings).slotUs / 1e6,
+    phases,
+    keepS,
+    hosts: [...new Set(hosts)],
+    ...(settings.series === true && { hasSeries: true as const }),
+  }
   return new ReadingWriter(await (await node.load(readings)).keep(terms, settings.times === 'utc'), settings)
 }
 

@@ -10,12 +10,15 @@ interface Terms {
   phases: boolean
   keepS: number
   hosts: string[]
+  hasSeries?: true
 }
 
 /** Takes the readings of one signal of this node. */
 export interface Recorder {
+  /** Call this before each reading of a series. @returns why the series is refused */
+  admit(series: string): string | undefined
   /** @param isUntimed - the time is that of the reading's arrival */
-  add(timeUs: number, value: number, isUntimed?: boolean): void
+  add(timeUs: number, value: number, isUntimed?: boolean, series?: string): void
   /** Resolves when all readings that were added are durable. @throws {CodedError} E_READINGS_FULL, E_DISK_FULL */
   sync(): Promise<void>
   /** Hands in the backlog and the terms. If that fails, the site tries again by itself. */
@@ -27,6 +30,8 @@ export interface Recording {
   keep(terms: Terms, isUtc?: boolean): Promise<Recorder>
   /** Hands in the backlog of every signal of this node. */
   handInAll(signal: AbortSignal): Promise<void>
+  /** Gives a longer time to what the cell holds of a signal of this node. @returns the number of segments */
+  lengthen(name: string, keepS: number, signal: AbortSignal): Promise<number>
   /** Ends the recording. The readings that were recorded are still handed in. */
   release(name: string): Promise<void>
   /** Removes what this cell holds of one site and signal. @returns the number of blocks @throws {CodedError} E_NOT_KEPT */
@@ -51,7 +56,12 @@ declare module '../../base/host/feature.ts' {
     comparePast?(
       io: Io,
       name: string,
-      span: { from: number | undefined; to: number | undefined; reference: string | undefined },
+      span: {
+        from: number | undefined
+        to: number | undefined
+        reference: string | undefined
+        where: Record<string, string> | undefined
+      },
     ): Promise<{ document: object; text(width: number | undefined): string }>
   }
 }

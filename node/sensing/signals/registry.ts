@@ -1,4 +1,5 @@
 import { hash, randomBytes } from 'node:crypto'
+import { isDeepStrictEqual } from 'node:util'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../protocols/shared/semaphore.ts'
 import { DEFAULT_SIGNAL, MAX_SIGNALS, type Slot } from '../../../protocols/signals/index.ts'
@@ -11,13 +12,15 @@ import { checkHosts, readingWriterOf, type ReadingWriter } from './keep.ts'
 import { Learned, type Facts } from './learned.ts'
 import { endSession, subscribe } from './mqtt.ts'
 import { NamedSignal, type OwnSignal } from './own-signal.ts'
-import type { SignalSettings } from './routes.ts'
-import { checkSettings } from './settings.ts'
+import type { SignalChange, SignalSettings } from './routes.ts'
+import { brokerOf, changedSettings, checkSettings } from './settings.ts'
 import type { SlotEvent } from './types.ts'
 import { readings } from './optional.ts'
 
 /** Lets people, and programs that look for leaked secrets, tell a signal's secret from a token. */
 export const SECRET_PREFIX = 'ksig_'
+
+const SELECTORS = ['mqtt', 'serial', 'push', 'field', 'measurement', 'tag', 'series'] as const
 
 /** Starts an oscillator, and passes on the lock and the beats of a signal. @returns a function that ends that */
 type Attach = (settings: SignalSettings, isNew: boolean) => Promise<() => void>
@@ -73,14 +76,11 @@ export class Registry {
   /** @returns the secret of a signal that accepts pushes */
   add(settings: SignalSettings): Promise<string | null> {
     const { name } = settings
-    checkSettings(settings)
-    checkHosts(this.#node, settings)
-    // An oscillator that cannot hear the others would only pull them away.
-    if (settings.oscillator === true) requireRight(this.#node.membership.self.allow, ['signal.read'], name)
+    this.#check(settings)
     return this.#changes.run(async () => {
       if (this.#inputs.has(name))
         throw new CodedError('E_SIGNAL_EXISTS', `this node already has a signal ${name}`, {
-          hint: `to change it, first run \`kairos signal rm ${name}\``,
+          hint: `change it with \`kairos signal set ${name}\`, or first run \`kairos signal rm ${name}\``,
         })
       if (this.#inputs.size + Number(this.own.has(DEFAULT_SIGNAL)) >= MAX_SIGNALS)
         throw new CodedError('E_SIGNAL_LIMIT', `a node can have at most ${MAX_SIGNALS} signals`, {
@@ -88,7 +88,7 @@ export class Registry {
         })
       this.#requireFreePort(settings)
       if (settings.chain === true) requireFreeChain(this.#node.coherence)
-      const secret = settings.push === true ? `${SECRET_PREFIX}${randomBytes(24).toString('base64url')}` : null
+      const secret = settings.push === true ? newSecret() : null
       const stored: Stored = {
         settings,
         nonce: randomBytes(8).toString('hex'),
@@ -100,13 +100,72 @@ export class Registry {
     })
   }
 
+  /**
+   * The cell lengthens what it holds before anything is stored here, so a failure leaves the signal as it was.
+   *
+   * @param allow - throws if the caller may not have a signal with these settings
+   */
+  change(change: SignalChange, allow: (settings: SignalSettings) => void, signal: AbortSignal) {
+    const { name } = change
+    return this.#changes.run(async () => {
+      this.#requireOwn(name)
+      const before = JSON.parse(Buffer.from((await this.#store.get(name))!).toString()) as Stored
+      const [was, settings] = [before.settings, changedSettings(before.settings, change)]
+      for (const one of [was, settings]) allow(one)
+      this.#check(settings)
+      if (settings.serial !== was.serial) this.#requireFreePort(settings)
+      if (settings.chain === true && this.#node.coherence.feed?.name !== name) requireFreeChain(this.#node.coherence)
+      const isLonger = (settings.keepS ?? 0) > (was.keepS ?? Infinity)
+      const segments = isLonger ? await (await this.#node.load(readings)).lengthen(name, settings.keepS!, signal) : 0
+      const token = settings.push === true && before.secretHash === undefined ? newSecret() : null
+      const stored: Stored = { ...before, settings, ...(token !== null && { secretHash: hash('sha256', token) }) }
+      if (settings.push !== true) delete stored.secretHash
+      // The signal is bound anew to the first series or topic that it reads.
+      if (SELECTORS.some((key) => key in change || change.unset?.includes(key))) delete stored.facts?.source
+      await this.#store.put(name, Buffer.from(JSON.stringify(stored)))
+      await this.#rerun(
+        stored,
+        was,
+        Object.keys(change).every((key) => ['name', 'keepS', 'with'].includes(key)),
+      )
+      return { token, segments }
+    })
+  }
+
+  /** @param isOnlyKeeping - the input then stays connected, and the signal keeps its lock */
+  async #rerun(stored: Stored, was: SignalSettings, isOnlyKeeping: boolean): Promise<void> {
+    const [{ settings }, { name }] = [stored, was]
+    const [running, input] = [this.own.get(name), this.#inputs.get(name)!]
+    if (isOnlyKeeping && running instanceof NamedSignal && was.keepS !== undefined) {
+      await readingWriterOf(this.#node, Object.assign(running.settings, settings))
+      return
+    }
+    input.disconnect()
+    if (this.#node.coherence.feed?.name === name) this.#node.coherence.detach()
+    if (!isDeepStrictEqual(sessionOf(was), sessionOf(settings))) await input.onRemoved?.()
+    if (settings.oscillator === true) this.own.delete(name)
+    await this.#run(stored, true)
+    if (was.keepS !== undefined && settings.keepS === undefined) await (await this.#node.load(readings)).release(name)
+  }
+
+  #check(settings: SignalSettings): void {
+    checkSettings(settings)
+    checkHosts(this.#node, settings)
+    // An oscillator that cannot hear the others would only pull them away.
+    if (settings.oscillator === true) requireRight(this.#node.membership.self.allow, ['signal.read'], settings.name)
+  }
+
+  #requireOwn(name: string): void {
+    if (name === DEFAULT_SIGNAL)
+      throw new CodedError('E_INVALID_INPUT', 'the signal default comes from the configuration', {
+        hint: 'run `kairos config set signal.source none` and restart the node',
+      })
+    if (!this.#inputs.has(name)) throw noSignal(`this node has no signal ${name}`)
+  }
+
   remove(name: string): Promise<void> {
     return this.#changes.run(async () => {
-      if (name === DEFAULT_SIGNAL)
-        throw new CodedError('E_INVALID_INPUT', 'the signal default comes from the configuration', {
-          hint: 'run `kairos config set signal.source none` and restart the node',
-        })
-      if (!this.#inputs.has(name)) throw noSignal(`this node has no signal ${name}`)
+      this.#requireOwn(name)
       await this.#store.del(name)
       const input = this.#inputs.get(name)!
       input.disconnect()
@@ -196,6 +255,16 @@ export class Registry {
     const { omega, slotUs } = series
     this.#onSlot({ signal, peerId: this.#node.membership.self.peerId, isOwn: true, omega, slotUs, slot })
   }
+}
+
+function newSecret(): string {
+  return `${SECRET_PREFIX}${randomBytes(24).toString('base64url')}`
+}
+
+/** Returns what a signal's session at its broker depends on. */
+function sessionOf({ mqtt, keepS, timeField, times }: SignalSettings): unknown[] {
+  const { url, topic } = mqtt === undefined ? {} : brokerOf(mqtt)
+  return [url, topic, keepS === undefined, timeField === undefined, times === 'count']
 }
 
 /** @returns a function that closes the signal's input, unless its readings are pushed */

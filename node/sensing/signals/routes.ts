@@ -16,6 +16,7 @@ const name = z
   .describe('The name of the signal')
 const byName = ({ name }: { name: string }): string[] => [name]
 const text = (description: string) => lineOfText(200).exactOptional().describe(description)
+const siteName = lineOfText(200).describe('The name or the peer id of the site')
 const meshTime = z.number().describe('Mesh time in Unix milliseconds')
 const flag = (description: string) => z.boolean().exactOptional().describe(description)
 
@@ -57,6 +58,7 @@ const settings = z.strictObject({
     .max(MAX_KEEP_S)
     .exactOptional()
     .describe('Keep the readings for this long. It needs the action `signal.keep`'),
+  series: flag('Keep every numeric field of every topic or set of tags as a series of its own. It needs `keepS`'),
   with: z
     .array(cellName)
     .max(2)
@@ -255,6 +257,41 @@ export const addSignal = defineRoute({
   },
 })
 
+const OPTIONS = Object.keys(settings.shape).filter((key) => key !== 'name') as Exclude<keyof SignalSettings, 'name'>[]
+
+export const changeSignal = defineRoute({
+  method: 'PATCH',
+  path: '/api/v1/signals/{name}',
+  policy: 'admin',
+  action: 'signal.write',
+  otherActions: ['signal.chain', 'signal.keep'],
+  resources: (params) => [params.name, ...needsOf(params)],
+  summary:
+    'Changes some settings of a signal of this node. Its secret stays, and a longer `keepS` also applies to what is kept.',
+  params: settings.extend({ unset: z.array(z.enum(OPTIONS)).exactOptional().describe('The settings to remove') }),
+  answers: {
+    document: z.object({
+      name: z.string(),
+      token: z.string().nullable().describe('A secret, only if the signal had none and now accepts pushes'),
+      segments: count.describe('The kept segments that were given a longer time'),
+      keepProblem: z.string().exactOptional().describe('Why the cell takes no readings yet. They wait on this node'),
+    }),
+  },
+})
+export type SignalChange = z.output<typeof changeSignal.params>
+
+export const lengthenReadings = defineRoute({
+  method: 'PATCH',
+  path: '/api/v1/signals/{name}/readings/{site}',
+  policy: 'admin',
+  action: 'signal.keep',
+  resources: byName,
+  summary:
+    'Gives a longer time to what this cell keeps of one site’s readings, without the site. Only a full node can do this.',
+  params: z.strictObject({ name, site: siteName, keepS: z.number().min(1).max(MAX_KEEP_S) }),
+  answers: { document: z.object({ name: z.string(), site: z.string(), segments: count }) },
+})
+
 export const removeSignal = defineRoute({
   method: 'DELETE',
   path: '/api/v1/signals/{name}',
@@ -273,7 +310,7 @@ export const forgetReadings = defineRoute({
   action: 'readings.forget',
   resources: byName,
   summary: 'Removes all that this cell keeps of one site’s readings, before it expires. Only a full node can do this.',
-  params: z.strictObject({ name, site: lineOfText(200).describe('The name or the peer id of the site') }),
+  params: z.strictObject({ name, site: siteName }),
   answers: { document: z.object({ name: z.string(), site: z.string(), blocks: count }) },
 })
 

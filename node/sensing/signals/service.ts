@@ -6,7 +6,7 @@ import { holds } from '../../base/host/member-limit.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { ndjson } from '../../base/http/answer.ts'
 import { demand, mayAccess } from '../../base/http/rights.ts'
-import { OWNER } from '../../base/http/caller.ts'
+import { OWNER, type Caller } from '../../base/http/caller.ts'
 import { serve, type Handler } from '../../base/http/serve.ts'
 import { createAuthorLookup } from '../../mesh/network/index.ts'
 import { Acting } from './acting/acting.ts'
@@ -20,6 +20,7 @@ import { WARM_UP_SLOTS } from './reference/rules.ts'
 import { noSignal, Registry } from './registry.ts'
 import {
   addSignal,
+  changeSignal,
   forgetReadings,
   listSignals,
   needsOf,
@@ -170,6 +171,27 @@ function unheard(node: NodeContext, name: string): CodedError {
   return new CodedError('E_NO_SIGNAL', message, { hint: 'ask a full node' })
 }
 
+/** The node opens the port with its own rights, and a terminal looks like any other port. */
+function requireOwnerForPort({ serial }: SignalSettings, caller: Caller): void {
+  if (serial !== undefined && caller !== OWNER)
+    throw new CodedError('E_SIGNAL_SERIAL', 'only the owner of the node can choose a serial port', {
+      hint: 'run the command on the node’s machine, without a token',
+    })
+}
+
+function demandNeeds(caller: Caller, settings: SignalSettings): void {
+  for (const { action, resource } of needsOf(settings)) demand(caller, action, resource)
+}
+
+/** Hands in the terms of a kept signal, and says why if the cell does not take them. */
+function keepProblemOf(registry: Registry, name: string): Promise<{ keepProblem?: string }> {
+  const timeout = AbortSignal.timeout(CELL_MS)
+  return unlessAborted(registry.readingWriterOf(name)?.recorder.drain() ?? Promise.resolve(), timeout).then(
+    () => ({}),
+    (error: unknown) => ({ keepProblem: timeout.aborted ? 'it does not answer' : messageOf(error) }),
+  )
+}
+
 function handlersOf(node: NodeContext, acting: Acting, registry: Registry): Handler[] {
   return [
     serve(listSignals, ({ caller }) => {
@@ -189,26 +211,22 @@ function handlersOf(node: NodeContext, acting: Acting, registry: Registry): Hand
       return ndjson(call, acting.watch(name, beats, call.signal), { live: true })
     }),
     serve(addSignal, async ({ params, caller }) => {
-      // The node opens the port with its own rights, and a terminal looks like any other port.
-      if (params.serial !== undefined && caller !== OWNER)
-        throw new CodedError('E_SIGNAL_SERIAL', 'only the owner of the node can choose a serial port', {
-          hint: 'run the command on the node’s machine, without a token',
-        })
+      requireOwnerForPort(params, caller)
       const token = await registry.add(params)
       const warmUpS = params.chain === true ? warmUpOf(node, params) : undefined
       const added = { name: params.name, slotS: shapeOf(params).slotUs / 1e6, token, ...(warmUpS && { warmUpS }) }
-      const timeout = AbortSignal.timeout(CELL_MS)
-      return unlessAborted(registry.readingWriterOf(params.name)?.recorder.drain() ?? Promise.resolve(), timeout).then(
-        () => added,
-        (error: unknown) => ({ ...added, keepProblem: timeout.aborted ? 'it does not answer' : messageOf(error) }),
-      )
+      return { ...added, ...(await keepProblemOf(registry, params.name)) }
+    }),
+    serve(changeSignal, async ({ params, caller, signal }) => {
+      requireOwnerForPort(params, caller)
+      const changed = await registry.change(params, (settings) => demandNeeds(caller, settings), signal)
+      return { name: params.name, ...changed, ...(await keepProblemOf(registry, params.name)) }
     }),
     serve(forgetReadings, async ({ params: { name, site }, signal }) => {
       return { name, site, blocks: await (await node.load(readings)).forget(name, site, signal) }
     }),
     serve(removeSignal, async ({ params: { name }, caller }) => {
-      for (const { action, resource } of needsOf({ ...registry.settingsOf(name), name }))
-        demand(caller, action, resource)
+      demandNeeds(caller, { ...registry.settingsOf(name), name })
       await registry.remove(name)
       return { name }
     }),

@@ -3,12 +3,18 @@ import { CodedError } from '../../../protocols/shared/errors.ts'
 import { DEFAULT_SIGNAL } from '../../../protocols/signals/index.ts'
 import { Zone } from '../../base/host/time-zone.ts'
 import { MIN_READINGS } from '../coherence/index.ts'
-import type { SignalSettings } from './routes.ts'
+import type { SignalChange, SignalSettings } from './routes.ts'
 import type { Shape } from './types.ts'
 
 /** `kairos signal NAME` takes these for subcommands. Later subcommands are not reserved, because signals may have their names. */
 const RESERVED = ['add', 'ls', 'rm', 'show', 'help']
 const OF_OSCILLATORS = ['name', 'oscillator', 'rhythmHz', 'startDegrees', 'publish']
+
+/** A signal has one setting of each of these groups. */
+const CHOICES = [
+  ['mqtt', 'serial', 'push'],
+  ['rhythmHz', 'level'],
+]
 
 export interface Broker {
   /** Without credentials and topic. */
@@ -27,6 +33,12 @@ export function shapeOf(settings: Pick<SignalSettings, 'rhythmHz' | 'rateHz' | '
   return { omega: rhythmHz === undefined ? null : 2 * Math.PI * rhythmHz, slotUs: Math.round(seconds * 1e6) }
 }
 
+export function changedSettings(before: SignalSettings, { unset = [], ...given }: SignalChange): SignalSettings {
+  const replaced = CHOICES.filter((group) => group.some((key) => Reflect.get(given, key))).flat()
+  const kept = Object.entries(before).filter(([key]) => ![...unset, ...replaced].includes(key))
+  return { ...Object.fromEntries(kept), ...given }
+}
+
 /** @throws {CodedError} E_INVALID_INPUT with the flag to change */
 export function checkSettings(settings: SignalSettings): void {
   const { name, mqtt, serial, push = false, rhythmHz, level = false, phases = false, rateHz, slotS, times } = settings
@@ -40,7 +52,12 @@ export function checkSettings(settings: SignalSettings): void {
   need(inputs.length === 1, 'a signal needs exactly one input', choice)
   need(serial?.startsWith('/') ?? true, 'the serial port needs its full path', 'give a device such as /dev/ttyUSB0')
   need(serial !== undefined || settings.baud === undefined, 'only a serial port has a speed', 'leave out --baud')
-  need((rhythmHz !== undefined) !== level, 'a signal is a rhythm or a level', 'give either --rhythm 50Hz or --level')
+  if (settings.series === true) checkSeries(settings)
+  need(
+    settings.series === true || (rhythmHz !== undefined) !== level,
+    'a signal is a rhythm or a level',
+    'give either --rhythm 50Hz or --level',
+  )
   need(!(phases && level), 'a level has no phases', 'leave out --phases, or give --rhythm')
   need(
     !(settings.chain && level),
@@ -68,6 +85,13 @@ export function checkSettings(settings: SignalSettings): void {
   const isEnough = rateHz > 2 * rhythmHz && (rateHz * shapeOf(settings).slotUs) / 1e6 >= MIN_READINGS - 0.001
   const hint = `sample more than twice a cycle, and at least ${MIN_READINGS} times a slot (--slot)`
   need(isEnough, `${rateHz} readings a second cannot show a rhythm of ${rhythmHz} Hz`, hint)
+}
+
+function checkSeries({ keepS, serial, rhythmHz, phases, chain, rateHz, publish }: SignalSettings): void {
+  need(keepS !== undefined, 'series are only kept, and not compared', 'give --keep, such as --keep 365d')
+  need(serial === undefined, 'a serial port has no topics or tags', 'give --mqtt or --push, or leave out --series')
+  for (const [flag, value] of Object.entries({ rhythm: rhythmHz, phases, chain, rate: rateHz, publish }))
+    need(!value, `series are not compared, so --${flag} does not apply`, `leave out --${flag}, or add a second signal`)
 }
 
 function checkOscillator(settings: SignalSettings): void {

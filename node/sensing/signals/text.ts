@@ -5,7 +5,17 @@ import type { Gap, SignalComparison, SignalSite } from './routes.ts'
 const DOUBTFUL = 1e-3
 
 /** These subcommands are younger than `kairos signal NAME`, so a signal may have such a name. */
-export const LATER_SUBCOMMANDS: readonly string[] = ['export', 'import', 'prove', 'verify', 'forget', 'watch']
+export const LATER_SUBCOMMANDS: readonly string[] = [
+  'export',
+  'import',
+  'prove',
+  'verify',
+  'forget',
+  'watch',
+  'series',
+  'erase',
+  'set',
+]
 
 export function showCommand(name: string): string {
   return `kairos signal ${LATER_SUBCOMMANDS.includes(name) ? 'show ' : ''}${name}`

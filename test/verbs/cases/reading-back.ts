@@ -29,6 +29,12 @@ export const CASES: Cases = {
     has: 'readings',
   },
   'signal export': { args: saving, says: /^saved /, has: 'bytes' },
+  'signal series': { args: async (s) => [await filled(s)], says: /READINGS/, has: 'series' },
+  'signal erase': {
+    args: async (s) => [await filled(s), '--to', '2025-01-31T12:30Z', '--yes'],
+    says: /^erased 1 reading of/,
+    has: 'sites',
+  },
   'signal prove': { args: saving, says: /^saved 2 readings of 1 site/, has: 'checkpoint' },
   'signal verify': {
     args: async (s) => [await s.saved('signal', 'prove', await filled(s))],

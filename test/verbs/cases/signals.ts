@@ -13,5 +13,10 @@ export const CASES: Cases = {
   'signal watch': { args: async (s) => [...(await added(s)), '-n', '1'], says: /is not phase-locked/, has: 'locked' },
   'signal ls': { args: async (s) => (await added(s)).slice(1), says: /TOGETHER/, has: 'signals' },
   'signal forget': { args: async (s) => [await kept(s), s.node], says: /removed the readings/, has: 'blocks' },
+  'signal set': {
+    args: async (s) => [...(await added(s)), '--field', 't'],
+    says: /^changed the signal/,
+    has: 'segments',
+  },
   'signal rm': { args: added, says: /removed/, has: 'name' },
 }

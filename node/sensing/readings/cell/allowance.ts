@@ -25,6 +25,19 @@ export function roomOf(sizes: Iterable<number>): number {
   return [...sizes].reduce((sum, size) => sum + size + PIN_BYTES, 0)
 }
 
+/** Takes away bytes that were added with this time, and may have been merged into a later pair. */
+export function withoutExpiring(
+  pairs: AgreedRecord['expiring'],
+  [expiresMs, bytes]: AgreedRecord['expiring'][number],
+): AgreedRecord['expiring'] {
+  let left = bytes
+  return pairs.map(([atMs, size]) => {
+    const taken = atMs < expiresMs ? 0 : Math.min(left, size)
+    left -= taken
+    return [atMs, size - taken]
+  })
+}
+
 /** Adds bytes that expire. If the list is full, the two smallest neighbours merge, and both count until the later time. */
 export function withExpiring(
   pairs: AgreedRecord['expiring'],

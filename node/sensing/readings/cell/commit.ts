@@ -1,45 +1,25 @@
 import { setImmediate } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
-import { CID } from 'multiformats/cid'
-import { pinOf, requestOf, type Tree } from '../../../../consensus/cell-state/index.ts'
 import type { Member } from '../../../../protocols/admission/index.ts'
 import type { RequestOf } from '../../../../protocols/readings/index.ts'
-import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
-import { memberId } from '../../../../protocols/shared/peer-id.ts'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { requireRight } from '../../../base/host/member-limit.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
-import { ClaimEdit, described, pinChangesOf, withAtLeast, without } from '../../../files/pins/index.ts'
-import { currentMembers } from '../../../mesh/cell/index.ts'
-import { readingsSet, records, type AgreedRecord } from '../commands.ts'
+import { readingsAmend, readingsSet, records, type AgreedRecord } from '../commands.ts'
+import type { Amendments } from '../format/amendments.ts'
+import { NO_READINGS, spanOf, without } from '../format/columns.ts'
 import { expiryOf, recordKey, type Root } from '../format/root.ts'
-import { cidOfBlock, entryOfSegment, extended, keyOf, type SegmentEntry } from '../format/tree.ts'
-import type { Reader } from '../reader.ts'
-import { readSegment } from '../segments.ts'
+import { entryOf, mayMerge } from '../format/series-entry.ts'
+import { endsOf, mapped, PLAIN, type Table } from '../format/table.ts'
+import { cidOfBlock, committed, keyOf, type SegmentEntry } from '../format/tree.ts'
+import { readTable } from '../segments.ts'
 import { checkedRoot } from '../signed-root.ts'
-import { bytesOf, keysOfSite, roomOf, usedBy, withExpiring } from './allowance.ts'
+import { bytesOf, keysOfSite, usedBy } from './allowance.ts'
+import { apply, changeOf, type CellPorts, type Edit } from './change.ts'
 
 /** A site takes the time from its cell just before it signs. */
 const MAX_SKEW_MS = 120_000
 const MAX_SIGNALS_OF_SITE = 256
-const MAX_ROUNDS = 16
-const PUSH_MS = 10_000
-
-export interface CellPorts {
-  node: NodeContext
-  reader: Reader
-  /** Returns null for a site without a limit. */
-  allowanceOf(site: Member): number | null
-}
-
-interface Change {
-  root: Root
-  record: AgreedRecord
-  /** The new blocks. Only segments expire. */
-  blocks: { cid: string; bytes: Uint8Array; expires?: number }[]
-  replaced: string[]
-}
-
-export const claimantOf = (key: string): string => `readings:${key}`
 
 /** Checks that a site's new root only adds to its record. Resolves when two members have the blocks, and the cell agrees. */
 export async function commit(ports: CellPorts, request: RequestOf<'commit'>, site: Member, signal: AbortSignal) {
@@ -47,21 +27,15 @@ export async function commit(ports: CellPorts, request: RequestOf<'commit'>, sit
   const cell = node.cellState!
   const root = checkedRoot(request.root, node.membership.meshId, node.membership.self.cell)
   checkAuthor(node, root, site)
-  await cell.requireKnown(readingsSet.type)
+  await cell.requireKnown((root.v > 1 ? readingsAmend : readingsSet).type)
   await cell.read()
   const before = records.get(cell.tree, recordKey(root.signal, root.site))
   if (before?.root === cidOfBlock('index', request.root)) return
   if ((before?.root ?? null) !== root.previous)
     throw new CodedError('E_READINGS_CHANGED', `the root does not follow the newest root of ${root.signal}`)
-  const change = await changeOf(ports, request, { root, before }, signal)
+  const change = await changeOf(ports, await editOf(ports, request, { root, before }, signal), signal)
   checkRoom(ports, site, before, change.record)
-  const lease = node.content.local.hold()
-  try {
-    await Promise.all(change.blocks.map(({ cid, bytes }) => node.content.put(CID.parse(cid), bytes, lease)))
-    await agree(node, change, [node.membership.self.peerId, ...(await copyToMember(node, change, signal))])
-  } finally {
-    lease.release()
-  }
+  await apply(ports, change, signal)
 }
 
 function checkAuthor({ clock, membership }: NodeContext, root: Root, site: Member): void {
@@ -74,36 +48,60 @@ function checkAuthor({ clock, membership }: NodeContext, root: Root, site: Membe
   if (Math.abs(root.atMs - clock.latest()) > MAX_SKEW_MS) throw invalid('its time is not that of the cell')
 }
 
-async function changeOf(
-  { node, reader }: CellPorts,
+async function editOf(
+  ports: CellPorts,
   { root: rootBytes, segments }: RequestOf<'commit'>,
-  { root, before }: { root: Root; before: AgreedRecord | undefined },
+  { root, before }: Pick<Edit, 'root' | 'before'>,
   signal: AbortSignal,
-): Promise<Change> {
-  const expires = expiryOf(root)
-  const added: SegmentEntry[] = []
-  for (const { bytes, ...marks } of segments) {
+): Promise<Edit> {
+  const { reader } = ports
+  const previous = before && (await reader.root(root.cell, before.root, signal))
+  const amended = await reader.amendments(root.cell, before?.amendments, signal)
+  if (root.v < (previous?.v ?? 1)) throw invalid('its version is older than that of the root before')
+  const [added, removed]: [Edit['added'], SegmentEntry[]] = [[], []]
+  for (const { bytes, merges, ...given } of segments) {
     await setImmediate()
-    const entry = entryOfSegment(bytes, readSegment(bytes), { ...marks, expiresMs: expires })
+    const [table, marks] = [readTable(bytes), { ...given, expiresMs: expiryOf(root), keepS: root.keepS }]
+    if (root.v === 1 && !table.has(PLAIN)) throw invalid('its version has no series')
+    const merging = { root, years: previous?.entries ?? [], amended, table, marks }
+    const tail = merges === undefined ? undefined : await mergedTail(ports, merges, merging, signal)
+    const entry = entryOf(bytes, table, { ...marks, sinceMs: tail?.sinceMs ?? root.atMs })
     if (keyOf(entry.firstUs, 'month') !== keyOf(entry.lastUs, 'month')) throw invalid('a segment spans two months')
-    added.push(entry)
+    added.push({ entry, bytes })
+    if (tail !== undefined) removed.push(tail)
   }
-  const years = before === undefined ? [] : (await reader.root(root.cell, before.root, signal)).entries
-  const { entries, blocks, replaced } = await extended(years, added, (cid) => reader.entries(root.cell, cid, signal))
-  if (!isDeepStrictEqual(entries, root.entries)) throw invalid('it does not just add its segments to the root before')
-  const [cid, sizes] = [cidOfBlock('index', rootBytes), blocks.values().map(({ length }) => length)]
-  const indexBytes = (before?.indexBytes ?? 0) + roomOf(sizes) - roomOf(replaced.values())
-  const segmentBytes = roomOf(added.map(({ bytes }) => bytes))
-  const expiring = withExpiring(before?.expiring ?? [], [expires, segmentBytes], node.clock.earliest())
-  return {
-    root,
-    record: { root: cid, indexBytes, expiring },
-    blocks: [
-      ...segments.map(({ bytes }, at) => ({ cid: added[at]!.cid, bytes, expires })),
-      ...[...blocks.set(cid, rootBytes)].map(([one, bytes]) => ({ cid: one, bytes })),
-    ],
-    replaced: [...replaced.keys(), ...(before === undefined ? [] : [before.root])],
+  const entries = added.map(({ entry }) => entry)
+  const extend = (years: Root['entries']) =>
+    committed(years, entries, removed, (cid) => reader.entries(root.cell, cid, signal))
+  const [own, other] = [await extend(previous?.entries ?? []), amended && (await extend(amended.entries))]
+  if (!isDeepStrictEqual(own.entries, root.entries))
+    throw invalid('it does not just add its segments to the root before')
+  const amendments = other && { ...amended!, entries: other.entries }
+  return { before, root, rootBytes, amendments, indexes: other ? [own, other] : [own], added, removed }
+}
+
+interface Merging {
+  root: Root
+  years: Root['entries']
+  amended: Amendments | undefined
+  table: Table
+  marks: Parameters<typeof mayMerge>[1]
+}
+
+/** Returns the entry of a segment that a new one may replace, because that has all of its readings. */
+async function mergedTail({ reader }: CellPorts, cid: string, merging: Merging, signal: AbortSignal) {
+  const { root, years, amended, table, marks } = merging
+  let tail: SegmentEntry | undefined
+  for await (const entry of reader.segmentsIn({ cell: root.cell, entries: years }, spanOf(endsOf(table)), signal)) {
+    if (entry.cid !== cid) continue
+    if (!mayMerge(entry, marks, amended?.sealedMs))
+      throw new CodedError('E_READINGS_CHANGED', `a segment of ${root.signal} can no longer be merged`)
+    tail = entry
   }
+  if (tail === undefined) throw invalid('it merges a segment that the record does not have')
+  const known = await reader.table(root.cell, cid, signal)
+  if (mapped(known, (columns, series) => without(columns, table.get(series) ?? NO_READINGS)).size === 0) return tail
+  throw invalid('a merged segment lacks readings')
 }
 
 function checkRoom(
@@ -126,64 +124,6 @@ function checkRoom(
         hint: 'raise readings.allowance_bytes on the full nodes, or wait until older readings expire',
       },
     )
-}
-
-/** The site deletes its copy next, so the blocks must survive the loss of this node. @returns the member that has them */
-async function copyToMember(node: NodeContext, { root, blocks }: Change, ended: AbortSignal): Promise<string[]> {
-  const { tree } = node.cellState!
-  const connected = new Set(node.network.libp2p.getPeers().map(String))
-  const holders = (root.previous === null ? undefined : pinOf(tree, root.previous))?.allocations ?? []
-  const rank = (peerId: string): number => 2 * Number(connected.has(peerId)) + Number(holders.includes(peerId))
-  const others = currentMembers(tree).flatMap(({ peerId }) => (peerId === node.membership.self.peerId ? [] : peerId))
-  let failure: unknown
-  for (const peerId of others.sort((a, b) => rank(b) - rank(a))) {
-    try {
-      const push = await node.content.pushTo(memberId(peerId), AbortSignal.any([ended, AbortSignal.timeout(PUSH_MS)]))
-      await Promise.all(blocks.map(({ cid, bytes }) => push.push(CID.parse(cid), bytes)))
-      await push.finish()
-      return [peerId]
-    } catch (error) {
-      ended.throwIfAborted()
-      failure ??= error
-    }
-  }
-  if (others.length === 0) return []
-  throw new CodedError('E_PIN_SHORT', `no second member of the cell took a copy: ${messageOf(failure)}`, {
-    hint: 'start another full node, or make room on one',
-  })
-}
-
-async function agree(node: NodeContext, change: Change, holders: readonly string[]): Promise<void> {
-  const [cell, { root, record, blocks }] = [node.cellState!, change]
-  const key = recordKey(root.signal, root.site)
-  const copies = blocks.flatMap(({ cid }) => root.hosts.map((host) => `${cid}/${host}`))
-  for (let round = 1; ; round++) {
-    const pins = pinChangesOf(editOf(cell.tree, change, holders), node.membership.self.peerId)
-    try {
-      return void (await cell.submit(requestOf(readingsSet, { key, was: root.previous, record, pins, copies })))
-    } catch (error) {
-      if (codeOf(error) !== 'E_PIN_CHANGED' || round === MAX_ROUNDS) throw error
-    }
-    await cell.read()
-  }
-}
-
-function editOf(tree: Tree, { root, blocks, replaced }: Change, allocations: readonly string[]): ClaimEdit {
-  const [edit, by] = [new ClaimEdit(tree), claimantOf(recordKey(root.signal, root.site))]
-  for (const cid of replaced) {
-    const pin = edit.get(cid)
-    if (pin !== undefined)
-      edit.put(
-        cid,
-        without(pin, (claim) => claim.by === by),
-      )
-  }
-  for (const { cid, expires } of blocks) {
-    const name = `readings/${root.signal}/${root.siteName}${expires === undefined ? '/index' : '.parquet'}`
-    const pin = edit.get(cid) ?? described(undefined, { name, allocations }, by)
-    edit.put(cid, withAtLeast(pin, by, { mode: 'recursive', ...(expires !== undefined && { expires }) }))
-  }
-  return edit
 }
 
 function invalid(why: string): CodedError {

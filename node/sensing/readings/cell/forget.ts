@@ -1,11 +1,11 @@
-import { entries, requestOf, type Tree } from '../../../../consensus/cell-state/index.ts'
+import { entries, type Tree } from '../../../../consensus/cell-state/index.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
 import { ClaimEdit, pinChangesOf, without } from '../../../files/pins/index.ts'
 import { peerIdNamed } from '../../../mesh/membership/index.ts'
-import { readingsSet, records } from '../commands.ts'
+import { changeRequest, records } from '../commands.ts'
 import { recordKey } from '../format/root.ts'
-import { claimantOf, type CellPorts } from './commit.ts'
+import { claimantOf, type CellPorts } from './change.ts'
 
 const PINS_AT_ONCE = 32
 const SITE_MS = 10_000
@@ -37,9 +37,7 @@ export async function forget(ports: CellPorts, name: string, site: string, signa
           edit.put(cid, pin && without(pin, (claim) => claim.by === by))
         }
         const pins = pinChangesOf(edit, membership.self.peerId)
-        await cell.submit(
-          requestOf(readingsSet, { key, was: record.root, record: cids.length > 0 ? record : null, pins, copies: [] }),
-        )
+        await cell.submit(changeRequest(record, { key, record: cids.length > 0 ? record : null, pins, copies: [] }))
         count += pins.length
       } while (cids.length > 0)
       break
@@ -62,7 +60,13 @@ function claimedBy(tree: Tree, by: string): string[] {
   return cids
 }
 
-async function peerIdOf({ node, reader }: CellPorts, name: string, site: string, signal: AbortSignal): Promise<string> {
+/** @param site - a name or a peer id */
+export async function peerIdOf(
+  { node, reader }: CellPorts,
+  name: string,
+  site: string,
+  signal: AbortSignal,
+): Promise<string> {
   const { membership } = node
   const sites = records.entries(node.cellState!.tree, undefined, `${name}/`).map(async ([key, { root }]) => {
     const peerId = key.slice(name.length + 1)

@@ -9,13 +9,16 @@ import type { CellState } from '../../../mesh/cell/index.ts'
 import { records } from '../commands.ts'
 import { recordKey } from '../format/root.ts'
 import { usedBy } from './allowance.ts'
-import { claimantOf, commit, type CellPorts } from './commit.ts'
+import { Amender, requireConfirmedClock } from './amend.ts'
+import { claimantOf, type CellPorts } from './change.ts'
+import { commit } from './commit.ts'
 
 /** A call must be answered before its stream counts as silent. */
 const BLOCK_MS = 15_000
 
 /** A full node's answers about the records of its cell. */
 export class CellServer {
+  readonly amender: Amender
   readonly #ports: CellPorts
   readonly #cell: CellState
   /** A site commits one root at a time, so that its signals cannot pass its allowance together. */
@@ -24,16 +27,20 @@ export class CellServer {
   constructor(ports: CellPorts, cell: CellState) {
     this.#ports = ports
     this.#cell = cell
+    this.amender = new Amender(ports, this.#commits)
   }
 
   async roots({ signal: name }: RequestOf<'roots'>, asker: Member): Promise<Answers['roots']> {
-    requireRight(asker.allow, ['readings.read'], name ?? undefined)
+    requireRight(asker.allow, ['readings.read', 'signal.keep'], name ?? undefined)
     const isStale = await this.#cell.read().then(
       () => false,
       () => true,
     )
     const all = records.entries(this.#cell.tree, undefined, name === null ? '' : `${name}/`)
-    return { cids: all.flatMap(([key, { root }]) => (mayRead(asker, key) ? [root] : [])).toArray(), isStale }
+    // A site looks for its own amendments in the first place.
+    const rank = ([key]: readonly [string, unknown]): number => Number(!key.endsWith(`/${asker.peerId}`))
+    const allowed = [...all].filter(([key]) => mayRead(asker, key)).sort((a, b) => rank(a) - rank(b))
+    return { cids: allowed.flatMap(([, { root, amendments }]) => [amendments ?? [], root].flat()), isStale }
   }
 
   async block({ cid }: RequestOf<'block'>, asker: Member, signal: AbortSignal): Promise<Answers['block']> {
@@ -62,12 +69,10 @@ export class CellServer {
     const { node, allowanceOf } = this.#ports
     this.#requireSite(site)
     requireRight(site.allow, ['signal.keep'], name)
-    // Readings that are handed in at a wrong time could expire as soon as the clock is corrected.
-    if (node.clock.isUnconfirmed)
-      throw new CodedError('E_CELL_CLOCK', `the clock is unconfirmed on ${node.membership.self.name}`, {
-        hint: '`kairos doctor` on that node says what to do',
-      })
+    requireConfirmedClock(node)
     await this.#cell.read()
+    // The site is back, so erasures that wait for its backlog can be finished.
+    void this.amender.finish({ signal: name, site: site.peerId }, this.#ports.stopped)
     const { tree } = this.#cell
     return {
       root: records.get(tree, recordKey(name, site.peerId))?.root ?? null,
@@ -81,6 +86,12 @@ export class CellServer {
     this.#requireSite(site)
     await this.#commits.run(site.peerId, signal, () => commit(this.#ports, request, site, signal))
     return null
+  }
+
+  lengthen({ signal: name, keepS, fromUs }: RequestOf<'lengthen'>, site: Member, signal: AbortSignal) {
+    this.#requireSite(site)
+    requireRight(site.allow, ['signal.keep'], name)
+    return this.amender.lengthen({ signal: name, site: site.peerId }, keepS, fromUs, signal)
   }
 
   #isReadable(cid: string, asker: Member): boolean {

@@ -32,18 +32,26 @@ export function formatOf(output: string, given: ExportFormat | undefined): Expor
   })
 }
 
-type Flags = SpanFlags & { output?: string; format?: ExportFormat; step?: number }
+type Flags = SpanFlags & { output?: string; format?: ExportFormat; step?: number; zone?: string }
 
 export function registerExport(signal: Command, io: Io): void {
   const command = spanFlags(signal.command('export').description('write the kept readings of all sites to a file'))
     .option('-o, --output <file>', 'a new file; by default stdout')
     .addOption(formatOption())
     .option('--step <duration>', 'write the mean, the least and the greatest of each step instead', limitArgument)
+    .option('--zone <zone>', 'the time zone whose days the steps follow, such as Europe/Berlin; by default UTC')
     .action(async (name: string, { output = STDOUT, step, ...flags }: Flags) => {
       const format = formatOf(output, flags.format ?? (output === STDOUT && io.flags.json ? 'ndjson' : undefined))
       const answer = new SpanBytes()
-      const ask = (partial: true | undefined) =>
-        createClient(io).bytes(exportReadings, { ...flags, name, format, stepS: step, partial })
+      const ask = ({ partial, strict }: { partial?: true; strict?: true }) =>
+        createClient(io).bytes(exportReadings, {
+          ...flags,
+          name,
+          format,
+          stepS: step,
+          partial,
+          strict: step === undefined ? undefined : strict,
+        })
       let bytes = 0
       async function* chunks(): AsyncGenerator<Uint8Array> {
         for await (const chunk of answer.read(io, flags, ask)) {
@@ -59,5 +67,6 @@ export function registerExport(signal: Command, io: Io): void {
     command,
     'kairos signal export heat --from 7d -o heat.csv',
     'kairos signal export heat --step 1h --site east -o heat.parquet',
+    'kairos signal export home --where room=kitchen --step 1d --zone Europe/Berlin',
   )
 }

@@ -5,11 +5,13 @@ import type { Rows } from './rows.ts'
 /** The rows of one row group, which is all that an export holds in memory. */
 const GROUP_ROWS = 131_072
 
-function schemaOf(names: readonly string[]): SchemaElement[] {
+type Label = 'site' | 'series'
+
+function schemaOf(labels: readonly Label[], names: readonly string[]): SchemaElement[] {
   const logical_type = { type: 'TIMESTAMP', isAdjustedToUTC: true, unit: 'MICROS' } as const
   const columns: SchemaElement[] = [
     { name: 'time', type: 'INT64', converted_type: 'TIMESTAMP_MICROS', logical_type },
-    { name: 'site', type: 'BYTE_ARRAY', converted_type: 'UTF8' },
+    ...labels.map((name): SchemaElement => ({ name, type: 'BYTE_ARRAY', converted_type: 'UTF8' })),
     ...names.map((name): SchemaElement => ({ name, type: name === 'count' ? 'INT64' : 'DOUBLE' })),
   ]
   return [
@@ -18,14 +20,19 @@ function schemaOf(names: readonly string[]): SchemaElement[] {
   ]
 }
 
-export async function* parquetOf(names: readonly string[], source: AsyncIterable<Rows>): AsyncGenerator<Uint8Array> {
+export async function* parquetOf(
+  names: readonly string[],
+  source: AsyncIterable<Rows>,
+  hasSeries: boolean,
+): AsyncGenerator<Uint8Array> {
+  const labels: Label[] = hasSeries ? ['site', 'series'] : ['site']
   const bytes = new ByteWriter()
   const compressors = { ZSTD: (page: Uint8Array) => zstdCompressSync(page) }
-  const file = new ParquetWriter({ writer: bytes, schema: schemaOf(names), codec: 'ZSTD', compressors })
+  const file = new ParquetWriter({ writer: bytes, schema: schemaOf(labels, names), codec: 'ZSTD', compressors })
   let group: Rows[] = []
   let length = 0
   async function written(isLast: boolean): Promise<Uint8Array> {
-    if (length > 0) await file.write({ columnData: columnsOf(names, group, length), rowGroupSize: length })
+    if (length > 0) await file.write({ columnData: columnsOf(labels, names, group, length), rowGroupSize: length })
     if (isLast) await file.finish()
     ;[group, length] = [[], 0]
     const chunk = bytes.getBytes().slice()
@@ -41,17 +48,16 @@ export async function* parquetOf(names: readonly string[], source: AsyncIterable
   yield await written(true)
 }
 
-function columnsOf(names: readonly string[], group: readonly Rows[], length: number) {
+function columnsOf(labels: readonly Label[], names: readonly string[], group: readonly Rows[], length: number) {
   function joined(of: (rows: Rows) => Float64Array): Float64Array {
     const all = new Float64Array(length)
     group.reduce((at, rows) => (all.set(of(rows), at), at + rows.timesUs.length), 0)
     return all
   }
   const whole = (values: Float64Array): BigInt64Array => BigInt64Array.from(values, BigInt)
-  const sites = group.flatMap(({ site, timesUs }) => Array.from(timesUs, () => site))
   return [
     { name: 'time', data: whole(joined(({ timesUs }) => timesUs)), encoding: 'DELTA_BINARY_PACKED' as const },
-    { name: 'site', data: sites },
+    ...labels.map((name) => ({ name, data: group.flatMap((rows) => Array.from(rows.timesUs, () => rows[name])) })),
     // A dictionary would take 0 and -0 for the same value.
     ...names.map((name, k) => {
       const values = joined(({ columns }) => columns[k]!)

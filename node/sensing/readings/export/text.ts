@@ -32,11 +32,15 @@ function csvName(name: string): string {
   return `"${name.replace(/^(?=\s*[=+\-@]|[\t\r])/, "'").replaceAll('"', '""')}"`
 }
 
-export async function* csvOf(names: readonly string[], source: AsyncIterable<Rows>): AsyncGenerator<Uint8Array> {
+export async function* csvOf(
+  names: readonly string[],
+  source: AsyncIterable<Rows>,
+  hasSeries: boolean,
+): AsyncGenerator<Uint8Array> {
   const timeText = timeWriter()
-  yield encoder.encode(`time,site,${names.join(',')}\n`)
-  for await (const { site, timesUs, columns } of source) {
-    const middle = `,${csvName(site)}`
+  yield encoder.encode(`time,site,${hasSeries ? 'series,' : ''}${names.join(',')}\n`)
+  for await (const { site, series, timesUs, columns } of source) {
+    const middle = `,${csvName(site)}${series === undefined ? '' : `,${csvName(series)}`}`
     let text = ''
     for (let at = 0; at < timesUs.length; at++) {
       text += timeText(timesUs[at]!) + middle
@@ -50,8 +54,8 @@ export async function* csvOf(names: readonly string[], source: AsyncIterable<Row
 export async function* ndjsonOf(names: readonly string[], source: AsyncIterable<Rows>): AsyncGenerator<Uint8Array> {
   const timeText = timeWriter()
   const keys = names.map((name) => `,"${name}":`)
-  for await (const { site, timesUs, columns } of source) {
-    const middle = `","site":${JSON.stringify(site)}`
+  for await (const { site, series, timesUs, columns } of source) {
+    const middle = `",${JSON.stringify({ site, series }).slice(1, -1)}`
     let text = ''
     for (let at = 0; at < timesUs.length; at++) {
       text += `{"time":"${timeText(timesUs[at]!)}${middle}`

@@ -33,6 +33,14 @@ export function isReading(timeUs: number, value: number): boolean {
   return Number.isInteger(timeUs) && timeUs >= 0 && timeUs <= LAST_US && Math.abs(value) <= MAX_VALUE
 }
 
+export function spanOf({ firstUs, lastUs }: Pick<Summary, 'firstUs' | 'lastUs'>): Span {
+  return { fromUs: firstUs, toUs: lastUs + 1 }
+}
+
+export function liesWithin({ firstUs, lastUs }: Summary, { fromUs, toUs }: Span): boolean {
+  return firstUs >= fromUs && lastUs < toUs
+}
+
 export function overlaps({ firstUs, lastUs }: Summary, { fromUs, toUs }: Span): boolean {
   return firstUs < toUs && lastUs >= fromUs
 }

@@ -22,10 +22,11 @@ export const terms = z.strictObject({
   /** The other cells that keep a copy. */
   hosts: z.array(z.string().regex(/^[a-z0-9][a-z0-9-]{0,31}$/)).max(2),
 })
-export type Terms = z.output<typeof terms>
+export type Terms = z.output<typeof terms> & { hasSeries?: true }
 
 const body = terms.extend({
-  v: z.literal(1),
+  /** A record has version 2 from its first series on. */
+  v: z.literal([1, 2]),
   mesh: word,
   cell: word,
   /** The site's peer id, its raw ed25519 key and its name. The cell checks all three against its certificate. */

@@ -1,18 +1,26 @@
 /**
- * Reads a segment, which is a Parquet file with one page for each of its two columns (protocols/readings/spec.md).
+ * Reads a segment, which is a Parquet file with one page for each column of a row group (protocols/readings/spec.md).
  * A segment may come from a hostile peer, and a general reader allocates whatever a page header asks for. So the library
  * reads only the footer and the headers, and this file decodes the pages.
  */
+import type { FileMetaData, RowGroup } from 'hyparquet'
 import { parquetHeader } from 'hyparquet/src/column.js'
 import { parquetMetadata } from 'hyparquet/src/metadata.js'
 import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
-import { areReadings, isOrdered, type Columns } from './columns.ts'
+import { isSeriesKey } from '../../../../protocols/readings/series.ts'
+import { areReadings, isOrdered, joined, sliced, type Columns } from './columns.ts'
+import { parseDirectory, PLAIN, type IsWanted, type Table } from './table.ts'
 
 export const MAX_SEGMENT_READINGS = 65_536
 /** A file of this size is one raw block in UnixFS. */
 export const MAX_SEGMENT_BYTES = 1_048_576
 /** In the footer of a segment whose times come from GNSS or PTP. */
 export const UTC_MARK = { key: 'kairos.times', value: 'utc' }
+/** The limit of a segment of series, and the rows of each of its row groups but the last. */
+export const MAX_SERIES_READINGS = 262_144
+export const GROUP_ROWS = 16_384
+/** Under this key, the footer of a segment of series has their directory. */
+export const DIRECTORY_KEY = 'kairos.series'
 const MAX_FOOTER_BYTES = 2048
 const MAX_HEADER_BYTES = 128
 const BLOCK_DELTAS = 128
@@ -22,30 +30,78 @@ const MAX_DELTA_BITS = 53
 /** Unpacks zstd. It must not produce more than `length` bytes. */
 export type Unzstd = (packed: Uint8Array, length: number) => Uint8Array
 
-/** @throws {CodedError} E_READINGS_INVALID, also if the readings are not ordered */
+/** Decodes a segment of a plain signal. @throws {CodedError} E_READINGS_INVALID, also if the readings are not ordered */
 export function decodeSegment(bytes: Uint8Array, unzstd: Unzstd): Columns {
-  try {
-    need(bytes.length <= MAX_SEGMENT_BYTES, 'it is too large')
-    const footerBytes = viewOf(bytes).getUint32(bytes.length - 8, true)
-    need(footerBytes <= MAX_FOOTER_BYTES, 'its footer is too large')
-    const {
-      num_rows: rows,
-      row_groups: groups,
-      key_value_metadata: marks = [],
-    } = parquetMetadata(new Uint8Array(bytes.subarray(-8 - footerBytes)).buffer)
+  return decoding(() => {
+    const { num_rows: rows, row_groups: groups, key_value_metadata: marks = [] } = footerOf(bytes, MAX_FOOTER_BYTES)
     const count = Number(rows)
     need(count >= 1 && count <= MAX_SEGMENT_READINGS && groups.length === 1, 'it has a wrong number of rows')
-    const chunks = groups[0]!.columns.map((column) => column.meta_data!)
-    const layout = chunks.map(({ path_in_schema: path, type, codec }) => `${path.join('.')} ${type} ${codec}`).join()
-    need(layout === 'time INT64 ZSTD,value DOUBLE ZSTD', 'it has other columns')
-    const [times, values] = chunks.map((chunk) => pageAt(bytes, Number(chunk.data_page_offset), count, unzstd))
-    const columns = { timesUs: timesIn(times!, count), values: valuesIn(values!, count) }
-    need(areReadings(columns) && isOrdered(columns), 'its readings are out of range or out of order')
+    const columns = checked(groupIn(bytes, groups[0]!, count, unzstd, false))
     const isUtc = marks.some(({ key, value }) => key === UTC_MARK.key && value === UTC_MARK.value)
     return isUtc ? { ...columns, hasExactTimes: true } : columns
+  })
+}
+
+/** Decodes a segment of either kind, and of that only the row groups with wanted series. @throws as `decodeSegment` */
+export function decodeTable(bytes: Uint8Array, unzstd: Unzstd, isWanted: IsWanted = () => true): Table {
+  const footer = decoding(() => footerOf(bytes, MAX_SEGMENT_BYTES))
+  const directory = footer.key_value_metadata?.find(({ key }) => key === DIRECTORY_KEY)?.value
+  if (directory === undefined) return new Map(isWanted(PLAIN) ? [[PLAIN, decodeSegment(bytes, unzstd)]] : [])
+  return decoding(() => {
+    const [count, groups, table] = [Number(footer.num_rows), footer.row_groups, new Map<string, Columns>()]
+    const isInRange = count >= 1 && count <= MAX_SERIES_READINGS
+    need(isInRange && groups.length === Math.ceil(count / GROUP_ROWS), 'it has a wrong number of rows')
+    const decoded: Columns[] = []
+    const group = (k: number): Columns =>
+      (decoded[k] ??= groupIn(bytes, groups[k]!, Math.min(GROUP_ROWS, count - k * GROUP_ROWS), unzstd, true))
+    let [end, last] = [0, PLAIN]
+    for (const [series, length] of parseDirectory(directory, count)) {
+      need(series > last, 'its series are out of order')
+      const from = end
+      ;[end, last] = [end + length, series]
+      if (!isWanted(series)) continue
+      need(isSeriesKey(series), 'the name of a series is not valid')
+      const pieces = []
+      for (let k = Math.floor(from / GROUP_ROWS); k * GROUP_ROWS < end; k++)
+        pieces.push(sliced(group(k), Math.max(0, from - k * GROUP_ROWS), end - k * GROUP_ROWS))
+      table.set(series, checked(joined(pieces)))
+    }
+    return table
+  })
+}
+
+function decoding<T>(decode: () => T): T {
+  try {
+    return decode()
   } catch (cause) {
     throw new CodedError('E_READINGS_INVALID', `a segment of readings is not valid: ${messageOf(cause)}`, { cause })
   }
+}
+
+function checked(columns: Columns): Columns {
+  need(areReadings(columns) && isOrdered(columns), 'its readings are out of range or out of order')
+  return columns
+}
+
+function footerOf(bytes: Uint8Array, maxBytes: number): FileMetaData {
+  need(bytes.length <= MAX_SEGMENT_BYTES, 'it is too large')
+  const footerBytes = viewOf(bytes).getUint32(bytes.length - 8, true)
+  need(footerBytes <= maxBytes, 'its footer is too large')
+  return parquetMetadata(new Uint8Array(bytes.subarray(-8 - footerBytes)).buffer)
+}
+
+/** The column `series` is for other programs. This one reads the directory instead. */
+function groupIn(bytes: Uint8Array, group: RowGroup, count: number, unzstd: Unzstd, hasSeries: boolean): Columns {
+  const chunks = group.columns.map((column) => column.meta_data!)
+  const layout = chunks.map(({ path_in_schema: path, type, codec }) => `${path.join('.')} ${type} ${codec}`).join()
+  need(
+    layout === `time INT64 ZSTD,value DOUBLE ZSTD${hasSeries ? ',series BYTE_ARRAY ZSTD' : ''}`,
+    'it has other columns',
+  )
+  const [times, values] = chunks
+    .slice(0, 2)
+    .map((chunk) => pageAt(bytes, Number(chunk.data_page_offset), count, unzstd))
+  return { timesUs: timesIn(times!, count), values: valuesIn(values!, count) }
 }
 
 interface Page {
@@ -73,20 +129,19 @@ function valuesIn({ encoding, data }: Page, count: number): Float64Array {
   return new Float64Array(whole.buffer)
 }
 
-/** Ordered times have no negative differences, and doubles hold all of them exactly. Bytes past the end give NaN. */
+/** Doubles hold all differences of times exactly. Bytes past the end give NaN. */
 function timesIn({ encoding, data }: Page, count: number): Float64Array {
   let at = 0
   function varint(firstScale: number): number {
-    need(firstScale === 1 || data[at]! % 2 === 0, 'a time is negative or out of order')
     let value = 0
     for (let scale = firstScale; scale < 2 ** 56; scale *= 128) {
-      value += (data[at]! % 128) * scale
+      value += Math.floor((data[at]! % 128) * scale)
       if (data[at++]! < 128) return value
     }
     return NaN
   }
-  // The zigzag form of a number that is not negative is twice that number.
-  const zigzag = (): number => varint(0.5)
+  // The lowest bit of the zigzag form is the sign. A time goes back where the next series begins.
+  const zigzag = (): number => (data[at]! % 2 === 0 ? varint(0.5) : -varint(0.5) - 1)
   const isUsual = varint(1) === BLOCK_DELTAS && varint(1) === MINIBLOCKS && varint(1) === count
   need(encoding === 'DELTA_BINARY_PACKED' && isUsual, 'the times have another encoding')
   const times = new Float64Array(count).fill(zigzag(), 0, 1)

@@ -3,12 +3,16 @@ import { CID } from 'multiformats/cid'
 import { create as digestOf } from 'multiformats/hashes/digest'
 import { z } from 'zod'
 import { defineCodec } from '../../../../protocols/shared/codec.ts'
+import { bytes as someBytes } from '../../../../protocols/shared/fields.ts'
 import { sha256 } from '../../../../protocols/shared/sha256.ts'
 import { LAST_US } from '../../../../protocols/readings/limits.ts'
-import { cutEvery, DAY_US, HOUR_US, overlaps, summaryOf, type Columns, type Span, type Summary } from './columns.ts'
+import { cutEvery, DAY_US, HOUR_US, overlaps, spanOf, summaryOf } from './columns.ts'
+import type { Columns, Span, Summary } from './columns.ts'
 
 /** A block with this many entries gets a sibling, so that the cost of adding a segment is bounded. */
 const FULL_ENTRIES = 256
+/** Only a block with the sums of series can reach this size. */
+const FULL_BYTES = 600_000
 /** The lengths of the keys of a year, a month and a day, such as `2026-03-29`. */
 const KEY_LENGTHS = [4, 7, 10]
 const CODECS = { segment: 0x55, index: 0x71 }
@@ -30,7 +34,12 @@ const common = {
   expiresMs: whole,
 }
 
-export const branchEntry = z.strictObject({ ...common, key: z.string().regex(/^\d{4}(-\d\d){0,2}$/) })
+export const branchEntry = z.strictObject({
+  ...common,
+  key: z.string().regex(/^\d{4}(-\d\d){0,2}$/),
+  /** The CID of a day's block without the sums of its series, which is what a proof holds. */
+  proved: link.exactOptional(),
+})
 /** A year, a month or a day. A segment belongs to the day of its first reading, and may reach beyond that day. */
 export type BranchEntry = z.output<typeof branchEntry>
 
@@ -41,6 +50,13 @@ const segmentEntry = z.strictObject({
   /** The readings lie within an expired or unreadable segment, which may have held them too. They add nothing to counts and sums. */
   isRepeat: z.boolean(),
   parts: z.array(z.tuple([timeUs, timeUs, whole, z.number(), z.number(), z.number()])).max(31),
+  /** The time that `expiresMs` was computed with. Only series and amended entries say so. */
+  keepS: z.number().min(1).exactOptional(),
+  /** When the first readings of a segment of series were handed in. */
+  sinceMs: whole.exactOptional(),
+  /** The name of each series, and the CID of its piece. */
+  series: z.array(z.tuple([z.string(), link])).exactOptional(),
+  sums: z.array(someBytes(0, 1_048_576)).exactOptional(),
 })
 export type SegmentEntry = z.output<typeof segmentEntry>
 export type Entry = BranchEntry | SegmentEntry
@@ -52,7 +68,7 @@ export const indexCodec = defineCodec(
 )
 
 /** Returns the entries in a block of the index. It must check the block against its CID. */
-export type GetEntries = (cid: string) => Promise<readonly Entry[]>
+export type GetEntries = (cid: string, branch?: BranchEntry) => Promise<readonly Entry[]>
 
 export function isSegment(entry: Entry): entry is SegmentEntry {
   return 'parts' in entry
@@ -69,8 +85,9 @@ export function isBlockOf(cid: string, bytes: Uint8Array): boolean {
 
 /** Returns the summary of each hour of a segment, or of each day if it spans several. These outlive the segment. */
 export function partsOf(entry: SegmentEntry): Summary[] {
-  if (entry.parts.length === 0) return [entry]
-  return entry.parts.map(([firstUs, lastUs, count, min, max, sum]) => ({ firstUs, lastUs, count, min, max, sum }))
+  const { firstUs: first, lastUs: last, count: all, min: least, max: most, sum: total } = entry
+  const parts = entry.parts.length > 0 ? entry.parts : [[first, last, all, least, most, total] as const]
+  return parts.map(([firstUs, lastUs, count, min, max, sum]) => ({ firstUs, lastUs, count, min, max, sum }))
 }
 
 export function keyOf(timeUs: number, unit: 'month' | 'day'): string {
@@ -129,7 +146,7 @@ export async function* entriesIn(
     for (const entry of list) {
       if (!overlaps(entry, span)) continue
       if (isSegment(entry) || isEnough(entry)) yield entry
-      else if (depth < KEY_LENGTHS.length) yield* walk(await get(entry.cid), depth + 1)
+      else if (depth < KEY_LENGTHS.length) yield* walk(await get(entry.cid, entry), depth + 1)
       else throw new RangeError('the index of readings is too deep')
     }
   }
@@ -142,6 +159,79 @@ export interface Extension {
   blocks: Map<string, Uint8Array>
   /** The blocks that the new index no longer has, with their sizes. */
   replaced: Map<string, number>
+}
+
+export function provedBlockOf(entries: readonly Entry[]): Uint8Array {
+  function withoutSums(entry: SegmentEntry): SegmentEntry {
+    const { sums: _, ...rest } = entry
+    return rest
+  }
+  return indexCodec.encode({ entries: entries.map((entry) => (isSegment(entry) ? withoutSums(entry) : entry)) })
+}
+
+function branchOf(key: string, entries: Entry[], blocks: Extension['blocks']): BranchEntry {
+  const bytes = indexCodec.encode({ entries })
+  const cid = cidOfBlock('index', bytes)
+  blocks.set(cid, bytes)
+  const hasSums = entries.some((entry) => 'sums' in entry)
+  return { key, cid, ...totalOf(entries), ...(hasSums && { proved: cidOfBlock('index', provedBlockOf(entries)) }) }
+}
+
+/**
+ * Changes the segments of an index.
+ *
+ * @param isEntered - chooses the branches and segments that may change
+ * @param change - returns the same entry, another, or null to remove it
+ */
+export async function rewritten(
+  years: readonly BranchEntry[],
+  get: GetEntries,
+  isEntered: (entry: Entry) => boolean,
+  change: (segment: SegmentEntry) => SegmentEntry | null | Promise<SegmentEntry | null>,
+): Promise<Extension> {
+  const [blocks, replaced] = [new Map<string, Uint8Array>(), new Map<string, number>()]
+  async function edit(entry: Entry): Promise<Entry | null> {
+    if (!isEntered(entry)) return entry
+    if (isSegment(entry)) return change(entry)
+    const before = await get(entry.cid)
+    const after = await editAll(before)
+    if (after.length === before.length && after.every((one, at) => one === before[at])) return entry
+    replaced.set(entry.cid, indexCodec.encode({ entries: [...before] }).length)
+    return after.length === 0 ? null : branchOf(entry.key, after, blocks)
+  }
+  async function editAll(entries: readonly Entry[]): Promise<Entry[]> {
+    const edited = []
+    for (const entry of entries) edited.push(await edit(entry))
+    return edited.filter((entry) => entry !== null)
+  }
+  return { entries: (await editAll(years)) as BranchEntry[], blocks, replaced }
+}
+
+/** Like `extended`, and removes the segments whose readings the new ones include. */
+export async function committed(
+  years: readonly BranchEntry[],
+  segments: readonly SegmentEntry[],
+  merged: readonly SegmentEntry[],
+  get: GetEntries,
+): Promise<Extension> {
+  const isAbove = (entry: Entry): boolean => merged.some((one) => overlaps(entry, spanOf(one)))
+  const first = await rewritten(years, get, isAbove, (one) => (merged.some(({ cid }) => cid === one.cid) ? null : one))
+  const { entries, blocks, replaced } = await extended(first.entries, segments, including(first.blocks, get))
+  for (const [cid, bytes] of first.blocks) if (!replaced.delete(cid)) blocks.set(cid, bytes)
+  return { entries, blocks, replaced: new Map([...first.replaced, ...replaced]) }
+}
+
+/** Also finds blocks that are not stored yet. */
+export function including(blocks: Extension['blocks'], get: GetEntries): GetEntries {
+  return async (cid) => (blocks.has(cid) ? indexCodec.decode(blocks.get(cid)!).entries : get(cid))
+}
+
+/** Returns the CIDs of the blocks of an index. It loads no day. */
+export async function blocksOf(entries: readonly Entry[], get: GetEntries): Promise<string[]> {
+  const cids = entries.map(({ cid }) => cid)
+  for (const { key, cid } of entries as BranchEntry[])
+    if (key.length < KEY_LENGTHS.at(-1)!) cids.push(...(await blocksOf(await get(cid), get)))
+  return cids
 }
 
 /** Adds segments to an index. The site and its cell both call this, so the cell knows that a new root only adds. */
@@ -159,13 +249,11 @@ export async function extended(
     )) {
       const at = branches.findLastIndex((branch) => branch.key === key)
       const last = at < 0 ? [] : await get(branches[at]!.cid)
-      const isReplaced = at >= 0 && last.length < FULL_ENTRIES
-      if (isReplaced) replaced.set(branches.splice(at, 1)[0]!.cid, indexCodec.encode({ entries: [...last] }).length)
+      const size = indexCodec.encode({ entries: [...last] }).length
+      const isReplaced = at >= 0 && last.length < FULL_ENTRIES && size < FULL_BYTES
+      if (isReplaced) replaced.set(branches.splice(at, 1)[0]!.cid, size)
       const entries = await add(isReplaced ? last : [], group, depth + 1)
-      const bytes = indexCodec.encode({ entries })
-      const cid = cidOfBlock('index', bytes)
-      blocks.set(cid, bytes)
-      branches.splice(branches.findLastIndex((branch) => branch.key <= key) + 1, 0, { key, cid, ...totalOf(entries) })
+      branches.splice(branches.findLastIndex((branch) => branch.key <= key) + 1, 0, branchOf(key, entries, blocks))
     }
     return branches
   }

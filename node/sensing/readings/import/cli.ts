@@ -3,13 +3,16 @@ import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { createClient } from '../../../base/cli/client.ts'
 import { readSource } from '../../../base/cli/input.ts'
 import type { Io } from '../../../base/cli/io.ts'
-import { examples, repeatedArgument } from '../../../base/cli/program.ts'
+import { examples, pairArgument, repeatedArgument } from '../../../base/cli/program.ts'
 import { counted, list, printable } from '../../../base/cli/text.ts'
 import { BYTES_TYPE } from '../../../base/http/route.ts'
 import type { DatedOptions, DatedReader } from '../../coherence/index.ts'
 import { timeText } from '../past/text.ts'
 import { importReadings } from '../read-routes.ts'
 import { checkReading, pairBytes } from './pairs.ts'
+import { asText } from './parquet.ts'
+
+type Flags = DatedOptions & { dryRun?: true; tag?: Record<string, string> }
 
 export function registerImport(signal: Command, io: Io): void {
   const onBadSample = new Option('--on-bad-sample <what>', 'stop at a line that cannot be read (default), or skip it')
@@ -17,7 +20,7 @@ export function registerImport(signal: Command, io: Io): void {
     .command('import')
     .description('add the readings in a file to a signal that this node keeps')
     .argument('<name>', 'the signal')
-    .argument('<file>', 'CSV as a logger or a spreadsheet saves it, or NDJSON; - for stdin')
+    .argument('<file>', 'CSV as a logger or a spreadsheet saves it, NDJSON or Parquet; - for stdin')
     .option('--column <name>', 'the column of values, by name or number; by default the only one')
     .option('--time-column <name>', 'the column of times, or DATE,TIME for two; by default the one with dates')
     .option('--zone <zone>', 'the time zone of times that name none, such as Europe/Berlin; by default UTC')
@@ -30,14 +33,17 @@ export function registerImport(signal: Command, io: Io): void {
     .option('--where <column=value>', 'read only the rows with this value; repeatable', repeatedArgument)
     .option('--missing <value>', 'a number or word that marks a missing value; repeatable', repeatedArgument)
     .addOption(onBadSample.choices(['stop', 'invalid']))
+    .option('--tag <tag=value>', 'a tag of the series to add to, if the signal has series; repeatable', pairArgument)
     .option('--dry-run', 'show how the file is read, and store nothing')
-    .action(async (name: string, file: string, { dryRun, ...options }: DatedOptions & { dryRun?: true }) => {
+    .action(async (name: string, file: string, { dryRun, tag, ...options }: Flags) => {
       const { DatedReader } = await import('../../coherence/index.ts')
       const table = new Table((take) => new DatedReader(options, take))
-      const chunks = table.chunks(readSource(io, file))
+      let isParquet = false
+      const chunks = table.chunks(asText(readSource(io, file), () => (isParquet = true)))
       if (dryRun) for await (const _ of chunks);
-      else for await (const _ of createClient(io).upload(importReadings, { name }, { type: BYTES_TYPE, chunks }));
-      const { column, form, warnings, bad, missing } = table.reader
+      else for await (const _ of createClient(io).upload(importReadings, { name, tag }, { type: BYTES_TYPE, chunks }));
+      const { column, form: found, warnings, bad, missing } = table.reader
+      const form = isParquet ? found.replace(/^.*?(?=, times|$)/, 'Parquet') : found
       const document = { name, ...table.sums, column, form, skipped: bad, missing, warnings, dryRun: dryRun === true }
       for (const warning of warnings) io.note(`warning: ${printable(warning)}`)
       if (bad > 0) io.note(`warning: skipped ${counted(bad, 'line')} that could not be read`)

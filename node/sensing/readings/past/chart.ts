@@ -10,7 +10,9 @@ import {
   type Span,
   type Summary,
 } from '../format/columns.ts'
-import { entriesIn, isSegment, partsOf, type SegmentEntry } from '../format/tree.ts'
+import { partsBySeries } from '../format/series-entry.ts'
+import { PLAIN, type IsWanted, type Table } from '../format/table.ts'
+import { entriesIn, isSegment, type BranchEntry, type SegmentEntry } from '../format/tree.ts'
 import type { ChartPoint, ReadingsChart } from '../read-routes.ts'
 import type { SiteView } from '../types.ts'
 import { indexOf, isExpired, type Reader, type Selection } from './select.ts'
@@ -19,6 +21,8 @@ import { GAP_STEPS } from './statistics.ts'
 /** One chart decodes at most this much. If it would take more, its step grows. */
 const MAX_READINGS = 4_000_000
 const MAX_SEGMENTS = 512
+/** A chart draws the first so many series that it finds. */
+const MAX_SERIES = 32
 /** From an hour on, each of these is a whole number of the index's hours, and a day is a whole number of each. */
 const STEPS_US = [
   ...[1, 10, 100, 1e3, 1e4, 1e5].flatMap((unit) => [unit, 2 * unit, 5 * unit]),
@@ -29,17 +33,24 @@ const STEPS_US = [
 type Piece = Summary & Pick<ChartPoint, 'sumsOnly'>
 
 interface Plan {
-  readonly pieces: Piece[]
-  /** The segments whose sums are too coarse for the step. */
-  readonly needed: SegmentEntry[]
+  readonly pieces: Map<string, Piece[]>
+  /** The segments whose sums are too coarse for the step, each with the sums of those series. */
+  readonly needed: (Pick<SegmentEntry, 'cid' | 'count'> & { parts: Map<string, Summary[]> })[]
 }
 
 /** The chart's span is widened to whole steps. Without a beginning or an end, it takes that of the readings. */
 export async function chartOf(
   reader: Reader,
-  { sites, span: asked }: Selection,
+  { sites, span: asked, isWanted, missing }: Selection,
   { from, to, points }: { from?: number; to?: number; points: number },
-): Promise<Omit<ReadingsChart, 'name' | 'missing'>> {
+): Promise<Omit<ReadingsChart, 'name'>> {
+  const chosen = new Set<string>()
+  let isCut = false
+  function isDrawn(series: string): boolean {
+    if (chosen.has(series) || !isWanted(series)) return chosen.has(series)
+    isCut ||= chosen.size === MAX_SERIES
+    return !isCut && Boolean(chosen.add(series))
+  }
   const all = sites.flatMap(summariesOf).filter((summary) => overlaps(summary, asked))
   const nowUs = 1000 * reader.node.clock.now()
   const lastUs = all.length === 0 ? Math.max(nowUs, asked.fromUs) : Math.max(...all.map((one) => one.lastUs))
@@ -47,59 +58,92 @@ export async function chartOf(
   const fromUs = from === undefined ? Math.min(toUs - 1, ...all.map((one) => one.firstUs)) : asked.fromUs
   for (let stepUs = stepOf((toUs - fromUs) / points); ; stepUs = stepOf(stepUs + 1)) {
     const span = { fromUs: fromUs - (fromUs % stepUs), toUs: Math.ceil(toUs / stepUs) * stepUs }
-    const plans = await Promise.all(sites.map((site) => planOf(reader, site, span, stepUs)))
+    const plans = await Promise.all(sites.map((site) => planOf(reader, site, span, stepUs, isDrawn)))
     const needed = plans.flatMap((plan) => plan.needed)
     if (needed.length > MAX_SEGMENTS || needed.reduce((sum, { count }) => sum + count, 0) > MAX_READINGS) continue
     const drawn: ReadingsChart['sites'] = []
     for (const [at, site] of sites.entries()) {
-      const pieces = await piecesOf(reader, site, plans[at]!, span, stepUs)
-      drawn.push({ name: site.name, peerId: site.peerId, points: pointsOf(pieces, stepUs) })
+      const found = await piecesOf(reader, site, plans[at]!, span, stepUs)
+      for (const [series, pieces] of found.size === 0
+        ? [[PLAIN, []] as const]
+        : [...found].sort(([a], [b]) => (a < b ? -1 : 1)))
+        drawn.push({
+          name: site.name,
+          peerId: site.peerId,
+          ...(series && { series }),
+          points: pointsOf(pieces, stepUs),
+        })
     }
-    return { fromMs: span.fromUs / 1000, toMs: span.toUs / 1000, stepMs: stepUs / 1000, sites: drawn }
+    const cut = isCut ? [`only ${MAX_SERIES} of the series are drawn; choose some by their tags`] : []
+    return {
+      missing: [...missing, ...cut],
+      fromMs: span.fromUs / 1000,
+      toMs: span.toUs / 1000,
+      stepMs: stepUs / 1000,
+      sites: drawn,
+    }
   }
 }
 
 function summariesOf({ root, open }: SiteView): Summary[] {
-  return open === undefined || open.values.length === 0 ? root.entries : [...root.entries, summaryOf(open)]
+  return [...root.entries, ...Array.from(open?.values() ?? [], summaryOf)]
 }
 
 function stepOf(leastUs: number): number {
   return STEPS_US.find((stepUs) => stepUs >= leastUs) ?? Math.ceil(leastUs / DAY_US) * DAY_US
 }
 
-async function planOf(reader: Reader, site: SiteView, span: Span, stepUs: number): Promise<Plan> {
-  const plan: Plan = { pieces: [], needed: [] }
+async function planOf(reader: Reader, site: SiteView, span: Span, stepUs: number, isDrawn: IsWanted): Promise<Plan> {
+  const plan: Plan = { pieces: new Map(), needed: [] }
   const isShort = ({ firstUs, lastUs }: Summary): boolean => lastUs - firstUs < stepUs
-  const isInOneStep = ({ firstUs, lastUs }: Summary): boolean =>
-    Math.floor(firstUs / stepUs) === Math.floor(lastUs / stepUs)
-  for await (const entry of entriesIn(site.root.entries, span, indexOf(reader, site), isInOneStep)) {
-    const parts = (isSegment(entry) ? partsOf(entry) : [entry]).filter((part) => overlaps(part, span))
-    const isFine = parts.every(isShort)
-    if (!isFine && !isExpired(reader, entry)) plan.needed.push(entry as SegmentEntry)
-    else if (!(isSegment(entry) && entry.isRepeat))
-      plan.pieces.push(...parts.map((part): Piece => (isShort(part) ? part : { ...part, sumsOnly: 'expired' })))
+  // The sums above the segments do not tell series apart.
+  const isEnough = ({ firstUs, lastUs }: BranchEntry): boolean =>
+    site.root.v === 1 && isDrawn(PLAIN) && Math.floor(firstUs / stepUs) === Math.floor(lastUs / stepUs)
+  for await (const entry of entriesIn(site.root.entries, span, indexOf(reader, site), isEnough)) {
+    const coarse = new Map<string, Summary[]>()
+    for (const [series, all] of isSegment(entry) ? partsBySeries(entry, isDrawn) : [[PLAIN, [entry]] as const]) {
+      const parts = all.filter((part) => overlaps(part, span))
+      if (!parts.every(isShort) && !isExpired(reader, entry)) coarse.set(series, [...all])
+      else if (!(isSegment(entry) && entry.isRepeat))
+        for (const part of parts) add(plan, series, isShort(part) ? part : { ...part, sumsOnly: 'expired' })
+    }
+    const count = [...coarse.values()].flat().reduce((sum, part) => sum + part.count, 0)
+    if (count > 0) plan.needed.push({ cid: entry.cid, count, parts: coarse })
   }
+  for (const [series, columns] of site.open ?? []) if (isDrawn(series)) addReadings(plan, series, columns, span, stepUs)
   return plan
 }
 
-async function piecesOf(reader: Reader, site: SiteView, plan: Plan, span: Span, stepUs: number): Promise<Piece[]> {
-  const { pieces, needed } = plan
-  const add = (columns: Columns): void => {
-    for (const step of cutEvery(within(columns, span), stepUs)) pieces.push(summaryOf(step))
-  }
+function add({ pieces }: Plan, series: string, piece: Piece): void {
+  ;(pieces.get(series) ?? pieces.set(series, []).get(series)!).push(piece)
+}
+
+function addReadings(plan: Plan, series: string, columns: Columns, span: Span, stepUs: number): void {
+  for (const step of cutEvery(within(columns, span), stepUs)) add(plan, series, summaryOf(step))
+}
+
+async function piecesOf(
+  reader: Reader,
+  site: SiteView,
+  plan: Plan,
+  span: Span,
+  stepUs: number,
+): Promise<Plan['pieces']> {
   let isReachable = true
-  for (const entry of needed) {
+  for (const { cid, parts } of plan.needed) {
     // After one failure the others would most likely wait for the same timeout.
-    const columns: Columns | undefined = isReachable
-      ? await reader.store.segment(site.root.cell, entry.cid, reader.signal).catch(() => undefined)
+    const table: Table | undefined = isReachable
+      ? await reader.store
+          .table(site.root.cell, cid, reader.signal, (series) => parts.has(series))
+          .catch(() => undefined)
       : undefined
     await nextTurn(undefined, { signal: reader.signal })
-    isReachable = columns !== undefined
-    if (columns !== undefined) add(columns)
-    else for (const part of partsOf(entry)) if (overlaps(part, span)) pieces.push({ ...part, sumsOnly: 'unavailable' })
+    isReachable = table !== undefined
+    for (const [series, columns] of table ?? []) addReadings(plan, series, columns, span, stepUs)
+    for (const [series, all] of isReachable ? [] : parts)
+      for (const part of all) if (overlaps(part, span)) add(plan, series, { ...part, sumsOnly: 'unavailable' })
   }
-  if (site.open !== undefined) add(site.open)
-  return pieces
+  return plan.pieces
 }
 
 function pointsOf(pieces: readonly Piece[], stepUs: number): ChartPoint[] {

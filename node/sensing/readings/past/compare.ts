@@ -33,6 +33,8 @@ export interface PastSite extends PastShape {
 export interface ComparedSite extends SiteStatistics {
   name: string
   peerId: string
+  /** Present if the signal has series. A site then appears once for each. */
+  series?: string
   /** The site has another rhythm or slot than the reference. */
   isDifferent: boolean
   /** The mean amplitude of a rhythm. */
@@ -242,5 +244,17 @@ function rowOf({ site, statistics, sums }: Lane, both: Pair | undefined, hertz: 
         }
       : null,
     clocksTooCoarse,
+  }
+}
+
+/** Compares the sites if each has one series. Otherwise each series gets only its own statistics. */
+export async function compareSeries(lines: readonly (PastSite & { series: string })[]): Promise<PastComparison> {
+  const isOneEach = new Set(lines.map(({ peerId }) => peerId)).size === lines.length
+  const results: PastComparison[] = []
+  for (const some of isOneEach ? [lines] : lines.map((line) => [line])) results.push(await comparePast(some))
+  const all = results.flatMap(({ sites }) => sites)
+  return {
+    ...results[0]!,
+    sites: all.map((site, at) => (lines[at]!.series ? { ...site, series: lines[at]!.series } : site)),
   }
 }

@@ -2,13 +2,17 @@
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { areClocksTooCoarse, ASSUMED_ERROR_MS } from '../../coherence/index.ts'
-import { NO_READINGS, type Span } from '../format/columns.ts'
-import { entriesIn, totalOf, type Entry, type GetEntries } from '../format/tree.ts'
+import { matcherOf } from '../../../../protocols/readings/series.ts'
+import type { Span } from '../format/columns.ts'
+import { hasSeries } from '../format/series-entry.ts'
+import { NO_TABLE, type IsWanted } from '../format/table.ts'
+import { sightingsOf } from './series.ts'
+import { entriesIn, isSegment, totalOf, type Entry, type GetEntries } from '../format/tree.ts'
 import type { SpanParams } from '../read-routes.ts'
 import type { ReadingsStore, SiteView } from '../types.ts'
 import { LAST_US } from '../../../../protocols/readings/limits.ts'
 import { isCalled, labelled, namedNow, noSuchSite, type Labelled } from './sites.ts'
-import { timeText } from './text.ts'
+import { timeText, whereText } from './text.ts'
 
 export interface Reader {
   readonly node: Pick<NodeContext, 'clock' | 'membership'>
@@ -18,19 +22,37 @@ export interface Reader {
 
 export interface Selection {
   readonly span: Span
+  readonly isWanted: IsWanted
   readonly sites: readonly Labelled<SiteView>[]
   /** A sentence for each cell and site whose readings may be incomplete. */
   readonly missing: string[]
 }
 
+/** @throws {CodedError} E_READINGS_SPAN */
+export function spanAsked(fromMs: number, toMs: number): Span {
+  const span = { fromUs: Math.round(1000 * fromMs), toUs: Math.round(1000 * toMs) }
+  if (span.fromUs < span.toUs) return span
+  throw new CodedError('E_READINGS_SPAN', 'the span ends before it begins', {
+    hint: 'the hour before the last one is --from 2h --to 1h',
+  })
+}
+
 /** @throws {CodedError} E_NOT_KEPT, E_READINGS_NONE, E_READINGS_PARTIAL, E_READINGS_SPAN */
-export async function select({ node, store, signal }: Reader, params: SpanParams): Promise<Selection> {
+export async function select(reader: Reader, params: SpanParams): Promise<Selection> {
+  const { name, where = {} } = params
+  const selection = { ...(await selectSites(reader, params)), isWanted: matcherOf(where) }
+  if (Object.keys(where).length === 0 || selection.missing.length > 0) return selection
+  for (const span of [selection.span, { fromUs: 0, toUs: Infinity }])
+    for (const site of selection.sites)
+      for await (const _ of sightingsOf(reader, site, span, selection.isWanted)) return selection
+  throw new CodedError('E_READINGS_NONE', `the signal ${name} has no series${whereText(where)}`, {
+    hint: `\`kairos signal series ${name}\` lists its series`,
+  })
+}
+
+async function selectSites({ node, store, signal }: Reader, params: SpanParams): Promise<Omit<Selection, 'isWanted'>> {
   const { name, from = 0, to = LAST_US / 1000, site: wanted } = params
-  const span = { fromUs: Math.round(1000 * from), toUs: Math.round(1000 * to) }
-  if (span.fromUs >= span.toUs)
-    throw new CodedError('E_READINGS_SPAN', 'the span ends before it begins', {
-      hint: 'the hour before the last one is --from 2h --to 1h',
-    })
+  const span = spanAsked(from, to)
   const found = await store.view(name, span, signal, (root) => wanted === undefined || isCalled(root, wanted))
   const sites = labelled(found.sites).filter((site) => wanted === undefined || isCalled(namedNow(site), wanted))
   const isNeeded = (cell: string): boolean =>
@@ -81,11 +103,16 @@ export function isExpired({ node }: Reader, { expiresMs }: Entry): boolean {
 }
 
 /** Returns the time of the last reading of the span that has expired at a site. */
-export async function lastExpiredUs(reader: Reader, site: SiteView, span: Span): Promise<number | undefined> {
+export async function lastExpiredUs(
+  reader: Reader,
+  site: SiteView,
+  { span, isWanted }: Selection,
+): Promise<number | undefined> {
   const hasExpired = (entry: Entry): boolean => isExpired(reader, entry)
   let lastUs: number | undefined
   for await (const entry of entriesIn(site.root.entries, span, indexOf(reader, site), hasExpired))
-    if (hasExpired(entry)) lastUs = Math.max(lastUs ?? 0, entry.lastUs)
+    if (hasExpired(entry) && (!isSegment(entry) || hasSeries(entry, isWanted)))
+      lastUs = Math.max(lastUs ?? 0, entry.lastUs)
   return lastUs
 }
 
@@ -93,7 +120,7 @@ export async function lastExpiredUs(reader: Reader, site: SiteView, span: Span):
 export async function selectWhole(reader: Reader, params: SpanParams): Promise<Selection> {
   const selection = await select(reader, params)
   for (const site of params.from === undefined ? [] : selection.sites) {
-    const lastUs = await lastExpiredUs(reader, site, selection.span)
+    const lastUs = await lastExpiredUs(reader, site, selection)
     if (lastUs !== undefined) selection.missing.push(expiredText(site.name, lastUs))
   }
   return selection
@@ -107,14 +134,14 @@ export async function selectMarked(reader: Reader, params: SpanParams): Promise<
   const first = await selectWhole(reader, params)
   const isFast = ({ rhythmHz }: Labelled<SiteView>): boolean =>
     areClocksTooCoarse(2 * Math.PI * (rhythmHz ?? 0), 2 * ASSUMED_ERROR_MS)
-  const waiting = first.sites.filter((site) => isFast(site) && Boolean(site.open?.values.length))
+  const waiting = first.sites.filter((site) => isFast(site) && Boolean(site.open?.size))
   if (first.sites.length < 2 || waiting.length === 0) return first
   const results = await Promise.allSettled(waiting.map(({ root }) => reader.store.handIn(root, reader.signal)))
   const { sites: newest } = await reader.store.records(params.name, reader.signal)
   const sites = first.sites.map((site) => {
     const record = newest.find(({ root }) => root.site === site.peerId)
     const isHandedIn = results[waiting.indexOf(site)]?.status === 'fulfilled' && record && record.cid !== site.cid
-    return isHandedIn ? { ...site, ...record, open: NO_READINGS } : site
+    return isHandedIn ? { ...site, ...record, open: NO_TABLE } : site
   })
   return { ...first, sites }
 }

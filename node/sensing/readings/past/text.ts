@@ -8,6 +8,13 @@ const DOUBTFUL = 1e-3
 const SHOWN_GAPS = 3
 
 export const timeText = (ms: number): string => new Date(Math.floor(ms)).toISOString().replace('.000', '')
+export function whereText(where: Readonly<Record<string, string>> = {}): string {
+  const pairs = Object.entries(where).map(([tag, value]) => `${tag}=${value}`)
+  return pairs.length === 0 ? '' : ` with ${pairs.join(' and ')}`
+}
+
+export const lineName = ({ name, series }: { name: string; series?: string }): string =>
+  series ? `${name} ${series}` : name
 const numberText = (value: number | null): string => (value === null ? '-' : String(Number(value.toPrecision(6))))
 
 export function pastText(past: PastComparison, width: number | undefined): string {
@@ -15,7 +22,7 @@ export function pastText(past: PastComparison, width: number | undefined): strin
   const reference = printable(past.reference)
   const isRhythm = kind === 'rhythm'
   const rows = sites.map((site, at) => [
-    site.name,
+    lineName(site),
     ...(isRhythm ? [at === 0 ? 'reference' : lagText(site)] : []),
     stepText(site),
     String(site.readings),
@@ -24,7 +31,12 @@ export function pastText(past: PastComparison, width: number | undefined): strin
   const header = isRhythm
     ? ['SITE', `BEHIND ${reference}`, 'IN STEP', 'READINGS', 'AMPLITUDE']
     : ['SITE', `IN STEP WITH ${reference}`, 'READINGS', 'LEAST', 'MEAN', 'GREATEST']
-  const why = sites.length === 1 ? 'only one site' : 'too few common slots, or no change'
+  const hasSeveral = new Set(sites.map(({ peerId }) => peerId)).size < sites.length
+  const why = hasSeveral
+    ? 'a site has several series'
+    : sites.length === 1
+      ? 'only one site'
+      : 'too few common slots, or no change'
   const head = together === null ? `unknown (${why})` : `${together.toFixed(3)} (${compared} of ${sites.length} sites)`
   const at = frequencyHz === null || frequencyHz <= 0 ? '' : `, at ${rhythmText(frequencyHz)}`
   const table = narrowTable(header, rows, width, { drop: ['AMPLITUDE', 'LEAST', 'GREATEST'] })
@@ -56,7 +68,8 @@ function lagCaveat(sites: readonly ComparedSite[]): string {
   return lines.flatMap((line) => (line ? `${line}\n` : [])).join('')
 }
 
-function coverageText({ name, firstMs, lastMs, gapCount, gaps }: ComparedSite): string {
+function coverageText(site: ComparedSite): string {
+  const [name, { firstMs, lastMs, gapCount, gaps }] = [lineName(site), site]
   if (firstMs === null) return `${printable(name)} has no readings in this span\n`
   const shown = gaps
     .slice(0, SHOWN_GAPS)

@@ -6,10 +6,11 @@ import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/erro
 import { sleep } from '../../../../protocols/shared/pause.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { names } from '../../../files/names/index.ts'
-import { rootCodec, type Root } from '../format/root.ts'
+import { amendmentsCodec } from '../format/amendments.ts'
+import { rootCodec } from '../format/root.ts'
 import { cidOfBlock } from '../format/tree.ts'
 import type { ReadingsStore } from '../types.ts'
-import { rootCidIn, stateKey } from './contents.ts'
+import { recordIn, stateKey, type Attestation } from './contents.ts'
 import type { ProvedSite } from './file.ts'
 
 /** How long the chain may take to attest new readings, and how often the node looks. */
@@ -24,27 +25,27 @@ interface Asker {
 
 interface Attested {
   readonly epoch: Uint8Array
-  readonly sites: (ProvedSite & { readonly root: Root })[]
-  /** The blocks of the paths, and the signed roots. */
+  readonly sites: (ProvedSite & Attestation)[]
+  /** The blocks of the paths, the signed roots and the amendments. */
   readonly blocks: Map<string, Uint8Array>
   /** Why some sites are missing. */
   problem?: string
 }
 
 /**
- * Waits until an epoch attests these roots, or later ones. After a while it returns what there is, with a `problem`.
+ * Waits until an epoch attests these records, or later ones. After a while it returns what there is, with a `problem`.
  *
  * @param height - the epoch that the verifier has a checkpoint of
  */
-export async function untilAttested(asker: Asker, roots: readonly Root[], height?: number): Promise<Attested> {
-  const earlier = roots.find(({ mesh }) => mesh !== asker.node.membership.meshId)
+export async function untilAttested(asker: Asker, wanted: readonly Attestation[], height?: number): Promise<Attested> {
+  const earlier = wanted.map(({ root }) => root).find(({ mesh }) => mesh !== asker.node.membership.meshId)
   if (earlier !== undefined)
     throw new CodedError('E_READINGS_INVALID', `the site ${earlier.site} signed its readings for an earlier mesh`, {
       hint: 'they can be exported but not proved; choose another site with --site',
     })
   const until = performance.now() + ATTESTED_MS
   for (;;) {
-    const attested = await attestedNow(asker, roots, height).catch((error: unknown) => {
+    const attested = await attestedNow(asker, wanted, height).catch((error: unknown) => {
       // A new node has no epoch yet.
       if (codeOf(error) !== 'E_EPOCH_UNKNOWN' || height !== undefined || performance.now() > until) throw error
     })
@@ -56,27 +57,31 @@ export async function untilAttested(asker: Asker, roots: readonly Root[], height
 
 async function attestedNow(
   { node, store, signal }: Asker,
-  wanted: readonly Root[],
+  wanted: readonly Attestation[],
   height?: number,
 ): Promise<Attested> {
   const epoch = await node.chain.exportEpoch('latest', height)
   const attested: Attested = { epoch, sites: [], blocks: new Map() }
   const [content, silent] = [decodeExport(epoch), new Set<string>()]
-  for (const { signal: name, cell, site, siteName, atMs } of wanted) {
+  for (const newest of wanted) {
+    const { signal: name, cell, site, siteName, atMs } = newest.root
     if (silent.has(cell)) continue
     try {
       const [state, key] = [attestedByTimeOf(content, cell).root, stateKey(name, site)]
       const question = { cell, key, root: state, what: 'readings', params: { name, site, root: cidText(state) } }
       const path = await node.use(names).pathIn(question, signal)
-      const cid = rootCidIn(state, key, path)
-      const bytes = cid === undefined ? undefined : await store.block(cell, cid, signal)
-      const root = bytes && rootCodec.decode(bytes)
-      if (bytes === undefined || root === undefined || root.atMs < atMs) {
+      const cids = Object.values(recordIn(state, key, path)).filter((cid) => cid !== undefined)
+      const blocks = await Promise.all(cids.map((cid) => store.block(cell, cid, signal)))
+      const [root, amendments] = [
+        blocks[0] && rootCodec.decode(blocks[0]),
+        blocks[1] && amendmentsCodec.decode(blocks[1]),
+      ]
+      if (root === undefined || root.atMs < atMs || (amendments?.serial ?? 0) < (newest.amendments?.serial ?? 0)) {
         attested.problem ??= `no epoch attests the newest readings of ${siteName} yet`
         continue
       }
-      attested.sites.push({ cell, site, path: path.map((one) => cidOfBlock('index', one)), root })
-      for (const block of [...path, bytes]) attested.blocks.set(cidOfBlock('index', block), block)
+      attested.sites.push({ cell, site, path: path.map((one) => cidOfBlock('index', one)), root, amendments })
+      for (const block of [...path, ...blocks]) attested.blocks.set(cidOfBlock('index', block), block)
     } catch (error) {
       signal.throwIfAborted()
       silent.add(cell)

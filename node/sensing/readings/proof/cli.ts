@@ -23,7 +23,7 @@ export function registerProofs(signal: Command, io: Io): void {
     .action(async (name: string, { output, epoch, ...flags }: SpanFlags & { output: string; epoch?: number }) => {
       if (!isStdout(output) && !(await isPipeOrDevice(output))) await refuseExisting(output)
       const answer = new SpanBytes()
-      const ask = (partial: true | undefined) =>
+      const ask = ({ partial }: { partial?: true }) =>
         createClient(io).bytes(proveReadings, { ...flags, name, height: epoch, partial })
       const file = await buffer(answer.read(io, flags, ask))
       await (await import('./report.ts')).save(io, file, output, answer.missing)

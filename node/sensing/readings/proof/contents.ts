@@ -8,45 +8,101 @@ import type { Verifier } from '../../../../consensus/light/strict.ts'
 import { cidText, keyOfPeerId } from '../../../../consensus/light/text.ts'
 import { cidOf } from '../../../../consensus/chain/cid.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
-import type { Span } from '../format/columns.ts'
+import { matcherOf } from '../../../../protocols/readings/series.ts'
+import { amendmentsCodec, erasuresIn, type Amendments, type Erasure } from '../format/amendments.ts'
+import { liesWithin, overlaps, spanOf, type Span } from '../format/columns.ts'
+import { partsBySeries } from '../format/series-entry.ts'
+import { PLAIN } from '../format/table.ts'
 import { bodyOf, recordKey, ROOT_DOMAIN, rootCodec, type Root } from '../format/root.ts'
-import { entriesIn, indexCodec, isSegment, type SegmentEntry } from '../format/tree.ts'
+import { entriesIn, indexCodec, isSegment, type Entry, type GetEntries, type SegmentEntry } from '../format/tree.ts'
 import { MAX_PROVED_BLOCKS, type Frame } from './file.ts'
 
 const RECORD = { maxBytes: 65_536, maxItems: 4096 }
 
-export interface SiteContents {
-  readonly root: Root
-  /** All segments that the root lists for the span. */
-  readonly segments: readonly SegmentEntry[]
+/** A segment of a plain signal, or the piece of one series of a segment. The prover alone knows the `count` of a piece. */
+export interface Proved extends Omit<SegmentEntry, 'series' | 'sums'> {
+  readonly series: string
+  readonly segment: string
+  /** The cell has written it in place of a segment that was partly erased, so the site has not signed it. */
+  readonly isRewritten?: true
 }
+
+/** A signed root, and what its cell has agreed on beside it. */
+export interface Attestation {
+  readonly root: Root
+  readonly amendments?: Amendments | undefined
+}
+
+export interface SiteContents extends Attestation {
+  /** All that the record lists for the span and the tags. */
+  readonly segments: readonly Proved[]
+  /** The erasures that overlap the span, unless they name other series. */
+  readonly erasures: readonly Erasure[]
+}
+
+type Choice = Span & Pick<Frame, 'where'>
 
 export function stateKey(signal: string, site: string): string {
   return `feature/readings/${recordKey(signal, site)}`
 }
 
-/** @returns the CID of the signed root; undefined if the state has no such record @throws {CodedError} E_LIGHT_PATH */
-export function rootCidIn(state: Uint8Array, key: string, path: readonly Uint8Array[]): string | undefined {
+/** @returns the CIDs of the signed root and of the amendments, if the state has them @throws {CodedError} E_LIGHT_PATH */
+export function recordIn(state: Uint8Array, key: string, path: readonly Uint8Array[]) {
   const value = entryIn(state, key, path)
   const record = value && decodeWithin('a record', value, RECORD)
-  const cid: unknown = record instanceof Map ? record.get('root') : undefined
-  return typeof cid === 'string' ? cid : undefined
+  const [root, amendments] = ['root', 'amendments'].map((name) => {
+    const cid: unknown = record instanceof Map ? record.get(name) : undefined
+    return typeof cid === 'string' ? cid : undefined
+  })
+  return { root, amendments }
 }
 
-export async function segmentsIn(
-  { entries }: Root,
-  span: Span,
-  block: (cid: string) => Uint8Array | Promise<Uint8Array>,
-): Promise<SegmentEntry[]> {
-  const [segments, seen] = [[] as SegmentEntry[], new Set<string>()]
-  async function get(cid: string) {
-    if (seen.has(cid)) throw refusal('an index names one block twice')
-    seen.add(cid)
-    return indexCodec.decode(await block(cid)).entries
+async function segmentsIn(entries: readonly Entry[], choice: Choice, get: GetEntries): Promise<Proved[]> {
+  const [segments, seen, isWanted] = [[] as Proved[], new Set<string>(), matcherOf(choice.where)]
+  const getOnce: GetEntries = (cid, branch) => {
+    if (seen.has(branch?.proved ?? cid)) throw refusal('an index names one block twice')
+    seen.add(branch?.proved ?? cid)
+    return get(cid, branch)
   }
-  for await (const entry of entriesIn(entries, span, get))
-    if (isSegment(entry) && segments.push(entry) > MAX_PROVED_BLOCKS) throw tooLarge(`${MAX_PROVED_BLOCKS} segments`)
+  for await (const entry of entriesIn(entries, choice, getOnce)) {
+    if (!isSegment(entry)) continue
+    const [{ series: all = [[PLAIN, entry.cid] as const], sums: _, ...rest }, parts] = [
+      entry,
+      partsBySeries(entry, isWanted),
+    ]
+    for (const [series, cid] of all.filter(([name]) => parts.has(name))) {
+      const count = series === PLAIN ? entry.count : parts.get(series)!.reduce((sum, part) => sum + part.count, 0)
+      segments.push({ ...rest, cid, count, series, segment: entry.cid })
+    }
+    if (segments.length > MAX_PROVED_BLOCKS) throw tooLarge(`${MAX_PROVED_BLOCKS} segments`)
+  }
   return segments
+}
+
+/** Lists what a proof holds of one site. The amended index may differ from the signed one only where something was erased. */
+export async function siteContents(
+  { root, amendments }: Attestation,
+  choice: Choice,
+  get: GetEntries,
+): Promise<SiteContents> {
+  const signed = await segmentsIn(root.entries, choice, get)
+  if (amendments === undefined || amendments.erasures.length === 0)
+    return { root, amendments, segments: signed, erasures: [] }
+  const listed = await segmentsIn(amendments.entries, choice, get)
+  const [signedCids, listedCids] = [signed, listed].map((list) => new Set(list.map(({ cid }) => cid)))
+  const gone = signed.filter(({ cid }) => !listedCids!.has(cid))
+  if (!gone.every((entry) => amendments.erasures.some((erasure) => overlaps(entry, erasure))))
+    throw refusal('a cell has left out a segment without erasing it')
+  const segments = listed.map((entry): Proved => {
+    if (signedCids!.has(entry.cid)) return entry
+    if (gone.some((one) => one.series === entry.series && liesWithin(entry, spanOf(one))))
+      return { ...entry, isRewritten: true }
+    throw refusal('a cell has added a segment that its site has not signed')
+  })
+  const wanted = new Map(Object.entries(choice.where ?? {}))
+  const isAboutThem = ({ where }: Erasure): boolean =>
+    where.every(([tag, value]) => (wanted.get(tag) ?? value) === value)
+  return { root, amendments, segments, erasures: erasuresIn(amendments.erasures, choice).filter(isAboutThem) }
 }
 
 /**
@@ -66,13 +122,19 @@ export async function contentsOf(frame: Frame, epoch: ExportBytes, verify: Verif
   const sites: SiteContents[] = []
   for (const { cell, site, path } of frame.sites) {
     if (!states.has(cell)) states.set(cell, attestedByTimeOf(epoch, cell).root)
-    const cid = rootCidIn(states.get(cell)!, stateKey(frame.signal, site), path.map(block))
+    const { root: cid, amendments: amended } = recordIn(
+      states.get(cell)!,
+      stateKey(frame.signal, site),
+      path.map(block),
+    )
     if (cid === undefined) throw refusal('a cell had no readings of this signal from a site that the proof names')
     const root = rootCodec.decode(block(cid))
     const isOfSite = root.mesh === mesh && root.cell === cell && root.site === site && root.signal === frame.signal
     if (!isOfSite || !isSigned(root, verify)) throw refusal('a root is not signed by its site')
     if (sites.some((other) => other.root.site === site)) throw refusal('it names one site twice')
-    sites.push({ root, segments: await segmentsIn(root, frame, block) })
+    const amendments = amended === undefined ? undefined : amendmentsCodec.decode(block(amended))
+    const get: GetEntries = async (one, branch) => indexCodec.decode(block(branch?.proved ?? one)).entries
+    sites.push(await siteContents({ root, amendments }, frame, get))
   }
   return { sites, used }
 }

@@ -2,6 +2,7 @@
 import { encode, type Data } from '../../../../consensus/light/cbor.ts'
 import { bytesOf, decodeWithin, fieldsOf, listOf, textOf, tupleOf, wholeOf } from '../../../../consensus/light/read.ts'
 import { MAX_PATH } from '../../../../consensus/light/state-entry.ts'
+import type { Tags } from '../../../../protocols/readings/series.ts'
 import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
 import type { Span } from '../format/columns.ts'
 import { cidOfBlock } from '../format/tree.ts'
@@ -13,7 +14,7 @@ export const MAX_PROVED_BLOCKS = 32_768
 export const MAX_PROVED_READINGS = 100_000_000
 const FILE = {
   maxBytes: MAX_READINGS_PROOF_BYTES,
-  maxItems: 2 * MAX_PROVED_BLOCKS + MAX_PROVED_SITES * (MAX_PATH + 4) + 32,
+  maxItems: 2 * MAX_PROVED_BLOCKS + MAX_PROVED_SITES * (MAX_PATH + 4) + 96,
 }
 const FIELDS = ['v', 'signal', 'fromUs', 'toUs', 'epoch', 'sites', 'blocks', 'segments'] as const
 
@@ -28,6 +29,8 @@ export interface ProvedSite {
 /** A proof without its segments. */
 export interface Frame extends Span {
   readonly signal: string
+  /** Present in version 2, which has series or amendments. */
+  readonly where?: Tags | undefined
   /** An exported epoch, with the state of the mesh before it. */
   readonly epoch: Uint8Array
   readonly sites: readonly ProvedSite[]
@@ -41,9 +44,13 @@ export interface ReadingsProof extends Frame {
 }
 
 /** Returns the beginning of a proof. Each of its segments follows as `encodeSegment` writes it. */
-export function encodeFrame({ signal, fromUs, toUs, epoch, sites, blocks }: Frame, segmentCount: number): Uint8Array {
+export function encodeFrame(
+  { signal, where, fromUs, toUs, epoch, sites, blocks }: Frame,
+  segmentCount: number,
+): Uint8Array {
   const fields = {
-    v: 1,
+    v: where === undefined ? 1 : 2,
+    ...(where && { where: Object.entries(where) }),
     signal,
     fromUs,
     toUs,
@@ -63,14 +70,18 @@ export const encodeSegment: (bytes: Uint8Array) => Uint8Array = encode
 export function decodeProof(bytes: Uint8Array): ReadingsProof {
   try {
     if (bytes.length > FILE.maxBytes) throw new RangeError('it is larger than 128 MiB')
-    const file = fieldsOf('it', decodeWithin('it', bytes, FILE), ...FIELDS)
-    if (file.v !== 1) throw new RangeError('it is of a later version than this program reads')
+    const whole = decodeWithin('it', bytes, FILE)
+    const hasWhere = whole instanceof Map && whole.get('v') === 2
+    const file = fieldsOf('it', whole, ...FIELDS, ...(hasWhere ? (['where'] as const) : []))
+    if (file.v !== 1 && !hasWhere) throw new RangeError('it is of a later version than this program reads')
+    const pairOf = (pair: Data) => tupleOf('a tag', pair, 2).map((text) => textOf('a tag', text)) as [string, string]
     const byCid = (kind: 'index' | 'segment', list: Data): Map<string, Uint8Array> => {
       const blocks = listOf('a list of blocks', list, MAX_PROVED_BLOCKS).map((block) => bytesOf('a block', block))
       return new Map(blocks.map((block) => [cidOfBlock(kind, block), block]))
     }
     return {
       signal: textOf('the signal', file.signal),
+      ...(hasWhere && { where: Object.fromEntries(listOf('the tags', file.where, 16).map(pairOf)) }),
       fromUs: wholeOf('the beginning', file.fromUs),
       toUs: wholeOf('the end', file.toUs),
       epoch: bytesOf('the epoch', file.epoch),

@@ -22,6 +22,8 @@ export interface VerifiedSite extends ComparedSite {
   handedInMs: number
   /** How many of the readings came from files. */
   imported: number
+  /** How many of the readings only the cell attests, because it rewrote their segment for an erasure. */
+  rewritten: number
   /** The readings outside the span that the proof's segments also hold. */
   outside: { readings: number; firstMs: number; lastMs: number } | null
 }
@@ -32,13 +34,25 @@ export interface VerifiedReadings extends PastComparison {
   /** The span in Unix milliseconds. Its end is not included. */
   readonly fromMs: number
   readonly toMs: number
+  /** The proof holds the series with all of these tags. */
+  readonly where: Record<string, string>
+  /** What was erased in the span. `readings` counts a whole erasure, which may reach beyond the span. */
+  readonly erasures: {
+    site: string
+    peerId: string
+    fromMs: number
+    toMs: number
+    where: Record<string, string>
+    atMs: number
+    readings: number
+  }[]
   /** The sites had recorded the readings by this time, which is that of the epoch. */
   readonly recordedByMs: number
   readonly epoch: VerifiedExport
   /** The mesh may have other sites, which the proof leaves out. */
   sites: VerifiedSite[]
-  /** Yields the readings of one of the sites, in the order of their times. */
-  readings(peerId: string): AsyncIterable<Columns>
+  /** Yields the readings of one of the sites, each series in the order of its times. */
+  readings(peerId: string): AsyncIterable<Columns & { readonly series?: string }>
 }
 
 /**

@@ -4,11 +4,16 @@ import { verifyBytes } from '../../../../protocols/shared/signature.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import type { ParamsOf } from '../../../base/http/route.ts'
 import type { Span } from '../format/columns.ts'
-import type { Root } from '../format/root.ts'
+import { rootCodec } from '../format/root.ts'
+import { piecesOf, sizeOfPiece } from '../format/series-entry.ts'
+import { PLAIN } from '../format/table.ts'
+import { provedBlockOf, type GetEntries } from '../format/tree.ts'
+import { readTable } from '../segments.ts'
+import type { SiteRecord } from '../types.ts'
 import { expiredText, lastExpiredUs, partial, select, type Reader, type Selection } from '../past/select.ts'
 import type { proveReadings } from '../read-routes.ts'
 import { untilAttested } from './attested.ts'
-import { contentsOf, segmentsIn, tooLarge, type SiteContents } from './contents.ts'
+import { contentsOf, siteContents, tooLarge, type Attestation, type SiteContents } from './contents.ts'
 import {
   encodeFrame,
   encodeSegment,
@@ -27,7 +32,7 @@ type Prover = Reader & { readonly node: NodeContext }
 type Params = ParamsOf<typeof proveReadings>
 
 /** What a proof must hold: the segments of the span, and the blocks of the index that lead to them. */
-interface Wanted extends Span {
+interface Wanted extends Span, Pick<Frame, 'where'> {
   readonly signal: string
   readonly sites: readonly SiteContents[]
   readonly blocks: ReadonlyMap<string, Uint8Array>
@@ -35,64 +40,93 @@ interface Wanted extends Span {
 
 /** @throws {CodedError} as `select`; E_READINGS_UNPROVEN if the chain does not attest the readings in time */
 export async function prove(prover: Prover, stamps: Stamps, params: Params): Promise<AsyncIterable<Uint8Array>> {
-  const { node, store, signal } = prover
+  const { node } = prover
   const selection = await select(prover, { ...params, to: Math.min(params.to ?? Infinity, node.clock.now()) })
   if (selection.missing.length > 0 && params.partial !== true)
     throw partial(selection.missing, 'give --partial to prove what has been handed in')
-  const span = await keptSpan(prover, selection, params.from !== undefined)
+  const span = { ...(await keptSpan(prover, selection, params.from !== undefined)), where: params.where }
   let wanted = await wantedOf(prover, await handedIn(prover, selection), span)
   const lastMs = Math.max(...entriesOf(wanted).map(({ lastUs }) => lastUs / 1000))
   let frame =
     params.height === undefined ? await stamps.first(params.name, lastMs, (one) => fitted(one, wanted)) : undefined
   if (frame === undefined) {
-    const rootsOf = (sites: readonly { root: Root }[]): Root[] => sites.map(({ root }) => root)
-    const attested = await untilAttested(prover, rootsOf(wanted.sites), params.height)
+    const attested = await untilAttested(prover, wanted.sites, params.height)
     if (attested.problem !== undefined) throw unproven(attested.problem)
     // The sites may have handed in more meanwhile.
-    wanted = await wantedOf(prover, rootsOf(attested.sites), span)
+    wanted = await wantedOf(prover, attested.sites, span)
     frame = await fitted(attested, wanted)
     if (frame === undefined) throw unproven('a cell has attested a root that is not valid')
   }
   const segments = [...new Map(entriesOf(wanted).map((entry) => [entry.cid, entry])).values()]
-  const firstUs = Math.min(...segments.map((entry) => entry.firstUs))
+  const erased = wanted.sites.flatMap(({ erasures }) => erasures.map((one) => one.fromUs))
+  const firstUs = Math.min(...segments.map((entry) => entry.firstUs), ...erased)
   const fromUs = params.from === undefined ? Math.max(span.fromUs, firstUs) : span.fromUs
   const head = encodeFrame({ ...frame, fromUs }, segments.length)
-  const size = segments.reduce((sum, { bytes }) => sum + bytes + SEGMENT_HEAD_BYTES, head.length)
+  const size = segments.reduce(
+    (sum, { series, bytes, count }) => sum + (series === PLAIN ? bytes : sizeOfPiece(count)) + SEGMENT_HEAD_BYTES,
+    head.length,
+  )
   if (size > MAX_READINGS_PROOF_BYTES) throw tooLarge('128 MiB')
   if (frame.blocks.size > MAX_PROVED_BLOCKS) throw tooLarge(`${MAX_PROVED_BLOCKS} blocks of indexes`)
-  async function* file(): AsyncGenerator<Uint8Array> {
-    yield head
-    for (const { cell, cid } of segments) yield encodeSegment(await store.block(cell, cid, signal))
-  }
-  return file()
+  return fileOf(prover, head, segments)
 }
 
-/** Has the sites hand in what they have of the span, and returns their roots. */
-async function handedIn({ store, signal }: Prover, { sites }: Selection): Promise<Root[]> {
-  const filled = sites.filter(({ open }) => open !== undefined && open.values.length > 0)
+async function* fileOf({ store, signal }: Prover, head: Uint8Array, proved: ReturnType<typeof entriesOf>) {
+  yield head
+  for (const [cid, pieces] of Map.groupBy(proved, ({ segment }) => segment)) {
+    const [bytes, names] = [
+      await store.block(pieces[0]!.cell, cid, signal),
+      new Set(pieces.map(({ series }) => series)),
+    ]
+    if (names.has(PLAIN)) yield encodeSegment(bytes)
+    else
+      for (const [, piece] of piecesOf(
+        bytes,
+        readTable(bytes, (series) => names.has(series)),
+      ))
+        yield encodeSegment(piece)
+  }
+}
+
+/** Has the sites hand in what they have of the span, and returns their records. */
+async function handedIn({ store, signal }: Prover, { sites }: Selection): Promise<Attestation[]> {
+  const filled = sites.filter(({ open }) => open !== undefined && open.size > 0)
   await Promise.all(filled.map(({ root }) => store.handIn(root, signal)))
   const newest = filled.length === 0 ? [] : (await store.records(filled[0]!.root.signal, signal)).sites
-  return sites.map((before) => {
-    const { root, cid } = newest.find((one) => one.root.site === before.peerId) ?? before
-    if (cid !== before.cid || !filled.includes(before)) return root
+  const records = sites.map((before): SiteRecord => {
+    const record = newest.find((one) => one.root.site === before.peerId) ?? before
+    if (record.cid !== before.cid || !filled.includes(before)) return record
     throw unproven(`the readings that ${before.name} has just handed in are not known here yet`)
   })
+  const signedOf = async ({ cid, root }: SiteRecord) => rootCodec.decode(await store.block(root.cell, cid, signal))
+  return Promise.all(records.map(async (one) => ({ root: await signedOf(one), amendments: one.amendments })))
 }
 
-/** Leaves out the sites that have no readings in the span. */
-async function wantedOf({ store, signal }: Prover, roots: readonly Root[], span: Span): Promise<Wanted> {
+/** Leaves out the sites that have neither readings nor erasures in the span. */
+async function wantedOf(
+  { store, signal }: Prover,
+  records: readonly Attestation[],
+  span: Omit<Wanted, 'signal' | 'sites' | 'blocks'>,
+): Promise<Wanted> {
   const wanted = {
     ...span,
-    signal: roots[0]!.signal,
+    signal: records[0]!.root.signal,
     sites: [] as SiteContents[],
     blocks: new Map<string, Uint8Array>(),
   }
-  for (const root of roots) {
-    const segments = await segmentsIn(root, span, async (cid) => {
-      wanted.blocks.set(cid, await store.block(root.cell, cid, signal))
-      return wanted.blocks.get(cid)!
-    })
-    if (segments.length > 0) wanted.sites.push({ root, segments })
+  for (const record of records) {
+    const { cell } = record.root
+    const get: GetEntries = async (cid, branch) => {
+      const proved = branch?.proved
+      const entries = await store.entries(cell, cid, signal)
+      wanted.blocks.set(
+        proved ?? cid,
+        proved === undefined ? await store.block(cell, cid, signal) : provedBlockOf(entries),
+      )
+      return entries
+    }
+    const site = await siteContents(record, span, get)
+    if (site.segments.length + site.erasures.length > 0) wanted.sites.push(site)
     if (wanted.sites.length > MAX_PROVED_SITES) throw tooLarge(`${MAX_PROVED_SITES} sites`)
     if (wanted.sites.reduce((sum, site) => sum + site.segments.length, 0) > MAX_PROVED_BLOCKS)
       throw tooLarge(`${MAX_PROVED_BLOCKS} segments`)
@@ -110,10 +144,11 @@ function entriesOf({ sites }: Wanted) {
 }
 
 /** A proof lacks no segment, so it cannot reach back to readings that have expired. */
-async function keptSpan(prover: Prover, { sites, span }: Selection, isGiven: boolean): Promise<Span> {
+async function keptSpan(prover: Prover, selection: Selection, isGiven: boolean): Promise<Span> {
+  const { sites, span } = selection
   let { fromUs } = span
   for (const site of sites) {
-    const lastUs = await lastExpiredUs(prover, site, span)
+    const lastUs = await lastExpiredUs(prover, site, selection)
     if (lastUs === undefined) continue
     if (isGiven || lastUs + 1 >= span.toUs)
       throw partial([expiredText(site.name, lastUs)], 'choose a span without them')
@@ -124,11 +159,12 @@ async function keptSpan(prover: Prover, { sites, span }: Selection, isGiven: boo
 
 /** @returns the frame of a proof, if what was attested lists all of the wanted segments and no others */
 async function fitted(attested: Pick<Frame, 'epoch' | 'sites' | 'blocks'>, wanted: Wanted): Promise<Frame | undefined> {
-  const { signal, fromUs, toUs } = wanted
+  const { signal, fromUs, toUs, where } = wanted
   const sites = wanted.sites.flatMap(({ root }) => attested.sites.find(({ site }) => site === root.site) ?? [])
   if (sites.length < wanted.sites.length) return undefined
   const frame = {
     signal,
+    where,
     fromUs,
     toUs,
     epoch: attested.epoch,
@@ -139,13 +175,16 @@ async function fitted(attested: Pick<Frame, 'epoch' | 'sites' | 'blocks'>, wante
     // A block of the index has been replaced since.
     if (codeOf(error) !== 'E_READINGS_PROOF') throw error
   })
-  const cidsOf = ({ segments }: SiteContents): string =>
-    segments
-      .map(({ cid }) => cid)
-      .toSorted()
-      .join()
+  const cidsOf = ({ segments, erasures }: SiteContents): string =>
+    [
+      ...segments.map(({ cid }) => cid).toSorted(),
+      ...erasures.map(({ atMs, readings }) => `${atMs} ${readings}`),
+    ].join()
   const isSame = found?.sites.every((site, at) => cidsOf(site) === cidsOf(wanted.sites[at]!))
-  return isSame === true ? { ...frame, blocks: found!.used } : undefined
+  if (isSame !== true) return undefined
+  // Earlier releases verify a proof that has neither series nor amendments.
+  const isNew = found!.sites.some(({ root, amendments }) => root.v > 1 || amendments !== undefined)
+  return { ...frame, where: isNew ? (where ?? {}) : undefined, blocks: found!.used }
 }
 
 function unproven(why: string): CodedError {

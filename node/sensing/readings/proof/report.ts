@@ -10,13 +10,12 @@ import { counted, list, printable } from '../../../base/cli/text.ts'
 import { nodeWordPairs, readBounded, saveProof, verifyTrusting, type TrustFlags } from '../../../mesh/chain/index.ts'
 import { fileOf } from '../export/file.ts'
 import { labelled } from '../past/sites.ts'
-import { pastText, timeText } from '../past/text.ts'
+import { pastText, timeText, whereText } from '../past/text.ts'
 import type { ExportFormat } from '../read-routes.ts'
-import { readSegment } from '../segments.ts'
 import { contentsOf } from './contents.ts'
 import { decodeProof } from './file.ts'
-import { MAX_READINGS_PROOF_BYTES, type VerifiedSite } from './on-demand.ts'
-import { originOf, readingsIn } from './verify.ts'
+import { MAX_READINGS_PROOF_BYTES, type VerifiedReadings, type VerifiedSite } from './on-demand.ts'
+import { erasuresOf, loadProved, originOf, readingsIn } from './verify.ts'
 
 const CAVEAT =
   'The proof shows what these sites recorded. It cannot show that a sensor was right, or that the mesh has no other sites.'
@@ -30,15 +29,12 @@ export interface VerifyFlags extends TrustFlags {
 export async function save(io: Io, file: Uint8Array, output: string, missing: string | null): Promise<void> {
   const proof = decodeProof(file)
   const epoch = decodeExport(proof.epoch)
-  const sites = labelled((await contentsOf(proof, epoch, verifyBytes)).sites).map(({ name, peerId, segments }) => {
-    const { outside } = originOf(segments, proof, ({ cid }) => readSegment(proof.segments.get(cid)!))
-    return {
-      name,
-      peerId,
-      readings: segments.reduce((sum, { count }) => sum + count, -(outside?.readings ?? 0)),
-      outside,
-    }
+  const named = labelled((await contentsOf(proof, epoch, verifyBytes)).sites)
+  const sites = named.map(({ name, peerId, segments }) => {
+    const { inside, outside } = originOf(segments, proof, (entry) => loadProved(proof, entry))
+    return { name, peerId, readings: inside, outside }
   })
+  const erasures = erasuresOf(named)
   const recordedByMs = readEpoch(epoch).header.time
   const total = sites.reduce((sum, { readings }) => sum + readings, 0)
   const lines = [
@@ -48,8 +44,9 @@ export async function save(io: Io, file: Uint8Array, output: string, missing: st
       const span = `between ${timeText(outside.firstMs)} and ${timeText(outside.lastMs)}`
       return `it also reveals ${counted(outside.readings, 'reading')} of ${name} outside the span, ${span}`
     }),
+    ...erasures.map((one) => `it shows that an operator erased ${erasureText(one)}`),
   ].map(printable)
-  const document = { name: proof.signal, output, recordedByMs, sites, missing }
+  const document = { name: proof.signal, output, recordedByMs, sites, erasures, missing }
   const made = { file, epochIn: () => proof.epoch, output, verb: ['signal', 'verify'] }
   await saveProof(io, made, document, lines.join('\n'))
   if (output === '-') for (const line of lines.slice(1)) io.note(line)
@@ -67,9 +64,15 @@ export async function verify(io: Io, path: string, flags: VerifyFlags & { format
     verifyExport(proof.epoch, { ...trust, verify: verifyBytes }),
   )
   const { readings, ...verified } = await readingsIn(proof, epoch, { verify: verifyBytes, reference: flags.reference })
+  const bySite = [...Map.groupBy(verified.sites, ({ peerId }) => peerId).values()]
   if (flags.output !== undefined) {
-    const sites = verified.sites.map(({ name, peerId }) => ({ name, runs: readings(peerId) }))
-    if (!(await writeOutput(io, flags.output, fileOf(sites, flags.format), { isText: flags.format !== 'parquet' })))
+    const sites = bySite.map(([site]) => ({ name: site!.name, runs: readings(site!.peerId) }))
+    const hasSeries = verified.sites.some(({ series }) => series !== undefined)
+    if (
+      !(await writeOutput(io, flags.output, fileOf(sites, flags.format, { hasSeries }), {
+        isText: flags.format !== 'parquet',
+      }))
+    )
       return
   }
   const document = {
@@ -81,10 +84,11 @@ export async function verify(io: Io, path: string, flags: VerifyFlags & { format
     mesh: { id: cidText(epoch.mesh), name: epoch.name },
   }
   const pairs: [string, string][] = [
-    ['signal', verified.signal],
+    ['signal', verified.signal + whereText(verified.where)],
     ['span', `${timeText(verified.fromMs)} to ${timeText(verified.toMs)}`],
     ['recorded by', `${timeText(verified.recordedByMs)}, the time of epoch ${epoch.header.height}`],
-    ...verified.sites.map((site): [string, string] => ['site', siteText(site)]),
+    ...bySite.map((lines): [string, string] => ['site', siteText(lines)]),
+    ...verified.erasures.map((one): [string, string] => ['erased', erasureText(one)]),
     ['trusted', `the ${epoch.trust} of the mesh “${epoch.name}” (${document.mesh.id})`],
     ...nodeWordPairs(trustedNode),
     ...document.recoveries.map((recovery): [string, string] => ['break', recoveryText(recovery)]),
@@ -92,7 +96,18 @@ export async function verify(io: Io, path: string, flags: VerifyFlags & { format
   await io.document(document, (width) => `${list(pairs, width)}\n${pastText(verified, width)}\n${CAVEAT}`)
 }
 
-function siteText({ name, peerId, cell, handedInMs, imported }: VerifiedSite): string {
-  const files = imported === 0 ? '' : `; ${counted(imported, 'reading')} imported from files`
-  return `${name} (${peerId}) of the cell ${cell}, as signed at ${timeText(handedInMs)}${files}`
+function erasureText({ site, fromMs, toMs, where, atMs, readings }: VerifiedReadings['erasures'][number]): string {
+  const span = `from ${timeText(fromMs)} to ${timeText(toMs)}`
+  return `${counted(readings, 'reading')} of ${site}${whereText(where)} ${span}, at ${timeText(atMs)}`
+}
+
+/** @param lines - the series of one site */
+function siteText(lines: readonly VerifiedSite[]): string {
+  const { name, peerId, cell, handedInMs } = lines[0]!
+  const remarks = { imported: 'imported from files', rewritten: 'attested only by the cell, since an erasure nearby' }
+  const counts = (['imported', 'rewritten'] as const).map((key) => {
+    const count = lines.reduce((sum, line) => sum + line[key], 0)
+    return count === 0 ? '' : `; ${counted(count, 'reading')} ${remarks[key]}`
+  })
+  return `${name} (${peerId}) of the cell ${cell}, as signed at ${timeText(handedInMs)}${counts.join('')}`
 }

@@ -5,10 +5,12 @@
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import type { Sublevel } from '../../../base/storage/sublevel.ts'
 import type { Root } from '../format/root.ts'
-import { indexCodec, type Entry } from '../format/tree.ts'
+import { indexCodec, provedBlockOf, type BranchEntry, type Entry } from '../format/tree.ts'
 import type { ReadingsStore, SiteRecord } from '../types.ts'
 import { untilAttested } from './attested.ts'
 import { decodeProof, encodeFrame, MAX_PROVED_SITES, type Frame } from './file.ts'
+
+type Seal = (record: Pick<Root, 'signal' | 'site'>, signal: AbortSignal) => Promise<void>
 
 const DAY_MS = 86_400_000
 const padded = (number: number): string => String(number).padStart(16, '0')
@@ -18,8 +20,10 @@ export class Stamps {
   readonly #node: NodeContext
   readonly #store: ReadingsStore
   readonly #kept: Sublevel
+  readonly #seal: Seal
 
-  constructor(node: NodeContext, store: ReadingsStore) {
+  constructor(node: NodeContext, store: ReadingsStore, seal: Seal) {
+    this.#seal = seal
     this.#node = node
     this.#store = store
     this.#kept = node.store('readings-stamps')
@@ -28,8 +32,16 @@ export class Stamps {
   /** Stamps each signal of this node's cell, once on each day on which it has changed, and deletes expired stamps. */
   async renew(signal: AbortSignal): Promise<void> {
     const { clock, membership } = this.#node
-    for (const key of await this.#keys('')) if (Number(key.split('/')[2]) < clock.earliest()) await this.#kept.del(key)
-    const { sites } = await this.#store.records(undefined, signal)
+    const { sites, silentCells } = await this.#store.records(undefined, signal)
+    for (const key of silentCells.includes(membership.self.cell) ? [] : await this.#keys('')) {
+      const [name, , endMs] = key.split('/')
+      // Its readings may have been given a longer time since.
+      const longerS = Math.max(
+        0,
+        ...sites.map(({ root, amendments }) => (root.signal === name && amendments?.keepS) || 0),
+      )
+      if (Number(endMs) + 1000 * longerS < clock.earliest()) await this.#kept.del(key)
+    }
     const filled = sites.filter(({ root }) => endOf([root]) > clock.now())
     for (const [name, records] of Map.groupBy(filled, ({ root }) => root.signal))
       if (records.some(({ root }) => root.cell === membership.self.cell))
@@ -60,28 +72,40 @@ export class Stamps {
     const lastKey = (await this.#keys(`${name}/`)).findLast((key) => dayOf(key) <= day)
     const last = lastKey === undefined ? undefined : await this.#read(lastKey)
     const today = last !== undefined && dayOf(lastKey!) === day ? last.sites.length : 0
-    if (today >= records.length || records.every(({ cid }) => last?.blocks.has(cid))) return
-    const roots = records.map(({ root }) => root)
-    const { epoch, sites, blocks } = await untilAttested({ node: this.#node, store: this.#store, signal }, roots)
+    const isStamped = ({ cid, amendments }: SiteRecord) =>
+      last?.blocks.has(cid) && last.blocks.has(amendments?.cid ?? cid)
+    if (today >= records.length || records.every(isStamped)) return
+    for (const { root } of records)
+      if (root.v > 1 && root.cell === this.#node.membership.self.cell) await this.#seal(root, signal)
+    const { epoch, sites, blocks } = await untilAttested({ node: this.#node, store: this.#store, signal }, records)
     const filled = sites.filter(({ root }) => root.entries.length > 0)
     if (filled.length <= today) return
     const known = new Set(last === undefined || today > 0 ? [] : monthsIn(last))
-    for (const { cell, root } of filled) {
-      const keep = async (cid: string): Promise<Uint8Array> =>
-        blocks.set(cid, await this.#store.block(cell, cid, signal)).get(cid)!
-      // Later readings replace the blocks of their year and month, so the stamp has its own copy of those that are new.
-      for (const year of root.entries.filter(({ expiresMs }) => expiresMs > this.#node.clock.now())) {
-        const { entries: months } = indexCodec.decode(await keep(year.cid))
-        const isLast = (month: Entry): boolean => year === root.entries.at(-1) && month === months.at(-1)
-        for (const month of months) if (isLast(month) || !known.has(month.cid)) await keep(month.cid)
-      }
-    }
+    for (const { root, amendments } of filled)
+      for (const { entries } of [root, amendments ?? []].flat())
+        await this.#copy({ ...root, entries }, known, blocks, signal)
     const value = encodeFrame({ signal: name, fromUs: 0, toUs: 0, epoch, sites: filled, blocks }, 0)
     const key = `${name}/${padded(day)}/${padded(endOf(filled.map(({ root }) => root)))}`
     await this.#kept.batch([
       ...(today > 0 ? [{ type: 'del' as const, key: lastKey! }] : []),
       { type: 'put', key, value },
     ])
+  }
+
+  /** Later readings replace the blocks of their year and month, so the stamp has its own copy of those that are new. */
+  async #copy({ cell, entries, v }: Root, known: Set<string>, blocks: Map<string, Uint8Array>, signal: AbortSignal) {
+    const keep = async (cid: string): Promise<readonly Entry[]> =>
+      indexCodec.decode(blocks.set(cid, await this.#store.block(cell, cid, signal)).get(cid)!).entries
+    for (const year of entries.filter(({ expiresMs }) => expiresMs > this.#node.clock.now())) {
+      const months = await keep(year.cid)
+      for (const month of months) {
+        const isLast = year === entries.at(-1) && month === months.at(-1)
+        const days = isLast || !known.has(month.cid) ? await keep(month.cid) : []
+        // The sealed segments of the last day stay, although its block is replaced.
+        const { cid, proved } = ((isLast && v > 1 && days.at(-1)) || {}) as Partial<BranchEntry>
+        if (proved !== undefined) blocks.set(proved, provedBlockOf(await this.#store.entries(cell, cid!, signal)))
+      }
+    }
   }
 
   async #read(key: string): Promise<Frame | undefined> {

@@ -2,13 +2,23 @@
 import { verifyStrict } from '../../../../consensus/light/strict.ts'
 import { verifyExport, type VerifiedExport } from '../../../../consensus/light/verify-export.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
-import { summaryOf, within, type Columns, type Span } from '../format/columns.ts'
+import {
+  areReadings,
+  isOrdered,
+  liesWithin,
+  spanOf,
+  summaryOf,
+  within,
+  type Columns,
+  type Span,
+} from '../format/columns.ts'
 import { merged } from '../format/merge.ts'
 import { decodeSegment, type Unzstd } from '../format/segment.ts'
-import type { SegmentEntry } from '../format/tree.ts'
-import { comparePast } from '../past/compare.ts'
+import { readingsOfPiece } from '../format/series-entry.ts'
+import { PLAIN, tableOf } from '../format/table.ts'
+import { compareSeries } from '../past/compare.ts'
 import { inOrderOfComparison, labelled } from '../past/sites.ts'
-import { contentsOf, refusal } from './contents.ts'
+import { contentsOf, refusal, type Proved, type SiteContents } from './contents.ts'
 import { decodeProof, MAX_PROVED_READINGS, type ReadingsProof } from './file.ts'
 import type { ReadingsTrust, VerifiedReadings, VerifiedSite } from './on-demand.ts'
 
@@ -30,58 +40,76 @@ export async function readingsIn(
   if (used.size < proof.blocks.size || new Set(entries.map(({ cid }) => cid)).size < proof.segments.size)
     throw refusal('it holds a block that does not belong to its sites and its span')
   if (entries.reduce((sum, { count }) => sum + count, 0) > MAX_PROVED_READINGS) throw refusal('it holds too many')
-  const load = (entry: SegmentEntry): Columns => checked(entry, decodeSegment(proof.segments.get(entry.cid)!, unzstd))
-  const byId = new Map(sites.map((site) => [site.root.site, site]))
-  function readings(peerId: string): AsyncIterable<Columns> {
-    const { segments = [] } = byId.get(peerId) ?? {}
-    const runs = segments.map((entry) => ({
-      firstUs: entry.firstUs,
-      isImported: entry.isImported,
-      load: () => load(entry),
-    }))
+  const load = (entry: Proved): Columns => loadProved(proof, entry, unzstd)
+  function runsOf(segments: readonly Proved[]) {
+    const runs = segments.map((entry) => ({ ...entry, load: () => tableOf(load(entry), entry.series) }))
     return merged(runs, proof)
   }
   const named = inOrderOfComparison(labelled(sites), reference)
-  const past = await comparePast(named.map((site) => ({ ...site, runs: readings(site.peerId) })))
+  const lines = named.flatMap((site) => {
+    const groups = Map.groupBy(site.segments, ({ series }) => series)
+    if (groups.size === 0) groups.set(PLAIN, [])
+    return Array.from(groups, ([series, segments]) => ({ ...site, series, segments, runs: runsOf(segments) }))
+  })
+  const past = await compareSeries(lines)
   return {
     ...past,
     signal: proof.signal,
     fromMs: proof.fromUs / 1000,
     toMs: proof.toUs / 1000,
+    where: { ...proof.where },
+    erasures: erasuresOf(named),
     recordedByMs: epoch.header.time,
     epoch,
-    sites: past.sites.map((site) => {
-      const { root, segments } = byId.get(site.peerId)!
-      return { ...site, cell: root.cell, handedInMs: root.atMs, ...originOf(segments, proof, load) }
+    sites: past.sites.map((site, at) => {
+      const { root, segments } = lines[at]!
+      const { inside: _, ...origin } = originOf(segments, proof, load)
+      return { ...site, cell: root.cell, handedInMs: root.atMs, ...origin }
     }),
-    readings,
+    readings: (peerId) => runsOf(sites.find(({ root }) => root.site === peerId)?.segments ?? []),
   }
 }
 
-function checked(entry: SegmentEntry, columns: Columns): Columns {
+export function erasuresOf(sites: readonly (SiteContents & { name: string })[]): VerifiedReadings['erasures'] {
+  return sites.flatMap(({ name, root, erasures }) =>
+    erasures.map(({ fromUs, toUs, where, atMs, readings }) => {
+      const span = { fromMs: fromUs / 1000, toMs: toUs / 1000 }
+      return { site: name, peerId: root.site, ...span, where: Object.fromEntries(where), atMs, readings }
+    }),
+  )
+}
+
+export function loadProved({ segments }: ReadingsProof, entry: Proved, unzstd = unzstdOfNode()): Columns {
+  const [bytes, isPlain] = [segments.get(entry.cid)!, entry.series === PLAIN]
+  const columns = isPlain ? decodeSegment(bytes, unzstd) : readingsOfPiece(bytes)
   const found = summaryOf(columns)
-  if ((['firstUs', 'lastUs', 'count', 'min', 'max', 'sum'] as const).every((key) => found[key] === entry[key]))
-    return columns
+  const isAsListed = isPlain
+    ? (['firstUs', 'lastUs', 'count', 'min', 'max', 'sum'] as const).every((key) => found[key] === entry[key])
+    : areReadings(columns) && isOrdered(columns) && liesWithin(found, spanOf(entry))
+  if (isAsListed) return columns
   throw refusal('a segment differs from what its index says about it')
 }
 
-/** Only the segments at the ends of the span are decoded for this. */
+/** Of a plain signal, only the segments at the ends of the span are decoded for this. */
 export function originOf(
-  segments: readonly SegmentEntry[],
+  segments: readonly Proved[],
   span: Span,
-  load: (entry: SegmentEntry) => Columns,
-): Pick<VerifiedSite, 'imported' | 'outside'> {
+  load: (entry: Proved) => Columns,
+): Pick<VerifiedSite, 'imported' | 'rewritten' | 'outside'> & { inside: number } {
   const outside = { readings: 0, firstMs: Infinity, lastMs: -Infinity }
-  let imported = 0
+  const counts = { inside: 0, imported: 0, rewritten: 0 }
   for (const entry of segments) {
-    const isInside = entry.firstUs >= span.fromUs && entry.lastUs < span.toUs
-    const count = isInside ? entry.count : within(load(entry), span).values.length
-    if (entry.isImported) imported += count
-    outside.readings += entry.count - count
-    outside.firstMs = Math.min(outside.firstMs, entry.firstUs / 1000)
-    outside.lastMs = Math.max(outside.lastMs, entry.lastUs / 1000)
+    const columns = entry.series === PLAIN && liesWithin(entry, span) ? undefined : load(entry)
+    const whole = columns === undefined ? entry : summaryOf(columns)
+    const count = columns === undefined ? entry.count : within(columns, span).values.length
+    counts.inside += count
+    if (entry.isImported) counts.imported += count
+    if (entry.isRewritten) counts.rewritten += count
+    outside.readings += whole.count - count
+    outside.firstMs = Math.min(outside.firstMs, whole.firstUs / 1000)
+    outside.lastMs = Math.max(outside.lastMs, whole.lastUs / 1000)
   }
-  return { imported, outside: outside.readings === 0 ? null : outside }
+  return { ...counts, outside: outside.readings === 0 ? null : outside }
 }
 
 function unzstdOfNode(): Unzstd {

@@ -1,12 +1,14 @@
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import type { Sublevel, Write } from '../../../base/storage/sublevel.ts'
-import { areReadings, fromBytes, joined, sliced, toBytes, type Columns } from '../format/columns.ts'
+import { areReadings, fromBytes, toBytes, type Columns } from '../format/columns.ts'
+import { countOf, PLAIN, rowsOf, tableFromBytes, tableOf, tableToBytes, united, type Table } from '../format/table.ts'
 
 const ROW_READINGS = 65_536
 /** What a row costs beside its readings. */
 const ROW_BYTES = 64
 const TAKEN_READINGS = 524_288
+const TAKEN_BYTES = 33_554_432
 const TAKEN_ROWS = 16_384
 const NUMBER_DIGITS = 16
 const UTC_SUFFIX = '/utc'
@@ -18,7 +20,7 @@ export type Kind = (typeof KINDS)[number]
 
 /** Some rows of a backlog. */
 export interface BacklogRows {
-  columns: Columns
+  table: Table
   keys: string[]
   /** Whether all their times come from GNSS or PTP. */
   isUtc: boolean
@@ -29,7 +31,7 @@ export type Room = (bytes: number, write: () => Promise<void>) => Promise<void>
 
 /**
  * The readings of one signal that the cell has not confirmed, as rows in the node's database. A row's key is
- * `row/SIGNAL/KIND/NUMBER/COUNT`, followed by `/utc` if its times are exact.
+ * `row/SIGNAL/KIND/NUMBER/COUNT`, followed by `/utc` if its times are exact, or by `/BYTES` if it has series.
  * While `importing/SIGNAL` exists, the imported rows from that number on do not count.
  * While `compact/SIGNAL` exists, a compaction of the deleted rows is due.
  */
@@ -59,10 +61,10 @@ export class Backlog {
   async open(): Promise<void> {
     const prefix = `row/${this.#name}/`
     for await (const key of this.#store.keys({ gt: prefix, lt: `${prefix}~` })) {
-      const { number, count } = parse(Buffer.from(key).toString())
+      const { number, count, bytes } = parse(Buffer.from(key).toString())
       this.next = Math.max(this.next, number + 1)
       this.readings += count
-      this.bytes += bytesOfRow(count)
+      this.bytes += bytes
     }
     if (await this.#store.has(this.#compactionMark)) this.#deletedBytes = COMPACT_AFTER_BYTES
     const mark = await this.#store.get(this.#mark)
@@ -70,8 +72,9 @@ export class Backlog {
   }
 
   /** Resolves when the readings are durable. */
-  append(columns: Columns, isUtc = false): Promise<void> {
-    const write = this.#write('live', columns, isUtc).then(() => void (this.readings += columns.values.length))
+  append(readings: Columns | Table, isUtc = false): Promise<void> {
+    const table = tableOf(readings)
+    const write = this.#write('live', table, isUtc).then(() => void (this.readings += countOf(table)))
     this.#writes.add(write)
     return write.finally(() => this.#writes.delete(write))
   }
@@ -82,7 +85,7 @@ export class Backlog {
   }
 
   /** Stores all batches or none. @returns the number of readings */
-  import(batches: AsyncIterable<Columns>): Promise<number> {
+  import(batches: AsyncIterable<Columns>, series = PLAIN): Promise<number> {
     return this.#imports.run(async () => {
       // An import that could not be undone must not be completed by this one.
       if (this.#importingFrom !== undefined) await this.#undoImport(this.#importingFrom)
@@ -92,7 +95,7 @@ export class Backlog {
         await this.#store.put(this.#mark, Buffer.from(String(from)))
         for await (const batch of batches) {
           if (!areReadings(batch)) throw new CodedError('E_READINGS_INVALID', 'a time or a value is out of range')
-          await this.#write('imported', batch)
+          await this.#write('imported', tableOf(batch, series))
           count += batch.values.length
         }
         await this.#store.del(this.#mark)
@@ -110,15 +113,16 @@ export class Backlog {
   async *portions(kind: Kind, before: number): AsyncGenerator<BacklogRows> {
     const lt = this.#key(kind, Math.min(before, (kind === 'imported' ? this.#importingFrom : undefined) ?? before))
     for (let gt = this.#key(kind, 0); ;) {
-      const [rows, keys] = [[] as Columns[], [] as string[]]
-      let count = 0
+      const [rows, keys] = [[] as Table[], [] as string[]]
+      let [count, bytes] = [0, 0]
       for await (const [key, value] of this.#store.entries({ gt, lt, limit: TAKEN_ROWS })) {
         keys.push((gt = Buffer.from(key).toString()))
-        rows.push(fromBytes(value))
-        if ((count += rows.at(-1)!.values.length) >= TAKEN_READINGS) break
+        const row = parse(gt)
+        rows.push(row.hasSeries ? tableFromBytes(value) : tableOf(fromBytes(value)))
+        if ((count += row.count) >= TAKEN_READINGS || (bytes += row.bytes) >= TAKEN_BYTES) break
       }
       if (keys.length === 0) return
-      yield { columns: joined(rows), keys, isUtc: keys.every((key) => key.endsWith(UTC_SUFFIX)) }
+      yield { table: united(rows), keys, isUtc: keys.every((key) => key.endsWith(UTC_SUFFIX)) }
     }
   }
 
@@ -148,14 +152,16 @@ export class Backlog {
     return `row/${this.#name}/${kind}/${String(number).padStart(NUMBER_DIGITS, '0')}`
   }
 
-  async #write(kind: Kind, columns: Columns, isUtc = false): Promise<void> {
+  async #write(kind: Kind, table: Table, isUtc = false): Promise<void> {
     const writes: Write[] = []
     let bytes = 0
-    for (let at = 0; at < columns.values.length; at += ROW_READINGS) {
-      const row = sliced(columns, at, at + ROW_READINGS)
-      const key = `${this.#key(kind, this.next++)}/${row.values.length}${isUtc ? UTC_SUFFIX : ''}`
-      writes.push({ type: 'put', key, value: toBytes(row) })
-      bytes += bytesOfRow(row.values.length)
+    const [count, isPlain] = [countOf(table), table.size === 1 && table.has(PLAIN)]
+    for (let at = 0; at < count; at += ROW_READINGS) {
+      const row = count <= ROW_READINGS ? table : rowsOf(table, at, at + ROW_READINGS)
+      const value = isPlain ? toBytes(row.get(PLAIN)!) : tableToBytes(row)
+      const suffix = isPlain ? (isUtc ? UTC_SUFFIX : '') : `/${value.length}`
+      writes.push({ type: 'put', key: `${this.#key(kind, this.next++)}/${countOf(row)}${suffix}`, value })
+      bytes += value.length + ROW_BYTES
     }
     this.bytes += bytes
     try {
@@ -169,7 +175,7 @@ export class Backlog {
   /** Rows that return after a power cut are handed in again and add nothing, so this needs no sync. */
   async #delete(keys: readonly string[]): Promise<number> {
     const count = keys.reduce((sum, key) => sum + parse(key).count, 0)
-    const bytes = 16 * count + ROW_BYTES * keys.length
+    const bytes = keys.reduce((sum, key) => sum + parse(key).bytes, 0)
     const writes = keys.map((key): Write => ({ type: 'del', key }))
     if (this.#deletedBytes + bytes >= COMPACT_AFTER_BYTES)
       writes.push({ type: 'put', key: this.#compactionMark, value: Uint8Array.of(1) })
@@ -191,11 +197,8 @@ export class Backlog {
   }
 }
 
-function bytesOfRow(count: number): number {
-  return 16 * count + ROW_BYTES
-}
-
-function parse(key: string): { number: number; count: number } {
-  const [, , , number, count] = key.split('/')
-  return { number: Number(number), count: Number(count) }
+function parse(key: string): { number: number; count: number; bytes: number; hasSeries: boolean } {
+  const [, , , number = NaN, count = NaN, size = NaN] = key.split('/').map(Number)
+  const hasSeries = size > 0
+  return { number, count, bytes: (hasSeries ? size : 16 * count) + ROW_BYTES, hasSeries }
 }

@@ -1,15 +1,26 @@
 import { setImmediate } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import { MAX_COMMIT_BYTES, MAX_COMMIT_SEGMENTS, type Answers } from '../../../../protocols/readings/index.ts'
+import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import { sign } from '../../../../protocols/shared/signature.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import type { Calls } from '../calls.ts'
-import { countBefore, filtered, ordered, within, without, type Columns } from '../format/columns.ts'
-import { bodyOf, expiryOf, recordKey, ROOT_DOMAIN, rootCodec, type RootBody, type Terms } from '../format/root.ts'
-import { cidOfBlock, entriesIn, entryOfSegment, extended, isSegment, type SegmentEntry } from '../format/tree.ts'
-import { spanOf, type Reader } from '../reader.ts'
-import { cutIntoSegments, writeSegment } from '../segments.ts'
+import { amendmentsIn, type Amendments } from '../format/amendments.ts'
+import { countBefore, DAY_US, filtered, NO_READINGS, ordered, spanOf, without } from '../format/columns.ts'
+import type { Columns, Span } from '../format/columns.ts'
+import { bodyOf, expiryOf, recordKey, ROOT_DOMAIN, rootCodec } from '../format/root.ts'
+import type { RootBody, Terms } from '../format/root.ts'
+import { entryOf, entrySizeOf, MAX_ENTRY_BYTES, mayMerge, touched, type Marks } from '../format/series-entry.ts'
+import { endsOf, mapped, PLAIN, tableOf, united, type Table } from '../format/table.ts'
+import { cidOfBlock, committed, entriesIn, isSegment, type SegmentEntry } from '../format/tree.ts'
+import type { Reader } from '../reader.ts'
+import { cutIntoDays, cutIntoSegments, writeHalving, writeIfFitting, writeSegment } from '../segments.ts'
 import type { SiteRecord } from '../types.ts'
+
+/** A segment of series takes further readings while it is smaller than this. */
+const SMALL = { readings: 131_072, bytes: 700_000 }
+/** Merged readings expire together, so the first of them may be kept longer by this share of their time. */
+const MAX_OVERTIME = 1 / 8
 
 export interface SitePorts {
   node: NodeContext
@@ -20,10 +31,20 @@ export interface SitePorts {
 }
 
 interface Closed {
-  columns: Columns
+  table: Table
   bytes: Uint8Array
   isImported: boolean
   isRepeat: boolean
+  /** The segment that this one includes and replaces. */
+  tail?: SegmentEntry
+}
+
+/** What a hand-in knows of the record when it begins. */
+interface Known {
+  cell: string
+  record: SiteRecord | undefined
+  amendments: Amendments | undefined
+  nowMs: number
 }
 
 /**
@@ -35,30 +56,87 @@ interface Closed {
 export async function handIn(
   ports: SitePorts,
   terms: Terms,
-  { columns, isImported, isUtc }: { columns: Columns; isImported: boolean; isUtc?: boolean | undefined },
+  {
+    readings,
+    isImported,
+    isUtc = false,
+  }: { readings: Columns | Table; isImported: boolean; isUtc?: boolean | undefined },
   signal: AbortSignal,
 ): Promise<Answers['head']> {
   const { node, calls, reader } = ports
   const { cell, peerId } = node.membership.self
   const head = await calls.cell(cell, { op: 'head', signal: terms.signal }, signal)
   let record = head.root === null ? undefined : { cid: head.root, root: await reader.root(cell, head.root, signal) }
-  const parts = await sortOut(ports, record, ordered(columns), head.nowMs, signal)
+  const given = mapped(tableOf(readings), ordered)
+  const amendments = record && given.size > 0 ? await ownAmendments(ports, terms.signal, signal) : undefined
+  const known = { cell, record, amendments, nowMs: head.nowMs }
   let group: Closed[] = []
-  for (const { isRepeat, columns: part } of parts) {
-    for (const piece of cutIntoSegments(part)) {
+  for (const { isRepeat, table } of await sortOut(ports, known, given, signal)) {
+    const marks = { isImported, isRepeat, keepS: terms.keepS, expiresMs: expiryOf({ ...terms, atMs: head.nowMs }) }
+    const how = { marks, isUtc, key: recordKey(terms.signal, peerId) }
+    for await (const closed of segmentsOf(ports, known, table, how, signal)) {
       await setImmediate()
-      const bytes = writeSegment(piece, recordKey(terms.signal, peerId), isUtc)
-      const size = group.reduce((sum, one) => sum + one.bytes.length, bytes.length)
-      if (group.length === MAX_COMMIT_SEGMENTS || size > MAX_COMMIT_BYTES) {
+      if (!fitsOneCommit([...group, closed])) {
         record = await commit(ports, terms, record, group, signal)
         group = []
       }
-      group.push({ columns: piece, bytes, isImported, isRepeat })
+      group.push(closed)
     }
   }
-  const hasTerms = record !== undefined && isDeepStrictEqual({ ...record.root, ...terms }, { ...record.root })
+  const { hasSeries, ...signed } = terms
+  const wanted = { ...record?.root, ...signed, ...(hasSeries && { v: 2 }) }
+  const hasTerms = record !== undefined && isDeepStrictEqual(wanted, { ...record.root })
   if (group.length > 0 || !hasTerms) await commit(ports, terms, record, group, signal)
   return head
+}
+
+function fitsOneCommit(group: readonly Closed[]): boolean {
+  const total = (sizeOf: (one: Closed) => number): number => group.reduce((sum, one) => sum + sizeOf(one), 0)
+  const isSmall = total(({ bytes }) => bytes.length) <= MAX_COMMIT_BYTES
+  return isSmall && group.length <= MAX_COMMIT_SEGMENTS && total(({ table }) => entrySizeOf(table)) <= MAX_ENTRY_BYTES
+}
+
+async function ownAmendments({ node, calls, reader }: SitePorts, name: string, signal: AbortSignal) {
+  const { cell, peerId } = node.membership.self
+  const { cids } = await calls.cell(cell, { op: 'roots', signal: name }, signal).catch((error: unknown) => {
+    // A cell of 0.5.0 does not answer a limited site, and has no amendments.
+    if (codeOf(error) === 'E_FORBIDDEN') return { cids: [] }
+    throw error
+  })
+  const amendments = cids.length < 2 ? undefined : amendmentsIn(await reader.block(cell, cids[0]!, signal))
+  return amendments?.site === peerId ? amendments : undefined
+}
+
+async function* segmentsOf(
+  { reader }: SitePorts,
+  { cell, record, amendments, nowMs }: Known,
+  table: Table,
+  { marks, isUtc, key }: { marks: Required<Omit<Marks, 'sinceMs'>>; isUtc: boolean; key: string },
+  signal: AbortSignal,
+): AsyncGenerator<Closed> {
+  for (const piece of cutIntoSegments(table.get(PLAIN) ?? NO_READINGS))
+    yield { ...marks, table: tableOf(piece), bytes: writeSegment(piece, key, isUtc) }
+  const sealedMs = Math.max(amendments?.sealedMs ?? 0, nowMs - 1000 * marks.keepS * MAX_OVERTIME)
+  const merged = new Set<string>()
+  const isOpen = (entry: SegmentEntry): boolean =>
+    entry.count < SMALL.readings && entry.bytes < SMALL.bytes && entry.expiresMs > nowMs && !merged.has(entry.cid)
+  for (const day of cutIntoDays(mapped(table, (columns, series) => (series === PLAIN ? undefined : columns)))) {
+    const fromUs = Math.floor(endsOf(day).firstUs / DAY_US) * DAY_US
+    const index = { cell, entries: record?.root.entries ?? [] }
+    const others: SegmentEntry[] = []
+    for await (const entry of reader.segmentsIn(index, { fromUs, toUs: fromUs + DAY_US }, signal)) others.push(entry)
+    const isAlone = ({ cid }: SegmentEntry): boolean => others.filter((one) => one.cid === cid).length === 1
+    const tail = others.findLast((entry) => isOpen(entry) && mayMerge(entry, marks, sealedMs) && isAlone(entry))
+    // A segment that cannot be read is left as it is.
+    const before = tail && (await reader.table(cell, tail.cid, signal).catch(() => undefined))
+    const both = before && mapped(united([before, day]), ordered)
+    const bytes = both && writeIfFitting(both, key)
+    if (bytes === undefined) for (const one of writeHalving(day, key)) yield { ...marks, ...one }
+    else {
+      merged.add(tail!.cid)
+      yield { ...marks, table: both!, bytes, tail: tail! }
+    }
+  }
 }
 
 /**
@@ -67,36 +145,38 @@ export async function handIn(
  */
 async function sortOut(
   ports: SitePorts,
-  record: SiteRecord | undefined,
-  given: Columns,
-  nowMs: number,
+  { cell, record, amendments, nowMs }: Known,
+  given: Table,
   signal: AbortSignal,
 ) {
-  if (record === undefined || given.values.length === 0) return [{ columns: given, isRepeat: false }]
-  const [{ reader }, { root }] = [ports, record]
+  if (record === undefined || given.size === 0) return [{ table: given, isRepeat: false }]
+  const { reader } = ports
   const index = [record.cid]
-  const get = (cid: string) => (index.push(cid), reader.entries(root.cell, cid, signal))
-  const doubtful: SegmentEntry[] = []
-  let columns = given
-  for await (const segment of entriesIn(root.entries, spanOf(given), get)) {
+  const get = (cid: string) => (index.push(cid), reader.entries(cell, cid, signal))
+  const doubtful: Map<string, Span>[] = []
+  let table = given
+  for await (const segment of entriesIn((amendments ?? record.root).entries, spanOf(endsOf(given)), get)) {
     if (!isSegment(segment)) continue
-    if (within(columns, { fromUs: segment.firstUs, toUs: segment.lastUs + 1 }).values.length === 0) continue
-    if (segment.expiresMs > nowMs && !(await ports.isLost([segment.cid, ...index], signal)))
-      columns = without(columns, await reader.segment(root.cell, segment.cid, signal))
-    else doubtful.push(segment)
+    const shared = touched(segment, table)
+    if (shared.size === 0) continue
+    if (segment.expiresMs > nowMs && !(await ports.isLost([segment.cid, ...index], signal))) {
+      const known = await reader.table(cell, segment.cid, signal, (series) => shared.has(series))
+      table = mapped(table, (columns, series) => without(columns, known.get(series) ?? NO_READINGS))
+    } else doubtful.push(shared)
   }
-  const repeats = new Uint8Array(columns.values.length)
-  for (const { firstUs, lastUs } of doubtful)
-    repeats.fill(1, countBefore(columns, firstUs), countBefore(columns, lastUs + 1))
-  return [false, true].map((isRepeat) => ({
-    columns: filtered(columns, (at) => repeats[at] === Number(isRepeat)),
-    isRepeat,
-  }))
+  if (doubtful.length === 0) return [{ table, isRepeat: false }]
+  function part(columns: Columns, series: string, isRepeat: boolean): Columns {
+    const repeats = new Uint8Array(columns.values.length)
+    for (const { fromUs, toUs } of doubtful.flatMap((spans) => spans.get(series) ?? []))
+      repeats.fill(1, countBefore(columns, fromUs), countBefore(columns, toUs))
+    return filtered(columns, (at) => repeats[at] === Number(isRepeat))
+  }
+  return [false, true].map((isRepeat) => ({ table: mapped(table, (...one) => part(...one, isRepeat)), isRepeat }))
 }
 
 async function commit(
   { node: { membership, privateKey }, calls, reader }: SitePorts,
-  terms: Terms,
+  { hasSeries, ...terms }: Terms,
   previous: SiteRecord | undefined,
   group: readonly Closed[],
   signal: AbortSignal,
@@ -105,15 +185,30 @@ async function commit(
   // A device with a wrong clock would have its readings expire at once.
   const { nowMs: atMs } = await calls.cell(cell, { op: 'head', signal: terms.signal }, signal)
   const expiresMs = expiryOf({ ...terms, atMs })
-  const added = group.map((one) => entryOfSegment(one.bytes, one.columns, { ...one, expiresMs }))
+  const added = group.map((one) =>
+    entryOf(one.bytes, one.table, { ...one, expiresMs, keepS: terms.keepS, sinceMs: one.tail?.sinceMs ?? atMs }),
+  )
+  const tails = group.flatMap(({ tail }) => tail ?? [])
+  const v = hasSeries || added.some(({ series }) => series) ? 2 : (previous?.root.v ?? 1)
   const get = (cid: string) => reader.entries(cell, cid, signal)
-  const { entries, blocks } = await extended(previous?.root.entries ?? [], added, get)
+  const { entries, blocks } = await committed(previous?.root.entries ?? [], added, tails, get)
   const who = { mesh: membership.meshId, cell, site, siteName, key: privateKey.publicKey.raw }
-  const body: RootBody = { v: 1, ...terms, ...who, previous: previous?.cid ?? null, atMs, entries }
+  const body: RootBody = { v, ...terms, ...who, previous: previous?.cid ?? null, atMs, entries }
   const root = { ...body, signature: await sign(privateKey, ROOT_DOMAIN, bodyOf(body)) }
   const rootBytes = rootCodec.encode(root)
-  const segments = group.map(({ bytes, isImported, isRepeat }) => ({ bytes, isImported, isRepeat }))
-  await calls.cell(cell, { op: 'commit', root: rootBytes, segments }, signal)
+  const segments = group.map(({ bytes, isImported, isRepeat, tail }) => ({
+    bytes,
+    isImported,
+    isRepeat,
+    ...(tail && { merges: tail.cid }),
+  }))
+  await calls.cell(cell, { op: 'commit', root: rootBytes, segments }, signal).catch((cause: unknown) => {
+    // This is how a full node of 0.5.0 refuses the version of the root.
+    if (v === 1 || !/root of readings: v /.test(messageOf(cause))) throw cause
+    throw new CodedError('E_MEMBER_OUTDATED', 'a full node of the cell cannot keep series', {
+      hint: 'upgrade all full nodes of the cell',
+    })
+  })
   const cid = cidOfBlock('index', rootBytes)
   for (const block of blocks.set(cid, rootBytes)) reader.remember(...block)
   return { cid, root }

@@ -3,10 +3,12 @@ import { backoffMs } from '../../../../protocols/shared/backoff.ts'
 import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
 import { sleep } from '../../../../protocols/shared/pause.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
-import { filtered, isReading, joined, NO_READINGS, type Columns, type Span } from '../format/columns.ts'
+import { filtered, isReading, type Columns, type Span } from '../format/columns.ts'
+import { countOf, mapped, NO_TABLE, PLAIN, united, type Table } from '../format/table.ts'
 import type { Terms } from '../format/root.ts'
 import type { Recorder } from '../../signals/index.ts'
 import { KINDS, type Backlog, type Kind } from './backlog.ts'
+import type { SeriesList } from './series-list.ts'
 
 /** Readings that nobody acknowledges are written this often, which spares the flash memory of a small device. */
 const FLUSH_MS = 30_000
@@ -19,9 +21,10 @@ const ASKED_EVERY_MS = 2000
 
 export interface KeptSignalInit {
   backlog: Backlog
+  series: SeriesList
   handInMs: number
   stopped: AbortSignal
-  handIn(terms: Terms, kind: Kind, columns: Columns, isUtc?: boolean): Promise<Answers['head']>
+  handIn(terms: Terms, kind: Kind, table: Table, isUtc?: boolean): Promise<Answers['head']>
   /** Called after a write. It throws if the readings must not be acknowledged. */
   requireOpen(): void
   compact: (from: Uint8Array, to: Uint8Array) => Promise<void>
@@ -43,10 +46,11 @@ export class KeptSignal implements Recorder {
   refusal: string | undefined
   head: Answers['head'] | undefined
   readonly backlog: Backlog
+  readonly series: SeriesList
   readonly #init: KeptSignalInit
   readonly #turn = new Semaphore(1)
-  #timesUs: number[] = []
-  #values: number[] = []
+  #rows = new Map<string, { timesUs: number[]; values: number[] }>()
+  #rowCount = 0
   #flushTimer: NodeJS.Timeout | undefined
   #plan: { timer: NodeJS.Timeout; at: number } | undefined
   #askedAt = -Infinity
@@ -56,20 +60,27 @@ export class KeptSignal implements Recorder {
   constructor(terms: Terms, init: KeptSignalInit) {
     this.terms = terms
     this.backlog = init.backlog
+    this.series = init.series
     this.#init = init
   }
 
   get readings(): number {
-    return this.backlog.readings + this.#values.length
+    return this.backlog.readings + this.#rowCount
   }
 
-  add(timeUs: number, value: number, isUntimed = false): void {
+  admit(series: string): string | undefined {
+    return this.series.admit(series)
+  }
+
+  add(timeUs: number, value: number, isUntimed = false, series = PLAIN): void {
     if (!isReading(timeUs, value)) throw new RangeError('the reading cannot be kept')
     const flush = (): void => void this.#flush().catch(() => undefined)
-    this.#timesUs.push(timeUs)
+    const rows = this.#rows.get(series) ?? this.#rows.set(series, { timesUs: [], values: [] }).get(series)!
+    rows.timesUs.push(timeUs)
+    rows.values.push(value)
     this.#hasOtherTimes ||= isUntimed || !this.isUtc
     // The caller's own `sync` comes before the microtask, so it waits for its whole batch.
-    if (this.#values.push(value) === ENOUGH_READINGS) queueMicrotask(flush)
+    if (++this.#rowCount === ENOUGH_READINGS) queueMicrotask(flush)
     this.#flushTimer ??= setTimeout(flush, FLUSH_MS).unref()
   }
 
@@ -79,29 +90,39 @@ export class KeptSignal implements Recorder {
   }
 
   async #flush(): Promise<void> {
-    const columns = this.#unwritten()
+    const [table, count] = [this.#unwritten(), this.#rowCount]
     clearTimeout(this.#flushTimer)
-    ;[this.#timesUs, this.#values, this.#flushTimer] = [[], [], undefined]
-    if (columns.values.length === 0) return
+    ;[this.#rows, this.#rowCount, this.#flushTimer] = [new Map(), 0, undefined]
+    if (count === 0) return
     const isUtc = !this.#hasOtherTimes
     this.#hasOtherTimes = false
     try {
-      await this.backlog.append(columns, isUtc)
+      await Promise.all([this.backlog.append(table, isUtc), this.series.save()])
     } catch (error) {
       this.refusal = messageOf(error)
-      this.#init.onCount('refused', columns.values.length)
+      this.#init.onCount('refused', count)
       if (this.failure === undefined) this.plan(0)
       throw error
     }
     this.refusal = undefined
-    this.#init.onCount('recorded', columns.values.length)
+    this.#init.onCount('recorded', count)
     // A hand-in that is under way makes the next plan when it ends.
     if (this.#turn.used === 0) this.#planNext()
   }
 
-  async import(batches: AsyncIterable<Columns>): Promise<number> {
+  async import(batches: AsyncIterable<Columns>, series = PLAIN): Promise<number> {
+    const { signal, hasSeries = false } = this.terms
+    if (hasSeries !== (series !== PLAIN))
+      throw new CodedError('E_READINGS_SERIES', `the signal ${signal} has ${hasSeries ? 'many' : 'no'} series`, {
+        hint: hasSeries
+          ? 'name one with its tags, such as --tag room=kitchen --tag field=temperature'
+          : 'leave out --tag',
+      })
+    const refusal = hasSeries ? this.admit(series) : undefined
+    if (refusal !== undefined) throw new CodedError('E_READINGS_SERIES', refusal)
     try {
-      const count = await this.backlog.import(batches)
+      const count = await this.backlog.import(batches, series)
+      await this.series.save()
       this.#init.onCount('recorded', count)
       this.#init.requireOpen()
       return count
@@ -111,22 +132,21 @@ export class KeptSignal implements Recorder {
   }
 
   /** Returns the readings of a span that the cell may not have yet, in no order. */
-  async open({ fromUs, toUs }: Span, signal: AbortSignal): Promise<Columns> {
+  async open({ fromUs, toUs }: Span, signal: AbortSignal): Promise<Table> {
     if (this.readings > MAX_OPEN_READINGS / 2) {
       await this.handInNow(signal).catch((cause: unknown) => {
         // The reader must not mistake a cell that this site cannot reach for a site that is away.
         throw new CodedError('E_READINGS_PARTIAL', `the backlog cannot be handed in: ${messageOf(cause)}`, { cause })
       })
       // What has arrived meanwhile came after the question.
-      return NO_READINGS
+      return NO_TABLE
     }
     const all = [this.#unwritten()]
     const before = this.backlog.next
     await this.backlog.settled()
     if (!this.backlog.isEmpty)
-      for (const kind of KINDS) for await (const { columns } of this.backlog.portions(kind, before)) all.push(columns)
-    const whole = joined(all)
-    return filtered(whole, (at) => whole.timesUs[at]! >= fromUs && whole.timesUs[at]! < toUs)
+      for (const kind of KINDS) for await (const { table } of this.backlog.portions(kind, before)) all.push(table)
+    return mapped(united(all), (one) => filtered(one, (at) => one.timesUs[at]! >= fromUs && one.timesUs[at]! < toUs))
   }
 
   async handInNow(signal: AbortSignal): Promise<void> {
@@ -155,6 +175,15 @@ export class KeptSignal implements Recorder {
     }, signal)
   }
 
+  /** No hand-in comes between the cell's work and the new terms, because it would get the shorter time. */
+  lengthen(keepS: number, inCell: () => Promise<number>, signal: AbortSignal): Promise<number> {
+    return this.#turn.run(async () => {
+      const segments = await inCell()
+      this.terms = { ...this.terms, keepS }
+      return segments
+    }, signal)
+  }
+
   /** Has the backlog handed in after this time at the latest. */
   plan(ms: number): void {
     const at = performance.now() + ms
@@ -175,15 +204,15 @@ export class KeptSignal implements Recorder {
     await this.backlog.settled()
     let isSent = false
     for (const kind of KINDS) {
-      for await (const { columns, keys, isUtc } of this.backlog.portions(kind, before)) {
-        this.head = await this.#init.handIn(terms, kind, columns, isUtc)
+      for await (const { table, keys, isUtc } of this.backlog.portions(kind, before)) {
+        this.head = await this.#init.handIn(terms, kind, table, isUtc)
         await this.backlog.drop(keys)
-        this.#init.onCount('handed_in', columns.values.length)
+        this.#init.onCount('handed_in', countOf(table))
         isSent = true
       }
     }
     await this.backlog.reclaim(this.#init.compact)
-    if (!isSent && this.isRecording) this.head = await this.#init.handIn(terms, 'live', NO_READINGS)
+    if (!isSent && this.isRecording) this.head = await this.#init.handIn(terms, 'live', NO_TABLE)
   }
 
   #planNext(): void {
@@ -197,7 +226,10 @@ export class KeptSignal implements Recorder {
     this.#plan = undefined
   }
 
-  #unwritten(): Columns {
-    return { timesUs: new Float64Array(this.#timesUs), values: new Float64Array(this.#values) }
+  #unwritten(): Table {
+    const table = new Map<string, Columns>()
+    for (const [series, { timesUs, values }] of this.#rows)
+      table.set(series, { timesUs: new Float64Array(timesUs), values: new Float64Array(values) })
+    return table
   }
 }

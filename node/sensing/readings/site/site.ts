@@ -8,6 +8,7 @@ import type { Terms } from '../format/root.ts'
 import { Backlog, type Room } from './backlog.ts'
 import { handIn, type SitePorts } from './hand-in.ts'
 import { KeptSignal, type KeptSignalInit } from './kept-signal.ts'
+import { SeriesList } from './series-list.ts'
 
 const TERMS = 'terms/'
 
@@ -81,14 +82,16 @@ export class Site {
   async #open(terms: Terms): Promise<KeptSignal> {
     const { stopped } = this.#init
     const backlog = new Backlog(this.#store, terms.signal, this.#room)
-    await backlog.open()
+    const series = new SeriesList(this.#store, terms.signal, this.#config.max_series, this.#ports.node.clock.now)
+    await Promise.all([backlog.open(), series.open()])
     const kept: KeptSignal = new KeptSignal(terms, {
       ...this.#init,
       backlog,
+      series,
       handInMs: 1000 * this.#config.hand_in_s,
-      handIn: (current, kind, columns, isUtc) =>
+      handIn: (current, kind, table, isUtc) =>
         this.#handIns.run(
-          () => handIn(this.#ports, current, { columns, isImported: kind === 'imported', isUtc }, stopped),
+          () => handIn(this.#ports, current, { readings: table, isImported: kind === 'imported', isUtc }, stopped),
           stopped,
         ),
       requireOpen: () => this.#requireOpen(),
@@ -102,6 +105,7 @@ export class Site {
   async #forgetIfDone(kept: KeptSignal): Promise<void> {
     const name = kept.terms.signal
     if (kept.isRecording || !kept.backlog.isEmpty || this.signals.get(name) !== kept) return
+    await kept.series.clear()
     await this.#store.del(TERMS + name)
     this.signals.delete(name)
   }

@@ -1,6 +1,7 @@
 import { text } from 'node:stream/consumers'
 import { expect } from 'chai'
 import { fileOf } from '../../../../node/sensing/readings/export/file.ts'
+import { stepsOf } from '../../../../node/sensing/readings/export/rows.ts'
 
 async function* runsOf(...runs: [timeUs: number, value: number][][]) {
   for (const run of runs)
@@ -24,9 +25,8 @@ describe('an export of readings', () => {
         [180e6, 7],
       ],
     )
-    expect((await text(fileOf([{ name: 'a', runs }], 'csv', 60))).split('\n').slice(1, -1)).to.deep.equal([
-      '1970-01-01T00:00:00.000000Z,"a",2,1,3,2',
-      '1970-01-01T00:03:00.000000Z,"a",7,7,7,1',
-    ])
+    expect(
+      (await text(fileOf([{ name: 'a', runs }], 'csv', { stepOf: stepsOf(60) }))).split('\n').slice(1, -1),
+    ).to.deep.equal(['1970-01-01T00:00:00.000000Z,"a",2,1,3,2', '1970-01-01T00:03:00.000000Z,"a",7,7,7,1'])
   })
 })

@@ -3,86 +3,21 @@ import { generateKeyPairFromSeed } from '@libp2p/crypto/keys'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { sign } from '../../../../protocols/shared/signature.ts'
 import { bytesOf, withExpiring } from '../../../../node/sensing/readings/cell/allowance.ts'
-import { CellServer } from '../../../../node/sensing/readings/cell/server.ts'
-import { COMMANDS } from '../../../../node/sensing/readings/commands.ts'
-import { joined, sliced, toBytes } from '../../../../node/sensing/readings/format/columns.ts'
+import { sliced, toBytes } from '../../../../node/sensing/readings/format/columns.ts'
 import { bodyOf, ROOT_DOMAIN, rootCodec } from '../../../../node/sensing/readings/format/root.ts'
-import { select } from '../../../../node/sensing/readings/past/select.ts'
-import { Reader } from '../../../../node/sensing/readings/reader.ts'
 import { isLost as isLostInCell } from '../../../../node/sensing/readings/service.ts'
 import { Backlog } from '../../../../node/sensing/readings/site/backlog.ts'
-import { handIn } from '../../../../node/sensing/readings/site/hand-in.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
-import { PinnedState } from '../../../helpers/sensing/pinned-state.ts'
+import { NEVER, SITE_KEY as KEY, siteAndCell } from '../../../helpers/sensing/site-and-cell.ts'
 import { Fuse, MemorySublevel } from '../../../helpers/storage/memory-sublevel.ts'
 
-const NEVER = new AbortController().signal
-const ALL = { fromUs: 0, toUs: Infinity }
 const DAY_MS = 86_400_000
-const TERMS = { signal: 'heat', rhythmHz: null, slotS: 1, phases: false, keepS: 86_400, hosts: [] }
-const [KEY, OTHER_KEY] = await Promise.all(
-  [1, 2].map((n) => generateKeyPairFromSeed('Ed25519', new Uint8Array(32).fill(n))),
-)
+const OTHER_KEY = await generateKeyPairFromSeed('Ed25519', new Uint8Array(32).fill(2))
 
 function series(length: number, stepUs = 1e6, fromUs = 1.7e15) {
   return {
     timesUs: Float64Array.from({ length }, (_, k) => fromUs + k * stepUs),
     values: Float64Array.from({ length }, (_, k) => k % 7),
-  }
-}
-
-/** The code of a site and of its cell's only full node, with the state and the blocks in memory. */
-function siteAndCell() {
-  const self = { peerId: peerIdFromPrivateKey(KEY).toString(), name: 'cellar', cell: 'alpha', role: 'light' }
-  const clock = {
-    ms: 1.8e12,
-    isUnconfirmed: false,
-    now: () => clock.ms,
-    latest: () => clock.ms,
-    earliest: () => clock.ms,
-  }
-  const [blocks, cellState] = [new Map(), new PinnedState(self.peerId, COMMANDS, clock.now)]
-  const content = {
-    local: { hold: () => ({ release() {} }) },
-    put: async (cid, bytes) => void blocks.set(`${cid}`, bytes),
-    fetch: () => async (cid) => blocks.get(`${cid}`),
-  }
-  const network = { libp2p: { getPeers: () => [] } }
-  const names = { of: () => undefined }
-  const membership = {
-    self,
-    meshId: 'mesh',
-    isRevoked: () => false,
-    members: () => [],
-    names,
-    certifiedNameOf: () => self.name,
-  }
-  const log = { forComponent: () => ({ debug() {} }) }
-  const [chain, sitesOfSignal] = [{ state: { operators: [] } }, () => [self.peerId]]
-  const node = { membership, privateKey: KEY, clock, cellState, content, network, log, chain, sitesOfSignal }
-  const hooks = { change: async (request) => request, afterCommit() {}, open: async () => toBytes(series(0)) }
-  const calls = {
-    peer: () => hooks.open(),
-    async cell(_cell, request) {
-      if (request.op !== 'commit') return server[request.op](request, self, NEVER)
-      await server.commit(await hooks.change(request), self, NEVER)
-      return hooks.afterCommit()
-    },
-  }
-  const reader = new Reader(node, calls)
-  const server = new CellServer({ node, reader, allowanceOf: () => null }, cellState)
-  const isLost = async (cids) => cids.some((cid) => !blocks.has(cid))
-  const root = async () => reader.root('alpha', (await server.head(TERMS, self)).root, NEVER)
-  return {
-    blocks,
-    clock,
-    hooks,
-    root,
-    missing: async (span) =>
-      (await select({ node, store: reader, signal: NEVER }, { name: TERMS.signal, ...span })).missing,
-    handIn: (columns) => handIn({ node, calls, reader, isLost }, TERMS, { columns, isImported: false }, NEVER),
-    read: async () => joined(await Array.fromAsync(reader.read({ root: await root() }, ALL, NEVER))),
-    count: async () => (await root()).entries.reduce((sum, { count }) => sum + count, 0),
   }
 }
 
@@ -218,7 +153,9 @@ describe('the backlog of a site', () => {
     return backlog
   }
   const imported = async (backlog) =>
-    (await Array.fromAsync(backlog.portions('imported', backlog.next))).flatMap(({ columns }) => [...columns.values])
+    (await Array.fromAsync(backlog.portions('imported', backlog.next))).flatMap(({ table }) => [
+      ...table.get('').values,
+    ])
   async function* batches(last = series(3)) {
     yield* [series(3), series(3), last]
   }

@@ -21,9 +21,9 @@ class ReadingsPlot extends PlotElement {
     const { sites, fromMs, toMs } = this.chart
     return html`<ul class="key">
         ${sites.map(
-          ({ name, points }, index) =>
+          ({ name, series, points }, index) =>
             html`<li>
-              <span class="swatch series-${index % COLOURS}" aria-hidden="true">■</span> ${name}
+              <span class="swatch series-${index % COLOURS}" aria-hidden="true">■</span> ${name} ${series}
               <span class="quiet">${this.atMs === undefined ? summaryOf(points) : textAt(points, this.atMs)}</span>
             </li>`,
         )}

@@ -1,5 +1,10 @@
 import { html, nothing, type TemplateResult } from 'lit'
-import type { chartReadings, exportReadings, listKept } from '../../../../../sensing/readings/read-routes.ts'
+import type {
+  chartReadings,
+  exportReadings,
+  listKept,
+  listSeries,
+} from '../../../../../sensing/readings/read-routes.ts'
 import type { ReadingsChart } from '../../../../../sensing/readings/read-routes.ts'
 import { bytes, get } from '../../api.ts'
 import { count } from '../../format.ts'
@@ -26,18 +31,44 @@ const ZOOM = 4
 /** The kept readings of one signal at all of its sites. It stays empty while no signal is kept. */
 class ReadingsSection extends PageElement {
   #chosen: string | undefined
+  /** The series of the chosen signal. They are listed once, because that reads its whole index. */
+  #series: { name: string; all: string[]; chosen: string | undefined } | undefined
   /** The length of a span that ends now, or a fixed range. */
   #view: number | Range = Infinity
   readonly #shown = new Live(this, (signal) => this.#load(signal), { everyMs: 10_000, restMs: 50 })
   readonly #saving = new Action(this)
 
   async #load(signal: AbortSignal): Promise<{ names: string[]; chart?: ReadingsChart }> {
-    const names = (await get<typeof listKept>('/api/v1/readings', {}, signal)).signals.map(({ name }) => name)
+    const { signals } = await get<typeof listKept>('/api/v1/readings', {}, signal)
+    const names = signals.map(({ name }) => name)
     const name = names.find((one) => one === this.#chosen) ?? names[0]
     if (name === undefined) return { names }
+    if (!signals.some((one) => one.name === name && one.hasSeries)) this.#series = undefined
+    else if (this.#series?.name !== name || this.#series.all.length === 0) {
+      const { series } = await get<typeof listSeries>(`/api/v1/readings/${name}/series`, {} as never, signal)
+      const all = [...new Set(series.map((one) => one.series))].filter(Boolean)
+      this.#series = { name, all, chosen: all[0] }
+    }
     const [view, now] = [this.#view, Date.now()]
     const range = typeof view === 'object' ? view : view < Infinity ? { from: now - view, to: now } : {}
-    return { names, chart: await get<typeof chartReadings>(`/api/v1/readings/${name}/chart`, range as never, signal) }
+    const params = { ...range, where: this.#where }
+    return { names, chart: await get<typeof chartReadings>(`/api/v1/readings/${name}/chart`, params as never, signal) }
+  }
+
+  get #where(): { series: string } | undefined {
+    return this.#series?.chosen === undefined ? undefined : { series: this.#series.chosen }
+  }
+
+  #seriesChoice(): TemplateResult | typeof nothing {
+    const series = this.#series
+    if (series?.chosen === undefined) return nothing
+    const choose = ({ target }: Event): void => {
+      series.chosen = (target as HTMLSelectElement).value
+      this.#shown.refresh()
+    }
+    return html`<select aria-label=${t('Series')} @change=${choose}>
+      ${series.all.map((one) => html`<option .value=${one} ?selected=${one === series.chosen}>${one}</option>`)}
+    </select>`
   }
 
   override render(): TemplateResult | typeof nothing {
@@ -51,6 +82,7 @@ class ReadingsSection extends PageElement {
           <select aria-label=${t('Signal')} @change=${this.#choose}>
             ${names.map((one) => html`<option ?selected=${one === chart.name}>${one}</option>`)}
           </select>
+          ${this.#seriesChoice()}
           <button @click=${() => this.#zoom(chart, 1 / ZOOM)}>${t('Zoom in')}</button>
           <button @click=${() => this.#zoom(chart, ZOOM)}>${t('Zoom out')}</button>
           <button ?disabled=${readings === 0 || this.#saving.isBusy} @click=${() => this.#save(chart)}>
@@ -100,7 +132,12 @@ class ReadingsSection extends PageElement {
     const span = this.#view === Infinity ? {} : { from: fromMs, to: toMs }
     // The page already shows which sites are away.
     const partial = chart.missing.length > 0 || undefined
-    const params = { ...span, partial, stepS: countOf(chart) > MAX_SAVED ? stepMs / 1000 : undefined }
+    const params = {
+      ...span,
+      where: this.#where,
+      partial,
+      stepS: countOf(chart) > MAX_SAVED ? stepMs / 1000 : undefined,
+    }
     void this.#saving.run(async () => {
       const file = await bytes<typeof exportReadings>(`/api/v1/readings/${name}/export`, params as never)
       save(

@@ -1,0 +1,51 @@
+import { LAST_US } from '../../../../protocols/readings/limits.ts'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { serve, type Handler } from '../../../base/http/serve.ts'
+import { records } from '../commands.ts'
+import { spanAsked } from '../past/select.ts'
+import { namedNow } from '../past/sites.ts'
+import { lengthenReadings } from '../../signals/index.ts'
+import { eraseReadings } from '../read-routes.ts'
+import { demandSelection } from '../rights.ts'
+import { lengthenAll, type Amender } from './amend.ts'
+import type { CellPorts } from './change.ts'
+import { peerIdOf } from './forget.ts'
+
+/** @param amender - throws on a node that is not a full node */
+export function amendingHandlers(ports: CellPorts, amender: () => Amender): Handler[] {
+  const { node, reader } = ports
+  return [
+    serve(eraseReadings, async ({ params, caller, signal }) => {
+      const { name, from, to = Math.min(node.clock.now(), LAST_US / 1000), site, where } = params
+      demandSelection(caller, 'readings.forget', params)
+      const [own, erasing] = [amender(), { ...spanAsked(from ?? 0, to), where: Object.entries(where ?? {}) }]
+      if (from === undefined && params.to === undefined && erasing.where.length === 0)
+        throw new CodedError('E_INVALID_INPUT', 'an erasure needs a span or a series', {
+          hint: 'give --from, --to or --where; `kairos signal forget` removes all readings of a site',
+        })
+      const { sites: known, silentCells } = await reader.records(name, signal)
+      await node.cellState!.read()
+      const all = records.keys(node.cellState!.tree, `${name}/`).map((key) => key.slice(name.length + 1))
+      const peerIds = site === undefined ? [...all] : [await peerIdOf(ports, name, site, signal)]
+      const prepared = []
+      for (const peerId of peerIds) prepared.push(await own.prepare({ signal: name, site: peerId }, erasing, signal))
+      const sites = []
+      for (const [at, peerId] of peerIds.entries()) {
+        const record = known.find(({ root }) => root.site === peerId)
+        sites.push({ name: record ? namedNow(record).siteName : peerId, peerId, ...(await prepared[at]!()) })
+      }
+      const cells = site === undefined ? [...known.map(({ root }) => root.cell), ...silentCells] : []
+      const otherCells = [...new Set(cells)].filter((cell) => cell !== node.membership.self.cell)
+      if (sites.some(({ readings, isPending }) => readings > 0 || isPending)) return { name, sites, otherCells }
+      throw new CodedError('E_READINGS_NONE', `this cell has no such readings of ${name}, so nothing was erased`, {
+        hint: `check --from, --to and --where${otherCells.length > 0 ? `, or erase in the cell ${otherCells.join(', ')}` : ''}`,
+      })
+    }),
+    serve(lengthenReadings, async ({ params: { name, site, keepS }, signal }) => {
+      const own = amender()
+      await node.cellState!.read()
+      const id = { signal: name, site: await peerIdOf(ports, name, site, signal) }
+      return { name, site, segments: await lengthenAll((fromUs) => own.lengthen(id, keepS, fromUs, signal)) }
+    }),
+  ]
+}

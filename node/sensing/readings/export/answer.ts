@@ -1,0 +1,43 @@
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { Zone } from '../../../base/host/time-zone.ts'
+import type { ParamsOf } from '../../../base/http/route.ts'
+import { expiredText, partial, select, selectWhole, type Reader } from '../past/select.ts'
+import type { exportReadings } from '../read-routes.ts'
+import { fileOf } from './file.ts'
+import { stepsOf } from './rows.ts'
+import { expiredIn, withSums } from './sums.ts'
+
+/** Checks that a span is complete before the first byte of its file is written. */
+export async function exportOf(reader: Reader, params: ParamsOf<typeof exportReadings>) {
+  const { stepS, zone, from, format } = params
+  if (zone !== undefined && stepS === undefined)
+    throw new CodedError('E_INVALID_INPUT', 'a zone applies only to steps; times are written in UTC', {
+      hint: 'give --step, such as --step 1d',
+    })
+  const stepOf = stepS === undefined ? undefined : stepsOf(stepS, zone === undefined ? undefined : new Zone(zone))
+  const { sites, missing, span, isWanted } = await (stepOf === undefined ? selectWhole : select)(reader, params)
+  const how = stepOf && { span, isWanted, stepOf, nowMs: reader.node.clock.now() }
+  const written = []
+  const leftOut: string[] = []
+  for (const site of sites) {
+    const { months = [], lastUnfitUs } = how ? await expiredIn(reader, site, how) : {}
+    if (lastUnfitUs !== undefined)
+      leftOut.push(`${expiredText(site.name, lastUnfitUs)}, and steps that their sums do not fit are left out`)
+    const runs = how ? withSums(reader, site, months, how) : reader.store.read(site, span, reader.signal, { isWanted })
+    written.push({ name: site.name, runs: inTurns(runs, reader.signal) })
+  }
+  if (missing.length + (from === undefined ? 0 : leftOut.length) > 0 && params.partial !== true)
+    throw partial([...missing, ...leftOut], 'give --partial to export what there is, or choose another span or site')
+  if (leftOut.length > 0 && params.strict === true)
+    throw new CodedError('E_READINGS_EXPIRED', leftOut.slice(0, 3).join('; '))
+  return fileOf(written, format, { stepOf, hasSeries: sites.some(({ root }) => root.v > 1) })
+}
+
+/** Cached segments would otherwise keep the node from all other work. */
+export async function* inTurns<Run>(runs: AsyncIterable<Run>, signal: AbortSignal): AsyncGenerator<Run> {
+  for await (const run of runs) {
+    yield run
+    await nextTurn(undefined, { signal })
+  }
+}

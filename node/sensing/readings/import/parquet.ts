@@ -1,0 +1,112 @@
+// Turns Parquet into CSV, so that every format is imported with the same flags and the same checks.
+import { brotliDecompressSync, gunzipSync, zstdDecompressSync } from 'node:zlib'
+import type { SchemaElement } from 'hyparquet'
+import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
+
+const MAGIC = 'PAR1'
+/** The footer comes last, so the whole file is held in memory. */
+const MAX_FILE_BYTES = 2 ** 30
+const MAX_GROUP_ROWS = 2 ** 24
+const MAX_PAGE_BYTES = 2 ** 28
+const LINES_AT_ONCE = 4096
+
+const unpacking =
+  (unpack: (page: Uint8Array, limits: { maxOutputLength: number }) => Uint8Array) =>
+  (page: Uint8Array, length: number) =>
+    unpack(page, { maxOutputLength: Math.min(Math.max(1, length), MAX_PAGE_BYTES) })
+const compressors = {
+  GZIP: unpacking(gunzipSync),
+  ZSTD: unpacking(zstdDecompressSync),
+  BROTLI: unpacking(brotliDecompressSync),
+}
+/** The library's dates have only milliseconds. */
+const parsers = {
+  timestampFromMilliseconds: (ms: bigint) => ({ us: 1000 * Number(ms) }),
+  timestampFromMicroseconds: (us: bigint) => ({ us: Number(us) }),
+  timestampFromNanoseconds: (ns: bigint) => ({ us: Number((ns + 500n) / 1000n) }),
+  dateFromDays: (days: number) => ({ us: days * 86_400_000_000 }),
+}
+
+/** Passes on any file that is not Parquet. */
+export async function* asText(file: AsyncIterable<Uint8Array>, onParquet: () => void): AsyncGenerator<Uint8Array> {
+  let [held, length, isParquet] = [[] as Uint8Array[], 0, undefined as boolean | undefined]
+  for await (const chunk of file) {
+    if (isParquet === false) yield chunk
+    else held.push(new Uint8Array(chunk))
+    length += chunk.length
+    // A header of CSV could begin with the same letters, but no control character follows them there.
+    if (isParquet === undefined && length > MAGIC.length) {
+      const head = Buffer.concat(held, MAGIC.length + 1)
+      isParquet =
+        head.toString('latin1', 0, MAGIC.length) === MAGIC && head[MAGIC.length]! > 13 && head[MAGIC.length]! < 32
+      if (!isParquet) yield* held.splice(0)
+    }
+    if (isParquet === true && length > MAX_FILE_BYTES) throw unreadable('it is larger than 1 GiB')
+  }
+  if (isParquet !== true) return yield* held
+  onParquet()
+  const bytes = new Uint8Array(length)
+  held.reduce((at, chunk) => (bytes.set(chunk, at), at + chunk.length), 0)
+  held = []
+  try {
+    for await (const text of linesOf(bytes.buffer)) yield Buffer.from(text)
+  } catch (cause) {
+    throw unreadable(messageOf(cause))
+  }
+}
+
+async function* linesOf(file: ArrayBuffer): AsyncGenerator<string> {
+  const { parquetMetadata, parquetReadObjects, parquetSchema } = await import('hyparquet')
+  const metadata = parquetMetadata(file)
+  const flat = parquetSchema(metadata).children.filter(({ children }) => children.length === 0)
+  // pandas stores the numbers of its rows under such a name.
+  const isRowNumber = ({ name, logical_type: type }: SchemaElement) =>
+    name.startsWith('__index_level_') && type?.type !== 'TIMESTAMP'
+  const elements = flat.map(({ element }) => element).filter((element) => !isRowNumber(element))
+  const columns = elements.map(({ name }) => name)
+  yield `${columns.map(quoted).join()}\n`
+  let rowStart = 0
+  for (const { num_rows: count } of metadata.row_groups) {
+    if (count > MAX_GROUP_ROWS) throw new RangeError(`a row group has more than ${MAX_GROUP_ROWS} rows`)
+    const rowEnd = rowStart + Number(count)
+    const rows = await parquetReadObjects({ file, metadata, columns, rowStart, rowEnd, compressors, parsers })
+    if (rows.length !== Number(count)) throw new RangeError('a row group lacks rows')
+    const lineOf = (row: Record<string, unknown>): string =>
+      `${elements.map((one) => cellOf(row[one.name], one)).join()}\n`
+    for (let at = 0; at < rows.length; at += LINES_AT_ONCE)
+      yield rows
+        .slice(at, at + LINES_AT_ONCE)
+        .map(lineOf)
+        .join('')
+    rowStart = rowEnd
+  }
+}
+
+function cellOf(
+  value: unknown,
+  { converted_type: converted, logical_type: logical, scale = 0 }: SchemaElement,
+): string {
+  if (value === undefined) throw new RangeError('a column lacks rows')
+  if (typeof value === 'string') return quoted(value)
+  if (typeof value === 'bigint') return String(value)
+  if (typeof value === 'boolean') return String(Number(value))
+  if (typeof value === 'number') {
+    if (Number.isNaN(value)) return ''
+    return converted === 'DECIMAL' ? value.toFixed(scale) : Object.is(value, -0) ? '-0' : String(value)
+  }
+  if (typeof value !== 'object' || value === null || !('us' in value)) return ''
+  const seconds = Math.floor(Number(value.us) / 1e6)
+  const isLocal = converted === 'DATE' || (logical?.type === 'TIMESTAMP' && !logical.isAdjustedToUTC)
+  const fraction = String(Number(value.us) - 1e6 * seconds).padStart(6, '0')
+  return `${new Date(1000 * seconds).toISOString().slice(0, -4)}${fraction}${isLocal ? '' : 'Z'}`
+}
+
+function quoted(text: string): string {
+  return `"${text.replaceAll('"', '""').replaceAll(/[\r\n]/g, ' ')}"`
+}
+
+function unreadable(why: string): CodedError {
+  return new CodedError('E_INVALID_INPUT', `the Parquet file cannot be read: ${why.slice(0, 200)}`, {
+    hint: 'give a whole file that is packed with snappy, zstd, gzip or brotli, or save it as CSV',
+  })
+}

@@ -1,0 +1,27 @@
+// The right `readings.read:home/room=kitchen/` covers the series of the signal home that have this tag.
+import { tagsOf, type Tags } from '../../../protocols/readings/series.ts'
+import type { Caller } from '../../base/http/caller.ts'
+import { demand, mayAccess } from '../../base/http/rights.ts'
+
+function resourcesOf(name: string, tags: Iterable<[string, string]>): string[] {
+  // A tag with = in its name could pass for another tag.
+  return [name, ...[...tags].flatMap(([tag, value]) => (tag.includes('=') ? [] : `${name}/${tag}=${value}/`))]
+}
+
+export function mayReadSeries(caller: Caller, name: string, series: string): boolean {
+  if (mayAccess(caller, 'readings.read', name)) return true
+  return resourcesOf(name, tagsOf(series)).some((resource) => mayAccess(caller, 'readings.read', resource))
+}
+
+/** A selection needs the right for the whole signal, or for one of its tags. @throws {CodedError} E_FORBIDDEN */
+export function demandSelection(
+  caller: Caller,
+  action: string,
+  { name, where = {} }: { name: string; where?: Tags },
+): void {
+  const { series = '', ...tags } = where
+  // A name stands for its tags, and `series` is no tag of its own here.
+  const named = [...tagsOf(series), ...Object.entries(tags)]
+  const resources = resourcesOf(name, named)
+  if (!resources.some((resource) => mayAccess(caller, action, resource))) demand(caller, action, resources.at(-1)!)
+}

@@ -1,0 +1,93 @@
+import { readFile } from 'node:fs/promises'
+import { expect } from 'chai'
+import { parseCid, verifyReadings } from '../../../node/app/library/verify.ts'
+import { LONGEST_START_MS, Stage } from '../../helpers/processes.ts'
+import { callApi } from '../../helpers/sensing/kept-readings.ts'
+
+const HOUR_S = 3600
+const START_S = (Math.floor(Date.now() / 86_400_000) - 2) * 24 * HOUR_S
+const KITCHEN = { room: 'kitchen', field: 'heat' }
+const iso = (hours: number): string => new Date(1000 * (START_S + hours * HOUR_S)).toISOString()
+
+describe('many series in one signal', function () {
+  this.timeout(4 * LONGEST_START_MS)
+  let stage: Stage
+  let secret: string
+  const did = (line: string) => stage.did('one', line.split(' '))
+  const query = (params) =>
+    new URLSearchParams(Object.entries(params).map(([key, value]) => [key, JSON.stringify(value)]))
+  const get = (path: string, params = {}) => callApi(stage, 'one', `/api/v1/readings/home/${path}?${query(params)}`)
+  const exported = async (params) => (await (await get('export', params)).text()).trim().split('\n').slice(1)
+  const open = async (path: string, init: RequestInit) =>
+    fetch(`${(await readFile(stage.path('one', 'api'), 'utf8')).trim()}${path}`, init)
+  const push = (body: string) =>
+    open('/write?precision=s', { method: 'POST', headers: { authorization: `Token ${secret}` }, body })
+  const linesOf = (hour: number): string =>
+    ['kitchen', 'freezer']
+      .flatMap((room, k) =>
+        [0, 1, 2].map((at) => `air,room=${room} heat=${k + at},wet=5 ${START_S + hour * HOUR_S + 600 * at}`),
+      )
+      .join('\n')
+  async function proved(params) {
+    const answer = await get('proof', params)
+    expect(answer.status, answer.ok ? '' : await answer.text()).to.equal(200)
+    const { meshId } = await (await callApi(stage, 'one', '/api/v1/id')).json()
+    return verifyReadings(new Uint8Array(await answer.arrayBuffer()), { mesh: parseCid(meshId), now: Date.now() })
+  }
+
+  before(async () => {
+    stage = await Stage.open()
+    await did('init --name one --profile test')
+    await stage.runApart('one', [], { env: { KAIROS_READINGS_MAX_SERIES: '4', KAIROS_SIGNAL_SOURCE: 'none' } })
+    secret = (await did('signal add home --push --series --keep 30d -q')).trim()
+    expect((await push(linesOf(0))).status).to.equal(204)
+  })
+  afterEach(function () {
+    stage?.tested(this.currentTest)
+  })
+  after(() => stage?.close())
+
+  it('keeps each series apart, and refuses one beyond the limit', async () => {
+    expect((await exported({ where: KITCHEN })).map((row) => row.at(-1))).to.deep.equal(['0', '1', '2'])
+    const refused = await push(`air,room=attic heat=1 ${START_S}`)
+    expect([refused.status, await refused.text()].join()).to.match(/^400.*limit of 4 series/)
+    expect((await (await get('series')).json()).series).to.have.length(4)
+  })
+
+  it('proves one series, without the readings of another', async () => {
+    const { sites } = await proved({ where: KITCHEN })
+    expect(sites.map(({ series, readings, outside }) => [series, readings, outside])).to.deep.equal([
+      ['field=heat,measurement=air,room=kitchen', 3, null],
+    ])
+  })
+
+  it('gives kept readings a longer time, and the secret stays', async () => {
+    expect((await push(linesOf(1))).status).to.equal(204)
+    expect(await did('signal set home --keep 90d')).to.contain('gave 1 kept segment the longer time')
+    expect((await push(linesOf(2))).status).to.equal(204)
+    const { pins } = await (await callApi(stage, 'one', '/api/v1/pins')).json()
+    const segments = pins.filter(({ name }) => name === 'readings/home/one.parquet')
+    expect(segments).to.not.have.length(0)
+    for (const { expires } of segments) expect(new Date(expires).getTime()).to.be.above(Date.now() + 89 * 86_400_000)
+  })
+
+  it('erases a span of some series, and a proof shows that', async () => {
+    const said = await did(`signal erase home --from ${iso(0.1)} --to ${iso(2)} --where room=kitchen --yes`)
+    expect(said).to.match(/^erased 10 readings of home from one\n[^]*backups/)
+    expect(await exported({ where: KITCHEN })).to.have.length(4)
+    expect(await exported({ where: { room: 'freezer' } })).to.have.length(18)
+    const { erasures, sites } = await proved({ where: { room: 'kitchen' } })
+    expect([erasures.map(({ readings }) => readings), sites.map(({ readings }) => readings)]).to.deep.equal([
+      [10],
+      [4, 4],
+    ])
+  })
+
+  it('lets a token read only the series with its tag', async () => {
+    const token = (await did('token create guest --allow readings.read:home/room=kitchen/ -q')).trim()
+    const headers = { authorization: `Bearer ${token}` }
+    const statusOf = async (params) => (await open(`/api/v1/readings/home/export?${query(params)}`, { headers })).status
+    const asked = [{ where: KITCHEN }, { where: { room: 'freezer' } }, { where: {} }, {}]
+    expect(await Promise.all(asked.map(statusOf))).to.deep.equal([200, 403, 403, 403])
+  })
+})
