@@ -38,6 +38,7 @@ describe('kept readings in Prometheus', function () {
     await stage.did('one', ['init', '--name', 'one', '--profile', 'test'])
     await stage.run('one')
     await push('home.tank', '--level', 1)
+    await push('home', '--series', 300)
     await push('private', '--level', 1)
     const token = await stage.did('one', 'token create grafana --allow readings.read:home --for 365d -q'.split(' '))
     const node = new URL('/api/v1/prometheus/read', (await callApi(stage, 'one', '/ping')).url)
@@ -66,6 +67,14 @@ describe('kept readings in Prometheus', function () {
     const metric = { __name__: 'home_tank', signal: 'home.tank', site: 'one' }
     expect(await range('home_tank')).to.deep.equal([{ metric, values: sent(0) }])
     expect(await range('{signal=~"home.t.*", site!="two", room=""}')).to.have.length(1)
+  })
+
+  it('keeps 300 series apart, and selects among them', async () => {
+    const all = await range('home')
+    expect(all).to.have.length(300)
+    for (const { metric, values } of all) expect(values).to.deep.equal(sent(Number(metric.sensor_id.slice(1))))
+    const some = await range('home{sensor_id=~"s1.", field="c", measurement="climate", site="one", tag_site="shed"}')
+    expect(some).to.have.length(10)
   })
 
   it('finds nothing that the matchers or the token exclude', async () => {

@@ -1,12 +1,12 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
+import { tagsOf } from '../../../protocols/readings/series.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../protocols/shared/semaphore.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { Reply } from '../../base/http/reply.ts'
-import { mayAccess } from '../../base/http/rights.ts'
 import { serve, type Call } from '../../base/http/serve.ts'
-import { labelled, readings, type ReadingsStore } from '../readings/index.ts'
+import { labelled, mayReadSeries, readings, type ReadingsStore } from '../readings/index.ts'
 import { PROTOBUF_TYPE, readRemotely } from './routes.ts'
 import { decodeRequest, encodeResponse, encodeSeries, MAX_REQUEST_BYTES, type Query, type TimeSeries } from './wire.ts'
 
@@ -54,24 +54,46 @@ async function answer(store: ReadingsStore, queries: readonly Query[], asker: As
 async function* seriesOf(store: ReadingsStore, query: Query, { caller, signal }: Asker, budget: { samples: number }) {
   const span = { fromUs: 1000 * query.fromMs, toUs: 1000 * (query.toMs + 1) }
   const { sites: records, silentCells } = await store.records(undefined, signal)
-  const names = [...new Set(records.map(({ root }) => root.signal))].filter(
-    (name) => mayAccess(caller, 'readings.read', name) && fits(query, labelsOf(name)),
-  )
+  const names = [...new Set(records.map(({ root }) => root.signal))].filter((name) => fits(query, labelsOf(name)))
   if (names.length === 0 && silentCells.length > 0)
     throw new CodedError('E_READINGS_PARTIAL', `these cells did not answer: ${silentCells.join(', ')}`)
   for (const name of names) {
     for (const site of labelled((await store.view(name, span, signal)).sites)) {
-      const series: TimeSeries = { labels: labelsOf(name).set('site', site.name), timesMs: [], values: [] }
-      if (!query.matchers.every(({ label, matches }) => matches(series.labels.get(label) ?? ''))) continue
-      for await (const { timesUs, values } of store.read(site, span, signal)) {
-        for (const [at, value] of values.entries()) budget.samples -= add(series, timesUs[at]!, value)
+      // A series that is not wanted has no entry.
+      const found = new Map<string, TimeSeries | undefined>()
+      function isWanted(key: string): boolean {
+        if (!found.has(key)) {
+          const labels = withTags(labelsOf(name).set('site', site.name), key)
+          const isSelected = query.matchers.every(({ label, matches }) => matches(labels.get(label) ?? ''))
+          found.set(
+            key,
+            isSelected && mayReadSeries(caller, name, key) ? { labels, timesMs: [], values: [] } : undefined,
+          )
+        }
+        return found.get(key) !== undefined
+      }
+      for await (const { timesUs, values, series: key = '' } of store.read(site, span, signal, { isWanted })) {
+        const series = isWanted(key) ? found.get(key)! : undefined
+        if (series === undefined || (query.needsNoSamples && series.values.length > 0)) continue
+        const length = query.needsNoSamples ? Math.min(1, values.length) : values.length
+        for (let at = 0; at < length; at++) budget.samples -= add(series, timesUs[at]!, values[at]!)
         if (budget.samples < 0) throw tooMany()
-        if (query.needsNoSamples && series.values.length > 0) break
         await nextTurn(undefined, { signal })
       }
-      yield series
+      yield* found.values().filter((series) => series !== undefined)
     }
   }
+}
+
+/** A tag whose name must change also gets the label `series`, so that no two series have the same labels. */
+function withTags(labels: Map<string, string>, series: string): Map<string, string> {
+  for (const [tag, value] of tagsOf(series)) {
+    let label = validName(tag)
+    while (labels.has(label) || label.startsWith('__') || ['', 'series'].includes(label)) label = `tag_${label}`
+    labels.set(label, value)
+    if (label !== tag) labels.set('series', series)
+  }
+  return labels
 }
 
 /** Prometheus allows one sample a millisecond, which is the last reading of it. @returns how many samples were added */

@@ -1,6 +1,6 @@
 // What other features may import from this one.
 export { signals } from './feature.ts'
 export { lengthenReadings, showSignal, type SignalComparison } from './routes.ts'
-export { togetherText } from './text.ts'
+export { gapText, togetherText } from './text.ts'
 export type { Signals, SlotEvent } from './types.ts'
 export type { Recorder, Recording, SlotRollups } from './optional.ts'

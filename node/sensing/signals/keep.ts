@@ -4,6 +4,7 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import { requireOtherCell } from '../../mesh/membership/index.ts'
 import { LAST_US } from '../../../protocols/readings/limits.ts'
 import type { SignalSettings } from './routes.ts'
+import type { Admit } from './selection.ts'
 import { shapeOf } from './settings.ts'
 import { readings, type Recorder } from './optional.ts'
 
@@ -13,12 +14,14 @@ const SET_BACK_US = 2e6
 /** Passes the readings of a kept signal on to its recorder. All times are Unix seconds. */
 export class ReadingWriter {
   readonly recorder: Recorder
+  readonly admit: Admit | undefined
   readonly #delayUs: number
   readonly #isPushed: boolean
   #lastUs = 0
 
-  constructor(recorder: Recorder, { delayMs = 0, push = false }: SignalSettings) {
+  constructor(recorder: Recorder, { delayMs = 0, push = false, series = false }: SignalSettings) {
     this.recorder = recorder
+    this.admit = series ? (name) => recorder.admit(name) : undefined
     this.#delayUs = Math.round(1000 * delayMs)
     this.#isPushed = push
   }

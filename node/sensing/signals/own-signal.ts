@@ -48,6 +48,8 @@ export interface Batch {
   values: number[]
   /** Unix seconds, or NaN for a reading without a time. The list may be empty if none has one. */
   times: number[]
+  /** The series of each reading, if the signal keeps many. */
+  series?: string[]
 }
 
 /** Takes the timed readings of each batch, beside the slots. Times are mesh time in seconds. */
@@ -174,7 +176,8 @@ export class NamedSignal implements OwnSignal {
     // Such messages are normal between readings. Without readings, they suggest that the field is misspelt.
     const missed = this.#counts.readings === 0 || this.isStalled ? this.#miss : undefined
     const { source, gaps } = this.learned.facts
-    const isUnheard = broker !== undefined && source === undefined && this.#counts.bad === 0 && this.isStalled
+    const isUnheard =
+      broker !== undefined && source === undefined && this.#counts.bad + this.learned.paceMs === 0 && this.isStalled
     const unheard = isUnheard
       ? `no message arrives on ${broker.topic}; check the topic, and the broker’s access rules`
       : undefined
@@ -210,15 +213,16 @@ export class NamedSignal implements OwnSignal {
    *
    * @returns how many readings were accepted, and how many were dropped because of their times
    */
-  take({ values, times }: Batch): { accepted: number; dropped: number } {
+  take({ values, times, series }: Batch): { accepted: number; dropped: number } {
     const { rateHz, times: mode } = this.settings
-    const isCounted = rateHz !== undefined && (mode === 'count' || times.every(Number.isNaN))
+    const isCounted = series === undefined && rateHz !== undefined && (mode === 'count' || times.every(Number.isNaN))
     const present = values.reduce((sum, value) => sum + (Number.isNaN(value) ? 0 : 1), 0)
     const latest = this.#init.meshTime.now() / 1000 + MAX_AHEAD_S
     this.#maker.startOverIfAfter(latest)
     this.chain?.begin(latest)
     if (values.length > 0) this.#times = isCounted ? 'count' : (mode ?? 'host')
-    const dropped = values.length === 0 ? 0 : isCounted ? this.#count(values, rateHz) : this.#stamp(values, times)
+    const dropped =
+      values.length === 0 ? 0 : isCounted ? this.#count(values, rateHz) : this.#stamp(values, times, series)
     this.chain?.end()
     this.#counts.readings += present - dropped
     this.#counts.dropped += dropped
@@ -273,7 +277,8 @@ export class NamedSignal implements OwnSignal {
       this.#firstAfterStep = Math.ceil((1e6 * (from + shift)) / this.series.slotUs) + 1
   }
 
-  #stamp(values: readonly number[], times: readonly number[]): number {
+  /** Many series make no slots, because their mean would have no meaning. */
+  #stamp(values: readonly number[], times: readonly number[], series?: readonly string[]): number {
     const { meshTime } = this.#init
     const now = meshTime.now() / 1000
     const delay = (this.settings.delayMs ?? 0) / 1000
@@ -286,16 +291,17 @@ export class NamedSignal implements OwnSignal {
       if (Number.isNaN(value)) continue
       this.#isUntimed = Number.isNaN(stamp)
       if (this.#isUntimed) {
-        behind += this.#add(now - delay, value) ? 0 : 1
-        this.readingWriter?.addUnstamped(now - delay, value)
+        behind += series !== undefined || this.#add(now - delay, value) ? 0 : 1
+        this.readingWriter?.addUnstamped(now - delay, value, series?.[k])
       } else if (stamp + offset > now + MAX_AHEAD_S) {
-        if (this.readingWriter?.takesFuture(stamp) === true) this.readingWriter.addStamped(stamp, value)
+        if (this.readingWriter?.takesFuture(stamp) === true) this.readingWriter.addStamped(stamp, value, series?.[k])
         else ahead += 1
         this.note(this.readingWriter === undefined ? FUTURE : 'readings have times in the future')
       } else {
-        if (stamp > this.#lastStamp && this.#add(stamp + offset - delay, value)) this.#lastStamp = stamp
+        if (series === undefined && stamp > this.#lastStamp && this.#add(stamp + offset - delay, value))
+          this.#lastStamp = stamp
         else behind += 1
-        this.readingWriter?.addStamped(stamp, value)
+        this.readingWriter?.addStamped(stamp, value, series?.[k])
       }
     }
     if (this.readingWriter !== undefined) return ahead

@@ -1,9 +1,10 @@
+import { seriesKey } from '../../../protocols/readings/series.ts'
 import type { Zone } from '../../base/host/time-zone.ts'
 import { LEAST_DATE_S, liveTimeProblem } from './clocks.ts'
 import { DECIMAL, quoted } from './line-protocol.ts'
 import type { Batch, NamedSignal } from './own-signal.ts'
 import { MAX_READING, type SignalSettings } from './routes.ts'
-import { anotherSource } from './selection.ts'
+import { anotherSource, type Admit } from './selection.ts'
 
 interface Selection extends Pick<SignalSettings, 'field' | 'timeField' | 'rateHz' | 'level' | 'times'> {
   /** The zone of times that name none. */
@@ -20,6 +21,10 @@ const STRING_OR_NAN = /"(?:[^"\\]|\\.)*"?|([+-]?\b(?:nan|inf|infinity|ovf|none|u
 const MAX_LATE_S = 900
 const SWITCH = /^(?:(on|true)|off|false)$/i
 const ISO_TIME = /^(\d{4}-\d\d-\d\d)[T ]([\d:]+)(\.\d+)? ?(Z|[+-]\d\d:?\d\d)?$/
+/** A longer array holds samples, which would use up a signal's series. */
+const MAX_ELEMENTS = 32
+const MAX_DEPTH = 16
+const NOT_FINITE = /^[+-]?(?:nan|inf|infinity|ovf)$/i
 const NEEDS_RATE = 'an array of samples needs a rate; add the signal with --rate'
 
 export interface ParsedPayload extends Batch {
@@ -41,9 +46,12 @@ export function receive(
   topic?: string,
 ): number | undefined {
   const selection = { ...signal.settings, zone, arrivedMs: signal.meshTimeMs }
-  const { problems, lacksField, ...batch } = parsePayload(message, selection)
+  const admit = signal.readingWriter?.admit
+  const { problems, lacksField, ...batch } = admit
+    ? parseSeries(message, selection, admit, topic!)
+    : parsePayload(message, selection)
   const hasReadings = !batch.values.every(Number.isNaN)
-  const read = signal.learned.facts.source?.series
+  const read = admit ? topic : signal.learned.facts.source?.series
   if (topic !== undefined && read === undefined && hasReadings) signal.learned.note({ source: { series: topic } })
   if (topic !== undefined && read !== undefined && topic !== read) {
     if (hasReadings) signal.noteBad(anotherSource('topic', topic, read, '--mqtt'))
@@ -51,7 +59,7 @@ export function receive(
     return undefined
   }
   if (problems.length > 0) signal.noteBad(problems[0]!, problems.length)
-  else if (!hasReadings) signal.noteSkipped(lacksField ? undefined : 'messages arrive, but their values are null')
+  else if (!hasReadings) signal.noteSkipped(lacksField ? undefined : 'messages arrive, but hold no number')
   signal.take(batch)
   return batch.times.findLast(Number.isFinite)
 }
@@ -70,6 +78,49 @@ export function parsePayload(payload: string, selection: Selection): ParsedPaylo
     ? `0${isObject(document[0]) ? `.${selection.field ?? 'value'}` : ''}`
     : `${selection.field ?? 'value'}.0`
   return { values: [], times: [], problems: [`${NEEDS_RATE}, or choose one element with --field ${first}`] }
+}
+
+/** Reads every number of a message as a series, whose field is its path. Texts such as a device's name are left out. */
+function parseSeries(payload: string, selection: Selection, admit: Admit, topic: string): ParsedPayload {
+  const { field: wanted, timeField } = selection
+  const parsed = { values: [] as number[], times: [] as number[], series: [] as string[], problems: [] as string[] }
+  const [document, where] = [jsonOf(payload.trim()), ` of ${quoted(topic, 200)}`]
+  if (typeof document === 'string' && /^[[{]/.test(document))
+    parsed.problems.push(`${quoted(document)} is not valid JSON`)
+  for (const item of timeField !== undefined && Array.isArray(document) ? document : [document]) {
+    const time = timeField === undefined ? NaN : believedTime(valueAt(item, timeField), selection)
+    const seen = new Set<string>()
+    for (const [field, value] of numbersIn(item, undefined, 0)) {
+      if (field === timeField || field !== (wanted ?? field)) continue
+      const name = seriesKey(Object.entries({ field, topic }))
+      if (typeof time === 'string') parsed.problems.push(`the field ${quoted(timeField!)}${where} ${time}`)
+      else {
+        const problem = typeof value === 'string' ? value : seen.has(field) ? 'it occurs twice' : admit(name)
+        if (problem !== undefined) parsed.problems.push(`the field ${quoted(field)}${where}: ${problem}`)
+        else {
+          parsed.values.push(value as number)
+          parsed.times.push(time)
+          parsed.series.push(name)
+        }
+      }
+      seen.add(field)
+    }
+  }
+  return parsed
+}
+
+/** Yields each path with its number, or with what is wrong with it. */
+function* numbersIn(item: unknown, path: string | undefined, depth: number): Generator<[string, number | string]> {
+  const [field, value] = [path ?? 'value', numberOf(item)]
+  if (!Number.isNaN(value)) yield [field, value]
+  else if (typeof item === 'number' || (typeof item === 'string' && NOT_FINITE.test(item)))
+    yield [field, `${item} is not a reading`]
+  else if (!isObject(item)) return
+  else if (depth === MAX_DEPTH) yield [field, 'it is nested too deeply']
+  else if (Array.isArray(item) && item.length > MAX_ELEMENTS) yield [field, `it has more than ${MAX_ELEMENTS} elements`]
+  else
+    for (const [key, child] of Object.entries(item))
+      yield* numbersIn(child, path === undefined ? key : `${path}.${key}`, depth + 1)
 }
 
 function isObject(item: unknown): item is object {

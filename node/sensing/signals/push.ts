@@ -54,6 +54,10 @@ export function pushHandlers(node: NodeContext, registry: Registry): Handler[] {
       if (times !== undefined && times.length !== values.length)
         throw new CodedError('E_INVALID_INPUT', `there are ${values.length} values but ${times.length} times`)
       const signal = registry.pushTarget(name)
+      if (signal.settings.series === true && values.length > 0)
+        throw new CodedError('E_INVALID_INPUT', `the signal ${name} keeps many series, and these readings name none`, {
+          hint: 'send line protocol to /api/v2/write',
+        })
       // A signal that only measures may have times of any origin.
       const early = signal.readingWriter && times?.find((ms) => pushedTimeProblem(ms / 1000))
       if (early !== undefined)
@@ -71,7 +75,12 @@ export function pushHandlers(node: NodeContext, registry: Registry): Handler[] {
 
 async function takeLines(signal: NamedSignal, text: string, precision: Precision): Promise<void> {
   const known = signal.learned.facts.source
-  const { bad, problems, source, miss, ...batch } = parseLines(text, signal.settings, precision, known)
+  const { bad, problems, source, miss, ...batch } = parseLines(
+    text,
+    { ...signal.settings, admit: signal.readingWriter?.admit },
+    precision,
+    known,
+  )
   if (source !== undefined && known === undefined) signal.learned.note({ source })
   if (bad > 0) signal.noteBad(problems[0]!, bad)
   // Once the field has arrived, a batch with only other fields is no mistake.
@@ -84,7 +93,7 @@ async function takeLines(signal: NamedSignal, text: string, precision: Precision
   const reasons = [
     ...(isAhead ? [`${dropped} with times in the future were dropped`] : []),
     ...(lacksField ? [miss.text] : problems),
-    ...(bad > problems.length ? [`${bad} lines were refused in all`] : []),
+    ...(bad > problems.length ? [`${bad} were refused in all`] : []),
   ]
   if (reasons.length === 0) return
   // Telegraf does not send a batch again if the message contains "partial write".

@@ -1,3 +1,4 @@
+import { seriesKey } from '../../../protocols/readings/series.ts'
 import { pushedTimeProblem } from './clocks.ts'
 import {
   fieldValue,
@@ -11,7 +12,12 @@ import {
 import type { Batch } from './own-signal.ts'
 import type { SignalSettings } from './routes.ts'
 
-type Selection = Pick<SignalSettings, 'field' | 'measurement' | 'tag'>
+interface Selection extends Pick<SignalSettings, 'field' | 'measurement' | 'tag'> {
+  admit?: Admit | undefined
+}
+
+/** Present if the signal keeps many series. @returns why a series is refused */
+export type Admit = (series: string) => string | undefined
 
 const MAX_NAMED_LINES = 10
 const MAX_NAME_CHARS = 200
@@ -39,13 +45,22 @@ export interface ParsedLines extends Batch {
  * @param source - that of the signal's earlier readings
  */
 export function parseLines(text: string, selection: Selection, precision: Precision, source?: Source): ParsedLines {
-  const parsed: ParsedLines = { values: [], times: [], bad: 0, problems: [], source }
+  const parsed: ParsedLines = {
+    values: [],
+    times: [],
+    bad: 0,
+    problems: [],
+    source,
+    ...(selection.admit && { series: [] }),
+  }
+  const names = new Map<Series, Map<string, string>>()
   let [otherSeries, otherFields]: (Point | undefined)[] = []
   for (const point of parsePoints(text, precision)) {
     if (point.series !== undefined && !isSelected(point.series, selection)) {
       if ('fields' in point) otherSeries ??= point
     } else if ('problem' in point) refuse(parsed, point, point.problem + swallowed(point))
     else if (selection.field !== undefined && !point.fields.has(selection.field)) otherFields ??= point
+    else if (selection.admit !== undefined) readAllFields(parsed, point, selection, names)
     else readPoint(parsed, point, selection.field ?? (point.fields.size === 1 ? [...point.fields.keys()][0]! : 'value'))
   }
   if (parsed.values.length + parsed.bad > 0) return parsed
@@ -54,7 +69,7 @@ export function parseLines(text: string, selection: Selection, precision: Precis
   else if (otherSeries !== undefined) {
     const example = quoted(otherSeries.series.key, MAX_NAME_CHARS)
     parsed.miss = { text: `lines such as ${example} arrive, but none matches ${flagsOf(selection)}`, lacksField: false }
-  }
+  } else if (names.size > 0) parsed.miss = { text: 'lines arrive, but their fields hold only texts', lacksField: false }
   return parsed
 }
 
@@ -71,18 +86,55 @@ function readPoint(parsed: ParsedLines, point: Point, field: string): void {
   const value = fieldValue(text)
   if (typeof value === 'string') return refuse(parsed, point, value)
   const wrong = pushedTimeProblem(time)
-  if (wrong !== undefined)
-    return refuse(parsed, point, `the time ${wrong}; check the sensor’s clock and the parameter precision`)
+  if (wrong !== undefined) return refuse(parsed, point, wrongTime(wrong))
   parsed.source ??= { series: series.key, field }
   parsed.values.push(value)
   parsed.times.push(time)
+}
+
+/** @param names - those of the series so far, by field */
+function readAllFields(
+  parsed: ParsedLines,
+  point: Point,
+  selection: Selection,
+  names: Map<Series, Map<string, string>>,
+): void {
+  const { series, fields, time } = point
+  const wrong = pushedTimeProblem(time)
+  if (wrong !== undefined) return refuse(parsed, point, wrongTime(wrong))
+  if (!names.has(series)) names.set(series, new Map())
+  const known = names.get(series)!
+  for (const [field, text] of fields) {
+    if (text.startsWith('"') || field !== (selection.field ?? field)) continue
+    if (!known.has(field)) known.set(field, nameOf(series, field))
+    const [name, value] = [known.get(field)!, fieldValue(text)]
+    const problem = typeof value === 'string' ? value : selection.admit!(name)
+    if (problem !== undefined) refuse(parsed, point, `the field ${quoted(field)}: ${problem}`)
+    else {
+      parsed.values.push(value as number)
+      parsed.times.push(time)
+      parsed.series!.push(name)
+    }
+  }
+}
+
+/** A line's own tags called `field`, `measurement` or `series` make way. */
+function nameOf({ measurement, tags }: Series, field: string): string {
+  const own = [...tags].map(
+    ([tag, value]) => [tag.replace(/^(?:tag_)*(?:field|measurement|series)$/, 'tag_$&'), value] as const,
+  )
+  return seriesKey([['measurement', measurement], ['field', field], ...own])
+}
+
+function wrongTime(problem: string): string {
+  return `the time ${problem}; check the sensor’s clock and the parameter precision`
 }
 
 function refuse(parsed: ParsedLines, point: Point | BadLine, problem: string, mayBeOwn = true): void {
   parsed.bad += 'lines' in point ? point.lines : 1
   if (parsed.problems.length < MAX_NAMED_LINES) parsed.problems.push(`line ${point.line}: ${problem}`)
   const isOther = parsed.source !== undefined && point.series !== undefined && point.series.key !== parsed.source.series
-  if (!mayBeOwn || (isOther && 'fields' in point)) return
+  if (!mayBeOwn || parsed.series !== undefined || (isOther && 'fields' in point)) return
   // A bad line keeps its place, or every later reading of a counted stream would be too early.
   parsed.values.push(NaN)
   parsed.times.push(NaN)

@@ -6,6 +6,7 @@ import type { Io } from '../../../base/cli/io.ts'
 import { STDOUT, writeOutput } from '../../../base/cli/output.ts'
 import { examples, limitArgument } from '../../../base/cli/program.ts'
 import { humanSize, printable } from '../../../base/cli/text.ts'
+import { gapText, showSignal } from '../../signals/index.ts'
 import { EXPORT_TYPES, exportReadings, type ExportFormat } from '../read-routes.ts'
 import { SpanBytes, spanFlags, type SpanFlags } from '../span-flags.ts'
 
@@ -34,6 +35,17 @@ export function formatOf(output: string, given: ExportFormat | undefined): Expor
 
 type Flags = SpanFlags & { output?: string; format?: ExportFormat; step?: number; zone?: string }
 
+/** Only a site knows the gaps at its broker, and a token may lack the right to see them. */
+async function warnOfGaps(io: Io, name: string, { from = 0, to = Infinity, site }: SpanFlags): Promise<void> {
+  const shown = await createClient(io)
+    .ask(showSignal, { name })
+    .catch(() => undefined)
+  const own = shown?.sites[0]
+  if (own === undefined || ![undefined, own.name, own.peerId].includes(site)) return
+  for (const gap of shown?.input?.gaps ?? [])
+    if (gap.fromMs < to && gap.toMs >= from) io.note(printable(`warning: at ${own.name}, ${gapText(gap)}`))
+}
+
 export function registerExport(signal: Command, io: Io): void {
   const command = spanFlags(signal.command('export').description('write the kept readings of all sites to a file'))
     .option('-o, --output <file>', 'a new file; by default stdout')
@@ -59,7 +71,9 @@ export function registerExport(signal: Command, io: Io): void {
           yield chunk
         }
       }
-      if (!(await writeOutput(io, output, chunks(), { isText: format !== 'parquet' }))) return
+      const isFile = await writeOutput(io, output, chunks(), { isText: format !== 'parquet' })
+      await warnOfGaps(io, name, flags)
+      if (!isFile) return
       const document = { name, output, format, bytes, missing: answer.missing }
       await io.document(document, () => printable(`saved ${humanSize(bytes)} to ${output}`))
     })
