@@ -19,6 +19,8 @@ const FAULT = /^E_(FRAME_.*|BLOCKS_(PROTOCOL|LIMIT|WRONG))$/
 
 export interface BlocksHandlerInit {
   libp2p: Pick<Libp2p, 'handle' | 'unhandle'>
+  /** A further protocol, whose streams are served like the others once they are wrapped. */
+  lanes?: { protocol: string; wrap(stream: Stream, connection: Connection): Stream } | undefined
   source: BlockSource
   sink: PushSink
   /** Whether the peer may store blocks here: a full or light member of this node's cell. */
@@ -44,7 +46,7 @@ export interface BlocksHandler {
   /** Ends all streams and leases; idempotent. */
   stop(): Promise<void>
   /** Ends the lease of a push whose last block is `root`, because the pin of that root is complete or removed. */
-  settled(root: CID): void
+  settled(root: CID | string): void
   /** Bytes loaded for peers that have not yet taken them. */
   loadedBytes(): number
 }
@@ -70,7 +72,10 @@ class Handler implements BlocksHandler {
 
   async start(): Promise<void> {
     this.#stopped = new AbortController()
-    await this.#init.libp2p.handle(limits.BLOCKS_PROTOCOL, (stream, connection) => this.#onStream(stream, connection), {
+    const { libp2p, lanes } = this.#init
+    const onStream = (stream: Stream, connection: Connection): Promise<void> =>
+      this.#onStream(stream.protocol === lanes?.protocol ? lanes.wrap(stream, connection) : stream, connection)
+    await libp2p.handle(this.#protocols, onStream, {
       maxInboundStreams: limits.MAX_STREAMS,
       maxOutboundStreams: limits.MAX_STREAMS,
       runOnLimitedConnection: true,
@@ -79,16 +84,20 @@ class Handler implements BlocksHandler {
 
   async stop(): Promise<void> {
     this.#stopped.abort(new CodedError('E_STOPPING', 'the node is stopping'))
-    await this.#init.libp2p.unhandle(limits.BLOCKS_PROTOCOL)
+    await this.#init.libp2p.unhandle(this.#protocols)
     this.#leases.stop()
   }
 
-  settled(root: CID): void {
+  settled(root: CID | string): void {
     this.#leases.settled(root)
   }
 
   loadedBytes(): number {
     return this.#budget.usedBytes
+  }
+
+  get #protocols(): string[] {
+    return [limits.BLOCKS_PROTOCOL, ...(this.#init.lanes ? [this.#init.lanes.protocol] : [])]
   }
 
   async #onStream(stream: Stream, { remotePeer }: Connection): Promise<void> {

@@ -38,8 +38,8 @@ export class Leases {
   }
 
   /** Called when the pin of `root` has all its blocks, or was removed. */
-  settled(root: CID): void {
-    for (const [lease, held] of this.#held) if (held.root?.equals(root) === true) this.#release(lease)
+  settled(root: CID | string): void {
+    for (const [lease, held] of this.#held) if (held.root?.toString() === String(root)) this.#release(lease)
   }
 
   stop(): void {

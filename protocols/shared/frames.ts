@@ -15,6 +15,11 @@ export interface FrameOptions {
   signal?: AbortSignal
 }
 
+/** A stream that splits its frames itself. Its `message` events only tell that bytes have arrived. */
+export interface FramedStream extends Stream {
+  frames(options: FrameOptions): AsyncGenerator<Uint8Array>
+}
+
 /**
  * Reads length-prefixed frames with backpressure that reaches the sender.
  *
@@ -25,7 +30,11 @@ export interface FrameOptions {
  *
  * @throws {CodedError} E_FRAME_TOO_LARGE, E_FRAME_TRUNCATED; E_STREAM_CLOSED where it was interrupted inside a frame
  */
-export async function* readFrames(stream: Stream, options: FrameOptions): AsyncGenerator<Uint8Array> {
+export function readFrames(stream: Stream | FramedStream, options: FrameOptions): AsyncGenerator<Uint8Array> {
+  return 'frames' in stream ? stream.frames(options) : splitFrames(stream, options)
+}
+
+async function* splitFrames(stream: Stream, options: FrameOptions): AsyncGenerator<Uint8Array> {
   const inbox = new Inbox(stream, options)
   let clean = false
   try {

@@ -12,9 +12,13 @@ export async function openStream(
   options: { signal?: AbortSignal } = {},
 ): Promise<Stream> {
   const onAny = { ...options, runOnLimitedConnection: true }
-  const connection = libp2p.getConnections(peer).reduce(better, undefined)
+  const connection = bestConnection(libp2p, peer)
   if (connection === undefined) return libp2p.dialProtocol(peer, protocols, onAny)
   return connection.newStream(protocols, onAny)
+}
+
+export function bestConnection(libp2p: Libp2p, peer: PeerId): Connection | undefined {
+  return libp2p.getConnections(peer).reduce(better, undefined)
 }
 
 /** Whether opening a stream failed because the peer does not speak the protocol. */

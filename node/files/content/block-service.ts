@@ -11,6 +11,7 @@ import {
 import { openStream } from '../../../protocols/shared/open-stream.ts'
 import type { Verdict } from '../../../protocols/shared/verdict.ts'
 import type { Service } from '../../base/host/service.ts'
+import { createLanes } from '../../mesh/network/index.ts'
 import { matches, type BlockStore } from './blocks/index.ts'
 
 /** What other members may do with the blocks of this node. */
@@ -44,7 +45,7 @@ export interface BlockService extends Service {
   readonly client: BlocksClient
   pushTo(peer: PeerId, signal: AbortSignal): Promise<Push>
   /** Called when a pin is complete or has been removed. */
-  settled(root: CID): void
+  settled(root: CID | string): void
 }
 
 /** The client and the server of our block protocol, on this node's store. */
@@ -57,15 +58,17 @@ export function createBlockService(init: {
 }): BlockService {
   const { libp2p, store, members = NO_MEMBERS } = init
   const log = init.log.forComponent('kairos:blocks')
+  const lanes = createLanes(libp2p)
   const open = (peer: PeerId, signal: AbortSignal): Promise<Stream> =>
-    openStream(libp2p, peer, BLOCKS_PROTOCOL, { signal })
+    lanes?.open(peer, signal) ?? openStream(libp2p, peer, BLOCKS_PROTOCOL, { signal })
   const client = new BlocksClient({ openStream: open, matches, judge: (peer, verdict) => members.judge(peer, verdict) })
   const handler = createBlocksHandler({
     libp2p,
+    lanes,
     source: {
       sizeOf: (cid) => store.sizeOf(cid),
       get: (cid) =>
-        store.getToSend(cid).catch((error: unknown) => {
+        store.getByChecksum(cid).catch((error: unknown) => {
           if (!(error instanceof Error && error.name === 'NotFoundError')) log.error('cannot read %c - %e', cid, error)
           return undefined
         }),

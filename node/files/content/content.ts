@@ -170,6 +170,10 @@ class ContentService implements Content {
     return this.#blocks!.pushTo(peer, signal)
   }
 
+  endPush(root: string): void {
+    this.#blocks?.settled(root)
+  }
+
   async usage(): Promise<{ usedBytes: number; quotaBytes: number }> {
     return { usedBytes: await this.#store.usedBytes(), quotaBytes: this.#init.limits.quotaBytes }
   }
@@ -261,7 +265,7 @@ class ContentService implements Content {
   }
 
   async stored(cid: CID, check?: 'checksum'): Promise<Uint8Array | undefined> {
-    const bytes = check === undefined ? collect(this.#store.get(cid)) : this.#store.getToSend(cid)
+    const bytes = check === undefined ? collect(this.#store.get(cid)) : this.#store.getByChecksum(cid)
     return bytes.catch((error: unknown) => {
       if (error instanceof Error && error.name === 'NotFoundError') return undefined
       throw error

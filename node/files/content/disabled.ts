@@ -32,6 +32,7 @@ export const NO_CONTENT: Content = {
   stored: refuse,
   fetching: refuse,
   pushTo: refuse,
+  endPush: () => undefined,
   add: refuse,
   cat: refuse,
   walk: refuse,

@@ -41,6 +41,7 @@ export const content = defineFeature({
     actions: { 'content.add': {}, 'content.read': {} },
     streams: {
       '/kairos/blocks/1.0.0': both(['content.read', 'content.add', 'folder.sync']),
+      '/kairos/lane/1.0.0': both(['content.read', 'content.add', 'folder.sync']),
       '/ipfs/bitswap/1.2.0': both(['content.read']),
     },
   },

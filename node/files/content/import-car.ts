@@ -4,12 +4,11 @@ import { keyOf } from '../../../protocols/shared/key-of.ts'
 import type { AddTarget } from './add.ts'
 import { matches } from './blocks/hashes.ts'
 import { pipelined } from './blocks/pipelined.ts'
+import { carReader } from './car-reader.ts'
 import { MAX_BLOCK_BYTES } from './constants.ts'
 import type { AddRow } from './schemas.ts'
 import type { AddEntry, AddOptions } from './types.ts'
 import { checkWhole, type HeldBlocks } from './whole-dag.ts'
-
-type BytesReader = Parameters<typeof import('@ipld/car/decoder').createDecoder>[0]
 
 const AHEAD = { tasks: 32, weight: 8 * MAX_BLOCK_BYTES }
 
@@ -24,9 +23,9 @@ export async function* importCar(
   { isSelfContained, watchArchive }: AddOptions,
   { store, held, signal }: AddTarget & { held: HeldBlocks },
 ): AsyncGenerator<AddRow & { root: CID }> {
-  const { asyncIterableReader, createDecoder } = await import('@ipld/car/decoder')
+  const { createDecoder } = await import('@ipld/car/decoder')
   for await (const { content = [] } of entries) {
-    const archive = createDecoder(bounded(asyncIterableReader(content as AsyncIterable<Uint8Array>)))
+    const archive = createDecoder(carReader(content as AsyncIterable<Uint8Array>))
     let size = 0
     const own = new Set<string>()
     const has = async (cid: CID): Promise<boolean> => {
@@ -70,19 +69,4 @@ function notInArchive(cid: CID): CodedError {
   return new CodedError('E_CAR_INCOMPLETE', `the archive links to ${cid} and does not contain it`, {
     hint: 'a public archive must be complete, or it could publish private content that this node holds',
   })
-}
-
-/** An archive may state any length; no more than a block is read into memory for it. */
-export function bounded(reader: BytesReader): BytesReader {
-  return {
-    upTo: (length) => reader.upTo(length),
-    seek: (length) => reader.seek(length),
-    exactly(length, seek) {
-      if (length <= MAX_BLOCK_BYTES) return reader.exactly(length, seek)
-      throw new CodedError('E_BLOCK_TOO_LARGE', `the archive has a block of ${length} bytes, over the limit of 2 MiB`)
-    },
-    get pos() {
-      return reader.pos
-    },
-  }
 }

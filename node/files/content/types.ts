@@ -117,6 +117,8 @@ export interface Content extends Service, ContentOperations {
    * @throws {CodedError} E_BLOCKS_DIAL, E_BLOCKS_UNSUPPORTED
    */
   pushTo(peer: PeerId, signal: AbortSignal): Promise<Push>
+  /** Stops holding the blocks of a member's push whose last block is this one, as a pin of it would. */
+  endPush(root: string): void
   usage(): Promise<{ usedBytes: number; quotaBytes: number }>
 }
 

@@ -1,11 +1,12 @@
-import { asyncIterableReader, createDecoder } from '@ipld/car/decoder'
+import { createDecoder } from '@ipld/car/decoder'
 import { CID } from 'multiformats/cid'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { keyOf } from '../../../protocols/shared/key-of.ts'
 import {
-  bounded,
+  carReader,
   checkWalkable,
   isInline,
+  isLeaf,
   linksOf,
   matches,
   MAX_BLOCK_BYTES,
@@ -17,6 +18,8 @@ import type { Sources } from './sources.ts'
 
 const MAX_BLOCKS = 1_000_000
 const WRITES_AT_ONCE = 32
+/** So many leaves of an archive are hashed while the next block is read. */
+const CHECKS_AT_ONCE = 4
 /** A source is left alone until the next attempt after so many failures in a row. */
 const MAX_FAILURES = 32
 const MAX_MISSES = 256
@@ -26,6 +29,7 @@ const RAW_TYPE = 'application/vnd.ipld.raw'
 export interface OutsideBlocks {
   /** @returns undefined also for a block that the node has from elsewhere */
   get(cid: CID): Promise<Uint8Array | undefined>
+  /** It may free the bytes once they are stored. */
   put(cid: CID, bytes: Uint8Array): Promise<void>
 }
 
@@ -111,9 +115,10 @@ export class DagFetch {
     const timer = setTimeout(stall, sources.stallMs)
     const take = async (cid: CID, bytes: Uint8Array): Promise<void> => {
       if (!(await matches(cid, bytes))) throw new SourceFault(`it sent bytes that do not match the hash of ${cid}`)
+      const { length } = bytes
       await this.#store(cid, bytes)
       tally.blocks += 1
-      tally.bytes += bytes.length
+      tally.bytes += length
       timer.refresh()
     }
     const fail = (error: unknown): void => {
@@ -123,7 +128,7 @@ export class DagFetch {
     tally.error = null
     try {
       if (!isDirect && this.#wanted.has(keyOf(root.toV1().bytes)))
-        await this.#readArchive(source, take, signal).catch(fail)
+        await this.#readArchive(source, { take, fail }, signal).catch(fail)
       await this.#readSingly(source, { take, fail }, signal)
     } finally {
       clearTimeout(timer)
@@ -132,24 +137,37 @@ export class DagFetch {
     if (this.#wanted.size === 0) tally.error = null
   }
 
-  async #readArchive(source: Source, take: Take, signal: AbortSignal): Promise<void> {
+  async #readArchive(source: Source, { take, fail }: Taker, signal: AbortSignal): Promise<void> {
     const path = `/ipfs/${this.#init.root}?format=car&dag-scope=all`
     const response = await source.open(path, `${CAR_TYPE}; version=1; order=dfs; dups=n`, signal)
+    const leaves = new Map<string, Promise<unknown>>()
     try {
-      for await (const block of createDecoder(bounded(asyncIterableReader(response))).blocks()) {
+      for await (const block of createDecoder(carReader(response)).blocks()) {
         signal.throwIfAborted()
         const cid = block.cid.toV1()
-        if (this.#wanted.has(keyOf(cid.bytes))) await take(cid, block.bytes)
-        else if (!isInline(cid) && !this.#linked.has(keyOf(cid.bytes)))
+        const key = keyOf(cid.bytes)
+        if (!isInline(cid) && !this.#linked.has(key))
           throw new Error(`its archive has the block ${cid}, to which nothing links`)
+        if (this.#wanted.has(key) && !leaves.has(key)) {
+          const taken = take(cid, block.bytes)
+          if (isLeaf(cid))
+            leaves.set(
+              key,
+              taken.catch(fail).then(() => leaves.delete(key)),
+            )
+          else await taken
+        }
+        // The source may keep its answer open after the last block.
+        while (leaves.size >= Math.min(CHECKS_AT_ONCE, this.#wanted.size || 1)) await Promise.race(leaves.values())
         if (this.#wanted.size === 0) return
       }
     } finally {
       response.destroy()
+      await Promise.all(leaves.values())
     }
   }
 
-  async #readSingly(source: Source, { take, fail }: { take: Take; fail(error: unknown): void }, signal: AbortSignal) {
+  async #readSingly(source: Source, { take, fail }: Taker, signal: AbortSignal): Promise<void> {
     const asked = new Set<string>()
     const running = new Set<Promise<void>>()
     const inARow = { failures: 0, misses: 0 }
@@ -220,4 +238,7 @@ export class DagFetch {
   }
 }
 
-type Take = (cid: CID, bytes: Uint8Array) => Promise<void>
+interface Taker {
+  take(cid: CID, bytes: Uint8Array): Promise<void>
+  fail(error: unknown): void
+}

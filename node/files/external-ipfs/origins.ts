@@ -1,7 +1,7 @@
 import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import * as Digest from 'multiformats/hashes/digest'
-import type { Content, Lease } from '../content/index.ts'
+import { hasOwnBuffer, type Content, type Lease } from '../content/index.ts'
 import type { Sublevel } from '../../base/storage/sublevel.ts'
 import type { OutsideBlocks } from './dag-fetch.ts'
 
@@ -59,6 +59,7 @@ export class Origins {
         // If a power cut loses this entry, the block is only fetched again.
         await this.#store.put(cid.multihash.bytes, Uint8Array.of(1), { sync: false })
         await this.#content.put(cid, bytes, lease)
+        if (hasOwnBuffer(bytes) && bytes.length === bytes.buffer.byteLength) (bytes.buffer as ArrayBuffer).transfer(0)
       },
     }
   }

@@ -11,6 +11,8 @@ import { DhtDatastore } from './dht/dht-datastore.ts'
 import { dhtService } from './dht/dht.ts'
 import { encrypterOf } from './transport/encrypter.ts'
 import { gossipService } from './gossip/gossip.ts'
+import type { LanePort } from './lanes/port.ts'
+import { UploadLimit } from './transport/upload-limit.ts'
 import { baseServices, libp2pOptions } from './libp2p-options.ts'
 import { gateDht, gateGossip, streamGate } from './patches/limit-gates.ts'
 import { reusePeerIds } from './patches/libp2p.ts'
@@ -49,7 +51,11 @@ export async function assembleLibp2p(
   const encrypters = [await encrypterOf(config.transport, membership.host)]
   // `/p2p-circuit` asks for a place at a relay, which reach/reservations.ts finds.
   const listen = config.listen.filter((address) => address !== '/p2p-circuit')
-  const base = libp2pOptions({ config: { ...config, listen }, encrypters, ...parts })
+  const lanes: LanePort = {
+    uploadLimit: config.uploadBytesPerSecond ? new UploadLimit(config.uploadBytesPerSecond) : undefined,
+    traffic: new PeerTraffic(),
+  }
+  const base = libp2pOptions({ config: { ...config, listen }, encrypters, lanes, ...parts })
   const namespaces = init.dhtNamespaces ?? {}
   const datastore = new DhtDatastore(init.datastore, membership.self.peerId, namespaces, init.holds)
   await datastore.load()
@@ -64,7 +70,8 @@ export async function assembleLibp2p(
     peerDiscovery: config.mdns ? [await mdnsDiscovery(membership.meshId)] : [],
     services: {
       limits: streamGate(membership),
-      traffic: () => new PeerTraffic(),
+      traffic: () => lanes.traffic,
+      lanes: () => lanes,
       ...baseServices(),
       pubsub: gossipService({
         topics: init.topics,

@@ -4,6 +4,7 @@ import { ping } from '@libp2p/ping'
 import type { Libp2pOptions } from 'libp2p'
 import type { AddressRanges } from './addresses/address-range.ts'
 import { connectionLimit } from './connections/capacity.ts'
+import type { LanePort } from './lanes/port.ts'
 import * as limits from './limits.ts'
 import { nodeMuxer } from './transport/muxer.ts'
 import { coalescingTcp, type SocketHooks } from './patches/tcp.ts'
@@ -13,15 +14,16 @@ import { boundedWebSockets } from './patches/web-sockets.ts'
 type EncrypterFactory = NonNullable<Libp2pOptions['connectionEncrypters']>[number]
 
 export interface OptionsInit {
-  config: Pick<NetworkConfig, 'listen' | 'announce' | 'maxConnections' | 'uploadBytesPerSecond'>
+  config: Pick<NetworkConfig, 'listen' | 'announce' | 'maxConnections'>
   encrypters: ((components: never) => ConnectionEncrypter)[]
   gater: ConnectionGater
   trusted: AddressRanges
   sockets?: SocketHooks
+  lanes?: LanePort
 }
 
 /** The part of libp2p's configuration that no role changes: transports, limits, nothing public. */
-export function libp2pOptions({ config, encrypters, gater, trusted, sockets }: OptionsInit) {
+export function libp2pOptions({ config, encrypters, gater, trusted, sockets, lanes }: OptionsInit) {
   // The listeners cannot change their limit later. The connection manager enforces the current one.
   const maxConnections = connectionLimit(config, true) + limits.MAX_PENDING
   return {
@@ -36,11 +38,12 @@ export function libp2pOptions({ config, encrypters, gater, trusted, sockets }: O
           outboundSocketInactivityTimeout: 120_000,
         },
         sockets,
+        lanes,
       ),
       boundedWebSockets({ maxConnections, trusted }),
     ],
     connectionEncrypters: encrypters as EncrypterFactory[],
-    streamMuxers: [nodeMuxer(config.uploadBytesPerSecond)] as NonNullable<Libp2pOptions['streamMuxers']>,
+    streamMuxers: [nodeMuxer(lanes?.uploadLimit)] as NonNullable<Libp2pOptions['streamMuxers']>,
     connectionManager: {
       maxConnections: config.maxConnections,
       maxIncomingPendingConnections: limits.LIBP2P_MAX_PENDING,

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs'
 import { CID } from 'multiformats/cid'
 import { codeOf } from '../../../protocols/shared/errors.ts'
 import { ChainStore } from '../../mesh/chain/index.ts'
-import { BlockStore, isEmptyStore, markAsUnrecorded, MAX_BLOCK_BYTES } from '../../files/content/index.ts'
+import { BlockStore, isEmptyStore, markAsUnrecorded, matches, MAX_BLOCK_BYTES } from '../../files/content/index.ts'
 import { loadRows, openDatabase, type Database } from '../../base/storage/database.ts'
 import { ArchiveReader } from './archive.ts'
 import { damaged, RECORDED, type Row, type Section } from './frames.ts'
@@ -87,6 +87,8 @@ export async function unpack(
 
 /** Reading a block that is there removes it if it is damaged; `put` alone would take it for whole. */
 async function putBlock(store: BlockStore, cid: CID, bytes: Uint8Array): Promise<void> {
+  // The store would give wrong bytes a checksum that vouches for them. A missing block is fetched again.
+  if (!(await matches(cid, bytes))) return
   if (await store.has(cid))
     await store
       .get(cid)

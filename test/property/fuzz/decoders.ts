@@ -9,6 +9,7 @@ import { hostCodecs } from '../../../protocols/host/index.ts'
 import { journalCodecs } from '../../../protocols/journal/index.ts'
 import { jobsCodecs } from '../../../protocols/jobs/index.ts'
 import { kvCodecs } from '../../../protocols/kv/index.ts'
+import { controlCodec as laneCodec } from '../../../protocols/lane/index.ts'
 import { learnCodecs } from '../../../protocols/learn/index.ts'
 import { linksCodecs } from '../../../protocols/links/index.ts'
 import { modelsCodecs } from '../../../protocols/models/index.ts'
@@ -54,6 +55,7 @@ export const DECODERS: readonly Decoder[] = [
   ...journalCodecs,
   ...jobsCodecs,
   ...kvCodecs,
+  laneCodec,
   ...learnCodecs,
   ...linksCodecs,
   ...modelsCodecs,

@@ -27,6 +27,7 @@ import {
   answerCodec as blocksAnswerCodec,
   requestCodec as blocksRequestCodec,
 } from '../../../protocols/blocks/codec.ts'
+import { controlCodec as laneCodec } from '../../../protocols/lane/index.ts'
 import {
   answerCodec as journalAnswerCodec,
   requestCodec as journalRequestCodec,
@@ -164,6 +165,7 @@ export const SAMPLES: Readonly<Record<string, Uint8Array>> = {
     bytes: new Uint8Array(40).fill(6),
   }),
   'bft refusal': bftRefusalCodec.encode({ type: 'refused', code: 'E_BFT_STRANGER', message: 'no full node' }),
+  'lane control': laneCodec.encode({ type: 'offer', id: new Uint8Array(16), key: new Uint8Array(32).fill(1) }),
   'blocks request': Buffer.concat(
     blocksRequestCodec.encode({
       type: 'push',

@@ -8,6 +8,7 @@ import { BlockFiles } from './block-files.ts'
 import type { BlockIndex, State, Totals } from './block-index.ts'
 import { checksumOf } from './checksum.ts'
 import { DiskRoom } from '../../../base/storage/disk-room.ts'
+import { FreshBlocks } from './fresh-blocks.ts'
 import { matches } from './hashes.ts'
 import { pipelined } from './pipelined.ts'
 import { RecentRows } from './recent-rows.ts'
@@ -64,6 +65,7 @@ interface WriteOptions {
  * on request. A row whose file is gone is removed by `get`.
  */
 export class BlockStorage {
+  readonly fresh = new FreshBlocks()
   readonly #init: BlockStoreInit
   readonly #files: BlockFiles
   readonly #room: DiskRoom
@@ -214,11 +216,8 @@ export class BlockStorage {
     return stored != null && Buffer.compare(stored, bytes) === 0
   }
 
-  async #keep(
-    { multihash, code }: CID,
-    bytes: Uint8Array,
-    { known, release, isDeferred }: WriteOptions,
-  ): Promise<void> {
+  async #keep(cid: CID, bytes: Uint8Array, { known, release, isDeferred }: WriteOptions): Promise<void> {
+    const { multihash, code } = cid
     const packed = bytes.byteLength < PACKED_BELOW_BYTES
     const row = { bytes: bytes.byteLength, packed, codecs: [code] }
     const change = {
@@ -232,6 +231,7 @@ export class BlockStorage {
       await this.#opened().commit([change], release)
       if (isDeferred) this.#deferred.written += 1
       this.#recent.set(textOf(multihash), row)
+      if (!packed) this.fresh.add(cid, row.bytes)
     } catch (error) {
       // The row may or may not exist. The next start checks, and until then the files are consulted.
       this.#isAdopted = false
@@ -306,7 +306,10 @@ export class BlockStorage {
    * Removes the row first. A crash then leaves only a file without a row, from a removal that was never acknowledged.
    */
   async #discard(blocks: readonly { multihash: MultihashDigest; row: Row }[]): Promise<void> {
-    for (const { multihash } of blocks) this.#recent.delete(textOf(multihash))
+    for (const { multihash } of blocks) {
+      this.#recent.delete(textOf(multihash))
+      this.fresh.delete(multihash.bytes)
+    }
     await this.#opened().commit(
       blocks.map(({ multihash, row }) => ({ key: multihash.bytes, row: undefined, before: row })),
     )

@@ -33,8 +33,8 @@ const PAGE = 256
 /**
  * The blocks of this node. What was put survives a power cut: large blocks are files, synced with
  * their directories, before the index has a row for them; small ones lie in the index itself. A
- * block is its multihash, whatever codec a CID gives it. The hash is checked at every `get`;
- * `getToSend` leaves that to the receiver.
+ * block is its multihash, whatever codec a CID gives it. The hash is checked at every `get`.
+ * A writer must have checked it too, because `getByChecksum` finds only later damage.
  */
 export class BlockStore implements Blockstore {
   readonly #init: BlockStoreInit
@@ -86,6 +86,11 @@ export class BlockStore implements Blockstore {
   async sizeOf(cid: CID): Promise<number | undefined> {
     if (isIdentity(cid)) return cid.multihash.digest.byteLength
     return this.#shelf.sizeOf(cid)
+  }
+
+  /** The size of a large block that was made durable in the last minutes, under this codec. */
+  freshSizeOf(cid: CID): number | undefined {
+    return this.#shelf.fresh.sizeOf(cid)
   }
 
   /** One page, in the order of the multihashes' bytes. */
@@ -142,11 +147,11 @@ export class BlockStore implements Blockstore {
   }
 
   /**
-   * For a peer, which checks the hash itself: damage to a large block is found by its checksum, at a fraction of the cost.
+   * Finds damage to a large block by its checksum, at a fraction of the cost of its hash.
    *
    * @throws as `get`
    */
-  async getToSend(cid: CID): Promise<Uint8Array> {
+  async getByChecksum(cid: CID): Promise<Uint8Array> {
     this.reads += 1
     return isIdentity(cid) ? cid.multihash.digest : this.#shelf.get(cid, 'checksum')
   }

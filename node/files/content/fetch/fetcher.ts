@@ -7,7 +7,7 @@ import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { keyOf } from '../../../../protocols/shared/key-of.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { BlockFetch } from './block-fetch.ts'
-import { collect, type BlockStore } from '../blocks/index.ts'
+import type { BlockStore } from '../blocks/index.ts'
 import { Cancels } from './cancels.ts'
 import { BLOCK_TIMEOUT_MS, MAX_BROADCASTS, REASK_MS } from '../constants.ts'
 import type { GetBlock } from '../dag.ts'
@@ -112,7 +112,7 @@ export class Fetcher {
     // One index lookup detects a missing block. `get` checks again during the block's turn.
     if ((await this.#init.store.sizeOf(cid)) === undefined) return undefined
     try {
-      const bytes = await collect(this.#init.store.get(cid))
+      const bytes = await this.#init.store.getByChecksum(cid)
       this.#markUnshared(bytes)
       return bytes
     } catch (error) {

@@ -5,6 +5,8 @@ import type { GetBlock } from '../dag.ts'
 /** What the index needs of the block store. Blocks are known by their multihash, whatever the codec. */
 export interface PinStore {
   has(cid: CID): Promise<boolean>
+  /** The size of a block that was just made durable. */
+  freshSizeOf?(cid: CID): number | undefined
   /** How many blocks were read so far: gc makes way where somebody reads. */
   readonly reads?: number
   /** Checks the hash. @throws {CodedError} E_CONTENT_NOT_FOUND, E_BLOCK_CORRUPT */

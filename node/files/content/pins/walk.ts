@@ -51,8 +51,8 @@ const wide = new Semaphore(1)
 
 /** Holds one block, for mode direct, and for each block of a walk. */
 export async function holdBlock(root: CID, wanted: Wanted, init: WalkInit, isDirect = false): Promise<HeldLinks> {
-  const counted = isLeaf(wanted.cid) && wanted.depth > 0 ? await holdCountedLeaf(root, wanted, init) : undefined
-  if (counted !== undefined) return counted
+  const unread = isLeaf(wanted.cid) && wanted.depth > 0 ? await holdUnreadLeaf(root, wanted, init) : undefined
+  if (unread !== undefined) return unread
   const place = await init.room.take(init.blockBytes?.() ?? MAX_BLOCK_BYTES, init.signal)
   const lease = init.leases.hold()
   try {
@@ -70,14 +70,19 @@ export async function holdBlock(root: CID, wanted: Wanted, init: WalkInit, isDir
   }
 }
 
-/** A leaf that another pin counts is durable and has no links, so it is not read again. Audits find damage to it. */
-async function holdCountedLeaf(root: CID, { cid, depth }: Wanted, init: WalkInit): Promise<HeldLinks | undefined> {
+/**
+ * A leaf has no links, so it is not read if it is known to be durable: another pin counts it, or its writer has just stored
+ * it and still holds it. Audits find later damage.
+ */
+async function holdUnreadLeaf(root: CID, { cid, depth }: Wanted, init: WalkInit): Promise<HeldLinks | undefined> {
+  const freshBytes = init.leases.isHeld(cid) ? init.store.freshSizeOf?.(cid) : undefined
   const lease = init.leases.hold()
   try {
     await lease.add(cid)
     const count = await init.sublevel.get(countKey(cid.multihash.bytes))
-    if (count === undefined || !(await init.store.has(cid))) return undefined
-    const block = { cid, bytes: decodeCount(count).bytes, links: { cids: [], depth: depth + 1 } }
+    const bytes = count === undefined ? freshBytes : decodeCount(count).bytes
+    if (bytes === undefined || !(await init.store.has(cid))) return undefined
+    const block = { cid, bytes, links: { cids: [], depth: depth + 1 } }
     const step = (tx: Transaction): Promise<PinRecord> => hold(tx, root.bytes, block, init.limits.links)
     return { record: await init.ledger.run(step, holdReads(root.bytes, cid)), cids: [], bytes: block.bytes }
   } finally {

@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net'
 import type { Connection, Libp2p, MessageStream } from '@libp2p/interface'
 import { Uint8ArrayList } from 'uint8arraylist'
+import { lanePortOf } from '../lanes/port.ts'
 
 type Send = (data: Uint8ArrayList) => { sentBytes: number; canSendMore: boolean }
 
@@ -60,7 +61,7 @@ export async function closeInbound(libp2p: Libp2p): Promise<void> {
 }
 
 /**
- * Holds back all bytes for peers, for `kairos chaos`. The muxer's windows bound how much can wait.
+ * Holds back all bytes for peers, for `kairos chaos`. The muxer's windows bound how much can wait, so blocks stay on libp2p.
  *
  * @returns a function that sends what is waiting and ends the delay
  */
@@ -76,7 +77,9 @@ export function delaySending(libp2p: Libp2p, ms: number): () => void {
   libp2p.addEventListener('connection:open', ({ detail }) => begin(detail), { signal })
   libp2p.addEventListener('connection:close', ({ detail }) => void ends.delete(detail), { signal })
   for (const connection of libp2p.getConnections()) begin(connection)
+  const resumeLanes = lanePortOf(libp2p)?.lanes?.suspend()
   return () => {
+    resumeLanes?.()
     listening.abort()
     for (const end of ends.values()) end()
   }

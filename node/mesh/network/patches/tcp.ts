@@ -3,6 +3,7 @@ import type { Connection as PeerConnection, MultiaddrConnection, Transport, Upgr
 import { tcp, type TCPComponents, type TCPOptions } from '@libp2p/tcp'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { Uint8ArrayList } from 'uint8arraylist'
+import type { LanePort } from '../lanes/port.ts'
 import { closable } from './listeners.ts'
 
 type Upgraders = { upgrader: Upgrader }
@@ -23,7 +24,11 @@ export interface SocketHooks {
  * libp2p 3 writes each piece by itself: a Noise frame is two packets (its length, then the rest), and a message that
  * needs an answer of the muxer twice that. On a link of small messages, as a cell's, that was most of the time.
  */
-export function coalescingTcp(options: TCPOptions, hooks?: SocketHooks): (components: TCPComponents) => Transport {
+export function coalescingTcp(
+  options: TCPOptions,
+  hooks?: SocketHooks,
+  port?: LanePort,
+): (components: TCPComponents) => Transport {
   const create = tcp(options)
   return (components) => {
     const transport = create(components)
@@ -42,17 +47,25 @@ export function coalescingTcp(options: TCPOptions, hooks?: SocketHooks): (compon
         return from({})
       })
     }
-    transport.createListener = (listenOptions) => createListener(upgradingCoalesced(listenOptions, hooks))
+    transport.createListener = (listenOptions) => createListener(upgradingCoalesced(listenOptions, hooks, port))
     return closable(transport)
   }
 }
 
-function upgradingCoalesced<Options extends Upgraders>(options: Options, hooks?: SocketHooks): Options {
+function upgradingCoalesced<Options extends Upgraders>(
+  options: Options,
+  hooks?: SocketHooks,
+  port?: LanePort,
+): Options {
   const { upgrader } = options
   const upgradeInbound: Upgrader['upgradeInbound'] = (connection, more) => {
     const { socket } = connection as SocketConnection
     socket?.once('data', (bytes: Uint8Array) => hooks?.takesSocket(bytes) === true && socket.destroy())
-    return upgrader.upgradeInbound(coalesced(connection), more)
+    const isLane = divertLane(connection, port)
+    // The listener goes on counting the socket of a lane, and destroys it when it stops.
+    return upgrader.upgradeInbound(coalesced(connection), more).catch((error: unknown) => {
+      if (!isLane() || socket?.destroyed !== false) throw error
+    })
   }
   const upgradeOutbound: Upgrader['upgradeOutbound'] = (connection, more) => {
     // Both ends of a punched socket have dialled. yamux takes its side from the direction, and they must differ.
@@ -66,7 +79,34 @@ function upgradingCoalesced<Options extends Upgraders>(options: Options, hooks?:
 /** The internals of libp2p's socket connection, which its types do not expose. */
 interface SocketConnection {
   socket?: Socket
+  onData?: (bytes: Uint8Array) => void
+  sendReset?: () => void
   sendData?: (data: Uint8ArrayList) => { sentBytes: number; canSendMore: boolean }
+}
+
+/**
+ * Hands an inbound socket to the lanes if its first bytes are those of one. libp2p's handshake gets no bytes and keeps
+ * waiting, so its limits and its timeout apply to the socket until the lane is authenticated.
+ *
+ * @returns a function that tells whether the socket has become a lane
+ */
+function divertLane(connection: MultiaddrConnection, port: LanePort | undefined): () => boolean {
+  const inner = connection as SocketConnection
+  const { socket } = inner
+  let isLane = false
+  inner.onData = (bytes) => {
+    delete inner.onData
+    if (socket === undefined || port?.lanes?.expects(socket, bytes) !== true)
+      return (inner as SocketConnection).onData?.(bytes)
+    socket.removeAllListeners('data').pause().unshift(bytes)
+    return port.lanes.accept(socket, () => {
+      isLane = true
+      inner.sendReset = () => undefined
+      socket.setTimeout(0)
+      connection.abort(new Error('the socket is a lane'))
+    })
+  }
+  return () => isLane
 }
 
 /** Holds what is written until this turn and its microtasks are over. */

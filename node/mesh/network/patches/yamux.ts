@@ -89,11 +89,15 @@ export function patchedYamux(init: YamuxMuxerInit, bulk?: BulkOptions): () => St
   }
 }
 
+/** The queueing delay that blocks may add on a connection with these streams. */
+export function slackMsOf(streams: readonly Stream[], urgentProtocols: readonly string[]): number {
+  return streams.some(({ protocol }) => urgentProtocols.includes(protocol)) ? URGENT_SLACK_MS : SLACK_MS
+}
+
 function pacerOf(muxer: YamuxMuxer, urgentProtocols: readonly string[]): Pacer {
-  const isUrgent = ({ protocol }: Stream): boolean => urgentProtocols.includes(protocol)
   const pacer = new Pacer({
     ping: (id) => muxer.sendPing(id),
-    slackMs: () => (muxer.streams.some(isUrgent) ? URGENT_SLACK_MS : SLACK_MS),
+    slackMs: () => slackMsOf(muxer.streams, urgentProtocols),
   })
   const handlePingResponse = muxer.handlePingResponse.bind(muxer)
   muxer.handlePingResponse = (id) => void (pacer.answered(id) || handlePingResponse(id))

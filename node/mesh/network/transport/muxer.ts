@@ -1,16 +1,19 @@
 import type { StreamMuxerFactory } from '@libp2p/interface'
 import { BFT_PROTOCOL } from '../../../../protocols/bft/constants.ts'
 import { BLOCKS_PROTOCOL } from '../../../../protocols/blocks/constants.ts'
+import { LANE_PROTOCOL } from '../../../../protocols/lane/constants.ts'
 import { RAFT_PROTOCOL } from '../../../../protocols/raft/constants.ts'
 import * as limits from '../limits.ts'
 import { patchedYamux } from '../patches/yamux.ts'
-import { UploadLimit } from './upload-limit.ts'
+import type { UploadLimit } from './upload-limit.ts'
 
 /** A search fetches the block that it finds over bitswap. */
 const BITSWAP_PROTOCOL = '/ipfs/bitswap/1.2.0'
 
-/** The stream muxer of a node, with its limits. @param uploadBytesPerSecond - 0 is no limit */
-export function nodeMuxer(uploadBytesPerSecond = 0): () => StreamMuxerFactory {
+export const URGENT_PROTOCOLS = [RAFT_PROTOCOL, BFT_PROTOCOL]
+
+/** The stream muxer of a node, with its limits. */
+export function nodeMuxer(uploadLimit?: UploadLimit): () => StreamMuxerFactory {
   return patchedYamux(
     {
       maxInboundStreams: 256,
@@ -27,11 +30,11 @@ export function nodeMuxer(uploadBytesPerSecond = 0): () => StreamMuxerFactory {
       },
     },
     {
-      protocols: [BLOCKS_PROTOCOL, BITSWAP_PROTOCOL],
-      urgentProtocols: [RAFT_PROTOCOL, BFT_PROTOCOL],
+      protocols: [BLOCKS_PROTOCOL, LANE_PROTOCOL, BITSWAP_PROTOCOL],
+      urgentProtocols: URGENT_PROTOCOLS,
       connectionBudgetBytes: limits.CONNECTION_WINDOW_BUDGET_BYTES,
       nodeBudgetBytes: limits.NODE_WINDOW_BUDGET_BYTES,
-      uploadLimit: uploadBytesPerSecond > 0 ? new UploadLimit(uploadBytesPerSecond) : undefined,
+      uploadLimit,
     },
   )
 }

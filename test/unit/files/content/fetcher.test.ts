@@ -15,7 +15,7 @@ describe('a search for a block', () => {
     }
     const fetcher = new Fetcher({
       helia: { blockstore: { get: findNothing } },
-      store: { sizeOf: async () => held?.length, get: () => [held] },
+      store: { sizeOf: async () => held?.length, getByChecksum: async () => held },
       libp2p: { getPeers: () => [] },
       log: { forComponent: () => () => {} },
     })

@@ -8,6 +8,7 @@ import { createLibp2p } from 'libp2p'
 import { CONNECTION_WINDOW_BUDGET_BYTES, MAX_STREAM_WINDOW_BYTES } from '../../../../node/mesh/network/limits.ts'
 import { nodeMuxer } from '../../../../node/mesh/network/transport/muxer.ts'
 import { MIN_SEND_WINDOW_BYTES } from '../../../../node/mesh/network/transport/send-window.ts'
+import { UploadLimit } from '../../../../node/mesh/network/transport/upload-limit.ts'
 import { Pacer, type PacerInit } from '../../../../node/mesh/network/patches/yamux-pacer.ts'
 import { wantedWindow, WindowBudget } from '../../../../node/mesh/network/patches/yamux-window.ts'
 import { BLOCKS_PROTOCOL } from '../../../../protocols/blocks/index.ts'
@@ -205,13 +206,13 @@ describe('streams of blocks on real connections', () => {
   })
 
   it('share the limit on uploads, which other streams do not count against', async () => {
-    const limited = nodeMuxer(2 * MIB)
+    const limited = nodeMuxer(new UploadLimit(2 * MIB))
     const pairs = [await open(BLOCKS_PROTOCOL, yamux(), limited), await open(BLOCKS_PROTOCOL, yamux(), limited)]
     const began = performance.now()
     await Promise.all(pairs.map(([sender, receiver]) => transfer(sender, receiver, 1)))
     // A lower bound holds on a machine of any speed.
     expect(performance.now() - began).to.be.at.least(880)
-    await transfer(...(await open('/other/1.0.0', yamux(), nodeMuxer(1))), 1)
+    await transfer(...(await open('/other/1.0.0', yamux(), nodeMuxer(new UploadLimit(1)))), 1)
   })
 
   for (const [protocol, extraBytes] of [

@@ -289,7 +289,7 @@ describe('BlockStore', () => {
       // Only the hash could tell these bytes from the right ones.
       await store.put(block!.cid, other!.bytes)
       await store.close()
-      expect(await (await openStore()).getToSend(block!.cid)).to.deep.equal(other!.bytes)
+      expect(await (await openStore()).getByChecksum(block!.cid)).to.deep.equal(other!.bytes)
     })
 
     it('finds a changed bit of its file, and removes and reports the block', async () => {
@@ -298,7 +298,7 @@ describe('BlockStore', () => {
       await store.put(block!.cid, block!.bytes)
       const [file] = await blockFiles(path)
       await writeFile(file!, block!.bytes.with(LARGE - 1, block!.bytes.at(-1)! ^ 1))
-      expect(await codeThrown(() => store.getToSend(block!.cid))).to.equal('E_BLOCK_CORRUPT')
+      expect(await codeThrown(() => store.getByChecksum(block!.cid))).to.equal('E_BLOCK_CORRUPT')
       expect([await store.has(block!.cid), lost]).to.deep.equal([false, [block!.cid.toString()]])
     })
 
@@ -322,8 +322,8 @@ describe('BlockStore', () => {
       await store.close()
       await rm(join(path, 'index'), { recursive: true })
       const again = await openStore()
-      expect(await again.getToSend(sound!.cid)).to.deep.equal(sound!.bytes)
-      expect(await codeThrown(() => again.getToSend(damaged!.cid))).to.equal('E_BLOCK_CORRUPT')
+      expect(await again.getByChecksum(sound!.cid)).to.deep.equal(sound!.bytes)
+      expect(await codeThrown(() => again.getByChecksum(damaged!.cid))).to.equal('E_BLOCK_CORRUPT')
     })
   })
 })

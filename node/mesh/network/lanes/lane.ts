@@ -1,0 +1,158 @@
+import type { Socket } from 'node:net'
+import type { SendResult } from '@libp2p/utils'
+import type { Uint8ArrayList } from 'uint8arraylist'
+import { MAX_FRAME_BYTES } from '../../../../protocols/blocks/constants.ts'
+import * as limits from '../../../../protocols/lane/constants.ts'
+import { MAX_RECORD_BYTES, recordHead, RecordReader } from '../../../../protocols/lane/index.ts'
+import { asError, CodedError } from '../../../../protocols/shared/errors.ts'
+import { countBuffers } from '../../../base/host/heap.ts'
+import { Pacer } from '../patches/yamux-pacer.ts'
+import type { UploadLimit } from '../transport/upload-limit.ts'
+
+/** More than this is not handed to a socket that has yet to send it. */
+const MAX_UNSENT_BYTES = 1_048_576
+
+export interface LaneInit {
+  uploadLimit: UploadLimit | undefined
+  /** The queueing delay that blocks may cause on the way to the peer. */
+  slackMs(): number
+  received(bytes: number): void
+  sent(bytes: number): void
+  /** There may be room to send again. */
+  onDrain(): void
+  /** The peer has closed its side. */
+  onEnd(): void
+  /** It is called once, when the socket is gone. @param isBroken - whether the peer or the path has failed */
+  onClose(error: Error, isBroken: boolean): void
+}
+
+const costOf = (frame: Uint8Array): number => Math.max(frame.length, limits.MIN_FRAME_COST_BYTES)
+
+/** Sends and receives the records of protocols/lane/spec.md on one socket. */
+export class Lane {
+  readonly #init: LaneInit
+  readonly #socket: Socket
+  readonly #pacer: Pacer
+  readonly #reader: RecordReader
+  readonly #markers: number[] = []
+  readonly #frames: Uint8Array[] = []
+  readonly #keepalive = setInterval(() => this.#tick(), limits.KEEPALIVE_MS).unref()
+  #queuedBytes = 0
+  #unsentAnswers = 0
+  #silentPeriods = 0
+  #isEnded = false
+  #closed: Error | undefined
+  #changed = Promise.withResolvers<void>()
+
+  /** @param open - returns the socket, whose bytes it hands to `onData` */
+  constructor(open: (onData: (chunk: Uint8Array) => void) => Socket, init: LaneInit) {
+    this.#init = init
+    this.#pacer = new Pacer({
+      slackMs: init.slackMs,
+      ping: (id) => {
+        this.#markers.push(id)
+        this.#socket.write(recordHead('marker'))
+      },
+    })
+    this.#reader = new RecordReader(MAX_FRAME_BYTES, {
+      frame: (frame) => this.#onFrame(frame),
+      marker: () => this.#answer(),
+      answer: () => {
+        if (!this.#pacer.answered(this.#markers.shift() ?? -1)) throw malformed('an answer without a marker')
+      },
+      end: () => {
+        this.#isEnded = true
+        this.#changed.resolve()
+        init.onEnd()
+      },
+    })
+    this.#socket = open((chunk) => this.#onData(chunk))
+      .setNoDelay()
+      .on('drain', init.onDrain)
+      // The event `close` follows.
+      .on('error', () => undefined)
+      .on('close', () => this.close(interrupted('was interrupted'), this.#reader.isInsideFrame))
+  }
+
+  /** @returns the next frame, or undefined once the peer has closed its side */
+  async next(): Promise<Uint8Array | undefined> {
+    while (this.#frames.length === 0) {
+      if (this.#isEnded) return undefined
+      if (this.#closed !== undefined) throw this.#closed
+      await (this.#changed = Promise.withResolvers()).promise
+    }
+    const frame = this.#frames.shift()!
+    this.#queuedBytes -= costOf(frame)
+    if (this.#queuedBytes < limits.MAX_QUEUED_BYTES && this.#socket.isPaused()) this.#socket.resume()
+    return frame
+  }
+
+  /** Sends as much of the data as the link and the upload limit have room for. */
+  send(data: Uint8ArrayList): SendResult {
+    const { uploadLimit, onDrain } = this.#init
+    const paced = this.#socket.writableLength < MAX_UNSENT_BYTES ? this.#pacer.room(onDrain) : 0
+    const room = paced === 0 || uploadLimit === undefined ? paced : Math.min(paced, uploadLimit.room(onDrain))
+    if (room === 0) return { sentBytes: 0, canSendMore: false }
+    const sentBytes = Math.min(room, data.byteLength, MAX_RECORD_BYTES)
+    this.#socket.cork()
+    this.#socket.write(recordHead('data', sentBytes))
+    for (const part of data.sublist(0, sentBytes)) this.#socket.write(part)
+    this.#pacer.sent(sentBytes, onDrain)
+    this.#socket.uncork()
+    uploadLimit?.sent(sentBytes, onDrain)
+    this.#init.sent(sentBytes)
+    countBuffers(sentBytes)
+    return { sentBytes, canSendMore: true }
+  }
+
+  /** Closes this side. It resolves when all has left this process, or the socket is gone. */
+  end(): Promise<void> {
+    return new Promise((resolve) => this.#socket.write(recordHead('end'), () => resolve()))
+  }
+
+  /** Frames that have arrived can still be read. */
+  close(error: Error, isBroken = false): void {
+    if (this.#closed !== undefined) return
+    this.#closed = error
+    clearInterval(this.#keepalive)
+    this.#init.uploadLimit?.forget(this.#init.onDrain)
+    this.#socket.destroy()
+    this.#changed.resolve()
+    this.#init.onClose(error, isBroken)
+  }
+
+  #onData(chunk: Uint8Array): void {
+    if (this.#closed !== undefined) return
+    this.#silentPeriods = 0
+    try {
+      const dataBytes = this.#reader.push(chunk)
+      if (dataBytes > 0) this.#init.received(dataBytes)
+      countBuffers(chunk.length)
+    } catch (error) {
+      this.close(asError(error), true)
+    }
+  }
+
+  #onFrame(frame: Uint8Array): void {
+    this.#frames.push(frame)
+    this.#queuedBytes += costOf(frame)
+    if (this.#queuedBytes >= limits.MAX_QUEUED_BYTES) this.#socket.pause()
+    this.#changed.resolve()
+  }
+
+  #answer(): void {
+    if (++this.#unsentAnswers > limits.MAX_UNSENT_ANSWERS) throw malformed('markers whose answers are not read')
+    this.#socket.write(recordHead('answer'), () => this.#unsentAnswers--)
+  }
+
+  /** It counts periods, so a stall of this process is not held against the peer. */
+  #tick(): void {
+    if (!this.#socket.isPaused() && ++this.#silentPeriods > limits.MAX_SILENT_PERIODS)
+      return this.close(interrupted('has fallen silent'), true)
+    if (this.#socket.writableLength === 0) this.#socket.write(recordHead('data'))
+  }
+}
+
+const interrupted = (what: string): CodedError => new CodedError('E_STREAM_CLOSED', `the lane ${what}`)
+
+export const malformed = (what: string): CodedError => new CodedError('E_FRAME_MALFORMED', `the peer sent ${what}`)
