@@ -1,13 +1,23 @@
 /** Connects the format to the node's block store, which sees only ciphertext and signed lists. */
+import type { CID } from 'multiformats/cid'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import type { Lease } from '../../content/index.ts'
-import { readPieces, Tree, type FileEntry, type Get, type Keyring, type Piece, type Put } from '../format/index.ts'
+import {
+  readPieces,
+  Tree,
+  writePiecesTo,
+  type FileEntry,
+  type Get,
+  type Keyring,
+  type Piece,
+  type Put,
+} from '../format/index.ts'
 import type { StoredEntry, StoredFile, VersionReader } from '../sync/ports.ts'
 
 /** Reads blocks from the store, or else from the mesh, where it asks these peers first. */
 export function getFrom({ content }: NodeContext, members: readonly string[], signal: AbortSignal): Get {
   const get = content.fetch([], { members })
-  return (cid) => get(cid, signal)
+  return Object.assign((cid: CID) => get(cid, signal), { release: get.release })
 }
 
 export const putUnder =
@@ -42,7 +52,7 @@ export function readerOf(
   getting: (signal: AbortSignal) => Get,
   keyring: () => Keyring,
   onLost?: (files: number) => void,
-): VersionReader {
+): Required<VersionReader> {
   return {
     async list(ref, signal) {
       const entries = await new Tree({ get: getting(signal), put: noPut }, keyring()).list(ref, onLost)
@@ -54,5 +64,6 @@ export function readerOf(
       ])
     },
     read: (file, signal, similar) => readPieces(getting(signal), keyring(), piecesOf(file), similar),
+    readInto: (file, signal, target) => writePiecesTo(getting(signal), keyring(), piecesOf(file), target),
   }
 }

@@ -12,6 +12,7 @@ import {
   writePieces,
   writeVersion,
   type Blocks,
+  type CutContent,
   type Get,
   type Keyring,
   type TreeChange,
@@ -22,6 +23,7 @@ import { roomOf } from '../home/room.ts'
 import type { FolderAddress, FolderHome, HomeHead } from '../home/types.ts'
 import {
   StaleContent,
+  type Ahead,
   type Change,
   type Room,
   type StoredFile,
@@ -30,6 +32,7 @@ import {
   type VersionStore,
 } from '../sync/ports.ts'
 import { getFrom, piecesOf, putUnder, readerOf, refOf } from './blocks.ts'
+import { SendAhead } from './send-ahead.ts'
 import { HomeCopies } from './stored-copies.ts'
 import { hostBlocks } from './host-search.ts'
 
@@ -81,6 +84,7 @@ export class Vault implements VersionStore {
   readonly address: FolderAddress
   readonly list: VersionReader['list']
   readonly read: VersionReader['read']
+  readonly readInto: Required<VersionReader>['readInto']
   readonly copies: HomeCopies
   /** The newest version that this node has verified. */
   opened: Opened | undefined
@@ -88,6 +92,7 @@ export class Vault implements VersionStore {
   readonly #accept: (version: Version) => Promise<void>
   /** The loop and the verbs share the vault, and an older answer must not replace a newer one. */
   readonly #opening = new Semaphore(1)
+  readonly #ahead: SendAhead
   #source: string[] = []
   #head: HomeHead | undefined
   /** Keeps written pieces from gc until their commit. */
@@ -109,6 +114,8 @@ export class Vault implements VersionStore {
     )
     this.list = reader.list
     this.read = reader.read
+    this.readInto = reader.readInto
+    this.#ahead = new SendAhead(device.node, cell)
   }
 
   /** The home cell's last answer. */
@@ -205,15 +212,17 @@ export class Vault implements VersionStore {
     return this.#head?.peerId === membership.self.peerId ? undefined : content.servedBytes
   }
 
-  async write(content: AsyncIterable<Uint8Array>, size: number, previous: StoredFile | undefined): Promise<string> {
+  async write(content: CutContent, size: number, previous: StoredFile | undefined, ahead?: Ahead): Promise<string> {
     const { node } = this.#device
     const { keyring } = this.opened!
     // A file that fails must free its own blocks at once, and must not expose those of other files to gc.
     const own = node.content.local.hold()
     const cids: CID[] = []
-    const put: Blocks['put'] = (cid, bytes) => {
+    const send = ahead && this.#head && this.#ahead.senderFor(size, this.#head, ahead.signal)
+    const put: Blocks['put'] = async (cid, bytes) => {
       cids.push(cid)
-      return putUnder(node, own)(cid, bytes)
+      const sending = send?.(cid, bytes).then((isSent) => isSent && ahead?.onSent(bytes.length))
+      await putUnder(node, own)(cid, bytes).finally(() => sending)
     }
     try {
       const reusable = previous && piecesOf(previous).filter(({ cid }) => !this.copies.isLost(cid))
@@ -245,13 +254,15 @@ export class Vault implements VersionStore {
         throw new StaleContent('a node was removed from the folder, so the changes are encrypted again')
       return { access: opened.version.access, tree: await new Tree(blocks, opened.keyring).change(parent.root, stored) }
     }
-    const version = await this.amend(opened.version, draft, signal, beforeSend).catch((error: unknown) => {
+    const prepare: BeforeSend = (id) => beforeSend(id).then(() => this.#ahead.finish(id))
+    const version = await this.amend(opened.version, draft, signal, prepare).catch((error: unknown) => {
       this.release()
       return withRemedy(error)
     })
     // After a lost race the loop commits the same pieces again.
     if (version === undefined) return undefined
     this.release()
+    this.#ahead.committed()
     return this.#syncVersionOf(version)
   }
 

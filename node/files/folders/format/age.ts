@@ -71,7 +71,18 @@ export function encrypt(plain: Uint8Array, recipients: readonly Uint8Array[], ma
   const header = `${INTRO}\n${stanzas.join('')}---`
   const nonce = crypto.randomBytes(16)
   const head = Buffer.from(`${header} ${base64(macOf(fileKey, header))}\n`)
-  return Buffer.concat([head, nonce, ...sealChunks(derive(fileKey, nonce, 'payload'), plain)])
+  return joined([head, nonce], sealChunks(derive(fileKey, nonce, 'payload'), plain))
+}
+
+/** Frees a buffer that is large and has no other content. Left to V8, a stream of them would keep its collector busy. */
+export function free({ buffer, length }: Uint8Array): void {
+  if (length >= CHUNK_BYTES && length === buffer.byteLength) (buffer as ArrayBuffer).transfer?.(0)
+}
+
+function joined(start: Uint8Array[], chunks: Uint8Array[]): Buffer {
+  const all = Buffer.concat([...start, ...chunks])
+  chunks.forEach(free)
+  return all
 }
 
 interface Stanza {
@@ -130,7 +141,12 @@ export function payloadOf(bytes: Uint8Array, identities: readonly Identity[]): {
 
 /** @throws {CodedError} E_FOLDER_KEY if no identity fits, and E_FOLDER_INVALID if the file is damaged */
 export function decrypt(bytes: Uint8Array, identities: readonly Identity[]): Buffer {
+  return joined([], decryptChunks(bytes, identities))
+}
+
+/** As `decrypt`, without joining the chunks. */
+export function decryptChunks(bytes: Uint8Array, identities: readonly Identity[]): Uint8Array[] {
   const payload = payloadOf(bytes, identities)
   const key = keyOf(payload.key)
-  return Buffer.concat(openChunks(bytes.subarray(payload.start), (nonce, sealed) => open(key, nonce, sealed)))
+  return openChunks(bytes.subarray(payload.start), (nonce, sealed) => open(key, nonce, sealed))
 }

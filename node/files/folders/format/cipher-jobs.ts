@@ -27,9 +27,20 @@ async function seal(plain: Uint8Array, recipient: Uint8Array): Promise<Sealed> {
   return { cid, blocks }
 }
 
-/** Each call returns the pieces that its parts have completed. */
-function cutter({ recipient, ...cutting }: ChunkOptions) {
+export async function* piecesOf(
+  content: AsyncIterable<Uint8Array>,
+  { recipient, ...cutting }: ChunkOptions,
+): AsyncGenerator<CutPiece> {
   const known = new Set(cutting.like.map(({ hash }) => hash))
+  for await (const { bytes, hash, offset } of cut(content, cutting)) {
+    const sealed = recipient === undefined || known.has(hash) ? undefined : await seal(bytes, recipient)
+    known.add(hash)
+    yield { hash, offset, size: bytes.length, ...(sealed && { sealed }) }
+  }
+}
+
+/** Each call returns the pieces that its parts have completed. */
+function cutter(cutting: ChunkOptions) {
   const pieces: CutPiece[] = []
   let input = Promise.withResolvers<{ parts: Uint8Array[]; isLast: boolean }>()
   let used = Promise.withResolvers<void>()
@@ -43,11 +54,7 @@ function cutter({ recipient, ...cutting }: ChunkOptions) {
     }
   }
   async function run(): Promise<void> {
-    for await (const { bytes, hash, offset } of cut(content(), cutting)) {
-      const sealed = recipient === undefined || known.has(hash) ? undefined : await seal(bytes, recipient)
-      known.add(hash)
-      pieces.push({ hash, offset, size: bytes.length, ...(sealed && { sealed }) })
-    }
+    for await (const piece of piecesOf(content(), cutting)) pieces.push(piece)
   }
   run().then(
     () => used.resolve(),
@@ -82,15 +89,3 @@ export const JOBS = {
 }
 
 export type Step<Output = unknown> = (parts: Uint8Array[], isLast: boolean) => Output | Promise<Output>
-
-export const stepOf = (name: keyof typeof JOBS, init: unknown): Step => JOBS[name](init as never)
-
-/** A request without parts ends a job early. */
-export interface Request {
-  id: number
-  start?: [name: keyof typeof JOBS, init: unknown]
-  parts?: Uint8Array[]
-  isLast: boolean
-}
-
-export type Reply = { id: number } & ({ value: unknown } | { error: { code: string; message: string } })

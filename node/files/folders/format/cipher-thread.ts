@@ -3,7 +3,7 @@ import { extname } from 'node:path'
 import { Worker } from 'node:worker_threads'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { countBuffers } from '../../../base/host/heap.ts'
-import { stepOf, type JOBS, type Reply, type Request } from './cipher-jobs.ts'
+import { stepOf, type NODE_JOBS, type Reply, type Request } from './file-jobs.ts'
 
 /** Less content than this, or fewer jobs in a second, take the main thread less than about 20 ms. */
 export const WORTH_BYTES = 262_144
@@ -12,11 +12,11 @@ const IDLE_MS = 10_000
 const SLOT_BYTES = 1_048_576
 const MIN_SHARED_BYTES = 16_384
 
-type Name = keyof typeof JOBS
-type InitOf<N extends Name> = Parameters<(typeof JOBS)[N]>[0]
-type OutputOf<N extends Name> = Awaited<ReturnType<ReturnType<(typeof JOBS)[N]>>>
+type Name = keyof typeof NODE_JOBS
+type InitOf<N extends Name> = Parameters<(typeof NODE_JOBS)[N]>[0]
+type OutputOf<N extends Name> = Awaited<ReturnType<ReturnType<(typeof NODE_JOBS)[N]>>>
 
-/** The caller awaits each step before it takes the next, and closes the job whatever happens. */
+/** The caller awaits each step before it takes the next, unless the steps are synchronous. It closes the job whatever happens. */
 export interface Job<Output> {
   step(parts: Uint8Array[], isLast: boolean): Promise<Output>
   close(): void
@@ -37,6 +37,7 @@ class Thread {
   readonly #slots: Uint8Array[] = []
   #jobs = 0
   #lastId = 0
+  #lastTurn = 0
   #hasAnswered = false
   #failure: Error | undefined
   #idle: NodeJS.Timeout | undefined
@@ -44,7 +45,7 @@ class Thread {
   constructor() {
     this.#worker.on('message', (reply: Reply) => {
       this.#hasAnswered = true
-      this.#waiting.get(reply.id)?.resolve(reply)
+      this.#waiting.get(reply.turn)?.resolve(reply)
     })
     this.#worker.on('error', (error: Error) => this.#end(error))
     this.#worker.on('exit', () => this.#end(new Error('the thread that encrypts has ended')))
@@ -60,11 +61,11 @@ class Thread {
       step: (parts, isLast) => {
         const start = state === 'new' && { start: [name, init] as [Name, unknown] }
         state = isLast ? 'ended' : 'begun'
-        return this.#ask({ id, isLast, ...start }, parts)
+        return this.#ask({ id, turn: ++this.#lastTurn, isLast, ...start }, parts)
       },
       close: () => {
         if (state === 'closed') return
-        if (state === 'begun') this.#worker.postMessage({ id, isLast: true } satisfies Request, [])
+        if (state === 'begun') this.#worker.postMessage({ id, turn: 0, isLast: true } satisfies Request, [])
         state = 'closed'
         if (--this.#jobs === 0) this.#idle = setTimeout(() => this.#stop(), IDLE_MS).unref()
       },
@@ -90,15 +91,16 @@ class Thread {
     }
     const answered = Promise.withResolvers<Reply>()
     this.#worker.postMessage({ ...request, parts } satisfies Request, [])
-    this.#waiting.set(request.id, answered)
+    this.#waiting.set(request.turn, answered)
     this.#worker.ref()
     const reply = await answered.promise
-    this.#waiting.delete(request.id)
+    this.#waiting.delete(request.turn)
     if (this.#waiting.size === 0) this.#worker.unref()
     this.#slots.push(...taken)
     countBuffers(given.reduce((sum, { length }) => sum + length, 0))
-    if ('error' in reply) throw new CodedError(reply.error.code, reply.error.message)
-    return reply.value
+    if (!('error' in reply)) return reply.value
+    const { code, message, syscall } = reply.error
+    throw syscall === undefined ? new CodedError(code, message) : Object.assign(new Error(message), { code, syscall })
   }
 
   #stop(): void {

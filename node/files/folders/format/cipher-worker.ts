@@ -1,7 +1,8 @@
-/** The main file of the thread that encrypts, decrypts and hashes the content of folders. */
+/** The main file of the thread that reads, encrypts, decrypts, hashes and writes the content of folders. */
 import { parentPort } from 'node:worker_threads'
 import { codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
-import { stepOf, type Reply, type Request, type Step } from './cipher-jobs.ts'
+import type { Step } from './cipher-jobs.ts'
+import { stepOf, type Reply, type Request } from './file-jobs.ts'
 
 const steps = new Map<number, Step>()
 
@@ -17,15 +18,20 @@ function movable(value: unknown, moved: Set<ArrayBuffer>): unknown {
   return Object.fromEntries(Object.entries(value).map(([key, one]) => [key, movable(one, moved)]))
 }
 
-async function answer({ id, start, parts, isLast }: Request): Promise<void> {
+async function answer({ id, turn, start, parts, isLast }: Request): Promise<void> {
   if (parts === undefined) return void steps.delete(id)
   try {
     if (start !== undefined) steps.set(id, stepOf(...start))
     const moved = new Set<ArrayBuffer>()
     const value = movable(await steps.get(id)!(parts, isLast), moved)
-    parentPort!.postMessage({ id, value } satisfies Reply, [...moved])
+    parentPort!.postMessage({ turn, value } satisfies Reply, [...moved])
   } catch (error) {
-    parentPort!.postMessage({ id, error: { code: codeOf(error), message: messageOf(error) } } satisfies Reply, [])
+    const failure = {
+      code: codeOf(error),
+      message: messageOf(error),
+      syscall: (error as NodeJS.ErrnoException).syscall,
+    }
+    parentPort!.postMessage({ turn, error: failure } satisfies Reply, [])
   }
   if (isLast) steps.delete(id)
 }

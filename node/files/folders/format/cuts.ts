@@ -60,10 +60,12 @@ class Unread {
 
 /** Returns the first place after `from` at which the top bits of the gear hash are zero, or -1. */
 function findCut(bytes: Buffer, from: number, gear: Int32Array, bits: number): number {
+  const [end, mask] = [bytes.length, -1 << (32 - bits)]
   let rolling = 0
-  for (let at = from - WINDOW_BYTES; at < bytes.length; at++) {
+  for (let at = from - WINDOW_BYTES; at < from; at++) rolling = ((rolling << 1) + gear[bytes[at]!]!) | 0
+  for (let at = from; at < end; at++) {
     rolling = ((rolling << 1) + gear[bytes[at]!]!) | 0
-    if (rolling >>> (32 - bits) === 0 && at >= from) return at + 1
+    if ((rolling & mask) === 0) return at + 1
   }
   return -1
 }

@@ -11,11 +11,12 @@ export {
   type Member,
 } from './access.ts'
 export { formatIdentity, identityOf } from './age-keys.ts'
+export { cutFile, hashFile, STREAMED_FROM_BYTES, writePiecesTo, type FileTarget, type LargeFile } from './files.ts'
 export { bindingOf, markAgain, markOf, peerIdOfKey } from './further-keys.ts'
 export { findKeys, formatKeys } from './key-text.ts'
 export { linkIdOf, linkRootCodec, openLabel, sealLabel, writeLink } from './link.ts'
 export type { Entry, FileEntry, Piece } from './listing.ts'
-export { readPieces, writePieces, type SimilarFile } from './pieces.ts'
+export { readPieces, writePieces, type CutContent, type SimilarFile } from './pieces.ts'
 export { hashed } from './sealed.ts'
 export { Tree, type TreeChange } from './tree.ts'
 export { leavesOf, type Blocks, type Get, type Put } from './unixfs.ts'

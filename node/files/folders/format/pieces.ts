@@ -1,6 +1,7 @@
 /** A file is cut into pieces, and each piece is an age file. */
 import type { Keyring } from './access.ts'
-import type { CutPiece, ChunkOptions } from './cipher-jobs.ts'
+import { free } from './age.ts'
+import type { CutPiece, ChunkOptions, Sealed } from './cipher-jobs.ts'
 import { begin, runOnce } from './cipher-thread.ts'
 import { MAX_PIECE_BYTES, type Piece } from './listing.ts'
 import { getDecrypted, putSealed } from './sealed.ts'
@@ -15,6 +16,11 @@ export interface SimilarFile {
   size: number
   content(): AsyncIterable<Uint8Array>
   slice(offset: number, length: number): Promise<Uint8Array>
+}
+
+/** Content that can cut itself without being read by the caller. The `put` for its blocks must not keep their bytes. */
+export interface CutContent extends AsyncIterable<Uint8Array> {
+  cut?: (cutting: ChunkOptions) => AsyncIterable<CutPiece>
 }
 
 /** The oldest identity outlasts every change of access, so the cuts do too. */
@@ -42,17 +48,24 @@ async function* cutInThread(content: AsyncIterable<Uint8Array>, cutting: ChunkOp
 export async function writePieces(
   put: Put,
   keyring: Keyring,
-  content: AsyncIterable<Uint8Array>,
+  content: CutContent,
   previous: readonly Piece[] = [],
   size = 0,
 ): Promise<Piece[]> {
   const known = new Map(previous.map(({ hash, cid }) => [hash, Promise.resolve(cid)]))
   const pieces: { stored: Promise<string>; hash: string; size: number }[] = []
   let [awaited, aheadBytes] = [0, 0]
+  const store = async (sealed: Sealed): Promise<string> => {
+    const cid = await putSealed(put, sealed)
+    // The leaves of a piece share one buffer.
+    const { buffer } = sealed.blocks[0]![1]
+    if (content.cut !== undefined && buffer.byteLength > Buffer.poolSize) free(new Uint8Array(buffer))
+    return cid
+  }
   try {
     const cutting = { secret: secretOf(keyring), size, like: previous, recipient: keyring.identities[0]!.recipient }
-    for await (const { hash, size: length, sealed } of cutInThread(content, cutting)) {
-      const stored = known.get(hash) ?? putSealed(put, sealed!)
+    for await (const { hash, size: length, sealed } of content.cut?.(cutting) ?? cutInThread(content, cutting)) {
+      const stored = known.get(hash) ?? store(sealed!)
       // A failure is thrown when its piece is awaited.
       stored.catch(() => undefined)
       known.set(hash, stored)
@@ -98,7 +111,12 @@ export async function* readPieces(
     const isSame = own !== undefined && (await runOnce('hash', 'base64url', [own])) === hash
     return isSame ? own : getDecrypted(get, keyring, cid)
   }
-  const ahead: Promise<Uint8Array>[] = []
+  yield* readAhead(pieces, read)
+}
+
+/** Yields what `read` returns for each piece, in order, and reads the next ones meanwhile. */
+export async function* readAhead<T>(pieces: readonly Piece[], read: (piece: Piece) => Promise<T>): AsyncGenerator<T> {
+  const ahead: Promise<T>[] = []
   for (let [index, aheadBytes] = [0, 0]; index < pieces.length; index++) {
     for (let next = index + ahead.length; next < pieces.length; next++) {
       if (ahead.length > 1 && (aheadBytes > AHEAD_BYTES || ahead.length === MAX_AHEAD_PIECES)) break

@@ -7,7 +7,11 @@ import { create as createDigest } from 'multiformats/hashes/digest'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 
 /** Returns the bytes of a block, checked against its hash. */
-export type Get = (cid: CID) => Promise<Uint8Array>
+export interface Get {
+  (cid: CID): Promise<Uint8Array>
+  /** The caller keeps nothing of these bytes, so their memory may be freed. */
+  release?: ((bytes: Uint8Array) => void) | undefined
+}
 export type Put = (cid: CID, bytes: Uint8Array) => Promise<void>
 
 export interface Blocks {

@@ -93,6 +93,9 @@ export class Commits {
       timer: setTimeout(() => this.#end(key), ABANDONED_MS).unref(),
     }
     this.#running.set(key, running)
+    // The device may have pushed blocks before its commit, with the version as the last one.
+    const endPush = (): void => this.#home.node.content.endPush(request.version)
+    running.outcome.then(endPush, endPush)
     return running
   }
 

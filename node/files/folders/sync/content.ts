@@ -1,6 +1,7 @@
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
-import { hashed } from '../format/index.ts'
+import { cutFile, hashed, hashFile, STREAMED_FROM_BYTES, type CutContent, type LargeFile } from '../format/index.ts'
 import type { Disk, Facts } from './disk.ts'
+import type { StoredFile, VersionReader } from './ports.ts'
 
 /** The coarsest file times in use, those of FAT, count in steps of two seconds. */
 const RACY_MS = 2000
@@ -21,54 +22,86 @@ export const stampOf = (facts: Facts): string => [facts.size, facts.ino, facts.m
 export const trustedStamp = (facts: Facts, now: number): string =>
   Math.abs(now - facts.mtimeMs) <= RACY_MS ? '' : stampOf(facts)
 
+/** Content that the cipher thread can read by itself, if it has a `file`. */
+type FileContent = AsyncIterable<Uint8Array> & { file?: LargeFile }
+
+const mismatch = (): Error => new Error('the stored content does not match its hash')
+
 /** Reads a file or the target of a link, and throws `Changed` at the end unless it still has the given facts. */
-export async function* readUnchanged(
-  disk: Disk,
-  path: string,
-  facts: Facts,
-  signal?: AbortSignal,
-): AsyncGenerator<Uint8Array> {
-  let size = 0
-  for await (const chunk of facts.kind === 'link' ? [await disk.readLink(path)] : disk.read(path, facts.size)) {
-    signal?.throwIfAborted()
-    size += chunk.length
-    if (size > facts.size) throw new Changed()
-    yield chunk
+export function readUnchanged(disk: Disk, path: string, facts: Facts, signal?: AbortSignal): FileContent {
+  const check = async (size: number): Promise<void> => {
+    const after = await disk.stat(path)
+    if (size > facts.size || after === undefined || stampOf(after) !== stampOf(facts)) throw new Changed()
   }
-  const after = await disk.stat(path)
-  if (after === undefined || stampOf(after) !== stampOf(facts)) throw new Changed()
+  async function* read(): AsyncGenerator<Uint8Array> {
+    let size = 0
+    for await (const chunk of facts.kind === 'link' ? [await disk.readLink(path)] : disk.read(path, facts.size)) {
+      signal?.throwIfAborted()
+      size += chunk.length
+      if (size > facts.size) throw new Changed()
+      yield chunk
+    }
+    await check(size)
+  }
+  if (disk.open === undefined || facts.kind !== 'file' || facts.size < STREAMED_FROM_BYTES) return read()
+  return Object.assign(read(), { file: { size: facts.size, signal, open: () => disk.open!(path), check } })
 }
 
-export async function hashOf(content: AsyncIterable<Uint8Array>): Promise<string> {
+/** Returns what `disk.create` takes to write a stored file. It throws unless the content has its size and hash. */
+export function contentOf(
+  { disk, reader }: { disk: Disk; reader: VersionReader },
+  file: StoredFile,
+  signal: AbortSignal,
+  onBytes: (bytes: number) => void = () => undefined,
+): Parameters<Disk['create']>[1] {
+  if (disk.open === undefined || reader.readInto === undefined || file.size < STREAMED_FROM_BYTES)
+    return counted(verified(reader.read(file, signal), file), onBytes)
+  return async (fd) => {
+    const { size, hash } = await reader.readInto!(file, signal, { fd, size: file.size, onBytes })
+    if (size !== file.size || hash !== file.hash) throw mismatch()
+  }
+}
+
+export async function hashOf(content: FileContent): Promise<string> {
+  if (content.file !== undefined) return hashFile(content.file)
   let found = ''
   for await (const _ of hashed(content, (hash) => (found = hash))) continue
   return found
 }
 
 /** Passes content on, and throws unless it has the expected size and hash. */
-export async function* verified(
-  content: AsyncIterable<Uint8Array>,
+export function verified(
+  content: FileContent,
   expected: { size: number; hash: string },
-  failure: () => Error = () => new Error('the stored content does not match its hash'),
-): AsyncGenerator<Uint8Array> {
-  let [size, found] = [0, '']
-  for await (const chunk of hashed(content, (hash) => (found = hash))) {
-    size += chunk.length
-    if (size > expected.size) throw failure()
-    yield chunk
+  failure = mismatch,
+): CutContent {
+  async function* read(): AsyncGenerator<Uint8Array> {
+    let [size, found] = [0, '']
+    for await (const chunk of hashed(content, (hash) => (found = hash))) {
+      size += chunk.length
+      if (size > expected.size) throw failure()
+      yield chunk
+    }
+    if (size !== expected.size || found !== expected.hash) throw failure()
   }
-  if (size !== expected.size || found !== expected.hash) throw failure()
+  const { file } = content
+  const passed: CutContent = read()
+  if (file !== undefined) passed.cut = (cutting) => cutFile(file, cutting, { ...expected, failure })
+  return passed
 }
 
-/** Passes content on, and reports the length of each chunk. */
-export async function* counted(
-  content: AsyncIterable<Uint8Array>,
-  onBytes: (bytes: number) => void,
-): AsyncGenerator<Uint8Array> {
-  for await (const chunk of content) {
-    onBytes(chunk.length)
-    yield chunk
+/** Passes content on, and reports the length of each chunk or piece. */
+export function counted(content: CutContent, onBytes: (bytes: number) => void): CutContent {
+  async function* count<Part>(parts: AsyncIterable<Part>, sizeOf: (part: Part) => number): AsyncGenerator<Part> {
+    for await (const part of parts) {
+      onBytes(sizeOf(part))
+      yield part
+    }
   }
+  const { cut } = content
+  const passed: CutContent = count(content, ({ length }) => length)
+  if (cut !== undefined) passed.cut = (cutting) => count(cut(cutting), ({ size }) => size)
+  return passed
 }
 
 /** Runs a few tasks at a time. After a failure it starts no more, and throws once none is running. */

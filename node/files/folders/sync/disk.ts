@@ -43,6 +43,8 @@ export interface Permissions {
 }
 
 export type Content = AsyncIterable<Uint8Array> | Iterable<Uint8Array>
+/** Writes all content to an open file, which it must not use afterwards. */
+type Fill = (fd: number) => Promise<void>
 
 /** The calls that sync makes to a file system. Simulations replace them. */
 export interface Disk {
@@ -57,8 +59,10 @@ export interface Disk {
   read(path: string, size?: number): AsyncIterable<Uint8Array>
   /** Follows no link. It returns fewer bytes if the file ends before. */
   slice(path: string, offset: number, length: number): Promise<Uint8Array>
+  /** Opens a file for another thread to read, and follows no link. A disk with this call also lets `create` take a `Fill`. */
+  open?(path: string): Promise<{ fd: number; close(): Promise<void> }>
   /** Creates a new file and flushes it. */
-  create(path: string, content: Content, options: Permissions & { mtimeMs?: number }): Promise<void>
+  create(path: string, content: Content | Fill, options: Permissions & { mtimeMs?: number }): Promise<void>
   append(path: string, text: string): Promise<void>
   rename(from: string, to: string): Promise<void>
   /** Follows no link. */
@@ -178,10 +182,12 @@ export const realDisk: Disk = {
       .finally(() => handle.close())
     return buffer.subarray(0, bytesRead)
   },
+  open: (path) => open(path, READING),
   async create(path, content, { mtimeMs, ...permissions }) {
     const handle = await open(path, 'wx', permissions.mode)
     try {
-      for await (const chunk of content) await handle.writeFile(chunk)
+      if (typeof content === 'function') await content(handle.fd)
+      else for await (const chunk of content) await handle.writeFile(chunk)
       await permit(handle, permissions)
       // Some times are out of range.
       if (mtimeMs !== undefined) await handle.utimes(new Date(mtimeMs), new Date(mtimeMs)).catch(() => undefined)

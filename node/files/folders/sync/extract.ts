@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { mkdir, realpath } from 'node:fs/promises'
 import { join } from 'node:path'
-import { hashOf, inParallel, readUnchanged, TransferBudget, verified } from './content.ts'
+import { contentOf, hashOf, inParallel, readUnchanged, TransferBudget } from './content.ts'
 import { ensureDirectory, moveUnlessTaken, realDisk as disk, reasonOf } from './disk.ts'
 import { MAX_ENTRIES, OWN_DIRECTORY, restoredName, TOO_MANY_FILES } from './names.ts'
 import { permissionsFor } from './permissions.ts'
@@ -139,9 +139,13 @@ class Extraction {
     const temporary = join(this.#scratch, SCRATCH + randomBytes(8).toString('hex'))
     writing.add(temporary)
     try {
-      const content = this.#reader.read(file, this.#signal)
-      if (file.isLink) await createLink(disk, temporary, file, content)
-      else await disk.create(temporary, verified(content, file), { ...permissionsFor(file), mtimeMs: file.mtimeMs })
+      const [reader, signal] = [this.#reader, this.#signal]
+      if (file.isLink) await createLink(disk, temporary, file, reader.read(file, signal))
+      else
+        await disk.create(temporary, contentOf({ disk, reader }, file, signal), {
+          ...permissionsFor(file),
+          mtimeMs: file.mtimeMs,
+        })
       return await moveUnlessTaken(disk, temporary, path)
     } finally {
       await disk.unlink(temporary).catch(() => undefined)

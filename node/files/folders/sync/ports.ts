@@ -1,7 +1,7 @@
 /** The interfaces between the sync loop and stored versions. A path is relative to the folder, with `/` between names. */
 
 import type { WallClock } from '../../../base/host/wall-clock.ts'
-import type { SimilarFile } from '../format/index.ts'
+import type { CutContent, FileTarget, SimilarFile } from '../format/index.ts'
 import type { Linkage, LocalDirectory, LocalEntry, Privacy, Tree } from './tree.ts'
 
 export interface StoredFile extends Privacy, Linkage {
@@ -55,6 +55,8 @@ export interface VersionReader {
   list(ref: string, signal: AbortSignal): Promise<Array<[name: string, entry: StoredEntry]>>
   /** Yields the plaintext. The caller checks its size and hash. What `similar` has need not be fetched. */
   read(file: StoredFile, signal: AbortSignal, similar?: SimilarFile): AsyncIterable<Uint8Array>
+  /** Writes the plaintext to an open file. The caller checks the size and hash that it returns. */
+  readInto?(file: StoredFile, signal: AbortSignal, target: FileTarget): Promise<KnownFile>
 }
 
 /** The room for files on this device, which holds them until their commit, and on the node that keeps them afterwards. */
@@ -87,6 +89,12 @@ export interface StoredCopies {
   keptMs(signal: AbortSignal): Promise<number>
 }
 
+/** Allows a store to send content before its commit. */
+export interface Ahead {
+  signal: AbortSignal
+  onSent(bytes: number): void
+}
+
 export interface VersionStore extends VersionReader {
   readonly copies: StoredCopies
   /** Returns the newest version, and throws if the home cell cannot be asked. */
@@ -101,7 +109,7 @@ export interface VersionStore extends VersionReader {
    * Encrypts and stores content, and returns its reference. Several calls run at once. A file that changes while it is
    * read makes `content` throw. `previous` is a stored file whose unchanged pieces can be kept.
    */
-  write(content: AsyncIterable<Uint8Array>, size: number, previous: StoredFile | undefined): Promise<string>
+  write(content: CutContent, size: number, previous: StoredFile | undefined, ahead?: Ahead): Promise<string>
   /**
    * Commits the changes on top of `parent`, and awaits `beforeSend` with the id of the new version. It returns undefined
    * if the head has moved on. After that or after an error, only the history shows whether the commit has landed.

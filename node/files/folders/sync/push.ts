@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
+import type { CutContent } from '../format/index.ts'
 import { Changed, counted, inParallel, readUnchanged, verified } from './content.ts'
 import { codeOf, reasonOf } from './disk.ts'
 import { HalfMoves } from './half-moves.ts'
@@ -270,16 +271,14 @@ export class Push {
     return previous?.kind === 'file' ? previous : this.#moves.ancestorOf(file)
   }
 
-  async #write(step: Upload, content: AsyncIterable<Uint8Array>): Promise<string> {
+  async #write(step: Upload, content: CutContent): Promise<string> {
     const { store } = this.#parts.folder.options
     this.#written.add(step.path)
     const isAtHome = store.sentBytes?.() === undefined
+    const onSent = (bytes: number): void => this.#transfer.progress.advance(step, bytes)
+    const ahead = { signal: this.#signal, onSent }
     return store
-      .write(
-        isAtHome ? counted(content, (bytes) => this.#transfer.progress.advance(step, bytes)) : content,
-        step.file.size,
-        this.#modelOf(step),
-      )
+      .write(isAtHome ? counted(content, onSent) : content, step.file.size, this.#modelOf(step), ahead)
       .catch((error: unknown) => {
         if (codeOf(error) === 'E_QUOTA' && this.#room !== undefined) this.#noteRefusal(step, error, this.#room, 'own')
         throw error

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { Changed, counted, hashOf, readUnchanged, stampOf, trustedStamp, verified } from './content.ts'
+import { Changed, contentOf, counted, hashOf, readUnchanged, stampOf, trustedStamp, verified } from './content.ts'
 import { codeOf, ensureDirectory, isAbsence, moveUnlessTaken, unlessAbsent } from './disk.ts'
 import type { Facts, Permissions } from './disk.ts'
 import type { Folder } from './folder.ts'
@@ -178,10 +178,12 @@ export class Writer {
   ): Promise<void> {
     const { disk, local, options } = this.#folder
     if (file.isLink) return createLink(disk, temporary, file, options.store.read(file, signal))
+    const how = { ...permissions, mtimeMs: file.mtimeMs }
     const create = (content: AsyncIterable<Uint8Array>): Promise<void> =>
-      disk.create(temporary, counted(verified(content, file), onBytes), { ...permissions, mtimeMs: file.mtimeMs })
+      disk.create(temporary, counted(verified(content, file), onBytes), how)
     const own = model === undefined ? undefined : local.get(model)
-    if (own?.kind !== 'file' || own.isLink) return create(options.store.read(file, signal))
+    if (own?.kind !== 'file' || own.isLink)
+      return disk.create(temporary, contentOf({ disk, reader: options.store }, file, signal, onBytes), how)
     const place = this.#folder.at(model!)
     async function* content(): AsyncGenerator<Uint8Array> {
       for await (const chunk of disk.read(place, file.size)) yield (signal.throwIfAborted(), chunk)

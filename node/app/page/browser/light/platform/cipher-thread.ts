@@ -1,11 +1,11 @@
 /** In a browser the light node has a worker of its own, so the cryptography of folders needs no further thread. */
-import { stepOf, type JOBS } from '../../../../../files/folders/format/cipher-jobs.ts'
+import { JOBS, type Step } from '../../../../../files/folders/format/cipher-jobs.ts'
 import type { Job } from '../../../../../files/folders/format/cipher-thread.ts'
 
 export const WORTH_BYTES = Infinity
 
 export function begin(name: keyof typeof JOBS, init: unknown): Job<unknown> {
-  const step = stepOf(name, init)
+  const step: Step = JOBS[name](init as never)
   return { step: async (parts, isLast) => step(parts, isLast), close: () => undefined }
 }
 

@@ -1,0 +1,78 @@
+import { CID } from 'multiformats/cid'
+import type { Push } from '../../../../protocols/blocks/index.ts'
+import { LANE_PROTOCOL } from '../../../../protocols/lane/constants.ts'
+import { asError } from '../../../../protocols/shared/errors.ts'
+import { memberId } from '../../../../protocols/shared/peer-id.ts'
+import type { NodeContext } from '../../../base/host/node-context.ts'
+import type { HomeHead } from '../home/types.ts'
+
+/** A smaller file is encrypted before much of it could be sent. */
+const SENT_AHEAD_FROM_BYTES = 8 * 1_048_576
+
+/** Resolves to whether the block has arrived. It keeps no reference to the bytes, and never fails. */
+type Send = (cid: CID, bytes: Uint8Array) => Promise<boolean>
+
+/**
+ * Pushes the blocks of large files to the home cell while they are being encrypted. The commit does not depend on it,
+ * because the home cell fetches whatever it lacks.
+ */
+export class SendAhead {
+  readonly #node: NodeContext
+  readonly #cell: string
+  /** There is at most one push for each commit. */
+  #push: Promise<Push | undefined> | undefined
+  #uncommittedBytes = 0
+
+  constructor(node: NodeContext, cell: string) {
+    this.#node = node
+    this.#cell = cell
+  }
+
+  /** @returns undefined if a file of this size has to wait for its commit */
+  senderFor(size: number, { peerId, freeBytes = 0 }: HomeHead, signal: AbortSignal): Send | undefined {
+    const { self } = this.#node.membership
+    const mayPush = self.cell === this.#cell && self.allow === undefined && self.peerId !== peerId
+    // The blocks of a failed push are held for minutes, and must leave room for other changes.
+    if (!mayPush || size < SENT_AHEAD_FROM_BYTES || this.#uncommittedBytes + size > freeBytes / 2) return undefined
+    this.#uncommittedBytes += size
+    return async (cid, bytes) => {
+      const push = await (this.#push ??= this.#open(peerId, signal).catch(() => undefined))
+      return push !== undefined && succeeds(push, push.push(cid, bytes))
+    }
+  }
+
+  /** Pushes the version last, so that the home cell stops holding the blocks when its commit ends. */
+  async finish(version: string): Promise<void> {
+    const opening = this.#push
+    this.#push = undefined
+    const push = await opening
+    if (push === undefined) return
+    const root = CID.parse(version)
+    const sent = this.#node.content.stored(root).then((bytes) => bytes && push.push(root, bytes))
+    await succeeds(
+      push,
+      sent.then(() => push.finish()),
+    )
+  }
+
+  committed(): void {
+    this.#uncommittedBytes = 0
+  }
+
+  /** A release without lanes would hold the blocks of every push for minutes after their commit. */
+  async #open(peerId: string, signal: AbortSignal): Promise<Push | undefined> {
+    const { network, content } = this.#node
+    const { protocols } = await network.libp2p.peerStore.get(memberId(peerId))
+    return protocols.includes(LANE_PROTOCOL) ? content.pushTo(memberId(peerId), signal) : undefined
+  }
+}
+
+async function succeeds(push: Push, work: Promise<void>): Promise<boolean> {
+  try {
+    await work
+    return true
+  } catch (error) {
+    push.abort(asError(error))
+    return false
+  }
+}

@@ -1,0 +1,113 @@
+/** Jobs that read or write an open file themselves. They use its descriptor only during a step. */
+import { createCipheriv, createHash } from 'node:crypto'
+import { readSync, writeSync } from 'node:fs'
+import type { Identity } from './age-keys.ts'
+import { decryptChunks, free } from './age.ts'
+import { JOBS, piecesOf, type ChunkOptions, type CutPiece, type Step } from './cipher-jobs.ts'
+
+/** A chunk stays in the processor's cache from its reading to its hashing. */
+const CHUNK_BYTES = 262_144
+/** A step ends after about this much, so that other jobs get their turn. */
+const STEP_BYTES = 4 * 1_048_576
+
+/** What a job has read or written. A digest that was not asked for is empty. */
+export interface Digests {
+  size: number
+  hash: string
+  /** A GMAC under a secret key, which tells whether the same bytes were read again. */
+  checksum: string
+}
+
+export interface Reading {
+  fd: number
+  /** Reading stops soon after this size, because the file has then changed. */
+  size: number
+  isHashed: boolean
+  checksumKey: Uint8Array
+}
+
+/** @returns the digests of all that it has yielded, always in the same buffer */
+function* chunksOf({ fd, size: most, isHashed, checksumKey }: Reading): Generator<Uint8Array, Digests> {
+  const buffer = Buffer.allocUnsafeSlow(CHUNK_BYTES)
+  const hash = isHashed ? createHash('sha256') : undefined
+  const mac = createCipheriv('aes-128-gcm', checksumKey, new Uint8Array(12))
+  let size = 0
+  for (let length; size <= most && (length = readSync(fd, buffer, 0, CHUNK_BYTES, size)) > 0; size += length) {
+    const chunk = buffer.subarray(0, length)
+    hash?.update(chunk)
+    mac.setAAD(chunk)
+    yield chunk
+  }
+  mac.final()
+  return { size, hash: hash?.digest('hex') ?? '', checksum: mac.getAuthTag().toString('base64') }
+}
+
+function hashFile(reading: Reading) {
+  const chunks = chunksOf(reading)
+  return (): Digests | undefined => {
+    for (let bytes = 0; bytes < STEP_BYTES; bytes += CHUNK_BYTES) {
+      const next = chunks.next()
+      if (next.done === true) return next.value
+    }
+    return undefined
+  }
+}
+
+/** The digests come with the last pieces. */
+function cutFile({ reading, cutting }: { reading: Reading; cutting: ChunkOptions }) {
+  let digests: Digests | undefined
+  async function* content(): AsyncGenerator<Uint8Array> {
+    digests = yield* chunksOf(reading)
+  }
+  const cuts = piecesOf(content(), cutting)
+  return async (): Promise<{ pieces: CutPiece[]; digests?: Digests }> => {
+    const pieces: CutPiece[] = []
+    for (let bytes = 0; bytes < STEP_BYTES; bytes += pieces.at(-1)!.size) {
+      const next = await cuts.next()
+      if (next.done === true) return { pieces, digests: digests! }
+      pieces.push(next.value)
+    }
+    return { pieces }
+  }
+}
+
+/** Each step but the last takes the leaves of one piece. It writes nothing beyond `size`. */
+function writeFile({ fd, size: most, identities }: { fd: number; size: number; identities: readonly Identity[] }) {
+  const hash = createHash('sha256')
+  let [size, joined] = [0, Buffer.alloc(0)]
+  return (leaves: Uint8Array[], isLast: boolean): Omit<Digests, 'checksum'> => {
+    if (isLast) return { size, hash: hash.digest('hex') }
+    const length = leaves.reduce((sum, leaf) => sum + leaf.length, 0)
+    if (joined.length < length) joined = Buffer.allocUnsafeSlow(length + CHUNK_BYTES)
+    let end = 0
+    // `set` would copy from shared memory in small atomic steps.
+    for (const leaf of leaves) if (leaf.length > 0) joined.fill(leaf, end, (end += leaf.length))
+    for (const chunk of decryptChunks(joined.subarray(0, length), identities)) {
+      const position = size
+      if ((size += chunk.length) > most) break
+      hash.update(chunk)
+      for (let at = 0; at < chunk.length;) at += writeSync(fd, chunk, at, chunk.length - at, position + at)
+      free(chunk)
+    }
+    return { size, hash: '' }
+  }
+}
+
+export const NODE_JOBS = { ...JOBS, hashFile, cutFile, writeFile }
+
+export const stepOf = (name: keyof typeof NODE_JOBS, init: unknown): Step => NODE_JOBS[name](init as never)
+
+/** A request without parts ends a job early. */
+export interface Request {
+  id: number
+  /** Tells the reply apart from those to the job's other steps. */
+  turn: number
+  start?: [name: keyof typeof NODE_JOBS, init: unknown]
+  parts?: Uint8Array[]
+  isLast: boolean
+}
+
+export type Reply = { turn: number } & (
+  | { value: unknown }
+  | { error: { code: string; message: string; syscall?: unknown } }
+)
