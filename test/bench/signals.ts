@@ -7,6 +7,7 @@ import { compared, mains, virtualSite } from '../helpers/sensing/signal-sites.ts
 import type { Figure, Report } from './figure.ts'
 import { INFLUXDB_VERSION, startInfluxdb } from './signals/influxdb.ts'
 import { chartAndExport, durableIngest, storedBytes, lightSiteWrites } from './signals/readings.ts'
+import { manySeries } from './signals/series.ts'
 
 const SAMPLES = 2_000_000
 const LINES_A_PUSH = 5000
@@ -30,6 +31,7 @@ export async function benchSignals(): Promise<Report> {
       ...(MOSQUITTO === undefined ? [] : [await byMqtt(stage)]),
       ...(await durableIngest(stage, influxdb, pushes())),
       ...(await storedBytes(stage, influxdb)),
+      ...(await manySeries(stage, influxdb, DAYS)),
       ...(await chartAndExport(stage, DAYS)),
       ...(MOSQUITTO === undefined ? [] : [await lightSiteWrites(stage)]),
     ]

@@ -19,7 +19,7 @@ const RECORDING = fileURLToPath(
 const KEPT = ['--push', '--keep', '400d']
 const ROUNDS = 3
 
-async function ask(stage: Stage, path: string, init: RequestInit = {}): Promise<Response> {
+export async function ask(stage: Stage, path: string, init: RequestInit = {}): Promise<Response> {
   const [url, token] = await Promise.all(['api', 'api.token'].map((name) => readFile(stage.path('one', name), 'utf8')))
   const headers = { authorization: `Bearer ${token!.trim()}`, ...(init.headers as object) }
   const response = await fetch(`${url!.trim()}/api/v1/${path}`, { ...init, headers })
@@ -27,7 +27,7 @@ async function ask(stage: Stage, path: string, init: RequestInit = {}): Promise<
   return response
 }
 
-async function push(url: string, body: string, token = ''): Promise<void> {
+export async function push(url: string, body: string, token = ''): Promise<void> {
   const response = await fetch(url, {
     method: 'POST',
     headers: token === '' ? {} : { authorization: `Token ${token}` },
@@ -36,15 +36,20 @@ async function push(url: string, body: string, token = ''): Promise<void> {
   if (response.status !== 204) throw new Error(`a push was answered with ${response.status}: ${await response.text()}`)
 }
 
-async function timed(work: () => Promise<unknown>): Promise<number> {
+export async function timed(work: () => Promise<unknown>): Promise<number> {
   const started = performance.now()
   await work()
   return performance.now() - started
 }
 
 /** One client sends the same pushes to both, and each answers when the readings are on its disk. */
-export async function durableIngest(stage: Stage, influxdb: Influxdb | undefined, bodies: string[]): Promise<Figure[]> {
-  const add = ['signal', 'add', 'kept', '--rhythm', '50Hz', ...KEPT]
+export async function durableIngest(
+  stage: Stage,
+  influxdb: Influxdb | undefined,
+  bodies: string[],
+  series = 1,
+): Promise<Figure[]> {
+  const add = ['signal', 'add', `kept${series}`, ...(series > 1 ? ['--series'] : ['--rhythm', '50Hz']), ...KEPT]
   const { url, token } = await stage.json<{ url: string; token: string }>('one', add)
   const side = (send: (body: string) => Promise<void>) => {
     let round = 0
@@ -57,17 +62,17 @@ export async function durableIngest(stage: Stage, influxdb: Influxdb | undefined
       return (1000 * size * part[0]!.split('\n').length) / ms
     }
   }
-  const theirs = await influxdb?.create('kept')
+  const theirs = await influxdb?.create(`kept${series}`)
   const rates = await inTurns(ROUNDS, {
     '': side((body) => push(url, body, token)),
     ...(theirs !== undefined && { 'InfluxDB: ': side((body) => push(theirs, body)) }),
   })
   const [ours, peer] = Object.entries(rates).map(([prefix, rounds]) => ({
-    name: `${prefix}durable ingest by line protocol`,
+    name: `${prefix}durable ingest ${series > 1 ? `of ${series} series` : 'by line protocol'}`,
     value: median(rounds, Number),
     unit: 'readings/s',
   }))
-  return [heldAgainst(ours!, peer, '≥', 0.7), ...(peer ? [peer] : [])]
+  return [heldAgainst(ours!, peer, '≥', series > 1 ? 0.8 : 1), ...(peer ? [peer] : [])]
 }
 
 /** Each column of the shipped recording is one signal, and one field of InfluxDB. */

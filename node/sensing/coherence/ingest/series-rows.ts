@@ -5,7 +5,7 @@ import { excerpt } from './numbers.ts'
 /** The columns in which services say which series a row belongs to. */
 const SERIES_NAME = /^(?:(?:entity|statistic|sensor|device)[_ ]?id|_measurement|_field)$/i
 /** These columns often tell sensors apart too. They matter only where no check of the times would notice a mixture. */
-const PLACE_NAME = /^(?:site|sensor|device|station|location|room|host|topic|channel|name)(?:[_ ]?(?:id|name))?$/i
+const PLACE_NAME = /^(?:site|series|sensor|device|station|location|room|host|topic|channel|name)(?:[_ ]?(?:id|name))?$/i
 
 /** Picks one series from an export that has a row for each reading of each sensor. */
 export class SeriesRows {

@@ -43,7 +43,7 @@ export function registerImport(signal: Command, io: Io): void {
       if (dryRun) for await (const _ of chunks);
       else for await (const _ of createClient(io).upload(importReadings, { name, tag }, { type: BYTES_TYPE, chunks }));
       const { column, form: found, warnings, bad, missing } = table.reader
-      const form = isParquet ? found.replace(/^.*?(?=, times|$)/, 'Parquet') : found
+      const form = isParquet ? `Parquet${/, times[^,]*/.exec(found) ?? ''}` : found
       const document = { name, ...table.sums, column, form, skipped: bad, missing, warnings, dryRun: dryRun === true }
       for (const warning of warnings) io.note(`warning: ${printable(warning)}`)
       if (bad > 0) io.note(`warning: skipped ${counted(bad, 'line')} that could not be read`)

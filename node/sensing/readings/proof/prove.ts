@@ -61,7 +61,9 @@ export async function prove(prover: Prover, stamps: Stamps, params: Params): Pro
   const erased = wanted.sites.flatMap(({ erasures }) => erasures.map((one) => one.fromUs))
   const firstUs = Math.min(...segments.map((entry) => entry.firstUs), ...erased)
   const fromUs = params.from === undefined ? Math.max(span.fromUs, firstUs) : span.fromUs
-  const head = encodeFrame({ ...frame, fromUs }, segments.length)
+  // The days before the first chosen reading no longer belong to the span.
+  if (fromUs > span.fromUs) frame = (await fitted(frame, { ...wanted, fromUs })) ?? frame
+  const head = encodeFrame(frame, segments.length)
   const size = segments.reduce(
     (sum, { series, bytes, count }) => sum + (series === PLAIN ? bytes : sizeOfPiece(count)) + SEGMENT_HEAD_BYTES,
     head.length,

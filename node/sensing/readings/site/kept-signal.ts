@@ -14,6 +14,8 @@ import type { SeriesList } from './series-list.ts'
 const FLUSH_MS = 30_000
 /** So many readings nearly fill a segment. They are written and handed in without waiting. */
 const ENOUGH_READINGS = 60_000
+/** So many readings of series make a segment that need not be merged again. */
+const ENOUGH_OF_SERIES = 131_072
 const FIRST_RETRY_MS = 500
 const LAST_RETRY_MS = 30_000
 /** Readers can make a site close a segment only this often. */
@@ -218,7 +220,8 @@ export class KeptSignal implements Recorder {
   #planNext(): void {
     const { readings } = this.backlog
     if (readings === 0 || this.failure !== undefined) return
-    this.plan(readings >= ENOUGH_READINGS || !this.isRecording ? 0 : this.#init.handInMs)
+    const enough = this.terms.hasSeries ? ENOUGH_OF_SERIES : ENOUGH_READINGS
+    this.plan(readings >= enough || !this.isRecording ? 0 : this.#init.handInMs)
   }
 
   #cancelPlan(): void {

@@ -27,6 +27,13 @@ describe('an import of Parquet', () => {
     assert.deepEqual(await imported(await exported()), pairs)
   })
 
+  it('never mixes the series of an export', async () => {
+    const runs = ReadableStream.from(['room=a', 'room=b'].map((series) => ({ ...columns, series })))
+    const file = await buffer(fileOf([{ name: 'a', runs }], 'parquet', { hasSeries: true }))
+    await assert.rejects(imported(file), /several series/)
+    assert.deepEqual(await imported(file, { where: ['series=room=b'] }), pairs)
+  })
+
   it('takes local times in nanoseconds, and skips missing values', async () => {
     const logical_type = { type: 'TIMESTAMP', isAdjustedToUTC: false, unit: 'NANOS' }
     const file = parquetWriteBuffer({
