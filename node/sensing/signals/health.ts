@@ -9,7 +9,7 @@ const GAP_WARNING_MS = 86_400_000
 
 /** Checks the signals that this node takes part in. */
 export function findingsOf(signals: readonly SignalComparison[], self: string, nowMs = 0): Finding[] {
-  return signals.flatMap(({ name, input, sites }) => {
+  const findings = signals.flatMap(({ name, input, sites }) => {
     if (input === null) return []
     const check = `signal ${name}`
     const own = sites.find(({ peerId }) => peerId === self)!
@@ -22,9 +22,6 @@ export function findingsOf(signals: readonly SignalComparison[], self: string, n
       const cause = input.problem ?? 'the readings have stopped'
       return [warning(check, `stalled: ${cause}`, `check the sensor and its connection (${input.source})`)]
     }
-    const gap = input.gaps?.findLast(({ cause, noticedMs }) => cause !== 'away' && nowMs - noticedMs < GAP_WARNING_MS)
-    if (gap !== undefined && input.problem === null)
-      return [warning(check, gapText(gap), 'in Mosquitto, set `persistence true` and raise `max_queued_messages`')]
     // A device that sends only what has changed may not have sent the field yet.
     const isEarly = (input.skipped ?? 0) > 0 && input.readings + input.dropped + input.bad === 0
     if (isEarly) return [good(check, `waiting for the first reading: ${input.problem}`)]
@@ -34,6 +31,13 @@ export function findingsOf(signals: readonly SignalComparison[], self: string, n
       return [warning(check, `another rhythm or slot at ${named('different')}`, `${look}, and use the same settings`)]
     return isDefault ? [] : [good(check, own.state === 'waiting' ? 'waiting for the first slot' : 'readings arrive')]
   })
+  return [...findings, ...signals.flatMap((signal) => gapFindings(signal, nowMs))]
+}
+
+function gapFindings({ name, input }: SignalComparison, nowMs: number): Finding[] {
+  const gap = input?.gaps?.findLast(({ cause, noticedMs }) => cause !== 'away' && nowMs - noticedMs < GAP_WARNING_MS)
+  const remedy = 'in Mosquitto, set `persistence true` and raise `max_queued_messages`'
+  return gap === undefined ? [] : [warning(`broker of ${name}`, gapText(gap), remedy)]
 }
 
 export function registerMetrics(metrics: Metrics, all: () => SignalComparison[]): void {

@@ -25,7 +25,7 @@ export class Learned {
   readonly #save: () => Promise<void>
   readonly #pausesMs: number[]
   #heardAt: number | undefined
-  #countedAt = -Infinity
+  #countedAt = 0
 
   constructor(facts: Facts = {}, save: () => Promise<void> = async () => undefined) {
     this.#facts = facts
@@ -71,7 +71,8 @@ export class Learned {
         ? 0
         : times.reduce((most, time, k) => Math.max(most, 1000 * Math.abs(time - times[k - 1]!) || 0), 0)
     if (stepMs >= 1000) this.#pausesMs.push(Math.min(stepMs, FIRST_PACE_MS - 1))
-    if (this.#heardAt !== undefined && at - this.#countedAt >= 1000) {
+    if (this.#heardAt === undefined) this.#countedAt = at
+    else if (at - this.#countedAt >= 1000) {
       if (this.#pausesMs.push(at - this.#heardAt) > PAUSES) this.#pausesMs.shift()
       this.#countedAt = at
     }

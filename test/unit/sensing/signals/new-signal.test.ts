@@ -24,7 +24,7 @@ describe('a signal without readings', () => {
     let ms = 0
     const meshTime = { now: () => ms, fromHost: (time) => time, boundMs: () => 0 }
     const init = { meshTime, now: () => ms, onSlot() {}, isNew: true }
-    const signal = new NamedSignal({ name: 'meter', level: true, field: 'power' }, init)
+    const signal = new NamedSignal({ name: 'meter', level: true, field: 'power', slotS: 1 }, init)
     const finding = () => {
       const sites = [{ peerId: 'self', state: signal.isStalled ? 'stalled' : 'running' }]
       const [{ message, remedy }] = findingsOf([{ name: 'meter', input: signal.input, sites }], 'self')
@@ -35,14 +35,21 @@ describe('a signal without readings', () => {
     signal.take({ values: [1], times: [] })
     signal.noteSkipped()
     expect(finding()).to.deep.equal([false, false])
-    signal.take({ values: [1], times: [] })
-    signal.noteSkipped()
     ms = 4000
     expect(finding()).to.deep.equal([true, true])
   })
 
   it('stalls after three slots of a given length once it has had a reading, and after a restart', () => {
     expect([stalledAt(4, { values: [1], slotS: 1 }), stalledAt(4, { isNew: false })]).to.deep.equal([true, true])
+  })
+})
+
+describe('a loss at the broker', () => {
+  it('is a warning for a day, also beside another problem', () => {
+    const input = { problem: 'bad', gaps: [{ cause: 'session', fromMs: 0, toMs: 1, noticedMs: 1 }] }
+    const signals = [{ name: 'heat', input, sites: [{ peerId: 'self', state: 'stalled' }] }]
+    expect(findingsOf(signals, 'self', 2)[1].message).to.contain('lost the session')
+    expect(findingsOf(signals, 'self', 9e7)).to.have.length(1)
   })
 })
 
@@ -63,7 +70,7 @@ describe('a slow sensor of a level', () => {
 
   it('stalls only when it has missed three readings, also after a restart', () => {
     const signal = started()
-    expect([600, 600, 0.01, 0.01, 1700].map((seconds) => stallsAfter(signal, seconds))).to.not.include(true)
+    expect([0.01, 600, 600, 0.01, 0.01, 1700].map((seconds) => stallsAfter(signal, seconds))).to.not.include(true)
     const restarted = started(signal.learned.facts)
     ms += 200_000
     expect([signal.isStalled, restarted.isStalled]).to.deep.equal([true, false])
