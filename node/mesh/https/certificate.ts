@@ -39,5 +39,6 @@ export interface ManagedCertificate {
   readonly problem: { message: string; hint: string } | undefined
   /** The orders that have failed since the last success. */
   readonly failures?: number
-  readonly nextOrderAt?: number
+  /** It is undefined if the node orders nothing by itself. */
+  readonly nextOrderAt?: number | undefined
 }

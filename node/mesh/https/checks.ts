@@ -30,7 +30,7 @@ export function checkCertificate(kept: ManagedCertificate, now: number): Finding
   if (now < certificate.notBefore)
     return warning(check, `it is valid only in ${span(certificate.notBefore - now)}`, 'check the clock of this machine')
   const message = `it expires in ${span(certificate.notAfter - now)}${cause}`
-  const isStuck = problem !== undefined && failures > TOLERATED_FAILURES
+  const isStuck = problem !== undefined && (failures > TOLERATED_FAILURES || kept.nextOrderAt === undefined)
   return isStuck || isEnding(certificate, now) ? warning(check, message, remedy) : good(check, message)
 }
 

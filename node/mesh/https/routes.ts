@@ -11,7 +11,7 @@ const document = z
         source: z.enum(['files', 'acme']),
         hosts: z.array(z.string()).describe('The hosts of the public port that use it'),
         expires: isoTime.nullable().describe('null until it has been issued'),
-        nextOrder: isoTime.nullable().describe('null for files'),
+        nextOrder: isoTime.nullable().describe('null for files, and after a refusal that only a person can end'),
         problem: z.string().nullable().describe('Why it could not be replaced'),
         remedy: z.string().nullable(),
       }),

@@ -19,7 +19,7 @@ const LONG_TIMEOUTS_MS: Partial<Record<Kind, number>> = {
 }
 
 export interface Failure {
-  /** It never holds the URL or anything that the receiver wrote. */
+  /** It never holds the URL. Of what receivers write, it holds only the reasons of push services. */
   problem: string
   isFinal?: boolean
   retryAfterMs?: number | undefined

@@ -34,7 +34,8 @@ export async function startPushService({ certFile, keyFile }, port = 0, host = '
     if (box === undefined) response.statusCode = 404
     else if (!isFrom(box.key, headers.authorization)) response.statusCode = 403
     else response.statusCode = isWellFormed ? box.take(body) : 400
-    response.setHeader('location', `https://${PUSH_HOST}/elsewhere`).end()
+    const refusal = JSON.stringify({ reason: `refused ${url}`, more_info: 'https://help.example/errors' })
+    response.setHeader('location', `https://${PUSH_HOST}/elsewhere`).end(response.statusCode < 400 ? '' : refusal)
   })
   await once(server.listen(port, host), 'listening')
   /** @returns the endpoint, which takes only messages that are signed with this key */

@@ -147,6 +147,17 @@ describe('notifications in browsers', function () {
     await did('channel rm push.home.2')
   })
 
+  it('gives a refused message up, sends the next one, and passes on the reason without the endpoint', async () => {
+    Object.assign(page, { status: 403, statusFor: 'push.home' })
+    await did('channel send push.home push.home')
+    await did('channel send push.home next')
+    await shows(page, 'next')
+    expect((await stage.kairos('home', ['channel', 'test', 'push.home'])).stderr).to.include(
+      '403: {"reason":"refused …","more_info":"https://help.example/errors"}',
+    )
+    page.status = 201
+  })
+
   it('lets a light node keep a key and subscriptions of its own', async () => {
     const own = (await onPage('prepare', undefined, 'ann')).key
     const browser = subscribeAt(service, own)

@@ -75,16 +75,20 @@ export class Authority {
   /** A failure is kept with its certificate, where `doctor` finds it. */
   async tend(signal: AbortSignal): Promise<void> {
     for (const renewal of this.#renewals)
-      await this.#turn.run(() => renewal.tend(signal), signal).catch(() => undefined)
+      await this.#turn
+        .run(async () => (this.#renewals.some(({ isQuiet }) => isQuiet) ? undefined : renewal.tend(signal)), signal)
+        .catch(() => undefined)
   }
 
-  /** Orders without waiting for a pause to end. @throws the first failure, after all certificates have been tried */
+  /** Orders without waiting for a pause to end. @throws the first failure, once the others are tried or the authority asks for a pause */
   async renew(isForced: boolean, signal: AbortSignal): Promise<void> {
     const failures: unknown[] = []
-    for (const renewal of this.#renewals)
+    for (const renewal of this.#renewals) {
       await this.#turn
         .run(async () => (isForced || renewal.isWanted ? renewal.order(signal) : undefined), signal)
         .catch((error: unknown) => failures.push(error))
+      if (failures.length > 0 && renewal.isQuiet) break
+    }
     if (failures.length > 0) throw failures[0]
   }
 

@@ -2,20 +2,27 @@
 import { createPublicKey, hash, sign, type KeyObject } from 'node:crypto'
 import { z } from 'zod'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { sleep } from '../../../../protocols/shared/pause.ts'
 import { readUpTo, reasonOf, retryAfterMs, sendRequest } from '../../../base/http/outgoing.ts'
-import { outage, problemSchema, Refusal } from './problems.ts'
+import { outage, problemSchema, Refusal, wordsOf, type Answered } from './problems.ts'
 
 const REQUEST_MS = 30_000
 const MAX_ANSWER_BYTES = 262_144
 /** An authority may refuse any nonce, and sends a new one when it does. */
-const NONCE_ATTEMPTS = 10
+const ATTEMPTS = 10
+/** A refused request is repeated after a pause up to this length. A longer pause ends the order. */
+const MAX_REPEAT_MS = 30_000
+/** How long an order waits for one step of the authority's work. */
+const MAX_WAIT_MS = 600_000
 
 const directorySchema = z.object({
   newNonce: z.string(),
   newAccount: z.string(),
   newOrder: z.string(),
   renewalInfo: z.string().optional(),
-  meta: z.object({ profiles: z.record(z.string(), z.unknown()).optional() }).optional(),
+  meta: z
+    .object({ termsOfService: z.string().optional(), profiles: z.record(z.string(), z.unknown()).optional() })
+    .optional(),
 })
 const time = z.iso.datetime({ offset: true }).transform(Date.parse)
 const renewalSchema = z.object({
@@ -47,6 +54,8 @@ export class AcmeClient {
   #directory: z.output<typeof directorySchema> | undefined
   #account: string | undefined
   #nonce: string | undefined
+  /** The pause that the last answer has asked for, which the next request keeps. */
+  #pauseMs = 0
 
   /** @param key - the account's key, on the curve P-256 */
   constructor(directory: string, key: KeyObject, signal: AbortSignal) {
@@ -89,7 +98,10 @@ export class AcmeClient {
       try {
         return await this.#send('POST', url, JSON.stringify({ ...parts, signature }))
       } catch (error) {
-        if (!(error instanceof Refusal && error.kind === 'badNonce') || attempt === NONCE_ATTEMPTS) throw error
+        const { status, retryAfterMs: pauseMs } = error as Answered
+        const isBusy = (status === 429 || status === 503) && pauseMs !== undefined
+        const mayRepeat = isBusy || (error instanceof Refusal && error.kind === 'badNonce')
+        if (!mayRepeat || (pauseMs ?? 0) > MAX_REPEAT_MS || attempt === ATTEMPTS) throw error
       }
     }
   }
@@ -111,6 +123,11 @@ export class AcmeClient {
   }
 
   async #send(method: string, address: string, body?: string): Promise<Answer> {
+    if (this.#pauseMs > MAX_WAIT_MS)
+      throw Object.assign(outage(this.#url, `it asks for a pause of ${Math.ceil(this.#pauseMs / 1000)} s`), {
+        retryAfterMs: this.#pauseMs,
+      })
+    if (this.#pauseMs > 0) await sleep(this.#pauseMs, this.signal)
     const { response, text } = await this.#exchange(method, address, body).catch((cause: unknown) => {
       this.signal.throwIfAborted()
       throw outage(this.#url, reasonOf(cause), cause)
@@ -118,13 +135,17 @@ export class AcmeClient {
     const { statusCode = 0, headers } = response
     this.#nonce = headers['replay-nonce']?.toString() ?? this.#nonce
     const answer = { text, location: headers.location, retryAfterMs: retryAfterMs(response) }
+    this.#pauseMs = answer.retryAfterMs ?? 0
     if (statusCode < 300) return answer
     const problem = problemSchema.safeParse(parseJson(text)).data
+    const links = [...String(headers['link']).matchAll(/<([^>]*)>\s*;\s*rel="?(?:help|terms-of-service)/g)]
+    const said = problem ?? { type: '', detail: /^\s*</.test(text) ? '' : text.trim() }
+    said.subproblems = [...(said.subproblems ?? []), ...links.map(([, link]) => ({ detail: link! }))]
     const error: CodedError =
       problem === undefined || statusCode >= 500
-        ? outage(this.#url, `its status is ${statusCode}`)
-        : new Refusal('refuses', problem)
-    throw Object.assign(error, { retryAfterMs: answer.retryAfterMs })
+        ? outage(this.#url, [`its status is ${statusCode}`, wordsOf(said)].filter(Boolean).join(': '))
+        : new Refusal('refuses', said)
+    throw Object.assign(error, { status: statusCode, retryAfterMs: answer.retryAfterMs })
   }
 
   async #exchange(method: string, address: string, body: string | undefined) {

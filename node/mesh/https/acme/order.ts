@@ -6,11 +6,10 @@ import { checkIdentity } from '../../../base/http/certificate-files.ts'
 import { Certificate } from '../certificate.ts'
 import type { Solver } from './challenges.ts'
 import type { AcmeClient, Answer } from './client.ts'
-import { problemSchema, Refusal, type Problem } from './problems.ts'
+import { problemSchema, Refusal, type Answered, type Problem } from './problems.ts'
 import { createRequest, renewalIdOf, typeOf } from './signing.ts'
 
 const MAX_POLLS = 30
-const MAX_POLL_MS = 30_000
 /** Let's Encrypt certifies IP addresses only under this profile. */
 const PROFILE_OF_ADDRESSES = 'shortlived'
 
@@ -67,7 +66,9 @@ async function place(client: AcmeClient, { hosts, profile, replaces }: Order): P
     if (id !== undefined) return await client.post(newOrder, { ...request, replaces: id })
   } catch (refusal) {
     // An order that was interrupted may have claimed the certificate, or the authority no longer knows it.
-    if (refusal instanceof Refusal ? refusal.kind === 'rateLimited' : client.signal.aborted) throw refusal
+    const { status = 503, retryAfterMs } = refusal as Answered
+    const isMeant = refusal instanceof Refusal ? refusal.kind !== 'rateLimited' && !refusal.isFinal : status === 500
+    if (!isMeant || status === 429 || retryAfterMs !== undefined) throw refusal
   }
   return client.post(newOrder, request)
 }
@@ -108,7 +109,8 @@ async function settled<T extends { status: string }>(
     const answer = await client.post(url)
     const state = client.read(schema, answer)
     if (!['pending', 'processing'].includes(state.status) || attempt === MAX_POLLS) return state
-    await sleep(Math.min(answer.retryAfterMs ?? backoffMs(attempt, 250, 5000), MAX_POLL_MS), client.signal)
+    // The client keeps the pause that an answer asks for.
+    if (answer.retryAfterMs === undefined) await sleep(backoffMs(attempt, 250, 5000), client.signal)
   }
 }
 

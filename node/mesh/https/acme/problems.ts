@@ -2,8 +2,20 @@ import { z } from 'zod'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { printable } from '../../../base/cli/text.ts'
 
+const MAX_REASON = 8192
+const text = z.string().catch('')
+
 /** An error of the authority (RFC 8555 §6.7). */
-export const problemSchema = z.object({ type: z.string().catch(''), detail: z.string().catch('') })
+export const problemSchema = z.object({
+  type: text,
+  detail: text,
+  /** A page for the operator. */
+  instance: text.optional(),
+  subproblems: z
+    .array(z.object({ detail: text }))
+    .catch([])
+    .optional(),
+})
 export type Problem = z.output<typeof problemSchema>
 
 const HINTS: Readonly<Record<string, string>> = {
@@ -18,27 +30,43 @@ const HINTS: Readonly<Record<string, string>> = {
   userActionRequired: 'do what the authority asks, and then run `kairos https renew`',
 }
 
+/** Only a person can end these refusals. */
+const FINAL = /^((rejected|unsupported)Identifier|(invalid|unsupported)Contact|invalidProfile|\w+Required)$/
+
+/** Returns all that the authority has said, with its links. */
+export function wordsOf({ detail, subproblems = [], instance }: Problem): string {
+  const parts = new Set([detail, ...subproblems.map((one) => one.detail), instance])
+  return printable([...parts].filter(Boolean).join(' ; ').replace(/\s+/g, ' ').slice(0, MAX_REASON))
+}
+
 /** The certificate authority has refused the request. */
 export class Refusal extends CodedError {
   /** The last part of the problem's type, such as `badNonce`. */
   readonly kind: string
-  retryAfterMs: number | undefined
+  readonly isFinal: boolean
 
   /** @param what - completes "the certificate authority …" */
-  constructor(what: string, { type, detail }: Problem, hint?: string) {
-    const kind = /^urn:ietf:params:acme:error:(\w{1,40})$/.exec(type)?.[1] ?? 'no reason given'
+  constructor(what: string, problem: Problem, hint?: string) {
+    const kind = /^urn:ietf:params:acme:error:(\w{1,40})$/.exec(problem.type)?.[1] ?? 'no reason given'
     const known = Object.hasOwn(HINTS, kind) ? HINTS[kind] : undefined
-    super('E_ACME_REFUSED', `the certificate authority ${what}: ${printable(detail.slice(0, 400)) || kind}`, {
+    super('E_ACME_REFUSED', `the certificate authority ${what}: ${wordsOf(problem) || kind}`, {
       hint: known ?? hint ?? 'check https.url and https.acme, and then run `kairos https renew`',
     })
     this.kind = kind
+    this.isFinal = FINAL.test(kind)
   }
+}
+
+/** What the client adds to an error that an answer has caused. */
+export interface Answered {
+  status?: number
+  retryAfterMs?: number | undefined
 }
 
 export function outage(directory: URL, reason: string, cause?: unknown): CodedError {
   return new CodedError(
     'E_ACME_UNREACHABLE',
-    `the certificate authority at ${directory.host} does not answer: ${printable(reason.slice(0, 200))}`,
+    `the certificate authority at ${directory.host} does not answer: ${printable(reason.slice(0, MAX_REASON))}`,
     {
       hint: 'the node tries again by itself; if this lasts, check https.acme.directory and the connection to the internet',
       cause,

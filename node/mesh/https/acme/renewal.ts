@@ -2,9 +2,12 @@ import { z } from 'zod'
 import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
 import type { Sublevel } from '../../../base/storage/sublevel.ts'
 import { Certificate, type ManagedCertificate } from '../certificate.ts'
-import { hasCome, pauseAfterFailuresMs, renewalTime, usualPauseMs } from './timing.ts'
+import { Refusal, type Answered } from './problems.ts'
+import { hasCome, LONGEST_PAUSE_MS, pauseAfterFailuresMs, renewalTime, usualPauseMs } from './timing.ts'
 
 const MIN_ASK_MS = 60_000
+/** A rate limit may concern one host alone, so it holds up the others for no longer than this. */
+const MAX_SHARED_LIMIT_MS = 3_600_000
 const INTERRUPTED = { message: 'the last order was interrupted', hint: 'run `kairos https renew`' }
 
 const recordSchema = z.object({
@@ -14,6 +17,8 @@ const recordSchema = z.object({
   problem: z.object({ message: z.string(), hint: z.string() }).optional(),
   /** The node places no order by itself before this time. */
   restUntil: z.number().default(0),
+  /** The authority has asked for no request at all before this time. */
+  quietUntil: z.number().optional(),
   window: z.object({ start: z.number(), end: z.number() }).optional(),
   share: z.number().default(0),
   /** When to ask for the window again. */
@@ -44,6 +49,8 @@ export class Renewal implements ManagedCertificate {
   #record: Stored
   /** While an order is under way, people still see how the one before it ended. */
   #shown: Stored | undefined
+  /** Time does not end the last refusal. A restart does, because the configuration may have changed. */
+  #isRefused = false
 
   static async open(init: RenewalInit): Promise<Renewal> {
     const stored = await init.store.get(init.key)
@@ -66,8 +73,12 @@ export class Renewal implements ManagedCertificate {
     return (this.#shown ?? this.#record).failures
   }
 
-  get nextOrderAt(): number {
-    return Math.max(this.#dueAt(), (this.#shown ?? this.#record).restUntil)
+  get nextOrderAt(): number | undefined {
+    return this.#isRefused ? undefined : Math.max(this.#dueAt(), (this.#shown ?? this.#record).restUntil)
+  }
+
+  get isQuiet(): boolean {
+    return !hasCome(this.#record.quietUntil ?? 0, this.#init.now())
   }
 
   /** Whether the certificate is missing or due, or its last order has failed. */
@@ -81,6 +92,7 @@ export class Renewal implements ManagedCertificate {
     const { certificate } = this
     if (certificate !== undefined && now() < certificate.notAfter && hasCome(this.#record.askAt, now()))
       await this.#ask(certificate, signal)
+    if (this.#isRefused || this.isQuiet) return
     if (this.isWanted && hasCome(this.#record.restUntil, now())) await this.order(signal)
   }
 
@@ -88,9 +100,10 @@ export class Renewal implements ManagedCertificate {
   async order(signal: AbortSignal): Promise<void> {
     const { now, order, onChange } = this.#init
     const failures = this.#record.failures + 1
-    const fail = (problem: Stored['problem'], askedMs?: number): Promise<void> => {
-      const restUntil = now() + pauseAfterFailuresMs(failures, this.certificate, askedMs)
-      return this.#save({ ...this.#record, failures, problem, restUntil })
+    const fail = (problem: Stored['problem'], error: Answered = {}): Promise<void> => {
+      const restUntil = now() + pauseAfterFailuresMs(failures, this.certificate, error.retryAfterMs)
+      this.#isRefused = error instanceof Refusal && error.isFinal && (error as Answered).retryAfterMs === undefined
+      return this.#save({ ...this.#record, failures, problem, restUntil, quietUntil: this.#quietAfter(error) })
     }
     this.#shown = this.#record
     try {
@@ -104,12 +117,16 @@ export class Renewal implements ManagedCertificate {
       onChange()
     } catch (error) {
       const hint = (error instanceof CodedError && error.hint) || INTERRUPTED.hint
-      if (!signal.aborted)
-        await fail({ message: messageOf(error), hint }, (error as { retryAfterMs?: number }).retryAfterMs)
+      if (!signal.aborted) await fail({ message: messageOf(error), hint }, error as Answered)
       throw error
     } finally {
       this.#shown = undefined
     }
+  }
+
+  #quietAfter({ status, retryAfterMs = 0 }: Answered): number {
+    const longestMs = status === 429 ? MAX_SHARED_LIMIT_MS : LONGEST_PAUSE_MS
+    return retryAfterMs === 0 ? 0 : this.#init.now() + Math.min(retryAfterMs, longestMs)
   }
 
   #dueAt(): number {
@@ -119,11 +136,17 @@ export class Renewal implements ManagedCertificate {
 
   /** The window is only advice, so the last one stays if the authority does not answer. */
   async #ask(certificate: Certificate, signal: AbortSignal): Promise<void> {
-    const answer = await this.#init.askWindow(certificate, signal).catch(() => undefined)
+    let quietUntil = 0
+    const answer = await this.#init
+      .askWindow(certificate, signal)
+      .catch(
+        (error: Answered) =>
+          void (quietUntil = Math.min(this.#quietAfter(error), this.#init.now() + usualPauseMs(certificate))),
+      )
     signal.throwIfAborted()
     const pauseMs = Math.min(Math.max(answer?.retryAfterMs ?? Infinity, MIN_ASK_MS), usualPauseMs(certificate))
     const window = answer === undefined ? this.#record.window : { start: answer.start, end: answer.end }
-    await this.#save({ ...this.#record, window, askAt: this.#init.now() + pauseMs })
+    await this.#save({ ...this.#record, window, quietUntil, askAt: this.#init.now() + pauseMs })
   }
 
   async #save(record: Stored): Promise<void> {

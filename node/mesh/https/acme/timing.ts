@@ -7,7 +7,7 @@ const FIRST_PAUSE_MS = 120_000
 const PAUSE_FACTOR = 4
 const USUAL_PAUSE_MS = 6 * HOUR_MS
 /** No pause is longer, so a time that is further ahead was set by a wrong clock. */
-const LONGEST_PAUSE_MS = 7 * 24 * HOUR_MS
+export const LONGEST_PAUSE_MS = 7 * 24 * HOUR_MS
 
 export interface Life {
   notBefore: number

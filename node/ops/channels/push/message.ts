@@ -36,8 +36,22 @@ export function encrypt(
   return Buffer.concat([salt, sizes, ours, ...record])
 }
 
+/** Apple asks senders to make a new token at most once an hour. */
+const tokens = new Map<string, { header: string; madeMs: number }>()
+const [MAX_TOKENS, REUSE_MS] = [256, 7_200_000]
+
 /** Returns the header `Authorization` for the push service at this origin. */
 export function authorization(vapid: ECDH, origin: string, nowMs: number): string {
+  const name = `${vapid.getPublicKey('base64url')} ${origin}`
+  const kept = tokens.get(name)
+  if (kept !== undefined && Math.abs(nowMs - kept.madeMs) < REUSE_MS) return kept.header
+  if (tokens.size >= MAX_TOKENS) tokens.clear()
+  const header = signToken(vapid, origin, nowMs)
+  tokens.set(name, { header, madeMs: nowMs })
+  return header
+}
+
+function signToken(vapid: ECDH, origin: string, nowMs: number): string {
   const point = vapid.getPublicKey()
   const [x, y] = [point.toString('base64url', 1, 33), point.toString('base64url', 33)]
   // `getPrivateKey` leaves out leading zeros, which a JSON web key must have.

@@ -1,9 +1,11 @@
 import type { ECDH } from 'node:crypto'
+import type { IncomingMessage } from 'node:http'
 import { Agent } from 'node:https'
 import { isIP } from 'node:net'
 import type { Subscription } from '../../../../protocols/push/index.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
-import { sendRequest } from '../../../base/http/outgoing.ts'
+import { printable } from '../../../base/cli/text.ts'
+import { readUpTo, sendRequest } from '../../../base/http/outgoing.ts'
 import { dialOnlyPublic, type Transport } from '../../../files/external-ipfs/index.ts'
 import { cutToBytes, harmless, type Envelope } from '../formats.ts'
 import { failureOf, problemOf, TIMEOUT_MS, type Failure } from '../send.ts'
@@ -12,6 +14,9 @@ import { authorization, encrypt, keyPair } from './message.ts'
 /** A message holds 3993 bytes, and JSON may double the length of a text. */
 const [TITLE_BYTES, TEXT_BYTES] = [300, 1600]
 const KEEP_S = 86_400
+const MAX_REASON_BYTES = 4096
+/** Of the statuses below 500, only these pass with time. Microsoft's service limits its senders with 406. */
+const PASSING = new Set([406, 408, 425, 429])
 
 export interface PushFailure extends Failure {
   /** The push service says that the subscription has ended. */
@@ -38,7 +43,7 @@ export function checkSubscription({ endpoint, p256dh }: Subscription): void {
   }
 }
 
-/** Sends one message. It follows no redirect and reads no body. @returns undefined if the push service accepted it */
+/** Sends one message. It follows no redirect. @returns undefined if the push service accepted it */
 export async function sendPush(
   to: Subscription,
   { id, title = 'Kairos', text, alerts }: Pick<Envelope, 'id' | 'title' | 'text' | 'alerts'>,
@@ -62,15 +67,28 @@ export async function sendPush(
   try {
     const signal = AbortSignal.any([ended, deadline])
     const response = await sendRequest(url, { method: 'POST', headers, body, agent, signal })
-    response.destroy()
-    if (response.statusCode === 404 || response.statusCode === 410)
-      return { problem: 'the browser has ended its subscription', isFinal: true, isGone: true }
-    return failureOf('push', response, nowMs)
+    const [failure, status] = [failureOf('push', response, nowMs), response.statusCode!]
+    if (failure === undefined) return void response.destroy()
+    const reason = await reasonIn(response, url)
+    if (status === 404 || status === 410)
+      return { problem: `the browser has ended its subscription${reason}`, isFinal: true, isGone: true }
+    const isFinal = status < 500 && !PASSING.has(status) && failure.retryAfterMs === undefined
+    return { ...failure, problem: failure.problem + reason, isFinal }
   } catch (error) {
     return { problem: problemOf(error, deadline, TIMEOUT_MS) }
   } finally {
     agent.destroy()
   }
+}
+
+/** Returns a colon and the service's own words, without the secret part of the endpoint. A web page is left out. */
+async function reasonIn(response: IncomingMessage, { pathname, search }: URL): Promise<string> {
+  const body = String(await readUpTo(response, MAX_REASON_BYTES).catch(() => '')).slice(0, MAX_REASON_BYTES)
+  const said = [response.headers['x-wns-error-description'], /^\s*<(!doctype|html)/i.test(body) ? '' : body]
+  let text = said.join(' ').replaceAll('\\/', '/').replace(/\s+/g, ' ').trim()
+  for (const secret of [pathname + search, ...(pathname + search).split(/[/=]/).filter(({ length }) => length > 15)])
+    if (secret.length > 1) text = text.replaceAll(secret, '…')
+  return text && `: ${printable(text)}`
 }
 
 function invalid(message: string): CodedError {

@@ -5,6 +5,8 @@ import { expect } from 'chai'
 import dns from 'dns-packet'
 import { serverNameOf } from '../../../../node/mesh/https/acme/challenges.ts'
 import { AcmeClient } from '../../../../node/mesh/https/acme/client.ts'
+import { orderCertificate } from '../../../../node/mesh/https/acme/order.ts'
+import { Refusal } from '../../../../node/mesh/https/acme/problems.ts'
 import { Renewal } from '../../../../node/mesh/https/acme/renewal.ts'
 import { answerQuery } from '../../../../node/mesh/https/acme/responder.ts'
 import { Certificate } from '../../../../node/mesh/https/certificate.ts'
@@ -106,6 +108,13 @@ describe('the renewal of a certificate', () => {
     }
   })
 
+  it('is not repeated after a refusal that only a person can end', async () => {
+    const w = await world()
+    w.failure = () => Promise.reject(new Refusal('refuses', { type: 'urn:ietf:params:acme:error:rejectedIdentifier' }))
+    await w.run(3 * DAY, HOUR)
+    expect([w.orders.length, w.renewal.nextOrderAt]).to.eql([1, undefined])
+  })
+
   it('orders rarely under a clock that is a year ahead, and goes on when the clock is corrected', async () => {
     const w = await world()
     w.aheadMs = 365 * DAY
@@ -133,9 +142,14 @@ describe('the renewal of a certificate', () => {
 })
 
 describe('the ACME client', () => {
-  async function failureWith(answer): Promise<any> {
+  async function failureWith(answer, work = (client) => client.signIn(undefined)): Promise<any> {
     const server = createServer((incoming, outgoing) => {
-      const urls = { newNonce: `${base}/nonce`, newAccount: `${base}/account`, newOrder: `${base}/order` }
+      const urls = {
+        newNonce: `${base}/nonce`,
+        newAccount: `${base}/account`,
+        newOrder: `${base}/order`,
+        renewalInfo: base,
+      }
       outgoing.setHeader('replay-nonce', 'n')
       if (incoming.method === 'POST') answer(outgoing)
       else outgoing.end(JSON.stringify(urls))
@@ -143,8 +157,7 @@ describe('the ACME client', () => {
     await once(server.listen(0, '127.0.0.1'), 'listening')
     const base = `http://127.0.0.1:${server.address().port}`
     const client = new AcmeClient(base, generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey, signal)
-    return client
-      .signIn(undefined)
+    return work(client)
       .catch((error) => error)
       .finally(() => server.close().closeAllConnections())
   }
@@ -157,6 +170,35 @@ describe('the ACME client', () => {
     expect(error).to.include({ code: 'E_ACME_REFUSED', retryAfterMs: MINUTE })
     expect(error.message).not.to.include('\x1b')
     expect(error.hint).to.match(/^wait/)
+  })
+
+  it('passes on a long reason with its links, also that of an outage', async () => {
+    const said = { detail: `${'x'.repeat(900)} https://a.example`, instance: 'https://b.example' }
+    const headers = { link: '<https://c.example>; rel="terms-of-service"' }
+    for (const status of [403, 503])
+      expect((await failureWith((out) => out.writeHead(status, headers).end(JSON.stringify(said)))).message).to.include(
+        `${said.detail} ; https://c.example ; https://b.example`,
+      )
+  })
+
+  it('sends nothing more after a long pause is asked for, by a refusal or by an answer', async () => {
+    const life = { now: START, expires: START + DAY }
+    const replaces = new Certificate(await certifyServer(await createAuthority('Test', life), ['a.example'], life))
+    for (const status of [503, 409, 201]) {
+      let posts = 0
+      const order = JSON.stringify({ status: 'pending', authorizations: [], finalize: '' })
+      const error = await failureWith(
+        (out) => out.writeHead(status, { 'retry-after': '3600', 'x-post': ++posts }).end(order),
+        (client) => orderCertificate(client, { hosts: ['a.example'], replaces }),
+      )
+      expect([posts, error.retryAfterMs], `${status}`).to.eql([1, HOUR])
+    }
+  })
+
+  it('repeats a request after a short pause', async () => {
+    const statuses = [503, 201]
+    const answer = (out) => out.writeHead(statuses.shift(), { 'retry-after': '0.01', location: 'a' }).end()
+    expect([await failureWith(answer), statuses]).to.eql([undefined, []])
   })
 
   it('gives up on an authority that refuses every nonce, sends a web page, or sends too much', async () => {

@@ -30,6 +30,12 @@ describe('web push', () => {
     expect(authorization(pair, 'https://push.example', 0)).to.include(`k=${pair.getPublicKey('base64url')}`)
   })
 
+  it('keeps its token for a service for more than an hour, and replaces it long before it expires', () => {
+    const pair = keyPair()
+    const tokens = [0, 1.5, 6].map((hours) => authorization(pair, 'https://push.example', hours * 3_600_000))
+    expect(tokens[1]).to.equal(tokens[0]).and.not.equal(tokens[2])
+  })
+
   it('takes only an HTTPS address with a name, and a key on the curve', () => {
     const checking = (endpoint: string, more = {}) => checkSubscription.bind(null, { ...KEYS, endpoint, ...more })
     expect(checking('https://wns2-par02p.notify.example/w/?token=a%2b:_-')).not.to.throw()
