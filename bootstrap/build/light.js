@@ -4,6 +4,7 @@ import { basename, join, relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { gzipSync } from 'node:zlib'
 import { isFresh, root } from '../../node/fresh-bundle.js'
+import { TARGET } from './browsers.js'
 import { withDirectImports } from './direct-imports.js'
 
 const LIGHT = join(root, 'node/app/page/browser/light')
@@ -11,6 +12,7 @@ const LIGHT = join(root, 'node/app/page/browser/light')
 const TOOLS = [
   'node_modules/.package-lock.json',
   'package.json',
+  'bootstrap/build/browsers.js',
   'bootstrap/build/direct-imports.js',
   relative(root, fileURLToPath(import.meta.url)),
 ]
@@ -71,7 +73,7 @@ async function bundled(build, folder, main) {
     minify: true,
     format: 'esm',
     platform: 'browser',
-    target: 'es2022',
+    target: TARGET,
     legalComments: 'none',
     write: false,
     metafile: true,

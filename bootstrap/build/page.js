@@ -5,6 +5,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync
 import { basename, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { gzipSync } from 'node:zlib'
+import { BROWSERS, contentOf, TARGET } from './browsers.js'
 import { withDirectImports } from './direct-imports.js'
 import { buildLight } from './light.js'
 
@@ -42,7 +43,7 @@ async function buildOne(build, source, folder, further = [], beside = []) {
     minify: true,
     format: 'esm',
     platform: 'browser',
-    target: 'es2022',
+    target: TARGET,
     legalComments: 'none',
     write: false,
     metafile: true,
@@ -51,9 +52,10 @@ async function buildOne(build, source, folder, further = [], beside = []) {
   })
   const made = [
     ...ICONS.map((name) => [name, readFileSync(join(SOURCE, name))]),
+    ['older.js', await buildOlder(build)],
     ['manifest.webmanifest', readFileSync(join(source, 'manifest.webmanifest'))],
     ...further.filter((name) => existsSync(join(folder, name))).map((name) => [name, readFileSync(join(folder, name))]),
-    ...outputFiles.map(({ path, contents }) => [basename(path), contents]),
+    ...outputFiles.map((file) => [basename(file.path), contentOf(file)]),
   ]
   const index = withPreloads(readFileSync(join(source, 'index.html'), 'utf8'), metafile.outputs)
   const hash = createHash('sha256').update(index)
@@ -67,7 +69,7 @@ async function buildOne(build, source, folder, further = [], beside = []) {
     },
     bundle: true,
     minify: true,
-    target: 'es2022',
+    target: TARGET,
     write: false,
   })
   const plain = [
@@ -84,6 +86,13 @@ async function buildOne(build, source, folder, further = [], beside = []) {
   for (const name of readdirSync(folder)) if (!files.has(name) && !name.startsWith('light.')) rmSync(join(folder, name))
 }
 
+/** This script runs before a page's modules, also in a browser that cannot read them. */
+async function buildOlder(build) {
+  const options = { bundle: true, minify: true, target: 'es2018', write: false }
+  const define = { BROWSERS: JSON.stringify(BROWSERS) }
+  return (await build({ entryPoints: [join(SOURCE, 'older.ts')], define, ...options })).outputFiles[0].contents
+}
+
 /** The viewer of links shares no chunk with a page, so that it stays small. */
 async function buildViewer(build) {
   const { outputFiles } = await build({
@@ -92,13 +101,13 @@ async function buildViewer(build) {
     bundle: true,
     minify: true,
     format: 'esm',
-    target: 'es2022',
+    target: TARGET,
     legalComments: 'none',
     write: false,
   })
   return [
     ['viewer.html', readFileSync(join(SOURCE, 'viewer', 'index.html'))],
-    ...outputFiles.map(({ path, contents }) => [basename(path), contents]),
+    ...outputFiles.map((file) => [basename(file.path), contentOf(file)]),
   ]
 }
 

@@ -125,7 +125,7 @@ describe('a link to one file, in a browser', () => {
   })
 
   it('has a viewer of at most 20 kB', async () => {
-    const files = ['cut', 'viewer.js', 'viewer.css', 'icon.svg']
+    const files = ['cut', 'older.js', 'viewer.js', 'viewer.css', 'icon.svg']
     const answers = await Promise.all(files.map((name) => askHttps(site, `/s/${name}`, { 'accept-encoding': 'gzip' })))
     assert.deepEqual(new Set(answers.map(({ status }) => status)), new Set([200]))
     assert.ok(Buffer.concat(answers.map(({ body }) => body)).length <= 20_000)

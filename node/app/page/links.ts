@@ -6,7 +6,7 @@ import { Reply } from '../../base/http/reply.ts'
 import { BYTES_TYPE } from '../../base/http/route.ts'
 import { pageFile } from './files.ts'
 
-const FILE = /^\/s\/(viewer\.js|viewer\.css|icon\.svg)$/
+const FILE = /^\/s\/(viewer\.js|viewer\.css|older\.js|icon\.svg)$/
 const PART = /^\/s\/(b[a-z2-7]{58})\/(manifest|\d{1,5})$/
 const TEXT = { 'content-type': 'text/plain; charset=utf-8' }
 

@@ -66,6 +66,8 @@ class KairosPage extends PageElement {
     events.start()
     await this.#enter()
     if (this.room !== undefined) this.room.canChange = session.right === 'admin'
+    if (globalThis.Notification?.permission === 'granted')
+      import('./push/own-node.ts').then((push) => push.renewHere()).catch(() => undefined)
   }
 
   /** After signing out, the user sees nothing, not even data that was loaded before. */

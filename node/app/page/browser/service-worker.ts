@@ -1,3 +1,4 @@
+import './polyfills.ts'
 import { handlePush } from './push/worker.ts'
 
 /** The build inserts the list of the page's files, and a value that changes when any of them does. */

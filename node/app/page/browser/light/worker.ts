@@ -1,3 +1,4 @@
+import '../polyfills.ts'
 import { Semaphore } from '../../../../../protocols/shared/semaphore.ts'
 import './platform/no-eval.ts'
 import { generateKeyPair } from '@libp2p/crypto/keys'

@@ -1,5 +1,6 @@
 import { html, nothing, type TemplateResult } from 'lit'
 import { Action } from '../live.ts'
+import { remember } from '../push/subscription.ts'
 import { problem, Room, withCommands } from '../room.ts'
 import { t } from '../words.ts'
 import { phone } from './link.ts'
@@ -19,6 +20,7 @@ export const askToPersist = (): void => void navigator.storage.persist?.().catch
 
 /** A subscription belongs to the key that made it, so it ends with that key. */
 export async function endNotifications(): Promise<void> {
+  remember(undefined)
   const registration = await navigator.serviceWorker?.getRegistration()
   const subscription = await registration?.pushManager?.getSubscription().catch(() => null)
   await subscription?.unsubscribe().catch(() => undefined)

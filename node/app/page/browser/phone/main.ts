@@ -6,6 +6,7 @@ import { ApiError } from '../api.ts'
 import { present } from '../dialog.ts'
 import { icon } from '../icons.ts'
 import { Action } from '../live.ts'
+import { renew } from '../push/subscription.ts'
 import { problem, Room } from '../room.ts'
 import { locale, t } from '../words.ts'
 import { entry, fileEntry, go } from './directory.ts'
@@ -149,6 +150,12 @@ phone.start()
 document.addEventListener('visibilitychange', () => document.hidden || phone.start())
 for (const type of ['popstate', 'hashchange']) addEventListener(type, () => phone.dispatchEvent(new Event('change')))
 for (const type of ['online', 'offline']) addEventListener(type, () => void phone.call('reconnect'))
+let wasConnected = false
+phone.addEventListener('change', () => {
+  const { isConnected = false } = phone.state ?? {}
+  if (isConnected && !wasConnected) renew((request) => phone.call('push', request)).catch(() => undefined)
+  wasConnected = isConnected
+})
 // The service worker fetches every file again, so it waits until the light node is loaded.
 phone.addEventListener('change', function keepPage() {
   if (phone.state === undefined) return

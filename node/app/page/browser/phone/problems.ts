@@ -56,6 +56,10 @@ const SENTENCES: [codes: RegExp, said: () => [message: string, hint?: string]][]
       t('Change `.kairosignore` at home and try again, or upload the file under another name.'),
     ],
   ],
+  [
+    /^E_STORAGE_IO$/,
+    () => [t('This browser cannot store files.'), t('Update it, or open the address in a window that is not private.')],
+  ],
   [/^E_ABORTED$/, () => [t('The transfer was stopped.')]],
 ]
 

@@ -1,8 +1,9 @@
 import { html, nothing, type PropertyDeclarations, type TemplateResult } from 'lit'
-import type { PushAnswer, PushRequest, Subscription } from '../../../../../protocols/push/index.ts'
+import type { PushAnswer, PushRequest } from '../../../../../protocols/push/index.ts'
 import { ApiError, refusalOf } from '../api.ts'
 import { problem, withCommands } from '../room.ts'
 import { t } from '../words.ts'
+import { ownSubscription, plain, remember, renew } from './subscription.ts'
 import { PageElement } from '../element.ts'
 
 /** A browser that cannot reach its push service may wait for it without end. */
@@ -50,6 +51,7 @@ class PushSwitch extends PageElement {
   }
 
   async #look(): Promise<void> {
+    await renew(this.call)
     const own = await ownSubscription()
     if (own !== undefined) this.#answer = await this.call({ step: 'show', subscription: plain(own) })
   }
@@ -64,6 +66,7 @@ class PushSwitch extends PageElement {
     const { key } = await this.call({ step: 'prepare' })
     const subscription = await this.#subscribe(key!)
     this.#answer = await this.call({ step: 'subscribe', subscription: plain(subscription) })
+    remember(plain(subscription))
   }
 
   async #subscribe(applicationServerKey: string): Promise<PushSubscription> {
@@ -86,6 +89,7 @@ class PushSwitch extends PageElement {
   async #turnOff(): Promise<void> {
     const own = await ownSubscription()
     const subscription = own && plain(own)
+    remember(undefined)
     await own?.unsubscribe()
     this.#answer = undefined
     if (subscription !== undefined) await this.call({ step: 'unsubscribe', subscription })
@@ -102,16 +106,5 @@ class PushSwitch extends PageElement {
 }
 
 const isSupported = (): boolean => 'serviceWorker' in navigator && 'PushManager' in window && 'Notification' in window
-
-async function ownSubscription(): Promise<PushSubscription | undefined> {
-  if (Notification.permission !== 'granted') return undefined
-  const registration = await navigator.serviceWorker.getRegistration()
-  return (await registration?.pushManager.getSubscription()) ?? undefined
-}
-
-function plain(subscription: PushSubscription): Subscription {
-  const { p256dh = '', auth = '' } = subscription.toJSON().keys ?? {}
-  return { endpoint: subscription.endpoint, p256dh: p256dh.replaceAll('=', ''), auth: auth.replaceAll('=', '') }
-}
 
 customElements.define('push-switch', PushSwitch)

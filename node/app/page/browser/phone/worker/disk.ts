@@ -27,6 +27,15 @@ export class Directory {
     return (handle as unknown as { createSyncAccessHandle(): Promise<OpenFile> }).createSyncAccessHandle()
   }
 
+  /** A private window may refuse files, which a phone must learn before it uses up its code. */
+  async requireWritable(): Promise<void> {
+    const file = await this.open('trial').catch((cause: unknown) => {
+      throw new CodedError('E_STORAGE_IO', 'this browser cannot store files', { cause })
+    })
+    file.close()
+    await this.remove('trial')
+  }
+
   async read(name: string): Promise<File | undefined> {
     const handle = await (await this.#handle()).getFileHandle(name).catch(() => undefined)
     return handle?.getFile()

@@ -1,4 +1,5 @@
 /** The worker of the phone's page. It holds the key, runs the light node, and does all that the page asks for. */
+import '../../polyfills.ts'
 import '../../light/platform/no-eval.ts'
 import { generateKeyPair, privateKeyFromRaw } from '@libp2p/crypto/keys'
 import type { Ed25519PrivateKey } from '@libp2p/interface'
@@ -82,6 +83,7 @@ async function join(ticket: string): Promise<void> {
   const parsed = parseTicket(ticket)
   const route = multiaddr(routesOf(parsed)[0] ?? '')
   if (!route.toString().includes('/tls/ws/')) throw new CodedError('E_TICKET_ALTERED', 'the ticket is not for a phone')
+  await outgoing.requireWritable()
   const bootstrap = [...new Set([firstHopOf(route), route].map(String))]
   const earlier = await tickets.get('joining')
   const key = (earlier?.ticket === ticket && earlier.key) || (await generateKeyPair('Ed25519')).raw

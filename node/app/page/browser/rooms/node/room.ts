@@ -1,7 +1,5 @@
 import { html, nothing, type TemplateResult } from 'lit'
 import type { explainConfig, setLogLevel, showLog } from '../../../../../ops/admin/routes.ts'
-import type { PushRequest } from '../../../../../../protocols/push/index.ts'
-import type { setUpPush } from '../../../../../ops/channels/routes.ts'
 import type { Finding } from '../../../../../base/host/findings.ts'
 import type { RowOf } from '../../../../../base/http/route.ts'
 import type { runDoctor, showStatus } from '../../../../../ops/status/routes.ts'
@@ -9,6 +7,7 @@ import { get, list, post } from '../../api.ts'
 import { bytes, clock, duration, plural } from '../../format.ts'
 import { Action, Live } from '../../live.ts'
 import { missing, problem, Room, sentence, withCommands } from '../../room.ts'
+import { askPush } from '../../push/own-node.ts'
 import '../../push/switch.ts'
 import './clock.ts'
 import './tokens.ts'
@@ -168,8 +167,6 @@ export default class NodeRoom extends Room {
     void this.#setting.run(() => post<typeof setLogLevel>('/api/v1/log/level', { level }))
   }
 }
-
-const askPush = (request: PushRequest) => post<typeof setUpPush>('/api/v1/channels/push', request)
 
 function finding({ check, message, remedy }: Finding, tone: string): TemplateResult {
   return html`<li>
