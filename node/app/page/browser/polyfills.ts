@@ -60,8 +60,6 @@ supply(Promise, {
   },
 })
 
-supply(Error, { captureStackTrace() {} })
-
 supply(Map, {
   groupBy(items: Items, keyOf: Each) {
     const groups = new Map<unknown, unknown[]>()

@@ -13,13 +13,13 @@ const built = (ending: string) =>
     .join('\n')
 
 /** polyfills.ts adds these. */
-const SUPPLIED = `AbortSignal.any Error.captureStackTrace Map.groupBy Object.groupBy Promise.withResolvers URL.canParse URL.parse
+const SUPPLIED = `AbortSignal.any Map.groupBy Object.groupBy Promise.withResolvers URL.canParse URL.parse
   #difference #drop #take #toArray`
 /** The page or a library has a method of its own with each of these names. */
 const NAMESAKES = `#adopt #alpha #bytes #changed #check #configure #destroy #dispose #div #draw #entry #equals #forget #format #getInfo
   #handle #mul #range #retry #setPriority #setViewport #union #use`
 /** These are used only where the browser has them, or the oldest browsers have as much of them as the page needs. */
-const OPTIONAL = `AbortSignal.timeout #clipControlEXT #createHTML #createPolicy #createScriptURL #fromHex #multiDrawArraysWEBGL
+const OPTIONAL = `AbortSignal.timeout Error.captureStackTrace #clipControlEXT #createHTML #createPolicy #createScriptURL #fromHex #multiDrawArraysWEBGL
   #multiDrawElementsWEBGL #requestDevice #toHex css:accent-color css:paint-order css:text-wrap css:user-select`
 
 describe('the built pages', () => {
