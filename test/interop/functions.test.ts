@@ -1,7 +1,10 @@
-import { symlink, writeFile } from 'node:fs/promises'
+import { once } from 'node:events'
+import { mkdir, symlink, writeFile } from 'node:fs/promises'
+import { createServer } from 'node:http'
 import { join } from 'node:path'
 import { expect } from 'chai'
 import { APPS, REQUESTS, seenOf } from '../helpers/compute/function-apps.ts'
+import { answering, CODED, FORMS, readingForms, USING_KV } from '../helpers/compute/worker-programs.ts'
 import { startGateway } from '../helpers/content/gateway.ts'
 import { Stage } from '../helpers/processes.ts'
 import { PACKAGES, PROGRAMS, TSCONFIG } from './function-programs.ts'
@@ -22,10 +25,15 @@ describe('a function on the gateway', () => {
   after(() => stage?.close())
 
   /** @returns the status of the last answer */
-  async function compare(name: string, source: string, requests: typeof REQUESTS): Promise<unknown> {
+  async function compare(
+    name: string,
+    source: string,
+    requests: typeof REQUESTS,
+    ...flags: string[]
+  ): Promise<unknown> {
     const file = stage.path(`${name}.tsx`)
     await writeFile(file, source)
-    await stage.did('one', ['function', 'deploy', name, file])
+    await stage.did('one', ['function', 'deploy', name, file, ...flags])
     const workerd = await startWorkerd(file)
     let status: unknown
     try {
@@ -50,4 +58,41 @@ describe('a function on the gateway', () => {
     it(`computes what workerd computes: ${name}`, async () => {
       expect(await compare(name, source, [['']])).to.equal(200)
     })
+
+  const agrees = async (name: string, expression: string, flags: string[] = [], imports = '') => {
+    // The request that waits for workerd must not change the namespace.
+    const source = answering(`(request.method === 'HEAD' || ${expression})`, imports)
+    expect(await compare(name, source, [['']], ...flags)).to.equal(200)
+  }
+
+  it('reads the forms that workerd reads', () => agrees('uploads', readingForms(FORMS)))
+
+  it('has the namespace that workerd has', () => agrees('entries', USING_KV, ['--kv', 'KV=entries/']))
+
+  it('hashes a password with bcrypt when it has more processor time', () =>
+    agrees(
+      'bcrypt',
+      `hash('secret', '$2b$10$${'a'.repeat(21)}e')`,
+      ['--cpu', '30s'],
+      `import { hash } from 'bcryptjs'`,
+    ))
+
+  it('decodes the answers that workerd decodes', async () => {
+    const server = createServer(({ url }, out) =>
+      out.writeHead(200, { 'content-encoding': url.slice(1) }).end(CODED[url.slice(1)]),
+    )
+    await once(server.listen(0, '127.0.0.1'), 'listening')
+    const at = `http://127.0.0.1:${server.address().port}/`
+    const reading = `Promise.all(['gzip', 'br'].map(async (coding) => (await fetch('${at}' + coding)).json()))`
+    await agrees('coded', reading, ['--allow', `fetch:${at}`]).finally(() => server.close().closeAllConnections())
+  })
+
+  it('gives the ranges of an asset that workerd gives of a file', async () => {
+    await mkdir(stage.path('public'))
+    for (const folder of ['', 'public']) await writeFile(stage.path(folder, 'digits.txt'), '0123456789')
+    const reading = `Promise.all(['2-4', '7-', '-2', '8-99', '10-'].map(async (range) => {
+      const got = await env.ASSETS.fetch('http://assets/digits.txt', { headers: { range: 'bytes=' + range } })
+      return [got.status, got.headers.get('content-range'), got.ok && (await got.text())] }))`
+    await agrees('ranges', reading, ['--assets', stage.path('public')])
+  })
 })

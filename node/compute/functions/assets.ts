@@ -1,5 +1,7 @@
 // The static files of a version, which the node serves without running the script.
 import { hash } from 'node:crypto'
+import type { IncomingHttpHeaders } from 'node:http'
+import { rangeOf } from '../../base/http/preview.ts'
 import { SNIFFED_BYTES, typeByContent, typeByName } from '../../files/gateway/index.ts'
 import type { AssetFiles } from './routes.ts'
 
@@ -30,11 +32,8 @@ export class Assets {
     }
   }
 
-  /**
-   * @param known - the request's `If-None-Match`
-   * @returns undefined if the request names no file
-   */
-  answer(method: string, url: URL, known = ''): AssetAnswer | undefined {
+  /** @returns undefined if the request names no file */
+  answer(method: string, url: URL, asked: IncomingHttpHeaders = {}): AssetAnswer | undefined {
     const path = pathOf(url)
     if (path === undefined || (method !== 'GET' && method !== 'HEAD')) return undefined
     const name = path === '' || path.endsWith('/') ? `${path}index.html` : path
@@ -45,7 +44,15 @@ export class Assets {
       return { status: 307, headers: [['location', `${url.pathname}/${url.search}`]], body: NOTHING }
     }
     const headers = Object.entries({ etag: file.etag, 'cache-control': 'public, max-age=0, must-revalidate' })
-    if (known.includes(file.etag)) return { status: 304, headers, body: NOTHING }
-    return { status: 200, headers: [...headers, ['content-type', file.type]], body: file.body }
+    if (asked['if-none-match']?.includes(file.etag)) return { status: 304, headers, body: NOTHING }
+    const size = file.body.length
+    const isSame = method === 'GET' && (asked['if-range'] ?? file.etag) === file.etag
+    const range = rangeOf(isSame ? asked.range : undefined, size)
+    if (range === 'outside') return { status: 416, headers: [['content-range', `bytes */${size}`]], body: NOTHING }
+    headers.push(['content-type', file.type], ['accept-ranges', 'bytes'])
+    if (range === undefined) return { status: 200, headers, body: file.body }
+    const end = range.offset + range.length
+    headers.push(['content-range', `bytes ${range.offset}-${end - 1}/${size}`])
+    return { status: 206, headers, body: file.body.subarray(range.offset, end) }
   }
 }

@@ -5,7 +5,8 @@ import { Semaphore } from '../../../protocols/shared/semaphore.ts'
 import type { Caller } from '../../base/http/caller.ts'
 import type { Fetcher, Skills } from '../agents/index.ts'
 import type { Assets } from './assets.ts'
-import type { Ask } from './messages.ts'
+import { decoded } from './decode.ts'
+import type { Ask, Program } from './messages.ts'
 
 const AT_ONCE = 6
 const MAX_UNREAD = 64
@@ -20,6 +21,7 @@ const outbound = z.object({
 
 /** What one version of a function may reach. */
 export interface Reach {
+  program: Program
   caller: Caller
   perform: Skills['perform']
   fetcher: Fetcher
@@ -59,22 +61,20 @@ export class Calls {
   }
 
   async #fetch(number: number, args: unknown, bytes: Uint8Array | undefined): Promise<object> {
-    const { fetcher, caller } = this.#reach
+    const { fetcher, caller, program } = this.#reach
     const request = { ...outbound.parse(args), body: bytes }
     const aborter = new AbortController()
     this.#drop(number)
     this.#fetches.set(number, { aborter })
     try {
-      const { body, ...head } = await this.#turns.run(
-        () => fetcher.fetch(caller, request, aborter.signal),
-        aborter.signal,
-      )
+      const fetched = await this.#turns.run(() => fetcher.fetch(caller, request, aborter.signal), aborter.signal)
       aborter.signal.throwIfAborted()
-      const hasBody = request.method !== 'HEAD' && ![204, 205, 304].includes(head.status)
+      const hasBody = request.method !== 'HEAD' && ![204, 205, 304].includes(fetched.status)
+      const { body, ...head } = { ...fetched, ...(hasBody && program.decodes && decoded(fetched)) }
       if (hasBody) this.#fetches.set(number, { aborter, chunks: body[Symbol.asyncIterator]() })
       else {
         this.#fetches.delete(number)
-        body.resume()
+        fetched.body.resume()
       }
       this.#limitUnread()
       return { ...head, hasBody }
@@ -86,10 +86,10 @@ export class Calls {
 
   #asset(number: number, args: unknown): object {
     const { url, method, headers } = outbound.parse(args)
-    const found = this.#reach.assets?.answer(method, new URL(url), headers['if-none-match'])
+    const found = this.#reach.assets?.answer(method, new URL(url), headers)
     if (found === undefined) return { url, status: 404, headers: [], hasBody: false }
     const { body, ...head } = found
-    const hasBody = method === 'GET' && head.status === 200
+    const hasBody = method === 'GET' && head.status < 300
     this.#drop(number)
     const chunks = Readable.from([body])[Symbol.asyncIterator]()
     if (hasBody) this.#fetches.set(number, { aborter: new AbortController(), chunks })

@@ -1,13 +1,21 @@
-import { Option, type Command } from 'commander'
+import { InvalidArgumentError, Option, type Command } from 'commander'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { sleep } from '../../../protocols/shared/pause.ts'
 import { createClient } from '../../base/cli/client.ts'
 import type { Io } from '../../base/cli/io.ts'
-import { countArgument, examples, pairArgument, repeatedArgument, type Register } from '../../base/cli/program.ts'
+import {
+  countArgument,
+  durationArgument,
+  examples,
+  pairArgument,
+  repeatedArgument,
+  type Register,
+} from '../../base/cli/program.ts'
 import { readText } from '../../base/cli/read-text.ts'
 import { routeVerb } from '../../base/cli/route-verb.ts'
 import { counted, printable, table } from '../../base/cli/text.ts'
 import { spelled } from '../../base/cli/typed-words.ts'
+import { CPU_MS, MAX_CPU_MS } from './limits.ts'
 import * as route from './routes.ts'
 
 const FOLLOW_MS = 500
@@ -19,6 +27,14 @@ interface Flags {
   env?: Record<string, string>
   secret?: string[]
   assets?: string
+  kv?: Record<string, string>
+  cpu?: number
+}
+
+function cpuArgument(text: string): number {
+  const ms = Math.round(durationArgument(text) * 1000)
+  if (ms < CPU_MS || ms > MAX_CPU_MS) throw new InvalidArgumentError('It must be between 1s and 30s.')
+  return ms
 }
 
 export const register: Register = (program, io) => {
@@ -44,6 +60,12 @@ function settingFlags(command: Command): Command {
       repeatedArgument,
     )
     .option('--assets <directory>', 'static files, which are served before the script is asked')
+    .option('--cpu <duration>', 'the processor time of a request, from 1s to 30s; 1s at first', cpuArgument)
+    .option(
+      '--kv <binding=prefix>',
+      'a namespace of Workers KV in env, with the rights to the keys below the prefix; may be repeated',
+      pairArgument,
+    )
     .option('--env <key=value>', 'a variable in env; may be repeated', pairArgument)
     .option(
       '--secret <key=@file>',
@@ -74,9 +96,17 @@ function registerDev(parent: Command, io: Io): void {
   )
     .argument('<file>', FILE_HELP)
     .option('--port <port>', 'the port on 127.0.0.1; 0 takes a free one', countArgument(0, 65_535), 8787)
-    .action(async (file: string, { port, allow, env = {}, secret, assets }: Flags & { port: number }) => {
+    .action(async (file: string, { port, allow, env = {}, secret, assets, kv, cpu }: Flags & { port: number }) => {
       const { develop } = await import('./dev.ts')
-      await develop(io, file, { port, assets, allow: allow || [], env, secrets: await readSecrets(io, secret) })
+      await develop(io, file, {
+        port,
+        assets,
+        kv,
+        cpuMs: cpu,
+        allow: allow || [],
+        env,
+        secrets: await readSecrets(io, secret),
+      })
     })
   examples(dev, 'kairos function dev shop.ts', 'kairos function dev shop.ts --allow kv.write:shop/ --port 3000')
 }
@@ -94,18 +124,20 @@ function registerDeploy(parent: Command, io: Io): void {
     .argument('<name>', 'lower-case letters, digits and hyphens')
     .argument('<file>', FILE_HELP)
     .addOption(new Option('--no-allow', 'take all rights away'))
-    .option('--unset <key>', 'remove a variable or a secret; may be repeated', repeatedArgument)
+    .option('--unset <key>', 'remove a variable, a secret or a namespace; may be repeated', repeatedArgument)
     .action(
       async (
         name: string,
         file: string,
-        { allow, env = {}, secret, assets, unset = [] }: Flags & { unset?: string[] },
+        { allow, env = {}, secret, assets, kv, cpu, unset = [] }: Flags & { unset?: string[] },
       ) => {
         const { packScript } = await import('../sandbox/index.ts')
         const { readAssets } = await import('./cli-assets.ts')
         const params = { name, script: await packScript(file), env, unset, secrets: await readSecrets(io, secret) }
         const version = await createClient(io).ask(route.deployFunction, {
           ...params,
+          ...(kv && { kv }),
+          ...(cpu !== undefined && { cpuMs: cpu }),
           ...(assets !== undefined && { assets: readAssets(assets) }),
           ...(allow !== undefined && { allow: allow || [] }),
         })
@@ -118,6 +150,7 @@ function registerDeploy(parent: Command, io: Io): void {
   examples(
     deploy,
     'kairos function deploy shop shop.ts --allow kv.read:shop/',
+    'kairos function deploy blog blog.ts --kv POSTS=blog/ --cpu 5s',
     'kairos function deploy site site.tsx --assets public',
     'kairos function deploy pay pay.ts --allow fetch:https://api.example/v1/ --secret KEY=@key.txt',
   )

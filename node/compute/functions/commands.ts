@@ -76,6 +76,9 @@ export const functionDeploy = defineCommand({
 /** Does what `function-deploy` does. A member of an earlier release would serve the version without its assets. */
 export const functionDeployAssets = defineCommand({ ...functionDeploy, type: 'function-deploy-assets', since: 7 })
 
+/** Likewise for a version with namespaces or more processor time. */
+export const functionDeployOptions = defineCommand({ ...functionDeploy, type: 'function-deploy-options', since: 8 })
+
 export const functionRemove = defineCommand({
   type: 'function-remove',
   since: 6,
@@ -102,5 +105,12 @@ export const functionForget = defineCommand({
   },
 })
 
-export const COMMANDS = [functionParts, functionDeploy, functionDeployAssets, functionRemove, functionForget]
+export const COMMANDS = [
+  functionParts,
+  functionDeploy,
+  functionDeployAssets,
+  functionDeployOptions,
+  functionRemove,
+  functionForget,
+]
 export const SEALED_MAPS = [current, versions, parts]

@@ -17,15 +17,16 @@ import { holdEsbuild, packScript } from '../sandbox/index.ts'
 import { Assets } from './assets.ts'
 import type { Reach } from './calls.ts'
 import { readAssets } from './cli-assets.ts'
-import { programOf } from './messages.ts'
+import { programOf, type Bundle } from './messages.ts'
 import { refuse } from './response.ts'
 import { trySkill } from './routes.ts'
 import { FunctionServer, type Loaded } from './server.ts'
+import { rightsOf } from './store.ts'
 
 const NAME = 'dev'
 const POLL_MS = 300
 
-interface Options {
+interface Options extends Pick<Bundle, 'kv' | 'cpuMs'> {
   port: number
   assets: string | undefined
   allow: string[]
@@ -34,7 +35,7 @@ interface Options {
 }
 
 /** Skills go to the node, which is needed only when the script uses one. */
-function reachOf(io: Io, allow: string[]): Reach {
+function reachOf(io: Io, allow: string[]): Omit<Reach, 'program'> {
   const rights = parseRights(allow)
   return {
     caller: { name: 'the function', right: 'admin', may: (action, resource) => covers(rights, action, resource) },
@@ -70,8 +71,8 @@ function stampOf(path: string): string {
 
 /** Runs until the command is interrupted. A version that cannot be loaded leaves the one before it in place. */
 export async function develop(io: Io, file: string, options: Options): Promise<void> {
-  const { port, allow, env, secrets } = options
-  const reach = reachOf(io, allow)
+  const { port, env, secrets, kv, cpuMs } = options
+  const reach = reachOf(io, rightsOf(options))
   const stamps = new Map<string, string>()
   let loaded: Loaded
   const log = (_: string, text: string): void => void io.row({ text }, () => printable(text))
@@ -81,7 +82,7 @@ export async function develop(io: Io, file: string, options: Options): Promise<v
     const watch = (path: string): unknown => stamps.has(path) || stamps.set(path, stampOf(path))
     const script = await packScript(file, (name) => watch(join(dirname(file), name)))
     const assets = options.assets === undefined ? undefined : readAssets(options.assets, watch)
-    const program = programOf(randomUUID(), { script, assets, env, secrets })
+    const program = programOf(randomUUID(), { script, assets, env, secrets, kv, cpuMs, decodes: true })
     await functions.check(NAME, program)
     loaded = { ...reach, assets: assets && new Assets(assets), program }
   }

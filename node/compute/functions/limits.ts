@@ -2,6 +2,7 @@
 const MIB = 2 ** 20
 
 export const CPU_MS = 1000
+export const MAX_CPU_MS = 30_000
 /** An open request earns this share of the time that passes as further processor time. */
 export const CPU_SHARE = 0.05
 /** Compiling a script and running its top level do not count towards a request. */

@@ -1,5 +1,6 @@
 // What the node and a thread of the runner tell each other. `id` names a request.
 import type { Script } from '../sandbox/index.ts'
+import { CPU_MS } from './limits.ts'
 import type { AssetFiles } from './routes.ts'
 
 /** What a deployment brings, and the cell keeps sealed. */
@@ -8,6 +9,11 @@ export interface Bundle {
   assets?: AssetFiles | undefined
   env: Record<string, string>
   secrets: Record<string, string>
+  /** The prefix of the keys of each namespace, by its name in `env`. */
+  kv?: Record<string, string> | undefined
+  cpuMs?: number | undefined
+  /** `fetch` decodes compressed answers. The script of an earlier deployment may do that itself. */
+  decodes?: true
 }
 
 /** One version of a function. `env` includes the secrets. */
@@ -16,12 +22,24 @@ export interface Program {
   script: Script
   env: Record<string, string>
   hasAssets: boolean
+  kv: Record<string, string> | undefined
+  cpuMs: number
+  decodes: boolean
   /** The values that no report may show. */
   secrets: readonly string[]
 }
 
-export function programOf(key: string, { script, assets, env, secrets }: Bundle): Program {
-  return { key, script, env: { ...env, ...secrets }, hasAssets: assets !== undefined, secrets: Object.values(secrets) }
+export function programOf(key: string, { script, assets, env, secrets, kv, cpuMs = CPU_MS, decodes }: Bundle): Program {
+  return {
+    key,
+    script,
+    kv,
+    cpuMs,
+    decodes: decodes === true,
+    env: { ...env, ...secrets },
+    hasAssets: assets !== undefined,
+    secrets: Object.values(secrets),
+  }
 }
 
 export interface RequestHead {

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { defineRoute } from '../../base/http/route.ts'
 import { count, isoTime, stale, staleMark } from '../../base/http/shapes.ts'
-import { MAX_ASSETS } from './limits.ts'
+import { CPU_MS, MAX_ASSETS, MAX_CPU_MS } from './limits.ts'
 
 const name = z
   .string()
@@ -30,6 +30,8 @@ const versionRow = z
     allow: z.array(z.string()),
     env: z.array(z.string()).describe('The names of its variables'),
     secrets: z.array(z.string()).describe('The names of its secrets'),
+    kv: z.record(z.string(), z.string()).exactOptional().describe('The prefixes of its namespaces'),
+    cpuMs: count.exactOptional().describe('The processor time of a request, if it was raised'),
     suspension: z.string().nullable().describe('Why it is not served'),
     outdated: z
       .array(z.string())
@@ -57,7 +59,17 @@ export const deployFunction = defineRoute({
     allow: allow.exactOptional().describe('Its rights; by default those of the current version'),
     env: z.record(key, z.string().max(16_384)).exactOptional().describe('Variables to add or replace'),
     secrets: z.record(key, z.string().min(1).max(16_384)).exactOptional().describe('Secrets to add or replace'),
-    unset: z.array(key).max(64).exactOptional().describe('Variables and secrets to remove'),
+    kv: z
+      .record(key, z.string().min(1).max(256))
+      .exactOptional()
+      .describe('Namespaces of Workers KV to add or replace, each with the prefix of its keys'),
+    cpuMs: z
+      .int()
+      .min(CPU_MS)
+      .max(MAX_CPU_MS)
+      .exactOptional()
+      .describe('The processor time of a request; by default that of the current version'),
+    unset: z.array(key).max(64).exactOptional().describe('Variables, secrets and namespaces to remove'),
   }),
   answers: { document: versionRow },
 })

@@ -5,9 +5,9 @@ import { PIECE_BYTES } from './limits.ts'
  * `post(op, number, text, bytes)` and the JSON of the script's name and environment, and returns the function through which
  * the worker passes in events. An instance serves one request at a time.
  */
-export const SANDBOXED_CODE = String.raw`(post, opening) => {
+export const SANDBOXED_CODE = String.raw`(post, opening, namespaceOf) => {
   const { parse, stringify } = JSON
-  const { main, env: values, hasAssets } = parse(opening)
+  const { main, env: values, hasAssets, kv = {} } = parse(opening)
   const runtime = takeRuntime((_, text) => post('log', 0, text))
   const http = runtime.part('http')
   const [waiting, timers] = [new Map(), new Map()]
@@ -52,6 +52,8 @@ export const SANDBOXED_CODE = String.raw`(post, opening) => {
     ...values,
     call: async (skill, params = {}) => ask('call', { skill, params: parse(runtime.toJson(params, 'the parameters of ' + skill, 'output')) }),
   }
+
+  for (const [name, prefix] of Object.entries(kv)) env[name] = namespaceOf(prefix, ask, http.Response)
 
   async function write(chunk) {
     if (typeof chunk !== 'string' && !ArrayBuffer.isView(chunk) && !(chunk instanceof ArrayBuffer))

@@ -5,7 +5,7 @@ import { headerPairs } from '../agents/index.ts'
 import { Admission } from './admission.ts'
 import type { Reach } from './calls.ts'
 import { Exchange } from './exchange.ts'
-import { LIMITS, MAX_BODY_BYTES, type Limits } from './limits.ts'
+import { CPU_MS, LIMITS, MAX_BODY_BYTES, type Limits } from './limits.ts'
 import type { Program, RequestHead } from './messages.ts'
 import { Pool } from './pool.ts'
 import { refuse, writeHead } from './response.ts'
@@ -14,9 +14,7 @@ const CHECK_MS = 60_000
 const [MAX_LINES, MAX_LINE_CHARS] = [30, 1000]
 
 /** A version of a function that is ready to run. */
-export interface Loaded extends Reach {
-  program: Program
-}
+export type Loaded = Reach
 
 interface Init {
   now(): number
@@ -82,7 +80,7 @@ export class FunctionServer {
       const loaded = await this.#init.find(name)
       if (isGone) return
       if (loaded === undefined || this.#isStopped) return refuse(outgoing, loaded === undefined ? 404 : 503)
-      const asset = loaded.assets?.answer(head.method, new URL(head.url), incoming.headers['if-none-match'])
+      const asset = loaded.assets?.answer(head.method, new URL(head.url), incoming.headers)
       if (asset !== undefined) {
         writeHead(outgoing, asset, asset.body)
         return void outgoing.end(asset.body)
@@ -91,7 +89,7 @@ export class FunctionServer {
         incoming,
         outgoing,
         reach: loaded,
-        limits: this.#limits,
+        limits: { ...this.#limits, stallMs: this.#limits.stallMs + loaded.program.cpuMs - CPU_MS },
         log: (text) => this.#log(name, text),
         start: (onReport) => this.#pool.start(name, loaded.program, head, onReport),
       }).ended

@@ -20,7 +20,7 @@ import type { section } from './config.ts'
 import { programOf, type Bundle } from './messages.ts'
 import * as route from './routes.ts'
 import { FunctionServer, type Loaded } from './server.ts'
-import { settingsOf, Store, type Settings } from './store.ts'
+import { rightsOf, settingsOf, Store, type Settings } from './store.ts'
 import { Versions } from './versions.ts'
 
 const MAX_LOADED = 64
@@ -42,10 +42,16 @@ interface Context {
 function callerOf(
   tokens: Tokens,
   name: string,
-  { allow, token, tokenSigner }: Pick<Settings, 'allow' | 'token' | 'tokenSigner'>,
+  { token, tokenSigner, ...granted }: Pick<Settings, 'allow' | 'kv' | 'token' | 'tokenSigner'>,
 ): Caller {
   const subject = `function:${name}`
-  return tokens.callerOf({ subject, name: subject, rights: parseRights(allow), tokenName: token, tokenSigner })
+  return tokens.callerOf({
+    subject,
+    name: subject,
+    rights: parseRights(rightsOf(granted)),
+    tokenName: token,
+    tokenSigner,
+  })
 }
 
 function requireEnabled(isEnabled: boolean): void {

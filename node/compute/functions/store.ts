@@ -23,6 +23,8 @@ export interface Settings {
   /** The names of its variables and secrets. */
   env: string[]
   secrets: string[]
+  kv?: Bundle['kv']
+  cpuMs?: Bundle['cpuMs']
   by: string
   /** `SUBJECT/ID` of the token whose revocation suspends the version, and the member that signed it. */
   token?: string | undefined
@@ -32,6 +34,12 @@ export interface Settings {
 }
 
 export const settingsOf = ({ settings }: Version): Settings => JSON.parse(settings) as Settings
+
+/** A namespace brings the rights to its keys. It is read-only if `allow` names exactly the right to read them. */
+export function rightsOf({ allow, kv = {} }: Pick<Settings, 'allow' | 'kv'>): string[] {
+  const open = Object.values(kv).filter((prefix) => !allow.includes(`kv.read:${prefix}`))
+  return [...new Set([...allow, ...open.flatMap((prefix) => [`kv.read:${prefix}`, `kv.write:${prefix}`])])]
+}
 
 export function codeOfScript(script: Script): string {
   return CID.createV1(RAW, createDigest(SHA_256, hash('sha256', encodeScript(script), 'buffer'))).toString()

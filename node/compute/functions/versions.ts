@@ -8,10 +8,18 @@ import type { ParamsOf } from '../../base/http/route.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
 import type { Tokens } from '../../state/tokens/index.ts'
 import { needsHost } from '../sandbox/index.ts'
-import { functionDeploy, functionDeployAssets, functionRemove, versionsOf, type Version } from './commands.ts'
+import {
+  functionDeploy,
+  functionDeployAssets,
+  functionDeployOptions,
+  functionRemove,
+  versionsOf,
+  type Version,
+} from './commands.ts'
+import { CPU_MS } from './limits.ts'
 import type { Bundle } from './messages.ts'
 import type { deployFunction, VersionRow } from './routes.ts'
-import { codeOfScript, settingsOf, type Settings, type Store } from './store.ts'
+import { codeOfScript, rightsOf, settingsOf, type Settings, type Store } from './store.ts'
 
 const MAX_SETTINGS_BYTES = 3400
 const MAX_VALUES_BYTES = 131_072
@@ -31,23 +39,29 @@ interface Parts {
 const invalid = (message: string, hint: string): CodedError => new CodedError('E_INVALID_INPUT', message, { hint })
 
 function merged(
-  { script, assets, env = {}, secrets = {}, unset = [] }: Deployment,
+  { script, assets, allow, env = {}, secrets = {}, kv = {}, cpuMs: givenMs, unset = [] }: Deployment,
   before: Bundle | undefined,
 ): Bundle {
+  const taken = Object.keys(kv).find((key) => Object.hasOwn({ ...env, ...secrets }, key))
+  if (taken !== undefined) throw invalid(`${taken} is both a namespace and a variable`, 'give it only once')
   const twice = Object.keys(env).find((key) => Object.hasOwn(secrets, key))
   if (twice !== undefined) throw invalid(`${twice} is both a variable and a secret`, 'give it only once')
   if (!Object.hasOwn(script.files, script.main))
     throw invalid(`the script has no file ${script.main}`, 'name one of its files in main')
-  const unknown = unset.find((key) => !Object.hasOwn({ ...before?.env, ...before?.secrets }, key))
+  const unknown = unset.find((key) => !Object.hasOwn({ ...before?.env, ...before?.secrets, ...before?.kv }, key))
   if (unknown !== undefined)
     throw invalid(`the function has no variable or secret ${unknown}`, 'see `kairos function ls --json`')
-  const gone = new Set([...unset, ...Object.keys(env), ...Object.keys(secrets)])
+  const gone = new Set([...unset, ...Object.keys({ ...env, ...secrets, ...kv })])
   const kept = (values: Record<string, string> = {}) =>
     Object.fromEntries(Object.entries(values).filter(([key]) => !gone.has(key)))
   const values = { env: { ...kept(before?.env), ...env }, secrets: { ...kept(before?.secrets), ...secrets } }
   if (Buffer.byteLength(JSON.stringify(values)) > MAX_VALUES_BYTES)
     throw invalid('the variables and secrets are larger than 128 KiB', 'keep data in keys instead')
-  return { script, assets, ...values }
+  // Taking all rights away also ends the namespaces, which bring rights.
+  const spaces = { ...(allow?.length !== 0 && kept(before?.kv)), ...kv }
+  const cpuMs = givenMs ?? before?.cpuMs ?? CPU_MS
+  const options = { ...(Object.keys(spaces).length > 0 && { kv: spaces }), ...(cpuMs > CPU_MS && { cpuMs }) }
+  return { script, assets, ...values, ...options, decodes: true }
 }
 
 export class Versions {
@@ -73,9 +87,22 @@ export class Versions {
 
   rowOf(name: string, version: Version): VersionRow {
     const settings = settingsOf(version)
-    const { by, from = null, allow, env, secrets } = settings
+    const { by, from = null, env, secrets, kv, cpuMs } = settings
+    const [allow, options] = [rightsOf(settings), { ...(kv && { kv }), ...(cpuMs !== undefined && { cpuMs }) }]
     const [time, suspension] = [new Date(version.time).toISOString(), this.suspensionOf(settings) ?? null]
-    return { name, version: version.number, code: version.code, time, by, from, allow, env, secrets, suspension }
+    return {
+      name,
+      version: version.number,
+      code: version.code,
+      time,
+      by,
+      from,
+      allow,
+      env,
+      secrets,
+      ...options,
+      suspension,
+    }
   }
 
   async deploy(params: Deployment, caller: Caller): Promise<VersionRow> {
@@ -87,11 +114,12 @@ export class Versions {
     const bundle = merged(params, before && (await store.get(name, before)))
     const allow = params.allow ?? (before === undefined ? [] : settingsOf(before).allow)
     const settings = await this.#granted(
-      { allow, env: Object.keys(bundle.env), secrets: Object.keys(bundle.secrets) },
+      { allow, env: Object.keys(bundle.env), secrets: Object.keys(bundle.secrets), kv: bundle.kv, cpuMs: bundle.cpuMs },
       caller,
     )
-    const command = bundle.assets === undefined ? functionDeploy : functionDeployAssets
-    if (command === functionDeployAssets) await cell.requireKnown(command.type)
+    const plain = bundle.assets === undefined ? functionDeploy : functionDeployAssets
+    const command = (bundle.kv ?? bundle.cpuMs) === undefined ? plain : functionDeployOptions
+    if (command !== functionDeploy) await cell.requireKnown(command.type)
     await check(name, randomUUID(), bundle)
     const stored = await store.put(name, bundle)
     const row = await this.#publish(name, all, { ...stored, code: codeOfScript(bundle.script), settings }, command)
@@ -132,7 +160,7 @@ export class Versions {
   /** Nobody grants what they lack, also not by keeping the rights of an earlier version. */
   async #granted(given: Omit<Settings, 'by'>, caller: Caller): Promise<string> {
     const rights = await this.#parts.tokens.checkedRights(given.allow)
-    checkGrant(caller, rights)
+    checkGrant(caller, await this.#parts.tokens.checkedRights(rightsOf(given)))
     const grantor = { by: caller.name, token: caller.tokenName, tokenSigner: caller.tokenSigner }
     const text = JSON.stringify({ ...given, allow: rights.map(rightText), ...grantor } satisfies Settings)
     if (Buffer.byteLength(text) <= MAX_SETTINGS_BYTES) return text
@@ -143,7 +171,7 @@ export class Versions {
     name: string,
     all: Version[],
     version: Omit<Version, 'number' | 'time'>,
-    command: typeof functionDeploy | typeof functionDeployAssets = functionDeploy,
+    command: typeof functionDeploy | typeof functionDeployAssets | typeof functionDeployOptions = functionDeploy,
   ): Promise<VersionRow> {
     const { cell, store } = this.#parts
     const after = all[0]?.number ?? 0

@@ -2,6 +2,7 @@
 import { randomFillSync, randomInt } from 'node:crypto'
 import type { JSValueHandle, QuickJS } from 'quickjs-wasi'
 import { cpuMs, createEngine, link, settle, webOf, type WebNeeds } from '../sandbox/index.ts'
+import { NAMESPACE_CODE } from './namespace-code.ts'
 import { SANDBOXED_CODE } from './sandboxed-code.ts'
 import { CPU_MS, CPU_SHARE, LIMITS, LOAD_CPU_MS, MAX_BODY_BYTES, MEMORY_BYTES } from './limits.ts'
 import type { Order, Program, Report } from './messages.ts'
@@ -81,7 +82,7 @@ function post(op: string, number: number, text: JSValueHandle, data: JSValueHand
     report.logs.push(line())
   } else if (op === 'fail') report.failure = line()
   else if (op === 'done') report.isDone = true
-  else if (op === 'loaded') setDeadline(Math.min(turn.deadlineMs, cpuMs() + CPU_MS))
+  else if (op === 'loaded') setDeadline(Math.min(turn.deadlineMs, cpuMs() + running.program.cpuMs))
   else if (op === 'timer') setTimer(running, number, Number(text.toString()))
   else if (op === 'untimer') {
     clearTimeout(running.timers.get(number))
@@ -99,11 +100,11 @@ function post(op: string, number: number, text: JSValueHandle, data: JSValueHand
 }
 
 function shouldStop(): boolean {
-  if (cpuMs() > turn.deadlineMs) turn.stop ??= 'the request used up its processor time'
+  if (cpuMs() > turn.deadlineMs) turn.stop ??= 'the request used up its processor time, which --cpu raises'
   return turn.stop !== undefined
 }
 
-async function open({ key, script, env, hasAssets, web }: Loaded): Promise<Instance> {
+async function open({ key, script, env, hasAssets, kv, web }: Loaded): Promise<Instance> {
   // The clock's first reading seeds `Math.random`, which instances must not share.
   let seed: number | undefined = randomInt(2 ** 40)
   const nowMs = (): number => seed ?? turn.running.clockMs + performance.now()
@@ -118,9 +119,10 @@ async function open({ key, script, env, hasAssets, web }: Loaded): Promise<Insta
     }
     return vm.undefined
   })
-  using opening = vm.newString(JSON.stringify({ main: script.main, env, hasAssets }))
+  using opening = vm.newString(JSON.stringify({ main: script.main, env, hasAssets, kv }))
   using sandboxed = vm.evalCode(SANDBOXED_CODE, '<function>')
-  return { key, vm, drive: vm.callFunction(sandboxed, vm.undefined, host, opening), bytes: 0 }
+  using namespaceOf = vm.evalCode(kv === undefined ? '0' : NAMESPACE_CODE, '<namespace>')
+  return { key, vm, drive: vm.callFunction(sandboxed, vm.undefined, host, opening, namespaceOf), bytes: 0 }
 }
 
 /** The garbage collector frees the instance's memory. Disposing of a damaged instance could hang. */
@@ -166,7 +168,8 @@ async function step(id: number, isReply: boolean, event: object, bytes?: Uint8Ar
   const isLoaded = running.instance !== undefined
   const earnedMs = CPU_SHARE * (performance.now() - running.began)
   turn = { running, report, deadlineMs: 0 }
-  setDeadline(cpuMs() + (isLoaded ? Math.min(CPU_MS, running.leftMs + earnedMs) : LOAD_CPU_MS))
+  const { cpuMs: limitMs } = running.program
+  setDeadline(cpuMs() + (isLoaded ? Math.min(limitMs, running.leftMs + earnedMs) : LOAD_CPU_MS + limitMs - CPU_MS))
   try {
     const instance = (running.instance ??= await open(running.program))
     const began = cpuMs()
@@ -191,7 +194,16 @@ async function start({ id, key, request, now, limitBytes }: Order & { type: 'sta
   if (!queued.delete(id)) return step(id, true, {})
   const [began, program] = [performance.now(), programs.get(key)!]
   const at = idle.findLastIndex((instance) => instance.key === key)
-  const own = { id, program, began, clockMs: now - began, limitBytes, leftMs: CPU_MS, logs: 0, isAnswered: false }
+  const own = {
+    id,
+    program,
+    began,
+    clockMs: now - began,
+    limitBytes,
+    leftMs: program.cpuMs,
+    logs: 0,
+    isAnswered: false,
+  }
   requests.set(id, { ...own, timers: new Map(), asks: new Map(), ...(at >= 0 && { instance: idle.splice(at, 1)[0]! }) })
   await step(id, true, { request })
 }

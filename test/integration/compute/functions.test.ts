@@ -6,6 +6,7 @@ import { resolve } from 'node:path'
 import { expect } from 'chai'
 import { connect } from '../../../node/app/library/client-node.ts'
 import { RealCell } from '../../helpers/cell/cell.ts'
+import { USING_KV } from '../../helpers/compute/worker-programs.ts'
 import { ask, writeTree } from '../../helpers/content/gateway.ts'
 import { startKairos } from '../../helpers/kairos.ts'
 import { until } from '../../helpers/until.ts'
@@ -47,6 +48,25 @@ describe('functions in a cell', () => {
     expect((await visit(url, '/price/tea')).status).to.equal(200)
     const other = { host: `other.fn.localhost:${url.port}`, 'x-forwarded-host': url.host }
     expect((await visit(url, '/price/tea', other)).status, 'a function cannot pose as another').to.equal(404)
+  })
+
+  it('offers keys as a namespace, keeps it and the processor time for later versions, and ends it with its rights', async () => {
+    await deploy('posts', answering(`return Response.json(await ${USING_KV})`), '--kv', 'KV=blog/', '--cpu', '20s')
+    const url = await urlOf('a', 'posts')
+    const pages = [
+      [[{ name: 'post:a' }, { name: 'post:b' }], false],
+      [[{ name: 'post:ü', metadata: { by: 'ann' } }], true],
+    ]
+    const seen = [{ a: 1 }, { by: 'ann' }, [0, 255], '', 'x', ...pages, null, 3, 'refused', 'refused']
+    expect(JSON.parse((await visit(url)).text)).to.eql(seen)
+    expect(await did('kv', 'get', 'blog/post:ü')).to.equal('{"a":1}')
+    const slow = `for (const end = Date.now() + 1500; Date.now() < end; );
+      return Response.json([await env.KV?.get('post:b'), await env.KV?.put('a', '').catch(({ code }) => code)])`
+    await deploy('posts', answering(slow), '--allow', 'kv.read:blog/')
+    expect((await visit(url)).text).to.equal('["","E_FORBIDDEN"]')
+    const last = JSON.parse(await deploy('posts', answering(slow), '--no-allow', '--json'))
+    expect([last.allow, last.kv, last.cpuMs]).to.eql([[], undefined, 20_000])
+    await did('function', 'rm', 'posts', '--yes')
   })
 
   it('serves the assets of a version on every member, and lets the script read them', async () => {

@@ -67,31 +67,55 @@ export const FORMS = String.raw`({ part }) => {
     return [bytesOf(new Blob([...parts, '--' + boundary + '--\r\n'])), 'multipart/form-data; boundary=' + boundary]
   }
 
+  const invalid = () => new TypeError('The body is not valid form data')
+  // A decoder drops a byte order mark only at the start, and a form keeps it.
+  const textOf = (bytes) => (bytes[0] === 0xef ? decode(join([Uint8Array.of(32), bytes])).slice(1) : decode(bytes))
+
   function find(bytes, text, from) {
     const wanted = toBytes(text)
     for (let at = from; (at = bytes.indexOf(wanted[0], at)) >= 0; at++)
       if (bytes[at + 1] === wanted[1] && wanted.every((byte, offset) => bytes[at + offset] === byte)) return at
-    throw new TypeError('The body is not valid form data')
+    throw invalid()
+  }
+
+  function readPart(head, bytes) {
+    const header = (name) => [...head.matchAll(new RegExp('\r\n[ \t]*' + name + '[ \t]*:([^\r\n]*)', 'gi'))].at(-1)?.[1].trim()
+    const fields = new Map()
+    for (const [, key, quoted, token] of (header('content-disposition') ?? '').matchAll(/;\s*([^\s;=]+)=\s*(?:"([^"]*)"(?=\s*(?:;|$))|("?[^;\s]*))/g)) {
+      if (token?.[0] === '"') throw invalid()
+      fields.set(key.toLowerCase(), quoted?.replace(/%(22|0D|0A)/gi, decodeURIComponent) ?? token)
+    }
+    const [name, filename] = ['name', 'filename'].map((key) => {
+      const encoded = /^utf-8'[^']*'(.*)/i.exec(fields.get(key + '*') ?? '')?.[1]
+      if (fields.has(key + '*') && !fields.has(key) && encoded === undefined) throw invalid()
+      return encoded === undefined ? fields.get(key) : decodeURIComponent(encoded)
+    })
+    if (name === undefined) throw invalid()
+    const isBase64 = header('content-transfer-encoding') === 'base64'
+    const content = isBase64 ? Uint8Array.fromBase64(decode(bytes)) : bytes
+    const type = (header('content-type') ?? 'text/plain').replace(/.*[^ -~].*/, '')
+    return [name, filename === undefined ? textOf(content) : new File([content], filename, { type })]
   }
 
   function readForm(bytes, type) {
     const form = new FormData()
     if (/^application\/x-www-form-urlencoded/i.test(type)) {
-      for (const [name, value] of new (part('url').URLSearchParams)(decode(bytes))) form.append(name, value)
+      for (const [name, value] of new (part('url').URLSearchParams)(textOf(bytes))) form.append(name, value)
       return form
     }
-    const boundary = /^multipart\/form-data.*;\s*boundary="?([^";]+)/i.exec(type)?.[1]
-    if (boundary === undefined) throw new TypeError('The content type is not that of a form')
-    for (let at = find(bytes, '--' + boundary, 0) + boundary.length + 2; bytes[at] !== 45; ) {
+    const given = [...type.matchAll(/;\s*([^\s;=]+)=(?:"((?:\\.|[^"\\])*)"|([^;]*))/g)].find(([, key]) => /^boundary$/i.test(key))
+    const boundary = given?.[2]?.replace(/\\(.)/g, '$1') ?? given?.[3].trimEnd()
+    if (!/^multipart\/form-data\s*;/i.test(type) || !boundary) throw new TypeError('The content type is not that of a form')
+    const { length } = toBytes(boundary)
+    for (let at = find(bytes, '--' + boundary, 0) + length + 2; bytes[at] !== 45 || bytes[at + 1] !== 45; ) {
+      while (bytes[at] === 32 || bytes[at] === 9) at++
+      // Anything else after a boundary means that a file holds the boundary, and has been cut there.
+      if (bytes[at] !== 13 || bytes[at + 1] !== 10) throw invalid()
       const start = find(bytes, '\r\n\r\n', at) + 4
-      const end = find(bytes, '\r\n--' + boundary, start)
-      const [head, content] = [decode(bytes.subarray(at, start)), bytes.subarray(start, end)]
-      const [name, filename] = [/;\s*name=(?:"([^"]*)"|([^;\s]+))/i, /;\s*filename=(?:"([^"]*)"|([^;\s]+))/i]
-        .map((field) => field.exec(head)?.slice(1).join('').replace(/%(22|0D|0A)/g, decodeURIComponent))
-      if (name === undefined) throw new TypeError('The body is not valid form data')
-      const options = { type: /^content-type:\s*(.*)/im.exec(head)?.[1] ?? 'text/plain' }
-      form.append(name, filename === undefined ? decode(content) : new File([content], filename, options))
-      at = end + boundary.length + 4
+      const end = find(bytes, '\r\n--' + boundary, at)
+      if (end < start - 2) throw invalid()
+      form.append(...readPart(decode(bytes.subarray(at, start)), bytes.subarray(start, end)))
+      at = end + length + 4
     }
     return form
   }

@@ -3,6 +3,7 @@ import { mkdtemp, rm, symlink, writeFile } from 'node:fs/promises'
 import { createServer } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
+import { deflateRawSync, deflateSync, gzipSync } from 'node:zlib'
 import { expect } from 'chai'
 import { covers, parseRights } from '../../../../node/base/http/right-list.ts'
 import { Fetcher } from '../../../../node/compute/agents/index.ts'
@@ -10,6 +11,7 @@ import { programOf } from '../../../../node/compute/functions/messages.ts'
 import { FunctionServer } from '../../../../node/compute/functions/server.ts'
 import { packScript } from '../../../../node/compute/sandbox/index.ts'
 import { APPS, REQUESTS, seenOf } from '../../../helpers/compute/function-apps.ts'
+import * as programs from '../../../helpers/compute/worker-programs.ts'
 import { until } from '../../../helpers/until.ts'
 
 const OWN = `let timers = 0
@@ -62,10 +64,10 @@ describe('the server of functions', () => {
     return { functions, url }
   }
 
-  async function load(name: string, source: string, allow: string[] = []) {
+  async function load(name: string, source: string, allow: string[] = [], more = {}) {
     await writeFile(join(root, `${name}.mjs`), source)
     const script = await packScript(join(root, `${name}.mjs`))
-    const program = programOf(name, { script, env: {}, secrets: { KEY: 'hunter2' } })
+    const program = programOf(name, { script, env: {}, secrets: { KEY: 'hunter2' }, ...more })
     const caller = { name, may: (action, resource) => covers(parseRights(allow), action, resource) }
     return loaded.set(name, { program, caller, fetcher, perform: async ({ params }) => params }).get(name)
   }
@@ -193,6 +195,37 @@ describe('the server of functions', () => {
     expect(logs.filter((line) => line === 'began').length, 'what has timed out in the queue never starts').to.be.below(
       20,
     )
+  })
+
+  it('reads forms as Node does', async () => {
+    const reading = programs.readingForms([...programs.FORMS, ...programs.NODE_FORMS])
+    await load('forms', programs.answering(reading))
+    const { default: app } = await import(join(root, 'forms.mjs'))
+    expect(await (await call('', { headers: { name: 'forms' } })).json()).to.eql(await (await app.fetch()).json())
+  })
+
+  it('decodes compressed answers within a limit, but not for an earlier deployment', async () => {
+    const { PRICE, CODED } = programs
+    const answers = [
+      ['br', CODED.br, PRICE],
+      ['GZIP', CODED.gzip, PRICE],
+      ['deflate', deflateSync(PRICE), PRICE],
+      ['deflate, gzip', gzipSync(deflateRawSync(PRICE)), PRICE],
+      ['gzip', '', ''],
+      ['other', PRICE, PRICE],
+      ['gzip', CODED.gzip.subarray(0, -9), 'E_FETCH_FAILED'],
+      ['gzip', gzipSync(Buffer.alloc(17 * 2 ** 20), { level: 1 }), 'E_FETCH_FAILED'],
+    ]
+    const to = await listen(({ url }, outgoing) => {
+      const [coding, body] = answers[url.slice(1)]
+      outgoing.writeHead(200, { 'content-encoding': coding }).end(body)
+    })
+    const source = programs.answering(`(await fetch(request.headers.get('to'))).text().catch(({ code }) => code)`)
+    const read = async (name, at) => (await call('', { headers: { name, to: `${to}/${at}` } })).json()
+    await load('new', source, [`fetch:${to}/`], { decodes: true })
+    await load('old', source, [`fetch:${to}/`])
+    for (const [at, [coding, , text]] of answers.entries()) expect(await read('new', at), coding).to.equal(text)
+    expect(await read('old', 1)).to.include('\u001f')
   })
 
   it('refuses a script that could not answer, and names the line', async () => {
