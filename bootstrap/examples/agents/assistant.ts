@@ -1,20 +1,18 @@
 // Answers WhatsApp messages with a model of the cell, in the character that profile.json describes.
 // The function in webhook.ts sends it the messages. docs/features/functions.md, "An assistant on WhatsApp", has all steps.
 //
-//   kairos schema add profile profile.schema.json --bind kv:profiles/
-//   kairos kv put profiles/assistant --file profile.json
-//   kairos agent start assistant assistant.ts --arg model=smol \
-//     --allow kv.read:profiles/assistant --allow model.use:smol --allow notify:whatsapp
+//   kairos agent start assistant assistant.ts --profile profile.json --arg model=smol \
+//     --allow model.use:smol --allow notify:whatsapp
 //
 // Another channel: --arg channel=NAME
 // The model may use the skills that the profile names and that --allow grants.
 import type { Agent, Me } from './kairos-agent.d.ts'
 
 interface Profile {
-  name: string
+  name?: string
   thoughts: string[]
   preferences: Record<string, string>
-  values: string[]
+  values: string[] | Record<string, unknown>
   /** The skills that the model may choose, each with its risk from 0 to 1. */
   skills?: Record<string, number>
   /** The greatest risk that the assistant takes without asking. */
@@ -69,15 +67,19 @@ function say(me: Me<State>, person: string, text: string): void {
   me.do('notify', { channel: me.args['channel'] ?? 'whatsapp', to: person, text: cut(text, MAX_TEXT_CHARS) })
 }
 
-/** The cell has checked the profile against its schema, and a change takes effect with the next message. */
-async function profileOf(me: Me<State>): Promise<Profile> {
-  return JSON.parse((await me.call('kv.get', { key: `profiles/${me.name}` })).value)
+/** Without `--profile`, the key profiles/NAME may hold the profile. profile.schema.json can guard that key. */
+async function profileOf({ profile, name, call }: Me<State>): Promise<Profile> {
+  if (Object.values(profile).some((field) => Object.keys(field ?? {}).length > 0)) return profile
+  return call('kv.get', { key: `profiles/${name}` }).then(
+    ({ value }) => ({ ...profile, ...JSON.parse(value) }),
+    () => profile,
+  )
 }
 
-function instructions({ name, thoughts, preferences, values }: Profile): string {
+function instructions({ name = 'an assistant', thoughts, preferences, values }: Profile): string {
   return [
     `You are ${name}, and you answer in a chat.`,
-    ...values.map((one) => `You value: ${one}`),
+    ...(Array.isArray(values) ? values : Object.entries(values)).map((one) => `You value: ${one}`),
     ...thoughts.map((one) => `You think: ${one}`),
     ...Object.entries(preferences).map(([topic, choice]) => `Your preferred ${topic}: ${choice}`),
   ].join('\n')
@@ -121,7 +123,7 @@ async function act(me: Me<State>, before: Task, called: { name: string; argument
     Object.entries(skills).find(([one]) => toolOf(one) === called.name) ?? []
   const task = { ...before, done: before.done + 1, action: { skill, params: {} } }
   try {
-    if (risk === undefined) throw new Error('there is no such tool')
+    if (typeof risk !== 'number') throw new Error('there is no such tool')
     const params = JSON.parse(called.arguments || '{}')
     if (JSON.stringify(params).length > MAX_ACTION_CHARS) throw new Error('the arguments are too long')
     await me.call('skills.check', { skill, params })

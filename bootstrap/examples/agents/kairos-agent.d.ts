@@ -7,6 +7,8 @@ export interface Me<State = Record<string, any>> {
   readonly index: number | null
   /** The values of `--arg`. */
   readonly args: Readonly<Record<string, string>>
+  /** The content of `--profile`, which cannot be changed. Its three usual fields are empty by default. */
+  readonly profile: Readonly<{ thoughts: any[]; preferences: Record<string, any>; values: any; [field: string]: any }>
   /** Who sent the message, or null if it comes from the node. */
   readonly from: string | null
   /** Durable JSON. Its changes are committed together with the step. */

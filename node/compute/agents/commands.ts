@@ -114,6 +114,9 @@ export const agentUpdate = defineCommand({
   },
 })
 
+/** Does what `agent-update` does. A member of an earlier release would run the agent without its profile. */
+export const agentUpdateProfile = defineCommand({ ...agentUpdate, type: 'agent-update-profile', since: 8 })
+
 /** Each move is `[name, generation, owner]`. It is skipped if the generation has changed, unless that is null. */
 export const agentMove = defineCommand({
   type: 'agent-move',
@@ -233,6 +236,7 @@ export const COMMANDS = [
   agentCode,
   agentStart,
   agentUpdate,
+  agentUpdateProfile,
   agentMove,
   agentStop,
   agentSend,

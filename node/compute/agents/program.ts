@@ -6,7 +6,7 @@ import type { Caller } from '../../base/http/caller.ts'
 import { checkGrant, rightText } from '../../base/http/right-list.ts'
 import { topics } from '../../state/topics/index.ts'
 import { isMarked, needsWeb } from '../sandbox/index.ts'
-import { agentUpdate } from './commands.ts'
+import { agentUpdate, agentUpdateProfile } from './commands.ts'
 import type { Context } from './context.ts'
 import type { AgentRecord } from './records.ts'
 import { SETTING_NAMES, type ProgramParams } from './routes.ts'
@@ -83,6 +83,7 @@ export async function prepare(context: Context, request: Request, before?: Progr
     else if (value !== undefined) Object.assign(settings, { [key]: value })
   }
   await checkSettings(context, settings, caller)
+  if (params.profile !== undefined) await context.cell.requireKnown(agentUpdateProfile.type)
   settings.grantedBy = caller.name
   delete settings.token
   delete settings.tokenSigner
@@ -99,7 +100,10 @@ export async function prepare(context: Context, request: Request, before?: Progr
   for (const [trigger, method] of Object.entries(METHOD_OF))
     if (trigger in settings && !settings.methods.includes(method))
       throw invalid(`the script has no method ${method}, which one of its triggers needs`, `add ${method}(input, me)`)
-  return { code, settings: smallJson('the list of settings and methods', settings) }
+  return {
+    code,
+    settings: smallJson(`the ${settings.profile ? 'profile with the ' : ''}list of settings and methods`, settings),
+  }
 }
 
 export async function update(context: Context, request: Request, before: Program): Promise<void> {
@@ -107,7 +111,8 @@ export async function update(context: Context, request: Request, before: Program
   const [old, next] = [settingsOf(before), settingsOf(program)]
   const hasNewSchedule = old.cron !== next.cron || old.zone !== next.zone
   if (next.web) await context.supervisor.leaveUnfit(request.params.name, next)
-  await context.cell.submit(requestOf(agentUpdate, { name: request.params.name, ...program, hasNewSchedule }))
+  const command = next.profile === undefined ? agentUpdate : agentUpdateProfile
+  await context.cell.submit(requestOf(command, { name: request.params.name, ...program, hasNewSchedule }))
 }
 
 /** Waits until the owners listen for the triggers. Agents whose owner is slow begin a little later by themselves. */

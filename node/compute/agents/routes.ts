@@ -20,6 +20,13 @@ const script = z
   .strictObject({ main: z.string().max(256), files: z.record(z.string().max(1024), z.string()) })
   .describe('JavaScript modules by name, and the name of the one that exports the methods')
 
+/** The thoughts, preferences and values of the source document. A script may read further fields of its own. */
+const profile = z.looseObject({
+  thoughts: z.array(z.unknown()).exactOptional(),
+  preferences: z.record(z.string(), z.unknown()).exactOptional(),
+  values: z.union([z.array(z.unknown()), z.record(z.string(), z.unknown())]).exactOptional(),
+})
+
 const settings = {
   allow: texts(32).describe('The rights of its skills, such as name.set:site-'),
   on: texts(32).describe('The types of events for its method `event`'),
@@ -31,6 +38,7 @@ const settings = {
   labels: pairs.describe('Labels that its node must have'),
   near: z.string().min(1).max(128).exactOptional().describe('The region that it prefers'),
   args: pairs.describe('The value of `me.args`'),
+  profile: profile.exactOptional().describe('The value of `me.profile`'),
 }
 export const SETTING_NAMES = Object.keys(settings) as [keyof typeof settings]
 const changes = {

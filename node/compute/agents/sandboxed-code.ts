@@ -5,7 +5,7 @@
  */
 export const SANDBOXED_CODE = String.raw`(log, opening) => {
   const { parse, stringify } = JSON
-  const { main, name, index, args, state, seed } = parse(opening)
+  const { main, name, index, args, profile, state, seed } = parse(opening)
   const saved = new Map(state)
   let step
 
@@ -32,6 +32,8 @@ export const SANDBOXED_CODE = String.raw`(log, opening) => {
     name,
     index,
     args,
+    // A change would be lost with the instance, so the profile is frozen.
+    profile: parse(stringify({ thoughts: [], preferences: {}, values: [], ...profile }), (_, value) => Object.freeze(value)),
     state: Object.fromEntries(state.map(([key, text]) => [key, parse(text)])),
     memory: {},
     from: null,

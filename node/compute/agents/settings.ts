@@ -25,6 +25,7 @@ export interface Settings {
   labels?: Record<string, string>
   near?: string
   args?: Record<string, string>
+  profile?: object
 }
 
 export const settingsOf = ({ settings }: { settings: string }): Settings => JSON.parse(settings) as Settings

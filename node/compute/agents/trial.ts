@@ -15,7 +15,11 @@ export interface TrialStep extends Pick<Outcome, 'reply' | 'timers' | 'sends' | 
 export async function* tryScript(
   script: Script,
   messages: { method: string; arg?: unknown }[],
-  { args, answers }: { args: Record<string, string>; answers: ReadonlyMap<string, unknown> },
+  {
+    args,
+    profile,
+    answers,
+  }: { args: Record<string, string>; profile?: object | undefined; answers: ReadonlyMap<string, unknown> },
 ): AsyncGenerator<TrialStep | { methods: string[] }> {
   const engine = new Engine(machineTime)
   const texts = new Map<string, string>()
@@ -23,7 +27,7 @@ export async function* tryScript(
   const sandboxed: SandboxedAgent = {
     code: 'test',
     script: () => script,
-    opening: () => ({ name: 'test', index: null, args, state: [...texts] }),
+    opening: () => ({ name: 'test', index: null, args, profile, state: [...texts] }),
     async call({ skill }) {
       if (answers.has(skill)) return answers.get(skill)
       throw new CodedError('E_AGENT_SKILL', `the test has no answer for the skill; add --answer ${skill}=JSON`)

@@ -5,6 +5,7 @@ export interface Opening {
   name: string
   index: number | null
   args: Record<string, string>
+  profile?: object | undefined
   state: [key: string, json: string][]
 }
 

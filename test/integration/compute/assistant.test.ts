@@ -113,7 +113,8 @@ describe('the example assistant, set up as docs/features/functions.md says', () 
   it('lets the model use granted skills, remembers the outcomes, and asks before a risk beyond its autonomy', async () => {
     const profile = JSON.parse(await readFile(stage.path('project', 'profile.json'), 'utf8'))
     const skills = { 'kv.get': 0, 'kv.put': 0.5, 'names.set': 0 }
-    await stage.did('a', ['kv', 'put', 'profiles/assistant', JSON.stringify({ ...profile, skills, autonomy: 0.2 })])
+    await writeFile(stage.path('bold.json'), JSON.stringify({ ...profile, skills, autonomy: 0.2 }))
+    await stage.did('a', ['agent', 'update', 'assistant', '--profile', stage.path('bold.json')])
     const grants = ['kv.read', 'kv.write:notes/', 'model.use:smol', 'notify:whatsapp']
     await stage.did('a', ['agent', 'update', 'assistant', ...grants.flatMap((one) => ['--allow', one])])
     async function answerTo(words) {
@@ -138,10 +139,17 @@ describe('the example assistant, set up as docs/features/functions.md says', () 
     expect(messages.find(({ role }) => role === 'tool').content).to.include('did not approve')
   })
 
-  it('refuses a profile that does not match the schema, and a message for a stranger', async () => {
-    expect((await stage.kairos('a', ['kv', 'put', 'profiles/assistant', '{"name":"Kai"}'])).stderr).to.include(
-      'required',
-    )
+  it('refuses a profile of another form or size, and a message for a stranger', async () => {
+    const files = {
+      '[]': 'is not a profile',
+      '{"preferences":1}': 'preferences',
+      [`{"a":"${'x'.repeat(5000)}"}`]: 'limit',
+    }
+    for (const [content, says] of Object.entries(files)) {
+      await writeFile(stage.path('bad.json'), content)
+      const refusal = await stage.kairos('a', ['agent', 'update', 'assistant', '--profile', stage.path('bad.json')])
+      expect(refusal.stderr).to.include(says)
+    }
     const { stderr } = await stage.kairos('a', ['channel', 'send', 'whatsapp', 'hello', '--to', '15550000000'])
     expect(stderr).to.include('is not a recipient of whatsapp')
   })

@@ -110,7 +110,7 @@ function registerStart(parent: Command, io: Io): void {
     .argument('<file>', 'a script that exports an object of methods')
     .option('--count <n>', 'the number of members', countArgument(0, MAX_MEMBERS), 3)
     .action(async (name: string, file: string, { count, ...flags }: parts.SettingFlags & { count: number }) => {
-      const params = { name, count, script: await parts.pack(file), ...parts.settingsFrom(flags) }
+      const params = { name, count, script: await parts.pack(file), ...(await parts.settingsFrom(io, flags)) }
       const started = await createClient(io).ask(route.startCollective, params)
       await io.document(started, () => sizeText(started))
     })
@@ -121,7 +121,7 @@ function registerStart(parent: Command, io: Io): void {
     .argument('<name>', 'the collective')
     .argument('[file]', 'the new script')
     .action(async (name: string, file: string | undefined, flags: parts.SettingFlags) => {
-      const updated = await createClient(io).ask(route.updateCollective, await parts.changesFrom(name, file, flags))
+      const updated = await createClient(io).ask(route.updateCollective, await parts.changesFrom(io, name, file, flags))
       await io.document(updated, () => `updated ${counted(updated.members, 'member')} of ${name}`)
     })
   examples(update, 'kairos collective update jury judge.ts')

@@ -7,7 +7,7 @@ import type { Io } from '../../../base/cli/io.ts'
 import { writeNew } from '../../../base/cli/output.ts'
 import { examples, pairArgument } from '../../../base/cli/program.ts'
 import { printable } from '../../../base/cli/text.ts'
-import { pack, parseJson, shown } from './cli-parts.ts'
+import { pack, parseJson, PROFILE_HELP, readProfile, shown } from './cli-parts.ts'
 import type { TrialStep } from '../trial.ts'
 
 /** These files lie in a folder with the example's name, and are written beside the script. */
@@ -58,22 +58,24 @@ function stepText({ method, reply, state, timers, sends, effects, logs }: TrialS
 }
 
 export function registerTest(parent: Command, io: Io): void {
-  type Flags = { arg?: Record<string, string>; answer?: Record<string, string> }
+  type Flags = { arg?: Record<string, string>; answer?: Record<string, string>; profile?: string }
   const command = parent
     .command('test')
     .description('run steps on this machine, each in a new instance, and show their effects without performing them')
     .argument('<file>', 'the script')
     .argument('[steps...]', 'each is METHOD or METHOD=JSON; without any, the methods are listed')
     .option('--arg <key=value>', 'a value for me.args; may be repeated', pairArgument)
+    .option('--profile <file>', PROFILE_HELP)
     .option('--answer <skill=json>', 'what me.call returns for a skill; may be repeated', pairArgument)
-    .action(async (file: string, steps: string[], { arg: args = {}, answer = {} }: Flags) => {
+    .action(async (file: string, steps: string[], { arg: args = {}, answer = {}, profile: given }: Flags) => {
+      const profile = given === undefined ? undefined : await readProfile(io, given)
       const messages = steps.map((step) => {
         const [method = '', ...json] = step.split('=')
         return { method, ...(json.length > 0 && { arg: parseJson(`the argument of ${method}`, json.join('=')) }) }
       })
       const answers = new Map(Object.entries(answer).map(([skill, json]) => [skill, parseJson(skill, json)]))
       const { tryScript } = await import('../trial.ts')
-      for await (const row of tryScript(await pack(file), messages, { args, answers }))
+      for await (const row of tryScript(await pack(file), messages, { args, profile, answers }))
         await io.row(row, () => ('methods' in row ? printable(`methods: ${row.methods.join(', ')}`) : stepText(row)))
     })
   examples(command, 'kairos agent test counter.ts add=2 add=3 total')

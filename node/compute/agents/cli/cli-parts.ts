@@ -1,7 +1,7 @@
 // What the verbs `agent` and `collective` have in common.
 import { randomUUID } from 'node:crypto'
 import { Option, type Command } from 'commander'
-import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
 import type { Io } from '../../../base/cli/io.ts'
 import { durationArgument, listArgument, pairArgument, repeatedArgument } from '../../../base/cli/program.ts'
 import { readText } from '../../../base/cli/read-text.ts'
@@ -20,9 +20,26 @@ const SETTING_OF = {
   label: 'labels',
   near: 'near',
   arg: 'args',
+  profile: 'profile',
 } as const
 type Flag = keyof typeof SETTING_OF
 export type SettingFlags = Partial<Record<Flag, unknown>> & { without?: Flag[] }
+
+export const PROFILE_HELP = 'a JSON file with the thoughts, preferences and values for me.profile'
+
+export async function readProfile(io: Io, file: string): Promise<object> {
+  const text = await readText(io, file, MAX_ARGUMENT_BYTES)
+  try {
+    const profile = parseExactly(file, text.replace(/^\uFEFF/, ''))
+    if (typeof profile !== 'object' || profile === null || Array.isArray(profile))
+      throw new TypeError('it is no object')
+    return profile
+  } catch (cause) {
+    throw new CodedError('E_INVALID_INPUT', printable(`${file} is not a profile: ${messageOf(cause)}`), {
+      hint: 'write JSON such as {"preferences": {"tone": "calm"}, "values": ["honesty"]}',
+    })
+  }
+}
 
 export function settingFlags(command: Command): Command {
   const spellings = Object.entries(SETTING_OF).map(([flag, setting]) => [setting, `--${flag}`] as const)
@@ -37,13 +54,18 @@ export function settingFlags(command: Command): Command {
     .option('--label <key=value>', 'run only on members with this label; may be repeated', pairArgument)
     .option('--near <region>', 'prefer members whose label `region` is this')
     .option('--arg <key=value>', 'a value for me.args; may be repeated', pairArgument)
+    .option('--profile <file>', PROFILE_HELP)
 }
 
 export function withoutFlag(command: Command): Command {
   return command.addOption(new Option('--without <flags...>', 'remove these settings').choices(Object.keys(SETTING_OF)))
 }
 
-export function settingsFrom({ without, ...flags }: SettingFlags): Omit<ProgramParams, 'name' | 'script'> {
+export async function settingsFrom(
+  io: Io,
+  { without, ...flags }: SettingFlags,
+): Promise<Omit<ProgramParams, 'name' | 'script'>> {
+  if (typeof flags.profile === 'string') flags.profile = await readProfile(io, flags.profile)
   const given = Object.entries(SETTING_OF).filter(([flag]) => flags[flag as Flag] !== undefined)
   const settings = Object.fromEntries(given.map(([flag, name]) => [name, flags[flag as Flag]]))
   return { ...settings, ...(without && { without: without.map((flag) => SETTING_OF[flag]) }) }
@@ -55,8 +77,13 @@ export async function pack(file: string) {
 }
 
 /** The parameters of an update. */
-export async function changesFrom(name: string, file: string | undefined, flags: SettingFlags): Promise<ProgramParams> {
-  const settings = settingsFrom(flags)
+export async function changesFrom(
+  io: Io,
+  name: string,
+  file: string | undefined,
+  flags: SettingFlags,
+): Promise<ProgramParams> {
+  const settings = await settingsFrom(io, flags)
   if (file === undefined && Object.keys(settings).length === 0)
     throw new CodedError('E_USAGE', 'nothing is to be changed', { hint: 'give a new script or a setting' })
   return { name, ...settings, ...(file !== undefined && { script: await pack(file) }) }

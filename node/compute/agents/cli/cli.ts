@@ -36,7 +36,7 @@ function registerStart(parent: Command, io: Io): void {
     .argument('<name>', 'lower-case letters, digits, hyphens and underscores')
     .argument('<file>', 'a script that exports an object of methods')
     .action(async (name: string, file: string, flags: parts.SettingFlags) => {
-      const params = { name, script: await parts.pack(file), ...parts.settingsFrom(flags) }
+      const params = { name, script: await parts.pack(file), ...(await parts.settingsFrom(io, flags)) }
       const started = await createClient(io).ask(route.startAgent, params)
       await io.document(started, () => printable(`started ${name} on ${started.node}`))
     })
@@ -47,7 +47,7 @@ function registerStart(parent: Command, io: Io): void {
     .argument('<name>', 'the agent')
     .argument('[file]', 'the new script')
     .action(async (name: string, file: string | undefined, flags: parts.SettingFlags) => {
-      const updated = await createClient(io).ask(route.updateAgent, await parts.changesFrom(name, file, flags))
+      const updated = await createClient(io).ask(route.updateAgent, await parts.changesFrom(io, name, file, flags))
       await io.document(updated, () => printable(`updated ${name} on ${updated.node}`))
     })
   examples(update, 'kairos agent update watch watch.ts', 'kairos agent update watch --every 1m --without cron')

@@ -41,7 +41,13 @@ export class Stepper {
     this.#sandboxed = {
       code: record.code,
       script: () => ports.script(record.code),
-      opening: () => ({ name, index, args: this.#settings.args ?? {}, state: [...this.work.state] }),
+      opening: () => ({
+        name,
+        index,
+        args: this.#settings.args ?? {},
+        profile: this.#settings.profile,
+        state: [...this.work.state],
+      }),
       call: (call, signal) => ports.skills.read(call, signal),
       log: ports.log,
     }
