@@ -18,6 +18,7 @@ export const register: Register = (program, io) => {
     .description('run the node until Ctrl-C or SIGTERM; a second signal stops it immediately')
     .option('--insecure-listen', 'let the API accept connections from other machines without TLS (api.insecure_listen)')
     .option('--log-level <level>', 'lowest level that is logged (logging.level)')
+    .option('--wait', 'wait until the drives with the directories of the node are mounted')
     .action(async (flags: { insecureListen?: true; logLevel?: string }) => {
       const stopAsked = stopRequest(io.env)
       const { node, config } = await start(io, {

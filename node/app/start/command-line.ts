@@ -27,12 +27,24 @@ export async function runProgram(interrupt: AbortSignal, launch: Launch): Promis
   // A service must name the installed program, which outlives the releases in the node's directory.
   if (verb === 'service') return runHere()
   const isRun = verb === 'run' && !args.some((arg) => /^(-h|--help|--version)$/.test(arg))
-  return launch({ path: globalFlags(program).path, isRun }, runHere).catch((error: unknown) =>
-    report(
-      createIo(process, () => globalFlags(program), interrupt),
-      error,
-    ),
-  )
+  const io = (): Io => createIo(process, () => globalFlags(program), interrupt)
+  try {
+    // A later release lies on the node's drive too, so the wait comes before the launch.
+    if (isRun && args.includes('--wait')) await waitForDrives(io())
+    return await launch({ path: globalFlags(program).path, isRun }, runHere)
+  } catch (error) {
+    return report(io(), error)
+  }
+}
+
+async function waitForDrives({ flags, env, signal, note }: Io): Promise<void> {
+  const { awaitDrives } = await import('../../base/host/drives.ts')
+  const { resolvePaths } = await import('../../base/config/paths.ts')
+  // `service keep` stops its node by closing the channel.
+  const end = (): never => process.exit(EXIT.ok)
+  process.once('disconnect', end)
+  await awaitDrives(resolvePaths({ path: flags.path, env }), { env, signal, note })
+  process.off('disconnect', end)
 }
 
 /**

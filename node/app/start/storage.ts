@@ -2,7 +2,8 @@ import { dirname } from 'node:path'
 import type { Ed25519PrivateKey } from '@libp2p/interface'
 import { clockConfigOf } from '../../mesh/clock/config.ts'
 import { NodeClock } from '../../mesh/clock/node-clock.ts'
-import { prepareDirectories } from '../../base/host/preflight.ts'
+import { noteDrives } from '../../base/host/drives.ts'
+import { prepareDirectories, requireNode } from '../../base/host/preflight.ts'
 import type { CellRecord } from '../../mesh/membership/cell-record.ts'
 import { openIdentity } from '../../mesh/membership/identity.ts'
 import type { Membership } from '../../mesh/membership/membership.ts'
@@ -36,6 +37,7 @@ const nothingToRelease = async (): Promise<void> => undefined
 /** Locks the node's directory and opens its database, clock and identity. */
 export async function openStorage(runtime: Runtime, passphrase?: AskPassphrase): Promise<Stored> {
   const { life, paths, config, fatal } = runtime
+  await requireNode(paths)
   // Even the lock needs room.
   await keepReserves(runtime, { isStarting: true })
   await life.hold(
@@ -51,6 +53,7 @@ export async function openStorage(runtime: Runtime, passphrase?: AskPassphrase):
       openDatabase(paths.data, { onFatal: fatal, configKey: 'storage.path', remedy: mainDatabaseRemedy(paths.data) }),
     (open) => open.close(),
   )
+  await noteDrives(paths)
   const clock = await life.hold(
     'clock',
     () =>

@@ -1,5 +1,13 @@
+import { readdir } from 'node:fs/promises'
 import type { Paths } from '../config/paths.ts'
 import { ensureDirectory } from '../storage/files.ts'
+import { readKeyFile } from '../storage/key-file.ts'
+import { isMissing } from '../storage/storage-error.ts'
+
+/** A missing or empty directory may be the place of a drive, so nothing is created there. @throws {CodedError} E_KEY_MISSING */
+export async function requireNode({ root, key }: Paths): Promise<void> {
+  if (await readdir(root).then(({ length }) => length === 0, isMissing)) await readKeyFile(key)
+}
 
 /** Creates the node's directories before anything runs. If one is not writable, the error names its configuration key. */
 export async function prepareDirectories(paths: Paths): Promise<void> {

@@ -5,3 +5,7 @@ export const IS_LINUX = process.platform === 'linux'
 
 /** The address of a Unix socket holds 103 bytes on macOS, and 107 on Linux. */
 export const MAX_SOCKET_BYTES = 103
+
+/** macOS asks for this separately for a terminal and for a service, and sometimes refuses without asking. */
+export const LOCAL_NETWORK =
+  'macOS lets a program reach your other machines only with the permission Local Network. Allow node, and your terminal, under Privacy & Security > Local Network in the System Settings.'

@@ -134,7 +134,8 @@ const REMEDIES = {
     `set network.listen there to ${SERVER_LISTEN}, restart its node and make a new ticket.`,
   lan:
     'These are private addresses, which work only on the LAN or VPN of the node that made the ticket. To join from ' +
-    'elsewhere, the mesh needs a node with a public address; running doctor on the inviting node explains how to get one.',
+    'elsewhere, the mesh needs a node with a public address; running doctor on the inviting node explains how to get one. ' +
+    'On a Mac, allow the terminal or the application under Privacy & Security > Local Network.',
   internet: 'A firewall in front of it must let its TCP port through.',
 }
 

@@ -11,6 +11,7 @@ import { examples, type Register } from '../../base/cli/program.ts'
 import { withOrderlyEnd } from '../../base/cli/termination.ts'
 import { list, printable } from '../../base/cli/text.ts'
 import { resolvePaths, type Paths } from '../../base/config/paths.ts'
+import { lacksNode } from '../../base/host/drives.ts'
 import { showVersion } from '../../base/http/identity-routes.ts'
 import { ensureDirectory, writeFileDurable } from '../../base/storage/files.ts'
 import { lockHolder } from '../../base/storage/lock.ts'
@@ -56,9 +57,11 @@ function keepVerb(group: Command, io: Io): void {
     .description('run the node and restart it after a failure; launchd and the Task Scheduler call this')
     .option('--background', 'do so in a new process without a window')
     .action(async ({ background }: { background?: true }) => {
-      const { service, manager } = placeOf(io)
-      if (background) await keepInBackground(service)
-      else await withOrderlyEnd(io, ({ signal }) => keep(service, { file: manager.file, signal }))
+      const { paths, service, manager } = placeOf(io)
+      if (background) return keepInBackground(service)
+      // The lock and the log lie in the node's directory.
+      while (lacksNode(paths)) await sleep(5 * POLL_MS, io.signal)
+      await withOrderlyEnd(io, ({ signal }) => keep(service, { file: manager.file, signal }))
     })
   examples(command, 'kairos service keep')
 }
@@ -112,7 +115,7 @@ async function define({ paths, service, manager }: Place): Promise<void> {
     })
   const definition = manager.definition()
   const isNew = !existsSync(manager.file)
-  await ensureDirectory(paths.root)
+  if (dirname(manager.file) === paths.root) await ensureDirectory(paths.root)
   await mkdir(dirname(manager.file), { recursive: true })
   await writeFileDurable(manager.file, definition, { mode: 0o644 })
   try {

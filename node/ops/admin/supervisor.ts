@@ -47,7 +47,7 @@ export async function keep(service: Service, keeping: SupervisorOptions): Promis
 }
 
 async function runNode({ command, env }: Service, log: (text: Buffer) => void, signal: AbortSignal) {
-  const [node, ...args] = [...command, 'run']
+  const [node, ...args] = [...command, 'run', '--wait']
   const child = spawn(node, args, { env, stdio: ['ignore', 'pipe', 'pipe', 'ipc'], windowsHide: true })
   for (const stream of [child.stdout, child.stderr]) stream?.on('data', log)
   let timer: NodeJS.Timeout | undefined

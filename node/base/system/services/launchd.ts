@@ -1,5 +1,6 @@
 import { homedir } from 'node:os'
 import { join } from 'node:path'
+import { LOCAL_NETWORK } from '../system.ts'
 import { runTool } from '../tools.ts'
 import { order, xmlText, type Manager, type Service } from './manager.ts'
 
@@ -33,9 +34,11 @@ export function launchd(service: Service): Manager {
       await launchctl('bootstrap', domain, file)
     },
     unregister: unload,
+    advice: async () => LOCAL_NETWORK,
   }
 }
 
+/** Without the type Interactive, launchd would throttle the node's use of the processor and the disk. */
 function plistOf(name: string, { command, variables }: Service): string {
   const text = (value: string): string => `<string>${xmlText(value)}</string>`
   const pairs = Object.entries(variables).map(([key, value]) => `<key>${key}</key>${text(value)}`)
@@ -51,6 +54,7 @@ function plistOf(name: string, { command, variables }: Service): string {
   <key>EnvironmentVariables</key><dict>${pairs.join('')}</dict>
   <key>RunAtLoad</key><true/>
   <key>KeepAlive</key><dict><key>SuccessfulExit</key><false/></dict>
+  <key>ProcessType</key><string>Interactive</string>
   <key>ExitTimeOut</key><integer>30</integer>
 </dict>
 </plist>

@@ -55,7 +55,7 @@ const quoted = (text: string): string => `"${text.replaceAll(/["\\]/g, '\\$&').r
 
 function unitOf({ command, variables }: Service): string {
   // systemd refuses a program whose path has a quote, but it takes any argument. The shell only passes them on.
-  const words = ['/bin/sh', '-c', 'exec "$0" "$@"', ...command, 'run']
+  const words = ['/bin/sh', '-c', 'exec "$0" "$@"', ...command, 'run', '--wait']
   return `${MARK}, which replaces this file. Use \`systemctl --user edit\` for changes.
 [Unit]
 Description=Kairos, a node of a peer-to-peer mesh

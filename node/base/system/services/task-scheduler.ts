@@ -1,12 +1,13 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { userInfo } from 'node:os'
-import { dirname, join } from 'node:path'
+import { hostname, tmpdir, userInfo } from 'node:os'
+import { join } from 'node:path'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { runTool, windowsTool } from '../tools.ts'
 import { order, xmlText, type Manager, type Service } from './manager.ts'
 
-const HINT = 'check in the Task Scheduler that you may create and delete tasks; an administrator may have forbidden it'
+const HINT =
+  'run this in a terminal on the desktop of your own account, and check in the Task Scheduler that you may create tasks'
 
 /**
  * A task that runs at this user's logon. The Task Scheduler restarts no program that has failed, and it shows a window
@@ -14,7 +15,10 @@ const HINT = 'check in the Task Scheduler that you may create and delete tasks; 
  */
 export function taskScheduler(service: Service): Manager {
   const { env, suffix, root, log } = service
-  const { USERNAME: user = userInfo().username, USERDOMAIN: domain } = env
+  const { USERNAME: user = userInfo().username, USERDOMAIN: named, COMPUTERNAME: computer = hostname() } = env
+  // Over SSH the variable may name the workgroup, which has no accounts. An account of a domain has USERDNSDOMAIN too.
+  const isLocal = named?.toUpperCase() === 'WORKGROUP' || ('SSH_CONNECTION' in env && !env['USERDNSDOMAIN'])
+  const domain = isLocal ? computer : named
   // The tasks of all users share one list of names.
   const name = `Kairos${suffix} (${user})`
   const file = join(root, 'service.xml')
@@ -36,9 +40,9 @@ export function taskScheduler(service: Service): Manager {
 }
 
 /** Starts `service keep` without a window, so that it outlives this process and its terminal. */
-export async function keepInBackground({ command: [node, ...args], root, env }: Service): Promise<void> {
-  // Windows cannot remove the working directory of a process.
-  const options = { cwd: dirname(root), env, detached: true, stdio: 'ignore', windowsHide: true } as const
+export async function keepInBackground({ command: [node, ...args], env }: Service): Promise<void> {
+  // Windows cannot remove the working directory of a process, and the node's drive may not be there yet.
+  const options = { cwd: tmpdir(), env, detached: true, stdio: 'ignore', windowsHide: true } as const
   const child = spawn(node!, [...args, 'service', 'keep'], options)
   await once(child, 'spawn')
   child.unref()

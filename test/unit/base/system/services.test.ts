@@ -50,6 +50,18 @@ describe('a node as a service', () => {
       .and.contain('<DisallowStartIfOnBatteries>false<')
   })
 
+  it('names the computer’s own account where SSH has named a workgroup, and is not throttled by launchd', () => {
+    const accounts = [
+      { USERDOMAIN: 'WORKGROUP' },
+      { USERDOMAIN: 'HOME', SSH_CONNECTION: '' },
+      { USERDOMAIN: 'CORP', SSH_CONNECTION: '', USERDNSDOMAIN: 'corp.example' },
+    ]
+      .map((more) => taskScheduler({ ...service, env: { USERNAME: 'ann', COMPUTERNAME: 'PC', ...more } }).definition())
+      .map((task) => /<UserId>(.*?)</.exec(Buffer.from(task).toString('utf16le'))[1])
+    expect(accounts).to.eql(['PC\\ann', 'PC\\ann', 'CORP\\ann'])
+    expect(launchd(service).definition()).to.contain('<key>ProcessType</key><string>Interactive<')
+  })
+
   it('refuses a path that the Task Scheduler would read as a variable', () => {
     const manager = taskScheduler({ ...service, command: ['C:\\%temp%\\node.exe'], env: { TEMP: 'C:\\t' } })
     expect(() => manager.definition()).to.throw('would replace %TEMP%')
