@@ -9,7 +9,7 @@ import type { Io } from './io.ts'
  * @throws {CodedError} E_USAGE where nobody can be asked, E_INTERRUPTED for anything but a yes
  */
 export async function confirm(io: Io, what: string): Promise<void> {
-  if (io.stdin.isTTY !== true || io.stderr.isTTY !== true || io.flags.json !== undefined)
+  if (!canAsk(io))
     throw new CodedError('E_USAGE', `${what} Nobody can be asked whether that is meant`, { hint: 'say so with --yes' })
   // Not raw: Ctrl-C reaches the process as at any other time.
   const lines = createInterface({ input: io.stdin, output: io.stderr, terminal: false })
@@ -20,4 +20,9 @@ export async function confirm(io: Io, what: string): Promise<void> {
   } finally {
     lines.close()
   }
+}
+
+/** Whether a person can see a question and answer it. */
+export function canAsk({ stdin, stderr, flags }: Io): boolean {
+  return stdin.isTTY === true && stderr.isTTY === true && flags.json === undefined
 }

@@ -1,6 +1,7 @@
 import type { z } from 'zod'
 import type { AnyDefinition, FeatureMap, Generation } from '../../../consensus/cell-state/index.ts'
 import type { Role, Ticket, TpmEvidence } from '../../../protocols/admission/types.ts'
+import type { Io } from '../cli/io.ts'
 import type { Register } from '../cli/program.ts'
 import type { RawConnection, RawProtocol } from '../http/first-bytes.ts'
 import type { Reply } from '../http/reply.ts'
@@ -117,6 +118,8 @@ export interface Feature<Provided = unknown> {
     issue: (rights: string[], host?: { origin: string; address: string }) => Promise<number>,
     signal: AbortSignal,
   ): Promise<{ id: string; name: string }>
+  /** Offers a person at a terminal to open the public port that `invite --phone` needs. */
+  setUpForPhone?: Load<{ offer(io: Io): Promise<void> }>
   /** Serves `invite --require-tpm`. */
   tpmGate?(node: NodeContext): Promise<TpmGate>
   /** What the feature serves on the node's public origin, by the start of the path. The first request creates a handler. */

@@ -24,7 +24,7 @@ export class CertificateStore {
     this.#onChange = onChange
   }
 
-  async start(node: NodeContext, config: HttpsConfig): Promise<void> {
+  async start(node: NodeContext, config: HttpsConfig, count: (result: string) => void): Promise<void> {
     this.#host = node
     if (config.url === undefined) return
     if (config.tls !== undefined) this.#publicFiles = await this.follow('https.tls', config.tls)
@@ -36,6 +36,7 @@ export class CertificateStore {
       port: portOf(config),
       proofs: this.proofs,
       onChange: this.#onChange,
+      count,
     })
     await this.authority.start()
   }

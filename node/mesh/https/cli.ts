@@ -1,11 +1,13 @@
 import { examples, type Register } from '../../base/cli/program.ts'
 import { routeVerb } from '../../base/cli/route-verb.ts'
 import { printable, table } from '../../base/cli/text.ts'
+import { registerSetup } from './cli-setup.ts'
 import { renewCertificates, showHttps, type HttpsDocument } from './routes.ts'
 
 export const register: Register = (program, io) => {
-  const https = program.command('https').description('show and renew the certificates of this node')
-  examples(https, 'kairos https status')
+  const https = program.command('https').description('set up HTTPS, and show and renew the certificates of this node')
+  examples(https, 'kairos https setup', 'kairos https status')
+  registerSetup(https, io)
   routeVerb(https, io, showHttps, {
     name: 'status',
     description: 'show the public address, and when each certificate expires',
@@ -21,7 +23,7 @@ export const register: Register = (program, io) => {
 }
 
 function text({ url, certificates }: HttpsDocument): string {
-  const head = url ?? 'This node has no public port; https.url opens it when the node starts.'
+  const head = url ?? 'This node has no public port; `kairos https setup` opens one.'
   if (certificates.length === 0) return head
   const time = (iso: string | null): string => (iso === null ? '-' : `${iso.slice(0, 16).replace('T', ' ')} UTC`)
   const rows = certificates.map((one) => [one.name, one.source, time(one.expires), time(one.nextOrder)])

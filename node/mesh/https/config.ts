@@ -12,22 +12,18 @@ export const originSchema = z
     'give https://HOST or https://HOST:PORT, where HOST is a name in ASCII or an IP address',
   )
 
+export const serviceUrl = z
+  .string()
+  .refine((url) => /^(https:\/\/|http:\/\/127\.0\.0\.1:\d+\/)/.test(url) && URL.canParse(url), 'give an https address')
+export const emailSchema = z.string().regex(/^[^\s@,]+@[^\s@,]+$/, 'give one email address')
+
 const acme = z
   .strictObject({
-    directory: z
-      .string()
-      .refine(
-        (url) => /^(https:\/\/|http:\/\/127\.0\.0\.1:\d+\/)/.test(url) && URL.canParse(url),
-        'give an https address',
-      )
+    directory: serviceUrl
       .exactOptional()
       .describe('The ACME directory of the certificate authority. Without it, no authority is contacted.'),
     agree_to_terms: z.boolean().default(false).describe('You agree to the terms of service of that authority.'),
-    email: z
-      .string()
-      .regex(/^[^\s@,]+@[^\s@,]+$/, 'give one email address')
-      .exactOptional()
-      .describe('Where the authority can reach you.'),
+    email: emailSchema.exactOptional().describe('Where the authority can reach you.'),
     profile: text.describe('The authority’s kind of certificate. An IP address gets `shortlived` if that is offered.'),
     challenge: z
       .enum(['tls-alpn-01', 'dns-01'])
@@ -49,6 +45,10 @@ export const section = z
       ),
     host: text.describe('Address that the public port listens on; all interfaces by default.'),
     port: port.describe('The public port, if a router forwards another port to it; that of `url` by default.'),
+    upnp: z
+      .boolean()
+      .exactOptional()
+      .describe('Ask the home router by UPnP to forward the port of `url` to this node.'),
     api_host: z
       .string()
       .regex(/^([a-z0-9-]+\.)*[a-z][a-z0-9-]*$/, 'give a host name in lower case, without a port')

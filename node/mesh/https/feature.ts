@@ -11,6 +11,7 @@ export const https = defineFeature<Https>({
   secretStores: ['https'],
   helpTopic: 'Upkeep',
   verbs: { https: () => import('./cli.ts') },
+  setUpForPhone: () => import('./cli-setup.ts'),
   errors: ERRORS,
   routes: () => import('./routes.ts'),
   config: () => import('./config.ts'),

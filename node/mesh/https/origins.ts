@@ -41,7 +41,7 @@ export async function requireOrigin(node: NodeContext, signal: AbortSignal): Pro
       hint: '`kairos doctor` says why',
     })
   throw new CodedError('E_NO_HTTPS', 'no reachable node of this cell serves HTTPS, which browsers need', {
-    hint: 'set https.url and a certificate on a full node that the internet reaches (docs/features/https.md); `kairos doctor` there shows problems',
+    hint: 'run `kairos https setup` on a full node that the internet can reach; if https.url is set, `kairos doctor` there shows problems',
   })
 }
 

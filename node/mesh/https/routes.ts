@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { defineRoute } from '../../base/http/route.ts'
 import { isoTime, nothing } from '../../base/http/shapes.ts'
+import { emailSchema, serviceUrl } from './config.ts'
 
 const document = z
   .object({
@@ -38,4 +39,44 @@ export const renewCertificates = defineRoute({
   params: z.strictObject({ force: z.boolean().default(false).describe('Also replace those that are not due') }),
   subject: [],
   answers: { document },
+})
+
+export const setUpHttps = defineRoute({
+  method: 'POST',
+  path: '/api/v1/https/setup',
+  policy: 'admin',
+  summary:
+    'Opens the public port, gets its certificate and saves the settings. Without `agree` it only says what it would do.',
+  params: z.strictObject({
+    name: z
+      .string()
+      .min(1)
+      .max(270)
+      .exactOptional()
+      .describe('A name or an address that leads to this home; by default the node finds its address'),
+    agree: z.boolean().default(false).describe('Agree to the terms of the certificate authority'),
+    upnp: z.boolean().exactOptional().describe('Let the node ask the router for its address and for the port'),
+    port: z
+      .int()
+      .min(1)
+      .max(65_535)
+      .exactOptional()
+      .describe('The port on this machine; by default 443, or 8443 behind a router'),
+    email: emailSchema.exactOptional().describe('Where the authority can reach you'),
+    directory: serviceUrl
+      .exactOptional()
+      .describe('The ACME directory; by default the configured one, or that of Let’s Encrypt'),
+    finder: serviceUrl
+      .exactOptional()
+      .describe('A service that answers with the public address of its caller, as text'),
+  }),
+  subject: ['name'],
+  answers: {
+    document: z.object({
+      url: z.string(),
+      terms: z.string().nullable().describe('Where the authority has published its terms'),
+      isDone: z.boolean(),
+      steps: z.array(z.string()).describe('What was checked or done, for people'),
+    }),
+  },
 })

@@ -1,109 +1,109 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { Semaphore } from '../../../protocols/shared/semaphore.ts'
+import type { Identity } from '../../base/http/certificate-files.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import { warning, type Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import type { ScheduledTasks } from '../../base/host/scheduler.ts'
 import { serve, type Handler } from '../../base/http/serve.ts'
-import { adoptWebSockets, secureWebSockets } from '../network/index.ts'
 import type { ManagedCertificate } from './certificate.ts'
 import { checkCertificate, checkHosts } from './checks.ts'
-import { portOf, type HttpsConfig } from './config.ts'
+import type { HttpsConfig } from './config.ts'
 import { isSecureAddress } from './feature.ts'
-import { hostOf, isAmong, originOf } from './hosts.ts'
-import { CertificateStore } from './certificate-store.ts'
-import { Pages } from './pages.ts'
-import { renewCertificates, showHttps, type HttpsDocument } from './routes.ts'
-import { PublicServer } from './server.ts'
-import type { Https, Site } from './types.ts'
+import { PublicPort } from './public-port.ts'
+import { renewCertificates, setUpHttps, showHttps, type HttpsDocument } from './routes.ts'
+import type { Https } from './types.ts'
 
 const TEND_MS = 5000
 
-export function create(node: NodeContext, config: HttpsConfig): RunningFeature<Https> {
-  const url = config.url === undefined ? undefined : new URL(config.url)
-  const ownCertificate = () => url && certificateStore.certificateFor(hostOf(url))
-  const certificateStore: CertificateStore = new CertificateStore(() => {
-    const certificate = ownCertificate()
-    if (certificate !== undefined) server!.setDefault(certificate.identity)
-    const forMesh =
-      url === undefined ? certificateStore.all.find(({ name }) => name === 'api.tls')?.certificate : certificate
-    if (forMesh !== undefined) secureWebSockets(node.network.libp2p, forMesh.identity)
-  })
-  const server = url && createServer(node, config, url, certificateStore)
-  const own: Https['own'] = () => {
-    const certificate = ownCertificate()
-    const isValid = certificate?.covers(hostOf(url!)) && node.clock.system() < certificate.notAfter
-    return isValid ? originOf(url!, node.membership.self.peerId) : undefined
+/** Holds the node's current public port. */
+class Ports {
+  current: PublicPort
+  /** Other changes wait for a setup. */
+  readonly turn = new Semaphore(1)
+  readonly #node: NodeContext
+  readonly #create: (config: HttpsConfig) => PublicPort
+  /** The certificates of the node's other ports. */
+  readonly #followed = new Map<string, Identity>()
+  #tasks: ScheduledTasks | undefined
+
+  constructor(node: NodeContext, config: HttpsConfig) {
+    const requests = node.metrics.counter('kairos_https_requests_total', 'Requests for the public origin', ['status'])
+    const orders = node.metrics.counter('kairos_https_orders_total', 'Orders of certificates', ['result'])
+    const counts = {
+      request: (status: number) => requests.inc({ status }),
+      order: (result: string) => orders.inc({ result }),
+    }
+    this.#node = node
+    this.#create = (given) => new PublicPort(node, given, counts)
+    this.current = this.#create(config)
+    if (node.config.api.tls !== undefined) this.#followed.set('api.tls', node.config.api.tls)
   }
-  const unused = checkListeners(node, config)
-  observe(node, certificateStore)
+
+  async follow(section: string, paths: Identity): Promise<void> {
+    await this.current.certificates.follow(section, paths)
+    this.#followed.set(section, paths)
+  }
+
+  /** @param prepare - runs when the port is open, and before anything is ordered in the background */
+  async start(prepare?: (port: PublicPort) => Promise<void>): Promise<void> {
+    const port = this.current
+    for (const [section, paths] of this.#followed) await port.certificates.follow(section, paths)
+    await port.start()
+    await prepare?.(port)
+    const { authority } = port.certificates
+    const run = (signal: AbortSignal) => port.asked.then(() => authority!.tend(signal))
+    if (authority) this.#tasks = this.#node.scheduler.schedule([{ name: 'renew certificates', everyMs: TEND_MS, run }])
+  }
+
+  async stop(): Promise<void> {
+    await Promise.all([this.#tasks?.stop(), this.current.stop()])
+  }
+
+  /** Opens another port in place of the current one, which comes back if `prepare` fails. */
+  async replace(config: HttpsConfig, prepare?: (port: PublicPort) => Promise<void>): Promise<void> {
+    const before = this.current.config
+    await this.stop()
+    this.current = this.#create(config)
+    await this.start(prepare).catch(async (error: unknown) => {
+      if (prepare !== undefined) await this.replace(before)
+      throw error
+    })
+  }
+}
+
+export function create(node: NodeContext, config: HttpsConfig): RunningFeature<Https> {
+  const ports = new Ports(node, config)
+  const own = () => ports.current.own()
+  const unused = () => checkListeners(node, ports.current.config)
+  observe(node, ports)
   return {
     provides: {
       own,
-      follow: async (section, paths) => void (await certificateStore.follow(section, paths)),
-      addSite: (site) => addSite(server!, certificateStore, site),
+      follow: (section, paths) => ports.follow(section, paths),
+      addSite: (site) => ports.current.addSite(site),
     },
     async start() {
-      for (const { message, remedy } of unused) node.log.forComponent('kairos:https').warn(message, { remedy })
-      if (node.config.api.tls !== undefined) await certificateStore.follow('api.tls', node.config.api.tls)
-      await certificateStore.start(node, config)
-      if (url !== undefined) await certificateStore.cover([hostOf(url), config.api_host ?? []].flat())
-      await server?.start()
+      for (const { message, remedy } of unused()) node.log.forComponent('kairos:https').warn(message, { remedy })
+      await ports.start()
     },
-    stop: async () => void (await Promise.all([server?.stop(), certificateStore.stop()])),
-    tasks:
-      url && config.acme.directory !== undefined
-        ? [{ name: 'renew certificates', everyMs: TEND_MS, run: (signal) => certificateStore.authority!.tend(signal) }]
-        : [],
-    handlers: handlersOf(node, url, certificateStore),
+    stop: () => ports.turn.run(() => ports.stop()),
+    handlers: handlersOf(node, ports),
     answers: {
       async *https() {
         yield* [own()].filter(Boolean)
       },
     },
-    status: () =>
-      url === undefined
-        ? []
-        : [{ label: 'https', text: `${url.origin}${own() ? '' : ', without a valid certificate'}` }],
-    checks: () => [
-      ...certificateStore.all.map((kept) => checkCertificate(kept, node.clock.system())),
-      ...checkHosts(certificateStore.hosts, certificateStore.all),
-      ...unused,
-    ],
+    status() {
+      const { url } = ports.current
+      return url ? [{ label: 'https', text: `${url.origin}${own() ? '' : ', without a valid certificate'}` }] : []
+    },
+    checks() {
+      const [{ all, hosts }, router] = [ports.current.certificates, ports.current.checkRouter()]
+      const certificates = all.map((kept) => checkCertificate(kept, node.clock.system()))
+      return [...certificates, ...checkHosts(hosts, all), ...(router ? [router] : []), ...unused()]
+    },
   }
-}
-
-function createServer(
-  node: NodeContext,
-  config: HttpsConfig,
-  url: URL,
-  certificateStore: CertificateStore,
-): PublicServer {
-  const pages = new Pages(node)
-  const requests = node.metrics.counter('kairos_https_requests_total', 'Requests for the public origin', ['status'])
-  return new PublicServer({
-    url,
-    host: config.host,
-    port: portOf(config),
-    proofs: certificateStore.proofs,
-    contextFor: (name) => certificateStore.certificateFor(name)?.context,
-    pages: (incoming, outgoing) =>
-      pages.handle(incoming, outgoing).then(() => requests.inc({ status: outgoing.statusCode })),
-    webSocket: adoptWebSockets(node.network.libp2p),
-    api: { host: config.api_host, accept: node.api.accept },
-  })
-}
-
-async function addSite(server: PublicServer, certificateStore: CertificateStore, site: Site): Promise<void> {
-  const taken = certificateStore.hosts.find((host) => isAmong(host, site.hosts))
-  if (taken !== undefined)
-    throw new CodedError(
-      'E_CONFIG_INVALID',
-      `published sites cannot share the host ${taken} with the node’s own pages`,
-      {
-        hint: 'give gateway.domain another name',
-      },
-    )
-  server.sites.push(site)
-  await certificateStore.cover(site.hosts)
 }
 
 /** Released versions accepted such an address without a certificate, so the node still starts with it. */
@@ -114,33 +114,39 @@ function checkListeners({ config: { network, api } }: NodeContext, { url }: Http
   return [warning('https', message, 'set https.url or api.tls, or remove the address from network.listen')]
 }
 
-function observe({ metrics, clock }: NodeContext, certificateStore: CertificateStore): void {
+function observe({ metrics, clock }: NodeContext, ports: Ports): void {
   const left = metrics.gauge(
     'kairos_https_certificate_remaining_seconds',
     'Time until a certificate expires; 0 if there is none',
     ['certificate'],
   )
   metrics.beforeScrape(() => {
-    for (const { name, certificate } of certificateStore.all)
+    for (const { name, certificate } of ports.current.certificates.all)
       left.set({ certificate: name }, Math.max(0, (certificate?.notAfter ?? 0) - clock.system()) / 1000)
   })
 }
 
-function handlersOf({ clock, api }: NodeContext, url: URL | undefined, certificateStore: CertificateStore): Handler[] {
+function handlersOf(node: NodeContext, ports: Ports): Handler[] {
+  const { clock, api } = node
   const show = (): HttpsDocument => ({
-    url: url?.origin ?? null,
-    certificates: certificateStore.all.map((kept) => rowOf(kept, clock.system())),
+    url: ports.current.url?.origin ?? null,
+    certificates: ports.current.certificates.all.map((kept) => rowOf(kept, clock.system())),
   })
   return [
     serve(showHttps, show),
     serve(renewCertificates, async ({ params }) => {
-      if (certificateStore.authority === undefined)
+      const { authority } = await ports.turn.run(async () => ports.current.certificates)
+      if (authority === undefined)
         throw new CodedError('E_NO_HTTPS', 'this node gets no certificates from an authority', {
-          hint: 'set https.url and https.acme, and restart the node; files that you replace are read again by themselves',
+          hint: 'run `kairos https setup`; files that you replace are read again by themselves',
         })
       // An order goes on when its caller leaves, because the authority counts it anyway.
-      await certificateStore.authority.renew(params.force, api.stopping)
+      await authority.renew(params.force, api.stopping)
       return show()
+    }),
+    serve(setUpHttps, async ({ params }) => {
+      const { setUp } = await import('./setup.ts')
+      return ports.turn.run(() => setUp(node, ports, params), api.stopping)
     }),
   ]
 }

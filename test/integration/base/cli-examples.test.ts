@@ -27,6 +27,8 @@ const ELSEWHERE = [
   'kairos run',
   // It must never reach the service manager of this machine.
   'kairos service',
+  // It must never reach a router or an authority.
+  'kairos https setup',
   'kairos invite --require-tpm',
   'kairos join',
   'kairos key seal',

@@ -20,6 +20,7 @@ export interface AuthorityInit {
   port: number
   proofs: Map<string, Proof>
   onChange(): void
+  count(result: string): void
 }
 
 /** Orders and renews the certificates of the hosts in the configuration. No request of a visitor leads here. */
@@ -38,12 +39,11 @@ export class Authority {
 
   constructor(node: NodeContext, init: AuthorityInit) {
     const { dns_hook: hook, dns_port: dnsPort } = init.config
-    const orders = node.metrics.counter('kairos_https_orders_total', 'Orders of certificates', ['result'])
     this.#node = node
     this.#init = init
     this.#store = node.store('https')
     this.#log = node.log.forComponent('kairos:https')
-    this.#count = (result) => orders.inc({ result })
+    this.#count = init.count
     this.#handshake = byHandshake(init.proofs, init.port)
     if (dnsPort !== undefined) this.#dns = byResponder(this.#records)
     if (hook !== undefined)

@@ -59,7 +59,10 @@ export const register: Register = (program, io) => {
       if (link && flags.folder !== undefined) flags.allow = ['folder.sync', ...(flags.allow ?? [])]
       if (flags.requireTpm !== undefined) flags.requireTpm = await readText(io, flags.requireTpm, MAX_ROOTS_BYTES)
       const request = { ...flags, ...(expires === undefined ? {} : { expiresInSeconds: Math.ceil(expires) }) }
-      const document = await createClient(io).ask(inviteMember, request)
+      const invite = () => createClient(io).ask(inviteMember, request)
+      const document = await invite().catch(async (error: unknown) =>
+        (await import('./cli-phone.ts')).offerHttps(io, error).then(invite),
+      )
       if (flags.phone) return (await import('./cli-phone.ts')).showPhoneCode(io, document)
       const { ticket, role, cell, uses, allow } = document
       const limit = allow === undefined ? '' : `, limited to ${printable(allow.join(' '))}`

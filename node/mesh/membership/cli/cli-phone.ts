@@ -1,5 +1,8 @@
 import { renderUnicodeCompact } from 'uqr'
+import { codeOf } from '../../../../protocols/shared/errors.ts'
+import { canAsk } from '../../../base/cli/confirm.ts'
 import { advise, colours, type Io } from '../../../base/cli/io.ts'
+import { allFeatures } from '../../../base/host/catalog.ts'
 import type { InviteDocument } from '../routes.ts'
 
 /** The renderer draws the light modules. A camera needs them light, whatever the colours of the terminal are. */
@@ -24,4 +27,11 @@ export async function showPhoneCode(io: Io, document: InviteDocument): Promise<v
     `Whoever controls ${url.hostname}, its DNS or a certificate for it can replace the page's script,\nand so take the phone's key and open its folders.`,
   )
   if (warning !== undefined) advise(io, `${warning.message}\n${warning.remedy}`)
+}
+
+/** Throws the error of an invitation, unless HTTPS was missing and a person has now set it up. */
+export async function offerHttps(io: Io, error: unknown): Promise<void> {
+  const load = allFeatures().find(({ setUpForPhone }) => setUpForPhone)?.setUpForPhone
+  if (codeOf(error) !== 'E_NO_HTTPS' || !canAsk(io) || load === undefined) throw error
+  await (await load()).offer(io)
 }

@@ -1,5 +1,6 @@
 import { randomInt } from 'node:crypto'
 import { isIPv4 } from 'node:net'
+import { networkInterfaces } from 'node:os'
 import type { ComponentLogger } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
@@ -20,9 +21,21 @@ const PORT_ATTEMPTS = 4
 const PORT_IS_TAKEN = 718
 const ONLY_PERMANENT_LEASES = 725
 
+/** Tests replace these. */
+export const LAN = {
+  findGateway,
+  /** Returns the IPv4 addresses of this machine. */
+  hosts: (): string[] =>
+    Object.values(networkInterfaces()).flatMap((all = []) =>
+      all.flatMap(({ address }) => (isIPv4(address) ? address : [])),
+    ),
+}
+
 export interface PortMappingInit {
   logger: ComponentLogger
   listening(): Multiaddr[]
+  /** The only port of the router that is of use. By default any will do. */
+  externalPort?: number
   /** The public address that leads to this node, or none. */
   onMapped(addresses: Multiaddr[]): void
 }
@@ -80,11 +93,8 @@ export class PortMapping implements Service {
 
   /** The router is looked for each time: the machine may have moved, and a restarted router may have another URL. */
   async #map(signal: AbortSignal): Promise<Multiaddr> {
-    const { gateway, port } = await this.#find(signal)
-    const host = textOf(await callGateway(gateway, 'GetExternalIPAddress', {}, signal), 'NewExternalIPAddress') ?? ''
-    if (!isIPv4(host) || host === '0.0.0.0' || scopeOfHost(host) !== 'internet')
-      throw new CodedError('E_UPNP', 'the router has no public address itself, so a port on it would not help')
-    let externalPort = this.#mapping?.externalPort ?? port
+    const { gateway, port, host } = await findRouter(this.#init.listening(), signal)
+    let externalPort = this.#init.externalPort ?? this.#mapping?.externalPort ?? port
     for (let attempt = 1; ; attempt++) {
       try {
         await add({ gateway, port, externalPort }, signal)
@@ -92,22 +102,29 @@ export class PortMapping implements Service {
         return tcpAddress(host, externalPort)
       } catch (error) {
         if (!isRefusal(error, PORT_IS_TAKEN) || attempt === PORT_ATTEMPTS) throw error
+        if (this.#init.externalPort !== undefined)
+          throw new CodedError('E_UPNP', `the router uses its port ${externalPort} for something else`)
         externalPort = randomInt(10_000, 20_000)
       }
     }
   }
+}
 
-  async #find(signal: AbortSignal): Promise<Omit<Mapping, 'externalPort'>> {
-    const sockets = this.#init.listening().flatMap((address) => {
-      const [host = '', port] = [hostOf(address), tcpPortOf(address)]
-      return isIPv4(host) && port !== undefined && scopeOf(address) === 'lan' ? [{ host, port }] : []
-    })
-    if (sockets.length === 0) throw new CodedError('E_UPNP', 'network.listen has no IPv4 address on a LAN')
-    const gateways = await Promise.all(sockets.map(({ host }) => findGateway(host, signal)))
-    const at = gateways.findIndex((gateway) => gateway !== undefined)
-    if (at < 0) throw new CodedError('E_UPNP', 'no router answers on the LAN')
-    return { gateway: gateways[at]!, port: sockets[at]!.port }
-  }
+/** Finds the router of one of these addresses, and its public address. @throws {CodedError} E_UPNP */
+export async function findRouter(listening: Multiaddr[], signal: AbortSignal) {
+  const sockets = listening.flatMap((address) => {
+    const [host = '', port] = [hostOf(address), tcpPortOf(address)]
+    return isIPv4(host) && port !== undefined && scopeOf(address) === 'lan' ? [{ host, port }] : []
+  })
+  if (sockets.length === 0) throw new CodedError('E_UPNP', 'network.listen has no IPv4 address on a LAN')
+  const gateways = await Promise.all(sockets.map(({ host }) => LAN.findGateway(host, signal)))
+  const at = gateways.findIndex((gateway) => gateway !== undefined)
+  if (at < 0) throw new CodedError('E_UPNP', 'no router answers on the LAN')
+  const gateway = gateways[at]!
+  const host = textOf(await callGateway(gateway, 'GetExternalIPAddress', {}, signal), 'NewExternalIPAddress') ?? ''
+  if (!isIPv4(host) || host === '0.0.0.0' || scopeOfHost(host) !== 'internet')
+    throw new CodedError('E_UPNP', 'the router has no public address itself, so a port on it would not help')
+  return { gateway, port: sockets[at]!.port, host }
 }
 
 async function add({ gateway, port, externalPort }: Mapping, signal: AbortSignal): Promise<void> {

@@ -21,6 +21,8 @@ import { Reservations, type RelayCandidate } from './reservations.ts'
 import { Upgrades } from './upgrades.ts'
 import { reachabilityOf } from './verdict.ts'
 
+export const loadPortMapping = () => import('./port-mapping.ts')
+
 /** Events start an update at once. The timer is for retries, and for interfaces that change without an event. */
 const UPDATE_EVERY_MS = 2_000
 /** Events that come together share one update. */
@@ -117,7 +119,7 @@ export class Reach implements Service, SocketHooks {
     this.#update()
     const { config, logger, own } = this.#init
     if (config.upnp !== true) return
-    const { PortMapping } = await import('./port-mapping.ts')
+    const { PortMapping } = await loadPortMapping()
     this.#mapping = new PortMapping({ logger, listening: () => own.listening(), onMapped: (to) => this.#mapped(to) })
     await this.#mapping.start()
   }

@@ -1,4 +1,5 @@
 import { html, nothing, type TemplateResult } from 'lit'
+import { keyed } from 'lit/directives/keyed.js'
 import { childOf } from '../../../../files/folders/sync/tree.ts'
 import type { ApiError } from '../api.ts'
 import { present } from '../dialog.ts'
@@ -7,9 +8,11 @@ import { icon, type Icon } from '../icons.ts'
 import { missing, Room } from '../room.ts'
 import { kindOfFile } from '../rooms/content/kinds.ts'
 import { locale, t } from '../words.ts'
-import { FileDialog } from './file-dialog.ts'
+import { AT_ONCE_BYTES, FileDialog } from './file-dialog.ts'
 import { phone } from './link.ts'
 import type { OfflineFile, Listed, FolderPath } from './messages.ts'
+import { isPicture } from './preview.ts'
+import './thumbnail.ts'
 
 const PAGE = 100
 const { compare } = new Intl.Collator(locale, { numeric: true })
@@ -21,18 +24,31 @@ export function go(place: FolderPath | 'offline' | null): void {
   scrollTo(0, 0)
 }
 
-export function entry(kind: Icon, name: string, facts: unknown, open: () => unknown): TemplateResult {
+export function entry(
+  kind: Icon,
+  name: string,
+  facts: unknown,
+  open: () => unknown,
+  mark: unknown = icon(kind),
+): TemplateResult {
   return html`<li>
     <button class="entry" @click=${open}>
-      ${icon(kind)}<span><bdi>${name}</bdi><small class="quiet">${facts}</small></span>
+      ${mark}<span><bdi>${name}</bdi><small class="quiet">${facts}</small></span>
     </button>
   </li>`
 }
 
-export function fileEntry(name: string, file: OfflineFile, isKept: boolean): TemplateResult {
+/** @param files - the list that the file is in */
+export function fileEntry(name: string, file: OfflineFile, isKept: boolean, files: OfflineFile[]): TemplateResult {
   const facts = html`${bytes(file.entry.size)} ·
   ${date(file.entry.mtimeMs)}${isKept ? html` · <span class="good">${t('offline')}</span>` : nothing}`
-  return entry(kindOfFile(name) as Icon, name, facts, () => present(Object.assign(new FileDialog(), { file })))
+  const isSaving = (navigator as { connection?: { saveData?: boolean } }).connection?.saveData === true
+  const hasThumbnail = isPicture(file) && (isKept || (file.entry.size <= AT_ONCE_BYTES && !isSaving))
+  const mark = hasThumbnail
+    ? keyed(file.entry.hash, html`<phone-thumbnail .file=${file}></phone-thumbnail>`)
+    : undefined
+  const open = () => present(Object.assign(new FileDialog(), { file, pictures: files.filter(isPicture) }))
+  return entry(kindOfFile(name) as Icon, name, facts, open, mark)
 }
 
 /** The entries of one directory. Another directory needs another element. */
@@ -63,13 +79,16 @@ class PhoneDirectory extends Room {
     if (!entries) return html`${missing(this.#error)} ${this.#error ? this.#again() : nothing}`
     if (entries.length === 0) return html`<p class="empty">${t('No files are here yet.')}</p>`
     const found = entries.filter(([name]) => name.normalize().toLowerCase().includes(this.#filter))
+    const files = found.flatMap(([name, one]) =>
+      one.kind === 'file' ? { ...this.spot, path: childOf(this.spot.path, name), entry: one } : [],
+    )
     const kept = new Set(phone.state?.kept.flatMap(({ folder, path }) => (folder === this.spot.folder ? path : [])))
     return html`${this.#error ? html`${missing(this.#error)} ${this.#again()}` : nothing}
       ${entries.length > 20 ? html`<input type="search" aria-label=${t('Filter by name')} placeholder=${t('Filter by name')} @input=${this.#search} />` : nothing}
       <ul class="entries" aria-label=${t('Files')}>
         ${found.slice(0, this.#limit).map(([name, listed]) => {
           const spot = { ...this.spot, path: childOf(this.spot.path, name) }
-          if (listed.kind === 'file') return fileEntry(name, { ...spot, entry: listed }, kept.has(spot.path))
+          if (listed.kind === 'file') return fileEntry(name, { ...spot, entry: listed }, kept.has(spot.path), files)
           return entry('folder', name, plural(listed.files, t('file'), t('files')), () => go(spot))
         })}
       </ul>

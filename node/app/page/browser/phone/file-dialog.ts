@@ -1,6 +1,6 @@
 import { html, nothing, type TemplateResult } from 'lit'
 import { nameOf } from '../../../../files/folders/sync/tree.ts'
-import { Dialog } from '../dialog.ts'
+import { Dialog, present } from '../dialog.ts'
 import { bytes, date } from '../format.ts'
 import { icon } from '../icons.ts'
 import { Action } from '../live.ts'
@@ -14,12 +14,15 @@ import type { OfflineFile } from './messages.ts'
 import { previewTypeOf } from './preview.ts'
 
 /** A larger file is fetched only when the person asks for it, because mobile data costs money. */
-const AT_ONCE_BYTES = 16_000_000
+export const AT_ONCE_BYTES = 16_000_000
 const TEXT_BYTES = 65_536
+const SWIPE_PIXELS = 60
 
 /** One file: its preview, and what can be done with it. */
 export class FileDialog extends Dialog {
   file!: OfflineFile
+  /** The pictures of the list from which the file was opened. */
+  pictures: OfflineFile[] = []
   readonly #doing = new Action(this)
   #preview: TemplateResult | undefined
   #url = ''
@@ -27,6 +30,15 @@ export class FileDialog extends Dialog {
   constructor() {
     super()
     phone.shownBy(this)
+    let from: Touch | undefined
+    this.addEventListener('keydown', ({ key }) => this.#go({ ArrowLeft: -1, ArrowRight: 1 }[key] ?? 0))
+    this.addEventListener('touchstart', ({ touches }) => (from = touches.length === 1 ? touches[0] : undefined))
+    this.addEventListener('touchend', ({ changedTouches }) => {
+      // A finger on an enlarged picture moves the view.
+      if (from === undefined || (visualViewport?.scale ?? 1) > 1) return
+      const [across, down] = [from.clientX - changedTouches[0]!.clientX, from.clientY - changedTouches[0]!.clientY]
+      if (Math.abs(across) > Math.max(SWIPE_PIXELS, Math.abs(down))) this.#go(Math.sign(across))
+    })
   }
 
   heading(): string {
@@ -48,8 +60,11 @@ export class FileDialog extends Dialog {
     const share = phone.state?.fetching[hash]
     const button = (text: unknown, work: () => Promise<unknown>, kind = '') =>
       html`<button class=${kind} ?disabled=${this.#doing.isBusy} @click=${() => this.#doing.run(work)}>${text}</button>`
+    const step = (text: string, by: number) =>
+      html`<button ?disabled=${this.#beside(by) === undefined} @click=${() => this.#go(by)}>${text}</button>`
     return html`<p class="quiet">${bytes(size)} · ${date(mtimeMs)}</p>
       ${this.#preview ?? nothing}
+      ${(this.#beside(-1) ?? this.#beside(1)) ? html`<div class="actions">${step(t('Previous picture'), -1)} ${step(t('Next picture'), 1)}</div>` : nothing}
       ${
         share === undefined
           ? nothing
@@ -64,6 +79,18 @@ export class FileDialog extends Dialog {
         ${this.#type !== undefined && this.#preview === undefined ? button(t('Preview'), () => this.#show()) : nothing}
         ${this.#kept === undefined ? button(t('Keep offline'), () => this.#keep()) : button(t('Delete offline copy'), () => phone.call('release', this.file))}
       </div>`
+  }
+
+  #beside(by: number): OfflineFile | undefined {
+    const at = this.pictures.findIndex(({ folder, path }) => folder === this.file.folder && path === this.file.path)
+    return at < 0 || by === 0 ? undefined : this.pictures[at + by]
+  }
+
+  #go(by: number): void {
+    const file = this.#beside(by)
+    if (file === undefined) return
+    this.close()
+    void present(Object.assign(new FileDialog(), { file, pictures: this.pictures }))
   }
 
   get #type(): string | undefined {

@@ -140,7 +140,7 @@ function keptFiles({ kept }: PhoneState): TemplateResult {
       ${t('Open a file and choose “Keep offline”. It is then here without a connection too.')}
     </p>`
   return html`<ul class="entries">
-    ${kept.map((file) => fileEntry(nameOf(file.path), file, false))}
+    ${kept.map((file) => fileEntry(nameOf(file.path), file, false, kept))}
   </ul>`
 }
 

@@ -69,6 +69,7 @@ export interface PhoneCalls {
   /** Without a connection it returns what it returned last, or undefined. */
   list(directory: FolderPath): Promise<Listed[] | undefined>
   fetch(file: OfflineFile): Promise<Blob>
+  thumbnail(file: OfflineFile): Promise<ArrayBuffer | null>
   stopFetching(hash: string): Promise<void>
   keep(file: OfflineFile): Promise<void>
   release(file: FolderPath): Promise<void>

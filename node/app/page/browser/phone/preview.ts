@@ -17,3 +17,5 @@ export function previewTypeOf(name: string): string | undefined {
   const isText = /^(text|code)$/.test(kindOfFile(name)) || /^(html?|svg|csv|tsv)$/.test(ending)
   return TYPES.get(ending) ?? (isText && ending !== 'wasm' ? 'text/plain' : undefined)
 }
+
+export const isPicture = ({ path }: { path: string }): boolean => previewTypeOf(path)?.startsWith('image/') === true

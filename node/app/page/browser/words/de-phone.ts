@@ -1,5 +1,19 @@
 /** German texts of the phone's page. */
 export const dePhone = {
+  'Set up HTTPS': 'HTTPS einrichten',
+  'Phones can now be invited.': 'Jetzt lassen sich Telefone einladen.',
+  'A name that leads to your home, or nothing to use its address':
+    'Ein Name, der nach Hause führt, oder nichts, um die Adresse zu verwenden',
+  'Ask the router to forward port 443': 'Den Router bitten, Port 443 weiterzuleiten',
+  'The certificate authority, if it is not Let’s Encrypt or the configured one':
+    'Die Zertifizierungsstelle, falls es nicht Let’s Encrypt oder die eingestellte ist',
+  'The authority’s terms:': 'Die Bedingungen der Zertifizierungsstelle:',
+  Check: 'Prüfen',
+  'Agree and set up': 'Zustimmen und einrichten',
+  'Phones and links to files need it on one node of the cell.':
+    'Telefone und Links zu Dateien brauchen es auf einem Knoten der Zelle.',
+  'Previous picture': 'Voriges Bild',
+  'Next picture': 'Nächstes Bild',
   'This directory can be opened when the phone has a connection.':
     'Dieses Verzeichnis lässt sich öffnen, sobald das Telefon eine Verbindung hat.',
   'No files are here yet.': 'Hier sind noch keine Dateien.',

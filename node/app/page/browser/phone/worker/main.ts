@@ -17,6 +17,7 @@ import { fetched, outgoing, told } from './disk.ts'
 import { Downloads } from './downloads.ts'
 import { folderRecords } from './home.ts'
 import { Member } from './member.ts'
+import { thumbnailOf } from './thumbnails.ts'
 import { Uploads } from './uploads.ts'
 
 /** The version of the software, inserted by the build. */
@@ -118,6 +119,7 @@ const calls: PhoneCalls = {
   reconnect: async () => member?.reconnect(),
   list: async (directory) => member?.list(directory),
   fetch: async (file) => downloads.fetch(running().home, file, running().signal),
+  thumbnail: (file) => thumbnailOf(file.entry.hash, () => calls.fetch(file)),
   stopFetching: async (hash) => downloads.stop(hash),
   keep: async (file) => downloads.keep(running().home, file, running().signal),
   release: (file) => downloads.release(file),

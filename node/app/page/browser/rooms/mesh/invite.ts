@@ -4,7 +4,7 @@ import { MAX_TICKET_USES } from '../../../../../../protocols/admission/constants
 import type { listFolders } from '../../../../../files/folders/device/routes.ts'
 import type { InviteDocument, inviteMember } from '../../../../../mesh/membership/routes.ts'
 import { get, post } from '../../api.ts'
-import { choice, Dialog } from '../../dialog.ts'
+import { choice, Dialog, showDialog } from '../../dialog.ts'
 import { date } from '../../format.ts'
 import { Action, Live } from '../../live.ts'
 import { problem, sentence, withCommands } from '../../room.ts'
@@ -68,6 +68,7 @@ export default class InviteDialog extends Dialog {
         </label>
       </div>
       ${problem(this.#asking.error)}
+      ${this.#asking.error?.code === 'E_NO_HTTPS' ? html`<button type="button" @click=${() => this.#asking.run(() => showDialog(() => import('./https.ts')))}>${t('Set up HTTPS')}</button>` : nothing}
       <button class="main" ?disabled=${this.#asking.isBusy}>${t('Make a link')}</button>
     </form>`
   }

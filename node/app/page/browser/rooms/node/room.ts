@@ -4,6 +4,7 @@ import type { Finding } from '../../../../../base/host/findings.ts'
 import type { RowOf } from '../../../../../base/http/route.ts'
 import type { runDoctor, showStatus } from '../../../../../ops/status/routes.ts'
 import { get, list, post } from '../../api.ts'
+import { showDialog } from '../../dialog.ts'
 import { bytes, clock, duration, plural } from '../../format.ts'
 import { Action, Live } from '../../live.ts'
 import { missing, problem, Room, sentence, withCommands } from '../../room.ts'
@@ -56,6 +57,21 @@ export default class NodeRoom extends Room {
       <section>${this.#health()}</section>
       ${this.#risks()}
       ${this.canChange && (role === 'full' || role === 'light') ? html`<section><push-switch .call=${askPush}></push-switch></section>` : nothing}
+      ${
+        this.canChange && role === 'full'
+          ? html`<section>
+              <header class="head">
+                <h2>HTTPS</h2>
+                <button @click=${() => this.#setting.run(() => showDialog(() => import('../mesh/https.ts')))}>
+                  ${t('Set up HTTPS')}
+                </button>
+              </header>
+              <p class="quiet">
+                ${status.lines?.find(({ label }) => label === 'https')?.text ?? t('Phones and links to files need it on one node of the cell.')}
+              </p>
+            </section>`
+          : nothing
+      }
       <section><mesh-clock></mesh-clock></section>
       <section>
         <h2>${t('Addresses')}</h2>

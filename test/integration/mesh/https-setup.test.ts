@@ -1,0 +1,86 @@
+import { readFile } from 'node:fs/promises'
+import { expect } from 'chai'
+import { LAN } from '../../../node/mesh/network/reach/port-mapping.ts'
+import { freePort } from '../../helpers/ports.ts'
+import { eventually, Stage } from '../../helpers/processes.ts'
+import { startAuthority, TERMS } from '../../helpers/servers/authority.ts'
+import { Receiver } from '../../helpers/servers/receiver.ts'
+
+/** The stand-ins name this address, and nothing dials it. */
+const PUBLIC = '203.0.113.7'
+
+describe('kairos https setup', () => {
+  const lan = { ...LAN }
+  let stage: Stage, router: Receiver, authority, node, port: number
+  let [external, refusal] = [PUBLIC, '']
+  const setUp = (...args: string[]) =>
+    stage.kairos('a', ['https', 'setup', ...args, '--directory', authority.directory])
+  const open = () => setUp(`localhost:${port}`, '--port', String(port), '--upnp', '--agree')
+  const actions = (name: string) => router.requests.filter(({ body }) => body.includes(`<u:${name} `))
+
+  before(async () => {
+    ;[stage, router, authority, port] = [
+      await Stage.open(),
+      await Receiver.open(),
+      await startAuthority(),
+      await freePort(),
+    ]
+    router.answer = (response, { url, body }) => {
+      const action = /<u:(\w+)/.exec(body)?.[1]
+      if (url === '/address') response.end(`${PUBLIC}\n`)
+      else if (action === 'AddPortMapping' && refusal !== '') response.end(`<errorCode>${refusal}</errorCode>`)
+      else response.end(`<${action}Response><NewExternalIPAddress>${external}</NewExternalIPAddress>`)
+    }
+    LAN.hosts = () => ['192.168.1.2']
+    LAN.findGateway = async () => ({ control: new URL(router.url), service: 'test', client: '127.0.0.1' })
+    await stage.did('a', ['init', '--name', 'a', '--profile', 'test'])
+    await stage.did('a', ['config', 'set', 'https.host', '127.0.0.1'])
+    node = await stage.run('a')
+  })
+  after(async () => {
+    await stage.close()
+    Object.assign(LAN, lan)
+    for (const server of [router, authority]) server.close()
+  })
+
+  it('asks the router only if it may, and orders nothing before the terms are agreed to', async () => {
+    expect((await setUp()).stderr)
+      .to.include('does not know a public address')
+      .and.include('rented server')
+    expect((await setUp('--finder', `${router.url}/address`)).stderr).to.include(`will use ${PUBLIC}`)
+    expect(actions('GetExternalIPAddress')).to.eql([])
+    const { code, stderr } = await setUp('--upnp')
+    expect(stderr)
+      .to.include(`will use ${PUBLIC}`)
+      .and.match(/on port 844\d/)
+      .and.include(TERMS)
+    expect([code, authority.orders, actions('AddPortMapping')]).to.eql([128, 0, []])
+  })
+
+  it('says which step has failed, names the ways out, and leaves nothing behind', async () => {
+    external = '100.64.0.9'
+    expect((await open()).stderr).to.match(/no public address itself.*rented server/s)
+    ;[external, refusal] = [PUBLIC, '718']
+    expect((await open()).stderr).to.include('for something else')
+    ;[refusal, authority.isUnreached] = ['', true]
+    expect((await open()).stderr).to.match(/has not reached this node.*Timeout during connect.*rented server/s)
+    expect([authority.orders, actions('DeletePortMapping').length]).to.eql([1, 1])
+    expect(await readFile(stage.path('a', 'config.yaml'), 'utf8')).not.to.include('acme')
+    expect((await stage.json('a', ['https', 'status'])).url).to.equal(null)
+  })
+
+  it('serves the page at once, and after a restart, with one certificate', async () => {
+    authority.isUnreached = false
+    for (const _ of ['first', 'again']) expect((await open()).stderr).to.include(`https://localhost:${port} answers.`)
+    expect(actions('AddPortMapping').at(-1).body).to.include(`<NewExternalPort>${port}<`)
+    await node.stop()
+    await stage.run('a')
+    await eventually('the router forwards the port', async () =>
+      (await stage.kairos('a', ['doctor', '--json'])).stdout.includes(`forwards its port ${port}`),
+    )
+    expect(await stage.did('a', ['status']))
+      .to.include(`https://localhost:${port}`)
+      .and.not.include('without a valid')
+    expect(authority.orders).to.equal(2)
+  })
+})
