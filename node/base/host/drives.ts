@@ -29,7 +29,7 @@ async function obstacleOf(paths: Paths, env: NodeJS.ProcessEnv): Promise<string 
   const missing = (JSON.parse(await readList(paths)) as string[]).filter((path) => !existsSync(path))
   if (missing.length === 0) return undefined
   const { loadConfig } = await import('../config/node-config.ts')
-  const used = outsideOf(applyConfiguredPaths(paths, await loadConfig({ path: paths.config, env })))
+  const used = outsideOf(applyConfiguredPaths(paths, (await loadConfig({ path: paths.config, env })).config))
   const path = missing.find((one) => used.includes(one))
   return path && `${path} is missing; waiting for its drive. If it is gone for good, run \`kairos run\` once`
 }

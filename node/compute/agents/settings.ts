@@ -25,7 +25,7 @@ export interface Settings {
   labels?: Record<string, string>
   near?: string
   args?: Record<string, string>
-  profile?: object
+  profile?: Record<string, unknown>
 }
 
 export const settingsOf = ({ settings }: { settings: string }): Settings => JSON.parse(settings) as Settings
