@@ -3,6 +3,7 @@ import { countsSites } from '../../../consensus/chain/sites.ts'
 import { someOf } from '../../base/cli/text.ts'
 import type { Parts } from '../../base/host/node-context.ts'
 import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
+import { IS_MAC, LOCAL_NETWORK } from '../../base/system/system.ts'
 import { expectsPeers } from './expects-peers.ts'
 import { TWIN_REMEDY, twinTexts } from './twin-text.ts'
 
@@ -53,7 +54,7 @@ async function connected(parts: Parts): Promise<Finding> {
       : alone
         ? 'a mesh of one'
         : `no peer is connected${refusal}`,
-    'check that a member is running and that network.bootstrap has its address; kairos peer connect ADDR shows why a connection fails',
+    `check that a member is running and that network.bootstrap has its address; kairos peer connect ADDR shows why a connection fails${IS_MAC ? `. ${LOCAL_NETWORK}` : ''}`,
   )
 }
 
