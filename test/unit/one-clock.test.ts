@@ -12,6 +12,7 @@ const sources = globSync('{node,protocols,consensus}/**/*.ts', { cwd: ROOT })
 const OUTSIDE_A_NODE = [
   'node/mesh/cell/recovery/start-generation.ts',
   'node/base/cli/time-argument.ts',
+  'node/compute/functions/namespace-code.ts',
   'node/compute/sandbox/runtime/console.ts',
   'node/compute/sandbox/runtime/forms.ts',
   'node/compute/sandbox/runtime/intl.ts',
