@@ -32,8 +32,9 @@ supply(iterators, {
     }
   },
   find(this: IteratorObject<unknown>, each: Each) {
-    const [first] = this.filter(each)
-    return first
+    let index = 0
+    for (const item of this) if (each(item, index++)) return item
+    return undefined
   },
   some(this: IteratorObject<unknown>, each: Each) {
     return this.map(each).find(Boolean) !== undefined
