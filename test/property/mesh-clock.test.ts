@@ -185,20 +185,35 @@ describe('the mesh clock under a virtual clock', () => {
   )
 
   it(
-    'never shows an earlier time, through corrections, crashes and restarts',
-    forSeeds(20, async (random) => {
+    'never shows an earlier time, through corrections, set clocks, power cuts and restarts',
+    forSeeds(40, async (random) => {
       const store = new MemorySublevel()
-      let [now, estimate, last] = [0, 1e12, 0]
+      let [now, estimate, host, last] = [0, 1e12, 1e12, 0]
       let time = await ForwardTime.open(store, now)
-      for (let step = 0; step < 200; step++) {
-        const [passed, event] = [random(0, 3000), random(0, 1)]
-        now += passed
-        estimate += passed + (event < 0.2 ? random(-20_000, 20_000) : 0)
-        if (event > 0.95) await time.close()
-        if (event > 0.9) time = await ForwardTime.open(store, (now = 0))
-        if (event > 0.9) time.join(estimate)
-        if (event > 0.3) await time.raise(estimate, now, true)
-        const shown = time.read(estimate, now)
+      const pass = (ms) => ([now, estimate, host] = [now + ms, estimate + ms, host + ms])
+      for (let step = 0; step < 600; step++) {
+        const event = random(0, 1)
+        pass(random(0, 3000))
+        if (event < 0.01) estimate += random(-20_000, 20_000)
+        else if (event < 0.02 && !time.isWaiting(estimate, now)) host += random(-20_000, 20_000)
+        else if (event > 0.98) {
+          const isWaiting = time.isWaiting(estimate, now)
+          if (event > 0.995) await time.close()
+          pass(random(0, 2000))
+          // Time may go back only if the machine's clock does and no peer answers, or if both clocks are wrong.
+          const hasPeers = random(0, 1) < 0.5
+          const fault = isWaiting ? 1 : random(0, 1)
+          if (fault < 0.3) host += hasPeers ? random(-900_000, 900_000) : random(0, 900_000)
+          else if (fault < 0.6) estimate -= random(0, 60_000)
+          time = await ForwardTime.open(store, (now = 0))
+          pass(random(0, 2000))
+          time[hasPeers ? 'confirm' : 'resume']({ estimate, host, now })
+          time.join(estimate)
+        }
+        await time.raise({ estimate, host, now }, true)
+        if (time.isWaiting(estimate, now) && random(0, 1) < 0.9) continue
+        await time.fix(estimate, now)
+        const shown = time.show(estimate, now)
         expect(shown).to.be.at.least(last)
         last = shown
       }

@@ -20,6 +20,7 @@ export function earlyContext(runtime: Runtime, services: Agreeing): EarlyContext
     meshTime: {
       now: () => time().now(),
       keep: () => time().keep(),
+      waiting: () => time().waiting(),
       boundMs: () => time().boundMs(),
       fromHost: (hostMs) => time().fromHost(hostMs),
     },

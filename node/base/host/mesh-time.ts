@@ -1,3 +1,5 @@
+import { Pause } from '../../../protocols/shared/pause.ts'
+
 /** The time that the nodes of a mesh share (docs/features/time.md). All times are Unix milliseconds with a fraction. */
 export interface MeshTime {
   /** Mesh time. It never goes backwards. Use it to compare events between sites, but not for timeouts or expiry. */
@@ -6,6 +8,21 @@ export interface MeshTime {
   readonly boundMs: () => number
   /** Converts a recent time stamp that this machine's clock made to mesh time. */
   readonly fromHost: (hostMs: number) => number
+  /** After a crash, `now()` is a guess that nothing may be stamped with until this resolves. Afterwards it returns undefined. */
+  readonly waiting?: () => Promise<void> | undefined
+}
+
+/** The wait after a crash ends within this time, unless the machine's clock is wrong. */
+const USUAL_WAIT_MS = 15_000
+
+/** Lets a request sit out the usual wait after a crash. @returns whether mesh time is known */
+export async function awaitMeshTime({ waiting }: MeshTime): Promise<boolean> {
+  const waited = waiting?.()
+  if (waited === undefined) return true
+  const pause = new Pause()
+  void waited.then(() => pause.end())
+  await pause.for(USUAL_WAIT_MS)
+  return waiting?.() === undefined
 }
 
 export interface KeptMeshTime extends MeshTime {

@@ -6,7 +6,7 @@ import { aheadOrBehind, msText, summaryText } from './text.ts'
 
 /** A machine that NTP keeps is closer than this. */
 const HOST_TOLERANCE_MS = 100
-/** After a crash the time is up to 10 s ahead, which passes by itself. */
+/** A time that is no further ahead than this soon becomes right by itself. */
 const MAX_EXCESS_MS = 15_000
 const LOW_POWER_BOUND_MS = 1000
 
@@ -28,6 +28,12 @@ function meshClock(reading: TimeQuality, sources: readonly SourceRow[], isLowPow
   const summary = summaryText(reading)
   const namesOf = (state: SourceRow['state']): string =>
     someOf(sources.flatMap((source) => (source.state === state ? [source.name] : [])))
+  if (reading.isWaiting)
+    return warning(
+      check,
+      'is not known since a crash, so this node takes no readings',
+      'Connect the node to its cell, or set its clock. Otherwise the wait ends within ten minutes.',
+    )
   if (reading.excessMs > MAX_EXCESS_MS)
     return bad(
       check,

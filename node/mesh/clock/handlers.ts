@@ -1,5 +1,6 @@
 import { Readable } from 'node:stream'
 import type { RunningFeature } from '../../base/host/feature.ts'
+import { awaitMeshTime } from '../../base/host/mesh-time.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { serve } from '../../base/http/serve.ts'
 import { clock } from './feature.ts'
@@ -16,6 +17,7 @@ export function create(node: NodeContext): RunningFeature {
       serve(listTimeSources, () => ({ sources: node.use(clock).rows() })),
       serve(stampTime, async ({ params: { sha256, from }, signal }) => {
         requireTrustedTime(node.clock)
+        await awaitMeshTime(node.meshTime)
         const { collectStamp } = await import('./collect-stamp.ts')
         const proof = await collectStamp(node, Uint8Array.from(Buffer.from(sha256, 'hex')), from, signal)
         return Readable.from([proof])
@@ -27,6 +29,7 @@ export function create(node: NodeContext): RunningFeature {
 }
 
 async function documentOf(node: NodeContext): Promise<TimeDocument> {
+  await awaitMeshTime(node.meshTime)
   const { cell, chain } = recordedTimes(node)
   const { time, state, boundMs, utcBoundMs, hostAheadMs } = await node.use(clock).readOnce()
   return {

@@ -30,7 +30,9 @@ export async function create(node: EarlyContext, config: TimeConfig): Promise<Ru
     stamp: (sha256) => signTime(node, meshClock, sha256),
     judge: node.judge,
   })
-  const tick = async (signal: AbortSignal): Promise<void> => {
+  let ticking: Promise<void> | undefined
+  const tick = (signal: AbortSignal) => (ticking ??= measure(signal).finally(() => (ticking = undefined)))
+  const measure = async (signal: AbortSignal): Promise<void> => {
     if (node.clock.behindMs > 0) recallRecorded(node)
     const interrupt = (): void => meshClock.interrupt()
     signal.addEventListener('abort', interrupt)
@@ -62,7 +64,8 @@ export async function create(node: EarlyContext, config: TimeConfig): Promise<Ru
         name: 'store the ceiling of mesh time',
         everyMs: isLowPower ? LOW_POWER_CEILING_MS : TICK_MS,
         isPunctual: true,
-        run: () => meshClock.raiseCeiling(),
+        // In low power, the next measurement would prolong the wait after a crash.
+        run: (signal) => (isLowPower && meshClock.waiting() ? tick(signal) : meshClock.raiseCeiling()),
       },
       {
         name: 'dial a source of time',
@@ -86,6 +89,7 @@ export async function signTime(
   meshClock: MeshClock,
   sha256: Uint8Array,
 ): Promise<SignedTime | null> {
+  if (meshClock.waiting() !== undefined) return null
   const { time, boundMs, utcBoundMs } = await meshClock.readOnce()
   const isUtc = Number.isFinite(utcBoundMs)
   const errorMs = isUtc ? utcBoundMs : boundMs

@@ -5,6 +5,7 @@ export const ERRORS: ErrorTable = {
   E_SIGNAL_EXISTS: refused('This node already has a signal with this name.'),
   E_SIGNAL_LIMIT: refused('This node has as many signals as it can have.'),
   E_SIGNAL_INPUT: invalid('Some readings of a signal cannot be read. The others were kept.'),
+  E_SIGNAL_TIME: refused('The node has crashed, and takes no readings until it knows mesh time again.', 503),
   E_SIGNAL_WATCHER: refused('A watcher did not read the changes of a signal quickly enough.'),
   E_SIGNAL_SERIAL: denied('Only the owner of a node can choose a serial port.'),
   E_SIGNAL_SECRET: denied('The secret belongs to another signal.'),

@@ -2,6 +2,7 @@ import { promisify } from 'node:util'
 import { gunzip } from 'node:zlib'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { errorBody, kindOf } from '../../base/host/errors.ts'
+import { awaitMeshTime } from '../../base/host/mesh-time.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { json } from '../../base/http/answer.ts'
 import { Reply } from '../../base/http/reply.ts'
@@ -38,6 +39,7 @@ export function pushHandlers(node: NodeContext, registry: Registry): Handler[] {
   async function write(call: WriteCall): Promise<Reply> {
     const name = await authorizedSignal(node, registry, call)
     const text = await readBody(call)
+    await requireMeshTime(node)
     await takeLines(registry.pushTarget(name), text, call.params.precision)
     return new Reply(204, {})
   }
@@ -50,7 +52,8 @@ export function pushHandlers(node: NodeContext, registry: Registry): Handler[] {
         : json({ version: INFLUX_VERSION })
       return new Reply(status, { ...headers, 'x-influxdb-version': INFLUX_VERSION, 'x-influxdb-build': 'OSS' }, body)
     }),
-    serve(pushReadings, ({ params: { name, values, times } }) => {
+    serve(pushReadings, async ({ params: { name, values, times } }) => {
+      if (values.length > 0) await requireMeshTime(node)
       if (times !== undefined && times.length !== values.length)
         throw new CodedError('E_INVALID_INPUT', `there are ${values.length} values but ${times.length} times`)
       const signal = registry.pushTarget(name)
@@ -71,6 +74,13 @@ export function pushHandlers(node: NodeContext, registry: Registry): Handler[] {
       return take(signal, { values, times: times?.map((ms) => ms / 1000) ?? [] })
     }),
   ]
+}
+
+async function requireMeshTime({ meshTime }: NodeContext): Promise<void> {
+  if (await awaitMeshTime(meshTime)) return
+  throw new CodedError('E_SIGNAL_TIME', 'this node does not know mesh time since a crash, so no reading was kept', {
+    hint: 'send the readings again; the wait ends when the node reaches its cell or its clock is set, or within ten minutes',
+  })
 }
 
 async function takeLines(signal: NamedSignal, text: string, precision: Precision): Promise<void> {

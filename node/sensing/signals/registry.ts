@@ -1,6 +1,6 @@
 import { hash, randomBytes } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
-import { CodedError } from '../../../protocols/shared/errors.ts'
+import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../protocols/shared/semaphore.ts'
 import { DEFAULT_SIGNAL, MAX_SIGNALS, type Slot } from '../../../protocols/signals/index.ts'
 import { requireRight } from '../../base/host/member-limit.ts'
@@ -229,7 +229,9 @@ export class Registry {
     if (settings.chain === true && coherence.feed === undefined && coherence.hasTransducers)
       signal.chain = feedChain(coherence, signal)
     const owner = [this.#node.membership.self.peerId, nonce ?? []].flat().join(' ')
-    const close = await connect(signal, owner)
+    const open = () => connect(signal, owner)
+    const waited = settings.push === true ? undefined : this.#node.meshTime.waiting?.()
+    const close = waited === undefined ? await open() : connectAfter(waited, signal, open)
     this.own.set(name, signal)
     const detach = await this.#attach(settings, isNew)
     const disconnect = (): void => {
@@ -271,6 +273,19 @@ function sessionOf({ mqtt, keepS, timeField, times }: SignalSettings): unknown[]
 async function connect(signal: NamedSignal, owner: string): Promise<(() => void) | undefined> {
   if (signal.settings.serial !== undefined) return (await import('./serial.ts')).readSerial(signal)
   return signal.settings.mqtt === undefined ? undefined : subscribe(signal, owner)
+}
+
+/** Opens an input when the wait after a crash has ended. A broker keeps the messages of a session meanwhile. */
+function connectAfter(waited: Promise<void>, signal: NamedSignal, open: () => ReturnType<typeof connect>): () => void {
+  let isClosed = false
+  signal.connectionProblem = 'this node has crashed, and waits until it knows mesh time'
+  const opened = waited
+    .then(() => (isClosed ? undefined : open()))
+    .catch((error: unknown) => void (signal.connectionProblem = messageOf(error)))
+  return () => {
+    isClosed = true
+    void opened.then((close) => close?.())
+  }
 }
 
 export function noSignal(message: string): CodedError {

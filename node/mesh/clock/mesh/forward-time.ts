@@ -1,9 +1,15 @@
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
+import { isOnTrial } from '../../../base/host/trial.ts'
 import type { Sublevel } from '../../../base/storage/sublevel.ts'
+import { clamp } from './line.ts'
 
 const KEY = 'ceiling'
-/** After a crash, a node starts at most this far ahead. The ceiling is raised when half of the distance is used up. */
-const CEILING_MS = 10_000
+/** The ceiling lies `factor` times as far ahead as the time has run regularly, within these limits. */
+const CEILING = { minMs: 10_000, maxMs: 600_000, factor: 8 }
+/** The ceiling is raised when it is this near. */
+const NEAR_MS = 5000
+/** The time runs regularly while it is within this of the estimate, and of the machine's clock plus the stored offset. */
+const TOLERANCE_MS = 250
 /** A time that is ahead of the estimate runs at this speed until the estimate has caught up. */
 const SLOW_SPEED = 0.1
 /** A listening node whose machine's clock is further ahead than this does not wait for the mesh to catch up. */
@@ -11,25 +17,44 @@ const MAX_PROVISIONAL_MS = 5000
 
 type Store = Pick<Sublevel, 'get' | 'put'>
 
+/** One moment by the estimate of mesh time, the machine's clock and the monotonic clock. */
+export interface Clocks {
+  estimate: number
+  host: number
+  now: number
+}
+
 /**
  * Turns an estimate, which is corrected in both directions, into a time that never goes backwards. No reading exceeds the
- * ceiling on disk, and the next run starts at that ceiling, so this also holds across a crash.
+ * ceiling on disk. After a crash, the node waits until it knows that the estimate has passed every earlier reading.
  */
 export class ForwardTime {
   readonly #store: Store
+  /** No reading of this run or of an earlier one was later than this. */
   #last: number
   #lastAt: number
   #ceiling: number
   /** The ceiling of the times that came from the mesh. Later ones came only from this machine's clock. */
   #firm: number
+  /** The stored difference between the time and the machine's clock, or undefined if the time did not run regularly. */
+  #offset: number | undefined
+  #regularSince: number
+  /** What the last run stored beside its ceiling, until peers have confirmed the time. */
+  #crash: { written: number; offset: number } | undefined
+  readonly #openedAt: number
+  /** While the node waits: the time of the last write, and when `#last` has certainly passed by the monotonic clock. */
+  #wait: { written: number; until: number; fixing?: Promise<void> } | undefined
   #raising: Promise<void> | undefined
   readonly #writing = new Semaphore(1)
 
-  private constructor(store: Store, [ceiling = 0, firm = 0]: number[], now: number) {
+  /** Releases up to 0.5.0 store and read only the first two numbers. */
+  private constructor(store: Store, [ceiling = 0, firm = 0, written = ceiling, offset]: number[], now: number) {
     this.#store = store
     this.#last = this.#ceiling = ceiling
     this.#firm = firm
-    this.#lastAt = now
+    this.#lastAt = this.#openedAt = this.#regularSince = now
+    if (written < ceiling) this.#wait = { written, until: now + ceiling - written }
+    if (offset !== undefined) this.#crash = { written, offset }
   }
 
   /** Call `raise` before the first reading. */
@@ -41,16 +66,58 @@ export class ForwardTime {
     return new ForwardTime(store, stored.every(Number.isFinite) ? stored : [], now)
   }
 
-  /** @param now - the monotonic clock */
+  /** Whether the last run may have shown a later time than the estimate. Nothing may be stamped meanwhile. */
+  isWaiting(estimate: number, now: number): boolean {
+    if (this.#wait === undefined) return false
+    this.#lastAt = now
+    if (estimate >= this.#last || now >= this.#wait.until) this.#wait = undefined
+    return this.#wait !== undefined
+  }
+
+  /** While the node waits, the result is only a guess, and never the ceiling. @param now - the monotonic clock */
   read(estimate: number, now: number): number {
+    if (this.isWaiting(estimate, now)) return Math.max(estimate, this.#wait!.written)
     this.#last = Math.max(this.#last, Math.min(this.#wanted(estimate, now), this.#ceiling))
     this.#lastAt = now
     return this.#last
   }
 
+  /** Makes the ceiling of a node that waits fit to be shown. This run and the next then wait until it has passed. */
+  async fix(estimate: number, now: number): Promise<void> {
+    if (!this.isWaiting(estimate, now)) return
+    this.#crash = undefined
+    await (this.#wait!.fixing ??= this.#write(this.#last, this.#wait!.written))
+  }
+
+  /** Like `read`, but never a guess. Call `fix` first. */
+  show(estimate: number, now: number): number {
+    return this.isWaiting(estimate, now) ? this.#last : this.read(estimate, now)
+  }
+
   /** Returns what `read` would give under a high enough ceiling. The result must not be shown as a time. */
   peek(estimate: number, now: number): number {
-    return this.#wanted(estimate, now)
+    return this.isWaiting(estimate, now) ? estimate : this.#wanted(estimate, now)
+  }
+
+  /** The estimate comes from running peers, so it tells how late the crash can have been. Call this before `join`. */
+  confirm({ estimate, host, now }: Clocks): void {
+    if (this.#crash === undefined) return
+    const [{ written, offset }, elapsedMs] = [this.#crash, now - this.#openedAt]
+    const byHost = host + offset - elapsedMs
+    // Mesh time may have gone back meanwhile. A machine's clock that is far beyond the ceiling has rather been set.
+    const started = Math.max(estimate - elapsedMs, byHost < this.#firm + CEILING.maxMs ? byHost : -Infinity)
+    this.#crash = undefined
+    if (started < written) return
+    this.#firm = Math.min(this.#firm, started + TOLERANCE_MS)
+    this.#shortenWait(started + TOLERANCE_MS, this.#openedAt + started + TOLERANCE_MS - written)
+  }
+
+  /** No running peer answers, so the node relies on its machine's clock, unless that has evidently gone back. */
+  resume({ host, now }: Clocks): void {
+    if (this.#crash === undefined) return
+    const { written, offset } = this.#crash
+    if (host + offset - (now - this.#openedAt) >= written - TOLERANCE_MS)
+      this.#shortenWait(host + offset + TOLERANCE_MS, now + TOLERANCE_MS)
   }
 
   /** The node has joined the mesh. What it showed before had no bound, and is taken back if it was far ahead. */
@@ -58,32 +125,48 @@ export class ForwardTime {
     if (this.#last - estimate > MAX_PROVISIONAL_MS) this.#last = Math.max(estimate, Math.min(this.#last, this.#firm))
   }
 
-  /** Stores a new ceiling if the present one is near, or lies needlessly far ahead. */
-  async raise(estimate: number, now: number, hasJoined: boolean): Promise<void> {
+  /** Stores a new ceiling if the present one is near or needlessly far ahead, or if the offset has changed. */
+  async raise({ estimate, host, now }: Clocks, hasJoined: boolean): Promise<void> {
     // The write that is under way may be enough.
     while (this.#raising !== undefined) await this.#raising
+    if (this.isWaiting(estimate, now)) return
     const wanted = this.#wanted(estimate, now)
+    const offset = wanted - estimate > TOLERANCE_MS ? undefined : wanted - host
+    // After a failed update, the replaced release would start at the ceiling.
+    if (offset === undefined || isOnTrial()) this.#regularSince = now
+    const distance = clamp(CEILING.factor * (now - this.#regularSince), CEILING.minMs, CEILING.maxMs)
     const room = this.#ceiling - wanted
-    if (room > CEILING_MS / 2 && room <= CEILING_MS && (!hasJoined || this.#firm >= this.#ceiling)) return
-    const ceiling = wanted + CEILING_MS
-    if (hasJoined) this.#firm = ceiling
-    await (this.#raising = this.#write(ceiling).finally(() => (this.#raising = undefined)))
+    const hasOffset = offset === this.#offset || Math.abs((offset ?? NaN) - (this.#offset ?? NaN)) <= TOLERANCE_MS
+    if (!hasJoined) this.#firm = Math.min(this.#firm, this.#last)
+    if (room > NEAR_MS && room <= distance && hasOffset && (!hasJoined || this.#firm >= this.#ceiling)) return
+    if (hasJoined) [this.#firm, this.#crash] = [wanted + distance, undefined]
+    this.#offset = offset
+    const writing = this.#write(wanted + distance, wanted, ...(offset === undefined ? [] : [offset]))
+    await (this.#raising = writing.finally(() => (this.#raising = undefined)))
   }
 
   /** Goes back to the estimate. @returns by how much */
   async reset(estimate: number, now: number): Promise<number> {
     const aheadMs = this.read(estimate, now) - estimate
+    this.#wait = this.#crash = this.#offset = undefined
     this.#last = estimate
-    this.#firm = estimate + CEILING_MS
-    await this.#write(this.#firm)
+    this.#firm = estimate + CEILING.minMs
+    await this.#write(this.#firm, estimate)
     return aheadMs
   }
 
-  /** Stores the last reading, so that the next run does not start ahead. */
+  /** Stores the last reading, so that the next run need not wait. */
   async close(): Promise<void> {
     await this.#writing.settled()
+    if (this.#wait !== undefined) return
     this.#firm = Math.min(this.#firm, this.#last)
     await this.#write(this.#last)
+  }
+
+  #shortenWait(last: number, until: number): void {
+    if (this.#wait === undefined) return
+    this.#last = Math.min(this.#last, last)
+    this.#wait.until = Math.min(this.#wait.until, until)
   }
 
   #wanted(estimate: number, now: number): number {
@@ -91,8 +174,8 @@ export class ForwardTime {
   }
 
   /** A lower ceiling applies at once, and a higher one when it is on disk. */
-  #write(ceiling: number): Promise<void> {
-    const value = Buffer.from(`${ceiling} ${this.#firm}`)
+  #write(ceiling: number, ...more: number[]): Promise<void> {
+    const value = Buffer.from([ceiling, this.#firm, ...more].join(' '))
     return this.#writing.run(async () => {
       this.#ceiling = Math.min(this.#ceiling, ceiling)
       await this.#store.put(KEY, value)

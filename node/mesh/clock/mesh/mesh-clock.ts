@@ -4,7 +4,7 @@ import type { KeptMeshTime } from '../../../base/host/mesh-time.ts'
 import type { EarlyContext } from '../../../base/host/node-context.ts'
 import type { Bounds } from './course.ts'
 import { Discipline, type Moment, type Roster } from './discipline.ts'
-import { ForwardTime } from './forward-time.ts'
+import { ForwardTime, type Clocks } from './forward-time.ts'
 import { HostClock } from './host-clock.ts'
 import { timeAt } from './line.ts'
 import { Sources, type Outcome } from './sources.ts'
@@ -20,6 +20,8 @@ const SUSPEND_MS = 50
 const DIAL_AFTER_MS = 15_000
 /** After the time was last read, the ceiling is kept ahead of it for this long. */
 const IN_USE_MS = 30_000
+/** After a crash, a node waits this long for running peers before it relies on its machine's clock. */
+const PEERS_MS = 10_000
 
 type Node = Pick<EarlyContext, 'clock' | 'membership' | 'chain' | 'network' | 'store'>
 
@@ -29,6 +31,8 @@ export interface TimeQuality extends Bounds {
   hostAheadMs: number
   /** How far `time` is ahead of that estimate, because it must not go backwards. */
   excessMs: number
+  /** The node has crashed, and stamps nothing yet. */
+  isWaiting: boolean
 }
 
 interface TimeReading extends TimeQuality {
@@ -61,6 +65,10 @@ export class MeshClock implements KeptMeshTime {
   #nextRoundAt = 0
   #dials = 0
   #isStopped = false
+  /** Whether running peers have told the time since the start. */
+  #isConfirmed = false
+  /** Present until the wait after a crash has ended, and a new ceiling is on disk. */
+  #waited: PromiseWithResolvers<void> | undefined = Promise.withResolvers()
   /** Until when the stored ceiling is kept ahead of the time, on the monotonic clock. */
   #usedUntil = performance.now() + IN_USE_MS
 
@@ -92,6 +100,8 @@ export class MeshClock implements KeptMeshTime {
     return this.raiseCeiling()
   }
 
+  readonly waiting = (): Promise<void> | undefined => this.#waited?.promise
+
   readonly boundMs = (): number => this.quality().boundMs
 
   readonly fromHost = (hostMs: number): number => {
@@ -103,7 +113,9 @@ export class MeshClock implements KeptMeshTime {
   async readOnce(): Promise<TimeReading> {
     this.#usedUntil = Math.max(this.#usedUntil, performance.now() + IN_USE_MS)
     await this.raiseCeiling()
-    return this.read()
+    const { estimate, now } = this.#clocks()
+    await this.#forward.fix(estimate, now)
+    return this.#reading('show')
   }
 
   /** Call `keep` first. */
@@ -116,27 +128,35 @@ export class MeshClock implements KeptMeshTime {
     return this.#reading(this.#usedUntil === Infinity ? 'read' : 'peek')
   }
 
-  #reading(how: 'read' | 'peek'): TimeReading {
+  #reading(how: 'read' | 'peek' | 'show'): TimeReading {
     this.#noticeSuspend()
     const now = performance.now()
     const estimate = this.#estimate(now)
     const time = this.#forward[how](estimate, now)
-    const { boundMs, utcBoundMs } = this.#discipline.boundsAt(now)
+    const isWaiting = this.#forward.isWaiting(estimate, now)
+    const isGuess = isWaiting && (how !== 'show' || !this.#isConfirmed)
+    const { boundMs, utcBoundMs } = isGuess
+      ? { boundMs: Infinity, utcBoundMs: Infinity }
+      : this.#discipline.boundsAt(now)
     const excessMs = time - estimate
     return {
       time,
       boundMs: boundMs + Math.abs(excessMs),
       utcBoundMs: utcBoundMs + Math.abs(excessMs),
-      state: this.#discipline.stateAt(now),
+      state: isGuess ? 'listening' : this.#discipline.stateAt(now),
       hostAheadMs: now + this.#hostOffsetMs - estimate,
       excessMs,
+      isWaiting,
     }
   }
 
   /** The answer to a peer that asks for this node's state. */
   tell(): ClockState {
     this.#noticeSuspend()
-    return this.#discipline.tell(this.#moment())
+    const state = this.#discipline.tell(this.#moment())
+    // Nodes that have crashed together must not confirm the time for each other.
+    const isGuess = !this.#isConfirmed && this.waiting() !== undefined
+    return isGuess ? { ...state, leewayMs: null, boundMs: null, utcBoundMs: null } : state
   }
 
   /** The validators that this node measures, or would measure if they were connected. */
@@ -174,7 +194,7 @@ export class MeshClock implements KeptMeshTime {
     this.#asked = peerIds.join()
     // Without peers a round costs nothing, and the only validator of a mesh follows its machine's clock closely
     // while the time is in use.
-    const isPaced = peerIds.length > 0 || performance.now() >= this.#usedUntil
+    const isPaced = (peerIds.length > 0 || performance.now() >= this.#usedUntil) && this.waiting() === undefined
     if (isPaced && performance.now() < this.#nextRoundAt) return
     this.#nextRoundAt = this.#quickRounds-- > 0 ? 0 : performance.now() + ROUND_MS - 500
     this.sources.keepOnly(peerIds)
@@ -199,9 +219,12 @@ export class MeshClock implements KeptMeshTime {
 
   /** Keeps the stored ceiling ahead of the time while the time is in use. Call it every second. */
   async raiseCeiling(): Promise<void> {
-    const now = performance.now()
-    if (!this.#isStopped && now < this.#usedUntil)
-      await this.#forward.raise(this.#estimate(now), now, this.#discipline.hasJoined)
+    const clocks = this.#clocks()
+    const isWaiting = this.#forward.isWaiting(clocks.estimate, clocks.now)
+    if (!this.#isStopped && clocks.now < this.#usedUntil) await this.#forward.raise(clocks, this.#discipline.hasJoined)
+    if (isWaiting) return
+    this.#waited?.resolve()
+    this.#waited = undefined
   }
 
   /** Lets the time go back to where the mesh is. @returns by how much it went back */
@@ -228,12 +251,35 @@ export class MeshClock implements KeptMeshTime {
 
   async #steer(): Promise<void> {
     const hadJoined = this.#discipline.hasJoined
-    this.#discipline.steer(this.#moment(), this.#roster())
+    const roster = this.#roster()
+    this.#discipline.steer(this.#moment(), roster)
+    if (!this.#isConfirmed) this.#recover(roster)
     if (!hadJoined && this.#discipline.hasJoined) {
       this.#forward.join(this.#estimate(performance.now()))
       this.#hurry()
     }
     await this.raiseCeiling()
+  }
+
+  /** Shortens the wait after a crash. */
+  #recover({ operators }: Roster): void {
+    const clocks = this.#clocks()
+    const others = operators
+      .flatMap(({ validators }) => validators)
+      .filter((peerId) => peerId !== this.#node.membership.self.peerId)
+    this.#isConfirmed =
+      this.#discipline.stateAt(clocks.now) === 'in step' &&
+      others.some((peerId) => this.#discipline.readingOf(peerId, clocks.now)?.hasJoined)
+    const isAlone = others.length === 0 || clocks.now - this.#startedAt >= PEERS_MS
+    // A clock that has jumped beyond the ceiling ends the wait, and joining must not take the time back to that ceiling.
+    const hasJumped = this.#discipline.hasJoined && !this.#forward.isWaiting(clocks.estimate, clocks.now)
+    if (this.#isConfirmed || hasJumped) this.#forward.confirm(clocks)
+    else if (isAlone && !this.#node.clock.isUnconfirmed) this.#forward.resume(clocks)
+  }
+
+  #clocks(): Clocks {
+    const { monotonic: now, host } = this.#moment()
+    return { estimate: this.#estimate(now), host, now }
   }
 
   #hurry(): void {

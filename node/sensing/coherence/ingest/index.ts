@@ -4,7 +4,7 @@ import { kernelSource } from '../kernels.ts'
 import type { Sample } from '../transducer.ts'
 import { checkSignal, type SignalConfig } from './config.ts'
 import type { Clock, IngestDeps } from './events.ts'
-import { liveTimes, wrongTimes } from './live-times.ts'
+import { liveTimes, withKnownTime, wrongTimes } from './live-times.ts'
 import { readSource } from './sources.ts'
 import { disturb, pace, phasors, tap, until } from './transforms.ts'
 
@@ -35,7 +35,8 @@ export function createIngest(config: SignalConfig, deps: IngestDeps): AsyncItera
   const { ahead, onElapsed, header } = deps
   const meshTime = config.source === 'stdin' ? deps.meshTime : undefined
   const drops = meshTime && wrongTimes(config, meshTime, (text) => onEvent({ type: 'dropped', text }))
-  const read = until(readSource(config, { onEvent, clock, stdin, ahead, onElapsed, drops, header }), signal)
+  const raw = readSource(config, { onEvent, clock, stdin, ahead, onElapsed, drops, header })
+  const read = until(meshTime === undefined ? raw : withKnownTime(raw, meshTime), signal)
   const source = meshTime === undefined ? read : liveTimes(config, meshTime, clock)(read)
   const speed = config.source === 'stdin' ? 'max' : (config.speed ?? 1)
   const paced = speed === 'max' ? source : pace(speed, clock, signal)(source)

@@ -34,6 +34,14 @@ export function wrongTimes(
   }
 }
 
+/** Holds a stream back during the wait after a crash. */
+export async function* withKnownTime<T>(source: AsyncIterable<T>, { waiting }: MeshTime): AsyncGenerator<T> {
+  for await (const batch of source) {
+    await waiting?.()
+    yield batch
+  }
+}
+
 /** Moves the readings of a live stream to mesh time (docs/features/signals.md, "Times"). Recordings keep their times. */
 export function liveTimes(
   { times, delay_ms: delayMs = 0 }: SignalConfig,

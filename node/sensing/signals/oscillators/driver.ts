@@ -119,7 +119,7 @@ export class Oscillators {
     this.#wait()
     const slotS = this.#slotS
     const timeS = Math.floor((this.#nowS + AHEAD_S) / slotS) * slotS
-    if (timeS === this.#lastS) return
+    if (timeS === this.#lastS || this.#node.meshTime.waiting?.() !== undefined) return
     this.#lastS = timeS
     this.#step(timeS, slotS).catch((error: unknown) =>
       this.#node.log.forComponent('kairos:signals').debug('oscillators were not sent', { reason: messageOf(error) }),
