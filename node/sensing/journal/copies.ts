@@ -86,6 +86,8 @@ interface Followed {
   conflict: string | undefined
   checkedAt: number
   notedAt: number
+  /** Whether this run has stored all of this, except `checkedAt`. */
+  isStored?: boolean | undefined
 }
 
 /** Follows the journals of others, keeps a copy of each, and as a witness signs what it has checked. */
@@ -129,6 +131,8 @@ export class JournalCopies {
   async stop(): Promise<void> {
     this.#stopped.abort()
     await Promise.all([this.#task.stop(), ...this.#checks.values()])
+    const checked = [...this.#followed].filter(([, { isStored }]) => isStored === true)
+    await Promise.allSettled(checked.map(([origin, followed]) => this.#keep(origin, followed)))
   }
 
   get stores(): JournalStore[] {
@@ -322,11 +326,15 @@ export class JournalCopies {
   async #take(peer: PeerId, followed: Followed, head: Checkpoint): Promise<void> {
     const { isWitness, say } = this.#init
     const { size, root } = head
+    const before = [followed.checkpoint, followed.cell, followed.name].join()
     followed.checkpoint = formatNote(head.note)
     followed.checkedAt = (this.#init.now ?? machineTime)()
     followed.cell ??= this.#init.membership?.member(peer)?.cell
     followed.name = this.#nameOf(followed)
-    await this.#keep(head.origin, followed)
+    // The time of a check alone is not worth a write before the node stops.
+    followed.isStored &&= before === [followed.checkpoint, followed.cell, followed.name].join()
+    if (!followed.isStored) await this.#keep(head.origin, followed)
+    followed.isStored = true
     if (isWitness) await this.#cosign(peer, followed, head)
     if (followed.checkedAt - followed.notedAt < NOTE_MS) return
     followed.notedAt = followed.checkedAt

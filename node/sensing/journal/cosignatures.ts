@@ -97,7 +97,10 @@ export class Cosignatures {
     const ofMesh = [...this.#latest.values()].filter((one) => one.peerId !== undefined && one.size === size)
     const beside = parseVerifierKey(id) && ofMesh.map(({ signature }) => signatureLine(signature)).join('')
     const row: Row = { size, line, ...(beside === undefined ? {} : { beside }) }
+    const isRenewal = beside === undefined && this.#latest.get(id)?.size === size
     await this.#take(id, row)
+    // A witness of the mesh signs an unchanged head at every check.
+    if (isRenewal) return
     // The write is not synced, because a witness that still knows the journal can sign again.
     await this.#rows.put(id, Buffer.from(JSON.stringify(row)), { sync: false })
   }

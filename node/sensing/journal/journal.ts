@@ -18,6 +18,8 @@ import { ready, type JournalStore, type Ready } from './store.ts'
 const MAX_WAITING = 65_536
 /** Entries that are added within this time are written together. */
 const PACE_MS = 50
+/** Periodic entries wait this long, unless another entry or a reader needs them sooner. */
+const PERIODIC_MS = 300_000
 /** The interval at which old entries are pruned. */
 export const PRUNE_MS = 3_600_000
 
@@ -45,6 +47,8 @@ export class Journal {
   /** Counts of entries since the start. */
   #said = 0
   #written = 0
+  /** The entries up to this count are to be written promptly. */
+  #urgent = 0
   /** The number of callers that wait in `settled`. While there are any, writes do not pause. */
   #settling = 0
   #onWritten = Promise.withResolvers<void>()
@@ -69,7 +73,8 @@ export class Journal {
     return this.#waiting.length
   }
 
-  say(said: UntimedEntry): void {
+  /** @param isPeriodic - a crash may lose the entry for five minutes */
+  say(said: UntimedEntry, isPeriodic = false): void {
     // The node's stop is an event too, so entries can still arrive here.
     if (this.#isBroken || this.#isClosed) return
     if (this.#waiting.length >= MAX_WAITING) return void (this.#lost += 1)
@@ -77,6 +82,8 @@ export class Journal {
     const t = Math.max(last, Math.round(this.#init.now()))
     this.#waiting.push(ready(bounded({ ...said, v: 1, t } as Entry)))
     this.#said += 1
+    if (!isPeriodic && this.#urgent <= this.#written) this.#pause.end()
+    if (!isPeriodic) this.#urgent = this.#said
     this.#writing ??= this.#write()
   }
 
@@ -86,8 +93,8 @@ export class Journal {
     this.#settling += 1
     this.#pause.end()
     while (this.#written < upTo && !this.#isBroken) await this.#onWritten.promise
-    this.#settling -= 1
     if (this.#waiting.length === 0) await this.#writing
+    this.#settling -= 1
   }
 
   /** Takes no more entries, and resolves when nothing is being written: then the store may be closed. */
@@ -117,6 +124,10 @@ export class Journal {
   async #write(): Promise<void> {
     try {
       while (this.#waiting.length > 0) {
+        if (this.#urgent <= this.#written && this.#settling === 0) {
+          await this.#pause.for(PERIODIC_MS)
+          this.#urgent = this.#said
+        }
         if (this.#waiting.length < TILE_WIDTH && this.#settling === 0) await this.#pause.for(PACE_MS)
         // A batch stops at the end of a bundle, so that a full bundle's entries are not written singly and deleted
         // again.

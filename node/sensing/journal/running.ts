@@ -124,7 +124,7 @@ export class RunningJournal {
       const data = { since: new Date(store.lastTime).toISOString() }
       this.#journal.say({ kind: 'event', type: GAP, data })
     }
-    this.#sources = listen(this.#node, (said) => this.#journal.say(said))
+    this.#sources = listen(this.#node, (said, isPeriodic) => this.#journal.say(said, isPeriodic))
     if (config.memory.temporal_signatures) announceHead(() => this.#headCid())
     await this.#protocol.start()
     const copies = COPIES[this.#node.membership.self.role]

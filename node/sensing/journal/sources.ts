@@ -2,6 +2,7 @@ import { JOURNAL_PACE_S, quantise } from '../coherence/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { callEntry } from './call-entry.ts'
 import { LAYERS, type EntryKind, type UntimedEntry } from './entries.ts'
+import type { Journal } from './journal.ts'
 
 /** The interval between two coherence values, which gives 8640 a day. */
 const PHASE_MS = 1000 * JOURNAL_PACE_S
@@ -19,28 +20,29 @@ type Sources = Pick<NodeContext, 'config' | 'scheduler' | 'events' | 'coherence'
  *
  * @returns `stop`, and `notePhase`, which records the coherence at once
  */
-export function listen(node: Sources, say: (said: UntimedEntry) => void): { stop(): void; notePhase(): void } {
+export function listen(node: Sources, say: Journal['say']): { stop(): void; notePhase(): void } {
   const noted = kindsOf(node.config)
   const log = node.config.logging.witness_logs ? node.log.forComponent('kairos:journal') : undefined
-  const note = (said: UntimedEntry): void => {
+  const note = (said: UntimedEntry, isPeriodic = false): void => {
     if (!noted.has(said.kind)) return
-    say(said)
+    say(said, isPeriodic)
     log?.debug('noted', { ...said })
   }
   const stopped = new AbortController()
   const isDue = { emissary: paced(node.config, 'emissary'), master: paced(node.config, 'master') }
   let notedAt = -Infinity
   let wasUnknown: true | undefined
-  const notePhase = (): void => {
+  const notePhase = (isPeriodic = false): void => {
     notedAt = performance.now()
     wasUnknown = node.pool.global().isUnknown
-    note(phaseOf(node, isDue))
+    note(phaseOf(node, isDue), isPeriodic)
   }
   const onTimer = (): void => {
     const silentMs = performance.now() - notedAt
     const isHeard = node.coherence.isLive || node.pool.freshReports > 0
     const pauseMs = node.coherence.isLive ? 0 : isHeard ? LISTENING_MS : SILENT_MS
-    if (silentMs > pauseMs - PHASE_MS / 2 || wasUnknown !== node.pool.global().isUnknown) notePhase()
+    if (wasUnknown !== node.pool.global().isUnknown) notePhase()
+    else if (silentMs > pauseMs - PHASE_MS / 2) notePhase(true)
   }
   void noteEvents(node, stopped.signal, (type, data) => {
     // The periodic values could miss the moment of the change.

@@ -94,6 +94,16 @@ describe('a witness of journals', () => {
     await rm(directory, { recursive: true })
   })
 
+  it('does not store an unchanged head again before it stops', async () => {
+    const stored = async () =>
+      JSON.parse(String(Buffer.from((await database.sublevel('witnessed').get(shown.origin))!)))
+    const first = await stored()
+    await until(() => told.length > 4)
+    expect(await stored()).to.deep.equal(first)
+    await watching.stop()
+    expect((await stored()).checkedAt).to.be.above(first.checkedAt)
+  })
+
   it('appends the entries of a visitor once, although a polling round checks it at the same time', async () => {
     shown = await shownBy([...HONEST, ...AFTER])
     await Promise.all([watching.visit(node!.peerId), watching.visit(node!.peerId)])

@@ -1,6 +1,9 @@
+import { mock } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import { expect } from 'chai'
+import { parseCheckpoint } from '../../../../consensus/tlog/index.ts'
+import { headAnswer } from '../../../../node/sensing/journal/head-answer.ts'
 import { Journal } from '../../../../node/sensing/journal/journal.ts'
 import { JournalStore } from '../../../../node/sensing/journal/store.ts'
 import { MemorySublevel } from '../../../helpers/storage/memory-sublevel.ts'
@@ -82,5 +85,63 @@ describe('a journal that is closed while it is spoken to', () => {
     say()
     await journal.settled()
     expect([store.size, failures]).to.deep.equal([1, []])
+  })
+})
+
+describe('a journal with periodic entries', () => {
+  const entry = { kind: 'event', type: 'node', data: {} } as const
+  let rows: MemorySublevel
+  let journal: Journal
+  const pass = async (ms: number): Promise<void> => {
+    mock.timers.tick(ms)
+    for (let turns = 0; turns < 5; turns++) await turn()
+  }
+
+  beforeEach(async () => {
+    const [store, privateKey] = [
+      await JournalStore.open((rows = new MemorySublevel())),
+      await generateKeyPair('Ed25519'),
+    ]
+    const onFatal = (error: unknown) => expect.fail(String(error))
+    journal = new Journal({ store, privateKey, origin: 'quiet', now: Date.now, keptFrom: () => 0, onFatal })
+    mock.timers.enable({ apis: ['setTimeout'] })
+  })
+  afterEach(async () => {
+    await journal.close()
+    mock.timers.reset()
+  })
+
+  it('writes them together, and keeps none back for much longer than five minutes', async () => {
+    for (let said = 0; said < 600; said++) {
+      journal.say(entry, true)
+      await pass(9950)
+      await pass(50)
+      await pass(50)
+      expect(journal.waiting).to.be.at.most(30)
+    }
+    expect(rows.batches).to.be.within(19, 24)
+  })
+
+  it('writes an event as promptly as ever, after the entries that wait', async () => {
+    journal.say(entry, true)
+    await pass(60_000)
+    journal.say(entry)
+    await pass(0)
+    await pass(50)
+    expect(journal.store.size).to.equal(2)
+  })
+
+  it('signs and sends only a head that a power cut leaves on the disk', async () => {
+    journal.say(entry)
+    await journal.settled()
+    for (let said = 0; said < 5; said++) journal.say(entry, true)
+    await pass(60_000)
+    const answer = await headAnswer(journal, undefined, 0)
+    const [head, disk] = [parseCheckpoint(answer.checkpoint)!, await JournalStore.open(rows)]
+    expect([head.size, disk.size, answer.entries.length]).to.deep.equal([1, 1, 1])
+    expect(Buffer.compare(head.root, disk.root())).to.equal(0)
+    expect(await journal.checkpoint(2).catch(({ code }) => code)).to.equal('E_JOURNAL_EMPTY')
+    await journal.close()
+    expect((await JournalStore.open(rows)).size).to.equal(6)
   })
 })
