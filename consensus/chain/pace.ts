@@ -8,8 +8,12 @@ const MIN_PULSE_MS = 1000
 const ONE = 2 ** 30
 /** In a quiet mesh with summaries, a site's T counts as changed when it has moved this far in the complex plane. */
 const MIN_MOVE = 0.01 * ONE
-/** Sites that only turn together get an epoch after this many times `epochMs`. */
-const TURN_FACTOR = 5
+/** A common turn and noise get an epoch after `factor` times `epochMs`. Beyond `ms`, the least factor applies. */
+const REST = { factor: 60, ms: 60_000, leastFactor: 5 }
+/** A site is noisy while its |T| has changed direction more than `reversals` times. One reversal fades in `fadeMs`. */
+const NOISE = { reversals: 6, most: 10, fadeMs: 300_000 }
+/** Even at a noisy site, a change of |T| by this much is news. */
+const MIN_LEAP = 0.5 * ONE
 /** A site has left the common turn when it is this far from it. Sites sign at slightly different times. */
 const MIN_SLIP = 0.05 * ONE
 /** Outside its band or without a lock, the frequency has changed when it has moved by this share of the band. */
@@ -32,18 +36,58 @@ export function hasWakeUps(state: Pick<MeshState, 'policy' | 'version'>): boolea
   return isQuiet(state.policy) || knowsReferences(state)
 }
 
+function restMs({ epochMs }: Pace): number {
+  return Math.max(REST.leastFactor * epochMs, Math.min(REST.factor * epochMs, REST.ms))
+}
+
+/** Tells the noise of one site from a trend, by how often its |T| changes direction from one epoch to the next. */
+export class NoiseMeter {
+  #size: number | undefined
+  #direction = 0
+  #reversals = 0
+  #notedAt = 0
+
+  /** Call it with the site's value in each epoch. */
+  note({ t }: SiteValue, now: number): void {
+    const size = Math.hypot(...t)
+    const change = size - (this.#size ??= size)
+    this.#reversals = Math.max(0, this.#reversals - Math.abs(now - this.#notedAt) / NOISE.fadeMs)
+    this.#notedAt = now
+    if (Math.abs(change) < MIN_MOVE / 2) return
+    if (change * this.#direction < 0) this.#reversals = Math.min(NOISE.most, this.#reversals + 1)
+    this.#direction = Math.sign(change)
+    this.#size = size
+  }
+
+  /**
+   * Whether a change can wait, because it may be noise. It waits as long as a common turn, or for a pulse if either value
+   * is phase-locked.
+   *
+   * @param restedMs - the time since the last epoch
+   */
+  covers(from: SiteValue, to: SiteValue, policy: Policy, restedMs: number): boolean {
+    if (this.#reversals <= NOISE.reversals || !hasSummaries(policy) || !isQuiet(policy)) return false
+    if (from.reference !== to.reference || from.isWarming !== to.isWarming) return false
+    // Such a site has no news but its frequency.
+    if (to.reference === 'mesh' && isLocked(from, policy) && isLocked(to, policy)) return false
+    const isNearLock = isLocked(from, policy) || isLocked(to, policy)
+    const waitMs = Math.min(restMs(policy), isNearLock ? pulseMs(policy) : Infinity)
+    return restedMs < waitMs && Math.abs(Math.hypot(...to.t) - Math.hypot(...from.t)) < MIN_LEAP
+  }
+}
+
 /**
  * Returns a function that tells, site by site, whether a change of T is worth an epoch. Without summaries, a site may run a
  * release that sends no wake-ups, so any change counts.
  *
  * A signal beside the nominal frequency turns the T of all sites alike, and never stops. That changes neither the
- * coherence nor the decision, so it waits for a few intervals.
+ * coherence nor the decision, so it waits.
  *
  * @param restedMs - the time since the last epoch
  */
 export function moveJudge(policy: Policy, restedMs: number): (from: ComplexQ30, to: ComplexQ30) => boolean {
   if (!hasSummaries(policy) || !isQuiet(policy)) return (from, to) => from[0] !== to[0] || from[1] !== to[1]
-  if (restedMs >= TURN_FACTOR * policy.epochMs) return (from, to) => isDistinct(from, to, policy)
+  if (restedMs >= restMs(policy)) return (from, to) => isDistinct(from, to, policy)
   let commonTurn: number | undefined
   return (from, to) => {
     const size = Math.hypot(...to)

@@ -78,7 +78,7 @@ export class ReportPool {
     this.#state = state
     this.#enteredAt = this.#now()
     const summaries = included.flatMap(({ summary }) => summary ?? [])
-    this.#summaries.enter(state, summaries, (epoch) => this.#isTimely(epoch))
+    this.#summaries.enter(state, summaries, (epoch) => this.#isTimely(epoch), this.#enteredAt)
     this.#reporters = reportersAfter(state)
     this.#wanted = new Set()
     this.#members = undefined

@@ -18,8 +18,8 @@ const MAINS = {
 
 export async function benchWrites(): Promise<Report> {
   const [mains, noise] = await Promise.all([
-    written('a 49.98 Hz signal', MAINS, { light: '≤ 50', full: '≤ 600' }),
-    written('noise', { ...MAINS, KAIROS_SIGNAL_SYNTHETIC_SHAPE: 'noise' }),
+    written('a 49.98 Hz signal', MAINS, { light: '≤ 30', full: '≤ 120' }),
+    written('noise', { ...MAINS, KAIROS_SIGNAL_SYNTHETIC_SHAPE: 'noise' }, { light: '≤ 30', full: '≤ 300' }),
   ])
   const remark =
     `A new mesh of one full node and one light site was watched for ${WINDOW_MS / 1000} s, and Linux's \`write_bytes\` of each ` +
@@ -28,7 +28,7 @@ export async function benchWrites(): Promise<Report> {
   return { figures: [...mains, ...noise], remarks: [remark] }
 }
 
-async function written(signal: string, env: NodeJS.ProcessEnv, targets?: Record<string, string>): Promise<Figure[]> {
+async function written(signal: string, env: NodeJS.ProcessEnv, targets: Record<string, string>): Promise<Figure[]> {
   const stage = await Stage.open()
   try {
     await stage.did('full', ['init', '--name', 'full', ...PROFILE])
@@ -50,7 +50,7 @@ async function written(signal: string, env: NodeJS.ProcessEnv, targets?: Record<
       name: `written in a day with ${signal}: ${role}`,
       value: inDay(node) / 1e6,
       unit: 'MB',
-      ...(targets && { target: targets[node]! }),
+      target: targets[node]!,
     }))
     return [...figures, { name: `epochs in a day with ${signal}`, value: inDay('height'), unit: 'epochs' }]
   } finally {

@@ -1,11 +1,11 @@
 import { compareBytes } from '../../light/bytes.ts'
 import { hex } from '../cid.ts'
 import { isRepeated, STALE_PERIODS, type ReceiptTimes } from '../freshness.ts'
-import { moveJudge, valueJudge } from '../pace.ts'
+import { moveJudge, NoiseMeter, valueJudge } from '../pace.ts'
 import { nextReference } from '../reference.ts'
 import { reportersAfter, type OpenedReport } from '../reports.ts'
 import { isCertified, sitesIn, type SignedSummary } from './summary.ts'
-import type { Extension, MeshState } from '../types.ts'
+import type { Extension, MeshState, SiteValue } from '../types.ts'
 
 /** Validators wait for a cell that has sent a summary for one of this many latest final epochs. */
 const LATELY_EPOCHS = 2
@@ -30,6 +30,8 @@ export class SummaryPool {
   readonly #named = new WeakSet<HeldSummary>()
   /** The summaries in the last block, by cell. */
   #counted = new Map<string, SignedSummary>()
+  /** For each cell with a summary in the last block, the noise of its sites. */
+  #noise = new Map<string, NoiseMeter[]>()
   /** The highest epoch of each cell's summaries. */
   readonly #latest = new Map<string, number>()
 
@@ -42,8 +44,9 @@ export class SummaryPool {
   }
 
   /** @param included - the summaries of the block that led to the state */
-  enter(state: MeshState, included: readonly SignedSummary[], isTimely: (epoch: number) => boolean): void {
+  enter(state: MeshState, included: readonly SignedSummary[], isTimely: (epoch: number) => boolean, now: number): void {
     this.#state = state
+    this.#noise = new Map(included.map((summary) => [summary.cell, this.#noiseAfter(summary, now)]))
     this.#counted = new Map(included.map((summary) => [summary.cell, summary]))
     for (const [digest, { epoch }] of this.#byDigest) if (!isTimely(epoch)) this.#byDigest.delete(digest)
     for (const epoch of this.#best.keys()) if (!isTimely(epoch)) this.#best.delete(epoch)
@@ -104,13 +107,28 @@ export class SummaryPool {
     const { height, policy } = this.#state
     return [height, height + 1].some((epoch) => {
       const hasMoved = valueJudge(policy, nextReference(this.#state), moveJudge(policy, restedMs))
-      return this.#bestOf(epoch).some(({ summary }) => differs(summary, this.#counted.get(summary.cell), hasMoved))
+      return this.#bestOf(epoch).some(({ summary }) => {
+        const noise = this.#noise.get(summary.cell)
+        const isNews = (from: SiteValue, to: SiteValue, site: number): boolean =>
+          noise?.[site]?.covers(from, to, policy, restedMs) !== true && hasMoved(from, to)
+        return differs(summary, this.#counted.get(summary.cell), isNews)
+      })
     })
   }
 
   /** Whether a cell that sent a summary lately has not yet sent one for the epoch that is decided now. */
   get isIncomplete(): boolean {
     return [...this.#latest.values()].some((epoch) => epoch <= this.#state.height)
+  }
+
+  #noiseAfter(summary: SignedSummary, now: number): NoiseMeter[] {
+    const counted = this.#counted.get(summary.cell)
+    const known = counted !== undefined && hasSameSites(summary, counted) ? this.#noise.get(summary.cell) : undefined
+    return sitesIn(summary).map((site, at) => {
+      const meter = known?.[at] ?? new NoiseMeter()
+      meter.note(site, now)
+      return meter
+    })
   }
 
   #bestOf(epoch: number): HeldSummary[] {
@@ -131,12 +149,16 @@ function displaces(held: HeldSummary, former: HeldSummary): boolean {
   return Math.abs(held.heardAt - former.heardAt) > STALE_PERIODS * former.summary.periodMs || isBetter(held, former)
 }
 
+function hasSameSites(one: SignedSummary, other: SignedSummary): boolean {
+  return one.sites === other.sites && one.size === other.size
+}
+
 function differs(
   summary: SignedSummary,
   counted: SignedSummary | undefined,
-  hasMoved: ReturnType<typeof valueJudge>,
+  isNews: (from: SiteValue, to: SiteValue, site: number) => boolean,
 ): boolean {
-  if (counted?.sites !== summary.sites || counted.size !== summary.size) return true
+  if (counted === undefined || !hasSameSites(summary, counted)) return true
   const before = sitesIn(counted)
-  return sitesIn(summary).some((site, at) => site.omega !== before[at]!.omega || hasMoved(before[at]!, site))
+  return sitesIn(summary).some((site, at) => site.omega !== before[at]!.omega || isNews(before[at]!, site, at))
 }

@@ -1,5 +1,5 @@
 import { graceMs, maxAgeMs } from '../../../../consensus/chain/freshness.ts'
-import { isDistinct, valueJudge } from '../../../../consensus/chain/pace.ts'
+import { isDistinct, moveJudge, NoiseMeter, valueJudge } from '../../../../consensus/chain/pace.ts'
 import type { Policy, Reference, SiteValue } from '../../../../consensus/chain/types.ts'
 import type { PhaseReport } from '../../../../protocols/phase/index.ts'
 
@@ -43,6 +43,7 @@ export interface OwnReport {
  * and after a restart, the site reports for the epoch 0, which never counts, until the next epoch opens.
  */
 export class OwnReports {
+  readonly noise = new NoiseMeter()
   readonly #init: OwnReportsInit
   #sequence = 0
   #reserved = 0
@@ -77,6 +78,7 @@ export class OwnReports {
     if (epoch <= this.#signedEpoch) return this.#repeated() ?? this.#unstored(0)
     const own = await (byEpoch ? this.#stored(epoch) : this.#unstored(epoch))
     this.#signedEpoch = epoch
+    this.noise.note({ t: own.report.sync }, own.report.time)
     this.#standing = { ...own, isNew: false, confirmedAt: own.report.time }
     return own
   }
@@ -85,10 +87,18 @@ export class OwnReports {
     const [standing, policy, now] = [this.#standing, this.#init.policy(), this.#init.now()]
     if (standing === undefined || policy === undefined) return standing
     const { time, periodMs, sync } = standing.report
-    const differs = valueJudge(policy, this.#init.reference?.() ?? 'oscillator', (a, b) => isDistinct(a, b, policy))
+    const [reported, present] = [{ ...standing.report, t: sync }, this.#init.present()]
+    // A change that may wait for its epoch must not have the report withdrawn meanwhile.
+    const hasMoved = moveJudge(policy, now - time)
+    const differs = valueJudge(
+      policy,
+      this.#init.reference?.() ?? 'oscillator',
+      (a, b) => isDistinct(a, b, policy) && hasMoved(a, b),
+    )
     const isOutdated = Math.abs(now - standing.confirmedAt) > graceMs(policy, periodMs)
     if (isOutdated || now - time > maxAgeMs(policy)) this.#standing = undefined
-    else if (!differs({ ...standing.report, t: sync }, this.#init.present())) standing.confirmedAt = now
+    else if (this.noise.covers(reported, present, policy, now - time) || !differs(reported, present))
+      standing.confirmedAt = now
     return this.#standing
   }
 

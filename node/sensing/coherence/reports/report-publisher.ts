@@ -3,6 +3,7 @@ import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { CID } from 'multiformats/cid'
 import { equals } from 'uint8arrays/equals'
 import { maxAgeMs } from '../../../../consensus/chain/freshness.ts'
+import type { NoiseMeter } from '../../../../consensus/chain/pace.ts'
 import { siteValueOf } from '../../../../consensus/chain/reference.ts'
 import type { Policy, Reference, SiteValue } from '../../../../consensus/chain/types.ts'
 import {
@@ -71,7 +72,7 @@ export interface ReportPublisherInit {
   /** Called for every valid signed report, this node's own included. */
   onReport: (envelope: Uint8Array, report: PhaseReport) => void
   /** Called when a report is repeated because its epoch is not final yet, with its value and the present one. */
-  onRepeat?: (reported: SiteValue, present: SiteValue) => void
+  onRepeat?: (reported: SiteValue, present: SiteValue, noise: NoiseMeter) => void
   /** Called once a period while this site has no report that can count for the open epoch. */
   onWithdrawn?: () => void
   /** CIDs of the heads of this node's logs. */
@@ -244,7 +245,7 @@ export class ReportPublisher implements Service {
     const isWithdrawn = this.#isByEpoch && report.epoch === 0
     if ((!isNew || isWithdrawn) && !isDue) return
     if (isWithdrawn) this.#init.onWithdrawn?.()
-    if (!isNew) this.#init.onRepeat?.(siteValueOf({ ...report, t: report.sync }), this.#present)
+    if (!isNew) this.#init.onRepeat?.(siteValueOf({ ...report, t: report.sync }), this.#present, this.#own.noise)
     this.#hasSpoken = true
     pool.put(this.#self, report)
     onReport(bytes, report)

@@ -252,10 +252,10 @@ function createPublisher(
     onReport: (envelope, report) =>
       hasSummaries(chain.state.policy) ? parts.summaries.report(envelope, report) : chain.onReport(envelope, report),
     // A node signs one report for each epoch, so it needs the next epoch to report a change.
-    onRepeat(reported, present) {
-      const { policy } = chain.state
-      const hasMoved = valueJudge(policy, nextReference(chain.state), moveJudge(policy, performance.now() - finalAt))
-      if (hasMoved(reported, present)) chain.pace.wake()
+    onRepeat(reported, present, noise) {
+      const [{ policy }, restedMs] = [chain.state, performance.now() - finalAt]
+      const hasMoved = valueJudge(policy, nextReference(chain.state), moveJudge(policy, restedMs))
+      if (!noise.covers(reported, present, policy, restedMs) && hasMoved(reported, present)) chain.pace.wake()
     },
     onWithdrawn: () => chain.pace.wake(EPOCHS_TO_COUNT),
     publish: (topic, bytes) => network.publish(topic, bytes),

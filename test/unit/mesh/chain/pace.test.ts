@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import { ReportPool, type ComplexQ30, type MeshState } from '../../../../consensus/chain/index.ts'
-import { moveJudge } from '../../../../consensus/chain/pace.ts'
+import { moveJudge, NoiseMeter } from '../../../../consensus/chain/pace.ts'
 import { ChainPace } from '../../../../node/mesh/chain/pace.ts'
 import type { PaceMessage } from '../../../../protocols/pace/index.ts'
 import { VirtualClock } from '../../consensus/bft/ports.ts'
@@ -123,15 +123,30 @@ describe('the pace of a quiet chain', () => {
     expect(hasMoved(real(0.5), real(0.501), { ...policy, idleEpochMs: PULSE_MS })).to.equal(true)
   })
 
-  it('lets a common turn wait for five intervals, but neither a change of size nor a site that slips', () => {
+  it('lets a common turn wait for a minute, but neither a change of size nor a site that slips', () => {
     const { policy } = withPolicy(new TestMesh({ a: 1 }, {}, 3).state, QUIET)
     const at = (angle: number, size = 0.99) => [Math.cos(angle), Math.sin(angle)].map((part) => part * size * 2 ** 30)
     const isNews = (restedMs: number, second: number[]): boolean => {
       const judge = moveJudge(policy, restedMs)
       return judge(at(0), at(0.6)) || judge(at(3), second)
     }
-    expect(isNews(4999, at(3.61))).to.equal(false)
-    expect([isNews(5000, at(3.6)), isNews(0, at(3.7)), isNews(0, at(3.6, 0.978))]).to.deep.equal([true, true, true])
+    expect(isNews(59_999, at(3.61))).to.equal(false)
+    expect([isNews(60_000, at(3.6)), isNews(0, at(3.7)), isNews(0, at(3.6, 0.978))]).to.deep.equal([true, true, true])
+  })
+
+  it('lets the changes of a noisy site wait, but neither a leap nor the changes of a trend', () => {
+    const { policy } = withPolicy(new TestMesh({ a: 1 }, {}, 3).state, QUIET)
+    const [noisy, rising] = [new NoiseMeter(), new NoiseMeter()]
+    for (let epoch = 0; epoch < 30; epoch++) {
+      noisy.note({ t: real(0.1 + 0.1 * (epoch % 2)) }, 1000 * epoch)
+      rising.note({ t: real(0.03 * epoch) }, 1000 * epoch)
+    }
+    const waits = (meter, from, to, restedMs) => meter.covers({ t: real(from) }, { t: real(to) }, policy, restedMs)
+    expect([59_999, 60_000].map((ms) => waits(noisy, 0.1, 0.2, ms))).to.deep.equal([true, false])
+    expect([PULSE_MS - 1, PULSE_MS].map((ms) => waits(noisy, 0.9, 0.99, ms))).to.deep.equal([true, false])
+    expect([waits(noisy, 0.1, 0.7, 0), waits(rising, 0.1, 0.2, 0)]).to.deep.equal([false, false])
+    noisy.note({ t: real(0.2) }, 1_500_000)
+    expect(waits(noisy, 0.1, 0.2, 0)).to.equal(false)
   })
 
   it('begins an epoch for a summary only if a site has moved since the last counted one', () => {

@@ -1,7 +1,7 @@
 import { expect } from 'chai'
 import { OwnReports } from '../../../../node/sensing/coherence/reports/own-reports.ts'
 
-const POLICY = { epochMs: 1000, idleEpochMs: 300_000, collapseThreshold: 0.95 * 2 ** 30 }
+const POLICY = { summaries: true, epochMs: 1000, idleEpochMs: 300_000, collapseThreshold: 0.95 * 2 ** 30 }
 
 /** A full node whose disk keeps only synced writes. */
 class Site {
@@ -53,6 +53,13 @@ describe('the reports of a site', () => {
     expect(await site.repeats()).to.equal(23)
     expect(await site.report(1)).to.deep.include({ epoch: 0, sync: [5, 5] })
     expect(await site.report(2)).to.deep.include({ epoch: 2, sync: [5, 5] })
+  })
+
+  it('repeats the report of a signal that has only turned until its epoch is overdue', async () => {
+    const site = await new Site().start(1)
+    await site.report(1)
+    site.t = [0, 2 ** 30]
+    expect(await site.repeats()).to.equal(59 + 23)
   })
 
   it('withdraws a report after a pause of the signal or of the machine', async () => {
