@@ -8,17 +8,26 @@ const RECENT_MS = 600_000
 /** One pass reads so much, besides the files whose pages may not have been flushed. */
 const PASS_FILES = 1000
 const PASS_BYTES = 64 * 1024 * 1024
+/** A larger file is read again only once, when its pages have been flushed. */
+const LARGE_BYTES = 8 * 1024 * 1024
 const MAX_RECENT_BYTES = 1024 ** 3
 const MAX_RECENT_FILES = 10_000
 /** At one sweep an hour, the largest folder is read once in 30 days. */
 const MAX_SWEEPS = 720
+
+interface Recent {
+  modifiedMs: number
+  size: number
+  mayBeUnflushed: boolean
+  isDone?: boolean
+}
 
 /** Finds writes that change no time stamp and wake no watch, such as those through `mmap`, by reading files again. */
 export class Rereader {
   readonly #folder: Folder
   readonly #onChanged: (path: string) => void
   /** The file that was read longest ago comes first. */
-  readonly #recent = new Map<string, { modifiedMs: number; size: number; mayBeUnflushed: boolean }>()
+  readonly #recent = new Map<string, Recent>()
 
   constructor(folder: Folder, onChanged: (path: string) => void) {
     this.#folder = folder
@@ -31,28 +40,35 @@ export class Rereader {
 
   note(path: string, { mtimeMs: modifiedMs, size }: Facts, wasRead: boolean): void {
     const ageMs = Math.abs(this.#folder.options.now() - modifiedMs)
-    if (ageMs > RECENT_MS || (!wasRead && this.#recent.has(path))) return
+    const known = this.#recent.get(path)
+    const isKnown = known !== undefined && (known.isDone !== true || known.modifiedMs === modifiedMs)
+    if (ageMs > RECENT_MS || (!wasRead && isKnown)) return
     this.#recent.delete(path)
     this.#recent.set(path, { modifiedMs, size, mayBeUnflushed: wasRead && ageMs < UNFLUSHED_MS })
     if (this.#recent.size > MAX_RECENT_FILES) this.#recent.delete(this.#recent.keys().next().value!)
   }
 
   async readRecent(signal: AbortSignal): Promise<void> {
-    const due: string[] = []
+    const due: [string, Recent][] = []
     let [files, bytes] = [0, 0]
     for (const [path, file] of Array.from(this.#recent)) {
       const ageMs = Math.abs(this.#folder.options.now() - file.modifiedMs)
       if (ageMs > RECENT_MS) this.#recent.delete(path)
+      const isLarge = file.size > LARGE_BYTES
+      if (file.isDone === true || (isLarge && ageMs < UNFLUSHED_MS)) continue
       if (!file.mayBeUnflushed) {
         if (files === PASS_FILES || bytes >= PASS_BYTES || file.size > MAX_RECENT_BYTES) continue
         files++
         bytes += file.size
       }
-      due.push(path)
+      due.push([path, file])
       file.mayBeUnflushed &&= ageMs < UNFLUSHED_MS
       if (this.#recent.delete(path)) this.#recent.set(path, file)
     }
-    await this.#read(due, signal)
+    for (const [path, file] of due) {
+      await this.#read([path], signal)
+      file.isDone = file.size > LARGE_BYTES
+    }
   }
 
   /** Reads the next share of all files. The index notes how far it has come. */

@@ -287,6 +287,21 @@ describe('the safeguards of folder sync', () => {
   })
 
   describe('a write that changes no time stamp', () => {
+    it('is looked for only once in a large file, when its pages have been flushed', async () => {
+      await start({ f: 'one' })
+      const { folder } = a.merger!
+      const found: number[] = []
+      let seconds = 0
+      const rereader = new Rereader(folder, () => void found.push(seconds))
+      a.disk.find('/f/f')!.data = Buffer.from('two')
+      const facts = { mtimeMs: a.disk.now, size: 2 ** 30 } as never
+      for (; seconds < 700; seconds += 20, a.disk.now += 20_000) {
+        rereader.note('f', facts, seconds === 0)
+        await rereader.readRecent(signal)
+      }
+      expect([found, rereader.hasRecentFiles]).to.deep.equal([[40], false])
+    })
+
     for (const [pass, ageMs] of [
       ['readRecent', 60_000],
       ['sweep', DAY_MS],
