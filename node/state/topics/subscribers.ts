@@ -3,7 +3,8 @@ import { isPattern, sizeOf } from '../../../protocols/topics/index.ts'
 import { ReaderQueue } from '../../base/host/reader-queue.ts'
 import type { Message } from './types.ts'
 
-const MAX_SUBSCRIBERS = 4096
+/** Each of the 16,384 connections that the API allows can subscribe four times. */
+const MAX_SUBSCRIBERS = 65_536
 /** What a queued message takes in memory besides its subject and data. */
 const OVERHEAD_BYTES = 64
 

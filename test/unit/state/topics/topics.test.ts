@@ -41,6 +41,13 @@ describe('topics', () => {
     expect(error.message).to.include('published 5 of 8 lines; lines 2, 5, 7 were refused')
   })
 
+  it('reach a subscriber on each of 10,000 connections', async () => {
+    const subscribers = new Subscribers(() => undefined)
+    const streams = Array.from({ length: 10_000 }, () => subscribers.add('a', new AbortController().signal))
+    subscribers.deliver({ subject: 'a', data: '', from: '' })
+    expect((await Promise.all(streams.map(next))).flat()).to.have.length(10_000)
+  })
+
   it('cut off a slow subscriber and keep a fast one', async () => {
     const subscribers = new Subscribers(() => undefined)
     const [slow, fast] = [0, 1].map(() => subscribers.add('a', signal)[Symbol.asyncIterator]())
