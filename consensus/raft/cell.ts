@@ -296,9 +296,7 @@ export class Cell {
     this.#init.events.onApplied?.(applied)
     // The entries may have changed the desired members.
     this.#tickLater()
-    const { snapshotEvery, snapshotBytes } = this.#options
-    const isDue = this.applied - this.snapshotIndex >= snapshotEvery || this.#driver.bytesSinceSnapshot >= snapshotBytes
-    if (isDue && this.#driver.fetching.length === 0) this.#startSnapshot()
+    if (this.#driver.isSnapshotDue && this.#driver.fetching.length === 0) this.#startSnapshot()
   }
 
   #startSnapshot(): void {

@@ -17,6 +17,11 @@ import { ApplyQueue, WriteQueue, type Flush } from './queues.ts'
 const TRAP_AGAIN_MS = 10_000
 /** Automatic snapshots wait while a member fetches the last one. This limit keeps the log from growing forever. */
 const FETCH_MS = 120_000
+/**
+ * The engine's memory never shrinks, so a mild load must not fill the room that a burst may use. After `ms`, this many
+ * bytes are enough for a snapshot, and no more than these stay. An entry takes `entryBytes` beside its data.
+ */
+const MILD = { ms: 300_000, bytes: 2 << 20, entryBytes: 128 }
 
 export interface DriverEvents {
   onStatus(status: EngineStatus, before: EngineStatus | undefined): void
@@ -45,7 +50,8 @@ export class Driver {
   /** The newest snapshot that is durable on this member. */
   snapshot!: SnapshotMeta
   /** The size of the entries that were committed since the last snapshot began. */
-  bytesSinceSnapshot = 0
+  #bytesSinceSnapshot = 0
+  #snapshotAt: number
   /** How many entries before the snapshot that is being taken stay in memory. */
   #keptEntries = 0
   readonly #init: DriverInit
@@ -76,6 +82,7 @@ export class Driver {
     this.#init = init
     this.#options = options
     this.#events = events
+    this.#snapshotAt = init.clock.now()
   }
 
   get isRunning(): boolean {
@@ -146,6 +153,17 @@ export class Driver {
     }
   }
 
+  get isSnapshotDue(): boolean {
+    const { snapshotEvery, snapshotBytes } = this.#options
+    const entries = this.applied - this.snapshot.index
+    if (entries >= snapshotEvery || this.#bytesSinceSnapshot >= snapshotBytes) return true
+    return this.#isMild && this.#bytesSinceSnapshot + entries * MILD.entryBytes >= MILD.bytes
+  }
+
+  get #isMild(): boolean {
+    return this.#init.clock.now() - this.#snapshotAt >= MILD.ms
+  }
+
   /**
    * Takes a snapshot after the current apply turn, and resolves when it is durable.
    *
@@ -165,9 +183,11 @@ export class Driver {
     if (machine.applied <= this.snapshot.index) return this.#apply()
     const at = { term: this.#appliedTerm, configuration: machine.configuration }
     const { keepEntries, snapshotBytes } = this.#options
-    const fitting = ((machine.applied - this.snapshot.index) * snapshotBytes) / 4 / (this.bytesSinceSnapshot + 1)
+    const keptBytes = Math.min(snapshotBytes / 4, this.#isMild ? MILD.bytes : Infinity)
+    const fitting = ((machine.applied - this.snapshot.index) * keptBytes) / (this.#bytesSinceSnapshot + 1)
     this.#keptEntries = Math.min(keepEntries, Math.floor(fitting))
-    this.bytesSinceSnapshot = 0
+    this.#bytesSinceSnapshot = 0
+    this.#snapshotAt = this.#init.clock.now()
     const taken = machine.snapshot()
     // New entries are applied while the snapshot is being written.
     this.#apply()
@@ -194,7 +214,7 @@ export class Driver {
     for (const message of messages) this.#send(message)
     this.#writes.push(effects)
     for (const { data } of effects.entries) this.#unwritten += data.length
-    for (const { data } of committed) this.bytesSinceSnapshot += data.length
+    for (const { data } of committed) this.#bytesSinceSnapshot += data.length
     if (configuration !== undefined) this.configuration = configuration
     if (committed.length > 0) this.#applying.push(committed, this.#configure(committed))
     for (const { context, index } of reads) this.#events.onRead(context, index)

@@ -160,6 +160,18 @@ describe('cell: one member after the other, in memory', () => {
     await put(leader, 'j')
   })
 
+  it('takes a snapshot after a few megabytes under a mild load, but not during a burst', async () => {
+    let now = 0
+    members = new Members([1])
+    const after = (ms, run) => clearTimeout.bind(null, setTimeout(run, ms))
+    const cell = await members.start(1, { clock: { now: () => now, after } })
+    for (let k = 0; k < 30; k++) await put(cell, `${k}`.padEnd(100_000))
+    expect(cell.snapshotIndex).to.equal(1)
+    now = 300_000
+    await put(cell, 'later')
+    await until(() => cell.snapshotIndex > 30)
+  })
+
   it('takes no new snapshot while a member fetches the last one, until that is told to have ended', async () => {
     members = new Members([1], { snapshotEvery: 20, keepEntries: 5 })
     const leader = await members.start(1)
