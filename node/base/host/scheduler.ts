@@ -43,7 +43,7 @@ export interface TaskState {
 export interface SchedulerOptions {
   /** Runs start only at multiples of this time, so that the node wakes once for all of them. */
   tickMs?: number | undefined
-  /** Pauses of at least this time end at its nearest multiple, so that tasks of different paces share a wake-up. */
+  /** Pauses of at least this time end at its nearest multiple, and regular pauses that divide it at their own. */
   gridMs?: number
   /** A monotonic clock in milliseconds. */
   now?: () => number
@@ -58,6 +58,8 @@ export class Scheduler {
   /** Tasks get these from here, because a browser runs tasks too and cannot load them. */
   readonly untilIdle = untilIdle
   readonly slice = createSlice
+  /** One timer for each moment at which tasks are due. Timers of their own would fire a millisecond apart. */
+  readonly #wakeUps = new Map<number, { timer: NodeJS.Timeout; runs: Set<() => void> }>()
 
   constructor(log: Pick<Log, 'debug'>, options: SchedulerOptions = {}) {
     this.log = log
@@ -68,6 +70,23 @@ export class Scheduler {
     const tasks = specs.map((spec) => new Task(spec, this))
     for (const task of tasks) task.start()
     return { stop: async () => void (await Promise.all(tasks.map((task) => task.stop()))) }
+  }
+
+  /** Calls `run` at a time on the scheduler's clock, which is `waitMs` from now. @returns a function that cancels this */
+  at(time: number, waitMs: number, run: () => void): () => void {
+    const wake = (): void => {
+      this.#wakeUps.delete(time)
+      for (const due of wakeUp.runs) due()
+    }
+    const wakeUp = this.#wakeUps.get(time) ?? { timer: setTimeout(wake, waitMs).unref(), runs: new Set<() => void>() }
+    this.#wakeUps.set(time, wakeUp)
+    wakeUp.runs.add(run)
+    return () => {
+      wakeUp.runs.delete(run)
+      if (wakeUp.runs.size > 0 || this.#wakeUps.get(time) !== wakeUp) return
+      clearTimeout(wakeUp.timer)
+      this.#wakeUps.delete(time)
+    }
   }
 
   states(): TaskState[] {

@@ -1,5 +1,6 @@
 import { backoffMs } from '../../../protocols/shared/backoff.ts'
 import { messageOf } from '../../../protocols/shared/errors.ts'
+import { setLongTimeout } from '../../../protocols/shared/pause.ts'
 import type { PeriodicTask, Scheduler, TaskState } from './scheduler.ts'
 
 /** The pause doubles with each further failure, up to this factor and this time. */
@@ -22,7 +23,8 @@ export class Task {
   readonly #tickMs: number
   /** Present from `start` until `stop`. */
   #life: AbortController | undefined
-  #timer: NodeJS.Timeout | undefined
+  /** Present while a run is scheduled. */
+  #cancel: (() => void) | undefined
   #running: Promise<void> | undefined
   #isRunning = false
   /** Present while a run waits for an idle node. */
@@ -53,7 +55,7 @@ export class Task {
     this.#life?.abort(new Error('the node is stopping'))
     this.#life = undefined
     this.#scheduler?.tasks.delete(this)
-    clearTimeout(this.#timer)
+    this.#cancel?.()
     this.#waiting?.abort()
     await this.#running
   }
@@ -61,12 +63,12 @@ export class Task {
   /** Brings the next run to this time from now, or from the end of the present run, which may have missed a change. */
   wake(afterMs = 0): void {
     if (this.#isRunning) this.#wokenMs = afterMs
-    else if (this.#timer === undefined || afterMs > 0 || this.#nextAt > this.#now()) this.#runAfter(afterMs)
+    else if (this.#cancel === undefined || afterMs > 0 || this.#nextAt > this.#now()) this.#runAfter(afterMs)
   }
 
   /** Ends a rest that `isNeeded` began. Unlike `wake`, it never hurries a task that is at work. */
   resume(afterMs = this.spec.everyMs): void {
-    if (this.#timer === undefined && !this.#isRunning) this.#runAfter(afterMs)
+    if (this.#cancel === undefined && !this.#isRunning) this.#runAfter(afterMs)
   }
 
   /** Runs the task at once, without waiting for an idle node. If a run is under way, it waits for that run instead. */
@@ -85,7 +87,7 @@ export class Task {
       name,
       everyMs,
       isIdleWork: idleWithinMs !== undefined,
-      phase: isRunning ? 'running' : this.#timer === undefined ? 'waiting' : 'scheduled',
+      phase: isRunning ? 'running' : this.#cancel === undefined ? 'waiting' : 'scheduled',
       runs: this.#runs,
       failures: this.#failures,
       last: this.#last,
@@ -100,20 +102,22 @@ export class Task {
 
   #runAfter(pauseMs: number): void {
     if (this.#life === undefined) return
-    const gridMs = this.#scheduler?.options.gridMs ?? Infinity
-    const [now, tickMs] = [this.#now(), this.#tickMs || (pauseMs >= gridMs ? gridMs : 0)]
+    const gridMs = this.#scheduler?.options.gridMs ?? NaN
+    const shareMs = pauseMs === this.spec.everyMs && gridMs % pauseMs === 0 ? pauseMs : 0
+    const [now, tickMs] = [this.#now(), this.#tickMs || (pauseMs >= gridMs ? gridMs : shareMs)]
     // Rounding to the nearest tick keeps a task of one tick from skipping every other one.
     const ticks = Math.round((now + Math.max(pauseMs, tickMs)) / tickMs)
-    const waitMs = tickMs === 0 || pauseMs === 0 ? pauseMs : ticks * tickMs - now
-    this.#nextAt = now + waitMs
-    clearTimeout(this.#timer)
-    this.#timer = setTimeout(() => this.#run(this.spec.idleWithinMs ?? 0), waitMs).unref()
+    this.#nextAt = tickMs === 0 || pauseMs === 0 ? now + pauseMs : ticks * tickMs
+    const run = (): void => this.#run(this.spec.idleWithinMs ?? 0)
+    this.#cancel?.()
+    if (this.#scheduler !== undefined) this.#cancel = this.#scheduler.at(this.#nextAt, this.#nextAt - now, run)
+    else this.#cancel = setLongTimeout(run, pauseMs, { ref: false })
   }
 
   #run(idleWithinMs: number): void {
     if (this.#isRunning || this.#life === undefined) return
-    clearTimeout(this.#timer)
-    this.#timer = undefined
+    this.#cancel?.()
+    this.#cancel = undefined
     // The time of a rest does not count towards being overdue.
     if (this.spec.isNeeded !== undefined && this.#failures === 0) this.#succeededAt = this.#now()
     this.#isRunning = true

@@ -15,7 +15,8 @@ import { readProtocol, type RawProtocol, type Secure, type Takeovers } from './f
 // Slow or idle clients must not hold sockets or memory.
 const LIMITS = { maxHeaderSize: 16_384, headersTimeout: 10_000, requestTimeout: 30_000, keepAliveTimeout: 5000 }
 const TLS_HANDSHAKE_MS = 10_000
-const TIMEOUT_CHECK_MS = 1000
+/** Each check wakes the node, also without a connection. */
+const TIMEOUT_CHECK_MS = 5000
 const MAX_CONNECTIONS = 512
 const MAX_UPGRADED = 16_384
 /** How long open answers may continue after the listener has begun to stop. */

@@ -7,6 +7,8 @@ import { AuthorBudget } from './author-budget.ts'
 import { AddressRangeSet, type AddressRanges } from '../addresses/address-range.ts'
 import { forwardSparingly } from '../patches/gossip-forwarding.ts'
 import { numbered } from '../patches/gossip-numbering.ts'
+import { shareWakeUps } from '../patches/gossip-timers.ts'
+import type { Scheduled } from '../../../base/host/task.ts'
 import { LOW_POWER_SLOWDOWN } from '../limits.ts'
 import type { ReplayWindow } from './replay-window.ts'
 import type { GossipMessage, TopicSpec } from '../types.ts'
@@ -53,7 +55,7 @@ const RPC_LIMITS = {
   maxPeerInfos: 16,
 }
 
-export interface GossipInit {
+export interface GossipInit extends Scheduled {
   topics: TopicSpec[]
   trusted: AddressRanges
   isLowPower?: boolean | undefined
@@ -63,16 +65,15 @@ export interface GossipInit {
 }
 
 export function gossipService(init: GossipInit): (components: GossipSubComponents) => GossipSub {
-  const create = configuredGossip(init)
-  return (components) =>
-    forwardSparingly(
-      init.nextSequence ? numbered(create, components, init.nextSequence) : create(components),
-      init.topics,
-    )
+  const tickMs = 1000 * (init.isLowPower === true ? LOW_POWER_SLOWDOWN : 1)
+  const create = configuredGossip(init, tickMs)
+  return (components) => {
+    const pubsub = init.nextSequence ? numbered(create, components, init.nextSequence) : create(components)
+    return forwardSparingly(shareWakeUps(pubsub, init, tickMs), init.topics)
+  }
 }
 
-function configuredGossip(init: GossipInit): (components: GossipSubComponents) => GossipSub {
-  const tickMs = 1000 * (init.isLowPower === true ? LOW_POWER_SLOWDOWN : 1)
+function configuredGossip(init: GossipInit, tickMs: number): (components: GossipSubComponents) => GossipSub {
   return gossipsub({
     heartbeatInterval: tickMs,
     globalSignaturePolicy: StrictSign,

@@ -58,6 +58,20 @@ describe('the scheduler', () => {
     await punctual.stop()
   })
 
+  it('wakes once for tasks that are due together, although they began apart', async () => {
+    const scheduler = open({ everyMs: 1000, delayMs: 1000 }, { gridMs: 1000 })
+    const ran = []
+    now = 730
+    const quick = ['a', 'b'].map((name) =>
+      scheduler.schedule([{ name, everyMs: 250, delayMs: 250, run: () => ran.push(name) }]),
+    )
+    expect(scheduler.states().map(({ nextAt }) => nextAt)).to.deep.equal([1000, 1000, 1000])
+    await quick[0].stop()
+    await eventually('they run', () => ran.length > 0)
+    expect(ran).not.to.include('a')
+    await quick[1].stop()
+  })
+
   describe('with heavy work', () => {
     const busyUntil = async (isDone) => {
       while (!isDone()) await setImmediate()

@@ -43,6 +43,13 @@ const PATCHES: Record<string, [reason: string, Quotes]> = {
     'a site may never be offered a message',
     { [GOSSIP]: ['this.doEmitGossip(topic, ', 'gossipFactor * candidateToGossip.size'] },
   ],
+  'gossip-timers': [
+    'two timers of their own wake an idle node every second',
+    {
+      [GOSSIP]: ['setTimeout(this.runHeartbeat, constants.GossipsubHeartbeatInitialDelay)', 'async heartbeat()'],
+      '@libp2p/gossipsub/score/peer-score': ['this._backgroundInterval = setInterval(() => { this.background(); }'],
+    },
+  ],
   'kad-dht': [
     'the DHT dials more peers than a site or a node in low power may have',
     {
