@@ -3,6 +3,7 @@ import type { Helia } from 'helia'
 import './features.ts'
 import { checkConfig } from './sensing/coherence/check-config.ts'
 import { applyConfiguredPaths } from './base/config/paths.ts'
+import type { Scheduler } from './base/host/scheduler.ts'
 import type { NodeContext } from './base/host/node-context.ts'
 import { requireNodeVersion } from './base/host/node-version.ts'
 import { createOperations, type Operations } from './app/start/operations.ts'
@@ -26,6 +27,8 @@ export interface RunningNode {
    * @throws {CodedError} E_NOT_IN_ROLE on a node that keeps no content
    */
   helia(): Promise<Helia>
+  /** Runs the node's background work. */
+  readonly scheduler: Pick<Scheduler, 'schedule'>
   /** Stops the services in the reverse of their start order. It is safe to call this more than once. */
   stop(): Promise<void>
   /** Resolves when the node has stopped. Rejects if the node had to stop, for example because its storage failed. */
@@ -70,5 +73,5 @@ export async function startNode(init: NodeInit): Promise<RunningNode> {
   let loaded: Promise<Helia> | undefined
   const helia = (): Promise<Helia> =>
     (loaded ??= import('./app/library/helia/helia.ts').then(({ heliaOf }) => heliaOf(context, stopped)))
-  return { operations, api: url, helia, stop: () => runtime.stop(), stopped }
+  return { operations, api: url, helia, scheduler: runtime.scheduler, stop: () => runtime.stop(), stopped }
 }

@@ -139,7 +139,7 @@ function figuresOf(names: string[], samples: Sample[][]): Figure[] {
     slopeOf(series.slice(SAMPLES / 2).map((sample) => [sample.hours, sample[field]]))
   const written = (series: Sample[]) => series.at(-1)!.writtenMb - series[0]!.writtenMb
   return [
-    worst('private memory at the end', 'MB', last('privateMb'), '≤ 200'),
+    worst('private memory at the end', 'MB', last('privateMb'), '≤ 170'),
     worst('private memory, peak', 'MB', (series) => Math.max(...series.map(({ privateMb }) => privateMb))),
     worst('private memory, slope', 'MB/h', slope('privateMb')),
     worst('descriptors at the end', 'descriptors', last('descriptors')),

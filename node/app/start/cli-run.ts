@@ -20,13 +20,14 @@ export const register: Register = (program, io) => {
     .option('--log-level <level>', 'lowest level that is logged (logging.level)')
     .option('--wait', 'wait until the drives with the directories of the node are mounted')
     .action(async (flags: { insecureListen?: true; logLevel?: string }) => {
+      forgetAllocatorSettings()
       const stopAsked = stopRequest(io.env)
       const { node, config } = await start(io, {
         'api.insecure_listen': flags.insecureListen,
         'logging.level': flags.logLevel,
       })
       await announce(io, node)
-      endLoading(config)
+      endLoading(node, config)
       await Promise.race([stopAsked, node.stopped])
       await node.stop()
       await node.stopped
@@ -56,13 +57,19 @@ async function start(io: Io, overrides: Record<string, unknown>): Promise<{ node
  * Saves the compile cache for the next start, and releases the memory that loading the modules used. V8
  * would otherwise keep 40 MB of empty heap, which a running node does not need.
  */
-function endLoading({ footprint }: Config): void {
+function endLoading({ scheduler }: RunningNode, { footprint }: Config): void {
   saveCode()
   // The flags change only now, because V8 ignores a compile cache that was made under other flags.
   tuneHeap()
   if (footprint === 'small') keepHeapSmall()
-  else fitHeapToLoad()
   shrinkHeap()
+  scheduler.schedule([{ name: 'fit the heap to the load', everyMs: 1000, run: fitHeapToLoad(footprint === 'small') }])
+}
+
+/** The programs that the node starts must not inherit what `node/bin.js` has set for this process. */
+function forgetAllocatorSettings(): void {
+  for (const name of process.env['MALLOC_SET_BY_KAIROS']?.split(',') ?? []) delete process.env[name]
+  delete process.env['MALLOC_SET_BY_KAIROS']
 }
 
 async function announce(io: Io, { operations, api }: RunningNode): Promise<void> {

@@ -4,7 +4,12 @@ import { isOwnProcess } from './own-process.ts'
 
 const SCAVENGE_AFTER_BYTES = 4 * 1_048_576
 /** A process is calm while it uses less than this share of a core. Its young generation then stops at this size. */
-const CALM = { share: 0.15, youngBytes: 12 * 1_048_576, checkedEveryMs: 500 }
+const CALM = { share: 0.15, youngBytes: 12 * 1_048_576, smoothingMs: 2000 }
+/**
+ * A calm process shrinks its heap when it has grown by so many bytes and by this share, and at most this often. A larger
+ * heap is left to V8, because the pause could cost the cell its leader.
+ */
+const SHRINK = { bytes: 16 * 1_048_576, share: 0.1, everyMs: 60_000, maxHeapBytes: 256 * 1_048_576 }
 
 let gc: NodeJS.GCFunction | undefined
 let bufferBytes = 0
@@ -21,24 +26,37 @@ export function tuneHeap(): void {
 
 /**
  * Lets the heap grow freely only while the process is busy. V8 doubles the young generation whenever enough objects
- * have survived, however long that took, so a trickle of requests would take it to 128 MiB.
+ * have survived, however long that took, so a trickle of requests would take it to 128 MiB. When the process is calm
+ * again, it gives back what it has gained.
+ *
+ * @param isSmall - `keepHeapSmall` has set the flags for good
+ * @returns the function to call about once a second
  */
-export function fitHeapToLoad(): void {
+export function fitHeapToLoad(isSmall = false): () => void {
   const flags = new Map<string, number>()
   const set = (name: string, value: number): void => {
-    if (flags.get(name) !== value && !isGiven(name)) v8.setFlagsFromString(`--${name}=${value}`)
+    if (flags.get(name) !== value && !isSmall && !isGiven(name)) v8.setFlagsFromString(`--${name}=${value}`)
     flags.set(name, value)
   }
-  let [before, share] = [cpuMs(), 0]
-  setInterval(() => {
-    const now = cpuMs()
-    // The average smooths out a single costly request, and a short pause in a burst.
-    share += ((now - before) / CALM.checkedEveryMs - share) / 4
+  let [before, share] = [{ at: performance.now(), cpuMs: cpuMs() }, 0]
+  let shrunk = { at: -Infinity, bytes: process.memoryUsage.rss() }
+  return () => {
+    const now = { at: performance.now(), cpuMs: cpuMs() }
+    const [passedMs, usedMs] = [Math.max(1, now.at - before.at), now.cpuMs - before.cpuMs]
     before = now
+    // The average smooths out a single costly request, and a short pause in a burst.
+    share += (usedMs / passedMs - share) * (1 - Math.exp(-passedMs / CALM.smoothingMs))
     const isCalm = share < CALM.share
     set('semi-space-growth-factor', isCalm && youngBytes() >= CALM.youngBytes ? 1 : 2)
     set('heap-growing-percent', isCalm ? 20 : 100)
-  }, CALM.checkedEveryMs).unref()
+    if (!isCalm || now.at - shrunk.at < SHRINK.everyMs) return
+    const bytes = process.memoryUsage.rss()
+    shrunk.bytes = Math.min(shrunk.bytes, bytes)
+    if (bytes - shrunk.bytes < Math.max(SHRINK.bytes, SHRINK.share * shrunk.bytes)) return
+    if (v8.getHeapStatistics().used_heap_size > SHRINK.maxHeapBytes) return
+    shrinkHeap()
+    shrunk = { at: now.at, bytes: process.memoryUsage.rss() }
+  }
 }
 
 function cpuMs(): number {

@@ -16,19 +16,37 @@ describe('the heap', () => {
     expect(trace.match(/Scavenge.*testing/g)).to.have.length.within(60, 64)
   })
 
+  it('shrinks once when a process that has grown is calm again', () => {
+    const program = `
+      import { fitHeapToLoad } from '${HEAP}'
+      let now = 0, user = 0, collections = 0
+      performance.now = () => now
+      process.cpuUsage = () => ({ user, system: 0 })
+      process.memoryUsage.rss = () => 1e8 + user
+      globalThis.gc = () => collections++
+      const check = fitHeapToLoad()
+      for (const microseconds of [0, 900_000, 0]) {
+        for (let turn = 0; turn < 300; turn++) check((now += 1000), (user += microseconds))
+        console.log(collections)
+      }`
+    const counts = execFileSync(process.execPath, ['--input-type=module', '-e', program], { encoding: 'utf8' })
+    expect(counts).to.equal('0\n0\n1\n')
+  })
+
   it('grows its young generation beyond 16 MiB only while the process is busy', () => {
     const program = `
       import v8 from 'node:v8'
       import { fitHeapToLoad } from '${HEAP}'
-      let check, user = 0
-      globalThis.setInterval = (callback) => ((check = callback), { unref() {} })
+      let now = 0, user = 0
+      performance.now = () => now
       process.cpuUsage = () => ({ user, system: 0 })
-      fitHeapToLoad()
+      const check = fitHeapToLoad()
       const kept = []
       for (const microseconds of [10_000, 400_000]) {
         for (let turn = 0; turn < 500; turn++) {
           kept[turn % 100] = new Array(12_000).fill(turn)
           user += microseconds
+          now += 500
           check()
         }
         // The young generation overflows while V8 marks the whole heap.
