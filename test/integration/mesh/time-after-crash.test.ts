@@ -24,7 +24,7 @@ describe('a lone node with a signal, after a crash', function () {
   it('resumes from its clock instead of the ceiling, and still has the head that it signed', async () => {
     const [before, head] = [await time(), await stage.json('one', ['journal', 'head'])]
     await restart()
-    expect((await pushLines(stage, 'one', 'heat', [[Date.now(), 1]])).status).to.equal(204)
+    expect((await pushLines(stage, 'one', 'heat', [[1000 * Date.now(), 1]])).status).to.equal(204)
     expect((await time()).unixMs).to.be.within(before.unixMs, Date.now() + 500)
     const proof = stage.path('proof')
     await stage.did('one', ['journal', 'prove', '0', '--size', String(head.size), '-o', proof])
