@@ -1,8 +1,7 @@
-import { readFile } from 'node:fs/promises'
 import { expect } from 'chai'
 import { clockOff } from '../../helpers/cell/cell-faults.ts'
 import { Stage } from '../../helpers/processes.ts'
-import { pushLines } from '../../helpers/sensing/kept-readings.ts'
+import { callApi, pushLines } from '../../helpers/sensing/kept-readings.ts'
 
 describe('a lone node with a signal, after a crash', function () {
   this.bail(true)
@@ -26,9 +25,8 @@ describe('a lone node with a signal, after a crash', function () {
     await restart()
     expect((await pushLines(stage, 'one', 'heat', [[1000 * Date.now(), 1]])).status).to.equal(204)
     expect((await time()).unixMs).to.be.within(before.unixMs, Date.now() + 500)
-    const proof = stage.path('proof')
-    await stage.did('one', ['journal', 'prove', '0', '--size', String(head.size), '-o', proof])
-    expect(await readFile(proof, 'utf8')).to.contain(head.root)
+    const proof = await callApi(stage, 'one', `/api/v1/journal/prove?index=0&size=${head.size}`)
+    expect(await proof.text()).to.contain(head.root)
   })
 
   it('shows no earlier time when it boots with an old date', async () => {
