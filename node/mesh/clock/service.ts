@@ -4,6 +4,7 @@ import { sign } from '../../../protocols/shared/signature.ts'
 import { STAMP_DOMAIN, stampBody, TimeHandler, type SignedTime } from '../../../protocols/time/index.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { EarlyContext } from '../../base/host/node-context.ts'
+import type { PeriodicTask } from '../../base/host/scheduler.ts'
 import { checkMeshClock } from './checks.ts'
 import type { TimeConfig } from './config.ts'
 import { TOLERATED_AHEAD_MS } from './guarded-clock.ts'
@@ -30,14 +31,6 @@ export async function create(node: EarlyContext, config: TimeConfig): Promise<Ru
     stamp: (sha256) => signTime(node, meshClock, sha256),
     judge: node.judge,
   })
-  let ticking: Promise<void> | undefined
-  const tick = (signal: AbortSignal) => (ticking ??= measure(signal).finally(() => (ticking = undefined)))
-  const measure = async (signal: AbortSignal): Promise<void> => {
-    if (node.clock.behindMs > 0) recallRecorded(node)
-    const interrupt = (): void => meshClock.interrupt()
-    signal.addEventListener('abort', interrupt)
-    await meshClock.tick().finally(() => signal.removeEventListener('abort', interrupt))
-  }
   node.clock.onReset(async () => {
     const backMs = await meshClock.reset()
     return backMs > NOTABLE_MS ? `Mesh time on this node went back by ${msText(backMs)}.` : undefined
@@ -58,22 +51,7 @@ export async function create(node: EarlyContext, config: TimeConfig): Promise<Ru
       // If the store has failed, the ceiling that it holds is still above every reading.
       await meshClock.close().catch(() => undefined)
     },
-    tasks: [
-      { name: 'measure clocks', everyMs: TICK_MS, run: tick },
-      {
-        name: 'store the ceiling of mesh time',
-        everyMs: isLowPower ? LOW_POWER_CEILING_MS : TICK_MS,
-        isPunctual: true,
-        // In low power, the next measurement would prolong the wait after a crash.
-        run: (signal) => (isLowPower && meshClock.waiting() ? tick(signal) : meshClock.raiseCeiling()),
-      },
-      {
-        name: 'dial a source of time',
-        everyMs: DIAL_EVERY_MS,
-        delayMs: DIAL_EVERY_MS,
-        run: (signal) => meshClock.dialLeader(signal),
-      },
-    ],
+    tasks: tasksOf(node, meshClock, isLowPower),
     status: () => [
       { label: 'time', text: node.clock.isUnconfirmed ? 'unconfirmed' : summaryText(meshClock.quality()) },
     ],
@@ -81,6 +59,33 @@ export async function create(node: EarlyContext, config: TimeConfig): Promise<Ru
       [unconfirmedClockOf(node.clock)].flatMap((problem) => (problem ? `${problem.message}. ${problem.hint}` : [])),
     checks: () => [checkJump(node), ...checkMeshClock(meshClock.quality(), meshClock.rows(), config, isLowPower)],
   }
+}
+
+function tasksOf(node: EarlyContext, meshClock: MeshClock, isLowPower: boolean): PeriodicTask[] {
+  let ticking: Promise<void> | undefined
+  const tick = (signal: AbortSignal) => (ticking ??= measure(signal).finally(() => (ticking = undefined)))
+  const measure = async (signal: AbortSignal): Promise<void> => {
+    if (node.clock.behindMs > 0) recallRecorded(node)
+    const interrupt = (): void => meshClock.interrupt()
+    signal.addEventListener('abort', interrupt)
+    await meshClock.tick().finally(() => signal.removeEventListener('abort', interrupt))
+  }
+  return [
+    { name: 'measure clocks', everyMs: TICK_MS, run: tick },
+    {
+      name: 'store the ceiling of mesh time',
+      everyMs: isLowPower ? LOW_POWER_CEILING_MS : TICK_MS,
+      isPunctual: true,
+      // In low power, the next measurement would prolong the wait after a crash.
+      run: (signal) => (isLowPower && meshClock.waiting() ? tick(signal) : meshClock.raiseCeiling()),
+    },
+    {
+      name: 'dial a source of time',
+      everyMs: DIAL_EVERY_MS,
+      delayMs: DIAL_EVERY_MS,
+      run: (signal) => meshClock.dialLeader(signal),
+    },
+  ]
 }
 
 /** Signs that this node sees the hash now. @returns null if the node has no bound, or its clock is unconfirmed */
