@@ -61,9 +61,15 @@ describe('many series in one signal', function () {
     ])
   })
 
-  it('gives kept readings a longer time, and the secret stays', async () => {
+  it('keeps the segment that a stamp needs, so that a proof has the time of the stamp', async () => {
+    await stage.did('one', ['task', 'run', 'stamp readings'])
     expect((await push(linesOf(1))).status).to.equal(204)
-    expect(await did('signal set home --keep 90d')).to.contain('gave 1 kept segment the longer time')
+    const [whole, old] = [await proved({}), await proved({ where: KITCHEN, to: 1000 * (START_S + HOUR_S) })]
+    expect(old.recordedByMs).to.be.below(whole.recordedByMs)
+  })
+
+  it('gives kept readings a longer time, and the secret stays', async () => {
+    expect(await did('signal set home --keep 90d')).to.contain('gave 2 kept segments the longer time')
     expect((await push(linesOf(2))).status).to.equal(204)
     const { pins } = await (await callApi(stage, 'one', '/api/v1/pins')).json()
     const segments = pins.filter(({ name }) => name === 'readings/home/one.parquet')
@@ -81,6 +87,17 @@ describe('many series in one signal', function () {
       [10],
       [4, 4],
     ])
+  })
+
+  it('reads only the chosen field after a change of its options, with the same secret', async () => {
+    await did('signal set home --field wet')
+    expect((await push(linesOf(3))).status).to.equal(204)
+    await did('signal set home --unset field')
+    expect((await push(linesOf(4))).status).to.equal(204)
+    const counts = ['wet', 'heat'].map(
+      async (field) => (await exported({ where: { field }, from: Date.parse(iso(3)) })).length,
+    )
+    expect(await Promise.all(counts)).to.deep.equal([12, 6])
   })
 
   it('lets a token read only the series with its tag', async () => {
