@@ -12,6 +12,8 @@ const { existsSync, readdirSync, readlinkSync } = require('node:fs')
 
 const OLDEST = [22, 19]
 const EXIT_ERROR = 1
+/** Shells hand over descriptors below this number. A higher one that no argument names has only leaked from a parent. */
+const SHELL_DESCRIPTORS = 64
 /** With these, glibc returns freed memory to the system (base/host/workarounds.md). */
 const ALLOCATOR = { MALLOC_ARENA_MAX: '1', MALLOC_MMAP_THRESHOLD_: '131072', MALLOC_TRIM_THRESHOLD_: '4194304' }
 
@@ -53,7 +55,8 @@ function tuneAllocator() {
 function isReplaceable() {
   try {
     const open = readdirSync('/proc/self/fd')
-      .filter((fd) => Number(fd) > 2 && existsSync(`/proc/self/fd/${fd}`))
+      .filter((fd) => Number(fd) > 2 && Number(fd) < Math.max(SHELL_DESCRIPTORS, inherited().length))
+      .filter((fd) => existsSync(`/proc/self/fd/${fd}`))
       .map((fd) => readlinkSync(`/proc/self/fd/${fd}`))
     // Node has both ends of its own pipes.
     const isOwn = (file) =>
