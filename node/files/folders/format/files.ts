@@ -8,8 +8,8 @@ import type { Piece } from './listing.ts'
 import { readAhead } from './pieces.ts'
 import { getLeaves, type Get } from './unixfs.ts'
 
-/** A smaller file travels in one chunk anyway. */
-export const STREAMED_FROM_BYTES = 1_048_576
+/** A smaller file is not worth the start of the thread. */
+export const STREAMED_FROM_BYTES = 262_144
 const MAX_CHECKSUMS = 8192
 /** The thread gets its next piece before it has finished the current one. */
 const STEPS_AT_ONCE = 2
