@@ -7,7 +7,9 @@ import { TRUSTED_PENDING } from '../../../../node/mesh/network/limits.ts'
 import { delaySending } from '../../../../node/mesh/network/patches/connection-parts.ts'
 import type { Network } from '../../../../node/mesh/network/types.ts'
 import { BlocksClient, createBlocksHandler, openPush } from '../../../../protocols/blocks/index.ts'
+import { CONTROL, controlCodec } from '../../../../protocols/lane/index.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { sendFrame } from '../../../../protocols/shared/frames.ts'
 import { matches, randomBlocks, type TestBlock } from '../../../helpers/content/block-peers.ts'
 import { addressOf, patience, TestMesh, until, type StartOptions } from './mesh.ts'
 
@@ -148,6 +150,17 @@ describe('lanes for blocks', () => {
         await until(() => streams().every(({ protocol }) => protocol !== '/kairos/lane/1.0.0'))
       }
     expect([dialler.state.verdicts, listener.state.verdicts]).to.deep.equal([0, 0])
+  })
+
+  it('cost a peer that sends a control frame out of turn, or a malformed one', async () => {
+    const { dialler, listener } = await pair()
+    const offer = controlCodec.encode({ type: 'offer', id: new Uint8Array(16), key: new Uint8Array(32) })
+    for (const [index, control] of [offer, controlCodec.encode({ type: 'moved' }), offer.subarray(1)].entries()) {
+      const stream = await dialler.network.libp2p.getConnections()[0]!.newStream('/kairos/lane/1.0.0')
+      sendFrame(stream, Uint8Array.of(CONTROL, ...control))
+      await until(() => stream.status === 'reset' && listener.state.verdicts === index + 1)
+    }
+    expect(lanes()).to.deep.equal([])
   })
 
   it('obey the upload limit', async () => {
