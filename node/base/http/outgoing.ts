@@ -13,6 +13,8 @@ interface Outgoing extends Pick<RequestOptions, 'method' | 'agent' | 'socketPath
   signal: AbortSignal
 }
 
+const ignore = (): void => undefined
+
 /**
  * Sends one request to an outside service, and follows no redirect. The caller must read or destroy the response.
  *
@@ -24,6 +26,8 @@ export async function sendRequest(url: URL, { body, headers, ...options }: Outgo
   return new Promise((resolve, reject) => {
     request(url, { ...options, headers: { 'user-agent': 'kairos', ...headers } }, resolve)
       .on('error', (error) => reject(signal.aborted ? signal.reason : error))
+      // After an abort at the very end of an answer, Node removes its own listener before the socket reports the error.
+      .on('socket', (socket) => socket.off('error', ignore).on('error', ignore))
       // A response that switches protocols closes the request without an error.
       .on('close', () => reject(new Error('the connection was closed')))
       .end(body)
