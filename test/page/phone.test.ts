@@ -28,7 +28,7 @@ describe('a household with an older phone', () => {
     const body = OLDER + (await readFile('dist/phone/light.js', 'utf8'))
     await context.route('**/page/light.js', (route) => route.fulfill({ body, contentType: 'text/javascript' }))
     const page = await context.newPage()
-    page.setDefaultTimeout(240_000)
+    page.setDefaultTimeout(90_000)
     await page.goto(url)
     return page
   }
@@ -43,6 +43,9 @@ describe('a household with an older phone', () => {
     for (const name of ['page.png', 'palace.png']) await copyFile(`docs/features/${name}`, stage.path('Photos', name))
     await stage.did('a', ['folder', 'add', stage.path('Photos'), '--key-file', stage.path('photos.key')])
     browser = await chromium.launch({ executablePath: findChromium(), args: [...FLAGS, '--ignore-certificate-errors'] })
+  })
+  afterEach(async function () {
+    if (this.currentTest.state === 'failed') console.error(await phone?.locator('body').innerText())
   })
   after(async () => {
     await browser?.close()

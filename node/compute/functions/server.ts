@@ -85,11 +85,14 @@ export class FunctionServer {
         writeHead(outgoing, asset, asset.body)
         return void outgoing.end(asset.body)
       }
+      const stallMs = this.#limits.stallMs + loaded.program.cpuMs - CPU_MS
+      // The gateway would otherwise close the silent connection of a script that is still computing.
+      if (loaded.program.cpuMs > CPU_MS) outgoing.setTimeout(stallMs + CPU_MS)
       await new Exchange({
         incoming,
         outgoing,
         reach: loaded,
-        limits: { ...this.#limits, stallMs: this.#limits.stallMs + loaded.program.cpuMs - CPU_MS },
+        limits: { ...this.#limits, stallMs },
         log: (text) => this.#log(name, text),
         start: (onReport) => this.#pool.start(name, loaded.program, head, onReport),
       }).ended
