@@ -37,7 +37,7 @@ function pushes(): string[] {
 }
 
 /** Hands in each hour and seals once a day, with the code of a site and a cell under a virtual clock. */
-export async function simulatedDays(days: number): Promise<{ pins: number; bytes: number }> {
+async function simulatedDays(days: number): Promise<{ pins: number; bytes: number }> {
   const { handIn, clock, collect, server, id, blocks } = siteAndCell({ hasSeries: true, keepS: 400 * 86_400 })
   for (let hour = 0; hour < 24 * days; hour++) {
     await handIn(new Map(hourOf(hour).map((columns, room) => [`field=heat,measurement=air,room=${room}`, columns])))

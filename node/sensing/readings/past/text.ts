@@ -13,8 +13,7 @@ export function whereText(where: Readonly<Record<string, string>> = {}): string 
   return pairs.length === 0 ? '' : ` with ${pairs.join(' and ')}`
 }
 
-export const lineName = ({ name, series }: { name: string; series?: string }): string =>
-  series ? `${name} ${series}` : name
+const lineName = ({ name, series }: { name: string; series?: string }): string => (series ? `${name} ${series}` : name)
 const numberText = (value: number | null): string => (value === null ? '-' : String(Number(value.toPrecision(6))))
 
 export function pastText(past: PastComparison, width: number | undefined): string {
