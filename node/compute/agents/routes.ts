@@ -22,9 +22,11 @@ const script = z
 
 /** The thoughts, preferences and values of the source document. A script may read further fields of its own. */
 const profile = z.looseObject({
-  thoughts: z.array(z.unknown()).exactOptional(),
-  preferences: z.record(z.string(), z.unknown()).exactOptional(),
-  values: z.union([z.array(z.unknown()), z.record(z.string(), z.unknown())]).exactOptional(),
+  thoughts: z.array(z.unknown(), 'its thoughts must be a list').exactOptional(),
+  preferences: z.record(z.string(), z.unknown(), 'its preferences must be an object').exactOptional(),
+  values: z
+    .union([z.array(z.unknown()), z.record(z.string(), z.unknown())], 'its values must be a list or an object')
+    .exactOptional(),
 })
 
 const settings = {

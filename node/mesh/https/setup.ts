@@ -5,7 +5,7 @@ import { once } from 'node:events'
 import { createServer, isIP } from 'node:net'
 import { connect } from 'node:tls'
 import { multiaddr } from '@multiformats/multiaddr'
-import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
+import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { writeConfig } from '../../base/config/node-config.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { readUpTo, reasonOf, sendRequest } from '../../base/http/outgoing.ts'
@@ -170,7 +170,7 @@ async function certify({ api }: NodeContext, port: PublicPort, steps: string[]):
 
 /** A failed setup leaves nothing that the node would try again. */
 function reworded(error: unknown): never {
-  if (!(error instanceof CodedError) || !codeOf(error).startsWith('E_ACME')) throw error
+  if (!(error instanceof CodedError) || !['E_ACME_REFUSED', 'E_ACME_UNREACHABLE'].includes(error.code)) throw error
   const { retryAfterMs } = error as { retryAfterMs?: number }
   const later = `try again ${retryAfterMs === undefined ? 'later' : `in ${Math.ceil(retryAfterMs / 60_000)} min`}`
   const hint = /tries again/.test(error.hint!) ? later : error.hint!.replaceAll('https renew', 'https setup')
