@@ -59,8 +59,10 @@ function keepVerb(group: Command, io: Io): void {
     .action(async ({ background }: { background?: true }) => {
       const { paths, service, manager } = placeOf(io)
       if (background) return keepInBackground(service)
-      // The lock and the log lie in the node's directory.
-      while (lacksNode(paths)) await sleep(5 * POLL_MS, io.signal)
+      // The lock and the log lie in the node's directory, and on Windows the definition of the service does too.
+      const isRemoved = () =>
+        existsSync(paths.root) && !existsSync(manager.file) && dirname(manager.file) !== paths.root
+      while (lacksNode(paths) && !isRemoved()) await sleep(5 * POLL_MS, io.signal)
       await withOrderlyEnd(io, ({ signal }) => keep(service, { file: manager.file, signal }))
     })
   examples(command, 'kairos service keep')
