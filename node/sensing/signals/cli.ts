@@ -165,7 +165,16 @@ function settingFlags(command: Command): Command {
     .option('--time-field <name>', 'the JSON field that holds the time')
     .option('--zone <zone>', 'the time zone of times that name none, such as Europe/Berlin')
     .option('--measurement <name>', 'read only the lines of this measurement')
-    .option('--tag <key=value>', 'read only the lines with this tag; repeatable', pairArgument)
+    .option(
+      '--tag <key=value>',
+      'read only the lines with this tag, or the messages with this field; repeatable',
+      pairArgument,
+    )
+    .option(
+      '--id-fields <names>',
+      'the JSON fields that tell devices apart, or none; by default id, model and the like',
+      listArgument,
+    )
 }
 
 function registerAdd(signal: Command, io: Io): void {
@@ -192,6 +201,7 @@ function settingsOf(name: string, { rhythm, rate, slot, delay, window, keep, sta
   const delayMs = delay === undefined ? undefined : 1000 * delay
   return {
     ...flags,
+    ...(flags.idFields?.toString() === 'none' && { idFields: [] }),
     name,
     rhythmHz: rhythm,
     rateHz: rate,

@@ -17,6 +17,8 @@ export interface Site extends Shape, Series {
   readonly name: string
   readonly isOwn: boolean
   readonly isStalled: boolean
+  /** Its readings arrive, but are kept as series and make no slots. */
+  readonly hasSeries?: boolean
   /** Undefined unless the signal feeds the chain at this site. */
   readonly standing?: LockStatus | undefined
 }
@@ -82,7 +84,7 @@ function hertzOf({ omega }: Shape): number | null {
 }
 
 function rowOf(site: Site, reference: Site, pair: Pair | undefined, frequencyHz: number | null): SignalSite {
-  const isWaiting = site.newest === undefined
+  const isWaiting = site.newest === undefined && site.hasSeries !== true
   const omega = reference.omega ?? 0
   const error = (omega * (pair?.boundMs ?? 0)) / 1000
   const clocksTooCoarse = areClocksTooCoarse(omega, pair?.boundMs ?? 0)

@@ -18,6 +18,8 @@ export class ReadingWriter {
   readonly #delayUs: number
   readonly #isPushed: boolean
   #lastUs = 0
+  /** The series that have a reading at that time. */
+  readonly #lastSeries = new Set<string | undefined>()
 
   constructor(recorder: Recorder, { delayMs = 0, push = false, series = false }: SignalSettings) {
     this.recorder = recorder
@@ -36,10 +38,15 @@ export class ReadingWriter {
     this.recorder.add(Math.max(0, Math.round(stamp * 1e6) - this.#delayUs), value, false, series)
   }
 
-  /** Each such reading gets a microsecond of its own, because equal values at one time would count as one. */
+  /** Each such reading of a series gets a microsecond of its own, because equal values at one time would count as one. */
   addUnstamped(time: number, value: number, series?: string): void {
     const timeUs = Math.max(0, Math.round(time * 1e6))
-    this.#lastUs = timeUs > this.#lastUs || timeUs < this.#lastUs - SET_BACK_US ? timeUs : this.#lastUs + 1
+    const isNewTime = timeUs > this.#lastUs || timeUs < this.#lastUs - SET_BACK_US
+    if (isNewTime || this.#lastSeries.has(series)) {
+      this.#lastUs = isNewTime ? timeUs : this.#lastUs + 1
+      this.#lastSeries.clear()
+    }
+    this.#lastSeries.add(series)
     this.recorder.add(this.#lastUs, value, true, series)
   }
 }

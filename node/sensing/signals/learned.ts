@@ -1,5 +1,5 @@
+import type { Source } from './binding.ts'
 import type { Gap } from './routes.ts'
-import type { Source } from './selection.ts'
 
 /** The pace of a sensor is the longest of this many pauses. At most one pause a second counts, so that a burst is one. */
 const PAUSES = 16
@@ -21,6 +21,8 @@ export interface Facts {
 export class Learned {
   /** Settles when the facts that were noted are on disk, or could not be written. */
   saved: Promise<unknown> = Promise.resolve()
+  /** Whether another source than that of the facts has been refused since the node started. */
+  hasRefused = false
   #facts: Facts
   readonly #save: () => Promise<void>
   readonly #pausesMs: number[]

@@ -2,6 +2,7 @@ import { hash } from 'node:crypto'
 import type { IClientOptions, MqttClient } from 'mqtt'
 import { messageOf } from '../../../protocols/shared/errors.ts'
 import { Zone } from '../../base/host/time-zone.ts'
+import { quoted } from './line-protocol.ts'
 import { GapFinder } from './mqtt-gaps.ts'
 import { brokerStream, type Message, type Receiver } from './mqtt-stream.ts'
 import type { NamedSignal } from './own-signal.ts'
@@ -21,6 +22,9 @@ const SESSION_S = 604_800
 const MAX_IN_FLIGHT = 65_535
 /** The codes with which brokers of versions 3.1.1 and 5 refuse a version of the protocol. */
 const WRONG_VERSION: readonly unknown[] = [1, 132]
+/** Home Assistant, Tasmota and Zigbee2MQTT describe devices on these topics, with numbers that would use up the series. */
+const DESCRIPTIONS =
+  /^homeassistant\/.+\/config$|^tasmota\/discovery\/|^zigbee2mqtt\/bridge\/(?:info|devices|groups|definitions|event|request|response)/
 
 interface Connection extends Partial<Receiver> {
   options: IClientOptions
@@ -38,6 +42,8 @@ export async function keepConnected(address: string, connection: Connection): Pr
   let protocolVersion: 4 | 5 = 5
   let isStopped = false
   let pingedAt = 0
+  /** The version is only tried, because the broker has closed the connection without an answer. */
+  let isGuessed = false
   connection.onProblem(`not yet connected to ${url}`)
 
   function onBytes(): void {
@@ -59,6 +65,8 @@ export async function keepConnected(address: string, connection: Connection): Pr
     })
     const current = (client = new MqttClient(() => stream, { keepalive: 10, ...options, ...connection.options }))
     let reason: string | undefined
+    let isAnswered = false
+    current.once('packetreceive', () => (isAnswered = true))
     pingedAt = performance.now()
     const onError = (error: Error): void => {
       const code: unknown = Reflect.get(error, 'code')
@@ -69,6 +77,10 @@ export async function keepConnected(address: string, connection: Connection): Pr
     stream.on('error', onError)
     current.on('error', onError).once('close', () => {
       if (isStopped) return
+      // Some old brokers cannot parse the greeting of version 5, and just hang up.
+      const isUnanswered = !isAnswered && (reason === undefined || reason.includes('ECONNRESET'))
+      if (isGuessed) [protocolVersion, isGuessed] = [5, false]
+      else if (isUnanswered && protocolVersion === 5) [protocolVersion, isGuessed] = [4, true]
       connection.onProblem(`cannot reach the broker ${url}: ${reason ?? 'the connection was closed'}`)
       current.end(true)
       timer = setTimeout(open, RETRY_MS)
@@ -167,8 +179,14 @@ function receiveMessage(signal: NamedSignal, message: Message, zone: Zone | unde
   const { topic, payload, isRetained } = message
   // A retained message is old, although it arrives as if it were new.
   if (isRetained) return void (signal.retained += 1)
+  if (
+    signal.settings.series === true &&
+    DESCRIPTIONS.test(topic) &&
+    !DESCRIPTIONS.test(brokerOf(signal.settings.mqtt!).topic)
+  )
+    return void signal.noteSkipped('messages arrive, but only describe devices')
   if (payload === undefined || payload.length > MAX_MESSAGE_BYTES)
-    return void signal.noteBad(`a message is larger than ${MAX_MESSAGE_BYTES} bytes`)
+    return void signal.noteBad(`a message is larger than ${MAX_MESSAGE_BYTES} bytes, on ${quoted(topic, 200)}`)
   try {
     // An empty message only deletes a retained one.
     return payload.length === 0 ? undefined : receive(signal, payload.toString(), zone, topic)

@@ -1,6 +1,8 @@
 import { MAX_SLOTS, STEPPED_BOUND_MS, type Slot } from '../../../protocols/signals/index.ts'
 import { areClocksTooCoarse, ASSUMED_ERROR_MS, SlotMaker, CountedTimes } from '../coherence/index.ts'
 import type { MeshTime } from '../../base/host/mesh-time.ts'
+import { sourceText } from './binding.ts'
+import { PushedTimes } from './clocks.ts'
 import type { ReadingWriter } from './keep.ts'
 import { FIRST_PACE_MS, Learned } from './learned.ts'
 import type { SignalInput, SignalSettings } from './routes.ts'
@@ -31,6 +33,7 @@ export interface OwnSignal {
   readonly isStalled: boolean
   /** No reading has arrived for three slots, which a slow sensor may do without having stalled. */
   readonly isSilent?: boolean
+  readonly hasSeries?: boolean
   /** False for a recording, whose slots nobody waits for. */
   readonly isLive: boolean
   readonly input: SignalInput
@@ -69,6 +72,7 @@ export interface NamedSignalInit {
   onSlot(slot: Slot): void
   /** It was just added, and not read from the store. */
   isNew?: boolean
+  isOld?: boolean
   learned?: Learned
 }
 
@@ -88,6 +92,9 @@ export class NamedSignal implements OwnSignal {
   readonly unsent: Slot[] = []
   readonly isLive = true
   readonly learned: Learned
+  readonly clock = new PushedTimes()
+  /** Release 0.5.0 or an earlier one added the signal. It goes on taking the inputs that those read correctly. */
+  readonly isOld: boolean
   /** Why the broker or the serial port cannot be reached. */
   connectionProblem: string | undefined
   /** How many retained messages were ignored. */
@@ -121,6 +128,7 @@ export class NamedSignal implements OwnSignal {
   constructor(settings: SignalSettings, init: NamedSignalInit) {
     this.settings = settings
     this.#init = init
+    this.isOld = init.isOld === true
     this.learned = init.learned ?? new Learned()
     this.series = new SlotSeries(shapeOf(settings))
     this.#heardAt = init.now()
@@ -148,8 +156,16 @@ export class NamedSignal implements OwnSignal {
   /** A rhythm needs readings in every slot, whereas the sensor of a level may keep its own pace. */
   get isStalled(): boolean {
     const { slotS, rateHz } = this.settings
+    // The pauses between the messages of many sensors are irregular.
+    if (this.settings.series === true && this.connectionProblem === undefined)
+      return this.#isOverdue(this.learned.paceMs && Math.max(this.learned.paceMs, FIRST_PACE_MS))
     const isGuess = (slotS ?? rateHz) !== undefined && this.learned.paceMs === FIRST_PACE_MS
     return this.#isOverdue(this.connectionProblem !== undefined || isGuess ? 0 : this.learned.paceMs)
+  }
+
+  /** Such a signal is running although it makes no slots. */
+  get hasSeries(): boolean {
+    return this.settings.series === true && this.learned.paceMs > 0
   }
 
   get isSilent(): boolean {
@@ -176,6 +192,7 @@ export class NamedSignal implements OwnSignal {
     // Such messages are normal between readings. Without readings, they suggest that the field is misspelt.
     const missed = this.#counts.readings === 0 || this.isStalled ? this.#miss : undefined
     const { source, gaps } = this.learned.facts
+    const reads = source === undefined ? '' : sourceText(source)
     const isUnheard =
       broker !== undefined && source === undefined && this.#counts.bad + this.learned.paceMs === 0 && this.isStalled
     const unheard = isUnheard
@@ -187,7 +204,7 @@ export class NamedSignal implements OwnSignal {
       times: this.#times,
       ...this.#counts,
       ...(this.retained > 0 && { retained: this.retained }),
-      ...(source !== undefined && { reads: [source.series, source.field ?? []].flat().join(' ') }),
+      ...(reads !== '' && { reads }),
       ...(gaps !== undefined && { gaps }),
       problem: this.connectionProblem ?? recent ?? missed ?? unheard ?? (isDisplaced ? DISPLACED : null),
     }

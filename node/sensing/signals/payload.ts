@@ -1,41 +1,48 @@
 import { seriesKey } from '../../../protocols/readings/series.ts'
 import type { Zone } from '../../base/host/time-zone.ts'
+import { anotherSource, readBound, type Bound, type Source } from './binding.ts'
 import { LEAST_DATE_S, liveTimeProblem } from './clocks.ts'
-import { DECIMAL, quoted } from './line-protocol.ts'
-import type { Batch, NamedSignal } from './own-signal.ts'
-import { MAX_READING, type SignalSettings } from './routes.ts'
-import { anotherSource, type Admit } from './selection.ts'
+import { hasTags, idsAlong, idsOf, type Ids, type Naming } from './devices.ts'
+import { isObject, jsonOf, numberOf, valueAt } from './json.ts'
+import { quoted } from './line-protocol.ts'
+import type { NamedSignal } from './own-signal.ts'
+import type { SignalSettings } from './routes.ts'
+import { flagsOf, type Admit } from './selection.ts'
 
-interface Selection extends Pick<SignalSettings, 'field' | 'timeField' | 'rateHz' | 'level' | 'times'> {
+interface Selection extends Naming, Pick<SignalSettings, 'rateHz' | 'level' | 'times'> {
   /** The zone of times that name none. */
   zone?: Zone | undefined
   /** When the message arrived. It decides between the two meanings of a local time in the hour that occurs twice. */
   arrivedMs?: number
+  /** If it is present, a reading from a wrong clock counts as one without a time, and this is told why. */
+  onWrongClock?: ((problem: string) => void) | undefined
+  /** A bare number counts as the field, whatever that is called. */
+  takesBare?: boolean
 }
 
 export const MAX_MESSAGE_BYTES = 65_536
 
-/** A string of JSON, or a word that C, Python or Arduino print for a failed measurement. */
-const STRING_OR_NAN = /"(?:[^"\\]|\\.)*"?|([+-]?\b(?:nan|inf|infinity|ovf|none|undefined)\b)/gi
 /** A local time that occurs twice is believed only this close to its arrival. */
 const MAX_LATE_S = 900
-const SWITCH = /^(?:(on|true)|off|false)$/i
 const ISO_TIME = /^(\d{4}-\d\d-\d\d)[T ]([\d:]+)(\.\d+)? ?(Z|[+-]\d\d:?\d\d)?$/
 /** A longer array holds samples, which would use up a signal's series. */
 const MAX_ELEMENTS = 32
 const MAX_DEPTH = 16
 const NOT_FINITE = /^[+-]?(?:nan|inf|infinity|ovf)$/i
+/** A number with a decimal comma or a unit, which is meant as a reading. */
+const ALMOST_NUMBER = /^[+-]?\d+(?:,\d+|(?:[.,]\d+)? ?(?:%|°.?)|[.,]\d+ ?\p{L}+)$/u
 const NEEDS_RATE = 'an array of samples needs a rate; add the signal with --rate'
 
-export interface ParsedPayload extends Batch {
+export interface ParsedPayload extends Bound {
   problems: string[]
   /** The message is about something else, as when a device sends only what has changed. */
   lacksField?: true
+  /** Why the message was not selected. */
+  miss?: string
 }
 
 /**
- * Gives the readings of an MQTT message or of a serial line to the signal, and counts what is wrong with it. The signal
- * reads only the topic of its first reading.
+ * Gives the readings of an MQTT message or of a serial line to the signal, and counts what is wrong with it.
  *
  * @returns the Unix time in seconds of the message's last reading, if it has one
  */
@@ -45,146 +52,150 @@ export function receive(
   zone: Zone | undefined,
   topic?: string,
 ): number | undefined {
-  const selection = { ...signal.settings, zone, arrivedMs: signal.meshTimeMs }
-  const admit = signal.readingWriter?.admit
-  const { problems, lacksField, ...batch } = admit
-    ? parseSeries(message, selection, admit, topic!)
-    : parsePayload(message, selection)
-  const hasReadings = !batch.values.every(Number.isNaN)
-  const read = admit ? topic : signal.learned.facts.source?.series
-  if (topic !== undefined && read === undefined && hasReadings) signal.learned.note({ source: { series: topic } })
-  if (topic !== undefined && read !== undefined && topic !== read) {
-    if (hasReadings) signal.noteBad(anotherSource('topic', topic, read, '--mqtt'))
-    else signal.noteSkipped(`messages arrive, but none on ${read} has a reading`)
-    return undefined
+  const { settings, readingWriter, isOld } = signal
+  const selection: Selection = {
+    ...settings,
+    zone,
+    isOld,
+    arrivedMs: signal.meshTimeMs,
+    onWrongClock: readingWriter === undefined ? (problem) => signal.note(problem) : undefined,
+    takesBare: isOld && topic !== undefined && !/[#+]/.test(settings.mqtt ?? ''),
   }
+  const { problems, lacksField, miss, ...batch } = readingWriter?.admit
+    ? parseSeries(message, selection, readingWriter.admit, topic!)
+    : readBound(signal, (source) => parsePayload(message, selection, topic, source))
   if (problems.length > 0) signal.noteBad(problems[0]!, problems.length)
-  else if (!hasReadings) signal.noteSkipped(lacksField ? undefined : 'messages arrive, but hold no number')
+  else if (batch.values.every(Number.isNaN))
+    signal.noteSkipped(miss ?? (lacksField ? undefined : 'messages arrive, but hold no number'))
   signal.take(batch)
   return batch.times.findLast(Number.isFinite)
 }
 
-/** Reads a message: a number, a JSON object with a number or an array of samples, or an array of either. */
-export function parsePayload(payload: string, selection: Selection): ParsedPayload {
-  const parsed: ParsedPayload = { values: [], times: [], problems: [] }
-  const text = payload.trim()
-  const document = jsonOf(text)
+/**
+ * Reads a message: a number, a JSON object with a number or an array of samples, or an array of either. Only the topic and
+ * the device of the first reading are read, and the others are refused.
+ *
+ * @param source - that of the signal's earlier readings
+ */
+export function parsePayload(payload: string, selection: Selection, topic = '', source?: Source): ParsedPayload {
+  const parsed: ParsedPayload = { values: [], times: [], problems: [], source }
+  const document = jsonOf(payload)
   const isIndexed = /^\d+(?:\.|$)/.test(selection.field ?? '') && valueAt(document, selection.field!) !== undefined
-  if (!Array.isArray(document) || isIndexed) readItem(document, selection, parsed)
-  else for (const item of document) readItem(item, selection, parsed)
+  for (const item of !Array.isArray(document) || isIndexed ? [document] : document)
+    readItem(item, selection, topic, parsed)
   if (parsed.values.length < 2 || selection.rateHz !== undefined || !parsed.times.every(Number.isNaN)) return parsed
   // The elements could be samples in time, or different quantities such as the three phases of a meter.
   const first = Array.isArray(document)
     ? `0${isObject(document[0]) ? `.${selection.field ?? 'value'}` : ''}`
     : `${selection.field ?? 'value'}.0`
-  return { values: [], times: [], problems: [`${NEEDS_RATE}, or choose one element with --field ${first}`] }
+  return { values: [], times: [], source, problems: [`${NEEDS_RATE}, or choose one element with --field ${first}`] }
 }
 
-/** Reads every number of a message as a series, whose field is its path. Texts such as a device's name are left out. */
+function readItem(item: unknown, selection: Selection, topic: string, parsed: ParsedPayload): void {
+  const { field = 'value', timeField, rateHz, takesBare = false } = selection
+  const found = isObject(item) ? valueAt(item, field) : item
+  // Devices publish words such as Online, and other numbers, beside their JSON.
+  const isWord = selection.field !== undefined && typeof item === 'string' && /^\p{L}/u.test(item)
+  const isUnnamed = !isObject(item) && !takesBare && !['value', '0'].includes(field) && !Number.isNaN(numberOf(item))
+  if (found === undefined || isWord || isUnnamed) return void (parsed.lacksField = true)
+  const ids = idsAlong(item, field, selection)
+  if (!hasTags(item, ids, selection)) return void (parsed.miss = unmatched(selection))
+  const samples: unknown[] = Array.isArray(found) ? found : [found]
+  const values = samples.map(numberOf)
+  const hasNumber = !values.every(Number.isNaN)
+  const own: Source = { series: topic, ...(ids.size > 0 && { device: seriesKey(ids) }) }
+  const { source = own } = parsed
+  if (source.series !== topic || (source.device !== own.device && (hasNumber || own.device !== undefined))) {
+    if (hasNumber) parsed.problems.push(anotherOrigin(own, source))
+    parsed.hasOthers ||= hasNumber
+    return void (parsed.miss = `messages arrive, but none from ${source.device ?? source.series} has a reading`)
+  }
+  const time = timeField === undefined ? NaN : believedTime(valueAt(item, timeField), selection)
+  if (typeof time === 'string') return void parsed.problems.push(`the field ${quoted(timeField!)} ${time}`)
+  if (timeField !== undefined && samples.length > 1 && rateHz === undefined)
+    return void parsed.problems.push(`${NEEDS_RATE}, or choose one element with --field ${field}.0`)
+  if (hasNumber) parsed.source = source
+  for (const [k, sample] of samples.entries()) {
+    if (Number.isNaN(values[k]) && sample !== null)
+      parsed.problems.push(`${typeof sample === 'object' ? 'a nested value' : quoted(String(sample))} is not a number`)
+    parsed.values.push(values[k]!)
+    // The time of an array is that of its first sample.
+    parsed.times.push(time + k / (rateHz ?? 1))
+  }
+}
+
+function anotherOrigin(refused: Source, read: Source): string {
+  if (refused.series !== read.series) return anotherSource('topic', refused.series, read.series, '--mqtt')
+  const choice = '--tag, say with --id-fields what names a device'
+  return anotherSource('device', refused.device ?? '', read.device ?? '', choice)
+}
+
+function unmatched(selection: Selection): string {
+  return `messages arrive, but none matches ${flagsOf(selection)}`
+}
+
+/** Reads every number of a message as a series, whose field is its path. The ids of its device become tags. */
 function parseSeries(payload: string, selection: Selection, admit: Admit, topic: string): ParsedPayload {
   const { field: wanted, timeField } = selection
-  const parsed = { values: [] as number[], times: [] as number[], series: [] as string[], problems: [] as string[] }
-  const [document, where] = [jsonOf(payload.trim()), ` of ${quoted(topic, 200)}`]
+  const series: string[] = []
+  const parsed: ParsedPayload = { values: [], times: [], series, problems: [], source: undefined }
+  const [document, where] = [jsonOf(payload), ` of ${quoted(topic, 200)}`]
   if (typeof document === 'string' && /^[[{]/.test(document))
-    parsed.problems.push(`${quoted(document)} is not valid JSON`)
-  for (const item of timeField !== undefined && Array.isArray(document) ? document : [document]) {
+    parsed.problems.push(`the message ${quoted(document)}${where} is not valid JSON`)
+  if (typeof document === 'string' && ALMOST_NUMBER.test(document))
+    parsed.problems.push(`the message ${quoted(document)}${where} is not a number`)
+  const isList =
+    Array.isArray(document) && (timeField !== undefined || document.every((one) => idsOf(one, selection).ids.size > 0))
+  for (const item of isList ? document : [document]) {
     const time = timeField === undefined ? NaN : believedTime(valueAt(item, timeField), selection)
     const seen = new Set<string>()
-    for (const [field, value] of numbersIn(item, undefined, 0)) {
-      if (field === timeField || field !== (wanted ?? field)) continue
-      const name = seriesKey(Object.entries({ field, topic }))
-      if (typeof time === 'string') parsed.problems.push(`the field ${quoted(timeField!)}${where} ${time}`)
+    for (const { field, value, ids } of numbersIn(item, selection, [], new Map())) {
+      if (field === timeField) continue
+      const name = seriesKey([['field', field], ['topic', topic], ...ids])
+      if (field !== (wanted ?? field)) parsed.lacksField = true
+      else if (!hasTags(item, ids, selection)) parsed.miss = unmatched(selection)
+      else if (typeof time === 'string') parsed.problems.push(`the field ${quoted(timeField!)}${where} ${time}`)
       else {
-        const problem = typeof value === 'string' ? value : seen.has(field) ? 'it occurs twice' : admit(name)
+        const problem = typeof value === 'string' ? value : seen.has(name) ? 'it occurs twice' : admit(name)
         if (problem !== undefined) parsed.problems.push(`the field ${quoted(field)}${where}: ${problem}`)
         else {
           parsed.values.push(value as number)
           parsed.times.push(time)
-          parsed.series.push(name)
+          series.push(name)
         }
       }
-      seen.add(field)
+      seen.add(name)
     }
   }
   return parsed
 }
 
 /** Yields each path with its number, or with what is wrong with it. */
-function* numbersIn(item: unknown, path: string | undefined, depth: number): Generator<[string, number | string]> {
-  const [field, value] = [path ?? 'value', numberOf(item)]
-  if (!Number.isNaN(value)) yield [field, value]
+function* numbersIn(
+  item: unknown,
+  naming: Naming,
+  path: readonly string[],
+  ids: Ids,
+): Generator<{ field: string; value: number | string; ids: Ids }> {
+  const [field, value] = [path.length === 0 ? 'value' : path.join('.'), numberOf(item)]
+  if (naming.idFields?.includes(field)) return
+  if (!Number.isNaN(value)) yield { field, value, ids }
   else if (typeof item === 'number' || (typeof item === 'string' && NOT_FINITE.test(item)))
-    yield [field, `${item} is not a reading`]
+    yield { field, value: `${item} is not a reading`, ids }
   else if (!isObject(item)) return
-  else if (depth === MAX_DEPTH) yield [field, 'it is nested too deeply']
-  else if (Array.isArray(item) && item.length > MAX_ELEMENTS) yield [field, `it has more than ${MAX_ELEMENTS} elements`]
-  else
+  else if (path.length === MAX_DEPTH) yield { field, value: 'it is nested too deeply', ids }
+  else if (Array.isArray(item) && item.length > MAX_ELEMENTS)
+    yield { field, value: `it has more than ${MAX_ELEMENTS} elements`, ids }
+  else {
+    const inner = idsOf(item, naming, path, ids)
     for (const [key, child] of Object.entries(item))
-      yield* numbersIn(child, path === undefined ? key : `${path}.${key}`, depth + 1)
-}
-
-function isObject(item: unknown): item is object {
-  return typeof item === 'object' && item !== null
-}
-
-/** What is not JSON stays text, which may still be a number such as `+21.5`. */
-function jsonOf(text: string): unknown {
-  try {
-    return JSON.parse(text)
-  } catch {
-    const mended = /^[[{]/.test(text) ? text.replace(STRING_OR_NAN, (all, word) => (word ? `"${word}"` : all)) : text
-    try {
-      return JSON.parse(mended)
-    } catch {
-      return text
-    }
+      if (!inner.keys.includes(key)) yield* numbersIn(child, naming, [...path, key], inner.ids)
   }
-}
-
-function readItem(item: unknown, selection: Selection, parsed: ParsedPayload): void {
-  const { field, timeField, rateHz } = selection
-  const found = isObject(item) ? valueAt(item, field ?? 'value') : item
-  // Devices publish words such as Online, and other numbers, beside their JSON.
-  const isWord = field !== undefined && typeof item === 'string' && /^\p{L}/u.test(item)
-  const isUnnamed = !isObject(item) && !['value', '0'].includes(field ?? 'value') && !Number.isNaN(numberOf(item))
-  if (found === undefined || isWord || isUnnamed) return void (parsed.lacksField = true)
-  const time = timeField === undefined ? NaN : believedTime(valueAt(item, timeField), selection)
-  if (typeof time === 'string') return void parsed.problems.push(`the field ${quoted(timeField!)} ${time}`)
-  const samples: unknown[] = Array.isArray(found) ? found : [found]
-  if (timeField !== undefined && samples.length > 1 && rateHz === undefined)
-    return void parsed.problems.push(`${NEEDS_RATE}, or choose one element with --field ${field ?? 'value'}.0`)
-  for (const [k, sample] of samples.entries()) {
-    const value = numberOf(sample)
-    if (Number.isNaN(value) && sample !== null)
-      parsed.problems.push(`${typeof sample === 'object' ? 'a nested value' : quoted(String(sample))} is not a number`)
-    parsed.values.push(value)
-    // The time of an array is that of its first sample.
-    parsed.times.push(time + k / (rateHz ?? 1))
-  }
-}
-
-/** A key may contain dots at any depth. A longer key takes precedence over a nested one. */
-function valueAt(item: unknown, path: string): unknown {
-  if (!isObject(item)) return undefined
-  if (Object.hasOwn(item, path)) return Reflect.get(item, path)
-  for (let dot = path.lastIndexOf('.'); dot > 0; dot = path.lastIndexOf('.', dot - 1)) {
-    const key = path.slice(0, dot)
-    const found = Object.hasOwn(item, key) ? valueAt(Reflect.get(item, key), path.slice(dot + 1)) : undefined
-    if (found !== undefined) return found
-  }
-  return undefined
-}
-
-function numberOf(sample: unknown): number {
-  const state = typeof sample === 'string' ? SWITCH.exec(sample.trim()) : null
-  if (state !== null) return state[1] === undefined ? 0 : 1
-  const isNumber = typeof sample === 'number' || typeof sample === 'boolean'
-  const value = isNumber || (typeof sample === 'string' && DECIMAL.test(sample.trim())) ? Number(sample) : NaN
-  return Math.abs(value) <= MAX_READING ? value : NaN
 }
 
 /** @returns Unix seconds, or what is wrong with the field that holds the time */
-function believedTime(stamp: unknown, { zone, arrivedMs, times: mode }: Selection): number | string {
+function believedTime(stamp: unknown, selection: Selection): number | string {
+  const { zone, arrivedMs, times: mode, onWrongClock } = selection
   const times = timesOf(stamp, zone)
   if (times.length === 0)
     return 'holds no Unix time after 1973 and no ISO 8601 time with a zone; for local times, add the signal with --zone'
@@ -193,7 +204,12 @@ function believedTime(stamp: unknown, { zone, arrivedMs, times: mode }: Selectio
   const time = times.length === 1 ? times[0] : times.find((one) => Math.abs(one - now) <= MAX_LATE_S)
   if (time === undefined) return `holds ${quoted(String(stamp))}, which occurs twice because the clocks go back`
   const wrong = liveTimeProblem(time, now)
-  return wrong === undefined ? time : `holds ${quoted(String(stamp))}, which ${wrong}; check the sensor’s clock`
+  // A signal that only measures drops and counts the times in the future itself.
+  if (wrong === undefined || (onWrongClock !== undefined && time > now)) return time
+  const problem = `holds ${quoted(String(stamp))}, which ${wrong}; check the sensor’s clock`
+  if (onWrongClock === undefined) return problem
+  onWrongClock(`readings get their time of arrival, because the field ${quoted(selection.timeField!)} ${problem}`)
+  return NaN
 }
 
 /** The magnitude of a number tells seconds from milliseconds, microseconds and nanoseconds. */

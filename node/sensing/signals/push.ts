@@ -8,7 +8,7 @@ import { json } from '../../base/http/answer.ts'
 import { Reply } from '../../base/http/reply.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
 import { serve, type Call, type Handler } from '../../base/http/serve.ts'
-import { pushedTimeProblem } from './clocks.ts'
+import { readBound } from './binding.ts'
 import type { Precision } from './line-protocol.ts'
 import type { Batch, NamedSignal } from './own-signal.ts'
 import { SECRET_PREFIX, type Registry } from './registry.ts'
@@ -62,15 +62,13 @@ export function pushHandlers(node: NodeContext, registry: Registry): Handler[] {
           hint: 'send line protocol to /api/v2/write',
         })
       // A signal that only measures may have times of any origin.
-      const early = signal.readingWriter && times?.find((ms) => pushedTimeProblem(ms / 1000))
-      if (early !== undefined)
-        throw new CodedError(
-          'E_INVALID_INPUT',
-          `the time ${early} ${pushedTimeProblem(early / 1000)}, so no reading was kept`,
-          {
+      for (const ms of signal.readingWriter === undefined ? [] : (times ?? [])) {
+        const problem = signal.clock.problemOf(ms / 1000)
+        if (problem !== undefined)
+          throw new CodedError('E_INVALID_INPUT', `the time ${ms} ${problem}, so no reading was kept`, {
             hint: 'give the times in milliseconds since 1970, and check the sensor’s clock',
-          },
-        )
+          })
+      }
       return take(signal, { values, times: times?.map((ms) => ms / 1000) ?? [] })
     }),
   ]
@@ -85,13 +83,10 @@ async function requireMeshTime({ meshTime }: NodeContext): Promise<void> {
 
 async function takeLines(signal: NamedSignal, text: string, precision: Precision): Promise<void> {
   const known = signal.learned.facts.source
-  const { bad, problems, source, miss, ...batch } = parseLines(
-    text,
-    { ...signal.settings, admit: signal.readingWriter?.admit },
-    precision,
-    known,
+  const selection = { ...signal.settings, admit: signal.readingWriter?.admit, clock: signal.clock }
+  const { bad, problems, miss, ...batch } = readBound(signal, (source) =>
+    parseLines(text, selection, precision, source),
   )
-  if (source !== undefined && known === undefined) signal.learned.note({ source })
   if (bad > 0) signal.noteBad(problems[0]!, bad)
   // Once the field has arrived, a batch with only other fields is no mistake.
   const lacksField = miss?.lacksField === true && known === undefined && signal.input.readings === 0

@@ -20,7 +20,7 @@ import { readings } from './optional.ts'
 /** Lets people, and programs that look for leaked secrets, tell a signal's secret from a token. */
 export const SECRET_PREFIX = 'ksig_'
 
-const SELECTORS = ['mqtt', 'serial', 'push', 'field', 'measurement', 'tag', 'series'] as const
+const SELECTORS = ['mqtt', 'serial', 'push', 'field', 'measurement', 'tag', 'idFields', 'series'] as const
 
 /** Starts an oscillator, and passes on the lock and the beats of a signal. @returns a function that ends that */
 type Attach = (settings: SignalSettings, isNew: boolean) => Promise<() => void>
@@ -122,6 +122,8 @@ export class Registry {
       if (settings.push !== true) delete stored.secretHash
       // The signal is bound anew to the first series or topic that it reads.
       if (SELECTORS.some((key) => key in change || change.unset?.includes(key))) delete stored.facts?.source
+      // A session that the node ends itself is no loss at the broker.
+      if (!isDeepStrictEqual(sessionOf(was), sessionOf(settings))) delete stored.facts?.subscribedMs
       await this.#store.put(name, Buffer.from(JSON.stringify(stored)))
       await this.#rerun(
         stored,
@@ -221,6 +223,7 @@ export class Registry {
       meshTime: this.#node.meshTime,
       now: () => performance.now(),
       isNew,
+      isOld: nonce === undefined,
       onSlot: (slot) => this.#announce(name, slot),
     })
     signal.readingWriter = await readingWriterOf(this.#node, settings)

@@ -49,7 +49,15 @@ const settings = z.strictObject({
   timeField: text('The JSON field that holds the time'),
   zone: text('The time zone of times that name none, such as `Europe/Berlin` or `+01:00`'),
   measurement: text('Read only the lines of this measurement'),
-  tag: z.record(lineOfText(200), lineOfText(200)).exactOptional().describe('Read only the lines with these tags'),
+  tag: z
+    .record(lineOfText(200), lineOfText(200))
+    .exactOptional()
+    .describe('Read only the lines with these tags, or the messages with these fields'),
+  idFields: z
+    .array(lineOfText(200))
+    .max(8)
+    .exactOptional()
+    .describe('The JSON fields that tell devices apart; by default `id`, `model`, `device` and the like'),
   chain: flag('Feed the transducers, and through them the chain. It needs the action `signal.chain`'),
   windowS: z.number().min(1).max(1e10).exactOptional().describe('The least `tau_max` of the Master; by default 30 s'),
   keepS: z
@@ -106,7 +114,7 @@ const ownInput = z
     reads: z
       .string()
       .exactOptional()
-      .describe('The topic, or the series and field, of the first reading. Others are refused'),
+      .describe('The topic and device, or the series and field, of the first reading. Others are refused'),
     gaps: z.array(gap).exactOptional().describe('The latest spans in which kept readings from a broker may be missing'),
     problem: z.string().nullable().describe('What is wrong with the input, or the last bad reading'),
   })

@@ -1,5 +1,6 @@
 import { seriesKey } from '../../../protocols/readings/series.ts'
-import { pushedTimeProblem } from './clocks.ts'
+import { anotherSource, MAX_NAME_CHARS, type Bound, type Source } from './binding.ts'
+import { PushedTimes } from './clocks.ts'
 import {
   fieldValue,
   parsePoints,
@@ -9,31 +10,22 @@ import {
   type Precision,
   type Series,
 } from './line-protocol.ts'
-import type { Batch } from './own-signal.ts'
 import type { SignalSettings } from './routes.ts'
 
 interface Selection extends Pick<SignalSettings, 'field' | 'measurement' | 'tag'> {
   admit?: Admit | undefined
+  clock?: PushedTimes
 }
 
 /** Present if the signal keeps many series. @returns why a series is refused */
 export type Admit = (series: string) => string | undefined
 
 const MAX_NAMED_LINES = 10
-const MAX_NAME_CHARS = 200
 
-/** The one series and field that a signal reads. */
-export interface Source {
-  /** A series of line protocol, or a topic. */
-  series: string
-  field?: string
-}
-
-export interface ParsedLines extends Batch {
+export interface ParsedLines extends Bound {
   bad: number
   /** What is wrong with the first few bad lines, each with its number. */
   problems: string[]
-  source: Source | undefined
   /** Why no line was selected. */
   miss?: { text: string; lacksField: boolean }
 }
@@ -53,6 +45,7 @@ export function parseLines(text: string, selection: Selection, precision: Precis
     source,
     ...(selection.admit && { series: [] }),
   }
+  const { clock = new PushedTimes() } = selection
   const names = new Map<Series, Map<string, string>>()
   let [otherSeries, otherFields]: (Point | undefined)[] = []
   for (const point of parsePoints(text, precision)) {
@@ -60,8 +53,14 @@ export function parseLines(text: string, selection: Selection, precision: Precis
       if ('fields' in point) otherSeries ??= point
     } else if ('problem' in point) refuse(parsed, point, point.problem + swallowed(point))
     else if (selection.field !== undefined && !point.fields.has(selection.field)) otherFields ??= point
-    else if (selection.admit !== undefined) readAllFields(parsed, point, selection, names)
-    else readPoint(parsed, point, selection.field ?? (point.fields.size === 1 ? [...point.fields.keys()][0]! : 'value'))
+    else if (selection.admit !== undefined) readAllFields(parsed, point, selection, names, clock)
+    else
+      readPoint(
+        parsed,
+        point,
+        selection.field ?? (point.fields.size === 1 ? [...point.fields.keys()][0]! : 'value'),
+        clock,
+      )
   }
   if (parsed.values.length + parsed.bad > 0) return parsed
   if (otherFields !== undefined)
@@ -73,19 +72,21 @@ export function parseLines(text: string, selection: Selection, precision: Precis
   return parsed
 }
 
-function readPoint(parsed: ParsedLines, point: Point, field: string): void {
+function readPoint(parsed: ParsedLines, point: Point, field: string, clock: PushedTimes): void {
   const { series, fields, time } = point
   const { source } = parsed
   const text = fields.get(field)
   if (text === undefined)
     return refuse(parsed, point, 'the line has several fields and none is called value; add the signal with --field')
-  if (source !== undefined && source.series !== series.key)
+  const isOther = source !== undefined && source.series !== series.key
+  parsed.hasOthers ||= isOther
+  if (isOther)
     return refuse(parsed, point, anotherSource('series', series.key, source.series, '--measurement or --tag'), false)
   if (source !== undefined && source.field !== field)
     return refuse(parsed, point, anotherSource('field', field, source.field ?? '', '--field'), false)
   const value = fieldValue(text)
   if (typeof value === 'string') return refuse(parsed, point, value)
-  const wrong = pushedTimeProblem(time)
+  const wrong = clock.problemOf(time)
   if (wrong !== undefined) return refuse(parsed, point, wrongTime(wrong))
   parsed.source ??= { series: series.key, field }
   parsed.values.push(value)
@@ -98,9 +99,10 @@ function readAllFields(
   point: Point,
   selection: Selection,
   names: Map<Series, Map<string, string>>,
+  clock: PushedTimes,
 ): void {
   const { series, fields, time } = point
-  const wrong = pushedTimeProblem(time)
+  const wrong = clock.problemOf(time)
   if (wrong !== undefined) return refuse(parsed, point, wrongTime(wrong))
   if (!names.has(series)) names.set(series, new Map())
   const known = names.get(series)!
@@ -144,17 +146,12 @@ function swallowed({ line, lines }: BadLine): string {
   return lines > 1 ? `, which costs all lines up to ${line + lines - 1}` : ''
 }
 
-export function anotherSource(kind: string, refused: string, read: string, choice: string): string {
-  const [one, other] = [refused, read].map((name) => quoted(name, MAX_NAME_CHARS))
-  return `the ${kind} ${one} is refused, because the signal reads ${other}; choose one with ${choice}, or keep all with --series`
-}
-
 function isSelected({ measurement: name, tags }: Series, { measurement = name, tag }: Selection): boolean {
   for (const key in tag) if (tags.get(key) !== tag[key]) return false
   return name === measurement
 }
 
-function flagsOf({ measurement, tag = {} }: Selection): string {
+export function flagsOf({ measurement, tag = {} }: Pick<Selection, 'measurement' | 'tag'>): string {
   const tags = Object.entries(tag).map(([key, value]) => `--tag ${key}=${value}`)
   return [...(measurement === undefined ? [] : [`--measurement ${measurement}`]), ...tags].join(' ')
 }

@@ -133,7 +133,11 @@ function serviceOf(
     const signal = own.get(name)
     const others = peers.sitesOf(name)
     if (signal === undefined) return others
-    const state = { isStalled: signal.isStalled, standing: lockStatusOf(node, name) }
+    const state = {
+      isStalled: signal.isStalled,
+      hasSeries: signal.hasSeries === true,
+      standing: lockStatusOf(node, name),
+    }
     return [{ ...signal.series, peerId: self.peerId, name: self.name, isOwn: true, ...state }, ...others]
   }
   return {

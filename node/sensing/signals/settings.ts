@@ -75,8 +75,8 @@ export function checkSettings(settings: SignalSettings): void {
     need(settings.timeField !== undefined, 'a zone applies to the times in the messages', 'give --time-field')
     void new Zone(settings.zone)
   }
-  const selects = settings.measurement !== undefined || settings.tag !== undefined
-  need(push || !selects, 'only line protocol has measurements and tags', 'leave out --measurement and --tag')
+  need(push || settings.measurement === undefined, 'only line protocol has measurements', 'leave out --measurement')
+  need(!push || settings.idFields === undefined, 'line protocol names its devices with tags', 'leave out --id-fields')
   if (mqtt !== undefined) brokerOf(mqtt)
   need(push || times !== 'utc' || settings.timeField !== undefined, 'the messages have no times', 'give --time-field')
   if (rhythmHz === undefined) return

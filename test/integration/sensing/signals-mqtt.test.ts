@@ -13,12 +13,13 @@ import { freePort } from '../../helpers/ports.ts'
 import { eventually, LONGEST_START_MS } from '../../helpers/processes.ts'
 import { MOSQUITTO, startMosquitto } from '../../helpers/servers/mosquitto.ts'
 
-/** Stands before a broker, and refuses version 5 as an old broker does. */
+/** Stands before a broker, and refuses version 5 as old brokers do: by turns with a code, and by hanging up. */
 function oldFront(port: number) {
+  let refusals = 0
   return createServer((socket) => {
     socket.on('error', () => undefined)
     socket.once('data', (packet) => {
-      if (packet[8] !== 4) return void socket.end(Buffer.of(0x20, 2, 0, 1))
+      if (packet[8] !== 4) return void socket.end(refusals++ % 2 === 0 ? '' : Buffer.of(0x20, 2, 0, 1))
       const broker = connect(port, '127.0.0.1').on('error', () => socket.destroy())
       broker.write(packet)
       socket

@@ -6,17 +6,17 @@ import { parseLines } from '../../../../node/sensing/signals/selection.ts'
 
 const NOW_S = 1.8e9
 
-function seriesSignal(given: object = {}) {
+function seriesSignal(given: object = {}, init: object = {}) {
   const settings = { name: 'home', series: true, level: true, keepS: 60, ...given }
   const meshTime = { now: () => 1000 * NOW_S, boundMs: () => 0, fromHost: (ms) => ms }
-  const signal = new NamedSignal(settings, { meshTime, now: () => 0, onSlot() {} })
+  const signal = new NamedSignal(settings, { meshTime, now: () => 0, onSlot() {}, ...init })
   const kept: string[] = []
   const recorder = {
     admit: (series) => (series.includes('extra') ? 'there are too many series' : undefined),
     add: (timeUs, value, isUntimed, series) =>
       kept.push(`${series} ${value}${isUntimed ? '' : ` ${timeUs / 1e6 - NOW_S}`}`),
   }
-  signal.readingWriter = new ReadingWriter(recorder, settings)
+  if (settings.keepS !== undefined) signal.readingWriter = new ReadingWriter(recorder, settings)
   return { signal, kept }
 }
 
@@ -36,7 +36,7 @@ describe('the input of a signal with many series', () => {
 
   it('keeps each number of each topic apart', () => {
     const { signal, kept } = seriesSignal()
-    receive(signal, '{"name":"plug","a":{"c":1,"rh":nan},"w":[2,null],"on":"OFF","a.c":9,"extra":1}', undefined, 'x')
+    receive(signal, '{"note":"plug","a":{"c":1,"rh":nan},"w":[2,null],"on":"OFF","a.c":9,"extra":1}', undefined, 'x')
     for (const message of ['21.5', 'Online', '{"a":', `[${Array(100).fill(1)}]`])
       receive(signal, message, undefined, 'y')
     expect(kept).to.deep.equal([
@@ -57,5 +57,87 @@ describe('the input of a signal with many series', () => {
       'x',
     )
     expect([kept, signal.input.bad]).to.deep.equal([['field=c,topic=x 1 -2', 'field=c,topic=x 2 -1'], 2])
+  })
+})
+
+describe('devices that share a topic', () => {
+  const keptOf = (messages: object[], given = {}, init = {}) => {
+    const { signal, kept } = seriesSignal(given, init)
+    for (const message of messages) receive(signal, JSON.stringify(message), undefined, 'x')
+    return { kept: kept.map((text) => text.replace(/,topic=x|^undefined /, '')), input: signal.input }
+  }
+  const rtl433 = [7, 9, 7].map((id) => ({ model: 'Nexus', id, c: 10 * id }))
+  const counted = [1, 2].map((id) => ({ id, value: id }))
+
+  it('are kept apart by the ids in their messages', () => {
+    for (const [message, series] of [
+      [rtl433[0], 'field=c,id=7,model=Nexus 70'],
+      [{ idx: 5, name: 'Hall', svalue1: '21.5' }, 'field=svalue1,idx=5,name=Hall 21.5'],
+      [{ name: 'cpu', tags: { core: '0' }, fields: { idle: 3 } }, 'core=0,field=fields.idle,name=cpu 3'],
+      [{ deviceInfo: { devEui: 'ab' }, object: { c: 3 } }, 'devEui=ab,field=object.c 3'],
+      [{ id: 'a', data: { id: 'b', c: 3 } }, 'field=data.c,id=a,tag_id=b 3'],
+      [[{ sensor: 2, c: 3 }], 'field=c,sensor=2 3'],
+      [{ sensor: 512 }, 'field=sensor 512'],
+      [{ room: 21 }, 'field=room 21'],
+    ])
+      expect(keptOf([message]).kept).to.deep.equal([series])
+    expect(keptOf([{ at: { bus: 4 }, c: 3 }], { idFields: ['at.bus'] }).kept).to.deep.equal(['at.bus=4,field=c 3'])
+  })
+
+  it('are refused by a signal that reads one of them, which --tag chooses', () => {
+    const { kept, input } = keptOf(rtl433, { series: false, field: 'c' })
+    expect([kept, input.reads, input.bad]).to.deep.equal([['70', '70'], 'x id=7,model=Nexus', 1])
+    expect(input.problem).to.match(/"id=9,model=Nexus" is refused.*--tag/)
+    expect(
+      keptOf([rtl433.map((one) => ({ ...one, t: NOW_S }))], { series: false, field: 'c', timeField: 't' }).kept,
+    ).to.have.length(2)
+    expect(keptOf(rtl433, { series: false, field: 'c', tag: { id: '9' } }).kept).to.deep.equal(['90'])
+    expect(keptOf(rtl433, { series: false, field: 'c', tag: { id: '8' } }).input.problem).to.contain('--tag id=8')
+  })
+
+  it('are not confused with numbered messages, in an old signal or with --id-fields none', () => {
+    expect(keptOf(counted, { series: false, idFields: [] }).kept).to.deep.equal(['1', '2'])
+    expect(keptOf(counted, { series: false }, { isOld: true }).kept).to.deep.equal(['1', '2'])
+    expect(keptOf(rtl433, { series: false, field: 'c' }, { isOld: true }).kept).to.deep.equal(['70', '70'])
+  })
+})
+
+describe('a signal whose sensor is replaced', () => {
+  /** Sends a reading on each topic, ten seconds apart, and returns how many were taken. */
+  function takenOf(topics: string, given: object, isOld = false): number {
+    let ms = 0
+    const { signal } = seriesSignal({ series: false, ...given }, { now: () => ms, isOld })
+    for (const topic of topics) {
+      receive(signal, '1', undefined, topic)
+      ms += 10_000
+    }
+    return signal.input.readings
+  }
+
+  it('follows the new one after it has stalled, if it keeps nothing or is old', () => {
+    const topics = 'aabbbbb'
+    expect([takenOf(topics, { keepS: undefined }), takenOf(topics, {}, true), takenOf(topics, {})]).to.deep.equal([
+      4, 4, 2,
+    ])
+  })
+
+  it('never takes a sensor that has sent beside its own', () => {
+    expect(takenOf('aababbbbbbbbbbbb', { keepS: undefined })).to.equal(3)
+  })
+})
+
+describe('a reading with an old time', () => {
+  it('gets its time of arrival in a signal that only measures', () => {
+    const { signal } = seriesSignal({ series: false, keepS: undefined, timeField: 't' })
+    receive(signal, '{"t":"1970-01-01T00:00:03Z","value":1}', undefined, 'x')
+    expect([signal.input.readings, signal.input.problem.includes('time of arrival')]).to.deep.equal([1, true])
+  })
+
+  it('may be pushed as a part of a history that passes through 2000', () => {
+    const badOf = (...dates: string[]) =>
+      parseLines(dates.map((date) => `m v=1 ${Date.parse(date)}`).join('\n'), {}, 'ms').bad
+    expect([badOf('1999-12-01', '2000-01-01'), badOf('2000-06-01'), badOf('2026-01-01', '2000-01-01')]).to.deep.equal([
+      0, 0, 1,
+    ])
   })
 })

@@ -1,0 +1,95 @@
+// Gateways such as rtl_433 and Domoticz publish all their devices on one topic, and name the device within each message.
+import { isObject, numberOf, valueAt } from './json.ts'
+import type { SignalSettings } from './routes.ts'
+
+export interface Naming extends Pick<SignalSettings, 'idFields' | 'field' | 'timeField' | 'tag'> {
+  /** See `NamedSignal.isOld`. */
+  isOld?: boolean
+}
+
+/** The tags that tell a device from the others on its topic. */
+export type Ids = ReadonlyMap<string, string>
+
+// These patterns are tried on keys in lower case, without dashes, underscores and spaces.
+/** These keys name a device, whatever they hold. */
+const NUMBERED =
+  /^(?:(?:device|dev|sensor|node|station|entity|meter|machine|asset|probe|room)(?:id|name|eui)|idx?|uid|mac(?:address)?|addr(?:ess)?|serialnumber|channel|device|node|station)$/
+/** These keys do so only with a text. */
+const NAMED = /^(?:sensor|meter|probe|room|location|place|host|src|serial|model|name|type|unit|metric|measurement|n)$/
+/** These keys can also count or describe the messages of one device. */
+const DOUBTFUL = /^(?:idx?|uid|channel|location|host|src|serial|name|type|unit|n)$/
+/** Such an object describes the device that has sent the fields beside it. */
+const DESCRIPTION = /^(?:tags|device(?:info)?|sensor|meta(?:data)?|enddeviceids)$/
+/** Beside these keys, `id` numbers a request or an event. */
+const OF_REQUESTS = ['jsonrpc', 'method', 'result', 'specversion']
+
+const plain = (key: string): string => key.toLowerCase().replace(/[-_ ]/g, '')
+const isScalar = (value: unknown): boolean => typeof value === 'string' || typeof value === 'number'
+
+/**
+ * Finds the ids in one object of a message. They hold for all fields within that object.
+ *
+ * @returns them together with those of the objects around it, and the object's keys that are therefore no readings
+ */
+export function idsOf(
+  item: unknown,
+  naming: Naming,
+  path: readonly string[] = [],
+  outer: Ids = new Map(),
+): { ids: Ids; keys: string[] } {
+  if (!isObject(item) || (naming.idFields !== undefined && path.length > 0)) return { ids: outer, keys: [] }
+  const ids = new Map(outer)
+  const add = (key: string, value: unknown): void => {
+    if (!isScalar(value)) return
+    let tag = key
+    while (/^(?:field|topic|series)$/.test(tag) || (ids.get(tag) ?? String(value)) !== String(value)) tag = `tag_${tag}`
+    ids.set(tag, String(value))
+  }
+  for (const field of naming.idFields ?? []) add(field, valueAt(item, field))
+  if (naming.idFields !== undefined || Array.isArray(item)) return { ids, keys: [] }
+  const keys = namingKeys(item, naming, path)
+  for (const key of keys) add(key, Reflect.get(item, key))
+  for (const [key, child] of Object.entries(item)) {
+    if (!isObject(child) || !DESCRIPTION.test(plain(key))) continue
+    const isTags = key === 'tags' && !naming.isOld && !Array.isArray(child) && Object.values(child).every(isScalar)
+    if (isTags) keys.push(key)
+    for (const one of isTags ? Object.keys(child) : namingKeys(child, naming, [...path, key]))
+      add(one, Reflect.get(child, one))
+  }
+  return { ids, keys }
+}
+
+function namingKeys(item: object, { field, timeField, isOld }: Naming, path: readonly string[]): string[] {
+  return Object.keys(item).filter((key) => {
+    const [word, value] = [plain(key), Reflect.get(item, key) as unknown]
+    if (!isScalar(value) || !(NUMBERED.test(word) || NAMED.test(word))) return false
+    if ([field, timeField].includes([...path, key].join('.'))) return false
+    if (isOld === true && DOUBTFUL.test(word) && !('model' in item)) return false
+    if (word === 'id') return !OF_REQUESTS.some((one) => one in item)
+    if (word === 'channel') return !Object.keys(item).some((one) => /ssid$/i.test(one))
+    // A larger number is rather the raw value of that sensor.
+    if (word === 'sensor' && /^\d\d?$/.test(String(value))) return Object.keys(item).length > 1
+    return NUMBERED.test(word) || Number.isNaN(numberOf(value))
+  })
+}
+
+/** Returns the ids that hold for one field. */
+export function idsAlong(item: unknown, field: string, naming: Naming): Ids {
+  const parts = field.split('.')
+  let { ids } = idsOf(item, naming)
+  for (let end = 1; end < parts.length; end++) {
+    const path = parts.slice(0, end)
+    ids = idsOf(valueAt(item, path.join('.')), naming, path, ids).ids
+  }
+  return ids
+}
+
+export function hasTags(item: unknown, ids: Ids, { tag }: Naming): boolean {
+  for (const key in tag) if ((ids.get(key) ?? textAt(item, key)) !== tag[key]) return false
+  return true
+}
+
+function textAt(item: unknown, path: string): string | undefined {
+  const value = valueAt(item, path)
+  return value === undefined || isObject(value) ? undefined : String(value)
+}
