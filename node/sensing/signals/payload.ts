@@ -31,6 +31,8 @@ const MAX_DEPTH = 16
 const NOT_FINITE = /^[+-]?(?:nan|inf|infinity|ovf)$/i
 /** A number with a decimal comma or a unit, which is meant as a reading. */
 const ALMOST_NUMBER = /^[+-]?\d+(?:,\d+|(?:[.,]\d+)? ?(?:%|°.?)|[.,]\d+ ?\p{L}+)$/u
+/** A line of a log, such as `[D][sensor]`, only looks like JSON. */
+const JSON_START = /^\{|^\[\s*[[{"\d-]/
 const NEEDS_RATE = 'an array of samples needs a rate; add the signal with --rate'
 
 export interface ParsedPayload extends Bound {
@@ -140,7 +142,7 @@ function parseSeries(payload: string, selection: Selection, admit: Admit, topic:
   const series: string[] = []
   const parsed: ParsedPayload = { values: [], times: [], series, problems: [], source: undefined }
   const [document, where] = [jsonOf(payload), ` of ${quoted(topic, 200)}`]
-  if (typeof document === 'string' && /^[[{]/.test(document))
+  if (typeof document === 'string' && JSON_START.test(document))
     parsed.problems.push(`the message ${quoted(document)}${where} is not valid JSON`)
   if (typeof document === 'string' && ALMOST_NUMBER.test(document))
     parsed.problems.push(`the message ${quoted(document)}${where} is not a number`)

@@ -159,7 +159,7 @@ async function readBody({ header, upload }: WriteCall): Promise<string> {
     chunks.push(chunk)
   }
   const body = Buffer.concat(chunks)
-  if (encoding === 'identity') return body.toString()
+  if (encoding === 'identity' || length === 0) return body.toString()
   try {
     return (await promisify(gunzip)(body, { maxOutputLength: MAX_BODY_BYTES })).toString()
   } catch (cause) {

@@ -37,7 +37,7 @@ describe('the input of a signal with many series', () => {
   it('keeps each number of each topic apart', () => {
     const { signal, kept } = seriesSignal()
     receive(signal, '{"note":"plug","a":{"c":1,"rh":nan},"w":[2,null],"on":"OFF","a.c":9,"extra":1}', undefined, 'x')
-    for (const message of ['21.5', 'Online', '{"a":', `[${Array(100).fill(1)}]`])
+    for (const message of ['21.5', 'Online', '[D][sensor]: 3', '21,5', '{"a":', `[${Array(100).fill(1)}]`])
       receive(signal, message, undefined, 'y')
     expect(kept).to.deep.equal([
       'field=a.c,topic=x 1',
@@ -45,7 +45,7 @@ describe('the input of a signal with many series', () => {
       'field=on,topic=x 0',
       'field=value,topic=y 21.5',
     ])
-    expect(signal.input).to.include({ readings: 4, bad: 5, skipped: 1 })
+    expect(signal.input).to.include({ readings: 4, bad: 6, skipped: 2 })
   })
 
   it('takes the time from its field, and refuses a message without a believable one', () => {
