@@ -19,6 +19,7 @@ const READING_ACTIONS = ['model.use']
 const RELEASED_NAMES: Record<string, string> = {
   'collective.scale': '/api/v1/collectives/scale',
   'glyph.write': '/api/v1/glyphs/add',
+  'readings.forget': '/api/v1/signals/{name}/readings/{site}',
 }
 
 /**
