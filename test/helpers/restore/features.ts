@@ -1,4 +1,5 @@
 /** What each feature stores before a backup, what it does afterwards, and what it must do after each kind of restore. */
+import { BinaryWriter } from '@bufbuild/protobuf/wire'
 import assert from 'node:assert/strict'
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -17,7 +18,7 @@ interface Data {
 const AGENT = 'export default { add(n, me) { return (me.state.n = (me.state.n ?? 0) + n) } }'
 const FUNCTION = 'export default { fetch: () => new Response("hello") }'
 const BOX = join(ROOT, 'bootstrap/glyphs/box.md')
-const SIGNAL = 'signal add heat --push --level --slot 1h --keep 1d'
+const SIGNALS = ['heat --push --level --slot 1h --keep 1d', 'home --push --series --keep 1d']
 const reading = (cell: Cell, hour: number) => cell.file('readings.csv', `time,value\n2025-01-31 ${hour}:00,${hour}.5\n`)
 
 const answers = (command: string, said = /./): Data => ({ use: (cell) => cell.says(command, said) })
@@ -25,6 +26,34 @@ const answers = (command: string, said = /./): Data => ({ use: (cell) => cell.sa
 async function visit(cell: Cell): Promise<string> {
   const { host, port } = new URL(await cell.did('function url greet'))
   return (await fetch(`http://127.0.0.1:${port}/`, { headers: { 'x-forwarded-host': host } })).text()
+}
+
+async function addSignals(cell: Cell): Promise<void> {
+  for (const signal of SIGNALS) await cell.did(`signal add ${signal}`)
+}
+
+/** Asks for all readings of a signal as Prometheus does. Neither the request nor the answer is really compressed. */
+async function readRemotely(cell: Cell, signal: string): Promise<Buffer> {
+  const query = new BinaryWriter().uint32(0x0a).fork().uint32(0x10).int64(Date.now())
+  const request = query
+    .uint32(0x1a)
+    .fork()
+    .uint32(0x12)
+    .string('signal')
+    .uint32(0x1a)
+    .string(signal)
+    .join()
+    .join()
+    .finish()
+  const read = async (name: string) => (await readFile(cell.path(`desk/${name}`), 'utf8')).trim()
+  const answer = await fetch(`${await read('api')}/api/v1/prometheus/read`, {
+    method: 'POST',
+    headers: { authorization: `Bearer ${await read('api.token')}`, 'content-type': 'application/x-protobuf' },
+    body: Uint8Array.of(request.length, (request.length - 1) << 2, ...request),
+  })
+  const body = Buffer.from(await answer.arrayBuffer())
+  assert.equal(answer.status, 200, body.toString())
+  return body
 }
 
 async function expectStored(cell: Cell, folder: string): Promise<void> {
@@ -280,25 +309,38 @@ const SENSING: Record<string, Data> = {
     },
   },
   signals: {
-    fill: (cell) => cell.did(SIGNAL),
+    fill: addSignals,
     async use(cell) {
       if (!cell.has.stores) {
         cell.wasTold(/signals.*`kairos signal add`/)
-        await cell.did(SIGNAL)
+        await addSignals(cell)
       }
       await cell.says('signal ls', /heat/)
     },
   },
   readings: {
-    fill: async (cell) => cell.says(`signal import heat ${await reading(cell, 12)}`, /imported 1/),
+    async fill(cell) {
+      await cell.says(`signal import heat ${await reading(cell, 12)}`, /imported 1/)
+      for (const room of ['hall', 'attic'])
+        await cell.says(`signal import home ${await reading(cell, 12)} --tag room=${room}`, /imported 1/)
+      await cell.did('signal erase home --from 2025-01-31 --where room=attic --yes')
+    },
     later: async (cell) => cell.did(`signal import heat ${await reading(cell, 13)}`),
     async use(cell) {
-      if (!cell.has.content) {
-        const [, forget] = cell.wasTold(/readings are gone.*`kairos (signal forget heat \w+)`/)
+      for (const name of cell.has.content ? [] : ['heat', 'home']) {
+        const [, forget] = cell.wasTold(new RegExp(`readings are gone.*\`kairos (signal forget ${name} \\w+)\``))
         await cell.did(`${forget} --yes`)
       }
       await cell.says(`signal import heat ${await reading(cell, 14)}`, /imported 1/)
       await cell.says('signal export heat', cell.has.content ? /12\.5[^]*14\.5|14\.5[^]*12\.5/ : /14\.5/)
+      await cell.says(`signal import home ${await reading(cell, 14)} --tag room=cellar`, /imported 1/)
+      const rooms = (await cell.did('signal export home')).match(/(?<=room=)\w+/g)
+      assert.deepEqual(rooms?.toSorted(), cell.has.content ? ['cellar', 'hall'] : ['cellar'])
+    },
+  },
+  prometheus: {
+    async use(cell) {
+      assert.ok((await readRemotely(cell, 'home')).includes('cellar'))
     },
   },
   journal: answers('journal head', /kairos\.mesh\//),
