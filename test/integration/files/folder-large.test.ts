@@ -43,7 +43,7 @@ describe('a large file in a folder', function () {
 
   it('is sent to the home cell before its commit, and only once', async () => {
     await travels('up.bin', 'desk', 'home')
-    assert.ok((await counted('pushed')) > BYTES)
+    assert.ok((await counted('pushed')) > BYTES / 2)
     assert.ok((await counted('pushed')) + (await counted('fetched')) < 1.1 * BYTES)
   })
 

@@ -218,11 +218,11 @@ export class Vault implements VersionStore {
     // A file that fails must free its own blocks at once, and must not expose those of other files to gc.
     const own = node.content.local.hold()
     const cids: CID[] = []
-    const send = ahead && this.#head && this.#ahead.senderFor(size, this.#head, ahead.signal)
-    const put: Blocks['put'] = async (cid, bytes) => {
+    const send = ahead && this.#head && this.#ahead.senderFor(size, this.#head, ahead)
+    const put: Blocks['put'] = (cid, bytes) => {
       cids.push(cid)
-      const sending = send?.(cid, bytes).then((isSent) => isSent && ahead?.onSent(bytes.length))
-      await putUnder(node, own)(cid, bytes).finally(() => sending)
+      send?.(cid, bytes)
+      return putUnder(node, own)(cid, bytes)
     }
     try {
       const reusable = previous && piecesOf(previous).filter(({ cid }) => !this.copies.isLost(cid))

@@ -55,7 +55,7 @@ export class Progress<File extends object> {
 
   read(): Pending {
     const sent = this.#sending?.() ?? 0
-    const [movedBytes, bytes] = [this.#movedBytes + sent, this.#leftBytes - sent]
+    const [movedBytes, bytes] = [this.#movedBytes + sent, Math.max(0, this.#leftBytes - sent)]
     this.#sample(movedBytes)
     const [first] = this.#samples
     const elapsedMs = this.#now() - first!.atMs
