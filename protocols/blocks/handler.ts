@@ -45,8 +45,12 @@ export interface BlocksHandler {
   start(): Promise<void>
   /** Ends all streams and leases; idempotent. */
   stop(): Promise<void>
-  /** Ends the lease of a push whose last block is `root`, because the pin of that root is complete or removed. */
-  settled(root: CID | string): void
+  /**
+   * Ends the lease of a push whose last block is `root`, because the pin of that root is complete or removed.
+   *
+   * @param peer - keeps the leases of all other peers
+   */
+  settled(root: CID | string, peer?: string): void
   /** Bytes loaded for peers that have not yet taken them. */
   loadedBytes(): number
 }
@@ -88,8 +92,8 @@ class Handler implements BlocksHandler {
     this.#leases.stop()
   }
 
-  settled(root: CID | string): void {
-    this.#leases.settled(root)
+  settled(root: CID | string, peer?: string): void {
+    this.#leases.settled(root, peer)
   }
 
   loadedBytes(): number {

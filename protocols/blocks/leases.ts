@@ -38,8 +38,9 @@ export class Leases {
   }
 
   /** Called when the pin of `root` has all its blocks, or was removed. */
-  settled(root: CID | string): void {
-    for (const [lease, held] of this.#held) if (held.root?.toString() === String(root)) this.#release(lease)
+  settled(root: CID | string, peer?: string): void {
+    for (const [lease, held] of this.#held)
+      if (held.root?.toString() === String(root) && (peer ?? held.peer) === held.peer) this.#release(lease)
   }
 
   stop(): void {

@@ -44,8 +44,8 @@ const NO_MEMBERS: MemberPorts = {
 export interface BlockService extends Service {
   readonly client: BlocksClient
   pushTo(peer: PeerId, signal: AbortSignal): Promise<Push>
-  /** Called when a pin is complete or has been removed. */
-  settled(root: CID | string): void
+  /** Called when a pin is complete or has been removed. @param peerId - ends only the pushes of this member */
+  settled(root: CID | string, peerId?: string): void
 }
 
 /** The client and the server of our block protocol, on this node's store. */
@@ -96,7 +96,7 @@ export function createBlockService(init: {
     name: 'blocks',
     client,
     pushTo: (peer, signal) => openPush(open, peer, signal),
-    settled: (root) => handler.settled(root),
+    settled: (root, peerId) => handler.settled(root, peerId),
     start: () => handler.start(),
     async stop() {
       client.stop()

@@ -170,8 +170,8 @@ class ContentService implements Content {
     return this.#blocks!.pushTo(peer, signal)
   }
 
-  endPush(root: string): void {
-    this.#blocks?.settled(root)
+  endPush(peerId: string, root: string): void {
+    this.#blocks?.settled(root, peerId)
   }
 
   async usage(): Promise<{ usedBytes: number; quotaBytes: number }> {

@@ -118,7 +118,7 @@ export interface Content extends Service, ContentOperations {
    */
   pushTo(peer: PeerId, signal: AbortSignal): Promise<Push>
   /** Stops holding the blocks of a member's push whose last block is this one, as a pin of it would. */
-  endPush(root: string): void
+  endPush(peerId: string, root: string): void
   usage(): Promise<{ usedBytes: number; quotaBytes: number }>
 }
 

@@ -94,7 +94,7 @@ export class Commits {
     }
     this.#running.set(key, running)
     // The device may have pushed blocks before its commit, with the version as the last one.
-    const endPush = (): void => this.#home.node.content.endPush(request.version)
+    const endPush = (): void => this.#home.node.content.endPush(peerId, request.version)
     running.outcome.then(endPush, endPush)
     return running
   }

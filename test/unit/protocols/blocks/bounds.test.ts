@@ -112,8 +112,10 @@ describe('the leases of pushes', () => {
     expect(open).to.equal(0)
     await leases.run('a', async () => roots[0])
     leases.settled(roots[1]!)
+    leases.settled(String(roots[0]), 'b')
     expect(open).to.equal(1)
-    leases.stop()
+    leases.settled(String(roots[0]), 'a')
+    expect(open).to.equal(0)
   })
 })
 
