@@ -2,6 +2,7 @@ import { identify, identifyPush } from '@libp2p/identify'
 import type { ConnectionEncrypter, ConnectionGater } from '@libp2p/interface'
 import { ping } from '@libp2p/ping'
 import type { Libp2pOptions } from 'libp2p'
+import { MAX_LANES } from '../../../protocols/lane/constants.ts'
 import type { AddressRanges } from './addresses/address-range.ts'
 import { connectionLimit } from './connections/capacity.ts'
 import type { LanePort } from './lanes/port.ts'
@@ -33,7 +34,8 @@ export function libp2pOptions({ config, encrypters, gater, trusted, sockets, lan
       coalescingTcp(
         {
           backlog: 64,
-          maxConnections,
+          // The listener counts the sockets of lanes too, and they must not take the places of connections.
+          maxConnections: maxConnections + MAX_LANES,
           inboundSocketInactivityTimeout: 120_000,
           outboundSocketInactivityTimeout: 120_000,
         },

@@ -11,6 +11,7 @@ import { createLog } from '../../../node/base/telemetry/log.ts'
 import { loadConfig } from '../../../node/app/start/configuration.ts'
 import { requireMembership } from '../../../node/mesh/membership/files.ts'
 import { createMembership } from '../../../node/mesh/membership/membership.ts'
+import { createLanes } from '../../../node/mesh/network/index.ts'
 import { askForNeighbours } from '../../../node/mesh/network/patches/kad-dht.ts'
 import { streamRule } from '../../../node/mesh/network/limit-rules.ts'
 import { createNetwork } from '../../../node/mesh/network/network.ts'
@@ -176,12 +177,15 @@ describe('limited members in a mesh of two cells', () => {
 
   it('has the full nodes of both cells refuse blocks, queries and changes of pins', async () => {
     const open = (peer: PeerId) => openStream(probe.libp2p, peer, BLOCKS_PROTOCOL)
-    const blocks = new BlocksClient({ openStream: open, matches: async () => true, judge: () => undefined })
+    const lanes = createLanes(probe.libp2p)!
     for (const [name, peer] of Object.entries({ alpha, beta })) {
       const cid = CID.parse(await added(name, `kept by ${name}`))
-      expect(await failureOf(blocks.want(peer, cid, { take: async () => undefined, signal }))).to.include(
-        'content.read',
-      )
+      for (const opener of [open, lanes.open.bind(lanes)]) {
+        const blocks = new BlocksClient({ openStream: opener, matches: async () => true, judge: () => undefined })
+        expect(await failureOf(blocks.want(peer, cid, { take: async () => undefined, signal }))).to.include(
+          'content.read',
+        )
+      }
       const rows = query(probe.libp2p, peer, { what: 'peers', params: {} }, { signal })
       expect(await failureOf(Array.fromAsync(rows))).to.include('status.read')
     }

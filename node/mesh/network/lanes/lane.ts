@@ -40,6 +40,7 @@ export class Lane {
   #queuedBytes = 0
   #unsentAnswers = 0
   #silentPeriods = 0
+  #hasHeard = false
   #isEnded = false
   #closed: Error | undefined
   #changed = Promise.withResolvers<void>()
@@ -71,7 +72,7 @@ export class Lane {
       .on('drain', init.onDrain)
       // The event `close` follows.
       .on('error', () => undefined)
-      .on('close', () => this.close(interrupted('was interrupted'), this.#reader.isInsideFrame))
+      .on('close', () => this.close(interrupted('was interrupted'), this.#isCutOff()))
   }
 
   /** @returns the next frame, or undefined once the peer has closed its side */
@@ -121,9 +122,15 @@ export class Lane {
     this.#init.onClose(error, isBroken)
   }
 
+  /** A peer that resets its stream closes the socket too, but seldom inside a frame or before its first answer. */
+  #isCutOff(): boolean {
+    return this.#reader.isInsideFrame || (!this.#hasHeard && this.#markers.length > 0)
+  }
+
   #onData(chunk: Uint8Array): void {
     if (this.#closed !== undefined) return
     this.#silentPeriods = 0
+    this.#hasHeard = true
     try {
       const dataBytes = this.#reader.push(chunk)
       if (dataBytes > 0) this.#init.received(dataBytes)

@@ -17,9 +17,9 @@ import { lanePortOf, type LanePort } from './port.ts'
 type Open = ConstructorParameters<typeof Lane>[0]
 
 /** Returns the lanes of a node's network, or undefined for a libp2p that somebody else has assembled. */
-export function createLanes(libp2p: Libp2p): Lanes | undefined {
+export function createLanes(libp2p: Libp2p, maxLanes = MAX_LANES): Lanes | undefined {
   const port = lanePortOf(libp2p)
-  return port && new Lanes(libp2p, port)
+  return port && new Lanes(libp2p, port, maxLanes)
 }
 
 /** Gives streams of blocks a lane where their connection allows one (protocols/lane/spec.md). */
@@ -27,6 +27,7 @@ export class Lanes {
   readonly protocol = LANE_PROTOCOL
   readonly #libp2p: Libp2p
   readonly #port: LanePort
+  readonly #maxLanes: number
   readonly #listener = new LaneListener()
   readonly #open = new Set<Lane>()
   /** The time until which a connection gets no lane. It is infinite if the peer does not know the protocol. */
@@ -34,10 +35,12 @@ export class Lanes {
   #offers = 0
   #suspensions = 0
 
-  constructor(libp2p: Libp2p, port: LanePort) {
+  constructor(libp2p: Libp2p, port: LanePort, maxLanes: number) {
+    this.#maxLanes = maxLanes
     this.#libp2p = libp2p
     this.#port = port
     port.lanes = {
+      count: () => this.#open.size,
       expects: (socket, firstBytes) => this.#listener.expects(socket, firstBytes),
       accept: (socket, admit) => this.#listener.accept(socket, admit),
       suspend: () => {
@@ -86,6 +89,7 @@ export class Lanes {
         const begin = (socket: Socket | undefined): Lane | undefined => {
           this.#offers--
           if (socket === undefined && !signal.aborted) this.#bar(connection)
+          if (this.#suspensions > 0) return void socket?.destroy()
           return socket && this.#begin(connection, events, (onData) => socket.on('data', onData))
         }
         return { offer, lane: lane.then(begin) }
@@ -115,7 +119,7 @@ export class Lanes {
   }
 
   #hasRoomOn(connection: Connection): boolean {
-    return this.#suspensions === 0 && this.#open.size + this.#offers < MAX_LANES && !this.#isBarred(connection)
+    return this.#suspensions === 0 && this.#open.size + this.#offers < this.#maxLanes && !this.#isBarred(connection)
   }
 
   #isBarred(connection: Connection): boolean {

@@ -9,6 +9,7 @@ export interface LanePort {
   readonly traffic: PeerTraffic
   /** Is set while the node has lanes. */
   lanes?: {
+    count(): number
     /** Whether an inbound socket with these first bytes may be a lane. */
     expects(socket: Socket, firstBytes: Uint8Array): boolean
     /** @param admit - ends libp2p's handshake on the socket, and leaves the socket open */

@@ -23,6 +23,8 @@ interface Passage {
   socket: Socket
 }
 
+type Options = StartOptions & { hasLanes?: boolean; maxLanes?: number }
+
 describe('lanes for blocks', () => {
   let mesh: TestMesh
   let blocks: TestBlock[]
@@ -42,10 +44,10 @@ describe('lanes for blocks', () => {
     await mesh.stopAll()
   })
 
-  async function start(index: number, { hasLanes = true, ...options }: StartOptions & { hasLanes?: boolean } = {}) {
+  async function start(index: number, { hasLanes = true, maxLanes, ...options }: Options = {}) {
     const network = await mesh.start(index, options)
     const { libp2p } = network
-    const lanes = createLanes(libp2p)!
+    const lanes = createLanes(libp2p, maxLanes)!
     const held = new Map(blocks.map(({ cid, bytes }) => [String(cid), bytes]))
     const state = { pushed: 0, verdicts: 0, putError: undefined as Error | undefined }
     const judge = (): void => void state.verdicts++
@@ -78,8 +80,8 @@ describe('lanes for blocks', () => {
   }
 
   /** The first node dials the second through a proxy, which sees every connection. */
-  async function pair(options: Parameters<typeof start>[1] = {}) {
-    const [dialler, listener] = [await start(0), await start(1, options)]
+  async function pair(options: Options = {}, ofDialler: Options = {}) {
+    const [dialler, listener] = [await start(0, ofDialler), await start(1, options)]
     const proxy = createServer((socket) => {
       stops.push(() => socket.destroy())
       socket
@@ -161,6 +163,37 @@ describe('lanes for blocks', () => {
       await until(() => stream.status === 'reset' && listener.state.verdicts === index + 1)
     }
     expect(lanes()).to.deep.equal([])
+  })
+
+  it('are not offered beyond their limit, until one has closed', async () => {
+    const { dialler, listener } = await pair({ maxLanes: 1 })
+    const push = await openPush(dialler.open, listener.network.libp2p.peerId, patience())
+    await untilOnLane(() => Promise.all(blocks.map(({ cid, bytes }) => push.push(cid, bytes))))
+    await dialler.fetch(listener)
+    await listener.fetch(dialler)
+    expect(lanes()).to.have.length(1)
+    await push.finish()
+    await untilOnLane(() => dialler.fetch(listener))
+  })
+
+  it('are not dialled beyond their limit', async () => {
+    const { dialler, listener } = await pair({}, { maxLanes: 1 })
+    await untilOnLane(() => dialler.fetch(listener))
+    await listener.fetch(dialler)
+    await listener.fetch(dialler)
+    expect(lanes()).to.have.length(1)
+  })
+
+  it('leave further streams on libp2p after one was cut inside a frame, at no cost to either end', async () => {
+    const { dialler, listener } = await pair({ config: { uploadBytesPerSecond: 8 * MIB } })
+    await untilOnLane(() => dialler.fetch(listener))
+    const [before, { socket }] = [laneBytes(), lanes()[0]!]
+    // The markers' answers arrive while a block is under way.
+    socket.on('data', () => laneBytes() > before + MIB / 4 && socket.destroy())
+    expect(await dialler.fetch(listener).catch(({ code }) => code)).to.equal('E_STREAM_CLOSED')
+    await dialler.fetch(listener)
+    expect(lanes()).to.have.length(1)
+    expect([dialler.state.verdicts, listener.state.verdicts]).to.deep.equal([0, 0])
   })
 
   it('obey the upload limit', async () => {

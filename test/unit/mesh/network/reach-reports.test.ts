@@ -50,7 +50,7 @@ describe('the metrics of reachability', () => {
   it('follow the node from one scrape to the next', async () => {
     const metrics = createMetrics()
     let summary = HIDDEN
-    observeReach(metrics, { reachSummary: () => summary })
+    observeReach(metrics, { reachSummary: () => summary, libp2p: { services: {} } as never })
     const aboveZero = async () => (await metrics.scrape()).match(/(?<=^kairos_network_)\S+ [1-9]\d*$/gm)
     expect(await aboveZero()).to.deep.equal([
       'reachability_ratio{state="hidden"} 1',
