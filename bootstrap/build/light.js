@@ -107,6 +107,17 @@ const inBrowser = {
       path,
       namespace: 'left-out',
     }))
+    // A browser runs no cell, so it needs none of the commands that the cell's index loads.
+    build.onResolve({ filter: /^\.\/[\w-]+\.ts$/ }, ({ path, resolveDir }) =>
+      basename(resolveDir) === 'cell-state' ? { path: join(resolveDir, path), sideEffects: false } : undefined,
+    )
+    // Nobody gives gossipsub a register for its metrics.
+    build.onLoad({ filter: /gossipsub.dist.src.metrics\.js$/ }, ({ path }) => ({
+      contents: readFileSync(path, 'utf8').replace(
+        /^export function getMetrics\(.*?^\}/ms,
+        'export function getMetrics() {}',
+      ),
+    }))
     build.onResolve({ filter: /\/host\/catalog\.ts$/ }, ({ path, importer }) =>
       importer.endsWith('limit-rules.ts') ? { path, namespace: 'limits' } : undefined,
     )

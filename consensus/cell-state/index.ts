@@ -47,7 +47,7 @@ export type {
   RevocationRecord,
 } from './records.ts'
 export { heirOf, rosterDerive, rosterGrant } from './roster-commands.ts'
-export { MAX_RENAMED, namesVersion, newNames, rosterRename } from './renaming.ts'
+export { namesVersion, newNames, rosterRename } from './renaming.ts'
 export {
   changesMembers,
   entryRecord,

@@ -72,3 +72,6 @@ export const RECENCY_STEP = 1024
 /** The state after each such index is kept for a checkpoint to compare with. */
 export const CHECKPOINT_INTERVAL = 4096
 export const KEPT_MARKS = 4
+
+/** Every node of the mesh may fetch the new names of a cell, so their number has a limit. */
+export const MAX_RENAMED = 4096

@@ -2,12 +2,10 @@
 import { defineCommand } from './command-table.ts'
 import { takeName } from './certificates.ts'
 import { peerIdSchema, text } from './fields.ts'
+import { MAX_RENAMED } from './limits.ts'
 import { counterRecord, KEY, readRecord } from './records.ts'
 import { amendEntry, rosterEntry, rosterName, storedOrigin } from './roster.ts'
 import { entries, get, type Tree } from './tree.ts'
-
-/** Every node of the mesh may fetch the new names of a cell, so their number has a limit. */
-export const MAX_RENAMED = 4096
 
 /** `folded` is the form of the name that must be unique. It is a field because Unicode's rules change between releases. */
 export const rosterRename = defineCommand({
