@@ -16,6 +16,8 @@ export interface Cells {
   openPlain(bytes: Buffer, from: number): number
   /** @returns '' where there is none */
   text(column: number): string
+  /** Present if `text` gives a number as it was read. This gives all the digits that the row has. */
+  digits?(column: number): string
   /** This is called for every row, so it creates no string. */
   isEmpty(column: number): boolean
   /** @returns NaN for a missing value. @throws CodedError E_INPUT_NUMBER, without line number */
@@ -126,6 +128,7 @@ export class JsonCells implements Cells {
   readonly #keys: readonly string[]
   readonly #numbers: NumberReader
   #row: Record<string, unknown> = {}
+  #line = ''
   #bytes: Buffer | undefined
   #text = ''
 
@@ -142,7 +145,7 @@ export class JsonCells implements Cells {
     // Offsets in the text equal offsets in the bytes only for ASCII.
     if (this.#text.length !== bytes.length) return -1
     const to = this.#text.indexOf('\n', from)
-    const row = objectIn(this.#text.slice(from, to))
+    const row = objectIn((this.#line = this.#text.slice(from, to)))
     if (row === undefined) return -1
     this.#row = row
     return to
@@ -150,7 +153,13 @@ export class JsonCells implements Cells {
 
   open(row: string): void {
     this.#row = {}
-    this.#row = parseObject(row)
+    this.#row = parseObject((this.#line = row))
+  }
+
+  digits(column: number): string {
+    const asWritten = (_: string, value: unknown, context?: { source?: string }): unknown =>
+      typeof value === 'number' ? context?.source : value
+    return String(JSON.parse(this.#line.replaceAll(NOT_JSON, '$1null'), asWritten)[this.#keys[column] ?? ''])
   }
 
   text(column: number): string {

@@ -369,7 +369,9 @@ export class TableReader {
     for (let k = 0; k < columns.length; k++) {
       let value = NaN
       try {
-        value = cells.number(columns[k]!)
+        const read = cells.number(columns[k]!)
+        if (this.#options.keepsTimes && Math.abs(read) >= 2 ** 53) requireExact(cells, columns[k]!, read)
+        value = read
         if (Number.isNaN(value)) this.#missing += 1
         else this.#seen[k] = true
         if (!Number.isNaN(value)) (this.#sentinels[k] ??= new Sentinels(this.#options.isRaw === true)).add(value)
@@ -424,6 +426,17 @@ function requireAllDigits(text: string): void {
   if (!/^\s*\d(?:[.,]\d{1,5})?E\+\d\d\s*$/.test(text)) return
   throw new CodedError('E_INPUT_TIME', `a spreadsheet has rounded the time to ${text.trim()}`, {
     hint: 'import the original file, or format the column as a number without decimals and save it again',
+  })
+}
+
+/** Two counts that differ must not become the same reading. */
+function requireExact(cells: Cells, column: number, value: number): void {
+  const text = (cells.digits?.(column) ?? cells.text(column)).trim()
+  const [, digits] = /^([+-]?\d+)(?:[.,]0+)?$/.exec(text) ?? []
+  // The shortest text of a double, as in an export, names that double.
+  if (digits === undefined || digits === String(value) || BigInt(digits) === BigInt(value)) return
+  throw new CodedError('E_INPUT_NUMBER', `${excerpt(text)} has more digits than a reading can hold`, {
+    hint: 'subtract a base from the column, or write its numbers with an exponent to have them rounded',
   })
 }
 

@@ -63,16 +63,28 @@ async function* linesOf(file: ArrayBuffer): AsyncGenerator<string> {
   const isRowNumber = ({ name, logical_type: type }: SchemaElement) =>
     name.startsWith('__index_level_') && type?.type !== 'TIMESTAMP'
   const elements = flat.map(({ element }) => element).filter((element) => !isRowNumber(element))
+  // The library would round decimals, so it is made to read them as the integers that they are stored as.
+  const decimals = new Set(elements.filter(({ converted_type: type }) => type === 'DECIMAL'))
+  for (const element of decimals) delete element.converted_type
   const columns = elements.map(({ name }) => name)
   yield `${columns.map(quoted).join()}\n`
   let rowStart = 0
   for (const { num_rows: count } of metadata.row_groups) {
     if (count > MAX_GROUP_ROWS) throw new RangeError(`a row group has more than ${MAX_GROUP_ROWS} rows`)
     const rowEnd = rowStart + Number(count)
-    const rows = await parquetReadObjects({ file, metadata, columns, rowStart, rowEnd, compressors, parsers })
+    const rows = await parquetReadObjects({
+      file,
+      metadata,
+      columns,
+      rowStart,
+      rowEnd,
+      compressors,
+      parsers,
+      utf8: false,
+    })
     if (rows.length !== Number(count)) throw new RangeError('a row group lacks rows')
     const lineOf = (row: Record<string, unknown>): string =>
-      `${elements.map((one) => cellOf(row[one.name], one)).join()}\n`
+      `${elements.map((one) => cellOf(row[one.name], one, decimals)).join()}\n`
     for (let at = 0; at < rows.length; at += LINES_AT_ONCE)
       yield rows
         .slice(at, at + LINES_AT_ONCE)
@@ -82,23 +94,36 @@ async function* linesOf(file: ArrayBuffer): AsyncGenerator<string> {
   }
 }
 
-function cellOf(
-  value: unknown,
-  { converted_type: converted, logical_type: logical, scale = 0 }: SchemaElement,
-): string {
+function cellOf(value: unknown, element: SchemaElement, decimals: ReadonlySet<SchemaElement>): string {
+  const { converted_type: converted, logical_type: logical } = element
   if (value === undefined) throw new RangeError('a column lacks rows')
   if (typeof value === 'string') return quoted(value)
+  if (value !== null && decimals.has(element)) return decimalOf(value as Unscaled, element.scale ?? 0)
+  if (value instanceof Uint8Array) return element.type === 'BYTE_ARRAY' ? quoted(Buffer.from(value).toString()) : ''
   if (typeof value === 'bigint') return String(value)
   if (typeof value === 'boolean') return String(Number(value))
   if (typeof value === 'number') {
     if (Number.isNaN(value)) return ''
-    return converted === 'DECIMAL' ? value.toFixed(scale) : Object.is(value, -0) ? '-0' : String(value)
+    return Object.is(value, -0) ? '-0' : String(value)
   }
   if (typeof value !== 'object' || value === null || !('us' in value)) return ''
   const seconds = Math.floor(Number(value.us) / 1e6)
   const isLocal = converted === 'DATE' || (logical?.type === 'TIMESTAMP' && !logical.isAdjustedToUTC)
   const fraction = String(Number(value.us) - 1e6 * seconds).padStart(6, '0')
   return `${new Date(1000 * seconds).toISOString().slice(0, -4)}${fraction}${isLocal ? '' : 'Z'}`
+}
+
+/** Bytes are a big-endian integer in two's complement. */
+type Unscaled = number | bigint | Uint8Array
+
+function decimalOf(stored: Unscaled, scale: number): string {
+  const unscaled =
+    stored instanceof Uint8Array
+      ? BigInt.asIntN(8 * stored.length, BigInt(`0x0${Buffer.from(stored).toString('hex')}`))
+      : BigInt(stored)
+  if (scale <= 0) return String(unscaled)
+  const digits = String(unscaled < 0n ? -unscaled : unscaled).padStart(scale + 1, '0')
+  return `${unscaled < 0n ? '-' : ''}${digits.slice(0, -scale)}.${digits.slice(-scale)}`
 }
 
 function quoted(text: string): string {

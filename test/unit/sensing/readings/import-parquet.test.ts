@@ -54,6 +54,30 @@ describe('an import of Parquet', () => {
     assert.deepEqual(await imported(new Uint8Array(file), { zone: 'Europe/Berlin' }), expected)
   })
 
+  it('keeps integers and decimals exactly, or refuses them', async () => {
+    async function valueOf(column, value) {
+      const schema = [
+        { name: 'root', num_children: 2 },
+        { name: 'time', type: 'INT64', repetition_type: 'REQUIRED' },
+        { name: 'count', repetition_type: 'REQUIRED', ...column },
+      ]
+      const columnData = [
+        { name: 'time', data: [1000n * BigInt(NOON_US) + 1n] },
+        { name: 'count', data: [value] },
+      ]
+      return (await imported(new Uint8Array(parquetWriteBuffer({ schema, columnData }))))[0][1]
+    }
+    const decimal = { type: 'FIXED_LEN_BYTE_ARRAY', type_length: 16, converted_type: 'DECIMAL', precision: 38 }
+    assert.equal(await valueOf({ type: 'INT64' }, 2n ** 60n), 2 ** 60)
+    assert.equal(await valueOf({ type: 'DOUBLE' }, 2 ** 60), 2 ** 60)
+    assert.equal(await valueOf({ ...decimal, scale: 3 }, -57n), -0.057)
+    for (const value of [2n ** 53n + 1n, -(2n ** 53n) - 1n])
+      for (const column of [{ type: 'INT64' }, { ...decimal, scale: 0 }])
+        await assert.rejects(valueOf(column, value), /more digits than a reading can hold/)
+    for (const text of ['time,n\n2025-07-01,9007199254740993\n', '{"time":"2025-07-01","n":9007199254740993}\n'])
+      await assert.rejects(imported(Buffer.from(text)), /more digits than a reading can hold/)
+  })
+
   it('refuses a file that is cut off, and passes on a table whose header begins like Parquet', async () => {
     await assert.rejects(imported((await exported()).subarray(0, -9)), /Parquet file cannot be read/)
     assert.deepEqual(await imported(Buffer.from('PAR1,time\n5,2025-07-01T12:00Z\n')), [[NOON_US, 5]])
