@@ -18,6 +18,8 @@ export const SIGNAL_WRITERS = ['signal.write', 'signal.push']
 export interface LimitAction {
   /** Peers can check a prefix only if each request or message names what it is about. */
   takesPrefix?: true
+  /** Matches the prefixes that only a token can have. */
+  onlyForTokens?: RegExp
   /** The action also covers what the node knows by itself, so only its peers refuse it. */
   isAlsoLocal?: true
   /** The actions that allow a call of the node's own API, if the action is not the only one. */

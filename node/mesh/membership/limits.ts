@@ -18,6 +18,11 @@ export function parseLimit(role: Role, texts: readonly string[]): string[] {
       )
     if (prefix !== '' && known.takesPrefix !== true)
       throw invalid(`other nodes cannot enforce a prefix for ${action}`, `write ${action} alone to allow it everywhere`)
+    if (known.onlyForTokens?.test(prefix) === true)
+      throw invalid(
+        `other nodes cannot enforce the right ${action}:${prefix}`,
+        'give it to a token, with `kairos token create`',
+      )
   }
   // A right for one folder stays beside the right for all, because it tells the cell which folder the node was invited to.
   const allow = [...new Set([...rights.map(rightText), ...texts.filter((text) => text.startsWith('folder.sync:'))])]

@@ -34,7 +34,8 @@ export const readings = defineFeature<Readings>({
   service: () => import('./service.ts'),
   onDemand: { paths: ['/api/v1/readings'], maps: ['readings'], isNeeded: (node) => hasStoredState(node, 'readings') },
   limits: {
-    actions: { 'readings.read': { takesPrefix: true }, 'signal.keep': { takesPrefix: true } },
+    // A member fetches whole segments, so it cannot be limited to some series.
+    actions: { 'readings.read': { takesPrefix: true, onlyForTokens: /\// }, 'signal.keep': { takesPrefix: true } },
     streams: { '/kairos/readings/1.0.0': { from: ['readings.read', 'signal.keep'], to: ['signal.keep'] } },
   },
   comparePast: async (...given) => (await import('./past/cli.ts')).askPast(...given),

@@ -1,11 +1,11 @@
-// The right `readings.read:home/room=kitchen/` covers the series of the signal home that have this tag.
-import { tagsOf, type Tags } from '../../../protocols/readings/series.ts'
+// The right `readings.read:home/room=kitchen,` covers the series of the signal home that have this tag. With a slash in
+// place of the comma, it also covers values such as `kitchen/oven`.
+import { seriesKey, tagsOf, type Tags } from '../../../protocols/readings/series.ts'
 import type { Caller } from '../../base/http/caller.ts'
 import { demand, mayAccess } from '../../base/http/rights.ts'
 
 function resourcesOf(name: string, tags: Iterable<[string, string]>): string[] {
-  // A tag with = in its name could pass for another tag.
-  return [name, ...[...tags].flatMap(([tag, value]) => (tag.includes('=') ? [] : `${name}/${tag}=${value}/`))]
+  return [name, ...[...tags].flatMap((pair) => ['/', ','].map((end) => `${name}/${seriesKey([pair])}${end}`))]
 }
 
 export function mayReadSeries(caller: Caller, name: string, series: string): boolean {

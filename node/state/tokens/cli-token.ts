@@ -1,8 +1,9 @@
-import type { Command } from 'commander'
+import { InvalidArgumentError, type Command } from 'commander'
+import { seriesKey } from '../../../protocols/readings/series.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { createClient } from '../../base/cli/client.ts'
 import type { Io } from '../../base/cli/io.ts'
-import { durationArgument, examples, repeatedArgument, type Register } from '../../base/cli/program.ts'
+import { durationArgument, examples, pairArgument, repeatedArgument, type Register } from '../../base/cli/program.ts'
 import { routeVerb } from '../../base/cli/route-verb.ts'
 import { counted, printable, table } from '../../base/cli/text.ts'
 import { spelled } from '../../base/cli/typed-words.ts'
@@ -17,6 +18,7 @@ const YEAR_SECONDS = 365 * 86_400
 
 interface CreateOptions {
   allow: string[]
+  where?: Record<string, string>
   for?: number
   renewFor?: number
   certificate?: string
@@ -66,6 +68,20 @@ export const register: Register = (program, io) => {
   })
 }
 
+function oneTag(text: string, before: Record<string, string> | undefined): Record<string, string> {
+  if (before === undefined) return pairArgument(text)
+  throw new InvalidArgumentError('A right can name only one tag.')
+}
+
+function forSeries(allow: readonly string[], where: Record<string, string>): string[] {
+  const ofReadings = allow.filter((right) => right.startsWith('readings.'))
+  if (ofReadings.length === 0 || !ofReadings.every((right) => /^readings\.(read|forget):[^/]+$/.test(right)))
+    throw new CodedError('E_USAGE', '--where needs a right to read or to forget the readings of one signal', {
+      hint: 'write, for example, --allow readings.read:home --where room=kitchen',
+    })
+  return allow.map((right) => (ofReadings.includes(right) ? `${right}/${seriesKey(Object.entries(where))},` : right))
+}
+
 function registerCreate(token: Command, io: Io): void {
   const command = token
     .command('create')
@@ -76,6 +92,7 @@ function registerCreate(token: Command, io: Io): void {
       'ACTION or ACTION:PREFIX; repeat it (see `kairos token actions`)',
       repeatedArgument,
     )
+    .option('--where <tag=value>', 'limit a right such as readings.read:home to the series with this tag', oneTag)
     .option(
       '--for <duration>',
       'how long the token is valid; one day by default, or a year with --certificate',
@@ -91,7 +108,8 @@ function registerCreate(token: Command, io: Io): void {
       'replace the cell’s certificate authority after a theft; all clients then need the new ca.crt',
     )
     .action(async (subject: string, options: CreateOptions) => {
-      const { allow, renewFor: renewForSeconds, certificate: directory, newAuthority } = options
+      const { renewFor: renewForSeconds, certificate: directory, newAuthority } = options
+      const allow = options.where === undefined ? options.allow : forSeries(options.allow, options.where)
       if (newAuthority && directory === undefined)
         throw new CodedError('E_USAGE', '--new-authority needs --certificate', {
           hint: 'the new ca.crt is written there',
