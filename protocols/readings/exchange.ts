@@ -45,7 +45,7 @@ export type Op = ReadingsRequest['op']
 export type RequestOf<Of extends Op> = Extract<ReadingsRequest, { op: Of }>
 
 const answers = {
-  roots: z.strictObject({ cids: z.array(cid).max(2 * MAX_RECORDS), isStale: z.boolean() }),
+  roots: z.strictObject({ cids: z.array(cid).max(MAX_RECORDS), isStale: z.boolean() }),
   block: bytes(1, MAX_BLOCK_BYTES),
   head: z.strictObject({ root: cid.nullable(), nowMs: whole, usedBytes: whole, allowedBytes: whole.nullable() }),
   commit: z.null(),

@@ -211,7 +211,11 @@ export const SECTIONS: Record<string, Section> = {
   signals: {
     rows: [
       beside('ingest line protocol durably', 'InfluxDB', 'durable ingest by line protocol'),
+      beside('the same for 300 series', 'InfluxDB', 'durable ingest of 300 series'),
       beside('store a reading of hourly weather', 'InfluxDB', 'stored bytes for a reading'),
+      beside('store a reading of 300 series, once a minute', 'InfluxDB', 'stored bytes for a reading of 300 series'),
+      ['pins after a simulated year of those', ['pins after a year of those']],
+      ['export one of those series, divided by the time for all', ['export of one series*']],
       ['chart a year at one reading a second', ['a chart of * at one reading a second']],
       [
         'export ten times the span: time; memory',

@@ -1,9 +1,8 @@
-import { writeFile } from 'node:fs/promises'
 import { expect } from 'chai'
-import { freePort } from '../helpers/ports.ts'
 import { LONGEST_START_MS, Stage } from '../helpers/processes.ts'
 import { callApi } from '../helpers/sensing/kept-readings.ts'
-import { requireProgram, startServer } from './programs.ts'
+import { startPrometheus } from '../helpers/servers/prometheus.ts'
+import { requireProgram } from './programs.ts'
 
 const MINUTES = 30
 const valueOf = (sensor: number, minute: number): number => 230 * Math.sin(1 + 100 * sensor + minute)
@@ -11,7 +10,7 @@ const valueOf = (sensor: number, minute: number): number => 230 * Math.sin(1 + 1
 describe('kept readings in Prometheus', function () {
   this.timeout(4 * LONGEST_START_MS)
   const start = Math.floor(Date.now() / 1000) - 3600
-  let [stage, prometheus, url] = []
+  let [stage, prometheus] = []
 
   async function push(name: string, flag: string, sensors: number): Promise<void> {
     await stage.did('one', ['signal', 'add', name, '--push', flag, '--keep', '1d'])
@@ -24,12 +23,7 @@ describe('kept readings in Prometheus', function () {
     )
   }
 
-  async function range(query: string) {
-    const search = new URLSearchParams({ query, start, end: start + 60 * (MINUTES - 1), step: 60 })
-    const { data, warnings } = await (await fetch(`${url}/api/v1/query_range?${search}`)).json()
-    expect(warnings).to.equal(undefined)
-    return data.result.map(({ metric, values }) => ({ metric, values: values.map(([, text]) => Number(text)) }))
-  }
+  const range = (query: string) => prometheus.range(query, start, MINUTES)
   const sent = (sensor: number) => Array.from({ length: MINUTES }, (_, minute) => valueOf(sensor, minute))
 
   before(async () => {
@@ -40,26 +34,10 @@ describe('kept readings in Prometheus', function () {
     await push('home.tank', '--level', 1)
     await push('home', '--series', 300)
     await push('private', '--level', 1)
-    const token = await stage.did('one', 'token create grafana --allow readings.read:home --for 365d -q'.split(' '))
-    const node = new URL('/api/v1/prometheus/read', (await callApi(stage, 'one', '/ping')).url)
-    const remote = {
-      url: node,
-      read_recent: true,
-      filter_external_labels: false,
-      authorization: { credentials: token.trim() },
-    }
-    await writeFile(stage.path('prometheus.yml'), JSON.stringify({ remote_read: [remote] }))
-    const address = `127.0.0.1:${await freePort()}`
-    const files = [`--config.file=${stage.path('prometheus.yml')}`, `--storage.tsdb.path=${stage.path('tsdb')}`]
-    prometheus = startServer('prometheus', [...files, `--web.listen-address=${address}`])
-    url = `http://${address}`
-    await prometheus.until(
-      'Prometheus is ready',
-      async () => (await fetch(`${url}/-/ready`).catch(() => undefined))?.ok,
-    )
+    prometheus = await startPrometheus(stage, 'one')
   })
   after(async () => {
-    await prometheus?.stop('SIGKILL')
+    await prometheus?.stop()
     await stage?.close()
   })
 

@@ -1,11 +1,12 @@
-import { readFile } from 'node:fs/promises'
+import { cp, readFile, rename, rm } from 'node:fs/promises'
 import { expect } from 'chai'
 import mqtt, { type MqttClient } from 'mqtt'
 import { RealCell } from '../helpers/cell/cell.ts'
 import { freePort } from '../helpers/ports.ts'
 import { eventually, type RunningProcess } from '../helpers/processes.ts'
-import { handedIn, pinsOfReadings, QUICK_HAND_IN } from '../helpers/sensing/kept-readings.ts'
+import { handedIn, pinsOfReadings, pushLines, QUICK_HAND_IN } from '../helpers/sensing/kept-readings.ts'
 import { MOSQUITTO, startMosquitto } from '../helpers/servers/mosquitto.ts'
+import { hasPrometheus, startPrometheus } from '../helpers/servers/prometheus.ts'
 
 const TOPICS = 100
 const FIELDS = ['heat', 'wet', 'volts']
@@ -101,6 +102,53 @@ describe('300 series from one broker, while their site and its cell are killed',
     expect((await pinsOfReadings(cell.stage, 'b', 'home/site.parquet')).length).to.be.at.most(8)
   })
 
+  it('has Prometheus answer a range query from them', async function () {
+    if (!hasPrometheus()) this.skip()
+    const prometheus = await startPrometheus(cell.stage, 'c')
+    const answer = await prometheus.range('home', START_MS / 1000 + 1, round).finally(prometheus.stop)
+    const found = answer.map(({ metric: { field, topic }, values }) => [`field=${field},topic=${topic}`, values])
+    const expected = Array.from(sent, ([series, rows]) => [series, rows.map(([, value]) => value)])
+    expect(new Map(found)).to.deep.equal(new Map(expected))
+  })
+
+  it('does not take erased readings back from the backlog of a site that is restored', async () => {
+    const { stage } = cell
+    await site.stop()
+    site = await stage.runApart('site')
+    await stage.did('site', 'signal add pushed --push --level --keep 1d'.split(' '))
+    const exportedValues = async () => {
+      const rows = (await stage.did('a', ['signal', 'export', 'pushed'])).trim().split('\n').slice(1)
+      return rows.map((row) => row.split(',').at(-1)).join()
+    }
+    const push = (...values: number[]) =>
+      pushLines(
+        stage,
+        'site',
+        'pushed',
+        values.map((value) => [1000 * START_MS + 1e6 * (value % 10), value]),
+      )
+    await eventually('the cell has a record', async () => (await pinsOfReadings(stage, 'a', 'pushed/')).length > 0)
+    await push(1, 2, 3)
+    await site.stop()
+    await cp(stage.path('site'), stage.path('saved'), { recursive: true })
+    site = await stage.runApart('site')
+    await handedIn(stage, 'site')
+    const [from, to] = [2, 3].map((second) => new Date(START_MS + 1000 * second).toISOString())
+    const said = await stage.did('a', ['signal', 'erase', 'pushed', '--from', from, '--to', to, '--yes'])
+    expect(said).to.match(/^erased 1 reading of pushed from site\n/)
+    await push(12)
+    await site.stop('SIGKILL')
+    await runSite()
+    await handedIn(stage, 'site')
+    expect(await exportedValues(), 'a correction survives a restart').to.equal('1,12,3')
+    await site.stop()
+    await rm(stage.path('site'), { recursive: true })
+    await rename(stage.path('saved'), stage.path('site'))
+    await runSite()
+    await handedIn(stage, 'site')
+    expect(await exportedValues()).to.equal('1,12,3')
+  })
+
   it('still has them, and erases a topic, when the site and a full node are gone', async () => {
     await Promise.all([site.stop('SIGKILL'), cell.kill('c')])
     await eventually(
@@ -110,5 +158,12 @@ describe('300 series from one broker, while their site and its cell are killed',
     await cell.stage.did('a', ['signal', 'erase', 'home', '--where', 'topic=rooms/7', '--yes'])
     for (const field of FIELDS) sent.delete(`field=${field},topic=rooms/7`)
     expect(await exported('b', '--partial')).to.deep.equal(sent)
+  })
+
+  it('gives them a longer time without the site', async () => {
+    await cell.stage.did('a', 'signal set home --keep 730d --site site'.split(' '))
+    const segments = await pinsOfReadings(cell.stage, 'a', 'home/site.parquet')
+    expect(segments).to.not.have.length(0)
+    for (const { expires } of segments) expect(Date.parse(expires)).to.be.above(Date.now() + 729 * 86_400_000)
   })
 })

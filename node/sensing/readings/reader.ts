@@ -11,7 +11,7 @@ import { areReadings, fromBytes, NO_READINGS, ordered, spanOf, within, without, 
 import { hasSeries, touched } from './format/series-entry.ts'
 import { endsOf, mapped, tableFromBytes, tableOf, type IsWanted, type Table } from './format/table.ts'
 import { merged, type Run, type SeriesRun } from './format/merge.ts'
-import { recordKey, type Root } from './format/root.ts'
+import type { Root } from './format/root.ts'
 import { entriesIn, indexCodec, isBlockOf, isSegment, type Entry, type SegmentEntry } from './format/tree.ts'
 import { readTable } from './segments.ts'
 import { checkedRoot } from './signed-root.ts'
@@ -53,25 +53,30 @@ export class Reader implements Omit<ReadingsStore, 'import'> {
     const ask = async (cell: string): Promise<void> => {
       const { cids, isStale } = await this.#calls.cell(cell, { op: 'roots', signal: name ?? null }, signal)
       if (isStale) silent.add(cell)
-      const [roots, amended] = [[] as SiteRecord[], new Map<string, NonNullable<SiteRecord['amendments']>>()]
       const add = async (cid: string): Promise<void> => {
-        const bytes = await this.block(cell, cid, signal)
-        const amendments = amendmentsIn(bytes)
-        if (amendments === undefined) roots.push({ cid, root: checkedRoot(bytes, undefined, cell) })
-        else amended.set(recordKey(amendments.signal, amendments.site), { ...amendments, cid })
+        const record = await this.#record(cell, cid, signal)
+        if ((name ?? record.root.signal) === record.root.signal) sites.push(record)
       }
       await Promise.all(cids.map((cid) => turns.run(() => add(cid), signal).catch((error) => fail(cell, error))))
-      for (const { cid, root } of roots.filter((one) => (name ?? one.root.signal) === one.root.signal)) {
-        const renamed = this.#node.membership.names.of({ peerId: root.site, cell })
-        const amendments = amended.get(recordKey(root.signal, root.site))
-        const entries = (amendments ?? root).entries
-        sites.push({ cid, root: { ...root, entries }, ...(amendments && { amendments }), ...(renamed && { renamed }) })
-      }
     }
     await Promise.all([...cells].map((cell) => ask(cell).catch((error) => fail(cell, error))))
     const orderOf = ({ root }: SiteRecord): string => `${root.signal} ${root.siteName} ${root.site}`
     sites.sort((a, b) => (orderOf(a) < orderOf(b) ? -1 : 1))
     return { sites, silentCells: [...silent].sort(), lackingCells: [...lacking] }
+  }
+
+  /** @param listed - the CID of a root, or of the amendments that name it */
+  async #record(cell: string, listed: string, signal: AbortSignal): Promise<SiteRecord> {
+    const amendments = amendmentsIn(await this.block(cell, listed, signal))
+    const cid = amendments?.root ?? listed
+    const root = await this.root(cell, cid, signal)
+    const renamed = this.#node.membership.names.of({ peerId: root.site, cell })
+    return {
+      cid,
+      root: { ...root, entries: (amendments ?? root).entries },
+      ...(amendments && { amendments: { ...amendments, cid: listed } }),
+      ...(renamed && { renamed }),
+    }
   }
 
   async view(name: string, span: Span, signal: AbortSignal, isWanted = (_site: Named) => true): Promise<View> {

@@ -1,14 +1,24 @@
 import { zstdCompressSync, zstdDecompressSync } from 'node:zlib'
 import { ByteWriter, ParquetWriter, type SchemaElement } from 'hyparquet-writer'
-import { cutEvery, DAY_US, joined, sliced, type Columns } from './format/columns.ts'
+import { cutEvery, DAY_US, HOUR_US, joined, sliced, type Columns } from './format/columns.ts'
 import { entrySizeOf, MAX_ENTRY_BYTES } from './format/series-entry.ts'
 import { countOf, directoryOf, PLAIN, rowsOf, tableOf, united, type IsWanted, type Table } from './format/table.ts'
-import { decodeTable, DIRECTORY_KEY, GROUP_ROWS, MAX_SERIES_READINGS, type Unzstd } from './format/segment.ts'
+import {
+  decodeTable,
+  DIRECTORY_KEY,
+  GROUP_ROWS,
+  MAX_SERIES_READINGS,
+  SECRET_KEY,
+  type Unzstd,
+} from './format/segment.ts'
 import { decodeSegment, MAX_SEGMENT_BYTES, MAX_SEGMENT_READINGS, UTC_MARK } from './format/segment.ts'
 import { keyOf } from './format/tree.ts'
 
 /** Days share a segment up to this many readings, because a file has some 400 bytes of overhead. */
 const SPARSE_READINGS = 8192
+const HISTORY_US = 31 * DAY_US
+/** A day of hourly readings has one more when the clocks change. */
+const HOURLY_READINGS = 25
 const SAMPLE_READINGS = 4096
 
 const SCHEMA: SchemaElement[] = [
@@ -42,11 +52,13 @@ export function readTable(bytes: Uint8Array, isWanted?: IsWanted): Table {
 /**
  * @param readings - ordered; a table is either plain or has only named series, in the order of their names
  * @param record - says whose readings these are, so that equal readings of two sites are two files
+ * @param secret - that of a segment of series which this one replaces
  */
-export function writeSegment(readings: Columns | Table, record: string, isUtc = false): Uint8Array {
+export function writeSegment(readings: Columns | Table, record: string, isUtc = false, secret?: string): Uint8Array {
   const [table, writer] = [tableOf(readings), new ByteWriter()]
   const [{ timesUs, values }, isPlain] = [joined([...table.values()]), table.has(PLAIN)]
   const marks = isPlain ? (isUtc ? [UTC_MARK] : []) : [{ key: DIRECTORY_KEY, value: directoryOf(table) }]
+  if (secret !== undefined) marks.push({ key: SECRET_KEY, value: secret })
   const file = new ParquetWriter({
     writer,
     schema: isPlain ? SCHEMA : SERIES_SCHEMA,
@@ -74,18 +86,22 @@ export function writeSegment(readings: Columns | Table, record: string, isUtc = 
 }
 
 /** Writes ordered series as one segment. @returns undefined if they do not fit into one */
-export function writeIfFitting(table: Table, record: string): Uint8Array | undefined {
+export function writeIfFitting(table: Table, record: string, secret?: string): Uint8Array | undefined {
   if (countOf(table) > MAX_SERIES_READINGS || entrySizeOf(table) > MAX_ENTRY_BYTES) return undefined
-  const bytes = writeSegment(table, record)
+  const bytes = writeSegment(table, record, false, secret)
   return bytes.length <= MAX_SEGMENT_BYTES ? bytes : undefined
 }
 
 /** Writes ordered series of one month as one segment, or as several if they do not fit. */
-export function* writeHalving(table: Table, record: string): Generator<{ table: Table; bytes: Uint8Array }> {
-  const bytes = writeIfFitting(table, record)
+export function* writeHalving(
+  table: Table,
+  record: string,
+  secret?: string,
+): Generator<{ table: Table; bytes: Uint8Array }> {
+  const bytes = writeIfFitting(table, record, secret)
   if (bytes !== undefined) return yield { table, bytes }
   const half = countOf(table) >> 1
-  for (const rows of [rowsOf(table, 0, half), rowsOf(table, half)]) yield* writeHalving(rows, record)
+  for (const rows of [rowsOf(table, 0, half), rowsOf(table, half)]) yield* writeHalving(rows, record, secret)
 }
 
 /** Cuts ordered series into days. Sparse days of one month stay together. */
@@ -113,14 +129,23 @@ function encodingFor(sample: Float64Array): 'PLAIN' | 'BYTE_STREAM_SPLIT' {
   return zstdCompressSync(split).length < zstdCompressSync(plain).length ? 'BYTE_STREAM_SPLIT' : 'PLAIN'
 }
 
-/** Cuts ordered readings into the contents of segments. Each lies within a day, or within a month if it is sparse. */
+/**
+ * Cuts ordered readings into the contents of segments. The index has no hourly sums for a segment of several days. So
+ * days of a month share one only if each lies within an hour, or is part of a long history of hourly readings.
+ */
 export function cutIntoSegments(columns: Columns): Columns[] {
   const pieces: Columns[] = []
   const monthOf = ({ timesUs }: Columns): string => keyOf(timesUs[0]!, 'month')
+  const isHistory = columns.timesUs.at(-1)! - columns.timesUs[0]! > HISTORY_US
+  const hourOf = (timeUs: number): number => Math.floor(timeUs / HOUR_US)
+  let wasSparse = false
   for (const day of cutEvery(columns, DAY_US)) {
     const [last, { length }] = [pieces.at(-1), day.values]
-    if (last !== undefined && last.values.length + length <= SPARSE_READINGS && monthOf(last) === monthOf(day)) {
-      pieces[pieces.length - 1] = joined([last, day])
+    const isSparse = hourOf(day.timesUs[0]!) === hourOf(day.timesUs.at(-1)!) || (isHistory && length <= HOURLY_READINGS)
+    const mayShare = isSparse && wasSparse
+    wasSparse = isSparse
+    if (mayShare && last!.values.length + length <= SPARSE_READINGS && monthOf(last!) === monthOf(day)) {
+      pieces[pieces.length - 1] = joined([last!, day])
       continue
     }
     const size = Math.ceil(length / Math.ceil(length / MAX_SEGMENT_READINGS))

@@ -55,7 +55,7 @@ function erasedText({ name, sites, otherCells }: DocumentOf<typeof eraseReadings
     ),
     hosts.length === 0
       ? 'No host has a copy.'
-      : `The copies at ${hosts.join(' and ')} are released when that host is next reached.`,
+      : `Copies are at ${hosts.join(' and ')}. A host releases them when it is next reached and its retention time has passed.`,
     'The old blocks leave each disk with its next collection, or with `kairos repo gc`.',
     'Earlier backups, exports and proofs still hold the readings, and the index that the site signed keeps their sums.',
   ]

@@ -36,12 +36,12 @@ function pushes(): string[] {
   )
 }
 
-/** Hands in each hour and seals once a day, with the code of a site and a cell under a virtual clock. */
+/** Hands in each hour and seals three times a day, as three full nodes can, with the code of a site and a cell under a virtual clock. */
 async function simulatedDays(days: number): Promise<{ pins: number; bytes: number }> {
   const { handIn, clock, collect, server, id, blocks } = siteAndCell({ hasSeries: true, keepS: 400 * 86_400 })
   for (let hour = 0; hour < 24 * days; hour++) {
     await handIn(new Map(hourOf(hour).map((columns, room) => [`field=heat,measurement=air,room=${room}`, columns])))
-    if (hour % 24 === 0) await server.amender.seal(id, NEVER)
+    if (hour % 8 === 0) await server.amender.seal(id, NEVER)
     clock.ms += 3_600_000
     collect()
   }

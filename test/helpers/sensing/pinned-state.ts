@@ -1,5 +1,5 @@
 import { applyEntry, CORE_COMMANDS, createCommandTable, initialState } from '../../../consensus/cell-state/index.ts'
-import type { AnyDefinition } from '../../../consensus/cell-state/index.ts'
+import { MAX_COMMAND_BYTES, type AnyDefinition } from '../../../consensus/cell-state/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 
 /** The agreed state of a cell with one member, which applies each command at once. */
@@ -27,6 +27,7 @@ export class PinnedState {
     const session = { client: 'c', opened: 0, sequence: index }
     const head = { v: this.#table.versionOf(request.type), id: `c${index}`, session, time: this.#now() }
     const data = this.#table.codec.encode({ ...head, ...request })
+    if (data.length > MAX_COMMAND_BYTES) throw new RangeError('the command is too large')
     const { state, result } = applyEntry(this.#state, { index, term: 1, kind: 'normal', data }, undefined, this.#table)
     this.#state = state
     if (!result.ok) throw new CodedError(result.code, 'the cell refuses the command')

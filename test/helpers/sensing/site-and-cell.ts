@@ -72,7 +72,8 @@ export function siteAndCell(changedTerms = {}) {
       for (const cid of blocks.keys()) if (!pinned.has(cid)) blocks.delete(cid)
     },
     missing: async (span) => (await select(asker, { name: terms.signal, ...span })).missing,
-    handIn: (readings) => handIn({ node, calls, reader, isLost }, terms, { readings, isImported: false }, NEVER),
+    handIn: (readings, more = {}) =>
+      handIn({ node, calls, reader, isLost }, terms, { readings, isImported: false, ...more }, NEVER),
     read: async (isWanted?) => joined(await Array.fromAsync(reader.read(await record(), ALL, NEVER, { isWanted }))),
     count: async () => (await record()).root.entries.reduce((sum, { count }) => sum + count, 0),
   }

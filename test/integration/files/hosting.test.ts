@@ -200,6 +200,14 @@ describe('copies at another operator, while the chain is halted', () => {
     const cids = (await pinsOfReadings(mesh.stage, 'alpha', 'heat/laptop')).map(({ cid }) => cid)
     expect(cids).to.have.length(5)
     for (const cid of cids) await eventually('the block is held', async () => (await copyOf(cid))?.state === 'held')
+    const segment = async () => (await pinsOfReadings(mesh.stage, 'alpha', 'heat/laptop.parquet'))[0]!.cid
+    const erased = await segment()
+    expect(await did('alpha', 'signal', 'erase', 'heat', '--to', '2020-01-01T00:00:05Z', '--yes')).to.match(
+      /^erased 5 readings[^]*Copies are at beta/,
+    )
+    const rest = await segment()
+    await eventually('the host has only the rest', async () => (await isAtHost(rest)) && !(await isAtHost(erased)))
+    cids.push(rest)
     await did('alpha', 'signal', 'forget', 'heat', 'laptop')
     for (const cid of cids) await eventually('the block is released', async () => !(await isAtHost(cid)))
   })

@@ -101,10 +101,31 @@ describe('many series in one signal', function () {
   })
 
   it('lets a token read only the series with its tag', async () => {
-    const token = (await did('token create guest --allow readings.read:home/room=kitchen/ -q')).trim()
+    const token = (await did('token create guest --allow readings.read:home --where room=kitchen -q')).trim()
     const headers = { authorization: `Bearer ${token}` }
-    const statusOf = async (params) => (await open(`/api/v1/readings/home/export?${query(params)}`, { headers })).status
-    const asked = [{ where: KITCHEN }, { where: { room: 'freezer' } }, { where: {} }, {}]
-    expect(await Promise.all(asked.map(statusOf))).to.deep.equal([200, 403, 403, 403])
+    for (const path of ['export', 'chart', 'series', 'comparison', 'proof']) {
+      const ask = (params) => open(`/api/v1/readings/home/${path}?${query(params)}`, { headers })
+      const asked = [{ where: KITCHEN }, { where: { room: 'freezer' } }, { where: {} }, {}]
+      const answers = await Promise.all(asked.map(ask))
+      expect(
+        answers.map(({ status }) => status),
+        path,
+      ).to.deep.equal([200, 403, 403, 403])
+      if (path !== 'proof')
+        expect(await answers[0].text(), path)
+          .to.include('kitchen')
+          .and.not.include('freezer')
+    }
+    const invited = await stage.kairos('one', 'invite --role light --allow readings.read:home/room=kitchen/'.split(' '))
+    expect(invited.stderr).to.include('cannot enforce')
+  })
+
+  it('proves that a whole series has been erased', async () => {
+    await did('signal erase home --where room=freezer --yes')
+    const file = stage.path('freezer.proof')
+    expect(await did(`signal prove home --where room=freezer -o ${file}`)).to.match(
+      /^saved 0 readings[^]*erased 27 readings/,
+    )
+    expect(await did(`signal verify ${file}`)).to.include('27 readings of one')
   })
 })

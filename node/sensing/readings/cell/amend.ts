@@ -41,6 +41,8 @@ export class Amender {
 
   /** Checks an erasure, and changes nothing but the backlog. @returns a function that erases */
   async prepare(id: RecordId, erasing: Erasing, signal: AbortSignal): Promise<() => Promise<Erased>> {
+    // A site whose last hand-in was before this time has been restored, and erases its backlog itself.
+    const begunMs = Math.floor(this.#ports.node.clock.earliest())
     const isHandedIn = await this.#handIn(id, signal)
     const { subject } = await this.#read(id, signal)
     const cids = await segmentsToErase(subject, erasing)
@@ -49,9 +51,9 @@ export class Amender {
     return async () => {
       if (isHandedIn && cids.length === 0) return { readings: 0, isPending: false, hosts }
       let erasure: Erasure
-      await this.#amend(id, signal, ({ amendments, nowMs }) => {
+      await this.#amend(id, signal, ({ amendments }) => {
         // The time also identifies the erasure.
-        const atMs = Math.max(nowMs, (amendments.erasures.at(-1)?.atMs ?? 0) + 1)
+        const atMs = Math.max(begunMs, (amendments.erasures.at(-1)?.atMs ?? 0) + 1)
         erasure = { ...erasing, atMs, readings: 0, isPending: true }
         return { changes: { erasures: withErasure(amendments, erasure) } }
       })
@@ -146,15 +148,7 @@ export class Amender {
     if (before === undefined)
       throw new CodedError('E_NOT_KEPT', `this cell keeps no readings of ${id.signal} from this site`)
     const signed = await reader.root(name, before.root, signal)
-    const first = {
-      signal: id.signal,
-      site: id.site,
-      serial: 0,
-      sealedMs: 0,
-      keepS: 0,
-      erasures: [],
-      entries: signed.entries,
-    }
+    const first = { root: before.root, serial: 0, sealedMs: 0, keepS: 0, erasures: [], entries: signed.entries }
     const amendments = (await reader.amendments(name, before.amendments, signal)) ?? first
     const root = { ...signed, entries: amendments.entries }
     return { before, signed, subject: { reader, root, amendments, nowMs: Math.floor(node.clock.now()), signal } }
@@ -189,8 +183,8 @@ export class Amender {
 /** Half of the block is left for the index and for counts that grow. */
 function withErasure(amendments: Amendments, erasure: Erasure): Erasure[] {
   const erasures = [...amendments.erasures, erasure]
-  const isSmall = amendmentsCodec.encode({ ...amendments, erasures }).length < amendmentsCodec.maxBytes / 2
-  if (isSmall && erasures.length <= MAX_ERASURES) return erasures
+  const sizeOf = (): number => amendmentsCodec.encode({ ...amendments, erasures }).length
+  if (erasures.length <= MAX_ERASURES && sizeOf() < amendmentsCodec.maxBytes / 2) return erasures
   throw new CodedError(
     'E_READINGS_FULL',
     `the readings of this site have ${erasures.length - 1} erasures, and can have no more`,

@@ -71,11 +71,12 @@ export async function changeOf({ node, reader }: CellPorts, edit: Edit, signal: 
     blocks.set(cid, bytes)
     return cid
   }
+  const rootCid = rootBytes === undefined ? before!.root : put(rootBytes)
   const record: AgreedRecord = {
-    root: rootBytes === undefined ? before!.root : put(rootBytes),
+    root: rootCid,
     indexBytes: Math.max(0, (before?.indexBytes ?? 0) + indexBytes),
     expiring,
-    ...(amendments && { amendments: put(amendmentsCodec.encode(amendments)) }),
+    ...(amendments && { amendments: put(amendmentsCodec.encode({ ...amendments, root: rootCid })) }),
   }
   const claimed = new Map<string, number | undefined>(blocks.keys().map((cid) => [cid, undefined]))
   for (const { entry, bytes } of added) {

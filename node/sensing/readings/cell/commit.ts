@@ -9,7 +9,7 @@ import { readingsAmend, readingsSet, records, type AgreedRecord } from '../comma
 import type { Amendments } from '../format/amendments.ts'
 import { NO_READINGS, spanOf, without } from '../format/columns.ts'
 import { expiryOf, recordKey, type Root } from '../format/root.ts'
-import { entryOf, mayMerge } from '../format/series-entry.ts'
+import { entryOf, entrySizeOf, MAX_ENTRY_BYTES, mayMerge } from '../format/series-entry.ts'
 import { endsOf, mapped, PLAIN, type Table } from '../format/table.ts'
 import { cidOfBlock, committed, keyOf, type SegmentEntry } from '../format/tree.ts'
 import { readTable } from '../segments.ts'
@@ -59,10 +59,15 @@ async function editOf(
   const amended = await reader.amendments(root.cell, before?.amendments, signal)
   if (root.v < (previous?.v ?? 1)) throw invalid('its version is older than that of the root before')
   const [added, removed]: [Edit['added'], SegmentEntry[]] = [[], []]
+  // The room of a merged segment is given back once for each time that it is named.
+  const merged = segments.flatMap(({ merges }) => merges ?? [])
+  if (new Set(merged).size < merged.length) throw invalid('it merges a segment twice')
+  let entryBytes = 0
   for (const { bytes, merges, ...given } of segments) {
     await setImmediate()
     const [table, marks] = [readTable(bytes), { ...given, expiresMs: expiryOf(root), keepS: root.keepS }]
     if (root.v === 1 && !table.has(PLAIN)) throw invalid('its version has no series')
+    if ((entryBytes += entrySizeOf(table)) > MAX_ENTRY_BYTES) throw invalid('its segments have too many series')
     const merging = { root, years: previous?.entries ?? [], amended, table, marks }
     const tail = merges === undefined ? undefined : await mergedTail(ports, merges, merging, signal)
     const entry = entryOf(bytes, table, { ...marks, sinceMs: tail?.sinceMs ?? root.atMs })
@@ -94,7 +99,7 @@ async function mergedTail({ reader }: CellPorts, cid: string, merging: Merging, 
   let tail: SegmentEntry | undefined
   for await (const entry of reader.segmentsIn({ cell: root.cell, entries: years }, spanOf(endsOf(table)), signal)) {
     if (entry.cid !== cid) continue
-    if (!mayMerge(entry, marks, amended?.sealedMs))
+    if (entry.expiresMs <= root.atMs || !mayMerge(entry, marks, amended?.sealedMs))
       throw new CodedError('E_READINGS_CHANGED', `a segment of ${root.signal} can no longer be merged`)
     tail = entry
   }

@@ -1,5 +1,6 @@
 import { LAST_US } from '../../../../protocols/readings/limits.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { serve, type Handler } from '../../../base/http/serve.ts'
 import { records } from '../commands.ts'
 import { spanAsked } from '../past/select.ts'
@@ -11,9 +12,12 @@ import { lengthenAll, type Amender } from './amend.ts'
 import type { CellPorts } from './change.ts'
 import { peerIdOf } from './forget.ts'
 
+const SITES_AT_ONCE = 16
+
 /** @param amender - throws on a node that is not a full node */
 export function amendingHandlers(ports: CellPorts, amender: () => Amender): Handler[] {
   const { node, reader } = ports
+  const turns = new Semaphore(SITES_AT_ONCE)
   return [
     serve(eraseReadings, async ({ params, caller, signal }) => {
       const { name, from, to = Math.min(node.clock.now(), LAST_US / 1000), site, where } = params
@@ -27,8 +31,9 @@ export function amendingHandlers(ports: CellPorts, amender: () => Amender): Hand
       await node.cellState!.read()
       const all = records.keys(node.cellState!.tree, `${name}/`).map((key) => key.slice(name.length + 1))
       const peerIds = site === undefined ? [...all] : [await peerIdOf(ports, name, site, signal)]
-      const prepared = []
-      for (const peerId of peerIds) prepared.push(await own.prepare({ signal: name, site: peerId }, erasing, signal))
+      // Each site that is away costs a wait, so these waits run together.
+      const prepare = (peerId: string) => turns.run(() => own.prepare({ signal: name, site: peerId }, erasing, signal))
+      const prepared = await Promise.all(peerIds.map(prepare))
       const sites = []
       for (const [at, peerId] of peerIds.entries()) {
         const record = known.find(({ root }) => root.site === peerId)

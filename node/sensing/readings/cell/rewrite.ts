@@ -5,16 +5,17 @@ import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { withoutErased, type Erasure } from '../format/amendments.ts'
 import { HOUR_US, liesWithin, overlaps, type Summary } from '../format/columns.ts'
 import { recordKey, type Root } from '../format/root.ts'
+import { secretOf } from '../format/segment.ts'
 import { entryOf, partsBySeries, withParts } from '../format/series-entry.ts'
-import { countOf, PLAIN } from '../format/table.ts'
+import { countOf, PLAIN, type Table } from '../format/table.ts'
 import { isSegment, rewritten, type Entry, type SegmentEntry } from '../format/tree.ts'
 import { timeText } from '../past/text.ts'
 import type { Reader } from '../reader.ts'
-import { writeSegment } from '../segments.ts'
+import { readTable, writeHalving, writeSegment } from '../segments.ts'
 import type { Edit } from './change.ts'
 
-/** What a batch may cost. A day stands for three new and three replaced blocks, and a segment that is written for its bytes. */
-const COST = { batch: 120, day: 6, segment: 1, written: 20 }
+/** What a batch may cost, in pins. A command holds some 70. A day stands for three new and three replaced blocks, and a segment that is written for its bytes. */
+const COST = { batch: 48, day: 6, segment: 1, written: 6 }
 
 export type Erasing = Pick<Erasure, 'fromUs' | 'toUs' | 'where'>
 
@@ -33,7 +34,7 @@ export interface Batch extends Pick<Edit, 'indexes' | 'added' | 'removed'> {
   count: number
 }
 
-type Replacement = { entry: SegmentEntry | null; bytes?: Uint8Array; count: number } | undefined
+type Replacement = { added: Edit['added']; count: number } | undefined
 
 async function batchOf(
   { reader, root, nowMs, signal }: Subject,
@@ -53,14 +54,14 @@ async function batchOf(
   const get = (cid: string) => reader.entries(root.cell, cid, signal)
   const index = await rewritten(root.entries, get, isEntered, async (before) => {
     const replacement = await change(before)
-    if (replacement === undefined) return before
-    const { entry, bytes, count } = replacement
-    cost += (isNewDay ? COST.day : 0) + (bytes === undefined ? COST.segment : COST.written)
+    if (replacement === undefined) return [before]
+    const { added, count } = replacement
+    cost += (isNewDay ? COST.day : 0) + (added[0]?.bytes === undefined ? COST.segment : COST.written)
     isNewDay = false
     batch.count += count
     if (before.expiresMs > nowMs) batch.removed.push(before)
-    if (before.expiresMs > nowMs && entry !== null) batch.added.push({ entry, bytes })
-    return entry
+    if (before.expiresMs > nowMs) batch.added.push(...added)
+    return added.map(({ entry }) => entry)
   })
   return { ...batch, indexes: [index] }
 }
@@ -74,7 +75,7 @@ export function lengtheningBatch(subject: Subject, keepS: number, fromUs: number
     (entry) => {
       const expiresMs = Math.ceil(Math.min(entry.expiresMs - 1000 * (entry.keepS ?? root.keepS), nowMs) + 1000 * keepS)
       const isLonger = keepS > (entry.keepS ?? 0) && expiresMs > entry.expiresMs
-      return isLonger ? { entry: { ...entry, keepS, expiresMs }, count: 1 } : undefined
+      return isLonger ? { added: [{ entry: { ...entry, keepS, expiresMs } }], count: 1 } : undefined
     },
   )
 }
@@ -86,7 +87,7 @@ export function erasingBatch(subject: Subject, erasing: Erasing, fromUs: number)
     const hits = hitsIn(entry, erasing)
     if (hits.length === 0) return undefined
     const count = hits.reduce((sum, part) => sum + part.count, 0)
-    if (count === entry.count && hits.every((part) => liesWithin(part, erasing))) return { entry: null, count }
+    if (count === entry.count && hits.every((part) => liesWithin(part, erasing))) return { added: [], count }
     if (entry.expiresMs <= nowMs) {
       const isErased = matcherOf(Object.fromEntries(erasing.where))
       const parts = partsBySeries(entry)
@@ -96,16 +97,25 @@ export function erasingBatch(subject: Subject, erasing: Erasing, fromUs: number)
             series,
             all.filter((one) => !overlaps(one, erasing)),
           )
-      return { entry: withParts(entry, parts), count }
+      const left = withParts(entry, parts)
+      return { added: left === null ? [] : [{ entry: left }], count }
     }
     await setImmediate()
-    const rest = withoutErased(await reader.table(root.cell, entry.cid, signal), [erasing])
+    const before = await reader.block(root.cell, entry.cid, signal)
+    const rest = withoutErased(readTable(before), [erasing])
     if (countOf(rest) === entry.count) return undefined
-    if (rest.size === 0) return { entry: null, count: entry.count }
-    const bytes = writeSegment(rest, recordKey(root.signal, root.site), rest.get(PLAIN)?.hasExactTimes)
-    const written = { ...entryOf(bytes, rest, entry), ...(entry.keepS !== undefined && { keepS: entry.keepS }) }
-    return { entry: written, bytes, count: entry.count - written.count }
+    const added = segmentsOf(rest, recordKey(root.signal, root.site), before).map(({ table, bytes }) => ({
+      entry: { ...entryOf(bytes, table, entry), ...(entry.keepS !== undefined && { keepS: entry.keepS }) },
+      bytes,
+    }))
+    return { added, count: entry.count - countOf(rest) }
   })
+}
+
+/** Fewer readings of series can pack worse, so the rest of a full segment may need two. */
+function segmentsOf(table: Table, record: string, before: Uint8Array): { table: Table; bytes: Uint8Array }[] {
+  if (table.has(PLAIN)) return [{ table, bytes: writeSegment(table, record, table.get(PLAIN)!.hasExactTimes) }]
+  return table.size === 0 ? [] : [...writeHalving(table, record, secretOf(before))]
 }
 
 /**

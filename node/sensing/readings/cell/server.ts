@@ -40,7 +40,8 @@ export class CellServer {
     // A site looks for its own amendments in the first place.
     const rank = ([key]: readonly [string, unknown]): number => Number(!key.endsWith(`/${asker.peerId}`))
     const allowed = [...all].filter(([key]) => mayRead(asker, key)).sort((a, b) => rank(a) - rank(b))
-    return { cids: allowed.flatMap(([, { root, amendments }]) => [amendments ?? [], root].flat()), isStale }
+    // A reader that cannot have the amendments must not fall back on the signed index, which lists erased readings.
+    return { cids: allowed.map(([, { root, amendments }]) => amendments ?? root), isStale }
   }
 
   async block({ cid }: RequestOf<'block'>, asker: Member, signal: AbortSignal): Promise<Answers['block']> {

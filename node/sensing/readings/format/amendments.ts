@@ -1,10 +1,10 @@
 /** What a cell has agreed on beside a site's own index (protocols/readings/spec.md, "Amendments"). */
 import { z } from 'zod'
-import { matcherOf } from '../../../../protocols/readings/series.ts'
+import { matcherOf, tagsOf, type Tags } from '../../../../protocols/readings/series.ts'
 import { defineCodec } from '../../../../protocols/shared/codec.ts'
 import { filtered, type Span } from './columns.ts'
 import { mapped, type Table } from './table.ts'
-import { branchEntry } from './tree.ts'
+import { branchEntry, link } from './tree.ts'
 
 export const MAX_ERASURES = 1024
 
@@ -16,7 +16,7 @@ const erasure = z.strictObject({
   /** Pairs of a tag and its value. Without any, the erasure concerns all series. */
   where: z.array(z.tuple([z.string(), z.string()])).max(16),
   atMs: whole.max(8.64e15),
-  /** How many readings have been erased. */
+  /** How many readings the cell has erased. The site removes those of its backlog itself. */
   readings: whole,
   /** Segments or the site's backlog may still have readings of the span. */
   isPending: z.boolean(),
@@ -24,8 +24,8 @@ const erasure = z.strictObject({
 export type Erasure = z.output<typeof erasure>
 
 const amendments = z.strictObject({
-  signal: z.string().max(128),
-  site: z.string().max(128),
+  /** The site's newest root. */
+  root: link,
   /** Grows with each amendment. A commit does not change it. */
   serial: whole,
   /** No segment is merged whose first readings were handed in by this time. */
@@ -49,8 +49,11 @@ export function amendmentsIn(bytes: Uint8Array): Amendments | undefined {
   }
 }
 
-export function erasuresIn(erasures: readonly Erasure[] = [], { fromUs, toUs }: Span): Erasure[] {
-  return erasures.filter((one) => one.fromUs < toUs && one.toUs > fromUs)
+/** Tells whether an erasure overlaps a span, and does not name other series than these tags. */
+export function concerns(one: Erasure, { fromUs, toUs, where = {} }: Span & { where?: Tags | undefined }): boolean {
+  const wanted = new Map([...tagsOf(where['series'] ?? ''), ...Object.entries(where)])
+  const isAboutThem = one.where.every(([tag, value]) => (wanted.get(tag) ?? value) === value)
+  return isAboutThem && one.fromUs < toUs && one.toUs > fromUs
 }
 
 export function withoutErased(table: Table, erasures: readonly Pick<Erasure, 'fromUs' | 'toUs' | 'where'>[]): Table {

@@ -6,6 +6,8 @@
 import type { FileMetaData, RowGroup } from 'hyparquet'
 import { parquetHeader } from 'hyparquet/src/column.js'
 import { parquetMetadata } from 'hyparquet/src/metadata.js'
+import { concatBytes } from '../../../../consensus/light/bytes.ts'
+import { sha256 } from '../../../../protocols/shared/sha256.ts'
 import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
 import { isSeriesKey } from '../../../../protocols/readings/series.ts'
 import { areReadings, isOrdered, joined, sliced, type Columns } from './columns.ts'
@@ -21,6 +23,8 @@ export const MAX_SERIES_READINGS = 262_144
 export const GROUP_ROWS = 16_384
 /** Under this key, the footer of a segment of series has their directory. */
 export const DIRECTORY_KEY = 'kairos.series'
+/** Under this key, a segment that replaces a partly erased one has the secret of that one's salts, in hexadecimal. */
+export const SECRET_KEY = 'kairos.secret'
 const MAX_FOOTER_BYTES = 2048
 const MAX_HEADER_BYTES = 128
 const BLOCK_DELTAS = 128
@@ -68,6 +72,19 @@ export function decodeTable(bytes: Uint8Array, unzstd: Unzstd, isWanted: IsWante
     }
     return table
   })
+}
+
+/** Returns the text that the salts of a segment of series are made from. */
+export function secretOf(bytes: Uint8Array): string {
+  const { key_value_metadata: marks } = decoding(() => footerOf(bytes, MAX_SEGMENT_BYTES))
+  return (
+    marks?.find(({ key }) => key === SECRET_KEY)?.value?.slice(0, 64) ??
+    hexOf(sha256(concatBytes(Uint8Array.of(0), bytes)))
+  )
+}
+
+function hexOf(bytes: Uint8Array): string {
+  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('')
 }
 
 function decoding<T>(decode: () => T): T {

@@ -12,6 +12,7 @@ import {
   type Span,
   type Summary,
 } from './columns.ts'
+import { secretOf } from './segment.ts'
 import { countOf, endsOf, PLAIN, type IsWanted, type Table } from './table.ts'
 import { cidOfBlock, entryOfSegment, partsOf, type SegmentEntry } from './tree.ts'
 
@@ -59,11 +60,16 @@ export function entrySizeOf(table: Table): number {
   return table.entries().reduce((sum, one) => sum + sizeOf(one), 2048)
 }
 
-/** A piece is what a proof holds of one series. Its salt keeps others from guessing a few readings from their hash. */
+/**
+ * A piece is what a proof holds of one series. Its salt keeps others from guessing a few readings from their hash. An
+ * erasure changes only the pieces that lose readings, so the site's signature still covers the others.
+ */
 export function* piecesOf(segment: Uint8Array, table: Table): Generator<[series: string, piece: Uint8Array]> {
-  const secret = sha256(concatBytes(Uint8Array.of(0), segment))
-  for (const [series, columns] of table)
-    yield [series, concatBytes(sha256(concatBytes(secret, new TextEncoder().encode(series))), toBytes(columns))]
+  const secret = secretOf(segment)
+  for (const [series, columns] of table) {
+    const salt = sha256(new TextEncoder().encode(`${secret} ${columns.values.length} ${series}`))
+    yield [series, concatBytes(salt, toBytes(columns))]
+  }
 }
 
 export const readingsOfPiece = (piece: Uint8Array): Columns => fromBytes(piece.subarray(SALT_BYTES))

@@ -181,28 +181,28 @@ function branchOf(key: string, entries: Entry[], blocks: Extension['blocks']): B
  * Changes the segments of an index.
  *
  * @param isEntered - chooses the branches and segments that may change
- * @param change - returns the same entry, another, or null to remove it
+ * @param change - returns the entries that take the place of a segment
  */
 export async function rewritten(
   years: readonly BranchEntry[],
   get: GetEntries,
   isEntered: (entry: Entry) => boolean,
-  change: (segment: SegmentEntry) => SegmentEntry | null | Promise<SegmentEntry | null>,
+  change: (segment: SegmentEntry) => SegmentEntry[] | Promise<SegmentEntry[]>,
 ): Promise<Extension> {
   const [blocks, replaced] = [new Map<string, Uint8Array>(), new Map<string, number>()]
-  async function edit(entry: Entry): Promise<Entry | null> {
-    if (!isEntered(entry)) return entry
+  async function edit(entry: Entry): Promise<Entry[]> {
+    if (!isEntered(entry)) return [entry]
     if (isSegment(entry)) return change(entry)
     const before = await get(entry.cid)
     const after = await editAll(before)
-    if (after.length === before.length && after.every((one, at) => one === before[at])) return entry
+    if (after.length === before.length && after.every((one, at) => one === before[at])) return [entry]
     replaced.set(entry.cid, indexCodec.encode({ entries: [...before] }).length)
-    return after.length === 0 ? null : branchOf(entry.key, after, blocks)
+    return after.length === 0 ? [] : [branchOf(entry.key, after, blocks)]
   }
   async function editAll(entries: readonly Entry[]): Promise<Entry[]> {
     const edited = []
-    for (const entry of entries) edited.push(await edit(entry))
-    return edited.filter((entry) => entry !== null)
+    for (const entry of entries) edited.push(...(await edit(entry)))
+    return edited
   }
   return { entries: (await editAll(years)) as BranchEntry[], blocks, replaced }
 }
@@ -215,7 +215,7 @@ export async function committed(
   get: GetEntries,
 ): Promise<Extension> {
   const isAbove = (entry: Entry): boolean => merged.some((one) => overlaps(entry, spanOf(one)))
-  const first = await rewritten(years, get, isAbove, (one) => (merged.some(({ cid }) => cid === one.cid) ? null : one))
+  const first = await rewritten(years, get, isAbove, (one) => (merged.some(({ cid }) => cid === one.cid) ? [] : [one]))
   const { entries, blocks, replaced } = await extended(first.entries, segments, including(first.blocks, get))
   for (const [cid, bytes] of first.blocks) if (!replaced.delete(cid)) blocks.set(cid, bytes)
   return { entries, blocks, replaced: new Map([...first.replaced, ...replaced]) }

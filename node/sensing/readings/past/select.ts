@@ -4,6 +4,7 @@ import type { NodeContext } from '../../../base/host/node-context.ts'
 import { areClocksTooCoarse, ASSUMED_ERROR_MS } from '../../coherence/index.ts'
 import { matcherOf } from '../../../../protocols/readings/series.ts'
 import type { Span } from '../format/columns.ts'
+import { rootCodec } from '../format/root.ts'
 import { hasSeries } from '../format/series-entry.ts'
 import { NO_TABLE, type IsWanted } from '../format/table.ts'
 import { sightingsOf } from './series.ts'
@@ -42,8 +43,15 @@ export async function select(reader: Reader, params: SpanParams): Promise<Select
   const { name, where = {} } = params
   const selection = { ...(await selectSites(reader, params)), isWanted: matcherOf(where) }
   if (Object.keys(where).length === 0 || selection.missing.length > 0) return selection
+  // The signed index still names a series that has been erased, and a proof must be able to show that.
+  const erased = selection.sites.filter(({ amendments }) => Boolean(amendments?.erasures.length))
+  const signedOf = async (site: SiteView) => ({
+    ...site,
+    root: rootCodec.decode(await reader.store.block(site.root.cell, site.cid, reader.signal)),
+  })
+  const sites = [...selection.sites, ...(await Promise.all(erased.map(signedOf)))]
   for (const span of [selection.span, { fromUs: 0, toUs: Infinity }])
-    for (const site of selection.sites)
+    for (const site of sites)
       for await (const _ of sightingsOf(reader, site, span, selection.isWanted)) return selection
   throw new CodedError('E_READINGS_NONE', `the signal ${name} has no series${whereText(where)}`, {
     hint: `\`kairos signal series ${name}\` lists its series`,

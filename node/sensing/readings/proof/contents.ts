@@ -9,7 +9,7 @@ import { cidText, keyOfPeerId } from '../../../../consensus/light/text.ts'
 import { cidOf } from '../../../../consensus/chain/cid.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { matcherOf } from '../../../../protocols/readings/series.ts'
-import { amendmentsCodec, erasuresIn, type Amendments, type Erasure } from '../format/amendments.ts'
+import { amendmentsCodec, concerns, type Amendments, type Erasure } from '../format/amendments.ts'
 import { liesWithin, overlaps, spanOf, type Span } from '../format/columns.ts'
 import { partsBySeries } from '../format/series-entry.ts'
 import { PLAIN } from '../format/table.ts'
@@ -36,7 +36,7 @@ export interface Attestation {
 export interface SiteContents extends Attestation {
   /** All that the record lists for the span and the tags. */
   readonly segments: readonly Proved[]
-  /** The erasures that overlap the span, unless they name other series. */
+  /** The erasures that concern the span and the tags, or a signed segment of which nothing is left. */
   readonly erasures: readonly Erasure[]
 }
 
@@ -95,14 +95,17 @@ export async function siteContents(
     throw refusal('a cell has left out a segment without erasing it')
   const segments = listed.map((entry): Proved => {
     if (signedCids!.has(entry.cid)) return entry
-    if (gone.some((one) => one.series === entry.series && liesWithin(entry, spanOf(one))))
-      return { ...entry, isRewritten: true }
+    if (gone.some((one) => isRestOf(entry, one))) return { ...entry, isRewritten: true }
     throw refusal('a cell has added a segment that its site has not signed')
   })
-  const wanted = new Map(Object.entries(choice.where ?? {}))
-  const isAboutThem = ({ where }: Erasure): boolean =>
-    where.every(([tag, value]) => (wanted.get(tag) ?? value) === value)
-  return { root, amendments, segments, erasures: erasuresIn(amendments.erasures, choice).filter(isAboutThem) }
+  // Otherwise a cell could hide the loss of a segment behind an erasure of another span or series.
+  const lost = gone.filter((one) => !segments.some((entry) => entry.isRewritten && isRestOf(entry, one)))
+  const isShown = (erasure: Erasure): boolean => concerns(erasure, choice) || lost.some((one) => overlaps(one, erasure))
+  return { root, amendments, segments, erasures: amendments.erasures.filter(isShown) }
+}
+
+function isRestOf(entry: Proved, signed: Proved): boolean {
+  return signed.series === entry.series && liesWithin(entry, spanOf(signed))
 }
 
 /**

@@ -75,9 +75,11 @@ export class Stamps {
     const isStamped = ({ cid, amendments }: SiteRecord) =>
       last?.blocks.has(cid) && last.blocks.has(amendments?.cid ?? cid)
     if (today >= records.length || records.every(isStamped)) return
-    for (const { root } of records)
-      if (root.v > 1 && root.cell === this.#node.membership.self.cell) await this.#seal(root, signal)
+    const isMerging = ({ v, cell }: Root): boolean => v > 1 && cell === this.#node.membership.self.cell
+    for (const { root } of records) if (isMerging(root)) await this.#seal(root, signal)
     const { epoch, sites, blocks } = await untilAttested({ node: this.#node, store: this.#store, signal }, records)
+    // The epoch may attest a segment that was handed in after the seal.
+    for (const { root } of sites) if (isMerging(root)) await this.#seal(root, signal)
     const filled = sites.filter(({ root }) => root.entries.length > 0)
     if (filled.length <= today) return
     const known = new Set(last === undefined || today > 0 ? [] : monthsIn(last))

@@ -16,7 +16,7 @@ const UTC_SUFFIX = '/utc'
 const COMPACT_AFTER_BYTES = 8_388_608
 
 export const KINDS = ['live', 'imported'] as const
-export type Kind = (typeof KINDS)[number]
+type Kind = (typeof KINDS)[number]
 
 /** Some rows of a backlog. */
 export interface BacklogRows {
@@ -33,13 +33,16 @@ export type Room = (bytes: number, write: () => Promise<void>) => Promise<void>
  * The readings of one signal that the cell has not confirmed, as rows in the node's database. A row's key is
  * `row/SIGNAL/KIND/NUMBER/COUNT`, followed by `/utc` if its times are exact, or by `/BYTES` if it has series.
  * While `importing/SIGNAL` exists, the imported rows from that number on do not count.
- * While `compact/SIGNAL` exists, a compaction of the deleted rows is due.
+ * While `compact/SIGNAL` exists, a compaction of the deleted rows is due. `drained/SIGNAL` is the cell's time at the end
+ * of the last whole hand-in.
  */
 export class Backlog {
   readings = 0
   bytes = 0
   /** The number of the next row. */
   next = 0
+  /** The rows with numbers below `before` are from before the start, and the last hand-in before it was at `drainedMs`. */
+  found: { before: number; drainedMs: number } | undefined
   readonly #store: Sublevel
   readonly #name: string
   readonly #room: Room
@@ -66,6 +69,8 @@ export class Backlog {
       this.readings += count
       this.bytes += bytes
     }
+    const drained = this.next === 0 ? undefined : await this.#store.get(this.#drainedMark)
+    if (drained !== undefined) this.found = { before: this.next, drainedMs: Number(Buffer.from(drained).toString()) }
     if (await this.#store.has(this.#compactionMark)) this.#deletedBytes = COMPACT_AFTER_BYTES
     const mark = await this.#store.get(this.#mark)
     if (mark !== undefined) this.readings -= await this.#undoImport(Number(Buffer.from(mark).toString()))
@@ -132,12 +137,23 @@ export class Backlog {
     this.readings -= count
   }
 
+  /** @param cellMs - undefined for a signal that is forgotten */
+  async noteDrained(cellMs: number | undefined): Promise<void> {
+    if (cellMs === undefined) await this.#store.del(this.#drainedMark)
+    else await this.#store.put(this.#drainedMark, Buffer.from(String(cellMs)))
+    this.found = undefined
+  }
+
   /** Compacts the range of this signal's rows if enough of them were deleted. */
   async reclaim(compact: (from: Uint8Array, to: Uint8Array) => Promise<void>): Promise<void> {
     if (this.#deletedBytes < COMPACT_AFTER_BYTES) return
     this.#deletedBytes = 0
     await compact(Buffer.from(`row/${this.#name}/`), Buffer.from(`row/${this.#name}/~`))
     await this.#store.del(this.#compactionMark)
+  }
+
+  get #drainedMark(): string {
+    return `drained/${this.#name}`
   }
 
   get #compactionMark(): string {
@@ -172,7 +188,7 @@ export class Backlog {
     }
   }
 
-  /** Rows that return after a power cut are handed in again and add nothing, so this needs no sync. */
+  /** Rows that return after a power cut add nothing, and the next `noteDrained` syncs. So this needs no sync. */
   async #delete(keys: readonly string[]): Promise<number> {
     const count = keys.reduce((sum, key) => sum + parse(key).count, 0)
     const bytes = keys.reduce((sum, key) => sum + parse(key).bytes, 0)

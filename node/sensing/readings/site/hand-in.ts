@@ -5,7 +5,7 @@ import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/erro
 import { sign } from '../../../../protocols/shared/signature.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import type { Calls } from '../calls.ts'
-import { amendmentsIn, type Amendments } from '../format/amendments.ts'
+import { amendmentsIn, withoutErased, type Amendments } from '../format/amendments.ts'
 import { countBefore, DAY_US, filtered, NO_READINGS, ordered, spanOf, without } from '../format/columns.ts'
 import type { Columns, Span } from '../format/columns.ts'
 import { bodyOf, expiryOf, recordKey, ROOT_DOMAIN, rootCodec } from '../format/root.ts'
@@ -39,6 +39,15 @@ interface Closed {
   tail?: SegmentEntry
 }
 
+/** Readings to hand in. */
+export interface Portion {
+  readings: Columns | Table
+  isImported: boolean
+  isUtc?: boolean
+  /** They were recorded before every erasure that is later than this time of the cell. */
+  beforeErasuresMs?: number | undefined
+}
+
 /** What a hand-in knows of the record when it begins. */
 interface Known {
   cell: string
@@ -56,19 +65,16 @@ interface Known {
 export async function handIn(
   ports: SitePorts,
   terms: Terms,
-  {
-    readings,
-    isImported,
-    isUtc = false,
-  }: { readings: Columns | Table; isImported: boolean; isUtc?: boolean | undefined },
+  { readings, isImported, isUtc = false, beforeErasuresMs = Infinity }: Portion,
   signal: AbortSignal,
 ): Promise<Answers['head']> {
   const { node, calls, reader } = ports
   const { cell, peerId } = node.membership.self
   const head = await calls.cell(cell, { op: 'head', signal: terms.signal }, signal)
   let record = head.root === null ? undefined : { cid: head.root, root: await reader.root(cell, head.root, signal) }
-  const given = mapped(tableOf(readings), ordered)
-  const amendments = record && given.size > 0 ? await ownAmendments(ports, terms.signal, signal) : undefined
+  const amendments = record && tableOf(readings).size > 0 ? await ownAmendments(ports, record, signal) : undefined
+  const erasures = amendments?.erasures.filter(({ isPending, atMs }) => isPending || atMs > beforeErasuresMs) ?? []
+  const given = mapped(withoutErased(tableOf(readings), erasures), ordered)
   const known = { cell, record, amendments, nowMs: head.nowMs }
   let group: Closed[] = []
   for (const { isRepeat, table } of await sortOut(ports, known, given, signal)) {
@@ -96,15 +102,16 @@ function fitsOneCommit(group: readonly Closed[]): boolean {
   return isSmall && group.length <= MAX_COMMIT_SEGMENTS && total(({ table }) => entrySizeOf(table)) <= MAX_ENTRY_BYTES
 }
 
-async function ownAmendments({ node, calls, reader }: SitePorts, name: string, signal: AbortSignal) {
-  const { cell, peerId } = node.membership.self
-  const { cids } = await calls.cell(cell, { op: 'roots', signal: name }, signal).catch((error: unknown) => {
+async function ownAmendments({ calls, reader }: SitePorts, { cid, root }: SiteRecord, signal: AbortSignal) {
+  const { cids, isStale } = await calls.cell(root.cell, { op: 'roots', signal: root.signal }, signal).catch((error) => {
     // A cell of 0.5.0 does not answer a limited site, and has no amendments.
-    if (codeOf(error) === 'E_FORBIDDEN') return { cids: [] }
+    if (codeOf(error) === 'E_FORBIDDEN') return { cids: [cid], isStale: false }
     throw error
   })
-  const amendments = cids.length < 2 ? undefined : amendmentsIn(await reader.block(cell, cids[0]!, signal))
-  return amendments?.site === peerId ? amendments : undefined
+  if (!isStale && cids.includes(cid)) return undefined
+  const amendments = cids[0] === undefined ? undefined : amendmentsIn(await reader.block(root.cell, cids[0], signal))
+  if (!isStale && amendments?.root === cid) return amendments
+  throw new CodedError('E_READINGS_CHANGED', `the cell has not confirmed the newest root of ${root.signal}`)
 }
 
 async function* segmentsOf(

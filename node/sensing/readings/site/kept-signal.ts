@@ -7,7 +7,8 @@ import { filtered, isReading, type Columns, type Span } from '../format/columns.
 import { countOf, mapped, NO_TABLE, PLAIN, united, type Table } from '../format/table.ts'
 import type { Terms } from '../format/root.ts'
 import type { Recorder } from '../../signals/index.ts'
-import { KINDS, type Backlog, type Kind } from './backlog.ts'
+import { KINDS, type Backlog } from './backlog.ts'
+import type { Portion } from './hand-in.ts'
 import type { SeriesList } from './series-list.ts'
 
 /** Readings that nobody acknowledges are written this often, which spares the flash memory of a small device. */
@@ -26,7 +27,7 @@ export interface KeptSignalInit {
   series: SeriesList
   handInMs: number
   stopped: AbortSignal
-  handIn(terms: Terms, kind: Kind, table: Table, isUtc?: boolean): Promise<Answers['head']>
+  handIn(terms: Terms, portion: Portion): Promise<Answers['head']>
   /** Called after a write. It throws if the readings must not be acknowledged. */
   requireOpen(): void
   compact: (from: Uint8Array, to: Uint8Array) => Promise<void>
@@ -202,19 +203,26 @@ export class KeptSignal implements Recorder {
   }
 
   async #handInAll(): Promise<void> {
-    const [terms, before] = [this.terms, this.backlog.next]
-    await this.backlog.settled()
-    let isSent = false
+    const [{ terms, backlog, head: earlier }, before] = [this, this.backlog.next]
+    await backlog.settled()
+    // An erasure ends only after a hand-in. If this database knows of none, it has been restored from an earlier time.
+    if (backlog.found !== undefined) await this.#handInRows(terms, backlog.found.before, backlog.found.drainedMs)
+    await this.#handInRows(terms, before)
+    if (this.head === earlier && this.isRecording)
+      this.head = await this.#init.handIn(terms, { readings: NO_TABLE, isImported: false })
+    if (this.head !== earlier) await backlog.noteDrained(this.head!.nowMs)
+    await backlog.reclaim(this.#init.compact)
+  }
+
+  async #handInRows(terms: Terms, before: number, beforeErasuresMs?: number): Promise<void> {
     for (const kind of KINDS) {
       for await (const { table, keys, isUtc } of this.backlog.portions(kind, before)) {
-        this.head = await this.#init.handIn(terms, kind, table, isUtc)
+        const portion = { readings: table, isImported: kind === 'imported', isUtc, beforeErasuresMs }
+        this.head = await this.#init.handIn(terms, portion)
         await this.backlog.drop(keys)
         this.#init.onCount('handed_in', countOf(table))
-        isSent = true
       }
     }
-    await this.backlog.reclaim(this.#init.compact)
-    if (!isSent && this.isRecording) this.head = await this.#init.handIn(terms, 'live', NO_TABLE)
   }
 
   #planNext(): void {

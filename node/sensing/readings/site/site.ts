@@ -89,11 +89,7 @@ export class Site {
       backlog,
       series,
       handInMs: 1000 * this.#config.hand_in_s,
-      handIn: (current, kind, table, isUtc) =>
-        this.#handIns.run(
-          () => handIn(this.#ports, current, { readings: table, isImported: kind === 'imported', isUtc }, stopped),
-          stopped,
-        ),
+      handIn: (current, portion) => this.#handIns.run(() => handIn(this.#ports, current, portion, stopped), stopped),
       requireOpen: () => this.#requireOpen(),
       compact: (from, to) => this.#ports.node.compact(this.#store, from, to),
       onDrained: () => void this.#changes.run(() => this.#forgetIfDone(kept)).catch(() => undefined),
@@ -105,7 +101,7 @@ export class Site {
   async #forgetIfDone(kept: KeptSignal): Promise<void> {
     const name = kept.terms.signal
     if (kept.isRecording || !kept.backlog.isEmpty || this.signals.get(name) !== kept) return
-    await kept.series.clear()
+    await Promise.all([kept.series.clear(), kept.backlog.noteDrained(undefined)])
     await this.#store.del(TERMS + name)
     this.signals.delete(name)
   }

@@ -98,6 +98,13 @@ describe('the format of readings', () => {
     assert.deepEqual(lengths(series(100_000, 1_000_000)), [43_200, 43_200, 13_600])
   })
 
+  it('joins no days whose hourly sums that would lose', () => {
+    const lengths = (columns) => cutIntoSegments(columns).map(({ values }) => values.length)
+    assert.deepEqual(lengths(series(48, 3_600_000_000)), [24, 24])
+    assert.deepEqual(lengths(series(10, DAY_US)), [10])
+    assert.deepEqual(new Set(lengths(series(96 * 40, 900_000_000))), new Set([96]))
+  })
+
   it('merges runs that overlap', async () => {
     const runs = [series(5, 4), series(9, 2, (k) => Math.sin(k / 2)), series(3, 1, Math.cos, START_US + 100)]
     const chunks = merged(runs.map((run) => ({ firstUs: run.timesUs[0], load: () => run })).toReversed(), ALL)

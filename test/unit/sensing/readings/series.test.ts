@@ -82,6 +82,13 @@ describe('the name of a series', () => {
       assert.throws(() => demandSelection(caller, 'readings.read', { name: 'home', where }), { code: 'E_FORBIDDEN' })
   })
 
+  it('is covered by a right for a topic, and by one for the topics above it only if that ends in a slash', () => {
+    const topics = ['hall', 'hall/door', 'hall,a', 'halls'].map((topic) => seriesKey([['topic', topic]]))
+    const covered = (right) => topics.map((one) => mayReadSeries(callerWithin([right], 'guest'), 'home', one))
+    assert.deepEqual(covered('readings.read:home/topic=hall,'), [true, false, false, false])
+    assert.deepEqual(covered('readings.read:home/topic=hall/'), [true, true, false, false])
+  })
+
   it('is refused beyond the limit, also after a restart, until another has been silent for a month', async () => {
     const [store, clock] = [new MemorySublevel(new Map(), new Fuse()), { ms: 1.8e12 }]
     const [first, second] = [0, 1].map(() => new SeriesList(store, 'home', 2, () => clock.ms))
@@ -147,6 +154,25 @@ describe('a segment of series', () => {
     await assert.rejects(handIn(inRooms(hour(1))), /lacks readings/)
   })
 
+  it('cannot be merged twice, which would give its room back twice', async () => {
+    const { handIn, hooks } = mesh({ hasSeries: true })
+    await handIn(inRooms(hour(0)))
+    hooks.change = async (request) => ({ ...request, segments: [request.segments[0], request.segments[0]] })
+    await assert.rejects(handIn(inRooms(hour(1))), /merges a segment twice/)
+  })
+
+  it('is merged once if the answer to its commit is lost', async () => {
+    const { handIn, hooks, count, collect, read, expectOnlyNeededPins } = mesh({ hasSeries: true })
+    await handIn(inRooms(hour(0)))
+    hooks.afterCommit = () => Promise.reject(new CodedError('E_READINGS_BROKEN', 'lost'))
+    await assert.rejects(handIn(inRooms(hour(1))), /lost/)
+    hooks.afterCommit = () => undefined
+    collect()
+    await handIn(inRooms(readings(120, START_US + HOUR_US)))
+    assert.deepEqual([await count(), (await read(matcherOf({ room: 'hall' }))).timesUs], [540, readings(180).timesUs])
+    await expectOnlyNeededPins()
+  })
+
   it('is exported and drawn by its tags, and a tag that matches nothing is refused', async () => {
     const { handIn, rows, asker } = mesh({ hasSeries: true })
     await handIn(mapped(inRooms(hour(0)), (columns, room) => sliced(columns, room.length)))
@@ -202,11 +228,47 @@ describe('an erasure', () => {
     hooks.open = () => Promise.reject(new CodedError('E_PEER_UNREACHABLE', 'away'))
     assert.deepEqual(await erase(span(0.5, 1.5)), { readings: 30, isPending: true, hosts: [] })
     await handIn(hour(1))
-    assert.equal((await read()).values.length, 60)
+    assert.deepEqual([await count(), (await read()).values.length], [60, 60])
     hooks.open = open
     while ((await record()).amendments.erasures[0].isPending)
       await server.amender.finishAll(NEVER).then(() => new Promise(setImmediate))
-    assert.deepEqual([await count(), (await record()).amendments.erasures[0].readings], [60, 60])
+    await handIn(hour(1))
+    assert.equal(await count(), 90)
+  })
+
+  it('is never read past, even if the block of the amendments is lost', async () => {
+    const { handIn, erase, record, blocks, asker } = mesh()
+    await handIn(hour(0))
+    await erase(span(0, 0.5))
+    const { amendments } = await record()
+    blocks.delete(amendments.cid)
+    // This pushes the block out of the reader's cache.
+    asker.store.remember('other', new Uint8Array(2 ** 21))
+    const { sites, silentCells } = await asker.store.records('heat', NEVER)
+    assert.deepEqual([sites, silentCells], [[], ['alpha']])
+  })
+
+  it('leaves the other series under the signature of the site, and a series that is gone can still be selected', async () => {
+    const { handIn, erase, record, asker, rows } = mesh({ hasSeries: true })
+    await handIn(inRooms(hour(0)))
+    await erase(span(0, 0.5, [['room', 'hall']]))
+    await erase(span(0, 1, [['room', 'attic']]))
+    const { cid, amendments } = await record()
+    const root = await asker.store.root('alpha', cid, NEVER)
+    async function shown(room, given = amendments) {
+      const get = (one) => asker.store.entries('alpha', one, NEVER)
+      const { segments, erasures } = await siteContents(
+        { root, amendments: given },
+        { ...span(0, 1), where: { room } },
+        get,
+      )
+      return [segments.map(({ isRewritten = false }) => isRewritten), erasures.map((one) => one.readings)]
+    }
+    assert.deepEqual(await shown('kitchen'), [[false], []])
+    assert.deepEqual(await shown('hall'), [[true], [30]])
+    assert.deepEqual(await shown('attic'), [[], [30, 60]])
+    assert.deepEqual(await shown('kitchen', { ...amendments, entries: [] }), [[], [30, 60]], 'no loss is hidden')
+    assert.deepEqual(await rows({ where: { room: 'attic' } }), [])
   })
 
   it('removes expired sums only as a whole', async () => {
@@ -238,6 +300,12 @@ describe('an erasure', () => {
 })
 
 describe('a longer time', () => {
+  it('fits its batches into commands, with the longest name and two hosts', async () => {
+    const { handIn, lengthen } = mesh({ signal: 'x'.repeat(64), hosts: ['b'.repeat(32), 'c'.repeat(32)] })
+    for (let at = 0; at < 60; at++) await handIn(readings(1, START_US + at * MINUTE_US))
+    assert.equal(await lengthen(3 * 86_400), 60)
+  })
+
   it('applies once to what is kept, counted from its hand-in', async () => {
     const { handIn, lengthen, clock, read, collect, expectOnlyNeededPins } = mesh()
     await handIn(hour(0))
