@@ -40,7 +40,8 @@ export const NAMESPACE_CODE = String.raw`(prefix, ask, Response) => {
       const [entry, meta] = results.map(({ get }) => get.entries[0])
       return { value: valueOf(entry, options), metadata: metadataOf(entry, meta), cacheStatus: null }
     }),
-    async put(name, value, { expiration, expirationTtl, metadata } = {}) {
+    async put(name, value, options) {
+      const { expiration, expirationTtl, metadata } = options ?? {}
       const [key, metaKey] = keysOf(name)
       const isBody = typeof value !== 'object' || value instanceof ArrayBuffer || ArrayBuffer.isView(value) || value?.getReader
       if (!isBody) throw new TypeError('a value must be text, bytes or a stream')

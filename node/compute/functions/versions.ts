@@ -88,21 +88,9 @@ export class Versions {
   rowOf(name: string, version: Version): VersionRow {
     const settings = settingsOf(version)
     const { by, from = null, env, secrets, kv, cpuMs } = settings
-    const [allow, options] = [rightsOf(settings), { ...(kv && { kv }), ...(cpuMs !== undefined && { cpuMs }) }]
+    const options = { allow: rightsOf(settings), ...(kv && { kv }), ...(cpuMs !== undefined && { cpuMs }) }
     const [time, suspension] = [new Date(version.time).toISOString(), this.suspensionOf(settings) ?? null]
-    return {
-      name,
-      version: version.number,
-      code: version.code,
-      time,
-      by,
-      from,
-      allow,
-      env,
-      secrets,
-      ...options,
-      suspension,
-    }
+    return { name, version: version.number, code: version.code, time, by, from, ...options, env, secrets, suspension }
   }
 
   async deploy(params: Deployment, caller: Caller): Promise<VersionRow> {
@@ -159,10 +147,12 @@ export class Versions {
 
   /** Nobody grants what they lack, also not by keeping the rights of an earlier version. */
   async #granted(given: Omit<Settings, 'by'>, caller: Caller): Promise<string> {
-    const rights = await this.#parts.tokens.checkedRights(given.allow)
-    checkGrant(caller, await this.#parts.tokens.checkedRights(rightsOf(given)))
+    const { tokens } = this.#parts
+    // The stored list lacks the rights that others cover, and that list decides what the namespaces bring.
+    const granted = { ...given, allow: (await tokens.checkedRights(given.allow)).map(rightText) }
+    checkGrant(caller, await tokens.checkedRights(rightsOf(granted)))
     const grantor = { by: caller.name, token: caller.tokenName, tokenSigner: caller.tokenSigner }
-    const text = JSON.stringify({ ...given, allow: rights.map(rightText), ...grantor } satisfies Settings)
+    const text = JSON.stringify({ ...granted, ...grantor } satisfies Settings)
     if (Buffer.byteLength(text) <= MAX_SETTINGS_BYTES) return text
     throw invalid('the rights and the names of the variables are larger than 3 KiB', 'use fewer or shorter ones')
   }

@@ -162,6 +162,14 @@ describe('functions in a cell', () => {
     ])
       expect(Object.values(await tried(name, right)).join(), right).to.include('E_FORBIDDEN')
     expect((await tried('ci-a', 'fetch:https://api.example/v1/a')).code).to.equal(0)
+    const { token: reader } = await cell.post('a', 'tokens/create', {
+      subject: 'reader',
+      allow: ['function.deploy', 'kv.read'],
+    })
+    for (const flags of [[], ['--allow', 'kv.read', '--allow', 'kv.read:blog/']]) {
+      const words = ['function', 'deploy', 'ci-b', script, '--kv', 'KV=blog/', ...flags, '--token', reader]
+      expect((await cell.stage.kairos('a', words)).stderr).to.include('may not kv.write')
+    }
     const skill = { allow: ['kv.read'], skill: 'kv.get', params: { key: 'a' } }
     const dev = await connect({ path: cell.stage.path('a'), token })
     const refusal = await dev.call('functions.try', skill).catch(({ message }) => message)
