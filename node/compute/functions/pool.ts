@@ -1,8 +1,11 @@
 import { programMemory } from '../../base/host/memory.ts'
 import { beside, Runner, type RunnerWorker } from '../sandbox/index.ts'
+import { CPU_MS } from './limits.ts'
 import type { Input, Order, Program, Report, RequestHead } from './messages.ts'
 
 const MAX_THREADS = 4
+/** A function with more processor time would hold up others for too long, so such functions have further threads. */
+const MAX_SLOW_THREADS = 3
 /** A function that loops leaves the other threads to other functions. */
 const THREADS_PER_FUNCTION = 2
 const MAX_PROGRAMS = 16
@@ -28,6 +31,7 @@ interface Listener {
 class Thread {
   /** The function that has last started a request here. */
   owner = ''
+  isSlow = false
   /** The orders that have no report yet. */
   pending = 0
   heardAt = performance.now()
@@ -123,7 +127,7 @@ export class Pool {
       },
     }
     const begin = (): void => {
-      thread = this.#choose(name)
+      thread = this.#choose(name, program.cpuMs > CPU_MS)
       const limitBytes = programMemory().freeBytes / this.#threads.size
       thread.owner = name
       thread.listeners.set(id, listener)
@@ -148,15 +152,16 @@ export class Pool {
     await this.#runner.stop()
   }
 
-  #choose(name: string): Thread {
-    const all = [...this.#threads]
+  #choose(name: string, isSlow: boolean): Thread {
+    const all = [...this.#threads].filter((thread) => thread.isSlow === isSlow)
     const own = all.filter(({ owner }) => owner === name)
     const calmest = (some: Thread[]): Thread => some.reduce((a, b) => (b.pending < a.pending ? b : a))
     const ready = own.find(({ isBusy }) => !isBusy)
     if (ready !== undefined || own.length >= THREADS_PER_FUNCTION) return ready ?? calmest(own)
     // The open requests of another function would have to wait for this one, so a thread is shared only as a last resort.
     const unused = all.find(({ listeners }) => listeners.size === 0)
-    return unused ?? (all.length < MAX_THREADS ? this.#open() : calmest(own.length > 0 ? own : all))
+    const hasRoom = all.length < (isSlow ? MAX_SLOW_THREADS : MAX_THREADS)
+    return unused ?? (hasRoom ? Object.assign(this.#open(), { isSlow }) : calmest(own.length > 0 ? own : all))
   }
 
   #open(): Thread {

@@ -175,7 +175,7 @@ async function step(id: number, isReply: boolean, event: object, bytes?: Uint8Ar
     const began = cpuMs()
     await drive(instance, event, bytes)
     await drive(instance, {})
-    if (isLoaded) running.leftMs -= cpuMs() - began
+    running.leftMs -= Math.max(0, cpuMs() - began - (isLoaded ? 0 : LOAD_CPU_MS))
     measure(instance, running)
   } catch (error) {
     turn.stop ??= `the script was stopped: ${redacted(running, String((error as Error).message).slice(0, 1000))}`
@@ -194,17 +194,9 @@ async function start({ id, key, request, now, limitBytes }: Order & { type: 'sta
   if (!queued.delete(id)) return step(id, true, {})
   const [began, program] = [performance.now(), programs.get(key)!]
   const at = idle.findLastIndex((instance) => instance.key === key)
-  const own = {
-    id,
-    program,
-    began,
-    clockMs: now - began,
-    limitBytes,
-    leftMs: program.cpuMs,
-    logs: 0,
-    isAnswered: false,
-  }
-  requests.set(id, { ...own, timers: new Map(), asks: new Map(), ...(at >= 0 && { instance: idle.splice(at, 1)[0]! }) })
+  const own = { id, program, began, clockMs: now - began, limitBytes, leftMs: program.cpuMs }
+  const fresh = { logs: 0, isAnswered: false, timers: new Map(), asks: new Map() }
+  requests.set(id, { ...own, ...fresh, ...(at >= 0 && { instance: idle.splice(at, 1)[0]! }) })
   await step(id, true, { request })
 }
 

@@ -1,3 +1,4 @@
+import { writeFile } from 'node:fs/promises'
 import { expect } from 'chai'
 import { Household } from '../../helpers/cell/household.ts'
 import { Checkout } from '../../helpers/checkout.ts'
@@ -29,6 +30,19 @@ describe('the roster beside nodes of 0.5.0', function () {
     await mesh.leave('founder')
     await mesh.succeeds('released', 'kv', 'put', 'key', 'value')
     expect(await rights('heir')).to.deep.equal(['issue'])
+  })
+
+  it('names that node when a function or an agent needs what it lacks', async () => {
+    const [script, profile] = [mesh.stage.path('script.js'), mesh.stage.path('profile.json')]
+    await writeFile(script, 'export default { fetch: () => new Response() }')
+    await writeFile(profile, '{}')
+    for (const words of [
+      ['function', 'deploy', 'a', script, '--kv', 'KV=a/'],
+      ['function', 'deploy', 'a', script, '--cpu', '5s'],
+      ['agent', 'start', 'a', script, '--profile', profile],
+    ])
+      expect((await mesh.kairos('heir', ...words)).stderr).to.include('start released with this release')
+    await mesh.succeeds('heir', 'function', 'deploy', 'a', script)
   })
 
   it('gives `found` to the heir when the last such member is gone, and still admits their light nodes', async () => {

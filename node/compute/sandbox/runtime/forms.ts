@@ -114,7 +114,9 @@ export const FORMS = String.raw`({ part }) => {
       const start = find(bytes, '\r\n\r\n', at) + 4
       const end = find(bytes, '\r\n--' + boundary, at)
       if (end < start - 2) throw invalid()
-      form.append(...readPart(decode(bytes.subarray(at, start)), bytes.subarray(start, end)))
+      // Without the file name on a folded line, the file would be read as text.
+      const head = decode(bytes.subarray(at, start)).replace(/;\r\n[ \t]+/g, '; ')
+      form.append(...readPart(head, bytes.subarray(start, end)))
       at = end + length + 4
     }
     return form

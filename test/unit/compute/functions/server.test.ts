@@ -197,6 +197,18 @@ describe('the server of functions', () => {
     )
   })
 
+  it('answers while functions with more processor time keep all of their threads busy', async () => {
+    const own = await start({ stallMs: 200_000 })
+    const ask = (name) => fetch(own.url, { headers: { name } })
+    const names = ['one', 'two', 'three', 'four']
+    for (const name of names) await load(name, 'export default { fetch() { for (;;); } }', [], { cpuMs: 30_000 })
+    await load('quick', programs.answering('1'))
+    const slow = names.map(ask)
+    await until(() => own.functions.open === names.length)
+    expect((await Promise.race([ask('quick'), ...slow])).status).to.equal(200)
+    await Promise.all([own.functions.stop(), ...slow])
+  })
+
   it('reads forms as Node does', async () => {
     const reading = programs.readingForms([...programs.FORMS, ...programs.NODE_FORMS])
     await load('forms', programs.answering(reading))
