@@ -3,6 +3,7 @@ import { writeFile } from 'node:fs/promises'
 import { join as joinPath } from 'node:path'
 import { expect } from 'chai'
 import { eventually } from '../helpers/processes.ts'
+import { installAuthority, startAuthority } from './harness/authority.ts'
 import { join, withInternet, type Host, type Internet, type Router } from './harness/index.ts'
 
 const CHAINS = `table inet miniupnpd {
@@ -69,4 +70,25 @@ describe('port mapping by UPnP', () => {
         await Promise.all([desk.stop(), laptop.stop()])
         expect(await rules()).not.to.include('dnat')
       }))
+
+  it('lets `https setup` find the address of a home, open its port and get a certificate from Pebble', async () => {
+    await installAuthority()
+    await withInternet(async (internet) => {
+      const desk = await internet.home('desk')
+      const { host, roots, env } = await startAuthority(internet, [], { default: 7_776_000, shortlived: 518_400 })
+      await startMiniupnpd(internet, desk.router, 2)
+      await desk.did(['init', '--name', 'desk'])
+      await desk.start({ env: { NODE_EXTRA_CA_CERTS: env.NODE_EXTRA_CA_CERTS } })
+      const url = await desk.did([
+        'https',
+        'setup',
+        '--upnp',
+        '--agree',
+        '--directory',
+        env.KAIROS_HTTPS_ACME_DIRECTORY,
+      ])
+      expect(url.trim()).to.equal(`https://${desk.router.address}`)
+      expect(await host.sh(`curl -sSf --noproxy '*' --cacert ${roots} ${url.trim()}/`)).to.include('<html')
+    })
+  })
 })

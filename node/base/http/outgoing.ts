@@ -67,6 +67,13 @@ export function retryAfterMs(
   return pausesMs.length === 0 ? undefined : Math.max(...pausesMs)
 }
 
+/** Returns the words of an error's body on one line. Of a web page it keeps the text and the targets of the links. */
+export function wordsIn(body: string): string {
+  const markup = /<(script|style)\b[^]*?(?:<\/\1>|$)|<a\b[^<>]*?href="([^"<>]*)"[^<>]*>|<[^<>]*>/gi
+  const text = /^\s*<(!doctype|html)/i.test(body) ? body.replace(markup, ' $2 ').replaceAll('&amp;', '&') : body
+  return text.replace(/\s+/g, ' ').trim()
+}
+
 /** Says why a request failed. A host with several addresses fails with an AggregateError, which has no message. */
 export function reasonOf(error: unknown): string {
   return messageOf(error) || codeOf(error)

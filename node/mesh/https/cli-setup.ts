@@ -13,7 +13,9 @@ import { setUpHttps } from './routes.ts'
 type Given = GivenParams<typeof setUpHttps>
 
 export function registerSetup(parent: Command, io: Io): void {
-  const command = parent.command('setup').description('open the public port and get its certificate, without a restart')
+  const command = parent
+    .command('setup')
+    .description('open the public port and get a certificate, by default from Let’s Encrypt')
   const paramsOf = routeFlags(command, setUpHttps, { arguments: ['name'] })
   command.action(async (...given: unknown[]) => {
     const done = await setUp(io, paramsOf(given))
@@ -25,7 +27,10 @@ export function registerSetup(parent: Command, io: Io): void {
 
 /** `invite --phone` calls this on a terminal when the cell has no public port. */
 export async function offer(io: Io): Promise<void> {
-  await confirm(io, 'A phone needs HTTPS, which this cell does not have yet. `kairos https setup` can set it up now.')
+  await confirm(
+    io,
+    'A phone needs HTTPS, which this cell does not have yet. `kairos https setup` can set it up now, and contacts a certificate authority for that.',
+  )
   await setUp(io, {})
 }
 

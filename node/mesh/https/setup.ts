@@ -6,7 +6,7 @@ import { createServer, isIP } from 'node:net'
 import { connect } from 'node:tls'
 import { multiaddr } from '@multiformats/multiaddr'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
-import { writeConfig } from '../../base/config/node-config.ts'
+import { loadConfig, writeConfig } from '../../base/config/node-config.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { readUpTo, reasonOf, sendRequest } from '../../base/http/outgoing.ts'
 import type { DocumentOf, ParamsOf } from '../../base/http/route.ts'
@@ -33,15 +33,18 @@ const isPublic = (host: string): boolean => isIP(host) === 4 && scopeOfHost(host
 
 export async function setUp(node: NodeContext, ports: Ports, request: Request): Promise<DocumentOf<typeof setUpHttps>> {
   const { current } = ports
-  const { upnp = current.config.upnp === true, directory = current.config.acme.directory ?? LETS_ENCRYPT } = request
-  requireFit(node, current.config)
+  const config = await withSaved(node, current.config)
+  const { upnp = config.upnp === true, directory = config.acme.directory ?? LETS_ENCRYPT } = request
+  requireFit(node, config)
   const steps: string[] = []
-  const url = await chooseUrl(node, current.url, { ...request, upnp, directory }, steps)
+  const url = await chooseUrl(node, URL.parse(config.url ?? ''), { ...request, upnp, directory }, steps)
   if (current.own() !== undefined && current.url!.origin !== url.origin)
     steps.push(`Phones that have joined at ${current.url!.origin} must join again, and its links stop working.`)
-  const [outer, port] = [Number(url.port || 443), request.port ?? (await choosePort(url, upnp, current.config))]
+  const [outer, port] = [Number(url.port || 443), request.port ?? (await choosePort(url, upnp, config))]
   steps.push(`The node listens on port ${port}.`)
   if (!upnp) steps.push(`A router or firewall in front of it must forward port ${outer} to that port.`)
+  if (!upnp && outer < 1024 && port !== outer)
+    steps.push(`Without a router, give --port ${outer}, for which Linux asks the capability CAP_NET_BIND_SERVICE.`)
   // The directory is read without an account, so any key will do.
   const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
   const { meta } = await new AcmeClient(directory, privateKey, node.api.stopping).directory().catch(reworded)
@@ -51,13 +54,13 @@ export async function setUp(node: NodeContext, ports: Ports, request: Request): 
   const answer = { url: url.origin, terms: meta?.termsOfService ?? null, isDone: request.agree, steps }
   if (!request.agree) return answer
   const { email } = request
-  const acme = { ...current.config.acme, directory, agree_to_terms: true, ...(email !== undefined && { email }) }
-  await ports.replace({ ...current.config, url: url.origin, port, upnp, acme }, async (opened) => {
+  const acme = { ...config.acme, directory, agree_to_terms: true, ...(email !== undefined && { email }) }
+  await ports.replace({ ...config, url: url.origin, port, upnp, acme }, async (opened) => {
     await certify(node, opened, steps)
     await writeConfig(node, {
       'https.url': url.origin,
       'https.port': String(port),
-      'https.upnp': upnp || current.config.upnp ? String(upnp) : undefined,
+      'https.upnp': upnp || config.upnp ? String(upnp) : undefined,
       'https.acme.directory': directory,
       'https.acme.agree_to_terms': 'true',
       'https.acme.email': email,
@@ -65,6 +68,12 @@ export async function setUp(node: NodeContext, ports: Ports, request: Request): 
   })
   steps.push(`The settings are saved in ${node.paths.config}.`, await visit(ports.current))
   return answer
+}
+
+/** The operator may have named an authority, or a certificate, since the node started. */
+async function withSaved({ paths }: NodeContext, running: HttpsConfig): Promise<HttpsConfig> {
+  const saved = Reflect.get((await loadConfig({ path: paths.config })).config, 'https') as HttpsConfig
+  return { ...running, ...saved, acme: { ...running.acme, ...saved.acme } }
 }
 
 function requireFit({ membership, config }: NodeContext, { tls, api_host: apiHost }: HttpsConfig): void {
@@ -77,7 +86,7 @@ function requireFit({ membership, config }: NodeContext, { tls, api_host: apiHos
     )
 }
 
-async function chooseUrl(node: NodeContext, before: URL | undefined, request: Request, steps: string[]): Promise<URL> {
+async function chooseUrl(node: NodeContext, before: URL | null, request: Request, steps: string[]): Promise<URL> {
   const { LAN, findRouter } = await loadPortMapping()
   const listening = LAN.hosts().map((host) => tcpAddress(host, 443))
   const router = !request.upnp
@@ -121,6 +130,8 @@ async function chooseUrl(node: NodeContext, before: URL | undefined, request: Re
   if (isIP(host) !== 0)
     steps.push(`Phones will use ${host}, and must join again if that address changes. A name avoids that.`)
   else steps.push(`The name ${host} leads to ${found.join(', ') || 'no address'}.`)
+  if (router !== undefined && found.some(isPublic) && !found.includes(router.host))
+    steps.push('That is not the address of the router, so the authority will probably not reach this node.')
   return url
 }
 

@@ -69,6 +69,14 @@ describe('kairos https setup', () => {
     expect((await stage.json('a', ['https', 'status'])).url).to.equal(null)
   })
 
+  it('uses the authority that was configured while the node ran, and is closed to tokens', async () => {
+    await stage.did('a', ['config', 'set', 'https.acme.directory', authority.directory])
+    // No public authority is asked about this name.
+    expect((await stage.kairos('a', ['https', 'setup', 'localhost'])).stderr).to.include(TERMS)
+    const { token } = await stage.json('a', ['token', 'create', 'guest', '--allow', 'status.read'])
+    expect((await setUp('localhost', '--json', '--token', token)).stderr).to.include('E_FORBIDDEN')
+  })
+
   it('serves the page at once, and after a restart, with one certificate', async () => {
     authority.isUnreached = false
     for (const _ of ['first', 'again']) expect((await open()).stderr).to.include(`https://localhost:${port} answers.`)

@@ -3,8 +3,8 @@ import { createPublicKey, hash, sign, type KeyObject } from 'node:crypto'
 import { z } from 'zod'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { sleep } from '../../../../protocols/shared/pause.ts'
-import { readUpTo, reasonOf, retryAfterMs, sendRequest } from '../../../base/http/outgoing.ts'
-import { outage, problemSchema, Refusal, wordsOf, type Answered } from './problems.ts'
+import { readUpTo, reasonOf, retryAfterMs, sendRequest, wordsIn } from '../../../base/http/outgoing.ts'
+import { MAX_REASON, outage, problemSchema, Refusal, wordsOf, type Answered } from './problems.ts'
 
 const REQUEST_MS = 30_000
 const MAX_ANSWER_BYTES = 262_144
@@ -139,7 +139,9 @@ export class AcmeClient {
     if (statusCode < 300) return answer
     const problem = problemSchema.safeParse(parseJson(text)).data
     const links = [...String(headers['link']).matchAll(/<([^>]*)>\s*;\s*rel="?(?:help|terms-of-service)/g)]
-    const said = problem ?? { type: '', detail: /^\s*</.test(text) ? '' : text.trim() }
+    const said = problem ?? { type: '', detail: '' }
+    // A proxy in front of the authority answers in a form of its own.
+    if (said.type === '') said.detail ||= wordsIn(text.slice(0, MAX_REASON))
     said.subproblems = [...(said.subproblems ?? []), ...links.map(([, link]) => ({ detail: link! }))]
     const error: CodedError =
       problem === undefined || statusCode >= 500

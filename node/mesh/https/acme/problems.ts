@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { printable } from '../../../base/cli/text.ts'
 
-const MAX_REASON = 8192
+export const MAX_REASON = 8192
 const text = z.string().catch('')
 
 /** An error of the authority (RFC 8555 §6.7). */

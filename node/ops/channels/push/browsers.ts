@@ -130,7 +130,9 @@ export class Browsers {
     const failure = await sendPush(subscription, { id: randomUUID(), text }, await this.#sender(), signal)
     if (failure !== undefined)
       throw new CodedError('E_CHANNEL_FAILED', `${host} did not accept a notification: ${failure.problem}`, {
-        hint: `check that ${this.#node.membership.self.name} can reach the internet, and try again`,
+        hint: failure.isFinal
+          ? 'reset this page’s permission for notifications in the browser, and try again'
+          : `check that ${this.#node.membership.self.name} can reach the internet, and try again`,
       })
     const box = await sealBox(this.#node, `push ${member}`, Buffer.from(JSON.stringify(subscription)))
     await this.#changing.run(() => this.#map.set(this.#nameFor(member, id), { member, id, host, box }))

@@ -5,7 +5,7 @@ import { isIP } from 'node:net'
 import type { Subscription } from '../../../../protocols/push/index.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { printable } from '../../../base/cli/text.ts'
-import { readUpTo, sendRequest } from '../../../base/http/outgoing.ts'
+import { readUpTo, sendRequest, wordsIn } from '../../../base/http/outgoing.ts'
 import { dialOnlyPublic, type Transport } from '../../../files/external-ipfs/index.ts'
 import { cutToBytes, harmless, type Envelope } from '../formats.ts'
 import { failureOf, problemOf, TIMEOUT_MS, type Failure } from '../send.ts'
@@ -14,7 +14,7 @@ import { authorization, encrypt, keyPair } from './message.ts'
 /** A message holds 3993 bytes, and JSON may double the length of a text. */
 const [TITLE_BYTES, TEXT_BYTES] = [300, 1600]
 const KEEP_S = 86_400
-const MAX_REASON_BYTES = 4096
+const MAX_REASON_BYTES = 8192
 /** Of the statuses below 500, only these pass with time. Microsoft's service limits its senders with 406. */
 const PASSING = new Set([406, 408, 425, 429])
 
@@ -81,11 +81,10 @@ export async function sendPush(
   }
 }
 
-/** Returns a colon and the service's own words, without the secret part of the endpoint. A web page is left out. */
+/** Returns a colon and the service's own words, without the secret part of the endpoint. */
 async function reasonIn(response: IncomingMessage, { pathname, search }: URL): Promise<string> {
   const body = String(await readUpTo(response, MAX_REASON_BYTES).catch(() => '')).slice(0, MAX_REASON_BYTES)
-  const said = [response.headers['x-wns-error-description'], /^\s*<(!doctype|html)/i.test(body) ? '' : body]
-  let text = said.join(' ').replaceAll('\\/', '/').replace(/\s+/g, ' ').trim()
+  let text = [response.headers['x-wns-error-description'], wordsIn(body)].join(' ').replaceAll('\\/', '/').trim()
   for (const secret of [pathname + search, ...(pathname + search).split(/[/=]/).filter(({ length }) => length > 15)])
     if (secret.length > 1) text = text.replaceAll(secret, '…')
   return text && `: ${printable(text)}`

@@ -181,6 +181,13 @@ describe('the ACME client', () => {
       )
   })
 
+  it('passes on the words of a proxy, from its web page or its own form of JSON', async () => {
+    const page = '<html><style>p{}</style><p>Down. <a href="https://a.example/?a&amp;b">Status</a></p>'
+    const answers = { [page]: 'Down. https://a.example/?a&b Status', '{"message":"down"}': '{"message":"down"}' }
+    for (const [body, words] of Object.entries(answers))
+      expect((await failureWith((out) => out.writeHead(502).end(body))).message).to.include(`502: ${words}`)
+  })
+
   it('sends nothing more after a long pause is asked for, by a refusal or by an answer', async () => {
     const life = { now: START, expires: START + DAY }
     const replaces = new Certificate(await certifyServer(await createAuthority('Test', life), ['a.example'], life))
