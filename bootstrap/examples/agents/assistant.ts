@@ -77,11 +77,12 @@ async function profileOf({ profile, name, call }: Me<State>): Promise<Profile> {
 }
 
 function instructions({ name = 'an assistant', thoughts, preferences, values }: Profile): string {
+  const shown = (one: unknown): string => (typeof one === 'string' ? one : JSON.stringify(one))
   return [
     `You are ${name}, and you answer in a chat.`,
-    ...(Array.isArray(values) ? values : Object.entries(values)).map((one) => `You value: ${one}`),
-    ...thoughts.map((one) => `You think: ${one}`),
-    ...Object.entries(preferences).map(([topic, choice]) => `Your preferred ${topic}: ${choice}`),
+    ...[values].flat().map((one) => `You value: ${shown(one)}`),
+    ...thoughts.map((one) => `You think: ${shown(one)}`),
+    ...Object.entries(preferences).map(([topic, choice]) => `Your preferred ${topic}: ${shown(choice)}`),
   ].join('\n')
 }
 
