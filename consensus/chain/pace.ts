@@ -12,6 +12,8 @@ const MIN_MOVE = 0.01 * ONE
 const REST = { factor: 60, ms: 60_000, leastFactor: 5 }
 /** A site is noisy while its |T| has changed direction more than `reversals` times. One reversal fades in `fadeMs`. */
 const NOISE = { reversals: 6, most: 10, fadeMs: 300_000 }
+/** After a site has lost its lock, its frequency needs this long to show whether it is an island. */
+const ISLAND_MS = 30_000
 /** Even at a noisy site, a change of |T| by this much is news. */
 const MIN_LEAP = 0.5 * ONE
 /** A site has left the common turn when it is this far from it. Sites sign at slightly different times. */
@@ -46,13 +48,22 @@ export class NoiseMeter {
   #direction = 0
   #reversals = 0
   #notedAt = 0
+  #wasLocked = false
+  /** The losses of a lock, which fade like the reversals. */
+  #losses = 0
+  #lostAt = -Infinity
 
   /** Call it with the site's value in each epoch. */
-  note({ t }: SiteValue, now: number): void {
-    const size = Math.hypot(...t)
+  note(value: SiteValue, policy: Policy, now: number): void {
+    const size = Math.hypot(...value.t)
     const change = size - (this.#size ??= size)
-    this.#reversals = Math.max(0, this.#reversals - Math.abs(now - this.#notedAt) / NOISE.fadeMs)
+    const faded = Math.abs(now - this.#notedAt) / NOISE.fadeMs
+    this.#reversals = Math.max(0, this.#reversals - faded)
+    this.#losses = Math.max(0, this.#losses - faded)
     this.#notedAt = now
+    if (this.#wasLocked && !isLocked(value, policy))
+      [this.#losses, this.#lostAt] = [Math.min(NOISE.most, this.#losses + 1), now]
+    this.#wasLocked = isLocked(value, policy)
     if (Math.abs(change) < MIN_MOVE / 2) return
     if (change * this.#direction < 0) this.#reversals = Math.min(NOISE.most, this.#reversals + 1)
     this.#direction = Math.sign(change)
@@ -61,7 +72,7 @@ export class NoiseMeter {
 
   /**
    * Whether a change can wait, because it may be noise. It waits as long as a common turn, or for a pulse if either value
-   * is phase-locked.
+   * is phase-locked. The loss of a lock and what follows it wait only at a site that keeps losing its lock.
    *
    * @param restedMs - the time since the last epoch
    */
@@ -70,6 +81,8 @@ export class NoiseMeter {
     if (from.reference !== to.reference || from.isWarming !== to.isWarming) return false
     // Such a site has no news but its frequency.
     if (to.reference === 'mesh' && isLocked(from, policy) && isLocked(to, policy)) return false
+    const isLosing = isLocked(from, policy) || Math.abs(this.#notedAt - this.#lostAt) + restedMs < ISLAND_MS
+    if (isLosing && !isLocked(to, policy) && this.#losses <= NOISE.reversals) return false
     const isNearLock = isLocked(from, policy) || isLocked(to, policy)
     const waitMs = Math.min(restMs(policy), isNearLock ? pulseMs(policy) : Infinity)
     return restedMs < waitMs && Math.abs(Math.hypot(...to.t) - Math.hypot(...from.t)) < MIN_LEAP

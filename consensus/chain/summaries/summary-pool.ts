@@ -126,7 +126,7 @@ export class SummaryPool {
     const known = counted !== undefined && hasSameSites(summary, counted) ? this.#noise.get(summary.cell) : undefined
     return sitesIn(summary).map((site, at) => {
       const meter = known?.[at] ?? new NoiseMeter()
-      meter.note(site, now)
+      meter.note(site, this.#state.policy, now)
       return meter
     })
   }

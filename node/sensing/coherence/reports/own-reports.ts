@@ -78,7 +78,8 @@ export class OwnReports {
     if (epoch <= this.#signedEpoch) return this.#repeated() ?? this.#unstored(0)
     const own = await (byEpoch ? this.#stored(epoch) : this.#unstored(epoch))
     this.#signedEpoch = epoch
-    this.noise.note({ t: own.report.sync }, own.report.time)
+    const policy = this.#init.policy()
+    if (policy !== undefined) this.noise.note({ t: own.report.sync }, policy, own.report.time)
     this.#standing = { ...own, isNew: false, confirmedAt: own.report.time }
     return own
   }

@@ -138,15 +138,34 @@ describe('the pace of a quiet chain', () => {
     const { policy } = withPolicy(new TestMesh({ a: 1 }, {}, 3).state, QUIET)
     const [noisy, rising] = [new NoiseMeter(), new NoiseMeter()]
     for (let epoch = 0; epoch < 30; epoch++) {
-      noisy.note({ t: real(0.1 + 0.1 * (epoch % 2)) }, 1000 * epoch)
-      rising.note({ t: real(0.03 * epoch) }, 1000 * epoch)
+      noisy.note({ t: real(0.1 + 0.1 * (epoch % 2)) }, policy, 1000 * epoch)
+      rising.note({ t: real(0.03 * epoch) }, policy, 1000 * epoch)
     }
     const waits = (meter, from, to, restedMs) => meter.covers({ t: real(from) }, { t: real(to) }, policy, restedMs)
     expect([59_999, 60_000].map((ms) => waits(noisy, 0.1, 0.2, ms))).to.deep.equal([true, false])
     expect([PULSE_MS - 1, PULSE_MS].map((ms) => waits(noisy, 0.9, 0.99, ms))).to.deep.equal([true, false])
     expect([waits(noisy, 0.1, 0.7, 0), waits(rising, 0.1, 0.2, 0)]).to.deep.equal([false, false])
-    noisy.note({ t: real(0.2) }, 1_500_000)
+    noisy.note({ t: real(0.2) }, policy, 1_500_000)
     expect(waits(noisy, 0.1, 0.2, 0)).to.equal(false)
+  })
+
+  it('does not let the island of a noisy site wait, unless the site keeps losing its lock', () => {
+    const { policy } = withPolicy(new TestMesh({ a: 1 }, {}, 3).state, QUIET)
+    const site = (size: number) => ({ t: real(size), reference: 'mesh' })
+    const meter = new NoiseMeter()
+    let now = 0
+    const epochs = (count: number, ...sizes: number[]): void => {
+      for (let at = 0; at < count; at++) meter.note(site(sizes[at % sizes.length]), policy, (now += 1000))
+    }
+    const waits = (from: number, to: number) => meter.covers(site(from), site(to), policy, 0)
+    epochs(30, 0.98, 0.999)
+    expect(waits(0.999, 0.9)).to.equal(false)
+    epochs(30, 0.2, 0.3)
+    expect(waits(0.3, 0.2)).to.equal(false)
+    epochs(1, 0.2)
+    expect(waits(0.2, 0.3)).to.equal(true)
+    epochs(21, 0.99, 0.9)
+    expect(waits(0.99, 0.9)).to.equal(true)
   })
 
   it('begins an epoch for a summary only if a site has moved since the last counted one', () => {
