@@ -105,7 +105,7 @@ export const CELL_OPTIONS: CellOptions = {
   electionTicks: 10,
   heartbeatTicks: 1,
   snapshotEvery: 20_000,
-  snapshotBytes: 64 << 20,
+  snapshotBytes: 32 << 20,
   keepEntries: 5_000,
   retryMs: 2_500,
   // This is more than a correct leader ever has in flight to one member.
