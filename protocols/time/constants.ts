@@ -1,6 +1,9 @@
 export const TIME_PROTOCOL = '/kairos/time/1.0.0'
 export const STAMP_DOMAIN = 'kairos/time-stamp/1'
 
+/** The `id` with which a node asks for the state after a crash. Releases up to 0.5.0 answer it like any other. */
+export const AFTER_CRASH_ID = 0
+
 export const MAX_FRAME_BYTES = 512
 /** A peer needs one stream for its clock and one for each stamp that it is collecting. */
 export const MAX_STREAMS = 8

@@ -11,13 +11,20 @@ import {
   type DatagramAccess,
   type SignedTime,
 } from './codec.ts'
-import { IDLE_TIMEOUT_MS, MAX_FRAME_BYTES, MAX_STREAMS, QUESTION_BUDGET, TIME_PROTOCOL } from './constants.ts'
+import {
+  AFTER_CRASH_ID,
+  IDLE_TIMEOUT_MS,
+  MAX_FRAME_BYTES,
+  MAX_STREAMS,
+  QUESTION_BUDGET,
+  TIME_PROTOCOL,
+} from './constants.ts'
 
 const MAX_PEERS = 4096
 
 export interface TimeHandlerInit {
   libp2p: Libp2p
-  state(): ClockState
+  state(isAfterCrash: boolean): ClockState
   /** @returns null unless this node answers pings by UDP */
   udp(peer: PeerId): DatagramAccess | null
   /** @returns null unless this node is in step */
@@ -78,7 +85,8 @@ export class TimeHandler {
     const question = questionCodec.decode(frame)
     const { id } = question
     if (question.type === 'stamp') return { type: 'stamp', id, signed: await this.#init.stamp(question.sha256) }
-    if (question.type === 'state') return { type: 'state', id, state: this.#init.state(), udp: this.#init.udp(peer) }
+    if (question.type === 'state')
+      return { type: 'state', id, state: this.#init.state(id === AFTER_CRASH_ID), udp: this.#init.udp(peer) }
     return { type: 'ping', id, received, sent: performance.now() }
   }
 }

@@ -3,7 +3,7 @@ import { CodedError } from '../shared/errors.ts'
 import { readFrames, sendFrame } from '../shared/frames.ts'
 import { openStream } from '../shared/open-stream.ts'
 import { answerCodec, questionCodec, type Answer, type Exchange, type Question, type SignedTime } from './codec.ts'
-import { MAX_FRAME_BYTES, TIME_PROTOCOL } from './constants.ts'
+import { AFTER_CRASH_ID, MAX_FRAME_BYTES, TIME_PROTOCOL } from './constants.ts'
 
 type AnswerOf<Type> = Extract<Answer, { type: Type }>
 
@@ -33,8 +33,8 @@ export class TimeLink {
     return { asked, received, sent, answered: this.#answeredAt }
   }
 
-  state(): Promise<AnswerOf<'state'>> {
-    return this.#ask({ type: 'state', id: ++this.#id })
+  state(isAfterCrash = false): Promise<AnswerOf<'state'>> {
+    return this.#ask({ type: 'state', id: isAfterCrash ? AFTER_CRASH_ID : ++this.#id })
   }
 
   /** @returns null if the peer is not in step */

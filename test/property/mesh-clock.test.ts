@@ -190,7 +190,11 @@ describe('the mesh clock under a virtual clock', () => {
       const store = new MemorySublevel()
       let [now, estimate, host, last] = [0, 1e12, 1e12, 0]
       let time = await ForwardTime.open(store, now)
-      const pass = (ms) => ([now, estimate, host] = [now + ms, estimate + ms, host + ms])
+      let peak = 0
+      const pass = (ms) => {
+        ;[now, estimate, host] = [now + ms, estimate + ms, host + ms]
+        peak = Math.max(peak, estimate)
+      }
       for (let step = 0; step < 600; step++) {
         const event = random(0, 1)
         pass(random(0, 3000))
@@ -200,14 +204,14 @@ describe('the mesh clock under a virtual clock', () => {
           const isWaiting = time.isWaiting(estimate, now)
           if (event > 0.995) await time.close()
           pass(random(0, 2000))
-          // Time may go back only if the machine's clock does and no peer answers, or if both clocks are wrong.
+          // Time may go back only if the machine's clock does and no peer answers.
           const hasPeers = random(0, 1) < 0.5
           const fault = isWaiting ? 1 : random(0, 1)
-          if (fault < 0.3) host += hasPeers ? random(-900_000, 900_000) : random(0, 900_000)
-          else if (fault < 0.6) estimate -= random(0, 60_000)
+          if (fault < 0.4) host += hasPeers ? random(-900_000, 900_000) : random(0, 900_000)
+          if (fault > 0.2 && fault < 0.6) estimate -= random(0, 60_000)
           time = await ForwardTime.open(store, (now = 0))
           pass(random(0, 2000))
-          time[hasPeers ? 'confirm' : 'resume']({ estimate, host, now })
+          time[hasPeers ? 'confirm' : 'resume']({ estimate, host, now }, peak - estimate)
           time.join(estimate)
         }
         await time.raise({ estimate, host, now }, true)

@@ -32,7 +32,7 @@ function meshClock(reading: TimeQuality, sources: readonly SourceRow[], isLowPow
     return warning(
       check,
       'is not known since a crash, so this node takes no readings',
-      'Connect the node to its cell, or set its clock. Otherwise the wait ends within ten minutes.',
+      'Connect the node to its cell, or set its clock. If the wait goes on, run `kairos time reset`, or let it end within ten minutes.',
     )
   if (reading.excessMs > MAX_EXCESS_MS)
     return bad(

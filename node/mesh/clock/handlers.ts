@@ -13,7 +13,7 @@ import { requireTrustedTime } from './verdicts.ts'
 export function create(node: NodeContext): RunningFeature {
   return {
     handlers: [
-      serve(showTime, () => documentOf(node)),
+      serve(showTime, ({ signal }) => documentOf(node, signal)),
       serve(listTimeSources, () => ({ sources: node.use(clock).rows() })),
       serve(stampTime, async ({ params: { sha256, from }, signal }) => {
         requireTrustedTime(node.clock)
@@ -28,8 +28,9 @@ export function create(node: NodeContext): RunningFeature {
   }
 }
 
-async function documentOf(node: NodeContext): Promise<TimeDocument> {
-  await awaitMeshTime(node.meshTime)
+async function documentOf(node: NodeContext, signal: AbortSignal): Promise<TimeDocument> {
+  // Showing the ceiling prolongs the wait, which a caller that has given up is not worth.
+  if (!(await awaitMeshTime(node.meshTime))) signal.throwIfAborted()
   const { cell, chain } = recordedTimes(node)
   const { time, state, boundMs, utcBoundMs, hostAheadMs } = await node.use(clock).readOnce()
   return {

@@ -26,7 +26,7 @@ export async function create(node: EarlyContext, config: TimeConfig): Promise<Ru
   const isLowPower = node.config.power === 'low'
   const handler = new TimeHandler({
     libp2p: node.network.libp2p,
-    state: () => meshClock.tell(),
+    state: (isAfterCrash) => meshClock.tell(isAfterCrash),
     udp: (peer) => meshClock.sources.datagrams?.accessFor(peer.toString()) ?? null,
     stamp: (sha256) => signTime(node, meshClock, sha256),
     judge: node.judge,

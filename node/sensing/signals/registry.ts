@@ -233,7 +233,8 @@ export class Registry {
       signal.chain = feedChain(coherence, signal)
     const owner = [this.#node.membership.self.peerId, nonce ?? []].flat().join(' ')
     const open = () => connect(signal, owner)
-    const waited = settings.push === true ? undefined : this.#node.meshTime.waiting?.()
+    const hasInput = settings.serial !== undefined || settings.mqtt !== undefined
+    const waited = hasInput ? this.#node.meshTime.waiting?.() : undefined
     const close = waited === undefined ? await open() : connectAfter(waited, signal, open)
     this.own.set(name, signal)
     const detach = await this.#attach(settings, isNew)
@@ -283,7 +284,10 @@ function connectAfter(waited: Promise<void>, signal: NamedSignal, open: () => Re
   let isClosed = false
   signal.connectionProblem = 'this node has crashed, and waits until it knows mesh time'
   const opened = waited
-    .then(() => (isClosed ? undefined : open()))
+    .then(() => {
+      signal.connectionProblem = undefined
+      return isClosed ? undefined : open()
+    })
     .catch((error: unknown) => void (signal.connectionProblem = messageOf(error)))
   return () => {
     isClosed = true

@@ -9,7 +9,7 @@ const CEILING = { minMs: 10_000, maxMs: 600_000, factor: 8 }
 /** The ceiling is raised when it is this near. */
 const NEAR_MS = 5000
 /** The time runs regularly while it is within this of the estimate, and of the machine's clock plus the stored offset. */
-const TOLERANCE_MS = 250
+export const TOLERANCE_MS = 250
 /** A time that is ahead of the estimate runs at this speed until the estimate has caught up. */
 const SLOW_SPEED = 0.1
 /** A listening node whose machine's clock is further ahead than this does not wait for the mesh to catch up. */
@@ -99,13 +99,18 @@ export class ForwardTime {
     return this.isWaiting(estimate, now) ? estimate : this.#wanted(estimate, now)
   }
 
-  /** The estimate comes from running peers, so it tells how late the crash can have been. Call this before `join`. */
-  confirm({ estimate, host, now }: Clocks): void {
+  /**
+   * The estimate comes from running peers, so it tells how late the crash can have been. Call this before `join`.
+   *
+   * @param aheadMs - how far the peers' time may have been ahead of the present estimate
+   */
+  confirm({ estimate, host, now }: Clocks, aheadMs = 0): void {
     if (this.#crash === undefined) return
     const [{ written, offset }, elapsedMs] = [this.#crash, now - this.#openedAt]
     const byHost = host + offset - elapsedMs
-    // Mesh time may have gone back meanwhile. A machine's clock that is far beyond the ceiling has rather been set.
-    const started = Math.max(estimate - elapsedMs, byHost < this.#firm + CEILING.maxMs ? byHost : -Infinity)
+    const byPeers = aheadMs > TOLERANCE_MS ? estimate + aheadMs : estimate - elapsedMs
+    // Mesh time may have gone back while the peers were down. A clock that is far beyond the ceiling has rather been set.
+    const started = Math.max(byPeers, byHost < this.#firm + CEILING.maxMs ? byHost : -Infinity)
     this.#crash = undefined
     if (started < written) return
     this.#firm = Math.min(this.#firm, started + TOLERANCE_MS)

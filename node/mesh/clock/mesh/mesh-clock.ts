@@ -1,10 +1,10 @@
 import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
-import type { ClockState } from '../../../../protocols/time/index.ts'
+import { PROMISE_MS, type ClockState } from '../../../../protocols/time/index.ts'
 import type { KeptMeshTime } from '../../../base/host/mesh-time.ts'
 import type { EarlyContext } from '../../../base/host/node-context.ts'
 import type { Bounds } from './course.ts'
 import { Discipline, type Moment, type Roster } from './discipline.ts'
-import { ForwardTime, type Clocks } from './forward-time.ts'
+import { ForwardTime, TOLERANCE_MS, type Clocks } from './forward-time.ts'
 import { HostClock } from './host-clock.ts'
 import { timeAt } from './line.ts'
 import { Sources, type Outcome } from './sources.ts'
@@ -67,6 +67,8 @@ export class MeshClock implements KeptMeshTime {
   #isStopped = false
   /** Whether running peers have told the time since the start. */
   #isConfirmed = false
+  /** The latest time that a node may have shown before mesh time went back. */
+  #peak = 0
   /** Present until the wait after a crash has ended, and a new ceiling is on disk. */
   #waited: PromiseWithResolvers<void> | undefined = Promise.withResolvers()
   /** Until when the stored ceiling is kept ahead of the time, on the monotonic clock. */
@@ -151,12 +153,18 @@ export class MeshClock implements KeptMeshTime {
   }
 
   /** The answer to a peer that asks for this node's state. */
-  tell(): ClockState {
+  tell(isAfterCrash = false): ClockState {
     this.#noticeSuspend()
     const state = this.#discipline.tell(this.#moment())
     // Nodes that have crashed together must not confirm the time for each other.
-    const isGuess = !this.#isConfirmed && this.waiting() !== undefined
-    return isGuess ? { ...state, leewayMs: null, boundMs: null, utcBoundMs: null } : state
+    if (this.#awaitsPeers) return { ...state, leewayMs: null, boundMs: null, utcBoundMs: null }
+    if (!isAfterCrash || state.boundMs === null) return state
+    const latest = Math.max(this.#peak, this.#forward.peek(state.time, state.at))
+    return { ...state, boundMs: state.boundMs + (latest - state.time) }
+  }
+
+  get #awaitsPeers(): boolean {
+    return !this.#isConfirmed && this.waiting() !== undefined
   }
 
   /** The validators that this node measures, or would measure if they were connected. */
@@ -200,8 +208,9 @@ export class MeshClock implements KeptMeshTime {
     this.sources.keepOnly(peerIds)
     const { network, membership } = this.#node
     const isBrief = network.isLarge && membership.self.role === 'light' && this.#quickRounds < 0
+    const how = { isBrief, isAfterCrash: this.#awaitsPeers }
     const measured = await Promise.all(
-      peerIds.map(async (peerId) => [peerId, await this.sources.measure(peerId, isBrief)] as const),
+      peerIds.map(async (peerId) => [peerId, await this.sources.measure(peerId, how)] as const),
     )
     if (this.#isStopped) return
     this.#noticeSuspend()
@@ -234,6 +243,7 @@ export class MeshClock implements KeptMeshTime {
     await this.#steer()
     const now = performance.now()
     const estimate = this.#estimate(now)
+    this.#peak = 0
     await this.#forward.reset(estimate, now)
     return before - estimate
   }
@@ -252,7 +262,12 @@ export class MeshClock implements KeptMeshTime {
   async #steer(): Promise<void> {
     const hadJoined = this.#discipline.hasJoined
     const roster = this.#roster()
-    this.#discipline.steer(this.#moment(), roster)
+    const moment = this.#moment()
+    const before = this.#estimate(moment.monotonic)
+    this.#discipline.steer(moment, roster)
+    // Other nodes follow the earlier line until they hear of the step.
+    if (hadJoined && before - this.#estimate(moment.monotonic) > TOLERANCE_MS)
+      this.#peak = Math.max(this.#peak, before + PROMISE_MS)
     if (!this.#isConfirmed) this.#recover(roster)
     if (!hadJoined && this.#discipline.hasJoined) {
       this.#forward.join(this.#estimate(performance.now()))
@@ -267,13 +282,15 @@ export class MeshClock implements KeptMeshTime {
     const others = operators
       .flatMap(({ validators }) => validators)
       .filter((peerId) => peerId !== this.#node.membership.self.peerId)
-    this.#isConfirmed =
-      this.#discipline.stateAt(clocks.now) === 'in step' &&
-      others.some((peerId) => this.#discipline.readingOf(peerId, clocks.now)?.hasJoined)
+    const running = others
+      .flatMap((peerId) => this.#discipline.readingOf(peerId, clocks.now) ?? [])
+      .filter(({ hasJoined }) => hasJoined)
+    this.#isConfirmed = this.#discipline.stateAt(clocks.now) === 'in step' && running.length > 0
+    const boundMs = Math.max(0, ...running.map((reading) => reading.boundMs).filter(Number.isFinite))
     const isAlone = others.length === 0 || clocks.now - this.#startedAt >= PEERS_MS
     // A clock that has jumped beyond the ceiling ends the wait, and joining must not take the time back to that ceiling.
     const hasJumped = this.#discipline.hasJoined && !this.#forward.isWaiting(clocks.estimate, clocks.now)
-    if (this.#isConfirmed || hasJumped) this.#forward.confirm(clocks)
+    if (this.#isConfirmed || hasJumped) this.#forward.confirm(clocks, boundMs)
     else if (isAlone && !this.#node.clock.isUnconfirmed) this.#forward.resume(clocks)
   }
 

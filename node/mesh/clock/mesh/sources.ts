@@ -53,7 +53,7 @@ export class Sources {
    * @param isBrief - sends few pings, because the peer may have a thousand other nodes to answer
    * @returns undefined if the peer did not answer properly and in time
    */
-  async measure(peerId: string, isBrief = false): Promise<Measurement | undefined> {
+  async measure(peerId: string, { isBrief = false, isAfterCrash = false } = {}): Promise<Measurement | undefined> {
     const late = new AbortController()
     const timer = setTimeout(() => {
       late.abort()
@@ -62,7 +62,7 @@ export class Sources {
     try {
       const link = await this.#linkTo(peerId, late.signal)
       const askedAt = performance.now()
-      const { state, udp } = await link.state()
+      const { state, udp } = await link.state(isAfterCrash)
       const quick = udp === null ? [] : await this.#pingByUdp(peerId, udp)
       const exchanges = quick.length > 0 ? quick : await burst(isBrief ? BRIEF_PINGS : PINGS, () => link.ping())
       this.#outcomes.set(peerId, quick.length > 0 ? 'udp' : 'stream')

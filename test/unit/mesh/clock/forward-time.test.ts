@@ -77,6 +77,14 @@ describe('mesh time across a power cut', () => {
     expect(await node.secondsOfWaiting()).to.equal(61)
   })
 
+  it("waits as long as the peers say if the mesh and the machine's clock have both gone back", async () => {
+    const node = await Node.after(8 * MINUTE)
+    await node.boot(-5000)
+    node.clocks.estimate -= 5000
+    node.time.confirm(node.clocks, 5000)
+    expect(await node.secondsOfWaiting()).to.equal(6)
+  })
+
   it("resumes without a peer from the machine's clock and the stored offset", async () => {
     const node = await Node.after(9 * MINUTE)
     await node.boot()
