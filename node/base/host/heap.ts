@@ -9,7 +9,7 @@ const CALM = { share: 0.15, youngBytes: 12 * 1_048_576, smoothingMs: 2000 }
  * A calm process shrinks its heap when it has grown by so many bytes and by this share, and at most this often. A larger
  * heap is left to V8, because the pause could cost the cell its leader.
  */
-const SHRINK = { bytes: 16 * 1_048_576, share: 0.1, everyMs: 60_000, maxHeapBytes: 256 * 1_048_576 }
+const SHRINK = { bytes: 16 * 1_048_576, share: 0.1, everyMs: 60_000, lookMs: 10_000, maxHeapBytes: 256 * 1_048_576 }
 
 let gc: NodeJS.GCFunction | undefined
 let bufferBytes = 0
@@ -40,6 +40,7 @@ export function fitHeapToLoad(isSmall = false): () => void {
   }
   let [before, share] = [{ at: performance.now(), cpuMs: cpuMs() }, 0]
   let shrunk = { at: -Infinity, bytes: process.memoryUsage.rss() }
+  let lookedAt = -Infinity
   return () => {
     const now = { at: performance.now(), cpuMs: cpuMs() }
     const [passedMs, usedMs] = [Math.max(1, now.at - before.at), now.cpuMs - before.cpuMs]
@@ -49,7 +50,8 @@ export function fitHeapToLoad(isSmall = false): () => void {
     const isCalm = share < CALM.share
     set('semi-space-growth-factor', isCalm && youngBytes() >= CALM.youngBytes ? 1 : 2)
     set('heap-growing-percent', isCalm ? 20 : 100)
-    if (!isCalm || now.at - shrunk.at < SHRINK.everyMs) return
+    if (!isCalm || now.at - shrunk.at < SHRINK.everyMs || now.at - lookedAt < SHRINK.lookMs) return
+    lookedAt = now.at
     const bytes = process.memoryUsage.rss()
     shrunk.bytes = Math.min(shrunk.bytes, bytes)
     if (bytes - shrunk.bytes < Math.max(SHRINK.bytes, SHRINK.share * shrunk.bytes)) return

@@ -10,6 +10,8 @@ import type { Alerts } from './types.ts'
 import { Watcher } from './watcher.ts'
 
 const LOOK_MS = 2000
+/** The looks are the largest part of an idle node's work, so they are rarer unless facts fire after a short time. */
+const MAX_LOOK_MS = 4000
 const MAX_EXAMINE_MS = 30_000
 const MAX_SAMPLE_MS = 10_000
 
@@ -54,7 +56,7 @@ function tasksOf(node: NodeContext, config: WatchConfig, watcher: Watcher): Peri
     return { name: `send ${scope} alerts`, everyMs: LOOK_MS / 2, delayMs: LOOK_MS / 2, run: () => notifier.run() }
   })
   return [
-    { name: 'look for alerts', everyMs: LOOK_MS, run: () => watcher.look() },
+    { name: 'look for alerts', everyMs: forMs < 10 * MAX_LOOK_MS ? LOOK_MS : MAX_LOOK_MS, run: () => watcher.look() },
     { name: 'run the doctor', everyMs: examineMs, delayMs: examineMs, run: () => watcher.examine() },
     { name: 'sample the node', everyMs: Math.min(MAX_SAMPLE_MS, stepMs / 2), run: () => watcher.readings.sampleNode() },
     { name: 'sample the disk', everyMs: stepMs / 2, run: () => watcher.readings.sampleDisk() },

@@ -340,7 +340,8 @@ export class MeshClock implements KeptMeshTime {
 
   #peersToAsk(): string[] {
     const { operators, leaders } = this.#roster()
-    const isThere = (peerId: string): boolean => this.sources.isConnected(peerId)
+    const self = this.#node.membership.self.peerId
+    const isThere = (peerId: string): boolean => peerId !== self && this.sources.isConnected(peerId)
     const near = leaders.filter(isThere).slice(0, MAX_LEADERS)
     return near.length > 0 ? near : operators.flatMap(({ validators }) => validators).filter(isThere)
   }

@@ -3,7 +3,7 @@ import type { Service } from '../../../base/host/service.ts'
 import { machineTime } from '../../../base/host/wall-clock.ts'
 import { ticker, type Scheduled, type Task } from '../../../base/host/task.ts'
 
-const LOOK_EVERY_MS = 1_000
+const LOOK_EVERY_MS = 2_000
 /** When two checks are this far apart by the wall clock, the machine has slept. */
 const SLEEP_MS = 10_000
 
