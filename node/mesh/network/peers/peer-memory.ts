@@ -6,6 +6,8 @@ import { MAX_ADDRESSES_PER_PEER, MAX_ADDRESS_BYTES } from '../limits.ts'
 /** Peers kept on disk: enough to find the mesh again when every bootstrap peer is gone. */
 export const MAX_GOOD_PEERS = 64
 const SAVE_INTERVAL_MS = 10_000
+/** The interval while nothing changes but the times at which peers were seen. */
+const UNCHANGED_INTERVAL_MS = 3_600_000
 const KEY = 'peers'
 
 export interface GoodPeer {
@@ -33,11 +35,14 @@ const peersCodec = defineCodec<GoodPeer[]>(
 /** The last 64 peers with which status was exchanged, the latest last. */
 export class PeerMemory {
   readonly #store: Pick<Sublevel, 'get' | 'put'>
+  readonly #now: () => number
   readonly #peers = new Map<string, GoodPeer>()
   #savedAt = -Infinity
+  #hasChanged = false
 
-  constructor(store: Pick<Sublevel, 'get' | 'put'>) {
+  constructor(store: Pick<Sublevel, 'get' | 'put'>, now = () => performance.now()) {
     this.#store = store
+    this.#now = now
   }
 
   async load(): Promise<void> {
@@ -52,26 +57,29 @@ export class PeerMemory {
 
   /** @param peer - if it has no addresses, the known ones are kept, because an old address is better than none */
   remember(peer: GoodPeer): void {
-    const addresses = peer.addresses.length > 0 ? peer.addresses : (this.#peers.get(peer.peerId)?.addresses ?? [])
+    const known = this.#peers.get(peer.peerId)?.addresses
+    const addresses = (peer.addresses.length > 0 ? peer.addresses : (known ?? [])).slice(0, MAX_ADDRESSES_PER_PEER)
+    this.#hasChanged ||= known?.join() !== addresses.join()
     this.#peers.delete(peer.peerId)
-    this.#peers.set(peer.peerId, { ...peer, addresses: addresses.slice(0, MAX_ADDRESSES_PER_PEER) })
+    this.#peers.set(peer.peerId, { ...peer, addresses })
     const oldest = this.#peers.keys().next()
     if (this.#peers.size > MAX_GOOD_PEERS && oldest.done !== true) this.#peers.delete(oldest.value)
   }
 
   forget(peerId: string): void {
-    this.#peers.delete(peerId)
+    if (this.#peers.delete(peerId)) this.#hasChanged = true
   }
 
   /** At most one write in ten seconds, however often peers say hello; `save` at the end keeps the rest. */
   async saveSoon(): Promise<void> {
-    const now = performance.now()
-    if (now - this.#savedAt < SAVE_INTERVAL_MS) return
+    const now = this.#now()
+    if (now - this.#savedAt < (this.#hasChanged ? SAVE_INTERVAL_MS : UNCHANGED_INTERVAL_MS)) return
     this.#savedAt = now
+    this.#hasChanged = false
     await this.save()
   }
 
-  /** Best effort: losing the last seconds of it costs nothing, so it is not synced. */
+  /** Best effort: losing the last changes costs nothing, so it is not synced. */
   async save(): Promise<void> {
     await this.#store.put(KEY, peersCodec.encode(this.all()), { sync: false })
   }

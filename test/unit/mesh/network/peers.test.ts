@@ -40,6 +40,16 @@ describe('peer memory', () => {
     expect(peers.some(({ peerId }) => peerId === 'p9' || peerId === 'p30')).to.equal(false)
   })
 
+  it('is not written for a peer that only says hello again', async () => {
+    let [now, writes] = [0, 0]
+    const memory = new PeerMemory({ get: async () => undefined, put: async () => void writes++ }, () => now)
+    for (; now < 3_000_000; now += 30_000) {
+      memory.remember({ peerId: 'p', addresses: [now < 600_000 ? 'old' : 'new'], seen: now })
+      await memory.saveSoon()
+    }
+    expect(writes).to.equal(2)
+  })
+
   it('is empty where nothing was kept', async () => {
     const memory = new PeerMemory(new MemoryStore())
     await memory.load()
