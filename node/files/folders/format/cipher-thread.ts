@@ -35,6 +35,7 @@ class Thread {
   readonly #waiting = new Map<number, PromiseWithResolvers<Reply>>()
   /** Input travels through shared memory that is used again, because fresh buffers would keep the collector busy. */
   readonly #slots: Uint8Array[] = []
+  readonly #unsent: Request[] = []
   #jobs = 0
   #lastId = 0
   #lastTurn = 0
@@ -43,9 +44,9 @@ class Thread {
   #idle: NodeJS.Timeout | undefined
 
   constructor() {
-    this.#worker.on('message', (reply: Reply) => {
+    this.#worker.on('message', (replies: Reply[]) => {
       this.#hasAnswered = true
-      this.#waiting.get(reply.turn)?.resolve(reply)
+      for (const reply of replies) this.#waiting.get(reply.turn)?.resolve(reply)
     })
     this.#worker.on('error', (error: Error) => this.#end(error))
     this.#worker.on('exit', () => this.#end(new Error('the thread that encrypts has ended')))
@@ -65,7 +66,7 @@ class Thread {
       },
       close: () => {
         if (state === 'closed') return
-        if (state === 'begun') this.#worker.postMessage({ id, turn: 0, isLast: true } satisfies Request, [])
+        if (state === 'begun') this.#post({ id, turn: 0, isLast: true })
         state = 'closed'
         if (--this.#jobs === 0) this.#idle = setTimeout(() => this.#stop(), IDLE_MS).unref()
       },
@@ -90,7 +91,7 @@ class Thread {
         }
     }
     const answered = Promise.withResolvers<Reply>()
-    this.#worker.postMessage({ ...request, parts } satisfies Request, [])
+    this.#post({ ...request, parts })
     this.#waiting.set(request.turn, answered)
     this.#worker.ref()
     const reply = await answered.promise
@@ -101,6 +102,11 @@ class Thread {
     if (!('error' in reply)) return reply.value
     const { code, message, syscall } = reply.error
     throw syscall === undefined ? new CodedError(code, message) : Object.assign(new Error(message), { code, syscall })
+  }
+
+  /** The requests of one turn of the event loop travel together, because a message costs more than a small file's cipher. */
+  #post(request: Request): void {
+    if (this.#unsent.push(request) === 1) setImmediate(() => this.#worker.postMessage(this.#unsent.splice(0), []))
   }
 
   #stop(): void {

@@ -4,6 +4,9 @@ import { codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import type { Step } from './cipher-jobs.ts'
 import { stepOf, type Reply, type Request } from './file-jobs.ts'
 
+/** A reply waits this long for the others of its message. */
+const GATHER_MS = 2
+
 const steps = new Map<number, Step>()
 
 /** Large buffers move to the other thread. Small ones are copied, because they may lie in the pool of `Buffer`. */
@@ -18,22 +21,30 @@ function movable(value: unknown, moved: Set<ArrayBuffer>): unknown {
   return Object.fromEntries(Object.entries(value).map(([key, one]) => [key, movable(one, moved)]))
 }
 
-async function answer({ id, turn, start, parts, isLast }: Request): Promise<void> {
-  if (parts === undefined) return void steps.delete(id)
+async function answer({ id, turn, start, parts, isLast }: Request, moved: Set<ArrayBuffer>): Promise<Reply[]> {
   try {
+    if (parts === undefined) return []
     if (start !== undefined) steps.set(id, stepOf(...start))
-    const moved = new Set<ArrayBuffer>()
-    const value = movable(await steps.get(id)!(parts, isLast), moved)
-    parentPort!.postMessage({ turn, value } satisfies Reply, [...moved])
+    return [{ turn, value: movable(await steps.get(id)!(parts, isLast), moved) }]
   } catch (error) {
-    const failure = {
-      code: codeOf(error),
-      message: messageOf(error),
-      syscall: (error as NodeJS.ErrnoException).syscall,
-    }
-    parentPort!.postMessage({ turn, error: failure } satisfies Reply, [])
+    const { syscall } = error as NodeJS.ErrnoException
+    return [{ turn, error: { code: codeOf(error), message: messageOf(error), syscall } }]
+  } finally {
+    if (isLast) steps.delete(id)
   }
-  if (isLast) steps.delete(id)
 }
 
-parentPort!.on('message', (request: Request) => void answer(request))
+/** No step waits for an event, so this ends before the next message is read. */
+async function answerAll(requests: Request[]): Promise<void> {
+  const [replies, moved] = [[] as Reply[], new Set<ArrayBuffer>()]
+  let sentAt = performance.now()
+  for (const request of requests) {
+    replies.push(...(await answer(request, moved)))
+    if (request !== requests.at(-1) && performance.now() - sentAt < GATHER_MS) continue
+    parentPort!.postMessage(replies.splice(0), [...moved])
+    moved.clear()
+    sentAt = performance.now()
+  }
+}
+
+parentPort!.on('message', (requests: Request[]) => void answerAll(requests))

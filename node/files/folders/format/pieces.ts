@@ -10,6 +10,7 @@ import type { Get, Put } from './unixfs.ts'
 /** The pieces that are being stored or fetched beside the current one have about this many bytes. */
 const AHEAD_BYTES = 8 * 1_048_576
 const MAX_AHEAD_PIECES = 8
+const HELD_BYTES = 65_536
 
 /** A file on this device that probably has some of the pieces that are to be read. */
 export interface SimilarFile {
@@ -30,15 +31,22 @@ const secretOf = ({ identities }: Keyring): Uint8Array => identities.at(-1)!.sec
 async function* cutInThread(content: AsyncIterable<Uint8Array>, cutting: ChunkOptions): AsyncGenerator<CutPiece> {
   const job = begin('cut', cutting, cutting.size)
   let completed: Promise<CutPiece[]> = Promise.resolve([])
+  // A small file goes to the thread in one step.
+  const held: Uint8Array[] = []
+  let size = 0
   try {
     for await (const chunk of content) {
+      if ((size += chunk.length) <= HELD_BYTES) {
+        held.push(new Uint8Array(chunk))
+        continue
+      }
       const pieces = await completed
       // A failure is thrown at the next chunk.
-      ;(completed = job.step([chunk], false)).catch(() => undefined)
+      ;(completed = job.step([...held.splice(0), chunk], false)).catch(() => undefined)
       yield* pieces
     }
     yield* await completed
-    yield* await job.step([], true)
+    yield* await job.step(held, true)
   } finally {
     job.close()
   }
