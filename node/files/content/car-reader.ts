@@ -1,4 +1,5 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { countBuffers } from '../../base/host/heap.ts'
 import { MAX_BLOCK_BYTES } from './constants.ts'
 
 const UNZEROED_FROM_BYTES = 65_536
@@ -65,6 +66,7 @@ class CarReader implements BytesReader {
       if (done === true) return Math.max(0, this.#buffered - this.#passed)
       this.#chunks.push(value)
       this.#buffered += value.length
+      countBuffers(value.length)
     }
   }
 }

@@ -6,6 +6,8 @@ import { sha256 } from '../../../../protocols/shared/sha256.ts'
 const SHA256 = 0x12
 /** Hashing a smaller block takes less time than handing it to the thread pool. */
 const POOLED_FROM_BYTES = 131_072
+/** The thread pool hashes a copy. With SHA instructions a processor exceeds this speed, and the copy costs as much as the hash. */
+const FAST_BYTES_PER_MS = 800_000
 
 /** Code of the multicodec table → name in OpenSSL and bytes of the digest. */
 const NATIVE: ReadonlyMap<number, readonly [name: string, bytes: number]> = new Map([
@@ -69,9 +71,21 @@ export async function matches(cid: CID, bytes: Uint8Array): Promise<boolean> {
   return timingSafeEqual(found, digest)
 }
 
-/** A large block is hashed in the thread pool: 1 MiB would hold the event loop for 1 to 4 ms. */
+let isFast: boolean | undefined
+
+/** Takes the best of several tries, because the system may interrupt one. */
+function hashesFast(): boolean {
+  const sample = new Uint8Array(16_384)
+  return Array.from({ length: 8 }).some(() => {
+    const began = performance.now()
+    sha256(sample)
+    return sample.length / (performance.now() - began) > FAST_BYTES_PER_MS
+  })
+}
+
+/** A slow processor hashes a large block in the thread pool, because 1 MiB would hold its event loop for 3 ms or more. */
 export async function sha256Of(bytes: Uint8Array): Promise<Uint8Array> {
-  if (bytes.byteLength < POOLED_FROM_BYTES) return sha256(bytes)
+  if (bytes.byteLength < POOLED_FROM_BYTES || (isFast ??= hashesFast())) return sha256(bytes)
   // The global one is loaded at its first use; an import would load it with every node.
   return new Uint8Array(await crypto.subtle.digest('SHA-256', bytes as Uint8Array<ArrayBuffer>))
 }

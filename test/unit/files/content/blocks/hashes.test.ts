@@ -42,7 +42,7 @@ const refused = (code: number, digest: Uint8Array): Promise<string> =>
 describe('hashes of blocks', () => {
   const bytes = Buffer.from('abc')
 
-  it('a block that is hashed in the thread pool is told from one with a flipped bit, too', async () => {
+  it('a large block is told from one with a flipped bit, too', async () => {
     // A part of a larger buffer, as a block of a frame is.
     const large = Buffer.alloc(2 ** 20 + 8, 'block').subarray(3, -5)
     const cid = cidOf(0x12, sha256(large))
