@@ -128,6 +128,7 @@ export const SECTIONS: Record<string, Section> = {
     rows: [
       beside('first sync of 10 000 files of 4 KiB', 'Syncthing', 'first sync of 10000 files of 4 KiB', 'Kairos: '),
       beside('first sync of 1 GiB', 'Syncthing', 'first sync of 1024 MiB', 'Kairos: '),
+      beside('first sync of 512 MiB at 100 Mbit/s', 'Syncthing', 'first sync of 512 MiB at 100 Mbit/s', 'Kairos: '),
       [
         'traffic of a rename; of an inserted byte, in 200 MiB',
         ['traffic of a rename of 200 MiB', 'traffic of a byte inserted in 200 MiB'],

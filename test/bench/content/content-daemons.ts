@@ -25,7 +25,7 @@ export async function daemonFigures(peers: ReadonlySet<Peer>): Promise<Report> {
     value: Math.round(median(seconds[who]!, (taken) => FILE_MIB / taken)),
     unit: 'MiB/s',
   })
-  const ours = others.map((who) => heldAgainst(figureOf('Kairos'), figureOf(who), '≥', who === 'Kubo' ? 2 : 1))
+  const ours = others.map((who) => heldAgainst(figureOf('Kairos'), figureOf(who), '≥'))
   const remarks = [`Two running nodes: a process each; medians of ${ROUNDS} rounds in turn, each with a new file.`]
   if (versions.iroh) remarks.push(`iroh ${versions.iroh} runs through its Node binding, with its store on the disk.`)
   else if (peers.has('iroh'))

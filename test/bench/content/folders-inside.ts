@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import * as fs from 'node:fs'
 import { join } from 'node:path'
@@ -17,6 +18,7 @@ const LONGEST_MS = 3_000_000
 const [root = '', who, count, size, more] = process.argv.slice(2)
 process.env['TMPDIR'] = root
 await answer(async () => {
+  if (more === 'slow') execFileSync('tc', 'qdisc add dev lo root tbf rate 100mbit burst 256k latency 50ms'.split(' '))
   const pair = who === 'Kairos' ? await twoNodes() : await twoSyncthings(root)
   const directories = writeFiles(join(root, 'data'))
   const began = performance.now()

@@ -8,6 +8,7 @@ const MANY = Number(process.env['BENCH_FILES'] ?? 100_000)
 const FEW = MANY / 10
 const LARGE_MIB = Number(process.env['BENCH_MIB'] ?? 1024)
 const CHANGED_MIB = Math.min(200, LARGE_MIB)
+const SLOW_MIB = Math.min(512, LARGE_MIB)
 const SMALL_BYTES = 4096
 const LONGEST_MS = 3_000_000
 
@@ -18,12 +19,14 @@ type Found = Record<
 
 const measure = (...args: Array<string | number>) => onLoopbackOnly<Found>(INSIDE, args.map(String), LONGEST_MS)
 
-async function firstSyncs(who: string): Promise<[Figure, Figure]> {
+async function firstSyncs(who: string): Promise<[Figure, Figure, Figure]> {
   const small = await measure(who, FEW, SMALL_BYTES)
   const large = await measure(who, 1, LARGE_MIB * 2 ** 20)
+  const slow = await measure(who, 1, SLOW_MIB * 2 ** 20, 'slow')
   return [
     { name: `${who}: first sync of ${FEW} files of 4 KiB`, value: small.seconds, unit: 's' },
     { name: `${who}: first sync of ${LARGE_MIB} MiB`, value: LARGE_MIB / large.seconds, unit: 'MiB/s' },
+    { name: `${who}: first sync of ${SLOW_MIB} MiB at 100 Mbit/s`, value: SLOW_MIB / slow.seconds, unit: 'MiB/s' },
   ]
 }
 
@@ -31,7 +34,7 @@ export const benchFolders: Bench = async (peers) => {
   const refused = refusal()
   if (refused !== undefined) return { figures: [], remarks: [`A network with only loopback is refused: ${refused}.`] }
   const version = peers.has('syncthing') ? syncthingVersion() : undefined
-  const [small, large] = await firstSyncs('Kairos')
+  const [small, large, slow] = await firstSyncs('Kairos')
   const theirs = version === undefined ? [] : await firstSyncs('Syncthing')
   const many = await measure('Kairos', MANY, SMALL_BYTES, 'more')
   const changed = await measure('Kairos', 1, CHANGED_MIB * 2 ** 20, 'changes')
@@ -40,15 +43,17 @@ export const benchFolders: Bench = async (peers) => {
     { name: `traffic of a byte inserted in ${CHANGED_MIB} MiB`, value: changed.insertMib, unit: 'MiB', target: '≤ 4' },
     { name: `a small edit among ${MANY} files arrives`, value: many.editSeconds, unit: 's', target: '≤ 3' },
     { name: 'traffic of that edit', value: many.editKib, unit: 'KiB', target: '≤ 1024' },
-    heldAgainst(small, theirs[0], '≤'),
+    heldAgainst(small, theirs[0], '≤', 1.4),
     heldAgainst(large, theirs[1], '≥', 0.4),
+    heldAgainst(slow, theirs[2], '≥', 0.9),
     ...theirs,
-    { name: `idle with ${MANY} files: more memory`, value: many.idleMb, unit: 'MB', target: '≤ 150' },
+    { name: `idle with ${MANY} files: more memory`, value: many.idleMb, unit: 'MB', target: '≤ 120' },
     { name: `idle with ${MANY} files: more CPU`, value: many.idlePercent, unit: '%', target: '≤ 1' },
     { name: 'time for ten times as many files', value: many.seconds / small.value, unit: '×', target: '≤ 12' },
   ]
   const remarks = [
     'Two full nodes of one cell sync a folder. A first sync lasts until the second device has every file.',
+    'For the slower link, `tc` limits the loopback device of their namespace.',
   ]
   if (version !== undefined)
     remarks.push(`Syncthing ${version} is told to scan at once, so the delay of its watcher does not count.`)

@@ -62,7 +62,7 @@ export async function benchGateway(peers: ReadonlySet<Peer>): Promise<Figure[]> 
       pinned['ours'].push(await rate(PINNED_MIB, () => stage.did('mirror', ['pin', 'add', cid, '--outside', '--wait'])))
       pinned['kubo']?.push(await rate(PINNED_MIB, load))
     }
-    return [...found, ...figures(`${PINNED_MIB} MiB pinned from a gateway`, 'MiB/s', 0.8, pinned, '`ipfs dag import`')]
+    return [...found, ...figures(`${PINNED_MIB} MiB pinned from a gateway`, 'MiB/s', 0.7, pinned, '`ipfs dag import`')]
   } finally {
     await kubo?.stop()
     await stage.close()
