@@ -34,6 +34,8 @@ LABEL org.opencontainers.image.title="Kairos" \
   org.opencontainers.image.version="$VERSION" \
   org.opencontainers.image.licenses="Apache-2.0 OR MIT"
 ENV NODE_ENV=production KAIROS_PATH=/data NODE_COMPILE_CACHE=/var/cache/kairos
+# With this, glibc returns freed memory to the system.
+ENV GLIBC_TUNABLES=glibc.malloc.arena_max=1:glibc.malloc.mmap_threshold=131072:glibc.malloc.trim_threshold=4194304
 COPY --from=packages /kairos/node_modules /kairos/node_modules
 COPY --from=sources /kairos /kairos
 COPY --from=built /kairos/dist/page /kairos/dist/page

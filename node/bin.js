@@ -8,17 +8,12 @@ import { freshBundle } from './fresh-bundle.js'
 
 const require = createRequire(import.meta.url)
 // Required, not imported: an import also loads Node's file streams and watchers.
-const { existsSync, readdirSync, readlinkSync } = require('node:fs')
+const { existsSync } = require('node:fs')
 
 const OLDEST = [22, 19]
 const EXIT_ERROR = 1
-/** Shells hand over descriptors below this number. A higher one that no argument names has only leaked from a parent. */
-const SHELL_DESCRIPTORS = 64
-/** With these, glibc returns freed memory to the system (base/host/workarounds.md). */
-const ALLOCATOR = { MALLOC_ARENA_MAX: '1', MALLOC_MMAP_THRESHOLD_: '131072', MALLOC_TRIM_THRESHOLD_: '4194304' }
 
 if (isNewEnough(process.versions.node)) {
-  if (process.platform === 'linux' && verb() === 'run') tuneAllocator()
   const cache = compileCache()
   if (cache) module.enableCompileCache?.(cache)
   const source = new URL('./main.ts', import.meta.url)
@@ -36,37 +31,6 @@ if (isNewEnough(process.versions.node)) {
 function isNewEnough(version) {
   const [major, minor] = version.split('.').map(Number)
   return major > OLDEST[0] || (major === OLDEST[0] && minor >= OLDEST[1])
-}
-
-function verb() {
-  return process.argv.slice(2).find((word, at, words) => !word.startsWith('-') && words[at - 1] !== '--path')
-}
-
-/** glibc reads its settings only when a process starts, so the process replaces itself, under the same id. */
-function tuneAllocator() {
-  const { env, execPath, execArgv, argv } = process
-  // glibc removes its own variables for a program with capabilities, so another one prevents a loop.
-  if (env['MALLOC_SET_BY_KAIROS'] || Object.keys(ALLOCATOR).some((name) => name in env) || !isReplaceable()) return
-  const tuned = { ...env, ...ALLOCATOR, MALLOC_SET_BY_KAIROS: Object.keys(ALLOCATOR).join() }
-  process.execve?.(execPath, [execPath, ...execArgv, ...argv.slice(1)], tuned)
-}
-
-/** The replacement would close inherited files, pipes and sockets. Under an emulator it would fail, which aborts Node. */
-function isReplaceable() {
-  try {
-    const open = readdirSync('/proc/self/fd')
-      .filter((fd) => Number(fd) > 2 && Number(fd) < Math.max(SHELL_DESCRIPTORS, inherited().length))
-      .filter((fd) => existsSync(`/proc/self/fd/${fd}`))
-      .map((fd) => readlinkSync(`/proc/self/fd/${fd}`))
-    // Node has both ends of its own pipes.
-    const isOwn = (file) =>
-      file.startsWith('pipe:')
-        ? open.indexOf(file) < open.lastIndexOf(file)
-        : /^(anon_inode:|\/dev\/(null|urandom)$)/.test(file)
-    return !process.permission && open.every(isOwn) && readlinkSync('/proc/thread-self/exe') === process.execPath
-  } catch {
-    return false
-  }
 }
 
 /** The user's own: in the shared temporary directory, Node's default, others could place code for us. */

@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { readdir, readFile, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
+import { ALLOCATOR_ENV } from '../../node/base/host/allocator.ts'
 import { RealCell } from '../helpers/cell/cell.ts'
 import { fingerprint, joinFolder } from '../helpers/content/folder-cell.ts'
 import { eventually } from '../helpers/processes.ts'
@@ -36,7 +37,7 @@ type Sample = Record<'hours' | 'privateMb' | 'descriptors' | 'diskMb' | 'written
 export async function benchSoak(): Promise<Report> {
   if (![DURATION_MS, LOAD].every((value) => Number.isFinite(value) && value > 0))
     throw new Error('BENCH_SOAK_S and BENCH_SOAK_LOAD must be positive numbers')
-  const cell = await RealCell.of(3, { apart: true, env: STEADY_SIGNAL })
+  const cell = await RealCell.of(3, { apart: true, env: { ...ALLOCATOR_ENV, ...STEADY_SIGNAL } })
   try {
     const names = cell.names.toSorted()
     const directories = await joinFolder(cell, 'soak', names)
@@ -51,7 +52,7 @@ export async function benchSoak(): Promise<Report> {
     return {
       figures: [...figuresOf(names, samples), ...answered, synced],
       remarks: [
-        `Three nodes with a steady signal ran for ${DURATION_MS / 1000} s. Each figure is that of the worst node. Slopes are least-squares fits over the second half of the run. Private memory is \`RssAnon\`, and written bytes are \`write_bytes\`.`,
+        `Three nodes with a steady signal and the allocator settings of a service ran for ${DURATION_MS / 1000} s. Each figure is that of the worst node. Slopes are least-squares fits over the second half of the run. Private memory is \`RssAnon\`, and written bytes are \`write_bytes\`.`,
       ],
     }
   } finally {

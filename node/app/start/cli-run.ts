@@ -1,4 +1,5 @@
 import type { RunningNode } from '../../node.ts'
+import { forgetAllocatorSettings } from '../../base/host/allocator.ts'
 import { saveCode } from '../../base/host/code-cache.ts'
 import { EXIT } from '../../base/host/error-kinds.ts'
 import type { Config } from '../../base/config/schema.ts'
@@ -64,12 +65,6 @@ function endLoading({ scheduler }: RunningNode, { footprint }: Config): void {
   if (footprint === 'small') keepHeapSmall()
   shrinkHeap()
   scheduler.schedule([{ name: 'fit the heap to the load', everyMs: 1000, run: fitHeapToLoad(footprint === 'small') }])
-}
-
-/** The programs that the node starts must not inherit what `node/bin.js` has set for this process. */
-function forgetAllocatorSettings(): void {
-  for (const name of process.env['MALLOC_SET_BY_KAIROS']?.split(',') ?? []) delete process.env[name]
-  delete process.env['MALLOC_SET_BY_KAIROS']
 }
 
 async function announce(io: Io, { operations, api }: RunningNode): Promise<void> {

@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs'
 import { constants } from 'node:os'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { whenLeftBehind } from '../../base/cli/termination.ts'
+import { ALLOCATOR_ENV } from '../../base/host/allocator.ts'
 import { startOrphanGuard } from '../../base/host/orphan-guard.ts'
 import { LAUNCH_VARIABLE, type Launched } from './launched.ts'
 import { askToStop } from '../../base/system/signals.ts'
@@ -81,7 +82,12 @@ function argsOf(bin: string): string[] {
 }
 
 function envOf(launched: Launched | undefined): NodeJS.ProcessEnv {
-  return { ...process.env, ...(launched !== undefined && { [LAUNCH_VARIABLE]: JSON.stringify(launched) }) }
+  const allocator = process.argv.includes('run') && ALLOCATOR_ENV
+  return {
+    ...allocator,
+    ...process.env,
+    ...(launched !== undefined && { [LAUNCH_VARIABLE]: JSON.stringify(launched) }),
+  }
 }
 
 function namedPipes(): number[] {

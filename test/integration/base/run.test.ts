@@ -1,7 +1,7 @@
 import { expect } from 'chai'
 import { once } from 'node:events'
 import { globSync } from 'node:fs'
-import { access, readFile } from 'node:fs/promises'
+import { access } from 'node:fs/promises'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { bundle } from '../../../bootstrap/build/bundle.js'
@@ -58,15 +58,6 @@ describe('kairos run', () => {
     expect((await end).code).to.equal(0)
     for (const left of ['lock', 'api', 'api.token'])
       expect(await access(join(path, left)).catch((error: NodeJS.ErrnoException) => error.code)).to.equal('ENOENT')
-  })
-
-  it('has its allocator return memory, in the process that was started', async function () {
-    if (process.platform !== 'linux') this.skip()
-    const { child, end } = await run()
-    const environment = await readFile(`/proc/${child.pid}/environ`, 'latin1')
-    child.kill('SIGTERM')
-    expect((await end).code).to.equal(0)
-    expect(environment).to.contain('MALLOC_ARENA_MAX=1')
   })
 
   it('stops when the process that started it has gone', async () => {

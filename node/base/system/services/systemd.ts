@@ -2,6 +2,7 @@ import { existsSync, readFileSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { isAbsolute, join } from 'node:path'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { ALLOCATOR_ENV } from '../../host/allocator.ts'
 import { runTool } from '../tools.ts'
 import { FINAL_EXIT_CODES, order, type Manager, type Service } from './manager.ts'
 
@@ -62,7 +63,9 @@ Description=Kairos, a node of a peer-to-peer mesh
 
 [Service]
 ${[
-  ...Object.entries(variables).map(([name, value]) => `Environment=${quoted(`${name}=${value}`)}`),
+  ...Object.entries({ ...ALLOCATOR_ENV, ...variables }).map(
+    ([name, value]) => `Environment=${quoted(`${name}=${value}`)}`,
+  ),
   `ExecStart=${words.map((word) => quoted(word).replaceAll('$', () => '$$')).join(' ')}`,
 ].join('\n')}
 SyslogIdentifier=kairos
