@@ -8,6 +8,7 @@ import { isMet, PEERS, type Bench, type Figure, type Peer, type Report } from '.
 
 /** Each is loaded and measured in a process of its own, so that none warms or burdens another. */
 const GROUPS: Record<string, () => Promise<Bench>> = {
+  asked: async () => (await import('./asked.ts')).benchAsked,
   coherence: async () => (await import('./kernels/coherence.ts')).benchCoherence,
   node: async () => (await import('./node.ts')).benchNode,
   idle: async () => (await import('./idle.ts')).benchIdle,

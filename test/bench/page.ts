@@ -1,13 +1,16 @@
 import { readdir, stat } from 'node:fs/promises'
+import { setTimeout as delay } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import type { CDPSession, Page } from 'playwright-core'
 import { buildPage } from '../../bootstrap/build/page.js'
 import type { CoherenceDocument } from '../../node/sensing/coherence/schemas.ts'
 import { findChromium, startChromium } from '../browser/chromium.ts'
 import { firstLoadBytes, MAX_FIRST_LOAD_BYTES } from '../helpers/api/first-load.ts'
+import { endpointOf } from '../helpers/keys/etcd-client.ts'
 import { hourOfEvents } from '../helpers/sensing/hour-of-events.ts'
 import { manyPeers, OVERVIEW, overviewAt } from '../helpers/network/many-peers.ts'
 import { Stage } from '../helpers/processes.ts'
+import { post } from './cell/cell-load.ts'
 import { quantile, type Figure, type Report } from './figure.ts'
 import { linkMemory } from './file-link.ts'
 
@@ -23,6 +26,17 @@ const PAINTED = `window.painted = new Promise((resolve) => {
   }
   requestAnimationFrame(look)
 })`
+const UPDATES = 15
+const UPDATE_PAUSE_MS = 400
+/** When the list of registers has painted this text. */
+const shown = (text: string) => `void (window.shown = new Promise((resolve) => {
+  const list = document.querySelector('register-list')
+  new MutationObserver((_, observer) => {
+    if (!list.textContent.includes('${text}')) return
+    observer.disconnect()
+    requestAnimationFrame(() => setTimeout(() => resolve(Date.now())))
+  }).observe(list, { subtree: true, childList: true, characterData: true })
+}))`
 const FRAMES = `new Promise((resolve) => {
   let frames = 0
   const from = performance.now()
@@ -30,8 +44,29 @@ const FRAMES = `new Promise((resolve) => {
   requestAnimationFrame(next)
 })`
 
+interface Visit {
+  chromium: string
+  stage: Stage
+  page: Page
+  debug: CDPSession
+}
+
 /** The page as a browser has it: how soon, how large, how smooth, and whether it grows. */
 export async function benchPage(): Promise<Report> {
+  const figures = await withPage(async (visit) => [
+    ...(await sizes()),
+    ...(await paint(visit)),
+    await smoothness(visit.page),
+    ...(await growth(visit.page)),
+    await linkMemory(visit.chromium),
+  ])
+  const remarks = [
+    `Size: all rooms, gzip, as the node sends them; the light node is loaded only by who joins with the browser. First useful paint: the median of ${VISITS} visits of a headless Chromium without a cache, from the beginning of the navigation until the first room says whether all is well. Frames: the room Mesh with ${NODES} nodes whose hands turn, for ${WATCHED_MS / 1000} s, without a GPU. Memory: the JavaScript heap after a collection, with the same nodes, before and after an hour of a virtual clock with an event a second.`,
+  ]
+  return { figures, remarks }
+}
+
+export async function withPage(measure: (visit: Visit) => Promise<Figure[]>): Promise<Figure[]> {
   const chromium = findChromium()
   if (chromium === undefined) throw new Error('no Chromium on the PATH: apt install chromium')
   await buildPage()
@@ -44,19 +79,7 @@ export async function benchPage(): Promise<Report> {
     const page = await browser.newPage()
     await page.goto((await stage.did('one', ['ui', '--no-open'])).trim())
     await page.locator('.says h1').waitFor()
-    const debug = await browser.newCDPSession(page)
-    return {
-      figures: [
-        ...(await sizes()),
-        ...(await paint(page, debug)),
-        await smoothness(page),
-        ...(await growth(page)),
-        await linkMemory(chromium),
-      ],
-      remarks: [
-        `Size: all rooms, gzip, as the node sends them; the light node is loaded only by who joins with the browser. First useful paint: the median of ${VISITS} visits of a headless Chromium without a cache, from the beginning of the navigation until the first room says whether all is well. Frames: the room Mesh with ${NODES} nodes whose hands turn, for ${WATCHED_MS / 1000} s, without a GPU. Memory: the JavaScript heap after a collection, with the same nodes, before and after an hour of a virtual clock with an event a second.`,
-      ],
-    }
+    return await measure({ chromium, stage, page, debug: await browser.newCDPSession(page) })
   } finally {
     await browser.close()
     await stage.close()
@@ -95,7 +118,7 @@ async function sizes(): Promise<Figure[]> {
   ]
 }
 
-async function paint(page: Page, debug: CDPSession): Promise<Figure[]> {
+export async function paint({ page, debug }: Visit): Promise<Figure[]> {
   await debug.send('Network.enable')
   await debug.send('Network.setCacheDisabled', { cacheDisabled: true })
   await debug.send('Network.setBypassServiceWorker', { bypass: true })
@@ -109,6 +132,27 @@ async function paint(page: Page, debug: CDPSession): Promise<Figure[]> {
     { name: 'first useful paint on loopback, median', value: quantile(times, 0.5), unit: 'ms', target: '≤ 500' },
     { name: 'first useful paint on loopback, worst', value: Math.max(...times), unit: 'ms' },
   ]
+}
+
+/** From a write by another program until the open page has painted it. Both processes read the same clock. */
+export async function fieldUpdate({ stage, page }: Visit): Promise<Figure> {
+  const { url, token } = await endpointOf(stage.path('one'))
+  const set = (value: string) =>
+    post(`${url}/api/v1/registers/set`, { key: 'field/state', value }, { authorization: `Bearer ${token}` })
+  await stage.did('one', ['space', 'create', 'field'])
+  await set('first')
+  await page.getByRole('link', { name: 'Data', exact: true }).click()
+  await page.locator('register-list').getByText('first').waitFor()
+  const times: number[] = []
+  while (times.length < UPDATES) {
+    const value = `update ${times.length}.`
+    await page.evaluate(shown(value))
+    await delay(UPDATE_PAUSE_MS)
+    const began = Date.now()
+    await set(value)
+    times.push((await page.evaluate<number>('window.shown')) - began)
+  }
+  return { name: 'the page shows a changed register, median', value: quantile(times, 0.5), unit: 'ms', target: '≤ 100' }
 }
 
 async function smoothness(page: Page): Promise<Figure> {

@@ -1,10 +1,11 @@
-import type { Figure, Report } from './figure.ts'
+import { isMet, type Figure, type Report } from './figure.ts'
+import { ASKED } from './results-asked.ts'
 import { SECTIONS, type Row } from './results-rows.ts'
 
 const INTRODUCTION = `# Benchmarks
 
 Each heading names a group. \`npm run bench -- GROUP\` prints all its figures and their targets, and \`--write\` also updates
-this page. The method follows each table. Times and ratios depend strongly on the CPU. Unless a group says otherwise, it was
+this page. The method stands in or after each table. Times and ratios depend strongly on the CPU. Unless a group says otherwise, it was
 measured on this day and machine:`
 const COLUMNS = ['task', 'Kairos', 'peer', 'Kairos is']
 const TIME_UNITS = ['s', 'ms', 'µs']
@@ -21,7 +22,7 @@ export type Measured = Record<string, Report | { error: string }>
  */
 export function updatedPage(old: string, measured: Measured, machine: string): string {
   const [head = '', ...parts] = old.split(/^(?=## )/m).map((part) => part.trimEnd())
-  const groups = Object.keys(SECTIONS).map((name) => {
+  const groups = ['asked', ...Object.keys(SECTIONS)].map((name) => {
     const report = measured[name]
     if (report !== undefined && !('error' in report)) return { name, report }
     return { name, kept: parts.find((part) => part.startsWith(`## ${name}\n`)) }
@@ -29,7 +30,9 @@ export function updatedPage(old: string, measured: Measured, machine: string): s
   const usual = groups.some(({ kept }) => kept !== undefined) ? head.split('\n').at(-1) : machine
   const note = usual === machine ? [] : [`This group: ${machine}`]
   const sections = groups.flatMap(({ name, report, kept }) =>
-    report === undefined ? (kept ?? []) : [...section(name, report), ...note],
+    report === undefined
+      ? (kept ?? [])
+      : [...(name === 'asked' ? askedSection(report) : section(name, report)), ...note],
   )
   return `${[INTRODUCTION, usual, ...sections].join('\n\n')}\n`
 }
@@ -44,6 +47,17 @@ function section(name: string, report: Report): string[] {
     table.join('\n'),
     [method, report.remarks.filter((text) => remarks.test(text))].flat().join('\n'),
   ]
+}
+
+/** The first figure of a row decides whether the row is met. */
+function askedSection({ figures, remarks }: Report): string[] {
+  const cells = ASKED.map(([task, asked, names, method]) => {
+    const found = names.map((name) => find(figures, name))
+    const isMissed = found[0] !== undefined && isMet(found[0]) === false
+    return [task, asked, found.map(amount).join('; ') + (isMissed ? ', **missed**' : ''), method]
+  })
+  const head = ['task', 'asked for', 'measured', 'method']
+  return ['## asked', [head, head.map(() => '---'), ...cells].map(row).join('\n'), remarks.join('\n')]
 }
 
 function cellsOf(one: Row, figures: Figure[]): string[] {

@@ -37,7 +37,7 @@ async function processFigures(withEtcd: boolean): Promise<Figure[]> {
     if (withEtcd) etcds = await ThreeEtcds.start()
     const writers = { cell: await nodes.writer(await nodes.leader()), ...(await etcds?.leaderWriters()) }
     for (const write of Object.values(writers)) await load(write, MANY, WARM_MS)
-    return [...(await loads(writers, 1)), ...(await loads(writers, MANY)), ...(await elections(nodes))]
+    return [...(await loads(writers, 1)), ...(await loads(writers, MANY)), ...(await elections(nodes, KILLS))]
   } finally {
     await Promise.all([nodes.close(), etcds?.close()])
   }
@@ -70,9 +70,9 @@ function loadFigures(who: string, rounds: readonly Load[]): Figure[] {
 }
 
 /** From the kill of the leader to the next acknowledged write, through a node that lives. */
-async function elections(nodes: ThreeNodes): Promise<Figure[]> {
+export async function elections(nodes: ThreeNodes, kills: number): Promise<Figure[]> {
   const times: number[] = []
-  for (let n = 0; n < KILLS; n++) {
+  for (let n = 0; n < kills; n++) {
     const leader = await nodes.leader()
     const [other] = nodes.others(leader)
     const write = await nodes.writer(other!)
@@ -91,13 +91,13 @@ async function elections(nodes: ThreeNodes): Promise<Figure[]> {
   }
   return [
     {
-      name: `leader killed to next acknowledged write, p50 of ${KILLS}`,
+      name: `leader killed to next acknowledged write, p50 of ${kills}`,
       value: quantile(times, 0.5),
       unit: 'ms',
       target: '≤ 1500',
     },
     {
-      name: `leader killed to next acknowledged write, worst of ${KILLS}`,
+      name: `leader killed to next acknowledged write, worst of ${kills}`,
       value: Math.max(...times),
       unit: 'ms',
       target: '≤ 5000',

@@ -1,7 +1,8 @@
+import { once } from 'node:events'
 import { setTimeout as delay } from 'node:timers/promises'
 import { openLines } from '../../helpers/api/api-rows.ts'
 import { Operators } from '../../helpers/chain/operators.ts'
-import type { Figure, Report } from '../figure.ts'
+import { quantile, type Figure, type Report } from '../figure.ts'
 
 const REGISTERS = 1000
 const MESSAGES = 1_000_000
@@ -9,6 +10,9 @@ const BATCH = 1000
 /** The publisher stays at most this many messages ahead, so that the subscriber is not cut off. */
 const WINDOW = 10_000
 const SILENT = { KAIROS_SIGNAL_SOURCE: 'none' }
+const CROSSINGS = 30
+/** A node pauses for 50 ms after each frame of gossip. */
+const CROSSING_PAUSE_MS = 100
 
 /** Two cells of one node each, in processes of their own. */
 export async function benchRegisters(): Promise<Report> {
@@ -17,7 +21,7 @@ export async function benchRegisters(): Promise<Report> {
   try {
     await mesh.found(['alpha', 'beta'])
     return {
-      figures: [await healing(mesh, done.signal), await messages(mesh, done.signal)],
+      figures: [await healing(mesh, done.signal), await crossing(mesh, done.signal), await messages(mesh, done.signal)],
       remarks: [
         'Both nodes wrote every register while the other was stopped. The time runs from their connection to equal digests.',
         `One HTTP client publishes messages of 16 bytes in batches of ${BATCH} with \`local\`, and another parses each.`,
@@ -50,6 +54,20 @@ async function healing(mesh: Operators, signal: AbortSignal): Promise<Figure> {
   while ((await digestOf('alpha')) !== (await digestOf('beta'))) await delay(10)
   const value = performance.now() - (await connected.promise)
   return { name: `${REGISTERS} registers are equal after a partition heals`, value, unit: 'ms', target: '≤ 1000' }
+}
+
+async function crossing(mesh: Operators, signal: AbortSignal): Promise<Figure> {
+  const lines = await openLines(mesh.stage.path('beta'), 'registers/watch?prefix=crew/crossing', signal)
+  await once(lines, 'line')
+  const times: number[] = []
+  while (times.length < CROSSINGS) {
+    await delay(CROSSING_PAUSE_MS)
+    const began = performance.now()
+    const seen = once(lines, 'line').then(() => performance.now() - began)
+    await call(mesh, 'alpha', 'registers/set', { key: 'crew/crossing', value: String(times.length) })
+    times.push(await seen)
+  }
+  return { name: 'a register reaches another cell, median', value: quantile(times, 0.5), unit: 'ms', target: '≤ 1000' }
 }
 
 async function messages(mesh: Operators, signal: AbortSignal): Promise<Figure> {

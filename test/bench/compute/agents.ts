@@ -23,7 +23,7 @@ function runnerMb(pid: number): number {
   return children.reduce((sum, [, kib]) => sum + kib * 1024, 0) / 1e6
 }
 
-async function starts(cell: RealCell): Promise<Figure[]> {
+export async function startFigures(cell: RealCell): Promise<Figure[]> {
   await cell.setLabel('a', 'a', 'bench', 'yes')
   const here = { script: COUNTER, labels: { bench: 'yes' } }
   const [started, answered] = [[], []]
@@ -32,10 +32,12 @@ async function starts(cell: RealCell): Promise<Figure[]> {
     answered.push(await timed(() => cell.post('a', 'agents/ask', { name: `s${n}`, method: 'total' })))
     await cell.post('a', 'agents/stop', { name: `s${n}` })
   }
+  let answers = 0
   const many = await timed(async () => {
     await cell.post('a', 'collectives/start', { name: 'many', count: AWAKE, ...here })
-    const { isDecided } = await cell.post('a', 'collectives/ask', { name: 'many', method: 'total' })
+    const { isDecided, answer } = await cell.post('a', 'collectives/ask', { name: 'many', method: 'total' })
     if (!isDecided) throw new Error('a member did not answer')
+    answers = answer.length
   })
   const memory = runnerMb(cell.pid('a'))
   await cell.post('a', 'collectives/stop', { name: 'many' })
@@ -44,6 +46,7 @@ async function starts(cell: RealCell): Promise<Figure[]> {
     { name: 'waking an agent for its first answer, median', value: quantile(answered, 0.5), unit: 'ms' },
     { name: 'start of an agent on a warm node, median', value: quantile(started, 0.5), unit: 'ms', target: '≤ 10' },
     { name: 'start of an agent and its first answer, median', value: quantile(both, 0.5), unit: 'ms' },
+    { name: 'agents that answer on one node', value: answers, unit: 'agents', target: `≥ ${AWAKE}` },
     { name: `${AWAKE} agents started and answering on one node`, value: many, unit: 'ms', target: '≤ 3000' },
     { name: `runner process with ${AWAKE} awake agents`, value: memory, unit: 'MB', target: '≤ 250' },
   ]
@@ -86,7 +89,7 @@ export async function benchAgents(): Promise<Report> {
   const cell = await RealCell.of(3, { apart: true })
   try {
     return {
-      figures: [...(await starts(cell)), await steps(cell), await failover(cell)],
+      figures: [...(await startFigures(cell)), await steps(cell), await failover(cell)],
       remarks: [
         'A start is committed by three nodes. The agent gets its instance with its first message.',
         'Two HTTP clients for each agent ask its owner, without ids. The steps are counted in the agents’ state.',

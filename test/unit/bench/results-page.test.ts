@@ -50,6 +50,13 @@ describe('the page of results', () => {
     expect(updatedPage(old, { node, kv: kv(50) }, 'Tuesday')).to.equal(old.replace('Monday', 'Tuesday'))
   })
 
+  it('begins with what the source documents ask for, and marks what is missed', () => {
+    const asked = reportOf('ms', { 'round trip on a WebSocket, median': 778, 'a commit, median': 3 })
+    const page = updatedPage(old, { asked }, 'Monday')
+    expect(page).to.match(/Monday\n\n## asked.*## node/s)
+    expect(page).to.include('| < 1 ms | 778 ms, **missed** |').and.include('| < 100 ms | 3 ms; not measured |')
+  })
+
   it('loses nothing of the committed page', () => {
     const committed = readFileSync(new URL('../../bench/RESULTS.md', import.meta.url), 'utf8')
     expect(updatedPage(committed, {}, 'Tuesday')).to.equal(committed)

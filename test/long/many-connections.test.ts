@@ -1,0 +1,60 @@
+import { expect } from 'chai'
+import { readFile } from 'node:fs/promises'
+import { WebSocketCrowd } from '../helpers/api/web-socket-crowd.ts'
+import { endpointOf } from '../helpers/keys/etcd-client.ts'
+import { eventually, Stage } from '../helpers/processes.ts'
+
+const CONNECTIONS = 10_000
+/** Twice what a subscribed connection was seen to take. */
+const MOST_BYTES_EACH = 100_000
+
+describe('a node with default settings and 10,000 WebSockets of one token', function () {
+  this.timeout(600_000)
+  const crowd = new WebSocketCrowd()
+  let stage: Stage
+  let pid: number
+  let url: string
+  let owner: string
+
+  const privateBytes = async () =>
+    1024 * Number(/^RssAnon:\s+(\d+)/m.exec(await readFile(`/proc/${pid}/status`, 'latin1'))![1])
+  async function subscribers(): Promise<number> {
+    const metrics = await fetch(`${url}/metrics`, { headers: { authorization: `Bearer ${owner}` } })
+    return Number(/^kairos_topic_subscriber_entries (\d+)/m.exec(await metrics.text())![1])
+  }
+  async function subscribeAll(name: string): Promise<void> {
+    const { token } = await stage.json<{ token: string }>('one', ['token', 'create', name, '--allow', 'topic.sub:news'])
+    await crowd.subscribe(CONNECTIONS, { url, token, subject: 'news' })
+  }
+
+  before(async function () {
+    if (process.platform !== 'linux') return this.skip()
+    stage = await Stage.open()
+    // The profile only keeps the node on loopback and on free ports.
+    await stage.did('one', ['init', '--name', 'one', '--profile', 'test'])
+    pid = (await stage.runApart('one')).child.pid!
+    ;({ url, token: owner } = await endpointOf(stage.path('one')))
+  })
+  afterEach(() => crowd.close())
+  after(() => stage?.close())
+
+  it('gives each of them every message, and forgets them when they hang up', async () => {
+    const before = await privateBytes()
+    await subscribeAll('first')
+    expect(await subscribers()).to.equal(CONNECTIONS)
+    for (const data of ['one', 'two']) {
+      const heard = await crowd.hear(() => stage.did('one', ['topic', 'pub', 'news', data]))
+      expect(heard.filter(({ params }) => params?.rows[0].data === data)).to.have.length(CONNECTIONS)
+    }
+    expect((await privateBytes()) - before).to.be.below(CONNECTIONS * MOST_BYTES_EACH)
+    crowd.close()
+    await eventually('no subscriber is left', async () => (await subscribers()) === 0)
+  })
+
+  it('ends all their subscriptions when the token is revoked', async () => {
+    await subscribeAll('second')
+    const heard = await crowd.hear(() => stage.did('one', ['token', 'revoke', 'second']))
+    expect(heard.filter(({ error }) => error?.data.code === 'E_UNAUTHORIZED')).to.have.length(CONNECTIONS)
+    await eventually('no subscriber is left', async () => (await subscribers()) === 0)
+  })
+})
