@@ -1,4 +1,5 @@
 import { expect } from 'chai'
+import { execFileSync } from 'node:child_process'
 import { readFile } from 'node:fs/promises'
 import { WebSocketCrowd } from '../helpers/api/web-socket-crowd.ts'
 import { endpointOf } from '../helpers/keys/etcd-client.ts'
@@ -51,10 +52,30 @@ describe('a node with default settings and 10,000 WebSockets of one token', func
     await eventually('no subscriber is left', async () => (await subscribers()) === 0)
   })
 
-  it('ends all their subscriptions when the token is revoked', async () => {
+  it('closes them all when the token is revoked', async () => {
     await subscribeAll('second')
-    const heard = await crowd.hear(() => stage.did('one', ['token', 'revoke', 'second']))
-    expect(heard.filter(({ error }) => error?.data.code === 'E_UNAUTHORIZED')).to.have.length(CONNECTIONS)
+    await stage.did('one', ['token', 'revoke', 'second'])
+    await eventually('all connections are closed', () => crowd.openCount === 0)
     await eventually('no subscriber is left', async () => (await subscribers()) === 0)
+  })
+})
+
+describe('a node that may open only 1024 files', function () {
+  this.timeout(300_000)
+
+  it('refuses WebSockets before its descriptors run out', async function () {
+    if (process.platform !== 'linux') return this.skip()
+    const [stage, crowd] = [await Stage.open(), new WebSocketCrowd()]
+    try {
+      await stage.did('one', ['init', '--name', 'one', '--profile', 'test'])
+      execFileSync('prlimit', ['--nofile=1024', `--pid=${(await stage.runApart('one')).child.pid}`])
+      const access = { ...(await endpointOf(stage.path('one'))), subject: 'news' }
+      await crowd.subscribe(512, access)
+      expect(await crowd.subscribe(1, access).catch(String)).to.include('503')
+      await stage.did('one', ['kv', 'put', 'still', 'working'])
+    } finally {
+      crowd.close()
+      await stage.close()
+    }
   })
 })

@@ -3,6 +3,7 @@ import type { Caller } from '../../base/http/caller.ts'
 import { callMethod, type Backend, type Item, type Params } from './calls.ts'
 import type { Link } from './link.ts'
 import { isEndless, type Method } from '../../base/http/methods.ts'
+import { onSharedAbort } from '../../base/http/shared-abort.ts'
 import { errorText, resultText, type Id, type Request } from './rpc-messages.ts'
 
 /** Delivers the response to a request, alone or as a part of a batch. */
@@ -93,7 +94,7 @@ export class RpcCall {
     const onEnded = (): void => {
       if (!signal.aborted) this.cancel(ended!.reason)
     }
-    ended?.addEventListener('abort', onEnded)
+    const stopListening = ended && onSharedAbort(ended, onEnded)
     if (ended?.aborted) onEnded()
     try {
       for await (const item of items) {
@@ -105,7 +106,7 @@ export class RpcCall {
         this.#link.send(JSON.stringify({ jsonrpc: '2.0', method: 'rpc.item', params: { id: this.id, ...item } }))
       }
     } finally {
-      ended?.removeEventListener('abort', onEnded)
+      stopListening?.()
     }
   }
 

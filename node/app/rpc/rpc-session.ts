@@ -6,6 +6,7 @@ import { MAX_OPEN_CALLS, MAX_OPEN_STREAMS } from './limits.ts'
 import type { Link, Receiver } from './link.ts'
 import type { Lobby } from './lobby.ts'
 import { isEndless } from '../../base/http/methods.ts'
+import { onSharedAbort } from '../../base/http/shared-abort.ts'
 import { RpcCall, type Respond } from './rpc-call.ts'
 import { errorText, parseMessage, resultText, type Id, type Refusal, type Request } from './rpc-messages.ts'
 
@@ -30,6 +31,8 @@ export class RpcSession implements Receiver {
   #waitingBytes = 0
   #streams = 0
   #caller: Caller | undefined
+  /** Stops waiting for the end of the caller's token. */
+  #stopListening: (() => void) | undefined
   #isAuthenticating = false
   #isAwaitingDrain = false
   #window = Infinity
@@ -175,9 +178,9 @@ export class RpcSession implements Receiver {
   }
 
   #admit(caller: Caller): void {
-    this.#caller?.ended?.removeEventListener('abort', this.#onTokenEnded)
+    this.#stopListening?.()
     this.#caller = caller
-    caller.ended?.addEventListener('abort', this.#onTokenEnded)
+    this.#stopListening = caller.ended && onSharedAbort(caller.ended, this.#onTokenEnded)
     this.#lobby.leave(this.#link)
     for (const call of this.#open.values()) call.renew(caller)
   }
@@ -190,7 +193,7 @@ export class RpcSession implements Receiver {
   }
 
   #onClose(): void {
-    this.#caller?.ended?.removeEventListener('abort', this.#onTokenEnded)
+    this.#stopListening?.()
     this.#waiting = []
     if (this.#open.size === 0) return
     const reason = new CodedError('E_CLIENT_GONE', 'the client has hung up')

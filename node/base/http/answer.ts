@@ -72,8 +72,8 @@ export async function ndjson(
 }
 
 /** Like a live `ndjson`, but writes each batch of rows at once, which is several times faster for small rows. */
-export function ndjsonBatches(call: StreamingCall, batches: AsyncIterable<readonly unknown[]>): Promise<Reply> | Reply {
-  async function* rows(): AsyncIterable<unknown> {
+export function ndjsonBatches<T>(call: StreamingCall, batches: AsyncIterable<readonly T[]>): AsyncIterable<T> | Reply {
+  async function* rows(): AsyncIterable<T> {
     for await (const batch of batches) yield* batch
   }
   async function* lines(): AsyncIterable<string> {
@@ -85,7 +85,8 @@ export function ndjsonBatches(call: StreamingCall, batches: AsyncIterable<readon
       yield `${JSON.stringify(errorBody(error))}\n`
     }
   }
-  if (call.outgoing === undefined) return ndjson(call, rows(), { live: true })
+  // A caller within the process would only parse the lines again.
+  if (call.outgoing === undefined) return rows()
   const plain = { ...headers(NDJSON_TYPE), ...UNBUFFERED }
   if (!wantsFrames(call)) return new Reply(200, plain, lines())
   return new Reply(200, { ...plain, [FRAMES_HEADER]: '1' }, inFrames(withKeepAlives(lines()), call))

@@ -1,4 +1,8 @@
+import { readFileSync } from 'node:fs'
 import type { Socket } from 'node:net'
+
+/** Upgraded connections leave this many descriptors to the databases and the peers, or half of a lower limit. */
+const SPARE_DESCRIPTORS = 4096
 
 /**
  * Bounds the connections of a listener. When the limit is reached, the oldest connection that has never sent a request is
@@ -10,6 +14,7 @@ export class Connections {
   readonly #upgraded = new Set<Socket>()
   readonly #maxOpen: number
   readonly #maxUpgraded: number
+  #descriptorRoom: number | undefined
 
   constructor(maxOpen: number, maxUpgraded: number) {
     this.#maxOpen = maxOpen
@@ -43,7 +48,8 @@ export class Connections {
   /** Moves a connection to the pool of upgraded connections. @returns false if that pool is full */
   markUpgraded(socket: Socket): boolean {
     if (this.#upgraded.has(socket)) return true
-    if (this.#upgraded.size >= this.#maxUpgraded) return false
+    this.#descriptorRoom ??= descriptorRoom()
+    if (this.#upgraded.size >= Math.min(this.#maxUpgraded, this.#descriptorRoom)) return false
     this.#remove(socket)
     this.#upgraded.add(socket)
     return true
@@ -63,5 +69,15 @@ export class Connections {
     this.#open.delete(socket)
     this.#silent.delete(socket)
     this.#upgraded.delete(socket)
+  }
+}
+
+/** Only Linux tells a process its limit of open files. */
+function descriptorRoom(): number {
+  try {
+    const limit = Number(/^Max open files +(\d+)/m.exec(readFileSync('/proc/self/limits', 'latin1'))?.[1] ?? Infinity)
+    return limit - Math.min(SPARE_DESCRIPTORS, Math.floor(limit / 2))
+  } catch {
+    return Infinity
   }
 }

@@ -10,6 +10,7 @@ import { checkContentType, readInput, readUpload } from './request.ts'
 import type { Route } from './route.ts'
 import type { Router, Target } from './router.ts'
 import { contentOf, Upgrade, type Call } from './serve.ts'
+import { onSharedAbort } from './shared-abort.ts'
 
 /** What all calls of one listener share. */
 export interface CallContext {
@@ -92,8 +93,7 @@ function closedWith(ended: AbortSignal | undefined, upgrade: Upgrade): Upgrade {
   return new Upgrade((request, socket, head) => {
     const close = (): void => void socket.destroy()
     if (ended.aborted) return close()
-    ended.addEventListener('abort', close)
-    socket.once('close', () => ended.removeEventListener('abort', close))
+    socket.once('close', onSharedAbort(ended, close))
     upgrade.accept(request, socket, head)
   })
 }

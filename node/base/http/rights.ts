@@ -1,7 +1,7 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import { unlessAborted } from '../../../protocols/shared/unless-aborted.ts'
 import type { Caller } from './caller.ts'
 import type { Route } from './route.ts'
+import { onSharedAbort } from './shared-abort.ts'
 
 /** One name, or all names that begin with a prefix. */
 export type Resource = string | { prefix: string }
@@ -66,9 +66,13 @@ export function whileAllowed<T>(
   if (caller === undefined || ended === undefined) return source
   const iterator = source[Symbol.asyncIterator]()
   const next = async (): Promise<IteratorResult<T>> => {
+    let stopListening: (() => void) | undefined
     try {
       ended.throwIfAborted()
-      const step = await unlessAborted(iterator.next(), ended)
+      const step = await new Promise<IteratorResult<T>>((resolve, reject) => {
+        stopListening = onSharedAbort(ended, () => reject(ended.reason))
+        iterator.next().then(resolve, reject)
+      })
       const refusal = caller.refusal?.()
       if (refusal !== undefined) throw refusal
       if (step.done !== true) call.recheck?.()
@@ -76,6 +80,8 @@ export function whileAllowed<T>(
     } catch (error) {
       iterator.return?.().catch(() => undefined)
       throw ended.aborted ? ended.reason : withoutSuggestion(caller, error)
+    } finally {
+      stopListening?.()
     }
   }
   const end = async (): Promise<IteratorResult<T>> => (await iterator.return?.()) ?? { done: true, value: undefined }

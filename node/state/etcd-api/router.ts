@@ -1,5 +1,6 @@
 import { codeOf } from '../../../protocols/shared/errors.ts'
 import { bearerOf, type Caller } from '../../base/http/caller.ts'
+import { onSharedAbort } from '../../base/http/shared-abort.ts'
 import { clientCertificateOf } from '../tokens/index.ts'
 import type { Addresses } from './addresses.ts'
 import { MAX_STREAMED_BYTES, type Backend, type StreamName, type UnaryMethods, type UnaryName } from './backend.ts'
@@ -94,7 +95,7 @@ export class Router {
     const { ended } = caller
     ended?.throwIfAborted()
     const onTokenEnd = (): void => call.end(grpcErrorOf(ended!.reason))
-    ended?.addEventListener('abort', onTokenEnd)
+    const stopListening = ended && onSharedAbort(ended, onTokenEnd)
     this.#streams.add(call)
     try {
       await (name === 'Watch'
@@ -103,7 +104,7 @@ export class Router {
       call.end()
     } finally {
       this.#streams.delete(call)
-      ended?.removeEventListener('abort', onTokenEnd)
+      stopListening?.()
     }
   }
 }

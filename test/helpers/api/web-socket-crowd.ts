@@ -21,6 +21,10 @@ export async function openWebSocket(url: string, token: string): Promise<WebSock
 export class WebSocketCrowd {
   readonly #webSockets: WebSocket[] = []
 
+  get openCount(): number {
+    return this.#webSockets.filter(({ readyState }) => readyState === WebSocket.OPEN).length
+  }
+
   async subscribe(count: number, { url, token, subject }: Record<'url' | 'token' | 'subject', string>): Promise<void> {
     const one = async () => {
       const webSocket = await openWebSocket(url, token)
