@@ -11,7 +11,7 @@ const LISTENING_MS = 60_000
 /** The interval while the mesh has no signal, so that an idle node writes little. */
 export const SILENT_MS = 600_000
 /** These events occur every second or matter only to live watchers. */
-const UNNOTED = new Set(['coherence', 'epoch', 'gap', 'reminder', 'beat'])
+const UNNOTED = new Set(['coherence', 'epoch', 'gap', 'reminder', 'beat', 'register'])
 
 type Sources = Pick<NodeContext, 'config' | 'scheduler' | 'events' | 'coherence' | 'pool' | 'chain' | 'onCall' | 'log'>
 

@@ -14,6 +14,8 @@ export const registers = defineFeature({
   helpTopic: 'State',
   verbs: { space: () => import('./cli-space.ts'), reg: () => import('./cli.ts') },
   errors: ERRORS,
+  events: ['register'],
+  eventRights: { register: { action: 'reg.read' } },
   routes: () => import('./routes.ts'),
   gossip: (meshId) => [registersTopic(meshId)],
   service: () => import('./service.ts'),

@@ -5,6 +5,7 @@ import { checksOf } from './checks.ts'
 import type { Entry } from './entry.ts'
 import { createHandlers } from './handlers.ts'
 import { storedBytes } from './limits.ts'
+import { Notifier } from './notifier.ts'
 import { Replication } from './replication.ts'
 import { Spaces, type Space } from './spaces.ts'
 import { Views } from './views.ts'
@@ -15,7 +16,11 @@ const COMPARE_EVERY_MS = 10_000
 export function create(node: NodeContext): RunningFeature {
   const { metrics } = node
   const views = new Views(node.membership)
-  const spaces = new Spaces(node.store('registers'), (space, keys) => views.changed(space, keys))
+  const notifier = new Notifier(node.events)
+  const spaces = new Spaces(node.store('registers'), (space, keys) => {
+    views.changed(space, keys)
+    if (keys.length > 0 && space !== spaces.removals) notifier.changed(space.label)
+  })
   const replication = new Replication(node, spaces)
   const writes = metrics.counter('kairos_register_writes_total', 'Register entries that this node has written')
   const send = (entry: Entry): void => {

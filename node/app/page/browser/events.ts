@@ -25,6 +25,7 @@ const TYPES = [
   'log',
   'pin',
   'name',
+  'register',
   'node',
   'alert',
   'reminder',

@@ -22,7 +22,12 @@ class RegisterList extends Room {
   /** For each page before the shown one, its last key. */
   #cursors: string[] = []
   readonly #resolving = new Action(this)
-  readonly #found = new Live(this, (signal) => this.#find(signal), { everyMs: 2000 })
+  readonly #found = new Live(this, (signal) => this.#find(signal), {
+    on: ['register'],
+    restMs: 100,
+    isCostly: true,
+    everyMs: 2000,
+  })
 
   async #find(signal: AbortSignal) {
     const { spaces } = await get<typeof listSpaces>('/api/v1/spaces', {}, signal)
