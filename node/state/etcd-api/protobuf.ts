@@ -34,6 +34,9 @@ const MAX_MESSAGE_BYTES = 2 ** 31 - 1
 export const MAX_DEPTH = 20
 export const MAX_ELEMENTS = 16_384
 
+const MAX_KEPT_IDS = 256
+const idVarints = new Map<string, Uint8Array>()
+
 /** The codec of one protobuf message. Fields that are not on the wire are absent, except for repeated ones. */
 export class Message<T extends object> {
   /** etcd's names of the fields, where they are not ours in snake case. */
@@ -128,7 +131,7 @@ export class Message<T extends object> {
       return tagSize + add(parts, bytes.length) + add(parts, bytes)
     }
     if (typeof kind === 'object') return tagSize + add(parts, kind.indexOf(value as string))
-    if (kind === 'id' || kind === 'uid') return tagSize + add(parts, varintOf(BigInt(`0x0${value as string}`)))
+    if (kind === 'id' || kind === 'uid') return tagSize + add(parts, varintOfId(value as string))
     const whole = Number(value)
     return tagSize + add(parts, whole === whole >>> 0 ? whole : varintOf(BigInt(whole)))
   }
@@ -196,6 +199,16 @@ function writePart(frame: Buffer, at: number, part: Exclude<Part, LongList>): nu
   for (; part > 0x7f; part >>>= 7) frame[at++] = part | 0x80
   frame[at] = part
   return at + 1
+}
+
+/** Every answer has the ids of the cluster and of the member, and big integers are slow. */
+function varintOfId(id: string): Uint8Array {
+  let bytes = idVarints.get(id)
+  if (bytes === undefined) {
+    if (idVarints.size >= MAX_KEPT_IDS) idVarints.clear()
+    idVarints.set(id, (bytes = varintOf(BigInt(`0x0${id}`))))
+  }
+  return bytes
 }
 
 function varintOf(number: bigint): Uint8Array {

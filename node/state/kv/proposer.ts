@@ -14,9 +14,11 @@ const MAX_IN_FLIGHT = 128
 const MAX_LARGE = 2
 const MAX_WAIT_MS = 10_000
 const MAX_PENDING = 4096 + MAX_IN_FLIGHT
-/** While this many commands are under way, further requests gather for the next one, but for `GATHER_MS` at most. */
-const PIPELINE = 2
-const GATHER_MS = 10
+/**
+ * Each command costs every member a sync and several messages, so requests gather while one is under way. They do not
+ * wait out a long round trip: they wait a millisecond for each request of the last command, within these bounds.
+ */
+const GATHER_MS = { least: 10, most: 40 }
 /** A command is proposed when it has this size. With one more request it still fits into 256 KiB. */
 const BATCH_BYTES = 131_072
 /** What a request takes in a command beside its body and its subject. */
@@ -54,6 +56,7 @@ export class Proposer {
   #gatheredBytes = 0
   #pending = 0
   #batches = 0
+  #gatherMs = GATHER_MS.least
   #timer: NodeJS.Timeout | undefined
 
   constructor(cell: Pick<CellState, 'submit' | 'requireKnown'>, now: () => number, quotaBytes: number) {
@@ -92,8 +95,8 @@ export class Proposer {
     this.#gatheredBytes += WRITE_BYTES + body.length + 3 * subject.length
     const count = this.#gathered.push(pending)
     if (count === kv.MAX_BATCH || this.#gatheredBytes >= BATCH_BYTES) this.#flush()
-    else if (count === 1 && this.#batches < PIPELINE) setImmediate(this.#flush)
-    else if (count === 1) this.#timer = setTimeout(this.#flush, GATHER_MS)
+    else if (count === 1 && this.#batches === 0) setImmediate(this.#flush)
+    else if (count === 1) this.#timer = setTimeout(this.#flush, this.#gatherMs)
   }
 
   readonly #flush = (): void => {
@@ -103,9 +106,10 @@ export class Proposer {
     this.#gathered = []
     this.#gatheredBytes = 0
     this.#batches += 1
+    this.#gatherMs = Math.min(GATHER_MS.most, Math.max(GATHER_MS.least, batch.length))
     void this.#proposeBatch(batch).then(() => {
       this.#pending -= batch.length
-      if (--this.#batches < PIPELINE && this.#gathered.length > 0) setImmediate(this.#flush)
+      if (--this.#batches === 0 && this.#gathered.length > 0) setImmediate(this.#flush)
     })
   }
 
