@@ -5,13 +5,26 @@ import { LineReader } from './line-reader.ts'
 import { Link, type Receiver } from './link.ts'
 import { errorText } from './rpc-messages.ts'
 
+const JOINED_CHARS = 16_384
+
 /** Carries JSON-RPC on a Unix socket, with one message on each line. */
 export function serveLines(socket: Socket, open: (link: Link) => Receiver): void {
+  // The lines of one tick are joined, because a write to a stream costs more than a short line.
+  let unwritten = ''
+  const flush = (): void => {
+    if (unwritten !== '' && socket.writable) socket.write(unwritten)
+    unwritten = ''
+  }
   const link = new Link(socket, {
-    write: (text) => void socket.write(`${text}\n`),
+    write(text) {
+      if (unwritten === '') process.nextTick(flush)
+      unwritten += `${text}\n`
+      if (unwritten.length >= JOINED_CHARS) flush()
+    },
     pause: () => void socket.pause(),
     resume: () => void socket.resume(),
     close(reason) {
+      flush()
       if (reason !== undefined && socket.writable) socket.write(`${errorText(null, reason)}\n`)
       socket.destroySoon()
     },

@@ -1,4 +1,4 @@
-import { requestOf } from '../../../consensus/cell-state/index.ts'
+import { get, requestOf } from '../../../consensus/cell-state/index.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
 import { editDistance } from '../../base/config/keys.ts'
@@ -15,6 +15,8 @@ const FARTHEST = 3
 export class OwnNames {
   readonly #cell: CellState
   readonly #self: string
+  /** Names are read far more often than they change, so a record is decoded once for as long as it is in memory. */
+  readonly #decoded = new WeakMap<Uint8Array, readonly Version[]>()
   readonly #nameOf: (peerId: string) => string
   readonly #isCell: (name: string) => boolean
 
@@ -39,7 +41,10 @@ export class OwnNames {
 
   /** As it was applied here: no other node is asked. */
   get(name: string): Versions | undefined {
-    return agreedNames.get(this.#cell.tree, name) as Versions | undefined
+    const { tree } = this.#cell
+    const record = get(tree, agreedNames.keyOf(name))
+    if (record !== undefined && !this.#decoded.has(record)) this.#decoded.set(record, agreedNames.get(tree, name)!)
+    return record && (this.#decoded.get(record) as Versions | undefined)
   }
 
   /** After all that was agreed before, unless `stale`. @throws {CodedError} E_NAME_UNKNOWN, E_NO_QUORUM */
