@@ -6,7 +6,7 @@ import { endpointOf } from '../helpers/keys/etcd-client.ts'
 import { eventually, Stage } from '../helpers/processes.ts'
 
 const CONNECTIONS = 10_000
-/** Twice what a subscribed connection was seen to take. */
+/** A subscribed connection takes about 20 kB, and garbage waits for a collection. */
 const MOST_BYTES_EACH = 100_000
 
 describe('a node with default settings and 10,000 WebSockets of one token', function () {

@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { readFile } from 'node:fs/promises'
 import { COUNTER } from '../../helpers/compute/agent-scripts.ts'
 import { RealCell } from '../../helpers/cell/cell.ts'
+import { endpointOf } from '../../helpers/keys/etcd-client.ts'
 import { post } from '../cell/cell-load.ts'
 import { quantile, type Figure, type Report } from '../figure.ts'
 
@@ -26,10 +27,14 @@ function runnerMb(pid: number): number {
 export async function startFigures(cell: RealCell): Promise<Figure[]> {
   await cell.setLabel('a', 'a', 'bench', 'yes')
   const here = { script: COUNTER, labels: { bench: 'yes' } }
+  const { url, token } = await endpointOf(cell.stage.path('a'))
+  // `fetch` would add its own time, which is large beside 10 ms.
+  const call = (route: string, body: object) =>
+    post(`${url}/api/v1/${route}`, body, { authorization: `Bearer ${token}` })
   const [started, answered] = [[], []]
   for (let n = 0; n < STARTS; n++) {
-    started.push(await timed(() => cell.post('a', 'agents/start', { name: `s${n}`, ...here })))
-    answered.push(await timed(() => cell.post('a', 'agents/ask', { name: `s${n}`, method: 'total' })))
+    started.push(await timed(() => call('agents/start', { name: `s${n}`, ...here })))
+    answered.push(await timed(() => call('agents/ask', { name: `s${n}`, method: 'total' })))
     await cell.post('a', 'agents/stop', { name: `s${n}` })
   }
   let answers = 0
