@@ -6,7 +6,7 @@ import { ThreeNodes } from './cell/cell-nodes.ts'
 import { benchRegisters } from './cell/registers.ts'
 import { startFigures } from './compute/agents.ts'
 import type { Figure, Report } from './figure.ts'
-import { fieldUpdate, paint, withPage } from './page.ts'
+import { fieldUpdate, paint, withPage, type Visit } from './page.ts'
 
 const COMMITS_MS = 3000
 const KILLS = 5
@@ -18,13 +18,19 @@ export async function benchAsked(): Promise<Report> {
     ...(await benchRegisters()).figures,
     ...(await agentFigures()),
     ...(await cellFigures()),
-    ...(await withPage(async (visit) => [...(await paint(visit)), await fieldUpdate(visit)])),
+    ...(await withPage(async (visit) => [await loadFigure(visit), await fieldUpdate(visit)])),
   ]
   const remarks = [
     'The [source documents](../../docs/internals/source-names.md) ask for these figures, but name no method.',
     'Each node has a process of its own and syncs its disk. All nodes and clients share one machine, so no time includes a real network.',
   ]
   return { figures, remarks }
+}
+
+/** The group `page` asks for more than the documents do. */
+async function loadFigure(visit: Visit): Promise<Figure> {
+  const [median] = await paint(visit)
+  return { ...median!, target: '≤ 1000' }
 }
 
 async function agentFigures(): Promise<Figure[]> {

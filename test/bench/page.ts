@@ -44,7 +44,7 @@ const FRAMES = `new Promise((resolve) => {
   requestAnimationFrame(next)
 })`
 
-interface Visit {
+export interface Visit {
   chromium: string
   stage: Stage
   page: Page

@@ -41,9 +41,9 @@ export const ASKED: AskedRow[] = [
     'Three nodes commit the start of an agent whose script they know. Its first message creates its sandbox. The times are medians of 50 starts.',
   ],
   [
-    'a commit: median; p99',
+    'a commit: p99; median',
     '< 100 ms',
-    ['a commit, median', 'a commit, p99'],
+    ['a commit, p99', 'a commit, median'],
     'One client writes 256 bytes to the leader of three nodes, for 3 s.',
   ],
   [

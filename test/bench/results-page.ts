@@ -52,9 +52,9 @@ function section(name: string, report: Report): string[] {
 /** The first figure of a row decides whether the row is met. */
 function askedSection({ figures, remarks }: Report): string[] {
   const cells = ASKED.map(([task, asked, names, method]) => {
-    const found = names.map((name) => find(figures, name))
-    const isMissed = found[0] !== undefined && isMet(found[0]) === false
-    return [task, asked, found.map(amount).join('; ') + (isMissed ? ', **missed**' : ''), method]
+    const [first, ...others] = names.map((name) => find(figures, name))
+    const mark = first !== undefined && isMet(first) === false ? ', **missed**' : ''
+    return [task, asked, [amount(first) + mark, ...others.map(amount)].join('; '), method]
   })
   const head = ['task', 'asked for', 'measured', 'method']
   return ['## asked', [head, head.map(() => '---'), ...cells].map(row).join('\n'), remarks.join('\n')]

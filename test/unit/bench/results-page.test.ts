@@ -51,7 +51,7 @@ describe('the page of results', () => {
   })
 
   it('begins with what the source documents ask for, and marks what is missed', () => {
-    const asked = reportOf('ms', { 'round trip on a WebSocket, median': 778, 'a commit, median': 3 })
+    const asked = reportOf('ms', { 'round trip on a WebSocket, median': 778, 'a commit, p99': 3 })
     const page = updatedPage(old, { asked }, 'Monday')
     expect(page).to.match(/Monday\n\n## asked.*## node/s)
     expect(page).to.include('| < 1 ms | 778 ms, **missed** |').and.include('| < 100 ms | 3 ms; not measured |')
