@@ -11,6 +11,8 @@ const FULL_QUEUE = { least: 990, most: 1100 }
 const LULL_MS = 2000
 /** After a crash, a gap is reported to begin at most this much too early. */
 const SAVE_EVERY_MS = 300_000
+/** A crash also loses the readings of this last while, unless they were acknowledged. */
+const UNWRITTEN_MS = 30_000
 
 /**
  * Notes where a kept signal may lack readings. MQTT tells a client only that its session is gone. Mosquitto also spends a
@@ -52,7 +54,7 @@ export class GapFinder {
   heard(): void {
     this.#heardMs = this.#now()
     if (this.#isSubscribed && this.#heardMs - this.#learned.facts.subscribedMs! > SAVE_EVERY_MS)
-      this.#save(this.#heardMs)
+      this.#save(this.#heardMs - UNWRITTEN_MS)
   }
 
   closed(): void {

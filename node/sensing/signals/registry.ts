@@ -121,7 +121,9 @@ export class Registry {
       const stored: Stored = { ...before, settings, ...(token !== null && { secretHash: hash('sha256', token) }) }
       if (settings.push !== true) delete stored.secretHash
       // The signal is bound anew to the first series or topic that it reads.
-      if (SELECTORS.some((key) => key in change || change.unset?.includes(key))) delete stored.facts?.source
+      const isGiven = (key: (typeof SELECTORS)[number]) => key in change || change.unset?.includes(key)
+      if (SELECTORS.some((key) => isGiven(key) && !(key === 'mqtt' && hasOnlyMoved(was, settings))))
+        delete stored.facts?.source
       // A session that the node ends itself is no loss at the broker.
       if (!isDeepStrictEqual(sessionOf(was), sessionOf(settings))) delete stored.facts?.subscribedMs
       await this.#store.put(name, Buffer.from(JSON.stringify(stored)))
@@ -265,6 +267,11 @@ export class Registry {
 
 function newSecret(): string {
   return `${SECRET_PREFIX}${randomBytes(24).toString('base64url')}`
+}
+
+/** A new address or password of the broker is no reason to read another sensor. */
+function hasOnlyMoved({ mqtt: from }: SignalSettings, { mqtt: to }: SignalSettings): boolean {
+  return from !== undefined && to !== undefined && from !== to && brokerOf(from).topic === brokerOf(to).topic
 }
 
 /** Returns what a signal's session at its broker depends on. */

@@ -196,6 +196,8 @@ describe('named signals on two nodes', function () {
       await eventually('it has subscribed again', async () => !(await input()).problem?.includes('cannot reach'))
       await publish('[4,5]')
       await eventually('readings arrive again', async () => (await input()).readings === 5)
+      await stage.did('one', ['signal', 'set', 'volts', '--mqtt', `mqtt://me:other@127.0.0.1:${port}/hall/#`])
+      expect((await input()).reads, 'after a new password').to.equal('hall/volts')
     } finally {
       await stage.kairos('one', ['signal', 'rm', 'volts'])
       await stop()
