@@ -59,18 +59,18 @@ export function writeSegment(readings: Columns | Table, record: string, isUtc = 
   const [{ timesUs, values }, isPlain] = [joined([...table.values()]), table.has(PLAIN)]
   const marks = isPlain ? (isUtc ? [UTC_MARK] : []) : [{ key: DIRECTORY_KEY, value: directoryOf(table) }]
   if (secret !== undefined) marks.push({ key: SECRET_KEY, value: secret })
+  const schema = isPlain ? SCHEMA : SERIES_SCHEMA
   const file = new ParquetWriter({
     writer,
-    schema: isPlain ? SCHEMA : SERIES_SCHEMA,
+    // The library would convert each time once more if it knew their meaning, so only the footer gets that.
+    schema: schema.with(1, { name: 'time', type: 'INT64', repetition_type: 'REQUIRED' }),
     codec: 'ZSTD',
     compressors: { ZSTD: (page) => zstdCompressSync(page) },
     statistics: false,
     kvMetadata: [{ key: 'kairos', value: record }, ...marks],
   })
-  const times = new BigInt64Array(timesUs.length)
-  for (let at = 0; at < times.length; at++) times[at] = BigInt(timesUs[at]!)
-  const names: string[] = []
-  for (const [series, { values: own }] of isPlain ? [] : table) for (let k = 0; k < own.length; k++) names.push(series)
+  const times = asIntegers(timesUs)
+  const names = isPlain ? [] : nameOfEachRow(table)
   const rowGroupSize = isPlain ? MAX_SEGMENT_READINGS : GROUP_ROWS
   for (let at = 0; at < times.length; at += rowGroupSize) {
     const [end, data] = [at + rowGroupSize, values.subarray(at, at + rowGroupSize)]
@@ -81,8 +81,29 @@ export function writeSegment(readings: Columns | Table, record: string, isUtc = 
     ]
     void file.write({ columnData, rowGroupSize, pageSize: MAX_SEGMENT_BYTES })
   }
+  file.schema = schema
   void file.finish()
   return writer.getBytes().slice()
+}
+
+/** Makes no BigInt for each time. */
+function asIntegers(timesUs: Float64Array): BigInt64Array {
+  const halves = new Uint32Array(2 * timesUs.length)
+  for (let at = 0; at < timesUs.length; at++) {
+    halves[2 * at + 1] = timesUs[at]! / 2 ** 32
+    halves[2 * at] = timesUs[at]! - 2 ** 32 * halves[2 * at + 1]!
+  }
+  return new BigInt64Array(halves.buffer)
+}
+
+function nameOfEachRow(table: Table): string[] {
+  const names: string[] = []
+  for (const [series, { values }] of table) {
+    const from = names.length
+    names.length += values.length
+    names.fill(series, from)
+  }
+  return names
 }
 
 /** Writes ordered series as one segment. @returns undefined if they do not fit into one */

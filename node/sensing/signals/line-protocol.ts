@@ -5,12 +5,17 @@ const SECONDS = { ns: 1e-9, n: 1e-9, '': 1e-9, us: 1e-6, u: 1e-6, ms: 1e-3, s: 1
 export type Precision = keyof typeof SECONDS
 
 const MAX_SERIES_CHARS = 65_535
-const [LF, SPACE, QUOTE, HASH, COMMA, EQUALS, BACKSLASH] = [10, 32, 34, 35, 44, 61, 92]
+const [LF, SPACE, QUOTE, HASH, COMMA, MINUS, DOT, ZERO, EQUALS, BACKSLASH] = [10, 32, 34, 35, 44, 45, 46, 48, 61, 92]
 /** Besides spaces, these may surround the parts of a line: NUL, tab, CR and the byte order mark. */
 const BLANKS: readonly number[] = [SPACE, 0, 9, 13, 0xfeff]
 export const DECIMAL = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?$/
 const INTEGER = /^[+-]?\d+i$|^\d+u$/
 const BOOLEAN = /^(?:t|true|f|false)$/i
+/** Nearly all lines have no escape, no text field and no further blank. */
+const PLAIN_LINE = /[!"$-[\]-~][^ \\\n]* (?:[\w.-]+=[\w.+-]+,){0,255}[\w.-]+=[\w.+-]+(?: \d{1,19})?(?:\n|$)/y
+/** A double holds every integer with so many digits. */
+const EXACT_DIGITS = 15
+const POWERS_OF_TEN = Array.from({ length: EXACT_DIGITS + 1 }, (_, power) => Number(`1e${power}`))
 const NO_FIELDS = 'a line needs a measurement, a space and fields, as in `volts value=230.1`'
 
 export interface Series {
@@ -21,12 +26,14 @@ export interface Series {
   readonly key: string
 }
 
+type Field = readonly [name: string, text: string]
+
 export interface Point {
   readonly line: number
   /** The lines of one batch that write a series in the same way share this object. */
   readonly series: Series
-  /** Each value as it was written, for `fieldValue`. That of a text field begins with a quote. */
-  readonly fields: ReadonlyMap<string, string>
+  /** Each name once, with its value as it was written, for `fieldValue`. That of a text field begins with a quote. */
+  readonly fields: readonly Field[]
   /** Unix seconds, or NaN if the line has no time. */
   readonly time: number
 }
@@ -41,16 +48,22 @@ export interface BadLine {
 }
 
 export function* parsePoints(text: string, precision: Precision): Generator<Point | BadLine> {
-  const known = new Map<string, Series | string>()
-  for (let [at, line] = [0, 1]; at < text.length; at++, line++) {
+  const [known, unit] = [new SeriesNames(), SECONDS[precision]]
+  for (let at = 0, line = 1; at < text.length; at++, line++) {
+    PLAIN_LINE.lastIndex = at
+    if (PLAIN_LINE.test(text)) {
+      const next = PLAIN_LINE.lastIndex
+      const end = text.charCodeAt(next - 1) === LF ? next - 1 : next
+      yield plainPoint(text, at, end, line, known, unit)
+      at = end
+      continue
+    }
     const from = skipBlanks(text, at)
     const lineEnd = endOfLine(text, from)
     at = lineEnd
     if (from === lineEnd || text.charCodeAt(from) === HASH) continue
     const seriesEnd = find(text, from, SPACE)
-    const written = text.slice(from, seriesEnd)
-    let series = known.get(written)
-    if (series === undefined) known.set(written, (series = seriesOf(written)))
+    const series = known.of(text.slice(from, seriesEnd))
     const { fields, end, problem: fieldProblem } = readFields(text, skipBlanks(text, seriesEnd))
     if (end > lineEnd) at = endOfLine(text, end)
     const stamp = text.slice(skipBlanks(text, end), at).trimEnd()
@@ -61,13 +74,74 @@ export function* parsePoints(text: string, precision: Precision): Generator<Poin
     else if (problem !== undefined)
       yield { line, problem, lines, series: lines === 1 && problem !== NO_FIELDS ? series : undefined }
     // A double holds the present to a quarter of a microsecond, which is finer than any clock bound.
-    else yield { line, series, fields, time: stamp === '' ? NaN : Number(stamp) * SECONDS[precision] }
+    else yield { line, series, fields: [...fields], time: stamp === '' ? NaN : Number(stamp) * unit }
     line += lines - 1
   }
 }
 
+class SeriesNames {
+  readonly #known = new Map<string, Series | string>()
+
+  /** @returns the series, or what is wrong with it */
+  of(written: string): Series | string {
+    return this.#known.get(written) ?? this.#known.set(written, seriesOf(written)).get(written)!
+  }
+}
+
+/** Reads a line that matches `PLAIN_LINE`. */
+function plainPoint(
+  text: string,
+  from: number,
+  end: number,
+  line: number,
+  known: SeriesNames,
+  unit: number,
+): Point | BadLine {
+  let at = text.indexOf(' ', from)
+  const series = known.of(text.slice(from, at))
+  if (typeof series === 'string') return { line, problem: series, lines: 1, series: undefined }
+  let fields: Field[] | undefined
+  do {
+    const name = at + 1
+    const equals = text.indexOf('=', name)
+    at = equals + 1
+    while (at < end && text.charCodeAt(at) !== COMMA && text.charCodeAt(at) !== SPACE) at++
+    const field: Field = [text.slice(name, equals), text.slice(equals + 1, at)]
+    if (fields === undefined) fields = [field]
+    else fields.push(field)
+  } while (at < end && text.charCodeAt(at) === COMMA)
+  // Up to the year 2116 in nanoseconds, the product is exact, so the sum is rounded only once.
+  const split = Math.max(at + 1, end - 9)
+  const stamp = at === end ? NaN : 1e9 * digitsIn(text, at + 1, split) + digitsIn(text, split, end)
+  return { line, series, fields: fields.length === 1 ? fields : [...new Map(fields)], time: stamp * unit }
+}
+
+function digitsIn(text: string, from: number, to: number): number {
+  let value = 0
+  for (let at = from; at < to; at++) value = 10 * value + (text.charCodeAt(at) - ZERO)
+  return value
+}
+
+/** The digits and the power of ten are exact, so their quotient is the nearest double. @returns NaN for any other text */
+function shortDecimal(text: string): number {
+  const from = text.charCodeAt(0) === MINUS ? 1 : 0
+  if (text.length - from > EXACT_DIGITS) return NaN
+  let digits = 0
+  let dot = -1
+  for (let at = from; at < text.length; at++) {
+    const code = text.charCodeAt(at)
+    if (code >= ZERO && code <= ZERO + 9) digits = 10 * digits + (code - ZERO)
+    else if (code === DOT && dot < 0 && at > from) dot = at
+    else return NaN
+  }
+  if (text.length === from) return NaN
+  return (from === 1 ? -digits : digits) / POWERS_OF_TEN[dot < 0 ? 0 : text.length - dot - 1]!
+}
+
 /** @returns the number that a field stands for, or why it cannot be a reading */
 export function fieldValue(text: string): number | string {
+  const short = shortDecimal(text)
+  if (!Number.isNaN(short)) return short
   if (BOOLEAN.test(text)) return Number(/^t/i.test(text))
   const isInteger = INTEGER.test(text)
   if (!isInteger && !DECIMAL.test(text)) return `${quoted(text)} is not a number`

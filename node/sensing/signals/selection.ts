@@ -52,15 +52,9 @@ export function parseLines(text: string, selection: Selection, precision: Precis
     if (point.series !== undefined && !isSelected(point.series, selection)) {
       if ('fields' in point) otherSeries ??= point
     } else if ('problem' in point) refuse(parsed, point, point.problem + swallowed(point))
-    else if (selection.field !== undefined && !point.fields.has(selection.field)) otherFields ??= point
+    else if (selection.field !== undefined && textOf(point, selection.field) === undefined) otherFields ??= point
     else if (selection.admit !== undefined) readAllFields(parsed, point, selection, names, clock)
-    else
-      readPoint(
-        parsed,
-        point,
-        selection.field ?? (point.fields.size === 1 ? [...point.fields.keys()][0]! : 'value'),
-        clock,
-      )
+    else readPoint(parsed, point, selection.field ?? (point.fields.length === 1 ? point.fields[0]![0] : 'value'), clock)
   }
   if (parsed.values.length + parsed.bad > 0) return parsed
   if (otherFields !== undefined)
@@ -72,10 +66,14 @@ export function parseLines(text: string, selection: Selection, precision: Precis
   return parsed
 }
 
+function textOf({ fields }: Point, name: string): string | undefined {
+  return fields.find((field) => field[0] === name)?.[1]
+}
+
 function readPoint(parsed: ParsedLines, point: Point, field: string, clock: PushedTimes): void {
-  const { series, fields, time } = point
+  const { series, time } = point
   const { source } = parsed
-  const text = fields.get(field)
+  const text = textOf(point, field)
   if (text === undefined)
     return refuse(parsed, point, 'the line has several fields and none is called value; add the signal with --field')
   const isOther = source !== undefined && source.series !== series.key
@@ -104,12 +102,11 @@ function readAllFields(
   const { series, fields, time } = point
   const wrong = clock.problemOf(time)
   if (wrong !== undefined) return refuse(parsed, point, wrongTime(wrong))
-  if (!names.has(series)) names.set(series, new Map())
-  const known = names.get(series)!
-  for (const [field, text] of fields) {
+  const known = names.get(series) ?? names.set(series, new Map()).get(series)!
+  for (const { 0: field, 1: text } of fields) {
     if (text.startsWith('"') || field !== (selection.field ?? field)) continue
-    if (!known.has(field)) known.set(field, nameOf(series, field))
-    const [name, value] = [known.get(field)!, fieldValue(text)]
+    const name = known.get(field) ?? known.set(field, nameOf(series, field)).get(field)!
+    const value = fieldValue(text)
     const problem = typeof value === 'string' ? value : selection.admit!(name)
     if (problem !== undefined) refuse(parsed, point, `the field ${quoted(field)}: ${problem}`)
     else {
