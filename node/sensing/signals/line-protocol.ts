@@ -12,7 +12,8 @@ export const DECIMAL = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?$/
 const INTEGER = /^[+-]?\d+i$|^\d+u$/
 const BOOLEAN = /^(?:t|true|f|false)$/i
 /** Nearly all lines have no escape, no text field and no further blank. */
-const PLAIN_LINE = /[!"$-[\]-~][^ \\\n]* (?:[\w.-]+=[\w.+-]+,){0,255}[\w.-]+=[\w.+-]+(?: \d{1,19})?(?:\n|$)/y
+const PLAIN_SERIES = /[!"$-[\]-~][^ \\\n]* /y
+const PLAIN_FIELDS = /(?:[\w.-]+=[\w.+-]+,){0,255}[\w.-]+=[\w.+-]+[ \n]/y
 /** A double holds every integer with so many digits. */
 const EXACT_DIGITS = 15
 const POWERS_OF_TEN = Array.from({ length: EXACT_DIGITS + 1 }, (_, power) => Number(`1e${power}`))
@@ -48,14 +49,13 @@ export interface BadLine {
 }
 
 export function* parsePoints(text: string, precision: Precision): Generator<Point | BadLine> {
-  const [known, unit] = [new SeriesNames(), SECONDS[precision]]
+  const unit = SECONDS[precision]
+  const batch = new Batch(text, unit)
   for (let at = 0, line = 1; at < text.length; at++, line++) {
-    PLAIN_LINE.lastIndex = at
-    if (PLAIN_LINE.test(text)) {
-      const next = PLAIN_LINE.lastIndex
-      const end = text.charCodeAt(next - 1) === LF ? next - 1 : next
-      yield plainPoint(text, at, end, line, known, unit)
-      at = end
+    const plain = batch.plainPoint(at, line)
+    if (plain !== undefined) {
+      at = batch.end
+      yield plain
       continue
     }
     const from = skipBlanks(text, at)
@@ -63,7 +63,7 @@ export function* parsePoints(text: string, precision: Precision): Generator<Poin
     at = lineEnd
     if (from === lineEnd || text.charCodeAt(from) === HASH) continue
     const seriesEnd = find(text, from, SPACE)
-    const series = known.of(text.slice(from, seriesEnd))
+    const series = batch.known(text.slice(from, seriesEnd)).series
     const { fields, end, problem: fieldProblem } = readFields(text, skipBlanks(text, seriesEnd))
     if (end > lineEnd) at = endOfLine(text, end)
     const stamp = text.slice(skipBlanks(text, end), at).trimEnd()
@@ -79,46 +79,82 @@ export function* parsePoints(text: string, precision: Precision): Generator<Poin
   }
 }
 
-class SeriesNames {
-  readonly #known = new Map<string, Series | string>()
+interface Known {
+  readonly written: string
+  /** The series, or what is wrong with it. */
+  readonly series: Series | string
+  /** The series of the plain line that last followed one of this series. Sensors tend to report in the same order. */
+  next: Known | undefined
+}
 
-  /** @returns the series, or what is wrong with it */
-  of(written: string): Series | string {
-    return this.#known.get(written) ?? this.#known.set(written, seriesOf(written)).get(written)!
+/** Remembers the series of a batch, and reads its plain lines with few copies. */
+class Batch {
+  /** Where the last plain line ended. */
+  end = 0
+  readonly #text: string
+  readonly #unit: number
+  readonly #known = new Map<string, Known>()
+  #last: Known | undefined
+
+  constructor(text: string, unit: number) {
+    this.#text = text
+    this.#unit = unit
+  }
+
+  known(written: string): Known {
+    let known = this.#known.get(written)
+    if (known === undefined) this.#known.set(written, (known = { written, series: seriesOf(written), next: undefined }))
+    return known
+  }
+
+  /** @returns undefined if the line needs the general rules */
+  plainPoint(from: number, line: number): Point | undefined {
+    const text = this.#text
+    const known = this.#seriesAt(from)
+    if (known === undefined || typeof known.series === 'string') return undefined
+    let at = (PLAIN_FIELDS.lastIndex = from + known.written.length + 1)
+    if (!PLAIN_FIELDS.test(text)) return undefined
+    const end = PLAIN_FIELDS.lastIndex - 1
+    let fields: Field[] | undefined
+    while (at < end) {
+      const name = at
+      const equals = text.indexOf('=', at)
+      for (at = equals + 1; at < end && text.charCodeAt(at) !== COMMA;) at++
+      const field: Field = [text.slice(name, equals), text.slice(equals + 1, at++)]
+      if (fields === undefined) fields = [field]
+      else fields.push(field)
+    }
+    this.end = text.charCodeAt(end) === LF ? end : endOfLine(text, end)
+    // Up to the year 2116 in nanoseconds, the product is exact, so the sum is rounded only once.
+    const split = Math.max(at, this.end - 9)
+    const stamp = at >= this.end ? NaN : 1e9 * digitsIn(text, at, split) + digitsIn(text, split, this.end)
+    if (at < this.end && !(stamp < 4e18)) return undefined
+    const distinct = fields!.length === 1 ? fields! : [...new Map(fields)]
+    return { line, series: known.series, fields: distinct, time: stamp * this.#unit }
+  }
+
+  #seriesAt(from: number): Known | undefined {
+    const text = this.#text
+    const guess = this.#last?.next
+    const end = from + (guess?.written.length ?? 0)
+    if (guess !== undefined && text.charCodeAt(end) === SPACE && text.slice(from, end) === guess.written)
+      return (this.#last = guess)
+    PLAIN_SERIES.lastIndex = from
+    if (!PLAIN_SERIES.test(text)) return undefined
+    const known = this.known(text.slice(from, PLAIN_SERIES.lastIndex - 1))
+    if (this.#last !== undefined) this.#last.next = known
+    return (this.#last = known)
   }
 }
 
-/** Reads a line that matches `PLAIN_LINE`. */
-function plainPoint(
-  text: string,
-  from: number,
-  end: number,
-  line: number,
-  known: SeriesNames,
-  unit: number,
-): Point | BadLine {
-  let at = text.indexOf(' ', from)
-  const series = known.of(text.slice(from, at))
-  if (typeof series === 'string') return { line, problem: series, lines: 1, series: undefined }
-  let fields: Field[] | undefined
-  do {
-    const name = at + 1
-    const equals = text.indexOf('=', name)
-    at = equals + 1
-    while (at < end && text.charCodeAt(at) !== COMMA && text.charCodeAt(at) !== SPACE) at++
-    const field: Field = [text.slice(name, equals), text.slice(equals + 1, at)]
-    if (fields === undefined) fields = [field]
-    else fields.push(field)
-  } while (at < end && text.charCodeAt(at) === COMMA)
-  // Up to the year 2116 in nanoseconds, the product is exact, so the sum is rounded only once.
-  const split = Math.max(at + 1, end - 9)
-  const stamp = at === end ? NaN : 1e9 * digitsIn(text, at + 1, split) + digitsIn(text, split, end)
-  return { line, series, fields: fields.length === 1 ? fields : [...new Map(fields)], time: stamp * unit }
-}
-
+/** @returns NaN if there is anything but digits */
 function digitsIn(text: string, from: number, to: number): number {
   let value = 0
-  for (let at = from; at < to; at++) value = 10 * value + (text.charCodeAt(at) - ZERO)
+  for (let at = from; at < to; at++) {
+    const digit = text.charCodeAt(at) - ZERO
+    if (digit < 0 || digit > 9) return NaN
+    value = 10 * value + digit
+  }
   return value
 }
 
