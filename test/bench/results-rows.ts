@@ -224,7 +224,7 @@ export const SECTIONS: Record<string, Section> = {
       ],
       ['written in a day by a light site that keeps one MQTT reading a second', ['written in a day by a light site*']],
     ],
-    remarks: /InfluxDB/,
+    remarks: /InfluxDB|300 series/,
   },
   sync: {
     rows: [

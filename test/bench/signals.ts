@@ -7,7 +7,7 @@ import { compared, mains, virtualSite } from '../helpers/sensing/signal-sites.ts
 import type { Figure, Report } from './figure.ts'
 import { INFLUXDB_VERSION, startInfluxdb } from './signals/influxdb.ts'
 import { chartAndExport, durableIngest, storedBytes, lightSiteWrites } from './signals/readings.ts'
-import { manySeries } from './signals/series.ts'
+import { manySeries, SIMULATED_DAYS } from './signals/series.ts'
 
 const SAMPLES = 2_000_000
 const LINES_A_PUSH = 5000
@@ -31,12 +31,13 @@ export async function benchSignals(): Promise<Report> {
       ...(MOSQUITTO === undefined ? [] : [await byMqtt(stage)]),
       ...(await durableIngest(stage, influxdb, pushes())),
       ...(await storedBytes(stage, influxdb)),
-      ...(await manySeries(stage, influxdb, DAYS)),
+      ...(await manySeries(stage, influxdb)),
       ...(await chartAndExport(stage, DAYS)),
       ...(MOSQUITTO === undefined ? [] : [await lightSiteWrites(stage)]),
     ]
     const remarks = [
       `A push has ${LINES_A_PUSH} lines, and an MQTT message ${SAMPLES_A_MESSAGE} samples. The wandering wave runs under a virtual clock.`,
+      `The pins and bytes of 300 series come from ${SIMULATED_DAYS} days under a virtual clock, and the pins are scaled to a year.`,
       ...(MOSQUITTO === undefined ? ['MQTT was not measured, because Mosquitto is missing.'] : []),
       influxdb === undefined
         ? 'InfluxDB was not measured, because `influxd` is not on the PATH.'

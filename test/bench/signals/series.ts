@@ -8,6 +8,8 @@ import { ask, durableIngest, push, timed } from './readings.ts'
 const SERIES = 300
 const DAY_MS = 86_400_000
 const DAYS = 3
+/** Each day costs the same pins and bytes, and several seconds to simulate. */
+export const SIMULATED_DAYS = Number(process.env['BENCH_SERIES_DAYS'] ?? 31)
 const LINES_A_PUSH = 5000
 const START_MS = (Math.floor(Date.now() / DAY_MS) - DAYS - 1) * DAY_MS
 
@@ -48,8 +50,7 @@ async function simulatedDays(days: number): Promise<{ pins: number; bytes: numbe
   return { pins: blocks.size, bytes: blocks.values().reduce((sum, { length }) => sum + length, 0) }
 }
 
-/** @param days - the simulated days, which are scaled to a year */
-export async function manySeries(stage: Stage, influxdb: Influxdb | undefined, days: number): Promise<Figure[]> {
+export async function manySeries(stage: Stage, influxdb: Influxdb | undefined): Promise<Figure[]> {
   const bodies = pushes()
   const ingest = await durableIngest(stage, influxdb, bodies, SERIES)
   const exporting = (query: string) => () =>
@@ -57,10 +58,10 @@ export async function manySeries(stage: Stage, influxdb: Influxdb | undefined, d
       for await (const _ of (await ask(stage, `readings/kept${SERIES}/export${query}`)).body!);
     })
   const { one, all } = await inTurns(3, { one: exporting('?where={"room":"7"}'), all: exporting('') })
-  const { pins, bytes } = await simulatedDays(days)
+  const { pins, bytes } = await simulatedDays(SIMULATED_DAYS)
   const ours = {
     name: `stored bytes for a reading of ${SERIES} series`,
-    value: bytes / (days * 1440 * SERIES),
+    value: bytes / (SIMULATED_DAYS * 1440 * SERIES),
     unit: 'B',
   }
   const url = await influxdb?.create('series')
@@ -71,7 +72,7 @@ export async function manySeries(stage: Stage, influxdb: Influxdb | undefined, d
     ...ingest,
     heldAgainst(ours, peer, '≤'),
     ...(peer ? [peer] : []),
-    { name: 'pins after a year of those', value: (pins * 365) / days, unit: '', target: '≤ 3000' },
+    { name: 'pins after a year of those', value: (pins * 365) / SIMULATED_DAYS, unit: '', target: '≤ 3000' },
     {
       name: 'export of one series ÷ export of all',
       value: median(one, Number) / median(all, Number),

@@ -99,8 +99,14 @@ export async function siteContents(
     throw refusal('a cell has added a segment that its site has not signed')
   })
   // Otherwise a cell could hide the loss of a segment behind an erasure of another span or series.
-  const lost = gone.filter((one) => !segments.some((entry) => entry.isRewritten && isRestOf(entry, one)))
-  const isShown = (erasure: Erasure): boolean => concerns(erasure, choice) || lost.some((one) => overlaps(one, erasure))
+  const [own, rests] = [
+    amendments.erasures.filter((one) => concerns(one, choice)),
+    segments.filter((one) => one.isRewritten),
+  ]
+  const lost = gone.filter(
+    (one) => !own.some((erasure) => overlaps(one, erasure)) && !rests.some((rest) => isRestOf(rest, one)),
+  )
+  const isShown = (erasure: Erasure): boolean => own.includes(erasure) || lost.some((one) => overlaps(one, erasure))
   return { root, amendments, segments, erasures: amendments.erasures.filter(isShown) }
 }
 

@@ -266,7 +266,7 @@ describe('an erasure', () => {
     }
     assert.deepEqual(await shown('kitchen'), [[false], []])
     assert.deepEqual(await shown('hall'), [[true], [30]])
-    assert.deepEqual(await shown('attic'), [[], [30, 60]])
+    assert.deepEqual(await shown('attic'), [[], [60]])
     assert.deepEqual(await shown('kitchen', { ...amendments, entries: [] }), [[], [30, 60]], 'no loss is hidden')
     assert.deepEqual(await rows({ where: { room: 'attic' } }), [])
   })
