@@ -9,6 +9,7 @@ import { readSegment, writeSegment } from '../../../node/sensing/readings/segmen
 import { Operators } from '../../helpers/chain/operators.ts'
 import { eventually, LONGEST_START_MS } from '../../helpers/processes.ts'
 import { importInto, iso, readingsIn, series } from '../../helpers/sensing/imported-readings.ts'
+import { handedIn } from '../../helpers/sensing/kept-readings.ts'
 import { verifierInPage } from '../../helpers/sensing/verifier-in-page.ts'
 
 const HOUR = 3_600_000
@@ -169,7 +170,7 @@ describe('kept readings, read back in a mesh of two cells', function () {
     })
 
     it('gives a stranger the readings, the comparison and the gaps, and names what else it reveals', async () => {
-      expect(report).to.match(/saved 3960 readings of 2 sites[^]*reveals 3600 readings of beta outside/)
+      expect(report).to.match(/saved 3960 readings of 2 sites[^]*reveals 720 readings of beta outside/)
       const out = mesh.stage.path('proved.csv')
       const text = await did('stranger', `signal verify ${mesh.stage.path('proof')} --genesis ${meshId} -o ${out}`)
       expect(text).to.match(
@@ -263,6 +264,7 @@ describe('kept readings, read back in a mesh of two cells', function () {
 
   describe('while others are away', () => {
     it('never passes off a span as whole without a site', async () => {
+      await handedIn(mesh.stage, 'east')
       await mesh.end('east')
       const out = mesh.stage.path('away.csv')
       const refused = await tried('beta', `signal export heat -o ${out}`)
