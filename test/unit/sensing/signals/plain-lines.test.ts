@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { fieldValue, parsePoints } from '../../../../node/sensing/signals/line-protocol.ts'
 
 const RUNS = { seed: 7, numRuns: 1000 }
