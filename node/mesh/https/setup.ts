@@ -5,7 +5,7 @@ import { once } from 'node:events'
 import { createServer, isIP } from 'node:net'
 import { connect } from 'node:tls'
 import { multiaddr } from '@multiformats/multiaddr'
-import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
+import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { loadConfig, writeConfig } from '../../base/config/node-config.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { readUpTo, reasonOf, sendRequest } from '../../base/http/outgoing.ts'
@@ -19,8 +19,9 @@ import type { setUpHttps } from './routes.ts'
 
 const LETS_ENCRYPT = 'https://acme-v02.api.letsencrypt.org/directory'
 const ASK_MS = 10_000
+const FORWARDED_PORTS = [8443, 8444, 8445]
 const WAYS_OUT =
-  'If nothing can reach your home, as behind a provider’s shared address, let a small rented server join the cell (`kairos invite --role full`) and run `kairos https setup` there, or ask your provider for a public IPv4 address'
+  'If nothing can reach your home, as behind a provider’s shared address, let a small rented server join the cell and set HTTPS up there (docs/features/https.md has the steps), or ask your provider for a public IPv4 address'
 
 type Request = ParamsOf<typeof setUpHttps>
 interface Ports {
@@ -34,15 +35,23 @@ const isPublic = (host: string): boolean => isIP(host) === 4 && scopeOfHost(host
 export async function setUp(node: NodeContext, ports: Ports, request: Request): Promise<DocumentOf<typeof setUpHttps>> {
   const { current } = ports
   const config = await withSaved(node, current.config)
-  const { upnp = config.upnp === true, directory = config.acme.directory ?? LETS_ENCRYPT } = request
+  const { directory = config.acme.directory ?? LETS_ENCRYPT } = request
+  const own = (await loadPortMapping()).LAN.hosts()
+  const hasNoRouter = own.some(isPublic) && !own.some((host) => scopeOfHost(host) === 'lan')
+  const upnp = !hasNoRouter && (request.upnp ?? config.upnp === true)
   requireFit(node, config)
   const steps: string[] = []
   const url = await chooseUrl(node, URL.parse(config.url ?? ''), { ...request, upnp, directory }, steps)
   if (current.own() !== undefined && current.url!.origin !== url.origin)
     steps.push(`Phones that have joined at ${current.url!.origin} must join again, and its links stop working.`)
-  const [outer, port] = [Number(url.port || 443), request.port ?? (await choosePort(url, upnp, config))]
+  const outer = Number(url.port || 443)
+  const given = request.port ?? (config.url === undefined ? config.port : portOf(config))
+  // A router can forward to any port, so no privilege is needed behind one.
+  const usual = [...(upnp ? [] : [outer]), ...(hasNoRouter ? [] : FORWARDED_PORTS)]
+  const port = await choosePort(given === undefined ? usual : [given], config.host, current)
   steps.push(`The node listens on port ${port}.`)
-  if (!upnp) steps.push(`A router or firewall in front of it must forward port ${outer} to that port.`)
+  if (!upnp && port === outer) steps.push(`A router or firewall in front of it must let port ${port} through.`)
+  else if (!upnp) steps.push(`A router or firewall in front of it must forward port ${outer} to that port.`)
   if (!upnp && outer < 1024 && port !== outer)
     steps.push(`Without a router, give --port ${outer}, for which Linux asks the capability CAP_NET_BIND_SERVICE.`)
   // The directory is read without an account, so any key will do.
@@ -155,16 +164,27 @@ async function findAddress({ network, api }: NodeContext, own: string[], finder?
   }
 }
 
-/** A router can forward to any port, so no privilege is needed behind one. */
-async function choosePort(url: URL, isForwarded: boolean, config: HttpsConfig): Promise<number> {
-  if (config.url !== undefined || config.port !== undefined) return portOf(config)
-  const candidates = [...(isForwarded ? [] : [Number(url.port || 443)]), 8443, 8444, 8445]
+/** Returns the first of the ports that the node holds already or can open. */
+async function choosePort(candidates: number[], host: string | undefined, current: PublicPort): Promise<number> {
+  let cause: unknown
   for (const port of candidates) {
-    const server = createServer().listen({ host: config.host, port, exclusive: true })
-    if (await once(server, 'listening').catch(() => false)) return server[Symbol.asyncDispose]().then(() => port)
+    if (current.url !== undefined && port === portOf(current.config)) return port
+    const server = createServer().listen({ host, port, exclusive: true })
+    try {
+      await once(server, 'listening')
+      return await server[Symbol.asyncDispose]().then(() => port)
+    } catch (error) {
+      cause = error
+    }
   }
-  throw new CodedError('E_PORT_TAKEN', `the ports ${candidates.join(', ')} cannot be used`, {
-    hint: 'give one with --port',
+  const [port, other] = [candidates.at(-1), 'give another port with --port, and forward the public port to it']
+  if (codeOf(cause) === 'EADDRINUSE')
+    throw new CodedError('E_PORT_TAKEN', `port ${port} is in use by another program`, {
+      hint: `stop that program, or ${other}`,
+    })
+  const allow = `on Linux, allow it with \`sudo sysctl net.ipv4.ip_unprivileged_port_start=${port}\` and keep that in /etc/sysctl.d, or ${other}`
+  throw new CodedError('E_LISTEN', `cannot listen for HTTPS on port ${port}: ${messageOf(cause)}`, {
+    hint: codeOf(cause) === 'EACCES' ? allow : 'check https.host',
   })
 }
 
@@ -184,7 +204,9 @@ function reworded(error: unknown): never {
   if (!(error instanceof CodedError) || !['E_ACME_REFUSED', 'E_ACME_UNREACHABLE'].includes(error.code)) throw error
   const { retryAfterMs } = error as { retryAfterMs?: number }
   const later = `try again ${retryAfterMs === undefined ? 'later' : `in ${Math.ceil(retryAfterMs / 60_000)} min`}`
-  const hint = /tries again/.test(error.hint!) ? later : error.hint!.replaceAll('https renew', 'https setup')
+  const hint = /tries again/.test(error.hint!)
+    ? later
+    : error.hint!.replaceAll('`kairos https renew`', 'the setup again')
   throw new CodedError(error.code, error.message, {
     hint: error.message.includes('has not reached this node') ? `${hint}. ${WAYS_OUT}` : hint,
   })

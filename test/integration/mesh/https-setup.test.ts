@@ -57,6 +57,21 @@ describe('kairos https setup', () => {
     expect([code, authority.orders, actions('AddPortMapping')]).to.eql([128, 0, []])
   })
 
+  it('finds a port in use before it shows the terms, and needs no router on a server', async () => {
+    const taken = new URL(router.url).port
+    expect((await setUp('localhost', '--port', taken)).stderr)
+      .to.match(/in use by another program.*--port/s)
+      .and.not.include(TERMS)
+    const { hosts } = LAN
+    LAN.hosts = () => ['127.0.0.1', PUBLIC]
+    try {
+      expect((await setUp(`localhost:${port}`, '--upnp')).stderr).to.include(`must let port ${port} through`)
+      expect((await setUp(`localhost:${taken}`)).stderr).to.include('E_PORT_TAKEN')
+    } finally {
+      LAN.hosts = hosts
+    }
+  })
+
   it('says which step has failed, names the ways out, and leaves nothing behind', async () => {
     external = '100.64.0.9'
     expect((await open()).stderr).to.match(/no public address itself.*rented server/s)
