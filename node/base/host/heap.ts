@@ -9,7 +9,7 @@ const CALM = { share: 0.15, youngBytes: 12 * 1_048_576, smoothingMs: 2000 }
  * A calm process shrinks its heap when it has grown by so many bytes and by this share, and at most this often. A larger
  * heap is left to V8, because the pause could cost the cell its leader.
  */
-const SHRINK = { bytes: 16 * 1_048_576, share: 0.1, everyMs: 60_000, lookMs: 10_000, maxHeapBytes: 256 * 1_048_576 }
+const SHRINK = { bytes: 8 * 1_048_576, share: 0.05, everyMs: 60_000, lookMs: 10_000, maxHeapBytes: 256 * 1_048_576 }
 
 let gc: NodeJS.GCFunction | undefined
 let bufferBytes = 0
