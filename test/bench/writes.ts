@@ -4,7 +4,8 @@ import { document, pidOf, Stage } from '../helpers/processes.ts'
 import type { Figure, Report } from './figure.ts'
 
 const DAY_MS = 86_400_000
-const WINDOW_MS = Number(process.env['BENCH_WRITES_S'] ?? 120) * 1000
+/** The default spans the writes that come every five and every ten minutes. */
+const WINDOW_MS = Number(process.env['BENCH_WRITES_S'] ?? 660) * 1000
 /** The transducers fill their windows, and the cell lists its sites. */
 const SETTLE_MS = 30_000
 const PROFILE = ['--profile', 'test', '-q']
