@@ -24,7 +24,8 @@ export async function noteDrives(paths: Paths): Promise<void> {
 
 export const lacksNode = ({ key, genesis }: Paths): boolean => !existsSync(key) && !existsSync(genesis)
 
-async function obstacleOf(paths: Paths, env: NodeJS.ProcessEnv): Promise<string | undefined> {
+/** Says which directory the node must wait for, if any. */
+export async function obstacleOf(paths: Paths, env: NodeJS.ProcessEnv): Promise<string | undefined> {
   if (lacksNode(paths)) return `there is no node in ${paths.root}; waiting for its drive`
   const missing = (JSON.parse(await readList(paths)) as string[]).filter((path) => !existsSync(path))
   if (missing.length === 0) return undefined

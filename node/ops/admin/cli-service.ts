@@ -92,7 +92,10 @@ async function install(io: Io, place: Place, shouldStart: boolean): Promise<void
   const { paths, manager } = place
   await define(place)
   if (!existsSync(paths.key))
-    advise(io, 'There is no node yet. Run `kairos init` or `kairos join`, and then `kairos service install` again.')
+    advise(
+      io,
+      'There is no node yet. Run `kairos init` or `kairos join`, or mount its drive, and then `kairos service install` again.',
+    )
   else if ((await lockHolder(paths.lock)) !== undefined)
     advise(io, 'The node runs already. To restart it as this service, run `kairos stop` and `kairos service install`.')
   else if (shouldStart) {
@@ -102,7 +105,10 @@ async function install(io: Io, place: Place, shouldStart: boolean): Promise<void
       createClient(io)
         .ask(showVersion)
         .then(Boolean, () => false)
-    await waitFor(io, manager, 'the service is installed, but its node has not started', isUp)
+    const { obstacleOf } = await import('../../base/host/drives.ts')
+    const obstacle = await obstacleOf(paths, io.env).catch(() => undefined)
+    if (obstacle !== undefined) advise(io, obstacle)
+    else await waitFor(io, manager, 'the service is installed, but its node has not started', isUp)
   }
   const advice = await manager.advice?.()
   if (advice !== undefined) io.note(advice)
