@@ -64,9 +64,10 @@ export async function manySeries(stage: Stage, influxdb: Influxdb | undefined): 
     value: bytes / (SIMULATED_DAYS * 1440 * SERIES),
     unit: 'B',
   }
-  const url = await influxdb?.create('series')
+  // The word series is a keyword of InfluxDB's language.
+  const url = await influxdb?.create('rooms')
   for (const body of url === undefined ? [] : bodies) await push(url!, body)
-  const value = influxdb && (await influxdb.storedBytes('series')) / (DAYS * 1440 * SERIES)
+  const value = influxdb && (await influxdb.storedBytes('rooms')) / (DAYS * 1440 * SERIES)
   const peer = value === undefined ? undefined : { name: `InfluxDB: ${ours.name}`, value, unit: 'B' }
   return [
     ...ingest,
