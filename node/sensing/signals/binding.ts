@@ -12,6 +12,8 @@ export interface Source {
   device?: string
   /** Another series has arrived between its readings, so a later one cannot be taken for its successor. */
   isShared?: true
+  /** What a lone numeric or random `id` has turned out to number. */
+  idNumbers?: 'devices' | 'messages'
 }
 
 /** The readings of one source. */
@@ -41,13 +43,34 @@ export function readBound<T extends Bound>(signal: NamedSignal, parse: (source: 
   }
   learned.hasRefused ||= parsed.hasOthers === true
   const isShared = hasOwn && learned.hasRefused
-  if (parsed.source !== undefined && (known === undefined || (isShared && known.isShared !== true)))
+  if (parsed.source !== undefined && (parsed.source !== known || (isShared && known.isShared !== true)))
     learned.note({ source: { ...parsed.source, ...(isShared && { isShared }) } })
   return parsed
 }
 
-export function sourceText({ series, field = '', device = '' }: Source): string {
-  return [series, field, device].filter((part) => part !== '').join(' ')
+/** An `id` that has not returned within so many messages numbers the messages. */
+const UNREPEATED_IDS = 64
+const NUMBERING = /^id=(?:\d+|[\da-f-]{32,36})$/i
+const otherIds = new WeakMap<Source, number>()
+
+/**
+ * A lone `id` may number the messages of one device, so it tells devices apart only once the first one has returned.
+ *
+ * @returns the source with what this message has shown, or undefined if the message is another device's
+ */
+export function sourceWith(source: Source, device = ''): Source | undefined {
+  const isOwn = (source.device ?? '') === device
+  if (source.idNumbers === 'devices' || !NUMBERING.test(device) || !NUMBERING.test(source.device ?? ''))
+    return isOwn ? source : undefined
+  if (source.idNumbers === 'messages') return source
+  if (isOwn) return { ...source, idNumbers: 'devices' }
+  const count = (otherIds.get(source) ?? 0) + 1
+  otherIds.set(source, count)
+  return count < UNREPEATED_IDS ? source : { ...source, idNumbers: 'messages' }
+}
+
+export function sourceText({ series, field = '', device = '', idNumbers }: Source): string {
+  return [series, field, idNumbers === 'messages' ? '' : device].filter((part) => part !== '').join(' ')
 }
 
 export function anotherSource(kind: string, refused: string, read: string, choice: string): string {

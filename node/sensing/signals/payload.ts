@@ -1,6 +1,6 @@
 import { seriesKey } from '../../../protocols/readings/series.ts'
 import type { Zone } from '../../base/host/time-zone.ts'
-import { anotherSource, readBound, type Bound, type Source } from './binding.ts'
+import { anotherSource, sourceWith, readBound, type Bound, type Source } from './binding.ts'
 import { LEAST_DATE_S, liveTimeProblem } from './clocks.ts'
 import { hasTags, idsAlong, idsOf, type Ids, type Naming } from './devices.ts'
 import { isObject, jsonOf, numberOf, valueAt } from './json.ts'
@@ -107,7 +107,10 @@ function readItem(item: unknown, selection: Selection, topic: string, parsed: Pa
   const hasNumber = !values.every(Number.isNaN)
   const own: Source = { series: topic, ...(ids.size > 0 && { device: seriesKey(ids) }) }
   const { source = own } = parsed
-  if (source.series !== topic || (source.device !== own.device && (hasNumber || own.device !== undefined))) {
+  const isSure = source === own || (!hasNumber && own.device === undefined)
+  const known = selection.idFields === undefined ? source : { ...source, idNumbers: 'devices' as const }
+  const learned = source.series !== topic ? undefined : isSure ? source : sourceWith(known, own.device)
+  if (learned === undefined) {
     if (hasNumber) parsed.problems.push(anotherOrigin(own, source))
     parsed.hasOthers ||= hasNumber
     return void (parsed.miss = `messages arrive, but none from ${source.device ?? source.series} has a reading`)
@@ -116,7 +119,7 @@ function readItem(item: unknown, selection: Selection, topic: string, parsed: Pa
   if (typeof time === 'string') return void parsed.problems.push(`the field ${quoted(timeField!)} ${time}`)
   if (timeField !== undefined && samples.length > 1 && rateHz === undefined)
     return void parsed.problems.push(`${NEEDS_RATE}, or choose one element with --field ${field}.0`)
-  if (hasNumber) parsed.source = source
+  if (hasNumber) parsed.source = learned === known ? source : learned
   for (const [k, sample] of samples.entries()) {
     if (Number.isNaN(values[k]) && sample !== null)
       parsed.problems.push(`${typeof sample === 'object' ? 'a nested value' : quoted(String(sample))} is not a number`)

@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto'
 import { expect } from 'chai'
 import { ReadingWriter } from '../../../../node/sensing/signals/keep.ts'
 import { NamedSignal } from '../../../../node/sensing/signals/own-signal.ts'
@@ -93,6 +94,21 @@ describe('devices that share a topic', () => {
     ).to.have.length(2)
     expect(keptOf(rtl433, { series: false, field: 'c', tag: { id: '9' } }).kept).to.deep.equal(['90'])
     expect(keptOf(rtl433, { series: false, field: 'c', tag: { id: '8' } }).input.problem).to.contain('--tag id=8')
+  })
+
+  it('are told from numbered messages by an id that returns', () => {
+    const taken = (ids: unknown[], given = {}) =>
+      keptOf(
+        ids.map((id, value) => ({ id, value })),
+        { series: false, ...given },
+      ).kept.join()
+    const wrapping = Array.from({ length: 300 }, (_, at) => at % 256)
+    expect(taken(wrapping).split(',')).to.have.length(300)
+    expect(taken([randomUUID(), randomUUID()])).to.equal('0,1')
+    expect(taken([1, 2, 1, 2, 1])).to.equal('0,1,2,4')
+    expect(taken([1, 1, 2])).to.equal('0,1')
+    expect(taken([1, 2, 1], { idFields: ['id'] })).to.equal('0,2')
+    expect(taken(['kitchen', 'freezer'])).to.equal('0')
   })
 
   it('are not confused with numbered messages, in an old signal or with --id-fields none', () => {
