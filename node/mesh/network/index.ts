@@ -2,7 +2,7 @@
 export { AddressRanges, hostOf, isRelayed, isWebRtc, ownerOf, parsedAddress } from './addresses/address-range.ts'
 export { componentsOf } from './patches/libp2p.ts'
 export { punchTargets } from './reach/hole-punch.ts'
-export { loadPortMapping } from './reach/reach.ts'
+export { loadPortMapping } from './reach/load-port-mapping.ts'
 export { scopeOf, scopeOfHost, tcpAddress, withoutPeer, type Scope } from './addresses/address-scope.ts'
 export { Shares } from './addresses/shares.ts'
 export { adoptWebSockets, secureWebSockets } from './patches/web-sockets.ts'

@@ -17,11 +17,10 @@ import type { OwnAddresses } from './own-addresses.ts'
 import type { PortMapping } from './port-mapping.ts'
 import { Probes } from './probes.ts'
 import { relaysFor } from './relay-policy.ts'
+import { loadPortMapping } from './load-port-mapping.ts'
 import { Reservations, type RelayCandidate } from './reservations.ts'
 import { Upgrades } from './upgrades.ts'
 import { reachabilityOf } from './verdict.ts'
-
-export const loadPortMapping = () => import('./port-mapping.ts')
 
 /** Events start an update at once. The timer is for retries, and for interfaces that change without an event. */
 const UPDATE_EVERY_MS = 2_000
