@@ -10,6 +10,8 @@ const CALM = { share: 0.15, youngBytes: 12 * 1_048_576, smoothingMs: 2000 }
  * heap is left to V8, because the pause could cost the cell its leader.
  */
 const SHRINK = { bytes: 8 * 1_048_576, share: 0.05, everyMs: 60_000, lookMs: 10_000, maxHeapBytes: 256 * 1_048_576 }
+/** A shrink also drops compiled code, which the next burst would need, so it waits for a longer calm. */
+const SHRINK_AFTER_MS = 20_000
 
 let gc: NodeJS.GCFunction | undefined
 let bufferBytes = 0
@@ -40,7 +42,7 @@ export function fitHeapToLoad(isSmall = false): () => void {
   }
   let [before, share] = [{ at: performance.now(), cpuMs: cpuMs() }, 0]
   let shrunk = { at: -Infinity, bytes: process.memoryUsage.rss() }
-  let lookedAt = -Infinity
+  let [lookedAt, busyAt] = [-Infinity, -Infinity]
   return () => {
     const now = { at: performance.now(), cpuMs: cpuMs() }
     const [passedMs, usedMs] = [Math.max(1, now.at - before.at), now.cpuMs - before.cpuMs]
@@ -50,7 +52,9 @@ export function fitHeapToLoad(isSmall = false): () => void {
     const isCalm = share < CALM.share
     set('semi-space-growth-factor', isCalm && youngBytes() >= CALM.youngBytes ? 1 : 2)
     set('heap-growing-percent', isCalm ? 20 : 100)
-    if (!isCalm || now.at - shrunk.at < SHRINK.everyMs || now.at - lookedAt < SHRINK.lookMs) return
+    if (!isCalm) busyAt = now.at
+    if (now.at - busyAt < SHRINK_AFTER_MS || now.at - shrunk.at < SHRINK.everyMs) return
+    if (now.at - lookedAt < SHRINK.lookMs) return
     lookedAt = now.at
     const bytes = process.memoryUsage.rss()
     shrunk.bytes = Math.min(shrunk.bytes, bytes)

@@ -16,7 +16,7 @@ describe('the heap', () => {
     expect(trace.match(/Scavenge.*testing/g)).to.have.length.within(60, 64)
   })
 
-  it('shrinks once when a process that has grown is calm again', () => {
+  it('shrinks once when a process that has grown stays calm', () => {
     const program = `
       import { fitHeapToLoad } from '${HEAP}'
       let now = 0, user = 0, collections = 0
@@ -25,12 +25,12 @@ describe('the heap', () => {
       process.memoryUsage.rss = () => 1e8 + user
       globalThis.gc = () => collections++
       const check = fitHeapToLoad()
-      for (const microseconds of [0, 900_000, 0]) {
-        for (let turn = 0; turn < 300; turn++) check((now += 1000), (user += microseconds))
+      for (const [seconds, microseconds] of [[300, 0], [300, 900_000], [15, 0], [300, 0]]) {
+        for (let turn = 0; turn < seconds; turn++) check((now += 1000), (user += microseconds))
         console.log(collections)
       }`
     const counts = execFileSync(process.execPath, ['--input-type=module', '-e', program], { encoding: 'utf8' })
-    expect(counts).to.equal('0\n0\n1\n')
+    expect(counts).to.equal('0\n0\n0\n1\n')
   })
 
   it('grows its young generation beyond 16 MiB only while the process is busy', () => {
