@@ -56,7 +56,7 @@ export const ASKED: AskedRow[] = [
     'sync between cells: after a partition',
     '< 1 s',
     ['1000 registers are equal after a partition heals'],
-    'Each of two cells has written 1000 registers alone. The time runs from their connection to equal digests.',
+    'Each of two cells has written 1000 registers alone, and one node has just started again. The time runs from their connection to equal digests.',
   ],
   [
     'recovery: worst; median',

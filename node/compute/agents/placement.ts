@@ -22,6 +22,8 @@ export class Placement {
   readonly #places: Place[]
   readonly #lacksWeb: (peerId: string) => boolean
   #loads: Map<string, number> | undefined
+  /** The agents that this round's decisions have given to each member. */
+  readonly #added = new Map<string, number>()
 
   /** @param absence - says why a member cannot run agents now, as far as this node has observed it */
   constructor(tree: Tree, absence: (peerId: string) => string | undefined, lacksWeb = (_peerId: string) => false) {
@@ -47,8 +49,7 @@ export class Placement {
    * @returns their names
    */
   spreadTo(newcomer: string, limit: number): string[] {
-    const loads = (this.#loads ??= this.#count())
-    const loadOf = (peerId: string): number => loads.get(peerId) ?? 0
+    const loadOf = (peerId: string): number => this.#loadOf(peerId)
     const movable = [...agentRecords.entries(this.#tree)].filter(([, agent]) => {
       const wishes = settingsOf(agent)
       const isWorse = (flaw: (peerId: string) => boolean): boolean => flaw(newcomer) && !flaw(agent.owner)
@@ -62,7 +63,8 @@ export class Placement {
       if (busiest === undefined || loadOf(busiest[0]) - loadOf(newcomer) < 2) break
       const [owner, some] = busiest
       chosen.push(some.pop()![0])
-      loads.set(owner, loadOf(owner) - 1).set(newcomer, loadOf(newcomer) + 1)
+      this.#add(owner, -1)
+      this.#add(newcomer, 1)
     }
     return chosen
   }
@@ -86,30 +88,45 @@ export class Placement {
 
   /** Prefers a member that has what the script names, then the wished region, and then the member with the fewest agents. */
   choose(wishes: Wishes, except?: string): string | undefined {
-    const loads = (this.#loads ??= this.#count())
-    const [best] = this.#places
-      .filter(({ peerId }) => peerId !== except && this.obstacle(peerId, wishes) === undefined)
-      .sort(
-        byRanks((place) => [
-          Number(this.isUnfit(place.peerId, wishes)),
-          Number(this.#isFar(place.peerId, wishes)),
-          loads.get(place.peerId) ?? 0,
-        ]),
-      )
-    if (best !== undefined) loads.set(best.peerId, (loads.get(best.peerId) ?? 0) + 1)
+    const [best] = this.#able(wishes, except).sort(
+      byRanks(({ peerId }) => [
+        Number(this.isUnfit(peerId, wishes)),
+        Number(this.#isFar(peerId, wishes)),
+        this.#loadOf(peerId),
+      ]),
+    )
+    if (best !== undefined) this.#add(best.peerId, 1)
     return best?.peerId
   }
 
   /** @throws {CodedError} E_AGENT_NO_NODE with the reason of each member */
   require(wishes: Wishes, except?: string): string {
-    const chosen = this.choose(wishes, except)
-    if (chosen !== undefined) return chosen
+    this.requireAny(wishes, except)
+    return this.choose(wishes, except)!
+  }
+
+  /** Throws as `require` does, but chooses nobody. */
+  requireAny(wishes: Wishes, except?: string): void {
+    if (this.#able(wishes, except).length > 0) return
     const reasons = this.#places.map(
       ({ peerId }) => `${certifiedName(this.#tree, peerId) || peerId} ${this.obstacle(peerId, wishes) ?? 'has it now'}`,
     )
     throw new CodedError('E_AGENT_NO_NODE', `no node can take the agent: ${reasons.join('; ')}`, {
       hint: '`kairos member ls` shows the members and their labels',
     })
+  }
+
+  #able(wishes: Wishes, except: string | undefined): Place[] {
+    return this.#places.filter(({ peerId }) => peerId !== except && this.obstacle(peerId, wishes) === undefined)
+  }
+
+  /** Counting reads every agent's record, so it waits until two members are compared. */
+  #loadOf(peerId: string): number {
+    return ((this.#loads ??= this.#count()).get(peerId) ?? 0) + (this.#added.get(peerId) ?? 0)
+  }
+
+  #add(peerId: string, agents: number): void {
+    this.#added.set(peerId, (this.#added.get(peerId) ?? 0) + agents)
   }
 
   #count(): Map<string, number> {

@@ -89,7 +89,7 @@ export async function prepare(context: Context, request: Request, before?: Progr
   delete settings.tokenSigner
   if (caller.tokenName !== undefined)
     Object.assign(settings, { token: caller.tokenName, tokenSigner: caller.tokenSigner })
-  context.supervisor.placement().require(settings)
+  context.supervisor.placement().requireAny(settings)
   const { script } = params
   if (script !== undefined && !Object.hasOwn(script.files, script.main))
     throw invalid(`the script has no file ${script.main}`, 'name one of its files in main')
