@@ -1,6 +1,7 @@
 import { readFile } from 'node:fs/promises'
 import { expect } from 'chai'
 import { parseCid, verifyReadings } from '../../../node/app/library/verify.ts'
+import { decodeProof, encodeFrame, encodeSegment } from '../../../node/sensing/readings/proof/file.ts'
 import { LONGEST_START_MS, Stage } from '../../helpers/processes.ts'
 import { callApi } from '../../helpers/sensing/kept-readings.ts'
 
@@ -28,12 +29,16 @@ describe('many series in one signal', function () {
         [0, 1, 2].map((at) => `air,room=${room} heat=${k + at},wet=5 ${START_S + hour * HOUR_S + 600 * at}`),
       )
       .join('\n')
-  async function proved(params) {
+  async function proofOf(params) {
     const answer = await get('proof', params)
     expect(answer.status, answer.ok ? '' : await answer.text()).to.equal(200)
-    const { meshId } = await (await callApi(stage, 'one', '/api/v1/id')).json()
-    return verifyReadings(new Uint8Array(await answer.arrayBuffer()), { mesh: parseCid(meshId), now: Date.now() })
+    return new Uint8Array(await answer.arrayBuffer())
   }
+  async function verified(file) {
+    const { meshId } = await (await callApi(stage, 'one', '/api/v1/id')).json()
+    return verifyReadings(file, { mesh: parseCid(meshId), now: Date.now() })
+  }
+  const proved = async (params) => verified(await proofOf(params))
 
   before(async () => {
     stage = await Stage.open()
@@ -59,6 +64,31 @@ describe('many series in one signal', function () {
     expect(sites.map(({ series, readings, outside }) => [series, readings, outside])).to.deep.equal([
       ['field=heat,measurement=air,room=kitchen', 3, null],
     ])
+  })
+
+  it('names no other series in a proof, and cannot leave out or rename a chosen one', async () => {
+    const file = await proofOf({ where: { room: 'kitchen' } })
+    expect(Buffer.from(file).includes('freezer')).to.equal(false)
+    const proof = decodeProof(file)
+    expect(proof.names).to.have.length(2)
+    const outcomeWith = (names, segments = [...proof.segments.values()]) =>
+      verified(
+        Buffer.concat([
+          encodeFrame({ ...proof, names }, segments.length),
+          ...segments.map((one) => encodeSegment(one)),
+        ]),
+      ).then(
+        () => 'valid',
+        ({ message }) => message,
+      )
+    expect(await outcomeWith(proof.names)).to.equal('valid')
+    expect(await outcomeWith([proof.names[0]], [...proof.segments.values()].slice(0, 1))).to.include(
+      'name of a series is missing',
+    )
+    expect(await outcomeWith(proof.names.map((name) => name.replace('air', 'oil')))).to.include(
+      'name of a series is missing',
+    )
+    expect(await outcomeWith([...proof.names, 'room=kitchen'])).to.include('does not belong')
   })
 
   it('keeps the segment that a stamp needs, so that a proof has the time of the stamp', async () => {

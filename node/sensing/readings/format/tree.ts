@@ -8,6 +8,7 @@ import { sha256 } from '../../../../protocols/shared/sha256.ts'
 import { LAST_US } from '../../../../protocols/readings/limits.ts'
 import { cutEvery, DAY_US, HOUR_US, overlaps, spanOf, summaryOf } from './columns.ts'
 import type { Columns, Span, Summary } from './columns.ts'
+import { veilOf } from './veil.ts'
 
 /** A block with this many entries gets a sibling, so that the cost of adding a segment is bounded. */
 const FULL_ENTRIES = 256
@@ -37,7 +38,7 @@ const common = {
 export const branchEntry = z.strictObject({
   ...common,
   key: z.string().regex(/^\d{4}(-\d\d){0,2}$/),
-  /** The CID of a day's block without the sums of its series, which is what a proof holds. */
+  /** The CID of a day's block without the sums and names of its series, which is what a proof holds. */
   proved: link.exactOptional(),
 })
 /** A year, a month or a day. A segment belongs to the day of its first reading, and may reach beyond that day. */
@@ -162,11 +163,12 @@ export interface Extension {
 }
 
 export function provedBlockOf(entries: readonly Entry[]): Uint8Array {
-  function withoutSums(entry: SegmentEntry): SegmentEntry {
-    const { sums: _, ...rest } = entry
-    return rest
+  const veils = new Map<string, string>()
+  const veilFor = (name: string): string => veils.get(name) ?? veils.set(name, veilOf(name)).get(name)!
+  function veiled({ sums: _, series, ...rest }: SegmentEntry): SegmentEntry {
+    return { ...rest, ...(series && { series: series.map(([name, piece]) => [veilFor(name), piece]) }) }
   }
-  return indexCodec.encode({ entries: entries.map((entry) => (isSegment(entry) ? withoutSums(entry) : entry)) })
+  return indexCodec.encode({ entries: entries.map((entry) => (isSegment(entry) ? veiled(entry) : entry)) })
 }
 
 function branchOf(key: string, entries: Entry[], blocks: Extension['blocks']): BranchEntry {

@@ -15,6 +15,7 @@ import { partsBySeries } from '../format/series-entry.ts'
 import { PLAIN } from '../format/table.ts'
 import { bodyOf, recordKey, ROOT_DOMAIN, rootCodec, type Root } from '../format/root.ts'
 import { entriesIn, indexCodec, isSegment, type Entry, type GetEntries, type SegmentEntry } from '../format/tree.ts'
+import { veilMatcherOf, veilOf } from '../format/veil.ts'
 import { MAX_PROVED_BLOCKS, type Frame } from './file.ts'
 
 const RECORD = { maxBytes: 65_536, maxItems: 4096 }
@@ -114,9 +115,24 @@ function isRestOf(entry: Proved, signed: Proved): boolean {
   return signed.series === entry.series && liesWithin(entry, spanOf(signed))
 }
 
+/** Returns a function that names the chosen series of a segment, and leaves the others out. It adds to `used`. */
+function unveiler(frame: Frame, used: Set<string>): (entry: Entry) => Entry {
+  const [names, mayBeChosen] = [new Map(frame.names?.map((name) => [veilOf(name), name])), veilMatcherOf(frame.where)]
+  function named([veil, piece]: [string, string]): [string, string] {
+    const name = names.get(veil)
+    if (name === undefined) throw refusal('the name of a series is missing or changed')
+    used.add(name)
+    return [name, piece]
+  }
+  return (entry) =>
+    isSegment(entry) && entry.series !== undefined && overlaps(entry, frame)
+      ? { ...entry, series: entry.series.filter(([veil]) => mayBeChosen(veil)).map(named) }
+      : entry
+}
+
 /**
  * @param epoch - the frame's epoch, which the caller has verified
- * @returns what the cells attested for each site, and the blocks that this took
+ * @returns what the cells attested for each site, and the blocks and names that this took
  * @throws {CodedError} E_READINGS_PROOF, E_LIGHT_PATH, E_LIGHT_NO_NAME
  */
 export async function contentsOf(frame: Frame, epoch: ExportBytes, verify: Verifier) {
@@ -128,7 +144,8 @@ export async function contentsOf(frame: Frame, epoch: ExportBytes, verify: Verif
     return bytes
   }
   const [mesh, states] = [cidText(cidOf(epoch.genesis)), new Map<string, Uint8Array>()]
-  const sites: SiteContents[] = []
+  const [sites, names] = [[] as SiteContents[], new Set<string>()]
+  const unveiled = unveiler(frame, names)
   for (const { cell, site, path } of frame.sites) {
     if (!states.has(cell)) states.set(cell, attestedByTimeOf(epoch, cell).root)
     const { root: cid, amendments: amended } = recordIn(
@@ -142,10 +159,13 @@ export async function contentsOf(frame: Frame, epoch: ExportBytes, verify: Verif
     if (!isOfSite || !isSigned(root, verify)) throw refusal('a root is not signed by its site')
     if (sites.some((other) => other.root.site === site)) throw refusal('it names one site twice')
     const amendments = amended === undefined ? undefined : amendmentsCodec.decode(block(amended))
-    const get: GetEntries = async (one, branch) => indexCodec.decode(block(branch?.proved ?? one)).entries
+    const get: GetEntries = async (one, branch) => {
+      const { entries } = indexCodec.decode(block(branch?.proved ?? one))
+      return branch?.proved === undefined ? entries : entries.map(unveiled)
+    }
     sites.push(await siteContents({ root, amendments }, frame, get))
   }
-  return { sites, used }
+  return { sites, used, names }
 }
 
 function isSigned(root: Root, verify: Verifier): boolean {

@@ -14,7 +14,7 @@ export const MAX_PROVED_BLOCKS = 32_768
 export const MAX_PROVED_READINGS = 100_000_000
 const FILE = {
   maxBytes: MAX_READINGS_PROOF_BYTES,
-  maxItems: 2 * MAX_PROVED_BLOCKS + MAX_PROVED_SITES * (MAX_PATH + 4) + 96,
+  maxItems: 3 * MAX_PROVED_BLOCKS + MAX_PROVED_SITES * (MAX_PATH + 4) + 96,
 }
 const FIELDS = ['v', 'signal', 'fromUs', 'toUs', 'epoch', 'sites', 'blocks', 'segments'] as const
 
@@ -31,6 +31,8 @@ export interface Frame extends Span {
   readonly signal: string
   /** Present in version 2, which has series or amendments. */
   readonly where?: Tags | undefined
+  /** The names of the chosen series. The blocks have only their veils. */
+  readonly names?: readonly string[] | undefined
   /** An exported epoch, with the state of the mesh before it. */
   readonly epoch: Uint8Array
   readonly sites: readonly ProvedSite[]
@@ -45,12 +47,12 @@ export interface ReadingsProof extends Frame {
 
 /** Returns the beginning of a proof. Each of its segments follows as `encodeSegment` writes it. */
 export function encodeFrame(
-  { signal, where, fromUs, toUs, epoch, sites, blocks }: Frame,
+  { signal, where, names = [], fromUs, toUs, epoch, sites, blocks }: Frame,
   segmentCount: number,
 ): Uint8Array {
   const fields = {
     v: where === undefined ? 1 : 2,
-    ...(where && { where: Object.entries(where) }),
+    ...(where && { where: Object.entries(where), names: [...names] }),
     signal,
     fromUs,
     toUs,
@@ -72,7 +74,7 @@ export function decodeProof(bytes: Uint8Array): ReadingsProof {
     if (bytes.length > FILE.maxBytes) throw new RangeError('it is larger than 128 MiB')
     const whole = decodeWithin('it', bytes, FILE)
     const hasWhere = whole instanceof Map && whole.get('v') === 2
-    const file = fieldsOf('it', whole, ...FIELDS, ...(hasWhere ? (['where'] as const) : []))
+    const file = fieldsOf('it', whole, ...FIELDS, ...(hasWhere ? (['where', 'names'] as const) : []))
     if (file.v !== 1 && !hasWhere) throw new RangeError('it is of a later version than this program reads')
     const pairOf = (pair: Data) => tupleOf('a tag', pair, 2).map((text) => textOf('a tag', text)) as [string, string]
     const byCid = (kind: 'index' | 'segment', list: Data): Map<string, Uint8Array> => {
@@ -82,6 +84,7 @@ export function decodeProof(bytes: Uint8Array): ReadingsProof {
     return {
       signal: textOf('the signal', file.signal),
       ...(hasWhere && { where: Object.fromEntries(listOf('the tags', file.where, 16).map(pairOf)) }),
+      names: hasWhere ? listOf('the names', file.names, MAX_PROVED_BLOCKS).map((name) => textOf('a name', name)) : [],
       fromUs: wholeOf('the beginning', file.fromUs),
       toUs: wholeOf('the end', file.toUs),
       epoch: bytesOf('the epoch', file.epoch),

@@ -7,7 +7,7 @@ import type { Span } from '../format/columns.ts'
 import { rootCodec } from '../format/root.ts'
 import { piecesOf, sizeOfPiece } from '../format/series-entry.ts'
 import { PLAIN } from '../format/table.ts'
-import { provedBlockOf, type GetEntries } from '../format/tree.ts'
+import { isSegment, provedBlockOf, type GetEntries } from '../format/tree.ts'
 import { readTable } from '../segments.ts'
 import type { SiteRecord } from '../types.ts'
 import { expiredText, lastExpiredUs, partial, select, type Reader, type Selection } from '../past/select.ts'
@@ -36,6 +36,8 @@ interface Wanted extends Span, Pick<Frame, 'where'> {
   readonly signal: string
   readonly sites: readonly SiteContents[]
   readonly blocks: ReadonlyMap<string, Uint8Array>
+  /** The names of all series in these blocks. */
+  readonly names: ReadonlySet<string>
 }
 
 /** @throws {CodedError} as `select`; E_READINGS_UNPROVEN if the chain does not attest the readings in time */
@@ -108,13 +110,14 @@ async function handedIn({ store, signal }: Prover, { sites }: Selection): Promis
 async function wantedOf(
   { store, signal }: Prover,
   records: readonly Attestation[],
-  span: Omit<Wanted, 'signal' | 'sites' | 'blocks'>,
+  span: Omit<Wanted, 'signal' | 'sites' | 'blocks' | 'names'>,
 ): Promise<Wanted> {
   const wanted = {
     ...span,
     signal: records[0]!.root.signal,
     sites: [] as SiteContents[],
     blocks: new Map<string, Uint8Array>(),
+    names: new Set<string>(),
   }
   for (const record of records) {
     const { cell } = record.root
@@ -125,6 +128,7 @@ async function wantedOf(
         proved ?? cid,
         proved === undefined ? await store.block(cell, cid, signal) : provedBlockOf(entries),
       )
+      for (const { series = [] } of entries.filter(isSegment)) for (const [name] of series) wanted.names.add(name)
       return entries
     }
     const site = await siteContents(record, span, get)
@@ -167,6 +171,7 @@ async function fitted(attested: Pick<Frame, 'epoch' | 'sites' | 'blocks'>, wante
   const frame = {
     signal,
     where,
+    names: [...wanted.names],
     fromUs,
     toUs,
     epoch: attested.epoch,
@@ -186,7 +191,7 @@ async function fitted(attested: Pick<Frame, 'epoch' | 'sites' | 'blocks'>, wante
   if (isSame !== true) return undefined
   // Earlier releases verify a proof that has neither series nor amendments.
   const isNew = found!.sites.some(({ root, amendments }) => root.v > 1 || amendments !== undefined)
-  return { ...frame, where: isNew ? (where ?? {}) : undefined, blocks: found!.used }
+  return { ...frame, where: isNew ? (where ?? {}) : undefined, names: [...found!.names], blocks: found!.used }
 }
 
 function unproven(why: string): CodedError {

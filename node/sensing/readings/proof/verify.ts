@@ -33,12 +33,13 @@ export async function readingsIn(
   epoch: VerifiedExport,
   { verify = verifyStrict, unzstd = unzstdOfNode(), reference }: Omit<ReadingsTrust, 'now'>,
 ): Promise<VerifiedReadings> {
-  const { sites, used } = await contentsOf(proof, epoch.content, verify)
+  const { sites, used, names } = await contentsOf(proof, epoch.content, verify)
   const entries = sites.flatMap(({ segments }) => segments)
   if (sites.length === 0) throw refusal('it names no site')
   if (entries.some(({ cid }) => !proof.segments.has(cid))) throw refusal('a segment of the span is missing or changed')
   if (used.size < proof.blocks.size || new Set(entries.map(({ cid }) => cid)).size < proof.segments.size)
     throw refusal('it holds a block that does not belong to its sites and its span')
+  if (names.size < (proof.names?.length ?? 0)) throw refusal('it names a series that does not belong to it')
   if (entries.reduce((sum, { count }) => sum + count, 0) > MAX_PROVED_READINGS) throw refusal('it holds too many')
   const load = (entry: Proved): Columns => loadProved(proof, entry, unzstd)
   function runsOf(segments: readonly Proved[]) {
