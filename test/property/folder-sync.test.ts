@@ -110,8 +110,12 @@ class Simulation {
     for (const { files, merger, disk } of this.devices) {
       const hiding = merger!.skipped.filter(({ reason }) => reason.includes('in place of a synced directory'))
       for (const { path } of hiding) kept.add(files[path]!)
-      const skipped = disk.folds ? merger!.skipped : hiding
-      for (const { reason } of skipped)
+      // A link that was moved to such a place cannot be sent, so it stays stored under its old name.
+      const halfMoves = merger!.skipped.filter(({ reason }) =>
+        hiding.some(({ path }) => reason.includes(`moved to ${path};`)),
+      )
+      const skipped = disk.folds ? merger!.skipped : [...hiding, ...halfMoves]
+      for (const { reason } of skipped.filter((one) => !halfMoves.includes(one)))
         expect(reason).to.match(/cannot tell the name|keeps its old name|not empty|in place of a synced directory/)
       const isSkipped = (path: string) => skipped.some((skip) => `${path}/`.startsWith(`${skip.path}/`))
       const synced = (all: object) => Object.fromEntries(Object.entries(all).filter(([path]) => !isSkipped(path)))

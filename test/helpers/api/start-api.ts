@@ -76,7 +76,13 @@ async function featuresOf(
   directory: string,
 ): Promise<RunningFeature[]> {
   const listeners = { addEventListener: () => undefined, removeEventListener: () => undefined }
-  const libp2p = { ...listeners, handle: async () => undefined, unhandle: async () => undefined, getPeers: () => [] }
+  const libp2p = {
+    ...listeners,
+    handle: async () => undefined,
+    unhandle: async () => undefined,
+    getPeers: () => [],
+    services: {},
+  }
   const global = { t: [0, 0], collapsed: false }
   const context = {
     ...node,

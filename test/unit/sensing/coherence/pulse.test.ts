@@ -103,7 +103,7 @@ describe('pulse', () => {
       byEpoch: true,
       coherence: { isLive: true, engine } as unknown as ReportPublisherInit['coherence'],
       onReport: () => (engine.own = { ...VALUE, t: { re: 0.25, im: 0 } }),
-      onRepeat: (...values) => repeats.push(values),
+      onRepeat: (reported, present) => repeats.push([reported, present]),
     })
     expect(repeats[0]).to.deep.equal([{ t: [2 ** 29, -(2 ** 28)] }, { t: [2 ** 28, 0] }])
   })
