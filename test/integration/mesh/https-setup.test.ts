@@ -94,7 +94,10 @@ describe('kairos https setup', () => {
 
   it('serves the page at once, and after a restart, with one certificate', async () => {
     authority.isUnreached = false
-    for (const _ of ['first', 'again']) expect((await open()).stderr).to.include(`https://localhost:${port} answers.`)
+    for (const turn of ['first', 'again']) {
+      const { stderr } = await open()
+      expect(stderr, `${turn}: ${stderr}`).to.include(`https://localhost:${port} answers.`)
+    }
     expect(actions('AddPortMapping').at(-1).body).to.include(`<NewExternalPort>${port}<`)
     await node.stop()
     await stage.run('a')

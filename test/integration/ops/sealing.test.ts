@@ -32,7 +32,9 @@ describe('a sealed node key', () => {
   async function isOnDisk(secret: string | Uint8Array): Promise<boolean> {
     const entries = await readdir(stage.path('one'), { recursive: true, withFileTypes: true })
     const files = entries.filter((entry) => entry.isFile()).map(({ parentPath, name }) => join(parentPath, name))
-    return (await Promise.all(files.map((file) => readFile(file)))).some((bytes) => bytes.includes(Buffer.from(secret)))
+    // The database compresses its tables, which now and then joins the first or last bytes to their neighbours.
+    const middle = Buffer.from(secret).subarray(4, -4)
+    return (await Promise.all(files.map((file) => readFile(file)))).some((bytes) => bytes.includes(middle))
   }
 
   before(() => once(broker.listen(0, '127.0.0.1'), 'listening'))
