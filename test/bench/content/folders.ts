@@ -53,7 +53,7 @@ export const benchFolders: Bench = async (peers) => {
   ]
   const remarks = [
     'Two full nodes of one cell sync a folder. A first sync lasts until the second device has every file.',
-    'For the slower link, `tc` limits the loopback device of their namespace.',
+    'For the slower link, `tc` limits the loopback device of their namespace. The nodes lack the allocator settings of a service.',
   ]
   if (version !== undefined)
     remarks.push(`Syncthing ${version} is told to scan at once, so the delay of its watcher does not count.`)
