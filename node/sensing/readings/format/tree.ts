@@ -165,7 +165,8 @@ export interface Extension {
 export function provedBlockOf(entries: readonly Entry[]): Uint8Array {
   const veils = new Map<string, string>()
   const veilFor = (name: string): string => veils.get(name) ?? veils.set(name, veilOf(name)).get(name)!
-  function veiled({ sums: _, series, ...rest }: SegmentEntry): SegmentEntry {
+  function veiled(entry: SegmentEntry): SegmentEntry {
+    const { sums: _, series, ...rest } = entry
     return { ...rest, ...(series && { series: series.map(([name, piece]) => [veilFor(name), piece]) }) }
   }
   return indexCodec.encode({ entries: entries.map((entry) => (isSegment(entry) ? veiled(entry) : entry)) })
