@@ -43,7 +43,13 @@ function serverOf(cellState, { get, put }) {
   const membership = { self: { peerId: PEERS[0], cell: 'home' }, limitOf() {} }
   const local = { hold: () => ({ add() {}, release() {} }), isStored: async (cid) => (await get(cid)) !== undefined }
   const stat = async () => ({ pins: { failed: 0, pinning: 0 } })
-  const content = { put, has: local.isStored, fetch: () => get, local: { ...local, stat, onDamaged() {} } }
+  const content = {
+    put,
+    endPush() {},
+    has: local.isStored,
+    fetch: () => get,
+    local: { ...local, stat, onDamaged() {} },
+  }
   return new HomeServer({ node: { cellState, membership, content, clock: { now: () => 1 } } }, NEVER)
 }
 
