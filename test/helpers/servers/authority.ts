@@ -39,15 +39,9 @@ export async function startAuthority() {
     async finalize({ csr }) {
       const { publicKey, extensions } = new x509.Pkcs10CertificateRequest(Buffer.from(csr, 'base64url'))
       const names = { subject: 'CN=home', issuer: 'CN=authority' }
-      chain = String(
-        await x509.X509CertificateGenerator.create({
-          ...names,
-          publicKey,
-          extensions,
-          signingKey,
-          signingAlgorithm: ALGORITHM,
-        }),
-      )
+      const fields = { ...names, publicKey, extensions, signingKey, signingAlgorithm: ALGORITHM }
+      // Loading libp2p's TLS replaces the library's default provider with one that cannot use Node's keys.
+      chain = String(await x509.X509CertificateGenerator.create(fields, crypto))
     },
     chain: () => chain,
   }
