@@ -10,7 +10,9 @@ import type { Io } from './io.ts'
  */
 export async function confirm(io: Io, what: string): Promise<void> {
   if (!canAsk(io))
-    throw new CodedError('E_USAGE', `${what} Nobody can be asked whether that is meant`, { hint: 'say so with --yes' })
+    throw new CodedError('E_USAGE', `${what} The command needs your confirmation, and ${whyNotAsked(io)}`, {
+      hint: 'run it again with --yes to confirm',
+    })
   // Not raw: Ctrl-C reaches the process as at any other time.
   const lines = createInterface({ input: io.stdin, output: io.stderr, terminal: false })
   const closed = new Promise<string>((resolve) => lines.once('close', () => resolve('')))
@@ -20,6 +22,10 @@ export async function confirm(io: Io, what: string): Promise<void> {
   } finally {
     lines.close()
   }
+}
+
+function whyNotAsked({ flags }: Io): string {
+  return flags.json === undefined ? 'has no terminal to ask for it' : 'does not ask for it under --json'
 }
 
 /** Whether a person can see a question and answer it. */

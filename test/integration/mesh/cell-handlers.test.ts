@@ -163,7 +163,11 @@ describe('the cell on the command line, with real nodes', () => {
   })
 
   it('leaves only when that is meant; the others go on without its vote', async () => {
-    expect(await refused('three', ['leave'])).to.include({ exit: 128, code: 'E_USAGE', hint: 'say so with --yes' })
+    expect(await refused('three', ['leave'])).to.include({
+      exit: 128,
+      code: 'E_USAGE',
+      hint: 'run it again with --yes to confirm',
+    })
     expect(await stage.did('three', ['leave', '--yes'])).to.equal('left cell home, stopped\n')
     expect((await running.get('three')!.end).code).to.equal(0)
     await voting('one', 'two')

@@ -80,6 +80,10 @@ describe('a question before what cannot be undone', () => {
     const io = terminal('y\n')
     await codeOf(io)
     expect(io.written()).to.contain('This node goes. Go on? [y/N]')
-    expect(await codeOf(memoryIo())).to.equal('E_USAGE')
+    const refusal = await confirm(memoryIo(), 'This node goes.').catch((error) => error)
+    expect(refusal).to.include({
+      code: 'E_USAGE',
+      message: 'This node goes. The command needs your confirmation, and has no terminal to ask for it',
+    })
   })
 })
