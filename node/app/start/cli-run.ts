@@ -50,6 +50,10 @@ async function start(io: Io, overrides: Record<string, unknown>): Promise<{ node
   const { config, raised } = raiseSourceValues(await loadConfig({ path: paths.config, env, flags: overrides }))
   checkConfig(config)
   for (const sentence of raised) io.note(sentence)
+  const { missingDirectory } = await import('../../base/host/drives.ts')
+  const missing = await missingDirectory(paths, env).catch(() => undefined)
+  if (missing !== undefined)
+    io.note(`${missing} is missing, so the node starts without that data. If its drive is not mounted, stop the node.`)
   const node = await startNode({ paths, config, log: createLog(config.logging), passphrase: passphraseFrom(io) })
   return { node, config }
 }

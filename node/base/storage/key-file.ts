@@ -44,15 +44,17 @@ export async function loadNodeKey(file: string, unseal?: () => Promise<Ed25519Pr
   return unseal !== undefined && isSealed(text) ? unseal() : parseNodeKey(text, file)
 }
 
+/** Nothing tells a new directory from the place of a drive that is not mounted. */
+export const NO_NODE_REMEDY =
+  'if the node lies on a drive that is not mounted, mount it; for a new node, run `kairos init` or `kairos join TICKET`'
+
 export const isSealed = (text: string): boolean => text.startsWith(SEALED_HEADER)
 
 /** @throws {CodedError} E_KEY_MISSING, E_MODE_TOO_WIDE */
 export function readKeyFile(file: string): Promise<string> {
   return readSecretFile(file).catch((error: unknown) => {
     if (!isMissing((error as { cause?: unknown }).cause)) throw error
-    const hint = existsSync(join(dirname(file), 'genesis'))
-      ? `this node had one, so ${KEY_REMEDY}`
-      : 'kairos init makes one'
+    const hint = existsSync(join(dirname(file), 'genesis')) ? `this node had one, so ${KEY_REMEDY}` : NO_NODE_REMEDY
     throw new CodedError('E_KEY_MISSING', `no node key at ${file}`, { hint })
   })
 }

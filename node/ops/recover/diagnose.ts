@@ -49,7 +49,7 @@ function diagnoseFault(facts: StoppedFacts, request: Request): Plan {
   if (request.backup === undefined)
     return stuck(
       EMPTY,
-      'If any member of the cell is left, run `kairos recover` there. If all are lost, run `kairos recover --backup FILE` here.',
+      'If the node lies on a drive that is not mounted, mount it. If any member of the cell is left, run `kairos recover` there. If all are lost, run `kairos recover --backup FILE` here.',
     )
   return emptyDirectoryPlan(facts, request.backup, request)
 }

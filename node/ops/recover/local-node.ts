@@ -5,6 +5,7 @@ import { createClient } from '../../base/cli/client.ts'
 import type { Io } from '../../base/cli/io.ts'
 import { loadConfig } from '../../base/config/node-config.ts'
 import { applyConfiguredPaths, resolvePaths, type Paths } from '../../base/config/paths.ts'
+import { requireDrives } from '../../base/host/drives.ts'
 import { checkFiles } from '../../base/storage/check-files.ts'
 import { lockHolder } from '../../base/storage/lock.ts'
 import { journalRemedy, mainDatabaseRemedy } from '../../base/storage/storage-error.ts'
@@ -61,6 +62,7 @@ export class LocalNode {
     this.isLeftStopped = true
     // A start would make a key and a database in an empty directory.
     if (!existsSync(paths.key)) await requireMembership(paths)
+    await requireDrives(paths, env)
     this.#own = await this.#start()
     this.#own.stopped.catch(() => undefined)
   }

@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs'
-import { statfs } from 'node:fs/promises'
+import { readdir, statfs } from 'node:fs/promises'
 import { runDoctor } from '../routes.ts'
 import { createServer } from 'node:net'
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
@@ -8,8 +8,11 @@ import { loadConfig } from '../../../base/config/node-config.ts'
 import { applyConfiguredPaths, resolvePaths, type Paths } from '../../../base/config/paths.ts'
 import type { Config } from '../../../base/config/schema.ts'
 import { checkConfiguredAddresses, requireMembership } from '../../../mesh/membership/index.ts'
+import { missingDirectory, requireDrives } from '../../../base/host/drives.ts'
 import { LEAST_FREE_BYTES, type Finding } from '../../../base/host/findings.ts'
 import { ensureDirectory, readSecretFile } from '../../../base/storage/files.ts'
+import { NO_NODE_REMEDY } from '../../../base/storage/key-file.ts'
+import { isMissing } from '../../../base/storage/storage-error.ts'
 import { peerIdOfKey, sealOf } from '../../../base/sealing/node-key.ts'
 import { lockHolder } from '../../../base/storage/lock.ts'
 import { createClient } from '../../../base/cli/client.ts'
@@ -22,6 +25,9 @@ const UNKNOWN_ACCESS = 'Windows does not tell who else can read it'
 /** What can be seen from outside, then what the node says of itself when it runs. Never throws for what it finds. */
 export async function examine(io: Io): Promise<Finding[]> {
   const paths = resolvePaths({ path: io.flags.path, env: io.env })
+  // Every other check would fail for the same reason, and advise a new node.
+  if (io.flags.api === undefined && (await readdir(paths.root).then(({ length }) => length === 0, isMissing)))
+    return [badNews('directory', noNode(paths.root))]
   const config = await loadConfig({ path: paths.config, env: io.env }).then(
     (loaded) => loaded.config,
     () => undefined,
@@ -31,11 +37,16 @@ export async function examine(io: Io): Promise<Finding[]> {
     checked('directory', () => checkDirectory(paths)),
     checked('key', () => checkKey(paths)),
     checked('mesh', async () => `member of ${(await requireMembership(paths)).genesis.name}`),
-    checked('disk', () => checkDisk(config === undefined ? paths : applyConfiguredPaths(paths, config))),
+    checked('disk', async () => {
+      await requireDrives(paths, io.env)
+      return checkDisk(config === undefined ? paths : applyConfiguredPaths(paths, config))
+    }),
   ]
   const running = await lockHolder(paths.lock).catch(() => undefined)
   if (running === undefined && io.flags.api === undefined) {
     const { checkStores } = await import('./stores.ts')
+    // Without its drive the stores cannot be judged, and the node should not be started.
+    if (await missingDirectory(paths, io.env).catch(() => undefined)) return Promise.all(local)
     if (config !== undefined) local.push(checked('API port', () => checkPort(config)))
     return [
       ...(await Promise.all(local)),
@@ -73,10 +84,14 @@ async function checkKey({ key }: Paths): Promise<string> {
   return seal === undefined ? peerIdOfKey(key) : (await import('../../../base/sealing/doctor.ts')).checkSeal(seal)
 }
 
+function noNode(root: string): CodedError {
+  return new CodedError('E_KEY_MISSING', `there is no node in ${root}`, { hint: NO_NODE_REMEDY })
+}
+
 async function checkDirectory({ root, key }: Paths): Promise<string> {
   // Reading the key would not tell whether new files can be made.
   await statfs(root).catch(() => {
-    throw new CodedError('E_KEY_MISSING', `${root} does not exist`, { hint: 'kairos init makes it' })
+    throw noNode(root)
   })
   await ensureDirectory(root)
   const isPrivate = await checkAccess(root, [root, ...(existsSync(key) ? [key] : [])])

@@ -59,7 +59,9 @@ describe('node key', () => {
   })
 
   it('missing: says to init', async () => {
-    expect(await refused(loadNodeKey(file))).to.include({ code: 'E_KEY_MISSING', hint: 'kairos init makes one' })
+    const { code, hint } = await refused(loadNodeKey(file))
+    expect(code).to.equal('E_KEY_MISSING')
+    expect(hint).to.match(/mount it.*kairos init/)
   })
 
   it('readable by others: refused', async function () {
