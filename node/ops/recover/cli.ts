@@ -25,7 +25,7 @@ export const register: Register = (program, io, startNode) => {
       ]),
     )
     .option('--dry-run', 'only show the plan')
-    .option('-y, --yes', 'do not ask')
+    .option('-y, --yes', 'do not ask, and take only those for lost that you name')
     .action(async (flags: RecoverFlags) => {
       const { recover } = await import('./driver.ts')
       await recover(io, flags, startNode!)

@@ -1,6 +1,6 @@
 import { counted } from '../../base/cli/text.ts'
 import { isHalted } from './diagnose-chain.ts'
-import { isAmong, namesIn, namesNobody, planOf, refusal, stuck } from './plan.ts'
+import { isAmong, mayPresume, namesIn, namesNobody, planOf, refusal, stuck } from './plan.ts'
 import type { Named, Plan, Request, Step } from './plan.ts'
 import type { CellFacts, Member, RunningFacts, StoredCell } from './routes.ts'
 
@@ -107,9 +107,13 @@ function takeOver(problem: string, cell: CellFacts, request: Request): Plan {
       'A node that this one does not know claims to be of its cell, so the cell may have gone on with other machines.',
       'Follow the finding “known members” of `kairos doctor`. If the cell is lost all the same, name its voters with --lost.',
     )
-  return request.backup === undefined
-    ? generationPlan(problem, cell, request)
-    : restorePlan(problem, request.backup, request)
+  if (request.backup !== undefined) return restorePlan(problem, request.backup, request)
+  if (namesNobody(request) && !mayPresume(request))
+    return stuck(
+      problem,
+      'Start the missing voters. If they are lost for good, name them with --lost NAME, or run `kairos recover` without --yes.',
+    )
+  return generationPlan(problem, cell, request)
 }
 
 /** Only the members that the operator has named are revoked. The others can return. */
@@ -161,13 +165,12 @@ function stolenStep({ peerId, name }: Named): Step {
   return { kind: 'remove', peerId, isStolen: true, text: `Revoke ${name} for good, and end the tokens that it issued.` }
 }
 
-/** A member that is merely away is taken for lost only if the chain has halted without it. */
+/** A member that is merely away is taken for lost only if the chain has halted without it, and a person agrees. */
 function removalPlan(facts: RunningFacts, cell: CellFacts, request: Request): Plan | undefined {
   const { isFollowUp } = request
   const validators = facts.chain.operators.flatMap(({ members }) => members.filter(({ power }) => power > 0))
-  const mayPresume = !isFollowUp && namesNobody(request)
   const missing = cell.members.filter((one) => one.seat === 'voter' && !one.isConnected && isAmong(validators, one))
-  const presumed = mayPresume && isHalted(facts) ? missing : []
+  const presumed = mayPresume(request) && namesNobody(request) && isHalted(facts) ? missing : []
   // The tokens of a stolen node may outlast an earlier removal.
   const stolen = isFollowUp ? cell.members.filter((one) => isToRevoke(one, [], request.stolen)) : request.stolen
   const lost = cell.members.filter(

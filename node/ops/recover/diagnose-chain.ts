@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { someOf } from '../../base/cli/text.ts'
 import { foundResolution } from '../../mesh/membership/index.ts'
 import { lineOf, type Terms } from './line.ts'
-import { namesIn, namesNobody, planOf, refusal, sentence, stuck } from './plan.ts'
+import { mayPresume, namesIn, namesNobody, planOf, refusal, sentence, stuck } from './plan.ts'
 import type { Change, Plan, Request, Step } from './plan.ts'
 import type { ChainFacts, RunningFacts } from './routes.ts'
 
@@ -101,7 +101,7 @@ function haltedPlan(facts: RunningFacts, request: Request, problem: string): Pla
   const absent = chain.operators.filter(({ isPresent }) => !isPresent).map(({ cell }) => cell)
   const isOwnAccident = unaccepted !== null || formerValidators(facts).length > 0 || isInFuture
   // After an accident of its own, this cell may be the one that is cut off.
-  const presumed = underWay?.without ?? (request.isFollowUp || isOwnAccident ? [] : absent)
+  const presumed = underWay?.without ?? (mayPresume(request) && !isOwnAccident ? absent : [])
   const without = (request.without.length > 0 ? request.without : presumed).toSorted()
   const isShared = chain.operators.length - without.length > 1
   const line = isShared ? lineOf(meshId, termsOf(facts, without)) : null
@@ -109,7 +109,9 @@ function haltedPlan(facts: RunningFacts, request: Request, problem: string): Pla
   const needed = absent.filter((cell) => !without.includes(cell))
   if (needed.length > 0) {
     const advice = `No node of ${someOf(needed)} is connected, and every remaining operator must take part. Run \`kairos recover\` again when they are, or name all that are gone for good with --lost CELL.`
-    return planOf({ problems, advice: [advice], line, outlook: 'wait' })
+    // A line without terms would make the others stop voting, although the absent operators may return.
+    const isDecided = without.length > 0 || isOwnAccident || underWay !== null
+    return planOf({ problems, advice: [advice], line: isDecided ? line : null, outlook: 'wait' })
   }
   if (underWay !== null && isDeepStrictEqual(underWay.without, without)) return waitingPlan(underWay, line)
   const missing = missingValidators(facts)

@@ -118,3 +118,8 @@ export function sentence(text: string): string {
 export function namesNobody({ lost, stolen, without, accept }: Request): boolean {
   return [lost, stolen, without, accept].every(({ length }) => length === 0)
 }
+
+/** An absence is no evidence of a loss, so only a person who reads the plan may take an unnamed node or operator for lost. */
+export function mayPresume({ isAttended, isFollowUp }: Request): boolean {
+  return isAttended && !isFollowUp
+}

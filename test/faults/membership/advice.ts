@@ -23,17 +23,22 @@ function commandsIn(text: string): string[][] {
   return [...text.matchAll(/`kairos (?:--path \S+ )?([^`]+)`/g)].map(([, words]) => words!.split(' '))
 }
 
+/** @returns the peer ids of the machines that a text names, and that are gone */
+function lostIn(world: World, text: string): string[] {
+  const named = new Set(text.split(/[\s,;:.]+/))
+  const lost = world.machines.filter(({ state, name, id }) => state === 'gone' && (named.has(name) || named.has(id)))
+  return lost.map(({ peerId }) => peerId)
+}
+
 /** @returns the first command of a remedy that changes something, and whose blanks the operator can fill */
 function commandFor(
   world: World,
   machine: Machine,
   { check, ok, message, remedy = '' }: Finding,
 ): string[] | undefined {
-  const named = new Set(message.split(/[\s,;:]+/))
-  const lost = world.machines.filter(({ state, name, id }) => state === 'gone' && (named.has(name) || named.has(id)))
   const fellow = world.voters(machine.cell).find((one) => one !== machine)
   const blanks: Record<string, string[]> = {
-    NAME: lost.map(({ peerId }) => peerId),
+    NAME: lostIn(world, message),
     ADDRESS: fellow === undefined ? [] : [`${fellow.address}/p2p/${fellow.peerId}`],
   }
   // A warning asks for a decision, and the operators only make those about machines that are lost.
@@ -59,6 +64,8 @@ async function type(world: World, machine: Machine, words: string[], lines: Map<
   const asks = /^(recover|restore|cell)$/.test(words[0]!)
   if (words[0] === 'cell') await world.stop(machine)
   let { json } = await world.run(machine, asks ? [...words, '--yes'] : words)
+  const lost = String(json.advice).includes('--lost NAME') ? lostIn(world, String([json.problems, json.advice])) : []
+  if (lost.length > 0) ({ json } = await world.run(machine, ['recover', '--lost', ...lost, '--yes']))
   const lostCells = world.cells.filter(({ isLost }) => isLost).map(({ name }) => name)
   if (lostCells.length > 0 && String(json.advice).includes('--lost CELL'))
     ({ json } = await world.run(machine, ['recover', '--lost', ...lostCells, '--yes']))

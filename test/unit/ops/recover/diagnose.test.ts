@@ -85,6 +85,15 @@ describe('the diagnosis of kairos recover', () => {
     expect(plan.steps[0].change).to.include({ type: 'resolution', name: 'found.home' })
   })
 
+  it('gives up on no absent member under --yes, unless one is named', () => {
+    for (const facts of [household({ away: ['one'], cell: { leader: named('two') } }), survivor()]) {
+      const plan = planFor(facts, { yes: true })
+      expect(plan).to.deep.include({ steps: [], outlook: 'stuck' })
+      expect(plan.advice.join()).to.include('--lost NAME')
+      expect(planFor(facts, { yes: true, lost: ['one'] }).steps).to.have.length(1)
+    }
+  })
+
   it('refuses names that are connected, unknown or its own, and leaves a member that has left alone', () => {
     expect(() => planFor(household(), { lost: ['three'] })).to.throw('three is connected')
     expect(() => planFor(household(), { lost: ['nine'] })).to.throw('knows no member nine')
@@ -194,6 +203,14 @@ describe('the diagnosis of kairos recover', () => {
       expect(readLine('mesh', plan.line)).to.deep.equal({ cell: 'home', epoch: 20, without: ['gamma'] })
       expect(planFor(halted, {}, true).steps).to.deep.equal([])
       expect(() => planFor(halted, { lost: ['beta'] })).to.throw('beta is connected')
+    })
+
+    it('takes no absent operator for lost under --yes, unless it is named', () => {
+      const halted = mesh({ away: ['gamma'], chain: { problem: HALT } })
+      const plan = planFor(halted, { yes: true })
+      expect(plan).to.deep.include({ steps: [], line: null, outlook: 'wait' })
+      expect(plan.advice.join()).to.include('gamma').and.include('--lost CELL')
+      expect(kinds(planFor(halted, { yes: true, lost: ['gamma'] }))).to.deep.equal(['recover-chain'])
     })
 
     it('asks for a new generation to be accepted, and takes no operator for lost meanwhile', () => {
