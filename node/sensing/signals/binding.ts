@@ -48,13 +48,16 @@ export function readBound<T extends Bound>(signal: NamedSignal, parse: (source: 
   return parsed
 }
 
-/** An `id` that has not returned within so many messages numbers the messages. */
+/** An `id` numbers the messages if it takes so many other values before the first one returns. */
 const UNREPEATED_IDS = 64
+/** A broker may deliver a message twice, but an id that comes this often names a device. */
+const DEVICE_REPEATS = 3
 const NUMBERING = /^id=(?:\d+|[\da-f-]{32,36})$/i
-const otherIds = new WeakMap<Source, number>()
+/** How often each other id has come while the meaning of a source's `id` is open. */
+const otherIds = new WeakMap<Source, Map<string, number>>()
 
 /**
- * A lone `id` may number the messages of one device, so it tells devices apart only once the first one has returned.
+ * A lone `id` may number the messages of one device, so it tells devices apart only once an id has returned.
  *
  * @returns the source with what this message has shown, or undefined if the message is another device's
  */
@@ -64,9 +67,11 @@ export function sourceWith(source: Source, device = ''): Source | undefined {
     return isOwn ? source : undefined
   if (source.idNumbers === 'messages') return source
   if (isOwn) return { ...source, idNumbers: 'devices' }
-  const count = (otherIds.get(source) ?? 0) + 1
-  otherIds.set(source, count)
-  return count < UNREPEATED_IDS ? source : { ...source, idNumbers: 'messages' }
+  const counts = otherIds.get(source) ?? otherIds.set(source, new Map()).get(source)!
+  const hasDevice = (): boolean => counts.values().some((count) => count === DEVICE_REPEATS)
+  if (!hasDevice()) counts.set(device, (counts.get(device) ?? 0) + 1)
+  if (hasDevice()) return undefined
+  return counts.size < UNREPEATED_IDS ? source : { ...source, idNumbers: 'messages' }
 }
 
 export function sourceText({ series, field = '', device = '', idNumbers }: Source): string {

@@ -106,6 +106,8 @@ describe('devices that share a topic', () => {
     expect(taken(wrapping).split(',')).to.have.length(300)
     expect(taken([randomUUID(), randomUUID()])).to.equal('0,1')
     expect(taken([1, 2, 1, 2, 1])).to.equal('0,1,2,4')
+    expect(taken([1, 2, 2, 3, 4])).to.equal('0,1,2,3,4')
+    expect(taken([1, ...Array.from({ length: 100 }, () => 2), 3, 1, 2])).to.equal('0,1,2,102')
     expect(taken([1, 1, 2])).to.equal('0,1')
     expect(taken([1, 2, 1], { idFields: ['id'] })).to.equal('0,2')
     expect(taken(['kitchen', 'freezer'])).to.equal('0')
