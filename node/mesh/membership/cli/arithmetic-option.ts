@@ -45,7 +45,7 @@ export function genesisSettings(flags: ArithmeticFlags): Pick<Genesis, 'version'
 export function summariesOption(): Option {
   return new Option(
     '--no-summaries',
-    'list every report in the epochs instead of one summary for each cell, so that the previous release can join',
+    'list every report in the epochs instead of one summary for each cell, so that the release 754b92c can join',
   )
 }
 
