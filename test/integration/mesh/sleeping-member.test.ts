@@ -69,13 +69,23 @@ describe('a laptop that sleeps', function () {
     await decidesAlone('desk')
     const cid = await pinned('desk', 'meanwhile')
     expect((await json('desk', 'pin', 'status', cid)).copies[1]).to.include({ status: 'remote', sleeps: true })
+    await writeFile(path('heat.csv'), 'time,value\n2026-01-01T00:00Z,20\n2026-01-01T01:00Z,21\n')
+    await did('desk', ...'signal add heat --push --level --slot 1h --keep 1d'.split(' '))
+    await did('desk', 'signal', 'import', 'heat', path('heat.csv'), '--column', 'value', '--time-column', 'time')
+    expect(await did('desk', ...'signal erase heat --to 2026-01-01T00:30Z --yes'.split(' '))).to.include('erased 1 ')
+    await did('desk', 'name', 'set', 'site', cid)
+    await did('desk', 'name', 'publish', 'site')
     const doctor = await tried('desk', 'doctor')
+    expect(doctor.stdout).to.match(/^ok +ipns/m)
     expect([doctor.code, doctor.stdout.includes('laptop')], doctor.stdout).to.deep.equal([0, false])
     expect(await did('desk', 'alerts')).not.to.include('laptop')
     await did('desk', 'stable', '--wait')
     await did('desk', 'stable', '--without', 'desk', '--allow-pause', '--dry-run')
     await cell.run('laptop')
     await eventually('it fetches what it lacks', async () => (await json('desk', 'pin', 'status', cid)).pinned === 2)
+    const segment = (await json('desk', 'pin', 'ls')).pins.find(({ name }) => name === 'readings/heat/desk.parquet').cid
+    await eventually('it has the readings', async () => (await json('desk', 'pin', 'status', segment)).pinned === 2)
+    await did('desk', 'signal', 'rm', 'heat')
   })
 
   it('lists and restores the versions that it has, without a quorum', async () => {

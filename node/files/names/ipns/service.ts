@@ -1,6 +1,6 @@
 import { privateKeyFromProtobuf, privateKeyToProtobuf } from '@libp2p/crypto/keys'
 import type { Ed25519PrivateKey } from '@libp2p/interface'
-import { requestOf } from '../../../../consensus/cell-state/index.ts'
+import { requestOf, sleeps } from '../../../../consensus/cell-state/index.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { notInCell, secretsOf } from '../../../mesh/cell/index.ts'
 import type { RunningFeature } from '../../../base/host/feature.ts'
@@ -73,13 +73,19 @@ export function createIpns(node: NodeContext, own: OwnNames | undefined): Ipns {
       },
     ],
     onRewind: async (generation) => (generation.by === self ? publisher.skipLostSequences(generation) : undefined),
-    checks: () => checkIpns(cell.tree, publisher.untaken, node.clock.now()),
+    checks: () => checkIpns(cell.tree, hasOtherHolder(node, cell) ? publisher.untaken : [], node.clock.now()),
     handlers: [...publishing(node, own, cell, publisher), ...importing(own, cell, { resolver, importer, outside })],
     about: (name) => aboutIn(cell, name),
     onSet: async (name) => {
       if (imports.get(cell.tree, name) !== undefined) await importer.end(name)
     },
   }
+}
+
+/** Whether another node should have taken a record. Light nodes store none, and a member that sleeps may be away. */
+function hasOtherHolder({ membership }: NodeContext, { tree }: Cell): boolean {
+  const others = membership.members().filter(({ peerId }) => peerId !== membership.self.peerId)
+  return others.some(({ peerId, role }) => role !== 'light' && !sleeps(tree, peerId))
 }
 
 function aboutIn({ tree }: Cell, name: string): ReturnType<Ipns['about']> {

@@ -1,6 +1,6 @@
 // Stores the new blocks of a record, and has the cell agree on them. Commits and amendments share this.
 import { CID } from 'multiformats/cid'
-import { pinOf, type Tree } from '../../../../consensus/cell-state/index.ts'
+import { pinOf, sleeps, type Tree } from '../../../../consensus/cell-state/index.ts'
 import type { Member } from '../../../../protocols/admission/index.ts'
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import { memberId } from '../../../../protocols/shared/peer-id.ts'
@@ -89,7 +89,7 @@ export async function changeOf({ node, reader }: CellPorts, edit: Edit, signal: 
   return { before, root, record, blocks, claimed, released }
 }
 
-/** Resolves when two members have the blocks, and the cell agrees. @throws {CodedError} E_READINGS_CHANGED */
+/** Resolves when the blocks have their copies, and the cell agrees. @throws {CodedError} E_READINGS_CHANGED, E_PIN_SHORT */
 export async function apply({ node }: CellPorts, change: Change, signal: AbortSignal): Promise<void> {
   const lease = node.content.local.hold()
   try {
@@ -100,13 +100,18 @@ export async function apply({ node }: CellPorts, change: Change, signal: AbortSi
   }
 }
 
-/** The site deletes its copy next, so the blocks must survive the loss of this node. @returns the member that has them */
+/**
+ * The site deletes its copy next, so the blocks must survive the loss of this node. As with any pin, nothing waits for a
+ * member that sleeps, and such members never hold the only copies. @returns the member that has them
+ */
 async function copyToMember(node: NodeContext, { before, blocks }: Change, ended: AbortSignal): Promise<string[]> {
   const { tree } = node.cellState!
   const connected = new Set(node.network.libp2p.getPeers().map(String))
   const holders = (before && pinOf(tree, before.root))?.allocations ?? []
   const rank = (peerId: string): number => 2 * Number(connected.has(peerId)) + Number(holders.includes(peerId))
-  const others = currentMembers(tree).flatMap(({ peerId }) => (peerId === node.membership.self.peerId ? [] : peerId))
+  const { peerId: self } = node.membership.self
+  const mayHold = (peerId: string): boolean => !sleeps(tree, peerId) || (connected.has(peerId) && !sleeps(tree, self))
+  const others = currentMembers(tree).flatMap(({ peerId }) => (peerId !== self && mayHold(peerId) ? peerId : []))
   let failure: unknown
   for (const peerId of others.sort((a, b) => rank(b) - rank(a))) {
     try {
@@ -119,7 +124,7 @@ async function copyToMember(node: NodeContext, { before, blocks }: Change, ended
       failure ??= error
     }
   }
-  if (others.length === 0) return []
+  if (others.every((peerId) => sleeps(tree, peerId))) return []
   throw new CodedError('E_PIN_SHORT', `no second member of the cell took a copy: ${messageOf(failure)}`, {
     hint: 'start another full node, or make room on one',
   })
