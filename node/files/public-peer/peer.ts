@@ -7,7 +7,13 @@ import { multiaddr, type Multiaddr } from '@multiformats/multiaddr'
 import { MemoryDatastore } from 'datastore-core'
 import { createLibp2p, type Libp2pOptions } from 'libp2p'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
-import { addOnlyConnectedPeers, componentsOf, meshNoise, nodeMuxer } from '../../mesh/network/index.ts'
+import {
+  addOnlyConnectedPeers,
+  componentsOf,
+  meshNoise,
+  nodeMuxer,
+  publishingToClosest,
+} from '../../mesh/network/index.ts'
 import type { IpfsConfig } from '../external-ipfs/index.ts'
 import { AddressRules } from './addresses.ts'
 import { MAX_OUTBOUND } from './connections.ts'
@@ -79,7 +85,7 @@ function dhtClient(protocol: string, rules: AddressRules): (components: KadDHTCo
     prefixLength: 4,
     peerInfoMapper: (peer) => ({ ...peer, multiaddrs: peer.multiaddrs.filter((one) => rules.isInScope(one)) }),
   })
-  return (components) => addOnlyConnectedPeers(create(components), components)
+  return (components) => publishingToClosest(addOnlyConnectedPeers(create(components), components), components)
 }
 
 async function sweep(libp2p: Libp2p, datastore: MemoryDatastore): Promise<void> {

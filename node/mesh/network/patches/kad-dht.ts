@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto'
 import type { AbortOptions, PeerId, PeerInfo } from '@libp2p/interface'
 import type { KadDHT, KadDHTComponents, QueryEvent } from '@libp2p/kad-dht'
 
@@ -66,3 +67,70 @@ export function skipUpkeepWhile(dht: KadDHT, isSkipped: () => boolean): void {
     }
   }
 }
+
+/** A record goes to this many peers. Readers ask the same ones. */
+const CLOSEST = 20
+/** Strangers can name new peers without end, and many of them never answer. */
+const REST_OF_LOOKUP = { requests: 60, atOnce: 3, ms: 20_000 }
+
+/**
+ * kad-dht asks a peer only if it is closer to the key than the peer that has named it. A record then misses some of the
+ * closest peers, which go on serving the version before. Here the lookup goes on until all of them have been asked, as in Go.
+ */
+export function publishingToClosest(dht: KadDHT, { peerId }: KadDHTComponents): KadDHT {
+  const inner = dht as unknown as Record<'contentFetching' | 'contentRouting', Upkeep> & Upkeep & { network: Requests }
+  const peerRouting = Object.assign(Object.create(inner.peerRouting) as Upkeep['peerRouting'], {
+    getClosestPeers: (key: Uint8Array, options: AbortOptions) =>
+      completed(inner.peerRouting.getClosestPeers(key, options), { ...options, key, self: peerId }, inner.network),
+  })
+  inner.contentFetching.peerRouting = inner.contentRouting.peerRouting = peerRouting
+  return dht
+}
+
+interface Candidate {
+  peer: PeerInfo
+  distance: bigint
+  state: 'named' | 'asked' | 'answered' | 'failed'
+}
+
+async function* completed(
+  lookup: AsyncIterable<QueryEvent>,
+  { key, self, signal }: AbortOptions & { key: Uint8Array; self: PeerId },
+  network: Requests,
+): AsyncGenerator<QueryEvent> {
+  const [known, target] = [new Map<string, Candidate>(), positionOf(key)]
+  function candidateOf(id: PeerId): Candidate {
+    const found = known.get(String(id))
+    if (found !== undefined) return found
+    const distance = positionOf(id.toMultihash().bytes) ^ target
+    return known.set(String(id), { peer: { id, multiaddrs: [] }, distance, state: 'named' }).get(String(id))!
+  }
+  async function note(events: AsyncIterable<QueryEvent>): Promise<void> {
+    for await (const event of events) {
+      if (event.name === 'QUERY_ERROR') candidateOf(event.from).state = 'failed'
+      if (event.name !== 'PEER_RESPONSE') continue
+      candidateOf(event.from).state = 'answered'
+      for (const { id } of event.closer.slice(0, CLOSEST)) if (!id.equals(self)) candidateOf(id)
+    }
+  }
+  const closest = (isWanted: (one: Candidate) => boolean): Candidate[] =>
+    [...known.values().filter(isWanted)].sort((one, other) => Number(one.distance - other.distance)).slice(0, CLOSEST)
+  await note(lookup)
+  const timeout = AbortSignal.timeout(REST_OF_LOOKUP.ms)
+  const options = { signal: signal === undefined ? timeout : AbortSignal.any([signal, timeout]) }
+  let requests = 0
+  async function askNext(): Promise<void> {
+    const next = closest(({ state }) => state !== 'failed').find(({ state }) => state === 'named')
+    if (next === undefined || options.signal.aborted || ++requests > REST_OF_LOOKUP.requests) return
+    next.state = 'asked'
+    await note(network.sendRequest(next.peer.id, { type: 'FIND_NODE', key }, options))
+    await askNext()
+  }
+  await Promise.all(Array.from({ length: REST_OF_LOOKUP.atOnce }, askNext))
+  signal?.throwIfAborted()
+  const path = { index: 0, queued: 0, running: 0, total: 0 }
+  for (const { peer } of closest(({ state }) => state === 'answered'))
+    yield { name: 'FINAL_PEER', type: 2, from: self, peer, path }
+}
+
+const positionOf = (bytes: Uint8Array): bigint => BigInt(`0x${createHash('sha256').update(bytes).digest('hex')}`)

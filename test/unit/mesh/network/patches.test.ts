@@ -51,8 +51,11 @@ const PATCHES: Record<string, [reason: string, Quotes]> = {
     },
   ],
   'kad-dht': [
-    'the DHT dials more peers than a site or a node in low power may have',
+    'the DHT dials more peers than a site or a node in low power may have, and its records miss some of the closest peers',
     {
+      '@libp2p/kad-dht/content-fetching/index': ['this.peerRouting.getClosestPeers(key, {'],
+      '@libp2p/kad-dht/content-routing/index': ['this.peerRouting.getClosestPeers(target, options)'],
+      '@libp2p/kad-dht/query/query-path': ['uint8ArrayXorCompare(closerPeerXor, peerXor) !== -1'],
       '@libp2p/kad-dht/kad-dht': ['this.onPeerConnect(peerData)', 'this.querySelf = ', 'this.routingTableRefresh = '],
       '@libp2p/kad-dht/network': ['async *sendRequest(to, msg, options)'],
       '@libp2p/kad-dht/query-self': ['this.peerRouting.getClosestPeers('],
