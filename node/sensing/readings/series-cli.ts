@@ -20,7 +20,7 @@ export function registerSeries(signal: Command, io: Io): void {
     const rows = document.series.map((one) => [one.site, String(one.readings), timeText(one.lastMs), one.series || '-'])
     await io.document(document, (width) =>
       rows.length === 0
-        ? 'There are no series yet.'
+        ? printable(`${name} has no series${whereText(where)}${(from ?? to) === undefined ? '' : ' in this span'}.`)
         : narrowTable(['SITE', 'READINGS', 'LAST', 'SERIES'], rows, width, { drop: ['LAST'] }),
     )
   })

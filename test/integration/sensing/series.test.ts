@@ -150,8 +150,15 @@ describe('many series in one signal', function () {
     expect(invited.stderr).to.include('cannot enforce')
   })
 
+  it('shows all digits of a meter’s reading', async () => {
+    const at = START_S + 30 * HOUR_S
+    await push(`air,room=kitchen heat=12345.678 ${at}\nair,room=kitchen heat=1234567.8 ${at + 60}`)
+    expect(await did(`signal home --from ${iso(30)} --where field=heat`)).to.match(/ 12345\.678 .* 1234567\.8\n/)
+  })
+
   it('proves that a whole series has been erased', async () => {
     await did('signal erase home --where room=freezer --yes')
+    expect(await did('signal series home --where room=freezer')).to.include('home has no series with room=freezer.')
     const file = stage.path('freezer.proof')
     expect(await did(`signal prove home --where room=freezer -o ${file}`)).to.match(
       /^saved 0 readings[^]*erased 27 readings/,

@@ -14,7 +14,12 @@ export function whereText(where: Readonly<Record<string, string>> = {}): string 
 }
 
 const lineName = ({ name, series }: { name: string; series?: string }): string => (series ? `${name} ${series}` : name)
-const numberText = (value: number | null): string => (value === null ? '-' : String(Number(value.toPrecision(6))))
+
+/** Six digits would cut the end off a meter's reading, so a large value keeps three decimals. */
+function numberText(value: number | null): string {
+  if (value === null) return '-'
+  return String(Number(Math.abs(value) < 1000 ? value.toPrecision(6) : value.toFixed(3)))
+}
 
 export function pastText(past: PastComparison, width: number | undefined): string {
   const { kind, sites, together, compared, frequencyHz } = past

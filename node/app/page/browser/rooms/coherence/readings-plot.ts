@@ -8,7 +8,11 @@ import { PlotElement } from './plot-element.ts'
 
 const COLOURS = 6
 const moment = new Intl.DateTimeFormat(locale, { dateStyle: 'medium', timeStyle: 'medium' })
-const numberText = (value: number): string => value.toLocaleString(locale, { maximumSignificantDigits: 6 })
+/** Six digits would cut the end off a meter's reading, so a large value keeps three decimals. */
+const numberText = (value: number): string =>
+  value.toLocaleString(locale, Math.abs(value) < 1000 ? { maximumSignificantDigits: 6 } : { maximumFractionDigits: 3 })
+const widthOf = (labels: readonly string[] | null): number =>
+  Math.max(64, ...(labels ?? []).map(({ length }) => 20 + 7.5 * length))
 const middleOf = ({ fromMs, toMs }: ChartPoint): number => (fromMs + toMs) / 2
 
 /** Draws each site as a line with a band, and says in words what the user points at. */
@@ -57,7 +61,7 @@ class ReadingsPlot extends PlotElement {
       scales: { y: { range: () => uPlot.rangeNum(least, greatest, 0.1, true) } },
       axes: [
         { ...axis, space: 90, values: (_, ticks, __, ___, step) => ticks.map((at) => tickText(at, step)) },
-        { ...axis, size: 64, values: (_, ticks) => ticks.map(numberText) },
+        { ...axis, size: (_, labels) => widthOf(labels), values: (_, ticks) => ticks.map(numberText) },
       ],
       series: [{}, { paths: () => null, points: { show: false } }],
       legend: { show: false },
