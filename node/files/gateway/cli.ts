@@ -30,7 +30,7 @@ export const register: Register = (program, io) => {
     name: 'ls',
     description: 'list the public pins that this node serves, and whether its public peer has announced them',
     examples: ['kairos gateway ls --json'],
-    none: 'This node serves no public pin. A full node serves them if it has `gateway.port` or `ipfs.peer.listen` set.',
+    none: 'This node serves no public pin. A full node serves them if it was started with `gateway.port` or `ipfs.peer.listen` set.',
     text: ({ cid, name, url, problem, announcement }) => {
       const parts = [url, name, problem && `(${problem})`, announcement && announced(announcement)]
       return io.flags.quiet === undefined ? printable(parts.filter(Boolean).join('  ')) : cid

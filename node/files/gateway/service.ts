@@ -2,6 +2,7 @@ import { CID } from 'multiformats/cid'
 import { featureMapHasEntries } from '../../../consensus/cell-state/index.ts'
 import { isNamed, parsePath } from '../../../protocols/shared/content-path.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { counted } from '../../base/cli/text.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import { good, warning, type Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
@@ -30,7 +31,10 @@ export function create(node: NodeContext, given: GatewayConfig): RunningFeature<
   const { index } = pins
   const provides = { functions, published: () => pins.start() }
   if (port === undefined && !config.https) {
-    const handlers = [serve(showGatewayUrl, refuseOff), serve(listPublic, () => pins.rows((cid) => `ipfs://${cid}`))]
+    const handlers = [
+      serve(showGatewayUrl, () => refuseOff(node)),
+      serve(listPublic, () => pins.rows((cid) => `ipfs://${cid}`)),
+    ]
     return { provides, handlers, stop: async () => void (await Promise.all([functions.stop(), pins.stop()])) }
   }
   const apiHosts = node.config.api.allow_hosts
@@ -48,7 +52,7 @@ export function create(node: NodeContext, given: GatewayConfig): RunningFeature<
   const app = new GatewayApp(config, access, onError, dnsLinks && { links: dnsLinks, apiHosts })
   const hooks = { divert: functions.divert, onAnswered: observe(node, index), scheduler: node.scheduler }
   const server = new GatewayServer({ ...config, ...hooks, port, app })
-  const summary = (): string => `${index().pins} public pins with ${index().blocks} blocks`
+  const summary = (): string => `${counted(index().pins, 'public pin')} with ${counted(index().blocks, 'block')}`
   return {
     provides,
     async start() {
@@ -97,9 +101,12 @@ async function joinHttps(node: NodeContext, config: GatewayConfig, server: Gatew
   ).addSite({ hosts, handle: (incoming, outgoing) => void server.handle(incoming, outgoing) })
 }
 
-function refuseOff(): never {
+function refuseOff({ cellState }: NodeContext): never {
   throw new CodedError('E_GATEWAY_OFF', 'this node has no gateway', {
-    hint: 'run `kairos config set gateway.port 8080`, and restart the node',
+    hint:
+      cellState === undefined
+        ? 'run the command on a full node that has a gateway, because only full nodes know which pins are public'
+        : 'run `kairos config set gateway.port 8080`, and restart the node',
   })
 }
 

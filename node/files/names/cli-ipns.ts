@@ -5,6 +5,7 @@ import { createClient } from '../../base/cli/client.ts'
 import type { Io } from '../../base/cli/io.ts'
 import { examples } from '../../base/cli/program.ts'
 import { routeVerb } from '../../base/cli/route-verb.ts'
+import { counted } from '../../base/cli/text.ts'
 import { contentPath } from '../../../protocols/shared/content-path.ts'
 import { staleFlag } from '../../base/cli/stale.ts'
 import { writeOutput } from '../../base/cli/output.ts'
@@ -28,8 +29,8 @@ export function registerIpns(name: Command, io: Io): void {
       ...(key !== undefined && { key: await base64Of(key, KEY_FILE, io.signal) }),
     }),
     text: ({ ipns, cid, holders }) => {
-      const lonely = 'no other node has taken the record yet: it is offered again every 30 s'
-      io.note(`${cid} is published; ${holders === 0 ? lonely : `${holders} other nodes have the record`}`)
+      io.note(`${cid} is published, and its record has reached ${counted(holders, 'other node')} of the mesh`)
+      io.note('Outside the mesh, the gateway and the public peer serve the name if its content is public.')
       return ipns
     },
   })
