@@ -114,7 +114,10 @@ async function* completed(
     }
   }
   const closest = (isWanted: (one: Candidate) => boolean): Candidate[] =>
-    [...known.values().filter(isWanted)].sort((one, other) => Number(one.distance - other.distance)).slice(0, CLOSEST)
+    [...known.values()]
+      .filter(isWanted)
+      .sort((one, other) => Number(one.distance - other.distance))
+      .slice(0, CLOSEST)
   await note(lookup)
   const timeout = AbortSignal.timeout(REST_OF_LOOKUP.ms)
   const options = { signal: signal === undefined ? timeout : AbortSignal.any([signal, timeout]) }
