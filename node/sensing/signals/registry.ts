@@ -5,6 +5,7 @@ import { Semaphore } from '../../../protocols/shared/semaphore.ts'
 import { DEFAULT_SIGNAL, MAX_SIGNALS, type Slot } from '../../../protocols/signals/index.ts'
 import { requireRight } from '../../base/host/member-limit.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import { isOnTrial } from '../../base/host/trial.ts'
 import type { Sublevel } from '../../base/storage/sublevel.ts'
 import { feedChain, requireFreeChain } from './chain.ts'
 import { defaultSignal } from './default-signal.ts'
@@ -155,6 +156,11 @@ export class Registry {
   #check(settings: SignalSettings): void {
     checkSettings(settings)
     checkHosts(this.#node, settings)
+    // After a rollback, 0.5.0 would misread a backlog of series, and would take an oscillator for a sensor.
+    if (isOnTrial() && (settings.series === true || settings.oscillator === true))
+      throw new CodedError('E_MEMBER_OUTDATED', 'series and oscillators are not used while a release is on trial', {
+        hint: 'try again when `kairos update status` shows that the release is confirmed',
+      })
     // An oscillator that cannot hear the others would only pull them away.
     if (settings.oscillator === true) requireRight(this.#node.membership.self.allow, ['signal.read'], settings.name)
   }
