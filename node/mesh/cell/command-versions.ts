@@ -23,6 +23,12 @@ export function announcedHeads(table: CommandTable): Record<string, string> {
   return version > UNANNOUNCED ? { [HEAD]: String(version) } : {}
 }
 
+/** Returns what a node's status says of the versions of its cell's other members, by their raft ids. */
+export function passedOnVersions(heads: Readonly<Record<string, string>> | undefined): Map<number, number> {
+  const entries = heads?.[MEMBERS_HEAD]?.split(',').map((entry) => entry.split(':')) ?? []
+  return new Map(entries.map(([id, version]) => [Number(id), versionOf(version)]))
+}
+
 export interface CommandVersionsInit {
   /** Stores each member's announced version, so that an offline member does not block new commands. */
   store: Pick<Sublevel, 'get' | 'put'>
@@ -153,11 +159,9 @@ export class CommandVersions {
   /** The lowest version that the connected members report for this one. */
   #passedOn(peerId: string): number | undefined {
     const others = this.#others()
-    const prefix = `${others.find((member) => member.peerId === peerId)?.id}:`
-    const reported = others
-      .flatMap((member) => this.#init.headsOf(member.peerId)?.[MEMBERS_HEAD]?.split(',') ?? [])
-      .filter((entry) => entry.startsWith(prefix))
-      .map((entry) => versionOf(entry.slice(prefix.length)))
+    const id = others.find((member) => member.peerId === peerId)?.id
+    if (id === undefined) return undefined
+    const reported = others.flatMap((member) => passedOnVersions(this.#init.headsOf(member.peerId)).get(id) ?? [])
     return reported.length === 0 ? undefined : Math.min(...reported)
   }
 

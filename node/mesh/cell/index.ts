@@ -1,4 +1,5 @@
 // What other features may import from this one.
+export { passedOnVersions } from './command-versions.ts'
 export { beginTrial, endTrial, finishSwap, setAside } from './recovery/directory-swap.ts'
 export { openStoredState } from './log/log-behind.ts'
 export { corruptLog } from './log/log-records.ts'

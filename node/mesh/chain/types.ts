@@ -140,6 +140,8 @@ export interface ChainServiceInit extends Scheduled {
   directory: string
   /** Only a full node has a cell. */
   cell: StateView | undefined
+  /** Returns the `heads` from the status of a connected peer, or what this node's own status says of its cell. */
+  headsOf: (peerId: string) => Readonly<Record<string, string>> | undefined
   judge: (peer: PeerId, verdict: Verdict) => void
   log: NodeLog
   /** Disk, engine or state failed: the node stops. */

@@ -17,6 +17,7 @@ import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
 import { shellWord, someOf } from '../../../base/cli/text.ts'
 import { good, warning, type Finding } from '../../../base/host/findings.ts'
 import type { Parts } from '../../../base/host/node-context.ts'
+import { certifiedName, currentMembers, passedOnVersions } from '../../cell/index.ts'
 import { operatorOf } from '../attestation-proposer.ts'
 import {
   isInCell,
@@ -33,6 +34,8 @@ import { keyOfMember } from '../operations.ts'
 import type { ChainServiceInit } from '../types.ts'
 
 const SWITCH = 'kairos validator move policy arithmetic=sites'
+/** The version of a cell's commands that came with the reference. */
+const REFERENCE_COMMANDS = 8
 
 /**
  * Makes this node a signal site of its cell once it reports. It also names the other members that report, so that sites
@@ -112,7 +115,7 @@ export function checkSites({ chain: { state }, membership, pool, cellState }: Pa
   return [warning('record sites', `these signal sites are silent and count as zero: ${someOf(silent)}`, remedy)]
 }
 
-interface SwitchInit extends Pick<ChainServiceInit, 'libp2p' | 'membership'> {
+interface SwitchInit extends Pick<ChainServiceInit, 'libp2p' | 'membership' | 'cell' | 'headsOf'> {
   state: MeshState
   naming: Naming
 }
@@ -140,8 +143,10 @@ export function requireReadable(change: Change, init: SwitchInit): void {
   )
   if (key !== undefined && !countsSites(state.policy) && !countsSites(change.policy))
     throw refused(`the policy key ${key} needs the arithmetic \`sites\``, `first run \`${SWITCH}\``)
-  if (namesReference(change.policy) && versionToFollow(state) < REFERENCE_VERSION)
+  if (namesReference(change.policy) && versionToFollow(state) < REFERENCE_VERSION) {
     requireVersion(REFERENCE_VERSION, true, init)
+    requireSleepersUpgraded(init)
+  }
   const version = chainVersionOf(change.policy)
   const isForSummaries = hasSummaries(change.policy)
   if (version === 1 || (isForSummaries ? knowsSummaries(state) : knowsSites(state))) return
@@ -174,6 +179,30 @@ function requireVersion(
     `these ${isForSummaries ? 'full nodes' : 'validators'} are not connected, and may run a release that cannot read this motion: ${names}`,
     'start them with this release, and run the command again',
   )
+}
+
+/**
+ * The chain does not list a member that sleeps. Once the mesh refuses its release, it can no longer fetch the update of
+ * its cell. The members that are listed say which version it last ran.
+ */
+function requireSleepersUpgraded({ state, headsOf, membership, cell: own }: SwitchInit): void {
+  const outdated = state.operators.flatMap(({ cell, members }) => {
+    const reports = members.map((key) => passedOnVersions(headsOf(peerIdOf(key))))
+    const ids = [...new Set(reports.flatMap((versions) => [...versions.keys()]))]
+    const tree = cell === membership.self.cell ? own?.tree : undefined
+    const nameOf = (id: number): string | undefined => {
+      const peerId = tree && currentMembers(tree).find((member) => member.id === id)?.peerId
+      return peerId && (membership.recall(peerId)?.name ?? certifiedName(tree!, peerId))
+    }
+    return ids
+      .filter((id) => reports.every((versions) => (versions.get(id) ?? 0) < REFERENCE_COMMANDS))
+      .map((id) => nameOf(id) || `a member of the cell ${cell}`)
+  })
+  if (outdated.length > 0)
+    throw refused(
+      `these nodes were last seen with a release that cannot read this motion: ${[...new Set(outdated)].join(', ')}`,
+      'start and upgrade them, and run the command again; `kairos member rm NAME` in its cell removes a member that is gone for good',
+    )
 }
 
 function refused(message: string, hint: string): CodedError {

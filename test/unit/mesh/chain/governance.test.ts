@@ -21,6 +21,26 @@ describe('motions', () => {
     expect(move(false)).not.to.throw()
   })
 
+  it('name a reference only when a member of each cell has seen its sleeping member upgraded', () => {
+    const [first, second] = [new TestNode('a', 'first').key, new TestNode('a', 'second').key]
+    const state = {
+      ...MESH_STATE,
+      policy: { arithmetic: 'sites' },
+      operators: [{ cell: 'a', members: [first, second] }],
+    }
+    const move = (ofFirst: string, ofSecond: string) => () =>
+      requireReadable({ type: 'policy-set', policy: { reference: 'auto' } }, {
+        state,
+        naming: { isConnected: () => true },
+        libp2p: { getPeers: () => [] },
+        membership: { isOutdated: () => false, self: { cell: 'b' } },
+        headsOf: (peerId) => ({ 'member-commands': peerId === peerIdOf(first) ? ofFirst : ofSecond }),
+      } as any)
+    expect(move('2:8,3:7', '1:8,3:7')).to.throw('cannot read this motion: a member of the cell a')
+    expect(move('2:8,3:7', '1:8')).to.throw('cannot read this motion: a member of the cell a')
+    expect(move('2:8,3:7', '1:8,3:8')).not.to.throw()
+  })
+
   const listed = (height: number) => {
     const motions = [motionOf(1), motionOf(2, { carried: 9 }), motionOf(3, { expires: 10 })]
     const localChain = { state: { ...MESH_STATE, height, motions } }
