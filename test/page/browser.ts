@@ -57,6 +57,8 @@ export class Looking {
     const [width, height] = SIZES[size]
     await this.page.setViewportSize({ width, height })
     await this.page.emulateMedia({ colorScheme })
+    // A room has no heading until its first answer has come.
+    await this.page.locator('h1').first().waitFor({ state: 'attached' })
     const where = `${this.page.url()} (${size}, ${colorScheme})`
     assert.deepEqual(await this.#faults(), [], where)
     const over = await this.page.evaluate<number>('document.documentElement.scrollWidth - innerWidth')

@@ -95,7 +95,9 @@ describe('the page as a light node', function () {
     await writeFile(mesh.stage.path('file'), FILE)
     const cid = (await mesh.stage.did('alpha', ['add', '--pin', '-q', mesh.stage.path('file')])).trim()
     await looking.page.getByLabel('CID of a file').fill(cid)
-    const [saved] = await Promise.all([looking.page.waitForEvent('download'), press('Fetch')])
+    const [saved] = await Promise.all([looking.page.waitForEvent('download'), press('Fetch')]).catch(async (error) => {
+      throw new Error(`the panel says: ${await looking.page.locator('light-panel').innerText()}`, { cause: error })
+    })
     assert.isTrue(FILE.equals(await readFile(await saved.path())))
   })
 
