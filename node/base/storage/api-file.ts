@@ -5,7 +5,7 @@ import type { Paths } from '../config/paths.ts'
 import { readSecretFile, writeFileDurable } from './files.ts'
 import { isMissing, storageError } from './storage-error.ts'
 
-type ApiPaths = Pick<Paths, 'api' | 'apiToken'>
+type ApiPaths = Pick<Paths, 'api' | 'apiToken' | 'lock'>
 
 /** How a client verb reaches the running node. */
 export interface ApiAccess {
@@ -34,6 +34,11 @@ export async function readApiFiles(paths: ApiPaths, token?: string): Promise<Api
     return { url: url.trim(), token: token ?? (await readSecretFile(paths.apiToken)).trim() }
   } catch (error) {
     if (!isMissing(error) && !isMissing((error as { cause?: unknown }).cause)) throw storageError(error, paths.api)
+    const pid = await (await import('./lock.ts')).lockHolder(paths.lock).catch(() => undefined)
+    if (pid !== undefined)
+      throw new CodedError('E_NODE_NOT_RUNNING', `the node on this path is starting or stopping (pid ${pid})`, {
+        hint: 'try again in a moment; a node answers once it has printed "ready:"',
+      })
     throw new CodedError('E_NODE_NOT_RUNNING', `no node is running on this path (${paths.api} is missing)`, {
       hint: 'start one with kairos run, or name one with --api and --token',
     })

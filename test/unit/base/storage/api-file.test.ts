@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { resolvePaths, type Paths } from '../../../../node/base/config/paths.ts'
 import { createToken, readApiFiles, removeApiFiles, writeApiFiles } from '../../../../node/base/storage/api-file.ts'
+import { acquireLock } from '../../../../node/base/storage/lock.ts'
 import { refused } from './refused.ts'
 import { needs } from '../../../helpers/systems.ts'
 
@@ -21,6 +22,13 @@ describe('api files', () => {
     await removeApiFiles(paths)
     await removeApiFiles(paths)
     expect((await refused(readApiFiles(paths))).code).to.equal('E_NODE_NOT_RUNNING')
+  })
+
+  it('are missing while a node starts, and a client does not advise a second one', async () => {
+    const lock = await acquireLock(paths.lock)
+    const { code, message } = await refused(readApiFiles(paths)).finally(() => lock.release())
+    expect(code).to.equal('E_NODE_NOT_RUNNING')
+    expect(message).to.include('is starting')
   })
 
   it('refuse a token that others can read', async function () {
