@@ -70,8 +70,21 @@ function removal(
   )
 }
 
+/** Any stranger can claim to be of this cell or refuse this node, so that adds a warning and never replaces the advice. */
+function cautionOf(
+  { membership: { verifier }, refusals }: Pick<Parts, 'membership'> & Partial<Pick<Parts, 'refusals'>>,
+  nameOf: (id: string) => string,
+): string {
+  const refusal = refusals?.ofThisNode().find(({ code }) => code === 'E_CERT_REVOKED')
+  if (refusal !== undefined)
+    return `${nameOf(refusal.peerId ?? 'a peer')} says that this node was removed or replaced; if the cell no longer lists it, stop it, and join with a new ticket in an empty directory; otherwise `
+  return verifier?.hasMetUnknownFellow && verifier.isCutOff()
+    ? 'the cell may have gone on with other machines, so see the finding “known members” first; otherwise '
+    : ''
+}
+
 function leadership(
-  parts: Pick<Parts, 'cell' | 'membership'>,
+  parts: Pick<Parts, 'cell' | 'membership'> & Partial<Pick<Parts, 'refusals'>>,
   { status }: CellService,
   nameOf: (id: string) => string,
 ): Finding {
@@ -89,12 +102,7 @@ function leadership(
   const message = reason ?? 'no leader'
   if (problem !== null)
     return bad('cell', message, problem.hint ?? 'look up the code in the list of errors, and check the log')
-  // Any stranger can claim to be of this cell, so that claim adds a warning and never replaces the advice.
-  const { verifier } = parts.membership
-  const caution =
-    verifier?.hasMetUnknownFellow && verifier.isCutOff()
-      ? 'the cell may have gone on with other machines, so see the finding “known members” first; otherwise '
-      : ''
+  const caution = cautionOf(parts, nameOf)
   if (role === 'none')
     return bad(
       'cell',

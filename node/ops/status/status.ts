@@ -67,7 +67,9 @@ function valueOf({ t, magnitudeSquared, collapsed, nEff, falseAlarm }: Coherence
   return { t, magnitudeSquared, collapsed, nEff, falseAlarm }
 }
 
-function needsRecovery({ cell }: Parts, chainProblem = ''): boolean {
+function needsRecovery({ cell, refusals }: Parts, chainProblem = ''): boolean {
+  // A node that was removed sees no quorum either, although no machine is lost.
+  if (refusals.ofThisNode().some(({ code }) => code === 'E_CERT_REVOKED' || code === 'E_MEMBER_LEFT')) return false
   const hasNoQuorum = cell !== undefined && !cell.status.hasQuorum && cell.status.absent.length > 0
   return hasNoQuorum || /^E_(MESH_NO_QUORUM|MESH_HALTED|CHAIN_RECOVERED)$/.test(chainProblem)
 }

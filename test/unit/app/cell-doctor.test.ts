@@ -18,6 +18,13 @@ describe('doctor on the cell', () => {
     expect(await checkCell(fakeParts(undefined, 'relay').parts)).to.deep.equal([])
   })
 
+  it('tells a node without a leader first that it may have been replaced, if a node without a vote refuses it', async () => {
+    const { parts } = fakeParts(fakeCell({ status: { ...WELL, leader: null, role: 'learner' } }))
+    const refusals = { ofThisNode: () => [{ code: 'E_CERT_REVOKED', peerId: 'laptop' }] }
+    const [{ remedy }] = await checkCell({ ...parts, refusals })
+    expect(remedy).to.match(/^laptop says that this node was removed or replaced.*otherwise start the other voters/)
+  })
+
   const joining = (seconds: number) => [
     memberRow(ALPHA_1, 'alpha-1'),
     memberRow(ALPHA_2, 'alpha-2', { status: 'joining', counts: 'learner', behind: 70, since: ago(seconds) }),
