@@ -264,10 +264,10 @@ function serviceOf({ content }: PinsInit, own: OwnPins, how: Pick<PinService, 'o
 }
 
 function meshOf(init: PinsInit): PinMesh & Recovering {
-  const { libp2p, membership } = init
+  const { libp2p, membership, cell } = init
   return {
     self: membership.self.peerId,
-    nameOf: (peerId) => membership.member(peerId)?.name ?? peerId,
+    nameOf: (peerId) => membership.member(peerId)?.name ?? ((cell && certifiedName(cell.state.tree, peerId)) || peerId),
     peerIdOf: (member) => peerIdOf(init, member),
     isConnected: (peerId) => libp2p.getConnections(peerIdFromString(peerId)).length > 0,
     ask: boundedAsk((peer, params, signal) => query(libp2p, peer, { what: 'pins', params }, { signal })),

@@ -4,7 +4,7 @@ export { beginTrial, endTrial, finishSwap, setAside } from './recovery/directory
 export { openStoredState } from './log/log-behind.ts'
 export { corruptLog } from './log/log-records.ts'
 export { byRanks, certifiedName, originOf, rosterOf, currentMembers } from './members/membership-queries.ts'
-export { cellReasons, cellSummaries, isAway, namesOf, notInCell } from './operations.ts'
+export { cellReasons, cellSummaries, isAway, namesOf, notInCell, rosterNamed } from './operations.ts'
 export { isOutdated } from './members/outdated.ts'
 export { laterGenerationIn } from './members/succession.ts'
 export { recoverCell, rejoinCell } from './recovery/recover.ts'

@@ -1,9 +1,9 @@
-import { certified, requestOf } from '../../../consensus/cell-state/index.ts'
+import { certified, requestOf, roster } from '../../../consensus/cell-state/index.ts'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { peerIdNamed } from '../membership/index.ts'
 import { leaveCell } from './members/leave.ts'
-import { certifiedName } from './members/membership-queries.ts'
+import { certifiedName, originOf } from './members/membership-queries.ts'
 import { isOutdated } from './members/outdated.ts'
 import type { CellDocument, CellStatusDocument, CellSummary, GrantDocument } from './schemas.ts'
 import type { CellOperations, CellService, CellState } from './types.ts'
@@ -119,6 +119,13 @@ export function isAway({ membership, network }: Pick<Parts, 'membership' | 'netw
 /** @returns a function that gives a peer's name, or its peer id if the name is unknown */
 export function namesOf(parts: Pick<Parts, 'membership'> & Partial<Pick<Parts, 'cellState'>>): Names {
   return (peerId) => parts.membership.member(peerId)?.name ?? (agreedName(parts.cellState, peerId) || peerId)
+}
+
+/** Lists the nodes of this cell that have this name, even if they are away or removed. Only a full node knows them. */
+export function rosterNamed({ membership, cellState }: Pick<CellParts, 'membership' | 'cellState'>, name: string) {
+  return cellState === undefined
+    ? []
+    : [...roster(cellState.tree, originOf(membership))].filter((one) => one.name === name)
 }
 
 /** Names a member that has not connected since this node started. */

@@ -77,6 +77,9 @@ describe('the replacement of a member', function () {
     await mesh.did('old', 'folder', 'resume', 'photos')
     await mesh.run('new')
     ;[acknowledged] = await Promise.all([writeToTheEnd(), finished('new', 1)])
+    const warnings = async () => String((await document(mesh.stage.path('old'), 'status'))?.warnings)
+    await eventually('the old node learns of its end', async () => (await warnings()).includes('E_CERT_REVOKED'))
+    expect(await warnings()).not.to.include('kairos recover')
     await mesh.end('old')
   })
 
@@ -91,6 +94,7 @@ describe('the replacement of a member', function () {
   })
 
   it('has handed over the folder with its last change, and the readings', async () => {
+    expect(await mesh.did('new', 'folder', 'ls')).to.include('folder join NAME')
     await mesh.did('new', 'folder', 'join', 'photos', mesh.stage.path('copy'))
     await mesh.succeeds('new', 'folder', 'status', 'photos', '--wait')
     expect(await readFile(mesh.stage.path('copy', 'dog.txt'), 'utf8')).to.equal('a dog')
@@ -111,6 +115,19 @@ describe('the replacement of a member', function () {
     expect(keys.map(({ issuerName }) => issuerName)).to.deep.equal([null, 'new'])
   })
 
+  it('knows a laptop that it has never met by its name, and still does after its removal', async () => {
+    const ticket = await mesh.did('new', 'invite', '--sleeps', '-q')
+    await enter('laptop', ticket)
+    await mesh.end('new')
+    await mesh.run('new')
+    await mesh.succeeds('new', 'members')
+    const { members } = await mesh.json('new', 'folder', 'share', 'photos', 'laptop', '--as', 'writer')
+    expect(members.map(({ name }) => name)).to.have.members(['new', 'laptop'])
+    await mesh.did('new', 'member', 'rm', 'laptop')
+    expect((await mesh.kairos('new', 'folder', 'share', 'photos', 'laptop', '--as', 'reader')).code).to.equal(3)
+    expect((await mesh.json('new', 'folder', 'unshare', 'photos', 'laptop')).members).to.have.lengthOf(1)
+  })
+
   it('lists what a dead validator takes with it, asks, and continues the chain', async () => {
     const only = await pin('new', 'only here')
     await mesh.join('two', 'new')
@@ -128,7 +145,7 @@ describe('the replacement of a member', function () {
     expect(await underWay('two')).to.deep.equal([])
     await enter('four', await mesh.did('two', 'member', 'replace', 'new', '--yes', '-q'))
     await mesh.run('four')
-    await finished('two', 2)
+    await finished('two', 3)
     const [{ members }] = (await mesh.json('two', 'validators')).operators
     expect(members.filter(({ isValidator }) => isValidator).map(({ name }) => name)).to.deep.equal(['four'])
     expect((await mesh.json('four', 'id')).rights).to.include('found')
@@ -138,6 +155,22 @@ describe('the replacement of a member', function () {
     const [saved, key] = [mesh.stage.path('saved'), mesh.stage.path('photos.key')]
     await mesh.succeeds('four', 'folder', 'recover', saved, '--key-file', key)
     expect(await readFile(mesh.stage.path('saved', 'dog.txt'), 'utf8')).to.equal('a dog')
+  })
+
+  it('does the same when the only owner has left, and doctor names the folder', async () => {
+    const [notes, key] = [mesh.stage.path('notes'), mesh.stage.path('notes.key')]
+    await mkdir(notes)
+    await writeFile(`${notes}/todo.txt`, 'move house')
+    await mesh.join('tablet', 'two', '--sleeps')
+    await mesh.succeeds('tablet', 'members')
+    await mesh.did('tablet', 'folder', 'add', notes, '--key-file', key)
+    await mesh.succeeds('tablet', 'folder', 'status', 'notes', '--wait')
+    const { id } = await mesh.json('tablet', 'folder', 'status', 'notes')
+    await mesh.did('tablet', 'leave', '--yes')
+    const finding = `no owner of folder ${id.slice(0, 12)}`
+    await eventually('doctor names it', async () => (await mesh.kairos('two', 'doctor')).stdout.includes(finding))
+    await mesh.succeeds('two', 'folder', 'recover', `${notes}-saved`, '--key-file', key)
+    expect(await readFile(`${notes}-saved/todo.txt`, 'utf8')).to.equal('move house')
   })
 
   it('points to a recovery when the cell has no quorum', async () => {

@@ -2,6 +2,7 @@ import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/erro
 import { roleOf, type Access } from '../format/index.ts'
 import type { Folders } from './folders.ts'
 import { changeAccess, setRole } from './sharing.ts'
+import { UNANSWERED } from './waiting.ts'
 
 /**
  * Prepares for the end of this device: the successor becomes an owner of each folder that this device owns, and the
@@ -63,6 +64,8 @@ async function idsOf(folders: Folders, signal: AbortSignal): Promise<string[]> {
 }
 
 function obstacleOf(id: string, name: string, cause: unknown): CodedError {
-  const message = `run \`kairos folder status ${id.slice(0, 12)}\` on ${name}, and mend the folder or remove it there (${messageOf(cause)})`
-  return new CodedError(codeOf(cause), message, { cause })
+  const advice = UNANSWERED.test(codeOf(cause))
+    ? `the folder ${id.slice(0, 12)} is waiting for its home cell`
+    : `run \`kairos folder status ${id.slice(0, 12)}\` on ${name}, and mend the folder or remove it there`
+  return new CodedError(codeOf(cause), `${advice} (${messageOf(cause)})`, { cause })
 }

@@ -146,7 +146,7 @@ function changing(folders: Folders): Handler[] {
     }),
     serve(routes.unshareFolder, async ({ params, signal }) => {
       const { name, id, vault } = await folders.find(params.name, signal)
-      const removal = { peerId: peerIdFor(node, params.node), role: undefined, force: params.force }
+      const removal = { peerId: peerIdFor(node, params.node, true), role: undefined, force: params.force }
       const warnings = await setRole(folders.device, vault, removal, signal)
       return { name, id, members: membersOf(node, vault), warnings }
     }),

@@ -3,6 +3,7 @@ import { hash } from 'node:crypto'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { memberId } from '../../../../protocols/shared/peer-id.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
+import { namesOf, rosterNamed } from '../../../mesh/cell/index.ts'
 import {
   identityOf,
   markAgain,
@@ -21,11 +22,12 @@ import type { Device, Vault } from './vault.ts'
 
 export const keyIdOf = ({ peerId }: { peerId: string }): string => hash('sha256', peerId).slice(0, 12)
 
-export function membersOf({ membership }: NodeContext, vault: Vault): FolderStatus['members'] {
+export function membersOf(node: NodeContext, vault: Vault): FolderStatus['members'] {
+  const nameOf = namesOf(node)
   const { members = [], keys = [] } = vault.opened?.version.access ?? {}
   return members
     .filter(({ peerId }) => !keys.some((key) => key.peerId === peerId))
-    .map(({ peerId, role }) => ({ peerId, name: membership.member(peerId)?.name ?? null, role }))
+    .map(({ peerId, role }) => ({ peerId, name: nameOf(peerId) === peerId ? null : nameOf(peerId), role }))
 }
 
 function isPeerId(text: string): boolean {
@@ -36,10 +38,18 @@ function isPeerId(text: string): boolean {
   }
 }
 
-/** Any cell can name a node as it likes, so a name must be unique in the mesh. */
-export function peerIdFor({ membership }: NodeContext, given: string): string {
+/**
+ * Any cell can name a node as it likes, so a name must be unique in the mesh.
+ *
+ * @param mayBeRemoved - whether the name may be that of a former node of this cell, if no present node has it
+ */
+export function peerIdFor(node: NodeContext, given: string, mayBeRemoved = false): string {
   if (isPeerId(given)) return String(memberId(given))
-  const known = [membership.self, ...membership.members()].filter(({ name }) => name === given)
+  const { membership } = node
+  const own = rosterNamed(node, given).map(({ peerId, status }) => ({ peerId, status, cell: membership.self.cell }))
+  const met = [membership.self, ...membership.members()].filter(({ name }) => name === given)
+  const present = [...met, ...own.filter(({ status }) => status === 'active')]
+  const known = present.length === 0 && mayBeRemoved ? own : present
   const choices = new Map(known.map(({ peerId, cell }) => [peerId, `${peerId} (cell ${cell})`]))
   if (choices.size === 1) return known[0]!.peerId
   const problem = choices.size === 0 ? 'no known node is' : 'several nodes are'

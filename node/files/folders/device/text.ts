@@ -17,7 +17,11 @@ const stateOf = ({ state, waitingFor }: FolderRow): string =>
   waitingFor === undefined ? state : `waiting for ${waitingFor.join(', ')}`
 
 export function foldersText(folders: FolderRow[]): string {
-  if (folders.length === 0) return 'This device syncs no folders. Add one with: kairos folder add DIRECTORY'
+  if (folders.length === 0)
+    return [
+      'This device syncs no folders. Add one with: kairos folder add DIRECTORY',
+      'To sync one that is shared with this device: kairos folder join NAME DIRECTORY',
+    ].join('\n')
   const rows = folders.map((one) => [one.name, one.id.slice(0, 12), stateOf(one), amount(one), one.directory])
   return table(
     ['NAME', 'ID', 'STATE', 'SIZE', 'DIRECTORY'],

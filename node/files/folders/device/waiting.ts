@@ -4,7 +4,7 @@ import { fullNodesOf } from '../../../mesh/membership/index.ts'
 import type { SyncStatus } from '../sync/ports.ts'
 import type { FolderRow } from './routes.ts'
 
-const UNANSWERED = /^E_(NO_QUORUM|PEER_UNREACHABLE|STOPPING)$/
+export const UNANSWERED = /^E_(NO_QUORUM|PEER_UNREACHABLE|STOPPING)$/
 
 /** Programs and earlier pages know this situation by the state `failed` and the words "can be reached". */
 export function waitingOf(

@@ -1,7 +1,8 @@
 /** What a restore of the cell can leave behind: folders that are behind their hosts, and folders without an owner. */
-import { generationOf, isLeftBehind, type Tree } from '../../../../consensus/cell-state/index.ts'
+import { generationOf, isLeftBehind, rosterEntry, type Tree } from '../../../../consensus/cell-state/index.ts'
 import { warning, type Finding } from '../../../base/host/findings.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
+import { originOf } from '../../../mesh/cell/index.ts'
 import { copiesOf } from '../../pins/index.ts'
 import { folderRoles, folders } from './commands.ts'
 import { subjectOf } from './records.ts'
@@ -17,7 +18,7 @@ export const adviceWhenBehind = (id: string): string =>
   `If this lasts, access was also changed after the restore: get the host's files with "kairos folder recover", run ` +
   `"kairos folder rm ${id.slice(0, 12)} --everywhere", add the directory again with "kairos folder add DIRECTORY --with HOST", and share it again`
 
-/** Returns the folders whose owners are all revoked, or gone since a restore. */
+/** Returns the folders whose owners have all left, are revoked, or are gone since a restore. */
 export function orphansOf({ cellState, membership }: NodeContext): { id: string; version: string; at: number }[] {
   if (cellState === undefined) return []
   const { tree } = cellState
@@ -25,6 +26,7 @@ export function orphansOf({ cellState, membership }: NodeContext): { id: string;
   const isGone = (peerId: string): boolean =>
     peerId !== membership.self.peerId &&
     (membership.isRevoked(peerId, undefined) ||
+      rosterEntry(tree, originOf(membership), peerId)?.status === 'left' ||
       (isRestored && (membership.member(peerId) === undefined || isLeftBehind(tree, peerId))))
   return folders
     .entries(tree)
