@@ -19,6 +19,10 @@ describe('the members of a mesh under random operations and kills', function () 
     }
   })
 
+  // The dice seldom choose this action, because it needs a third operator.
+  it('go on without an operator that is lost', () =>
+    runSeed(SEED, { operators: 3, steps: [[['lose an operator', 2]]] }))
+
   for (const { fault, changes, steps, failure } of MUTANTS)
     it(`are found to fail if ${fault}`, async () => {
       const mutant = await Checkout.ofToday()

@@ -18,6 +18,8 @@ export type Choice = [action: string, cell: number, kind?: Kind]
 interface Options {
   /** The actions of each step, or the number of random steps. */
   steps: Choice[][] | number
+  /** How many operators the mesh has before the first step. The default is two. */
+  operators?: number
   /** No step begins after this time of `performance.now()`. */
   endMs?: number
   /** The program of the nodes, if it is not that of this checkout. */
@@ -74,13 +76,14 @@ async function step(world: World, dice: Dice, given: Choice[] | undefined): Prom
 
 /** The mesh begins with a desktop and a laptop that sleeps, and a second operator. @returns the number of steps */
 export async function runSeed(seed: number, options: Options): Promise<number> {
-  const { steps, endMs = Infinity, bin, patienceMs = 300_000 } = options
+  const { steps, operators = 2, endMs = Infinity, bin, patienceMs = 300_000 } = options
   const dice = new Dice(seed)
   const world = new World(await Stage.open(), bin, patienceMs)
   const play = async () => {
     world.note(`seed ${seed} in ${world.stage.path()}`)
     const home = await foundMesh(world)
     await Promise.all([join(world, await world.newMachine(home, 'sleeper')), checkNewOperator(world, true)])
+    while (world.cells.length < operators) await checkNewOperator(world, true)
     const all = typeof steps === 'number' ? Array.from({ length: steps }, () => undefined) : steps
     let done = 0
     while (done < all.length && performance.now() < endMs) await step(world, dice.fork(), all[done++])
