@@ -146,6 +146,9 @@ export class Registry {
       return
     }
     input.disconnect()
+    // The stored end of the subscription may be minutes old, and the next subscription would report those as a gap.
+    if (running instanceof NamedSignal && stored.facts?.subscribedMs !== undefined)
+      stored.facts.subscribedMs = running.learned.facts.subscribedMs ?? stored.facts.subscribedMs
     if (this.#node.coherence.feed?.name === name) this.#node.coherence.detach()
     if (!isDeepStrictEqual(sessionOf(was), sessionOf(settings))) await input.onRemoved?.()
     if (settings.oscillator === true) this.own.delete(name)

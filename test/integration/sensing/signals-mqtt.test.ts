@@ -9,6 +9,7 @@ import { ReadingWriter } from '../../../node/sensing/signals/keep.ts'
 import { Learned } from '../../../node/sensing/signals/learned.ts'
 import { endSession, subscribe } from '../../../node/sensing/signals/mqtt.ts'
 import { NamedSignal } from '../../../node/sensing/signals/own-signal.ts'
+import { Registry } from '../../../node/sensing/signals/registry.ts'
 import { freePort } from '../../helpers/ports.ts'
 import { eventually, LONGEST_START_MS } from '../../helpers/processes.ts'
 import { MOSQUITTO, startMosquitto } from '../../helpers/servers/mosquitto.ts'
@@ -119,5 +120,31 @@ for (const version of ['5', '3.1.1'])
       await send(1)
       await allArrive()
       expect(kept.has(sent - 1)).to.equal(false)
+    })
+
+    it('reports no gap for the time before a change of its settings', async () => {
+      let nowMs = Date.now()
+      const stored = new Map()
+      const node = {
+        store: () => ({ get: (key) => stored.get(key), put: (key, value) => stored.set(key, value) }),
+        load: () => ({ keep: () => ({ add() {}, async sync() {} }) }),
+        meshTime: { now: () => nowMs, boundMs: () => 0, fromHost: (ms) => ms },
+        membership: { self: { peerId: 'site' } },
+        coherence: {},
+      }
+      const registry = new Registry(node, () => undefined)
+      const input = () => registry.own.get('cold').input
+      try {
+        await registry.add({ name: 'cold', mqtt: `mqtt://127.0.0.1:${port}/cellar`, level: true, keepS: 60 })
+        await eventually('it has subscribed', () => input().problem === null)
+        nowMs += 200_000
+        await publish('4', 'cellar')
+        await eventually('the reading arrives', () => input().readings === 1)
+        await registry.change({ name: 'cold', delayMs: 5 }, () => undefined)
+        await eventually('it has subscribed again', () => input().problem === null)
+        expect(input().gaps.map(({ fromMs }) => fromMs)).to.deep.equal([nowMs])
+      } finally {
+        await registry.stop()
+      }
     })
   })
