@@ -330,7 +330,10 @@ export function motionText(motion: MotionDocument): string {
     ...documentPairs(motion),
     ['moved by', `${by} in epoch ${opened}`],
     ['state', state === 'carried' ? `carried, holds from epoch ${holdsFrom}` : `open until epoch ${expires}`],
-    ['votes', `${share(yes, 1)} for, ${share(no, 1)} against; more than 66.7 % carries it`],
+    ['votes', `${share(yes, 1)} for, ${share(no, 1)} against; more than two thirds carry it`],
+    ...(state === 'carried'
+      ? []
+      : [['next', `other validators run \`kairos validator vote ${id.slice(0, 12)}\``] as Pair]),
   ])
 }
 

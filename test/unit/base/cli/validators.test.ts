@@ -35,6 +35,8 @@ describe('validators in text', () => {
     expect(carried)
       .to.contain(MOTION)
       .and.match(/^state: +carried, holds from epoch 1240$/m)
+    expect(carried).to.not.contain('validator vote')
+    expect(motionText(motion())).to.match(/^next: +other validators run `kairos validator vote 7f3a00000000`$/m)
     expect(motionText(motion({ text: 'a\u001b' }))).to.not.contain('\u001b')
   })
 })
