@@ -1,8 +1,11 @@
 import { narrowTable } from '../../base/cli/narrow.ts'
 import { printable, someOf } from '../../base/cli/text.ts'
-import { rhythmText, lockStatusText } from '../coherence/index.ts'
+import { rhythmText, lockStatusText, type LockStatus } from '../coherence/index.ts'
 import type { SignalComparison, SignalSite } from './routes.ts'
 import { frequencyText, gapText, lagText, togetherText } from './text.ts'
+
+/** 0.01 %, which is 5 mHz on mains of 50 Hz. */
+const SAME_FREQUENCY = 1e-4
 
 export function shapeText({ rhythmHz }: { rhythmHz: number | null }): string {
   return rhythmHz === null ? 'level' : rhythmText(rhythmHz)
@@ -13,13 +16,22 @@ function stateText(site: SignalSite): string {
   return site.locked ? 'locked' : site.state
 }
 
+/** A line shows one frequency, so sites on different grids must not share it. */
+function canShareLine(a: LockStatus, b: LockStatus): boolean {
+  if (a.state !== b.state) return false
+  const [first, second] = [a.frequencyHz ?? 0, b.frequencyHz ?? 0]
+  return a.state !== 'off-rhythm' || Math.abs(first - second) <= SAME_FREQUENCY * Math.abs(first)
+}
+
 /** One line for each status that the sites have in the chain. */
 function chainText({ sites, chainReference }: SignalComparison): string {
-  const groups = Map.groupBy(
-    sites.filter(({ chain }) => chain !== undefined),
-    ({ chain }) => chain!.state,
-  )
-  const lines = [...groups.values()].map((group) => {
+  const groups: SignalSite[][] = []
+  for (const site of sites.filter(({ chain }) => chain !== undefined)) {
+    const group = groups.find(([first]) => canShareLine(first!.chain!, site.chain!))
+    if (group === undefined) groups.push([site])
+    else group.push(site)
+  }
+  const lines = groups.map((group) => {
     const slowest = group.reduce((a, b) => ((b.chain!.leftS ?? 0) > (a.chain!.leftS ?? 0) ? b : a))
     return `chain: ${lockStatusText(slowest.chain!, chainReference)} (${printable(someOf(group.map(({ name }) => name)))})\n`
   })

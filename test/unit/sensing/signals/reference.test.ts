@@ -164,6 +164,18 @@ describe('the frequency of a site', () => {
     expect(text).to.include('chain: steady, but not in step with two thirds of the weight')
   })
 
+  it('is told apart for two grids of two sites each', () => {
+    const site = (name, offsetHz) => {
+      const standing = { state: 'off-rhythm', leftS: null, frequencyHz: 50 + offsetHz } as const
+      return { ...seriesOf((slot) => offsetHz * slot), peerId: name, name, isOwn: false, standing }
+    }
+    const textOf = (...sites) => comparisonText({ ...compareSites('mains', sites), input: null }, undefined)
+    const text = textOf(site('a', 0.02), site('b', 0.12), site('c', 0.021), site('d', 0.12))
+    expect(text).to.include('measured 50.02 Hz (a, c)\n').and.include('measured 50.12 Hz (b, d)\n')
+    expect(text).to.match(/^together: 0\.\d+ \(4 of 4 sites\)(?!, at)/)
+    expect(textOf(site('a', 0.02), site('c', 0.021))).to.match(/^together: .* \(2 of 2 sites\), at 50\.02 Hz/)
+  })
+
   it('is shown for each site, and an island has no lag', () => {
     const site = (name, grid) => ({ ...seriesOf(grid), peerId: name, name, isOwn: false })
     const sites = [

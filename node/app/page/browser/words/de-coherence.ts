@@ -24,7 +24,7 @@ export const deCoherence = {
   'There are not yet two sites to compare.': 'Es gibt noch keine zwei Standorte zum Vergleichen.',
   'Own frequency': 'Eigene Frequenz',
   'The mean from {0} to {1}': 'Mittelwert von {0} bis {1}',
-  'Measured frequency: {0} Hz.': 'Gemessene Frequenz: {0} Hz.',
+  'Measured frequency at {0}: {1} Hz.': 'Gemessene Frequenz bei {0}: {1} Hz.',
   Site: 'Standort',
   'Behind {0}': 'Hinter {0}',
   'In step': 'Im Gleichtakt',

@@ -39,7 +39,7 @@ export function signalView(signal: SignalComparison): TemplateResult {
     <h2>${t('Signal “{0}” by site', name)}</h2>
     <p class="quiet">
       ${together === null ? t('There are not yet two sites to compare.') : t('{0} of {1} sites are compared. They move together by {2}, where 1 is perfectly in step and 0 is unrelated.', compared, sites.length, decimal(together, 3))}
-      ${frequencyHz === null ? nothing : t('Measured frequency: {0} Hz.', frequencyHz.toLocaleString(locale, { maximumSignificantDigits: 5 }))}
+      ${frequencyHz === null ? nothing : t('Measured frequency at {0}: {1} Hz.', reference, frequencyHz.toLocaleString(locale, { maximumSignificantDigits: 5 }))}
     </p>
     ${tableOf(titles, rows)}
   </section>`
