@@ -21,7 +21,8 @@ export function chainFacts(
       dissent.islands,
       dissent.named.filter(({ isIsland }) => isIsland),
     )
-    facts.push(about('island', `${islands} left the other sites, which are phase-locked at ${hertzText(hz)}`))
+    // The alert outlasts this epoch while the mesh has no lock, so it says what was, and not what is.
+    facts.push(about('island', `${islands} left the other sites, which stayed phase-locked at ${hertzText(hz)}`))
   }
   const bandHz = (nominalHz * bandPpm(policy)) / 1e6
   if (Math.abs(hz - nominalHz) > bandHz) {
