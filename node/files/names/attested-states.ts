@@ -54,7 +54,7 @@ export class AttestedStates {
   proveEntry(key: string, attested: Uint8Array): Uint8Array[] {
     const state = this.#kept.findLast(({ tree }) => equalBytes(root(tree).bytes, attested))
     if (state !== undefined) return pathTo(state.tree, key)
-    throw new CodedError('E_NAME_UNPROVEN', 'this node no longer has, or not yet, the state that the cell attested', {
+    throw new CodedError('E_NAME_UNPROVEN', 'the node that was asked lacks the state that the cell attested', {
       hint: 'try again in a moment, or ask another member',
     })
   }

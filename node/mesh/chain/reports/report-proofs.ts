@@ -202,6 +202,6 @@ function proves(inclusion: Inclusion, summary: SignedSummary, author: Uint8Array
 
 function notKept(epoch: number, cell: string): CodedError {
   return new CodedError('E_REPORT_NOT_KEPT', `no full node of the cell ${cell} sent its reports of epoch ${epoch}`, {
-    hint: 'check with `kairos peers` that they are connected; a large cell keeps the reports of recent epochs only',
+    hint: 'check with `kairos peers` that they are connected; a large cell keeps the reports of recent epochs only. An epoch proves its dissenters without `--report`',
   })
 }

@@ -196,6 +196,6 @@ async function fitted(attested: Pick<Frame, 'epoch' | 'sites' | 'blocks'>, wante
 
 function unproven(why: string): CodedError {
   return new CodedError('E_READINGS_UNPROVEN', `the readings cannot be proved now: ${why}`, {
-    hint: 'try again in a moment; `kairos status` tells whether the chain advances',
+    hint: 'try again in a moment, or choose a site with --site. `kairos status` tells whether the chain advances. A restored cell proves nothing until `kairos recover` on its node has had the other operators accept it',
   })
 }
