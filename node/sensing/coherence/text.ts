@@ -1,5 +1,6 @@
-import { humanDuration, someOf } from '../../base/cli/text.ts'
+import { humanDuration, printable, someOf } from '../../base/cli/text.ts'
 import type { CoherenceDocument, CoherenceValue, GlobalCoherence, Outlook, LockStatus } from './schemas.ts'
+import { rhythmText } from './slots/text.ts'
 
 /** A lock beside a lower |T|² needs an explanation. */
 const LOW_POWER = 0.9
@@ -42,6 +43,19 @@ export function outlookText(outlook: Outlook): string {
     unknown: 'not phase-locked; this node does not hear enough of the sites to tell why',
   }
   return texts[outlook.state]
+}
+
+interface Compared {
+  readonly frequencyHz: number | null
+  readonly reference: string
+  readonly sites: readonly { readonly inStep: number | null }[]
+}
+
+/** The frequency of a comparison is that of its reference, which speaks for the other sites only while they are in step. */
+export function referenceFrequencyText({ frequencyHz, reference, sites }: Compared): string {
+  if (frequencyHz === null || frequencyHz <= 0) return ''
+  const isShared = sites.every(({ inStep }) => (inStep ?? 1) >= 0.5)
+  return `, ${isShared ? '' : `with ${printable(reference)} `}at ${rhythmText(frequencyHz)}`
 }
 
 function warmingText({ leftS }: LockStatus | Outlook): string {

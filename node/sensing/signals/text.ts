@@ -1,9 +1,8 @@
-import { rhythmText, spanText, tenths, withPoint } from '../coherence/index.ts'
+import { referenceFrequencyText, rhythmText, spanText, tenths, withPoint } from '../coherence/index.ts'
 import type { Gap, SignalComparison, SignalSite } from './routes.ts'
 
 /** Above this chance, a value may well be noise, and the text says so. */
 const DOUBTFUL = 1e-3
-const LEAST_IN_STEP = 0.5
 
 /** These subcommands are younger than `kairos signal NAME`, so a signal may have such a name. */
 export const LATER_SUBCOMMANDS: readonly string[] = [
@@ -22,10 +21,9 @@ export function showCommand(name: string): string {
   return `kairos signal ${LATER_SUBCOMMANDS.includes(name) ? 'show ' : ''}${name}`
 }
 
-export function togetherText({ together, falseAlarm, compared, sites, frequencyHz }: SignalComparison): string {
-  // The frequency is that of the reference, which speaks for the other sites only while they are in step with it.
-  const isShared = sites.every(({ inStep }) => (inStep ?? 1) >= LEAST_IN_STEP)
-  const at = frequencyHz === null || frequencyHz <= 0 || !isShared ? '' : `, at ${rhythmText(frequencyHz)}`
+export function togetherText(signal: SignalComparison): string {
+  const { together, falseAlarm, compared, sites } = signal
+  const at = referenceFrequencyText(signal)
   if (together === null) {
     const usable = sites.filter(({ state }) => state === 'running' || state === 'waiting').length
     const why = usable > 1 ? 'too few slots to compare' : `${usable} of ${sites.length} sites can be compared`

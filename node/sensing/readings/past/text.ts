@@ -1,6 +1,6 @@
 import { narrowTable } from '../../../base/cli/narrow.ts'
 import { counted, printable } from '../../../base/cli/text.ts'
-import { ASSUMED_ERROR_MS, rhythmText, spanText, tenths, withPoint } from '../../coherence/index.ts'
+import { ASSUMED_ERROR_MS, referenceFrequencyText, spanText, tenths, withPoint } from '../../coherence/index.ts'
 import type { ComparedSite, PastComparison } from './compare.ts'
 
 /** Above this chance, a value may well be noise, and the text says so. */
@@ -22,7 +22,7 @@ function numberText(value: number | null): string {
 }
 
 export function pastText(past: PastComparison, width: number | undefined): string {
-  const { kind, sites, together, compared, frequencyHz } = past
+  const { kind, sites, together, compared } = past
   const reference = printable(past.reference)
   const isRhythm = kind === 'rhythm'
   const rows = sites.map((site, at) => [
@@ -42,7 +42,7 @@ export function pastText(past: PastComparison, width: number | undefined): strin
       ? 'only one site'
       : 'too few common slots, or no change'
   const head = together === null ? `unknown (${why})` : `${together.toFixed(3)} (${compared} of ${sites.length} sites)`
-  const at = frequencyHz === null || frequencyHz <= 0 ? '' : `, at ${rhythmText(frequencyHz)}`
+  const at = referenceFrequencyText(past)
   const table = narrowTable(header, rows, width, { drop: ['AMPLITUDE', 'LEAST', 'GREATEST'] })
   return `together: ${head}${at}\n${table}${lagCaveat(sites)}${sites.map(coverageText).join('')}`
 }

@@ -172,7 +172,7 @@ describe('the frequency of a site', () => {
     const textOf = (...sites) => comparisonText({ ...compareSites('mains', sites), input: null }, undefined)
     const text = textOf(site('a', 0.02), site('b', 0.12), site('c', 0.021), site('d', 0.12))
     expect(text).to.include('measured 50.02 Hz (a, c)\n').and.include('measured 50.12 Hz (b, d)\n')
-    expect(text).to.match(/^together: 0\.\d+ \(4 of 4 sites\)(?!, at)/)
+    expect(text).to.match(/^together: 0\.\d+ \(4 of 4 sites\), with a at 50\.02 Hz/)
     expect(textOf(site('a', 0.02), site('c', 0.021))).to.match(/^together: .* \(2 of 2 sites\), at 50\.02 Hz/)
   })
 
