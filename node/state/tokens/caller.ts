@@ -52,7 +52,10 @@ function lacking({ subject, rights, issued = rights }: CallerInit, action: strin
     : `${subject} may not ${callText(action, resource)}; its rights are ${allowed}`
   const isRange = typeof resource === 'object' && covers(rights, action)
   const hint = isRange ? 'a range must lie wholly within one granted prefix' : `use a token that allows ${action}`
-  return new CodedError('E_FORBIDDEN', message, { hint })
+  const isTagged =
+    action.startsWith('readings.') &&
+    rights.some((one) => one.action === action && one.prefix.startsWith(`${String(resource)}/`))
+  return new CodedError('E_FORBIDDEN', message, { hint: isTagged ? `${hint}, or name its tag with --where` : hint })
 }
 
 function forbiddenBy(rule: string, call: string): CodedError {

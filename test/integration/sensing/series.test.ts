@@ -141,6 +141,7 @@ describe('many series in one signal', function () {
         answers.map(({ status }) => status),
         path,
       ).to.deep.equal([200, 403, 403, 403])
+      expect((await answers[3].json()).error.hint, path).to.include('--where')
       if (path !== 'proof')
         expect(await answers[0].text(), path)
           .to.include('kitchen')

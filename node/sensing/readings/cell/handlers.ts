@@ -4,7 +4,7 @@ import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { serve, type Handler } from '../../../base/http/serve.ts'
 import { records } from '../commands.ts'
 import { spanAsked } from '../past/select.ts'
-import { namedNow } from '../past/sites.ts'
+import { labelled } from '../past/sites.ts'
 import { lengthenReadings } from '../../signals/index.ts'
 import { eraseReadings } from '../read-routes.ts'
 import { demandSelection } from '../rights.ts'
@@ -34,11 +34,10 @@ export function amendingHandlers(ports: CellPorts, amender: () => Amender): Hand
       // Each site that is away costs a wait, so these waits run together.
       const prepare = (peerId: string) => turns.run(() => own.prepare({ signal: name, site: peerId }, erasing, signal))
       const prepared = await Promise.all(peerIds.map(prepare))
+      const names = new Map(labelled(known).map((one) => [one.peerId, one.name]))
       const sites = []
-      for (const [at, peerId] of peerIds.entries()) {
-        const record = known.find(({ root }) => root.site === peerId)
-        sites.push({ name: record ? namedNow(record).siteName : peerId, peerId, ...(await prepared[at]!()) })
-      }
+      for (const [at, peerId] of peerIds.entries())
+        sites.push({ name: names.get(peerId) ?? peerId, peerId, ...(await prepared[at]!()) })
       const cells = site === undefined ? [...known.map(({ root }) => root.cell), ...silentCells] : []
       const otherCells = [...new Set(cells)].filter((cell) => cell !== node.membership.self.cell)
       if (sites.some(({ readings, isPending }) => readings > 0 || isPending)) return { name, sites, otherCells }
