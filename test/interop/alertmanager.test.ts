@@ -50,8 +50,10 @@ describe('Alertmanager as a channel', () => {
     await did(`channel add direct --webhook ${receiver.url}/direct`)
     await did('alerts to pager direct')
     for (const name of ['heat', 'door']) {
-      const signal = await stage.json('one', ['signal', 'add', name, '--push', '--level'])
-      await fetch(signal.url, { method: 'POST', body: 't v=1', headers: { authorization: `Token ${signal.token}` } })
+      const signal = await stage.json('one', ['signal', 'add', name, '--push', '--level', '--times', 'utc'])
+      // A sensor whose pace is unknown would get an hour before it stalls.
+      const body = [3, 2, 1, 0].map((ago) => `t v=${ago} ${Date.now() - 1000 * ago}000000`).join('\n')
+      await fetch(signal.url, { method: 'POST', body, headers: { authorization: `Token ${signal.token}` } })
     }
     const group = await eventually('both are in one group', async () =>
       stalled('/grouped').find(({ alerts }) => alerts.length === 2),
