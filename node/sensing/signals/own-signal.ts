@@ -264,10 +264,11 @@ export class NamedSignal implements OwnSignal {
     this.#position += values.length
     const newest = (this.#position - 1) / rateHz
     this.#counted.arrived(newest, monotonic)
-    const isOnTime = Math.abs(newest + (this.#counted.offsetAt(newest) ?? NaN) - monotonic) <= MAX_EARLY_S
-    if (isOnTime || this.#onTimeAt === undefined) this.#onTimeAt = monotonic
-    if (monotonic - this.#onTimeAt > OFF_RATE_S)
-      this.note(`the readings do not arrive at the rate of ${rateHz} a second`)
+    const lateS = monotonic - newest - (this.#counted.offsetAt(newest) ?? NaN)
+    if (Math.abs(lateS) <= MAX_EARLY_S || this.#onTimeAt === undefined) this.#onTimeAt = monotonic
+    // A busy machine or network delays readings that have the right rate.
+    const fault = lateS > 0 ? 'were delayed, or do not arrive' : 'do not arrive'
+    if (monotonic - this.#onTimeAt > OFF_RATE_S) this.note(`the readings ${fault} at the rate of ${rateHz} a second`)
     this.#noteStep(first / rateHz, this.#position / rateHz, toMesh)
     for (const [k, value] of values.entries()) {
       const time = (first + k) / rateHz

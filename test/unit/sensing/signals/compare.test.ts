@@ -158,6 +158,15 @@ describe('the times of readings', () => {
     expect(signal.input.problem).to.contain('do not arrive at the rate of 500')
   })
 
+  it('does not blame the rate alone for readings that were delayed', () => {
+    const { clock, signal } = virtualSite('a', { ...MAINS, rateHz: 1000 })
+    for (let batch = 1; batch <= 120; batch++) {
+      clock.time = batch > 40 && batch < 110 ? 11 : batch / 10
+      signal.take({ values: Array.from({ length: 100 }, () => 1), times: [] })
+    }
+    expect(signal.input.problem).to.contain('were delayed')
+  })
+
   it('drops and counts repeated, backward and future times, and keeps those of a sensor with UTC', () => {
     const { signal } = virtualSite('a', { level: true, times: 'utc' }, { hostAheadMs: 5000, boundMs: 9 })
     const times = [-3, -3, -4, 1000, -2].map((time) => START_S + time)
