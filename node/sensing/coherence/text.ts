@@ -59,7 +59,7 @@ export function referenceFrequencyText({ frequencyHz, reference, sites }: Compar
 }
 
 function warmingText({ leftS }: LockStatus | Outlook): string {
-  return `warming up, about ${humanDuration(Math.ceil(leftS ?? 0))} left`
+  return `warming up, about ${humanDuration(Math.ceil(leftS || 1))} left`
 }
 
 function measuredText({ frequencyHz: hertz }: LockStatus | Outlook): string {

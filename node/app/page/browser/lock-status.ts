@@ -33,7 +33,7 @@ export function outlookOf(outlook: Outlook | undefined): [heading: string, reaso
 }
 
 function leftOf({ leftS }: LockStatus | Outlook): string {
-  return duration(Math.ceil(leftS ?? 0))
+  return duration(Math.ceil(leftS || 1))
 }
 
 function rhythmOf({ frequencyHz: hertz }: LockStatus | Outlook): string {
