@@ -13,7 +13,7 @@ import { ROOT } from './kairos.ts'
 import { eventually, LONG_WORK, LONGEST_START_MS, type Stage } from './processes.ts'
 import { UpdateCell, UpdateWriters, type UpdateCellOptions } from './update-cell.ts'
 
-const EDIT_PAUSE_MS = 5000
+const EDIT_PAUSE_MS = 10_000
 const DEVICES = ['a', 'b']
 
 let building: Promise<string> | undefined
@@ -127,7 +127,7 @@ export class UpdateMesh {
 
   /** Writes keys through every voter, and edits the folder. */
   beginLoad(): void {
-    this.#writers = new UpdateWriters(this.cell, 500)
+    this.#writers = new UpdateWriters(this.cell, 1000)
     this.#editing = this.#keepEditing()
   }
 

@@ -128,7 +128,7 @@ describe('a mesh of release 0d9f658 that updates itself to this checkout under l
     const to = new Date(Date.now() - 5000).toISOString()
     const checkpoint = await prove('a', 'before.proof', to)
     const csv = await mesh.installed('a', 'signal', 'verify', stage.path('before.proof'), '-o', '-')
-    for (const site of METERS) expect(csv).to.include(`,${site},`)
+    for (const site of METERS) expect(csv).to.include(`,"${site}",`)
     proved = { epoch, to, checkpoint, csv }
   }
 
