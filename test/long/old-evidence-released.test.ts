@@ -37,7 +37,9 @@ for (const flags of [['--idle-epoch', '1h'], ['--no-summaries']])
         height = await countsBoth((await mesh.chain(name))!.height + 4)
       }
       await mesh.reach(height, NAMES)
-      expect(await mesh.epochs('old', height)).to.deep.equal(await mesh.epochs('new', height))
+      // The old release does not name the reference, because it knows only the oscillator.
+      const ofOld = (await mesh.epochs('old', height)).map((row) => ({ ...row, reference: 'oscillator' }))
+      expect(ofOld).to.deep.equal(await mesh.epochs('new', height))
       for (const [maker, verifier] of [NAMES, NAMES.toReversed()]) {
         const file = mesh.stage.path(`${maker}.epoch`)
         await mesh.stage.did(maker!, ['epoch', 'export', String(height), '-o', file], { bin: binOf(maker!) })
