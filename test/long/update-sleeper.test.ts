@@ -1,3 +1,4 @@
+import { mkdirSync, watch } from 'node:fs'
 import { expect } from 'chai'
 import { readLaunchState } from '../../node/ops/update/launch-state.ts'
 import { Operators } from '../helpers/chain/operators.ts'
@@ -44,8 +45,12 @@ describe('a member that sleeps, in a mesh of two operators', () => {
     const applied = await stage.did('alpha', ['update', 'apply', cid], { timeoutMs: 4 * LONGEST_START_MS })
     expect(applied).to.match(/90\.0\.0 confirmed[^]*laptop +sleeps/)
 
+    const moves: (string | null)[] = []
+    mkdirSync(stage.path('laptop/update/releases'), { mode: 0o700 })
+    watch(stage.path('laptop/update/releases'), (kind, name) => kind === 'rename' && moves.push(name)).unref()
     await mesh.runApart('laptop', ENV)
     const hasUpdated = async () => (await readLaunchState(stage.path('laptop'))).current?.cid === cid
     await eventually('the laptop has updated', hasUpdated, 4 * LONGEST_START_MS)
+    expect(moves, 'the release is unpacked once').to.deep.equal([cid])
   })
 })

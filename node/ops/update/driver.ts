@@ -213,7 +213,9 @@ export class Driver {
     const kept = (): (string | undefined)[] => {
       const { rollout } = this.#board.view()
       const { current, trial } = this.#launch
-      return [current?.cid, trial?.cid, rollout?.state === 'confirmed' ? undefined : rollout?.cid]
+      // A member that sleeps stages the release after its confirmation, and must not unpack it twice.
+      const isOver = rollout?.state === 'confirmed' && !isOlder(this.running.version, rollout.version)
+      return [current?.cid, trial?.cid, isOver ? undefined : rollout?.cid]
     }
     await this.releases
       .prune(kept)
