@@ -16,7 +16,9 @@ const run = promisify(execFile)
 const TESSERA = 'github.com/transparency-dev/tessera/cmd/examples/posix-oneshot@v1.0.2'
 const TORCHWOOD = ['litewitness', 'witnessctl'].map((name) => `filippo.io/torchwood/cmd/${name}@v0.9.0`)
 
-describe('witnesses and logs of others', () => {
+describe('witnesses and logs of others', function () {
+  // The first run compiles litewitness with SQLite, which takes minutes on two cores.
+  this.timeout(900_000)
   let mesh: Operators
   const path = (...names: string[]): string => mesh.stage.path(...names)
   before(async () => {
