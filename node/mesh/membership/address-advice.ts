@@ -31,7 +31,11 @@ export function addressAdvice(
   }
   if (scope === 'machine' && announce.length === 0) {
     const message = 'Only nodes on this machine can join here, because this node has only loopback addresses.'
-    return { message, remedy: `To let other machines join, ${listenEverywhere}.` }
+    const isOffline = listen.some((address) => address.startsWith('/ip4/0.0.0.0/'))
+    return {
+      message,
+      remedy: `To let other machines join, ${isOffline ? 'connect this machine to a network' : listenEverywhere}.`,
+    }
   }
   const port = /\/tcp\/([1-9]\d*)/.exec(listen.join(' '))?.[1] ?? '18789'
   const where = scope === 'lan' ? 'on this LAN or VPN' : 'on this machine'

@@ -44,6 +44,8 @@ describe('the addresses of a ticket', () => {
       addressAdvice(configuredScope({ listen, announce }), { listen, announce }, false)
     expect(adviceFor([LOOPBACK]).remedy).to.include('kairos config set network.listen /ip4/0.0.0.0/tcp/18789')
     expect(adviceFor(['/ip4/10.0.0.1/tcp/4001']).remedy).to.include('network.announce /ip4/PUBLIC_IP/tcp/4001')
+    const everywhere = { listen: [v4('0.0.0.0')], announce: [] }
+    expect(addressAdvice('machine', everywhere, false).remedy).to.include('connect this machine to a network')
     expect(adviceFor([]).message).to.include('no address')
     expect(adviceFor([v4('10.0.0.1')], ['/dns4/example.org/tcp/18789'])).to.equal(undefined)
   })
