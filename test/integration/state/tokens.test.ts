@@ -51,6 +51,13 @@ describe('capability tokens in a cell', () => {
     expect((await open('b', 'pins', `Basic ${btoa('anybody:wrong')}`)).status).to.equal(401)
   })
 
+  it('are blamed by doctor if they do not allow it, and the node is not', async () => {
+    const token = await create('a', 'narrow', ...allow('pin.read'))
+    const { stdout, code } = await cell.stage.kairos('a', ['--token', token, 'doctor'])
+    expect(stdout.match(/^BAD +\w+: \w+/gm)).to.deep.equal(['BAD   token: E_FORBIDDEN'])
+    expect(code).to.equal(5)
+  })
+
   it('are enough for the verbs of their actions', async () => {
     const token = await create('a', 'files', ...allow('content.add', 'content.read', 'pin.write', 'pin.read'))
     const added = (await cell.stage.did('a', ['--token', token, 'add', '-Q', '--pin', '-'], { input: 'mine' })).trim()

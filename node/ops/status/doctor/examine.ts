@@ -154,6 +154,8 @@ async function askNode(io: Io, paths: Paths, pid: number | undefined): Promise<F
     ]
   } catch (error) {
     if (io.signal.aborted) throw error
+    // The node has answered, so the fault is not its own.
+    if (token.ok && ['E_UNAUTHORIZED', 'E_FORBIDDEN'].includes(codeOf(error))) return [badNews('token', error)]
     return [token, badNews('node', error)]
   }
 }
