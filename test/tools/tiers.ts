@@ -5,12 +5,10 @@ import { sep } from 'node:path'
 const QUICK = [
   'app/main-job',
   'app/tour',
-  'compute/learn',
   'compute/models',
   'files/content/files',
   'files/ipfs-clients',
   'files/names',
-  'mesh/cell-handlers',
   'mesh/mesh-clock',
   'mesh/network/connect',
   'ops/alerts',

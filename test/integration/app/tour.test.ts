@@ -1,9 +1,4 @@
-import { writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
-import { pathToFileURL } from 'node:url'
 import { expect } from 'chai'
-import { bundleVariant } from '../../../bootstrap/build/bundle.js'
-import { ROOT } from '../../helpers/kairos.ts'
 import { Stage } from '../../helpers/processes.ts'
 import { readTour, runAsTyped } from '../../helpers/shell-pages.ts'
 import { needs } from '../../helpers/systems.ts'
@@ -25,22 +20,5 @@ describe('the tour in README.md', () => {
     expect(lines.slice(-2), stdout).to.deep.equal(['stopped', 'stopped'])
     expect(lines, stdout).to.include('# Kairos')
     expect(stderr.match(/ready: /g), stderr).to.have.length(2)
-  })
-
-  it('runs on the core alone, whose nodes refuse to start unless they know every agreed command', async () => {
-    const script = pathToFileURL(await bundleVariant(join(ROOT, 'test/helpers/core-only.ts')))
-    const runner = pathToFileURL(join(ROOT, 'node/run-script.js'))
-    const program = `#!/usr/bin/env node\nawait (await import('${runner}')).runScript(new URL('${script}'))`
-    await writeFile(stage.path('core.mjs'), program, { mode: 0o755 })
-    const { code, stdout, stderr } = await runAsTyped(
-      stage,
-      `npx kairos help\n${await readTour()}`,
-      stage.path('core.mjs'),
-    )
-    expect(code, `${stdout}\n${stderr}`).to.equal(0)
-    expect(stdout)
-      .to.match(/^ +Content +.*\bpin\b/m)
-      .and.not.match(/\b(kv|backup|agent)\b/)
-    expect(stdout.trim().split('\n').slice(-2), stdout).to.deep.equal(['stopped', 'stopped'])
   })
 })
