@@ -27,6 +27,8 @@ import { comesTrue, READ_TIMEOUT_MS, until } from './waiting.ts'
 const RELEASE_TIMEOUT_MS = 10_000
 /** How long a departure waits for the same. After that the member stays. */
 const DEPARTURE_TIMEOUT_MS = 30_000
+/** Taking a leader's vote needs a transfer, perhaps an election, and several commits in turn. */
+const HAND_OVER_TIMEOUT_MS = 3 * READ_TIMEOUT_MS
 
 export interface RemovalsInit extends Pick<CellServiceInit, 'membership' | 'chain'> {
   roster: CellRoster
@@ -219,7 +221,8 @@ export class Removals {
     }
     await hooks?.confirm()
     const { raftId } = await commands.submit({ type: 'member-remove', peerId, reason })
-    if (await comesTrue(() => raftId === undefined || !hasVote(cell.configuration, raftId))) return
+    if (raftId === undefined) return
+    if (await comesTrue(() => !hasVote(cell.configuration, raftId), HAND_OVER_TIMEOUT_MS)) return
     const name = this.#nameOf(peerId)
     throw new CodedError('E_TIMEOUT', `the vote was not handed over yet, so ${name} still votes and can connect`, {
       hint: `keep ${name} running, start or remove the voters that do not answer in \`kairos members\`, and run the command again`,

@@ -3,8 +3,8 @@ import { clock } from '../../../base/host/monotonic-clock.ts'
 
 export const READ_TIMEOUT_MS = 5_000
 
-export async function comesTrue(holds: () => boolean): Promise<boolean> {
-  const deadline = performance.now() + READ_TIMEOUT_MS
+export async function comesTrue(holds: () => boolean, withinMs = READ_TIMEOUT_MS): Promise<boolean> {
+  const deadline = performance.now() + withinMs
   while (!holds()) {
     if (performance.now() > deadline) return false
     await new Promise<void>((resolve) => void clock.after(50, resolve))
