@@ -45,6 +45,13 @@ const statusOf = (name: string): Promise<StatusDocument | undefined> =>
     () => undefined,
   )
 
+async function keepLogs(): Promise<void> {
+  const folder = join(ROOT, '.kairos/e2e', PROJECT)
+  mkdirSync(folder, { recursive: true })
+  writeFileSync(join(folder, 'mesh.log'), await compose('logs', '--no-color'))
+  console.log(`      the logs are in ${folder}`)
+}
+
 describe('the mesh of docker-compose.yml', () => {
   let began: number
 
@@ -53,14 +60,13 @@ describe('the mesh of docker-compose.yml', () => {
       throw new Error('Docker Compose is missing: install the package docker-compose', { cause })
     })
     began = performance.now()
-    await compose('up', '-d', '--no-build')
+    await compose('up', '-d', '--no-build').catch(async (error) => {
+      await keepLogs()
+      throw error
+    })
   })
   afterEach(async function () {
-    if (this.currentTest?.state !== 'failed') return
-    const folder = join(ROOT, '.kairos/e2e', PROJECT)
-    mkdirSync(folder, { recursive: true })
-    writeFileSync(join(folder, 'mesh.log'), await compose('logs', '--no-color'))
-    console.log(`      the logs are in ${folder}`)
+    if (this.currentTest?.state === 'failed') await keepLogs()
   })
   after(() => compose('down', '--volumes'))
 
