@@ -2,6 +2,7 @@ import type { Ed25519PrivateKey } from '@libp2p/interface'
 import { multiaddr, type Multiaddr } from '@multiformats/multiaddr'
 import { parseTicket, routesOf, type Ticket } from '../../../protocols/admission/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { rest } from '../../../protocols/shared/pause.ts'
 import { isRelayed, scopeOf } from '../network/index.ts'
 import { attemptJoin, firstHopOf, type Admitted, type Joiner, type JoiningTpm } from './join-attempt.ts'
 import { SERVER_LISTEN } from './listen-addresses.ts'
@@ -9,6 +10,8 @@ import { rankOf, widestScope } from './ticket-routes.ts'
 
 /** The next address is tried as well if the last one has not answered in this time. Hidden hosts never answer. */
 const NEXT_ATTEMPT_MS = 1_000
+/** A handshake that was broken off is repeated for this long, after random pauses of up to half of it. */
+const REPEAT_MS = 4_000
 /** Another node may answer differently, so any other refusal is reported in preference to these. */
 const ELSEWHERE: ReadonlySet<string> = new Set([
   'E_ADMISSION_TIMEOUT',
@@ -97,7 +100,7 @@ async function tryRoutes(joiner: Joiner, routes: readonly Multiaddr[], cancelled
   const signal = AbortSignal.any([cancelled, settled.signal])
   const attempt = async (route: Multiaddr): Promise<Outcome> => {
     try {
-      const joined = await attemptJoin(joiner, route, signal)
+      const joined = await joinPatiently(joiner, route, signal)
       settled.abort()
       return { route, joined }
     } catch (error) {
@@ -116,6 +119,20 @@ async function tryRoutes(joiner: Joiner, routes: readonly Multiaddr[], cancelled
     clearTimeout(timer)
   }
   return Promise.all(attempts)
+}
+
+/** A node breaks off handshakes if too many come from one address, as when several machines behind a router join at once. */
+async function joinPatiently(joiner: Joiner, route: Multiaddr, signal: AbortSignal): Promise<Admitted> {
+  const until = performance.now() + REPEAT_MS
+  for (;;) {
+    try {
+      return await attemptJoin(joiner, route, signal)
+    } catch (error) {
+      if (!(error instanceof Error) || error.name !== 'EncryptionFailedError' || performance.now() > until) throw error
+      await rest((Math.random() * REPEAT_MS) / 2, signal)
+      if (signal.aborted) throw error
+    }
+  }
 }
 
 /** A node leaves out the addresses of a narrower scope than the one it joined at, because they are somebody else's. */

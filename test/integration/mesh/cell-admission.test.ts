@@ -1,4 +1,7 @@
 import { expect } from 'chai'
+import { once } from 'node:events'
+import { connect, createServer } from 'node:net'
+import { pipeline } from 'node:stream'
 import { readMembership } from '../../../node/mesh/membership/files.ts'
 import { ADMISSION_VERSION, issueCertificate, meshIdOf, type Certificate } from '../../../protocols/admission/index.ts'
 import { resolvePaths } from '../../../node/base/config/paths.ts'
@@ -45,6 +48,23 @@ describe('who comes in, by the agreement of a cell of three real nodes', () => {
     ])
     expect(named.filter((answer) => Array.isArray(answer))).to.have.lengthOf(1)
     expect(named).to.include('E_NAME_TAKEN')
+  })
+
+  it('a node whose first handshake was broken off, as one of too many from its address is', async () => {
+    const port = /\/tcp\/(\d+)/.exec(cell.address('a'))[1]
+    let knocks = 0
+    const door = createServer((caller) => {
+      if (++knocks === 1) caller.once('data', () => caller.destroy())
+      else pipeline(caller, connect(Number(port), '127.0.0.1'), caller, () => undefined)
+    })
+    await once(door.listen(0, '127.0.0.1'), 'listening')
+    try {
+      const at = cell.address('a').replace(`/tcp/${port}`, `/tcp/${door.address().port}`)
+      await cell.stage.did('guest', ['join', await light('a'), '--name', 'guest', '--profile', 'test', '--at', at])
+      expect(knocks).to.equal(2)
+    } finally {
+      door.close()
+    }
   })
 
   it('another full node of the cell takes a ticket whose issuer is away', async () => {
