@@ -56,9 +56,11 @@ export async function prepareGuestVolumes(nodes: PlacedNode[], options: PrepareO
   while (!nodes.every(isMember) && (await viewOf(issuer.path)) === undefined)
     await delay(POLL_MS, undefined, { signal: options.signal })
   const guests = nodes.filter(({ founder }) => !founder)
-  if (!guests.some(isMember)) return prepareGuests(nodes, options)
+  const isNew = !guests.some(isMember)
+  // They join in turn, because a node takes only four handshakes at a time from one address.
   for (const guest of guests) {
     await prepareGuests([issuer, guest], options).catch((error: unknown) => {
+      if (isNew) throw error
       say(`${guest.name} stays out: ${messageOf(error)}`)
       say(`  kairos member rm ${guest.name} on ${issuer.name}, if it was a member; then start the mesh again`)
     })
