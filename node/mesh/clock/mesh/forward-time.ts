@@ -134,7 +134,8 @@ export class ForwardTime {
   async raise({ estimate, host, now }: Clocks, hasJoined: boolean): Promise<void> {
     // The write that is under way may be enough.
     while (this.#raising !== undefined) await this.#raising
-    if (this.isWaiting(estimate, now)) return
+    // What peers have confirmed must outlast another crash, after which the machine's clock may be the only witness.
+    if (this.isWaiting(estimate, now)) return this.#crash === undefined ? this.fix(estimate, now) : undefined
     const wanted = this.#wanted(estimate, now)
     const offset = wanted - estimate > TOLERANCE_MS ? undefined : wanted - host
     // After a failed update, the replaced release would start at the ceiling.

@@ -85,6 +85,17 @@ describe('mesh time across a power cut', () => {
     expect(await node.secondsOfWaiting()).to.equal(6)
   })
 
+  it("remembers what peers said through a second crash, when only a machine's clock that went back is left", async () => {
+    const node = await Node.after(9 * MINUTE)
+    await node.boot(-10_000)
+    node.clocks.estimate -= 20_000
+    node.time.confirm(node.clocks, 20_000)
+    await node.second()
+    await node.boot()
+    node.time.resume(node.clocks)
+    expect(await node.secondsOfWaiting()).to.equal(20)
+  })
+
   it("resumes without a peer from the machine's clock and the stored offset", async () => {
     const node = await Node.after(9 * MINUTE)
     await node.boot()
