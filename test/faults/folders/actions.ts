@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { eventually } from '../../helpers/processes.ts'
 import type { Dice } from '../../simulation/dice.ts'
-import { checkTrash, joinFolder, share } from './checks.ts'
+import { checkTrash, joinFolder, removeLinks, share } from './checks.ts'
 import { CUSTODY } from './custody.ts'
 import { contentOf, pathsIn } from './oracle.ts'
 import { LARGE_BYTES } from './person.ts'
@@ -264,7 +264,11 @@ export const EXCLUSIVE: Record<string, Action> = {
       world.edit(tablet, dice, (person) => person.changeSomething())
     }
     const status = () => world.attempt(tablet, `folder status ${world.folder} --wait`)
-    await eventually(`${tablet} is in sync`, async () => (await status())?.state === 'in sync')
+    await eventually(`${tablet} is in sync`, async () => {
+      const state = (await status())?.state
+      if (state === 'incomplete') removeLinks(world, tablet)
+      return state === 'in sync'
+    })
     await checkTrash(world, tablet)
     await during(world, dice, 'desk', `member rm ${peerId} --stolen`, `folder unshare ${world.folder} ${peerId}`)
     await world.kill(tablet)

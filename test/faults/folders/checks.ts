@@ -20,12 +20,16 @@ export const share = (world: World, device: string, role = ROLES[device]) =>
 export const joinFolder = (world: World, device: string) =>
   world.attempt(device, ['folder', 'join', world.folder, world.directory(device), '--cell', 'desk'])
 
+/** Links stay on the disks when they are turned off, and the folder is incomplete while it skips them. */
+export function removeLinks(world: World, device: string): void {
+  for (const entry of readdirSync(world.directory(device), { withFileTypes: true }))
+    if (entry.isSymbolicLink()) rmSync(join(entry.parentPath, entry.name), { force: true })
+}
+
 /** Undoes what an interrupted action has left. @returns the device's version if it is in sync */
 async function mend(world: World, device: string): Promise<string | undefined> {
   const { folder, isDisturbed, wasRolledBack } = world
-  // Links stay on the disks when they are turned off, and the folder is incomplete while it skips them.
-  for (const entry of readdirSync(world.directory(device), { withFileTypes: true }))
-    if (entry.isSymbolicLink()) rmSync(join(entry.parentPath, entry.name), { force: true })
+  removeLinks(world, device)
   if (isDisturbed && device !== 'desk') await share(world, device)
   const [row] = (await world.insist(device, 'folder ls')).folders
   world.note(`${device} is ${row?.state} at ${row?.version} ${row?.reason ?? ''}`)
