@@ -108,9 +108,8 @@ describe('folders whose home cell is restored from a backup', function () {
     await rm(path('linked/shortcut'))
     await writeFile(path('linked/notes'), 'only at the host')
     const files = filesIn('linked')
-    await eventually('the host has the notes', async () =>
-      isDeepStrictEqual((await recover('linked.key').catch(() => undefined))?.files, files),
-    )
+    // A recovery finds the notes earlier, but a host defends only a head that it has confirmed.
+    await held('linked')
     await restore(() => Promise.all([loseNode(), rm(path('linked/notes'))]))
     await eventually('the notes are back', () => readdirSync(path('linked')).includes('notes'))
     await did('desk', `folder restore linked --to ${path('unlinked')}`)
