@@ -141,6 +141,8 @@ export class LaneStream extends AbstractStream implements FramedStream {
     if (this.#hasMoved || !this.#isWritable) return
     this.#sendControl({ type: 'moved' })
     this.#hasMoved = true
+    // A new connection starts slowly, so it must not also wait for the frame that libp2p is still sending.
+    this.onMuxerDrain()
   }
 
   get #isWritable(): boolean {
