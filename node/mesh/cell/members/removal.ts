@@ -117,7 +117,8 @@ export class Removals {
         hint: `start ${name}, check that \`kairos chain status\` shows a running chain, and run the command again`,
       })
     await commands.submit(requestOf(memberSleeps, { peerId, on }))
-    if (on) await until(() => !hasVote(cell.configuration, member.id), 'the vote was not handed over yet')
+    if (!on) return
+    await until(() => !hasVote(cell.configuration, member.id), 'the vote was not handed over yet', HAND_OVER_TIMEOUT_MS)
   }
 
   /** Every cell may refuse the nodes of a former operator, because nobody else can. @throws {CodedError} E_MEMBER_UNKNOWN */

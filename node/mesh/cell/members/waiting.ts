@@ -13,7 +13,7 @@ export async function comesTrue(holds: () => boolean, withinMs = READ_TIMEOUT_MS
 }
 
 /** @throws {CodedError} E_TIMEOUT with this message */
-export async function until(holds: () => boolean, otherwise: string): Promise<void> {
-  if (!(await comesTrue(holds)))
+export async function until(holds: () => boolean, otherwise: string, withinMs?: number): Promise<void> {
+  if (!(await comesTrue(holds, withinMs)))
     throw new CodedError('E_TIMEOUT', otherwise, { hint: '`kairos members` shows which members respond' })
 }
