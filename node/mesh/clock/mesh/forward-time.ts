@@ -86,7 +86,11 @@ export class ForwardTime {
   async fix(estimate: number, now: number): Promise<void> {
     if (!this.isWaiting(estimate, now)) return
     this.#crash = undefined
-    await (this.#wait!.fixing ??= this.#write(this.#last, this.#wait!.written))
+    const wait = this.#wait!
+    await (wait.fixing ??= this.#write(this.#last, wait.written).catch((error: unknown) => {
+      delete wait.fixing
+      throw error
+    }))
   }
 
   /** Like `read`, but never a guess. Call `fix` first. */

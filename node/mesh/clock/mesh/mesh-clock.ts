@@ -226,11 +226,12 @@ export class MeshClock implements KeptMeshTime {
     await this.#node.network.connect(leaders[this.#dials++ % leaders.length]!, signal)
   }
 
-  /** Keeps the stored ceiling ahead of the time while the time is in use. Call it every second. */
+  /** Keeps the stored ceiling ahead of the time while the time is in use or unconfirmed. Call it every second. */
   async raiseCeiling(): Promise<void> {
     const clocks = this.#clocks()
     const isWaiting = this.#forward.isWaiting(clocks.estimate, clocks.now)
-    if (!this.#isStopped && clocks.now < this.#usedUntil) await this.#forward.raise(clocks, this.#discipline.hasJoined)
+    const isNeeded = isWaiting || clocks.now < this.#usedUntil
+    if (!this.#isStopped && isNeeded) await this.#forward.raise(clocks, this.#discipline.hasJoined)
     if (isWaiting) return
     this.#waited?.resolve()
     this.#waited = undefined

@@ -96,6 +96,20 @@ describe('mesh time across a power cut', () => {
     expect(await node.secondsOfWaiting()).to.equal(20)
   })
 
+  it('stores what peers said once the disk works again', async () => {
+    const node = await Node.after(9 * MINUTE)
+    await node.boot(-10_000)
+    node.clocks.estimate -= 20_000
+    node.time.confirm(node.clocks, 20_000)
+    node.store.put = () => Promise.reject(new Error('the disk is full'))
+    expect(await node.second().catch(String)).to.contain('the disk is full')
+    delete node.store.put
+    await node.second()
+    await node.boot()
+    node.time.resume(node.clocks)
+    expect(await node.secondsOfWaiting()).to.equal(19)
+  })
+
   it("resumes without a peer from the machine's clock and the stored offset", async () => {
     const node = await Node.after(9 * MINUTE)
     await node.boot()
