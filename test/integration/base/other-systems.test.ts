@@ -16,7 +16,11 @@ describe('a node that takes itself for another system', () => {
   let stage: Stage
   const run = (PRETEND: string) => {
     const NODE_OPTIONS = `--require ${JSON.stringify(stage.path('pretence.cjs'))}`
-    return stage.runApart('one', [], { env: { NODE_OPTIONS, PRETEND, npm_config_platform: 'linux' } })
+    // Linux takes the name of a Windows pipe for a file in the working directory.
+    return stage.runApart('one', [], {
+      cwd: stage.path(),
+      env: { NODE_OPTIONS, PRETEND, npm_config_platform: 'linux' },
+    })
   }
   before(function () {
     needs(this, 'Linux')
