@@ -26,7 +26,7 @@ import type { CellMemberRow, CellStatusDocument } from './schemas.ts'
 import type { CellService } from './types.ts'
 import type { Addressee } from './transport.ts'
 import { isPermanentLearner } from './members/voter-limit.ts'
-import { READ_TIMEOUT_MS, until } from './members/waiting.ts'
+import { READ_TIMEOUT_MS, until, waitForJoiner } from './members/waiting.ts'
 
 export interface CellAdminInit {
   membership: Pick<CellServiceInit['membership'], 'self' | 'member' | 'genesis'>
@@ -64,6 +64,7 @@ export class CellAdmin implements Omit<CellService, 'name' | 'start' | 'stop' | 
   async grant(peerId: string): Promise<void> {
     const { cell, commands } = this.#init.running()
     await cell.read(READ_TIMEOUT_MS)
+    await waitForJoiner(() => this.#tree, peerId)
     if (!this.#members().some((member) => member.peerId === peerId)) throw this.#notFullNode(peerId, 'get a right')
     await commands.submit(grantRequest(this.#tree, peerId, this.#init.membership.self.peerId))
   }
@@ -116,15 +117,19 @@ export class CellAdmin implements Omit<CellService, 'name' | 'start' | 'stop' | 
   }
 
   async setLabel(peerId: string, key: string, value: string | null): Promise<void> {
+    const { commands } = this.#init.running()
+    await waitForJoiner(() => this.#tree, peerId)
     try {
-      await this.#init.running().commands.submit({ type: 'label-set', peerId, key, value })
+      await commands.submit({ type: 'label-set', peerId, key, value })
     } catch (error) {
       throw codeOf(error) === 'E_MEMBER_UNKNOWN' ? this.#notFullNode(peerId, 'have labels') : error
     }
   }
 
   async drain(peerId: string, on: boolean): Promise<void> {
-    await this.#init.running().commands.submit({ type: 'member-drain', peerId, on })
+    const { commands } = this.#init.running()
+    await waitForJoiner(() => this.#tree, peerId)
+    await commands.submit({ type: 'member-drain', peerId, on })
   }
 
   /**
@@ -164,7 +169,7 @@ export class CellAdmin implements Omit<CellService, 'name' | 'start' | 'stop' | 
 
   #notFullNode(peerId: string, purpose: string): CodedError {
     return new CodedError('E_MEMBER_UNKNOWN', `${this.#nameOf(peerId) || peerId} is not a member of this cell`, {
-      hint: `only a full node that \`kairos members\` lists can ${purpose}`,
+      hint: `only a full node that \`kairos members\` lists can ${purpose}; a new node is listed once it has run`,
     })
   }
 

@@ -39,6 +39,20 @@ describe('the members of a cell of real nodes', () => {
     expect(await cell.labels('a', 'a')).to.include({ after: 'all' })
   })
 
+  it('a command that names a new node waits until the node has joined, and refuses one that does not start', async () => {
+    const { stage } = cell
+    const env = { KAIROS_API_PORT: '0' }
+    await cell.found('a')
+    const ticket = await stage.did('a', ['invite', '-q'])
+    await stage.did('b', ['join', ticket.trim(), '--name', 'b', '--listen', '/ip4/127.0.0.1/tcp/0'], { env })
+    const label = () => stage.kairos('a', ['member', 'label', 'b', 'rack=r1'])
+    expect((await label()).stderr).to.include('a new node is listed once it has run')
+    await stage.run('b', env)
+    const { code, stderr } = await label()
+    expect(code, stderr).to.equal(0)
+    expect((await cell.members('a')).find(({ name }) => name === 'b').labels).to.deep.equal({ rack: 'r1' })
+  })
+
   it('those who came in through the same one know each other: without it they are a majority that serves', async () => {
     for (const name of ['a', 'b', 'c']) await (name === 'a' ? cell.found(name) : cell.join(name, 'a'))
     await cell.voters(3)

@@ -59,10 +59,7 @@ describe('kairos query in a mesh of four nodes', () => {
   })
 
   it('chooses nodes by label, also where the asker knows no labels', async () => {
-    await eventually(
-      'the label is set',
-      async () => (await stage.kairos('one', ['member', 'label', 'web-1', 'region=eu-west'])).code === 0,
-    )
+    await stage.did('one', ['member', 'label', 'web-1', 'region=eu-west'])
     for (const asker of ['one', 'web-2'])
       await eventually(`${asker} finds it`, async () => `${await names(asker, 'host --label region=eu-*')}` === 'web-1')
     expect(await query('one', 'host --label region=us')).to.include({ code: 0, stderr: 'Nothing matches.\n' })

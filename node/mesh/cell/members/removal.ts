@@ -21,7 +21,7 @@ import type { CellServiceInit } from '../init.ts'
 import type { Parting, RemovalHooks } from '../types.ts'
 import { addressees, certifiedName, hasVote, currentMembers, unknownMember } from './membership-queries.ts'
 import { LEAVING_MS, type CellRoster } from './roster.ts'
-import { comesTrue, READ_TIMEOUT_MS, until } from './waiting.ts'
+import { comesTrue, READ_TIMEOUT_MS, until, waitForJoiner } from './waiting.ts'
 
 /** How long a command waits for the chain to stop counting on a member that need not be waited for, or will sleep. */
 const RELEASE_TIMEOUT_MS = 10_000
@@ -106,6 +106,7 @@ export class Removals {
   async setSleeps(peerId: string, on: boolean): Promise<void> {
     const { cell, commands } = this.#init.running()
     await cell.read(READ_TIMEOUT_MS)
+    await waitForJoiner(() => this.#tree, peerId)
     const name = this.#nameOf(peerId)
     const member = currentMembers(this.#tree).find((one) => one.peerId === peerId)
     if (member === undefined) throw unknownMember(name)
