@@ -4,6 +4,7 @@ import { Command, InvalidArgumentError } from 'commander'
 import { EXIT } from '../../node/base/host/error-kinds.ts'
 import { parseDuration } from '../../node/base/config/units.ts'
 import { exitCodeOf } from '../../node/base/host/errors.ts'
+import { anySignal } from '../../protocols/shared/any-signal.ts'
 import { CodedError, codeOf, messageOf } from '../../protocols/shared/errors.ts'
 import { bundle } from '../build/bundle.js'
 import { buildPage } from '../build/page.js'
@@ -75,7 +76,7 @@ async function run(options: Options, stop: AbortController): Promise<number> {
   await buildPage()
   const started = performance.now()
   const deadline = AbortSignal.timeout(options.timeout * 1000)
-  const signal = AbortSignal.any([stop.signal, deadline])
+  const signal = anySignal([stop.signal, deadline])
   const mesh = new LocalMesh(nodes, { root, recording: RECORDING, daysPerSecond: options.speed, signal })
   let isReady = false
   try {
@@ -88,7 +89,7 @@ async function run(options: Options, stop: AbortController): Promise<number> {
     else {
       say(`ready after ${(readyMs / 1000).toFixed(1)} s`)
       const over = new AbortController()
-      const either = AbortSignal.any([stop.signal, over.signal])
+      const either = anySignal([stop.signal, over.signal])
       const pinned = pinGlyphs(nodes[0]!, either).then(() => publishExample(nodes[0]!, root, either))
       const alerted = raiseAlert(nodes[0]!, (text) => (mesh.alertNews = text), either)
       const submitted = pinned

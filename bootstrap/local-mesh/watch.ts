@@ -1,4 +1,5 @@
 import { relative } from 'node:path'
+import { anySignal } from '../../protocols/shared/any-signal.ts'
 import { rest } from '../../protocols/shared/pause.ts'
 import { pageOf } from './client.ts'
 import { endOf, type LocalMesh } from './mesh.ts'
@@ -10,7 +11,7 @@ export const say = (text: string): void => void process.stderr.write(`${text}\n`
 
 /** Shows the mesh, or tells what changes in it, until it is stopped or `seconds` are over. */
 export async function watch(mesh: LocalMesh, seconds: number | undefined, stop: AbortSignal): Promise<void> {
-  const end = seconds === undefined ? stop : AbortSignal.any([stop, AbortSignal.timeout(seconds * 1000)])
+  const end = seconds === undefined ? stop : anySignal([stop, AbortSignal.timeout(seconds * 1000)])
   const [first] = mesh.running
   const page = first && (await pageOf(first.node.path))
   const screen = process.stdout.isTTY ? new Screen(process.stdout) : undefined

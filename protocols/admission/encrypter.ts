@@ -6,6 +6,7 @@ import {
   type SecureConnectionOptions,
   type SecuredConnection,
 } from '@libp2p/interface'
+import { anySignal } from '../shared/any-signal.ts'
 import { codeOf, messageOf } from '../shared/errors.ts'
 import { messageCodec, welcomeCodec } from './codec.ts'
 import { ADMISSION_TIMEOUT_MS, REFUSAL_LINGER_MS } from './constants.ts'
@@ -100,7 +101,7 @@ class AdmissionEncrypter implements ConnectionEncrypter {
     ) => { line: MessageChannel; admission: Promise<Admission | undefined> },
   ): Promise<SecuredConnection> {
     const timeout = AbortSignal.timeout(this.#timeoutMs)
-    const signal = options.signal === undefined ? timeout : AbortSignal.any([options.signal, timeout])
+    const signal = options.signal === undefined ? timeout : anySignal([options.signal, timeout])
     let secured: SecuredConnection
     try {
       secured = await secure(connection, { ...options, signal })

@@ -1,4 +1,5 @@
 import type { Libp2p, PeerId, Stream } from '@libp2p/interface'
+import { anySignal } from '../shared/any-signal.ts'
 import { asError, CodedError, messageOf } from '../shared/errors.ts'
 import { readFrames, writeFrame } from '../shared/frames.ts'
 import { isUnsupported, openStream } from '../shared/open-stream.ts'
@@ -48,7 +49,7 @@ export async function askResults(libp2p: Libp2p, peer: PeerId, after: number, op
 async function ask(libp2p: Libp2p, peer: PeerId, request: AuditRequest, options: AskOptions) {
   const stream = await open(libp2p, peer, options.signal)
   const deadline = AbortSignal.timeout(options.deadlineMs)
-  const signal = AbortSignal.any([options.signal, deadline])
+  const signal = anySignal([options.signal, deadline])
   try {
     const answer = await exchange(stream, requestCodec.encode(request), signal)
     if (answer.type === 'refused') throw new CodedError(answer.code, answer.message)
@@ -64,7 +65,7 @@ async function ask(libp2p: Libp2p, peer: PeerId, request: AuditRequest, options:
 
 async function open(libp2p: Libp2p, peer: PeerId, outer: AbortSignal): Promise<Stream> {
   try {
-    const signal = AbortSignal.any([outer, AbortSignal.timeout(OPEN_TIMEOUT_MS)])
+    const signal = anySignal([outer, AbortSignal.timeout(OPEN_TIMEOUT_MS)])
     return await openStream(libp2p, peer, AUDIT_PROTOCOL, { signal })
   } catch (error) {
     if (outer.aborted) throw new CodedError('E_ABORTED', 'cancelled', { cause: error })

@@ -1,5 +1,6 @@
 import type { PeerId, Stream } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
+import { anySignal } from '../shared/any-signal.ts'
 import { CodedError, messageOf } from '../shared/errors.ts'
 import { isUnsupported } from '../shared/open-stream.ts'
 import { reject, type Verdict } from '../shared/verdict.ts'
@@ -76,7 +77,7 @@ export class BlocksClient {
 
   async #run(peer: PeerId, wants: WantStream): Promise<void> {
     try {
-      const signal = AbortSignal.any([this.#stopped.signal, AbortSignal.timeout(OPEN_TIMEOUT_MS)])
+      const signal = anySignal([this.#stopped.signal, AbortSignal.timeout(OPEN_TIMEOUT_MS)])
       const stream = await this.#init.openStream(peer, signal)
       await wants.run(stream)
     } catch (cause) {

@@ -1,6 +1,7 @@
 import type { Stream } from '@libp2p/interface'
 import { encode as varint } from 'uint8-varint'
 import { Uint8ArrayList } from 'uint8arraylist'
+import { anySignal } from '../shared/any-signal.ts'
 import { drained } from '../shared/drain.ts'
 import { CodedError } from '../shared/errors.ts'
 import { refusalOf } from '../shared/fields.ts'
@@ -23,7 +24,7 @@ export async function writeFrame(stream: Stream, parts: readonly Uint8Array[], s
   for (;;) {
     const [stalled, unsentBytes] = [AbortSignal.timeout(STALL_MS), stream.writeBufferLength]
     try {
-      return await drained(stream, AbortSignal.any([signal, stalled]))
+      return await drained(stream, anySignal([signal, stalled]))
     } catch (error) {
       if (!stalled.aborted) throw error
       // A limit on uploads, shared by several peers, can make one frame take longer.

@@ -1,5 +1,6 @@
 import type { Connection, Libp2p, Logger, PeerId, Stream } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
+import { anySignal } from '../shared/any-signal.ts'
 import { closing } from '../shared/closing.ts'
 import { CodedError, codeOf, messageOf } from '../shared/errors.ts'
 import { readFrames } from '../shared/frames.ts'
@@ -105,7 +106,7 @@ class Handler implements BlocksHandler {
   }
 
   async #onStream(stream: Stream, { remotePeer }: Connection): Promise<void> {
-    const signal = AbortSignal.any([closing(stream), this.#stopped.signal])
+    const signal = anySignal([closing(stream), this.#stopped.signal])
     const frames = readFrames(stream, { maxFrameBytes: limits.MAX_FRAME_BYTES, signal: this.#stopped.signal })
     try {
       const first = await firstFrame(stream, frames)

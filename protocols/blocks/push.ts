@@ -1,5 +1,6 @@
 import type { PeerId, Stream } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
+import { anySignal } from '../shared/any-signal.ts'
 import { CodedError } from '../shared/errors.ts'
 import { readFrames } from '../shared/frames.ts'
 import { keyOf } from '../shared/key-of.ts'
@@ -32,7 +33,7 @@ export async function openPush(
   peer: PeerId,
   signal: AbortSignal,
 ): Promise<Push> {
-  const either = AbortSignal.any([signal, AbortSignal.timeout(OPEN_TIMEOUT_MS)])
+  const either = anySignal([signal, AbortSignal.timeout(OPEN_TIMEOUT_MS)])
   const stream = await openStream(peer, either).catch((cause: unknown) => {
     signal.throwIfAborted()
     throw openError(peer, cause)

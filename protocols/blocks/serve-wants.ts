@@ -1,6 +1,7 @@
 import type { Stream } from '@libp2p/interface'
 import { setTimeout as delay } from 'node:timers/promises'
 import { CID } from 'multiformats/cid'
+import { anySignal } from '../shared/any-signal.ts'
 import { CodedError } from '../shared/errors.ts'
 import type { Pace } from '../shared/token-bucket.ts'
 import type { ByteBudget } from './byte-budget.ts'
@@ -52,7 +53,7 @@ export async function serveWants(served: Served, service: WantService): Promise<
     queue.end()
     left.abort()
   })
-  const signal = AbortSignal.any([served.signal, left.signal])
+  const signal = anySignal([served.signal, left.signal])
   const answering = new Answering({ ...served, signal }, queue, service).run().catch((error: unknown) => {
     if (!signal.aborted) throw error
   })

@@ -1,5 +1,6 @@
 import type { Libp2p, PeerId, Stream } from '@libp2p/interface'
 import { z } from 'zod'
+import { anySignal } from '../shared/any-signal.ts'
 import { ask } from '../shared/ask.ts'
 import { PART_BYTES, partsOf } from '../shared/call.ts'
 import { defineCodec } from '../shared/codec.ts'
@@ -77,7 +78,7 @@ async function respond(
   { peer, isOfCell }: { peer: PeerId; isOfCell: boolean },
   ended: AbortSignal,
 ): Promise<void> {
-  const signal = isOfCell ? ended : AbortSignal.any([ended, AbortSignal.timeout(SILENCE_MS)])
+  const signal = isOfCell ? ended : anySignal([ended, AbortSignal.timeout(SILENCE_MS)])
   const codec = isOfCell ? requestCodec : { ...requestCodec, maxBytes: MAX_FOREIGN_REQUEST_BYTES }
   const asked = await readRequest(stream, codec, { timeoutMs: REQUEST_TIMEOUT_MS, faultCode: 'E_KV_BROKEN', signal })
   try {

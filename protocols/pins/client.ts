@@ -1,4 +1,5 @@
 import type { Libp2p, PeerId, Stream } from '@libp2p/interface'
+import { anySignal } from '../shared/any-signal.ts'
 import { asError, CodedError, messageOf } from '../shared/errors.ts'
 import { readFrames, writeFrame } from '../shared/frames.ts'
 import { openStream } from '../shared/open-stream.ts'
@@ -22,12 +23,12 @@ export async function askPins(
   beforeSending?: () => void,
 ): Promise<unknown> {
   const deadline = AbortSignal.timeout(ANSWER_TIMEOUT_MS)
-  const signal = AbortSignal.any([outer, deadline])
+  const signal = anySignal([outer, deadline])
   const body = pinsRequestCodec.encode(request)
   let stream: Stream | undefined
   try {
     stream = await openStream(libp2p, peer, PINS_PROTOCOL, {
-      signal: AbortSignal.any([signal, AbortSignal.timeout(OPEN_TIMEOUT_MS)]),
+      signal: anySignal([signal, AbortSignal.timeout(OPEN_TIMEOUT_MS)]),
     })
     beforeSending?.()
     const frames = readFrames(stream, { maxFrameBytes: MAX_ANSWER_BYTES, signal })

@@ -1,5 +1,6 @@
 import type { Libp2p, PeerId, Stream } from '@libp2p/interface'
 import { pipe } from 'it-pipe'
+import { anySignal } from '../shared/any-signal.ts'
 import { asError, CodedError, messageOf } from '../shared/errors.ts'
 import { readFrames, writeFrame } from '../shared/frames.ts'
 import { isUnsupported, openStream } from '../shared/open-stream.ts'
@@ -26,7 +27,7 @@ export async function* query(
 ): AsyncGenerator<unknown> {
   const timeoutMs = options.timeoutMs ?? QUERY_TIMEOUT_MS
   const deadline = AbortSignal.timeout(timeoutMs)
-  const signal = AbortSignal.any([options.signal, deadline])
+  const signal = anySignal([options.signal, deadline])
   const body = requestCodec.encode(request)
   let stream: Stream | undefined
   try {

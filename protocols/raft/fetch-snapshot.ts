@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto'
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import { equals } from 'uint8arrays/equals'
+import { anySignal } from '../shared/any-signal.ts'
 import { CodedError, codeOf } from '../shared/errors.ts'
 import { reject, type Verdict } from '../shared/verdict.ts'
 import { requestBlocks, type OpenStream, type RequestOptions } from './client.ts'
@@ -57,7 +58,7 @@ class Fetch {
 
   constructor(init: FetchInit) {
     this.#init = init
-    const signal = AbortSignal.any([init.signal, this.#failed.signal])
+    const signal = anySignal([init.signal, this.#failed.signal])
     this.#options = init.timeoutMs === undefined ? { signal } : { signal, timeoutMs: init.timeoutMs }
   }
 

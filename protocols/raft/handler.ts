@@ -1,4 +1,5 @@
 import type { Connection, Libp2p, Logger, PeerId, Stream } from '@libp2p/interface'
+import { anySignal } from '../shared/any-signal.ts'
 import { closing } from '../shared/closing.ts'
 import { CodedError, codeOf, messageOf } from '../shared/errors.ts'
 import { readFrames } from '../shared/frames.ts'
@@ -116,7 +117,7 @@ class Handler implements RaftHandler {
   }
 
   async #serveRequest(stream: Stream, peer: PeerId, request: Exclude<Opening, { type: 'messages' }>): Promise<void> {
-    const signal = AbortSignal.any([closing(stream), this.#stopped.signal, AbortSignal.timeout(REQUEST_TIMEOUT_MS)])
+    const signal = anySignal([closing(stream), this.#stopped.signal, AbortSignal.timeout(REQUEST_TIMEOUT_MS)])
     const answer =
       request.type === 'join'
         ? (): Promise<void> => answerJoin(stream, peer, request.incarnation, this.#init, signal)

@@ -1,4 +1,5 @@
 import type { Stream } from '@libp2p/interface'
+import { anySignal } from './any-signal.ts'
 import type { Codec } from './codec.ts'
 import { CodedError, messageOf } from './errors.ts'
 import { readFrames, writeFrame } from './frames.ts'
@@ -76,7 +77,7 @@ class RequestDeadline {
     this.#options = options
     this.#deadline = options.timeoutMs === undefined ? undefined : AbortSignal.timeout(options.timeoutMs)
     const late = this.#deadline === undefined ? [this.#late.signal] : [this.#late.signal, this.#deadline]
-    this.signal = AbortSignal.any([options.signal, ...late])
+    this.signal = anySignal([options.signal, ...late])
   }
 
   wait(): void {

@@ -1,5 +1,6 @@
 import type { Stream } from '@libp2p/interface'
 import { concat } from 'uint8arrays/concat'
+import { anySignal } from './any-signal.ts'
 import { backoffMs, jittered } from './backoff.ts'
 import { drained } from './drain.ts'
 import { asError, CodedError, codeOf } from './errors.ts'
@@ -170,6 +171,6 @@ export class OutboundStream {
   }
 
   #within(ms: number): AbortSignal {
-    return AbortSignal.any([this.#stopped.signal, AbortSignal.timeout(ms)])
+    return anySignal([this.#stopped.signal, AbortSignal.timeout(ms)])
   }
 }

@@ -1,4 +1,5 @@
 import type { Stream } from '@libp2p/interface'
+import { anySignal } from './any-signal.ts'
 import type { Codec } from './codec.ts'
 import { CodedError } from './errors.ts'
 import { readFrames } from './frames.ts'
@@ -22,7 +23,7 @@ export async function readRequest<T>(
   codec: Codec<T>,
   { timeoutMs, faultCode, signal }: RequestOptions,
 ): Promise<T> {
-  const deadline = AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)])
+  const deadline = anySignal([signal, AbortSignal.timeout(timeoutMs)])
   const frames = readFrames(stream, { maxFrameBytes: codec.maxBytes, signal: deadline })
   // Frames are read with `next`, because leaving a loop would reset the stream before a refusal could be sent.
   const first = await frames.next()

@@ -1,4 +1,5 @@
 import type { Libp2p, PeerId, Stream } from '@libp2p/interface'
+import { anySignal } from './any-signal.ts'
 import { closing } from './closing.ts'
 import { asError, CodedError } from './errors.ts'
 
@@ -29,7 +30,7 @@ export async function serve(
   const { maxStreams, timeoutMs, stopped } = serving
   async function onStream(stream: Stream, peer: PeerId): Promise<void> {
     const deadline = timeoutMs === undefined ? undefined : AbortSignal.timeout(timeoutMs)
-    const signal = AbortSignal.any([closing(stream), deadline, stopped].filter((one) => one !== undefined))
+    const signal = anySignal([closing(stream), deadline, stopped].filter((one) => one !== undefined))
     try {
       await serving.respond(stream, peer, signal)
       await stream.close({ signal })

@@ -1,4 +1,5 @@
 import type { Stream } from '@libp2p/interface'
+import { anySignal } from '../shared/any-signal.ts'
 import { CodedError } from '../shared/errors.ts'
 import { readFrames, writeFrame } from '../shared/frames.ts'
 import { statusCodec, type PeerStatus, type StatusMessage, type StatusRefusal } from './codec.ts'
@@ -24,7 +25,7 @@ export class StatusLine {
 
   constructor(stream: Stream, signal: AbortSignal) {
     this.#stream = stream
-    this.#signal = AbortSignal.any([signal, AbortSignal.timeout(STATUS_TIMEOUT_MS)])
+    this.#signal = anySignal([signal, AbortSignal.timeout(STATUS_TIMEOUT_MS)])
     this.#frames = readFrames(stream, { maxFrameBytes: MAX_STATUS_BYTES, signal: this.#signal })
   }
 

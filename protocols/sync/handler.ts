@@ -1,4 +1,5 @@
 import type { Libp2p, Logger, PeerId, Stream } from '@libp2p/interface'
+import { anySignal } from '../shared/any-signal.ts'
 import { CodedError, codeOf, messageOf } from '../shared/errors.ts'
 import { refusalOf } from '../shared/fields.ts'
 import { InboundLanes } from '../shared/inbound-lanes.ts'
@@ -53,7 +54,7 @@ export function createSyncHandler(init: SyncHandlerInit): Handler {
         : await answers.run(key, answer)
     if (done === undefined || done.result === false) throw new CodedError('E_SYNC_BUSY', 'too many requests at once')
     // The exchange has no time limit, so its last bytes need one of their own.
-    await stream.close({ signal: AbortSignal.any([signal, AbortSignal.timeout(limits.STALL_MS)]) })
+    await stream.close({ signal: anySignal([signal, AbortSignal.timeout(limits.STALL_MS)]) })
   }
 
   async function fail(stream: Stream, peer: PeerId, error: unknown, isStopping: boolean): Promise<void> {

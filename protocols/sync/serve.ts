@@ -1,5 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Stream } from '@libp2p/interface'
+import { anySignal } from '../shared/any-signal.ts'
 import { drained } from '../shared/drain.ts'
 import { CodedError } from '../shared/errors.ts'
 import { sendFrames } from '../shared/frames.ts'
@@ -143,7 +144,7 @@ export class Answerer {
     if (sendFrames(stream, batch.splice(0))) return
     const stalled = AbortSignal.timeout(this.#init.stallMs)
     try {
-      await drained(stream, AbortSignal.any([signal, stalled]))
+      await drained(stream, anySignal([signal, stalled]))
     } catch (error) {
       if (signal.aborted || !stalled.aborted) throw error
       throw new CodedError('E_SYNC_STALLED', `the peer took nothing for ${this.#init.stallMs / 1000} s`)

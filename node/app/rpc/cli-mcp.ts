@@ -1,3 +1,4 @@
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { createClient } from '../../base/cli/client.ts'
 import type { Io } from '../../base/cli/io.ts'
@@ -41,7 +42,7 @@ export const register: Register = (program, io) => {
 async function explain(io: Io, error: unknown): Promise<never> {
   if (codeOf(error) !== 'E_NODE_UNREACHABLE') throw error
   const { openRpc } = await import('./routes.ts')
-  const signal = AbortSignal.any([io.signal, AbortSignal.timeout(PROBE_TIMEOUT_MS)])
+  const signal = anySignal([io.signal, AbortSignal.timeout(PROBE_TIMEOUT_MS)])
   const refusal: unknown = await createClient({ ...io, signal })
     .ask(openRpc)
     .catch((reason: unknown) => reason)

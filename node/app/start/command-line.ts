@@ -1,4 +1,5 @@
 import { CommanderError, type Command } from 'commander'
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { setLongTimeout } from '../../../protocols/shared/pause.ts'
 import { loaderOf, VERBS } from './verb-table.ts'
@@ -57,7 +58,7 @@ async function waitForDrives({ flags, env, signal, note }: Io): Promise<void> {
 export async function runCommand(args: string[], streams: Streams, interrupt: AbortSignal): Promise<number> {
   const program = createProgram(streams.stdout)
   const timeout = new AbortController()
-  const signal = AbortSignal.any([interrupt, timeout.signal])
+  const signal = anySignal([interrupt, timeout.signal])
   const io = createIo(streams, () => globalFlags(program), signal)
   let words: string[] = []
   try {

@@ -1,3 +1,4 @@
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Io } from './io.ts'
 import { dieOf } from '../system/signals.ts'
@@ -18,7 +19,7 @@ export async function withOrderlyEnd<T>(io: Io, work: (io: Io) => Promise<T>): P
   }
   for (const signal of ENDING_SIGNALS) process.on(signal, onSignal)
   try {
-    return await work(Object.create(io, { signal: { value: AbortSignal.any([io.signal, ended.signal]) } }) as Io)
+    return await work(Object.create(io, { signal: { value: anySignal([io.signal, ended.signal]) } }) as Io)
   } finally {
     for (const signal of ENDING_SIGNALS) process.off(signal, onSignal)
     // A service manager expects the process to die of the signal that it sent. Ctrl-C has its own exit code.

@@ -1,3 +1,4 @@
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import type { NodeEvent } from '../host/events.ts'
 import { unlessSilent } from './keep-alive.ts'
 
@@ -11,7 +12,7 @@ export async function* formatEvents(
 ): AsyncIterable<string> {
   yield ': kairos events\n\n'
   const ended = new AbortController()
-  const events = subscribe(cursor, AbortSignal.any([signal, ended.signal]))[Symbol.asyncIterator]()
+  const events = subscribe(cursor, anySignal([signal, ended.signal]))[Symbol.asyncIterator]()
   try {
     for (let next = events.next(); ;) {
       const step = await unlessSilent(next)

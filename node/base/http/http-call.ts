@@ -1,4 +1,5 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import type { Log } from '../telemetry/log.ts'
 import { bytes, json, ndjson } from './answer.ts'
@@ -107,5 +108,5 @@ function signalOf(outgoing: ServerResponse, stopping: AbortSignal, ended: AbortS
   }
   if (outgoing.closed) onClose()
   else outgoing.once('close', onClose)
-  return AbortSignal.any([gone.signal, stopping, ...(ended ? [ended] : [])])
+  return anySignal([gone.signal, stopping, ...(ended ? [ended] : [])])
 }

@@ -1,3 +1,4 @@
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { withCaller } from './call-signals.ts'
 import type { Caller } from './caller.ts'
@@ -40,7 +41,7 @@ export class LocalCall extends Exchange<Content> implements Call {
     this.#abandoned ??= new AbortController()
     const { controller, signal = controller?.signal } = this.#options
     const sources = [this.#abandoned.signal, this.#stopping, signal, this.caller.ended]
-    return (this.#signal ??= withCaller(AbortSignal.any(sources.filter((source) => source !== undefined)), this.caller))
+    return (this.#signal ??= withCaller(anySignal(sources.filter((source) => source !== undefined)), this.caller))
   }
 
   readonly header = (name: string): string | undefined =>

@@ -1,5 +1,6 @@
 import { setMaxListeners } from 'node:events'
 import { requestOf } from '../../../consensus/cell-state/index.ts'
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import type { Caller } from '../../base/http/caller.ts'
 import { demand, mayAccess } from '../../base/http/rights.ts'
@@ -61,7 +62,7 @@ export async function settled(context: Context, name: string, signal: AbortSigna
 async function gather({ router }: Context, members: string[], { params, caller, signal }: Asking) {
   const { name: _, each, vote, id, ...question } = params
   const enough = new AbortController()
-  const ended = AbortSignal.any([signal, enough.signal])
+  const ended = anySignal([signal, enough.signal])
   setMaxListeners(0, ended)
   const timer = setTimeout(
     () => enough.abort(new CodedError('E_TIMEOUT', 'it did not answer in time')),

@@ -4,6 +4,7 @@ import { lookup as lookUpHost } from 'node:dns/promises'
 import { Agent, type IncomingMessage } from 'node:http'
 import { isIPv4, type LookupFunction } from 'node:net'
 import { z } from 'zod'
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Caller } from '../../base/http/caller.ts'
 import { readUpTo, reasonOf, sendRequest } from '../../base/http/outgoing.ts'
@@ -182,7 +183,7 @@ export function outboundOf(params: Record<string, unknown>): Outbound {
 
 /** Performs the skill `fetch`. A body that is not text arrives as base64. */
 export async function fetchWhole(fetcher: Fetcher, caller: Caller, request: Outbound, signal: AbortSignal) {
-  const limited = AbortSignal.any([signal, AbortSignal.timeout(SKILL_TIMEOUT_MS)])
+  const limited = anySignal([signal, AbortSignal.timeout(SKILL_TIMEOUT_MS)])
   const { body, headers: _, ...head } = await fetcher.fetch(caller, request, limited)
   const bytes = await readUpTo(body, MAX_SKILL_BYTES).catch((error: unknown) => {
     throw failure(`the answer of ${new URL(head.url).origin} is incomplete: ${reasonOf(error)}`)

@@ -1,5 +1,6 @@
 // Checks what an agent or a collective is started or updated with.
 import { requestOf } from '../../../consensus/cell-state/index.ts'
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { currentMembers } from '../../mesh/cell/index.ts'
 import type { Caller } from '../../base/http/caller.ts'
@@ -53,11 +54,7 @@ async function methodsOf(
   if (methods.has(code)) return methods.get(code)!
   for (const peerId of new Set([node.membership.self.peerId, ...currentMembers(cell.tree).map((one) => one.peerId)])) {
     try {
-      const found = await router.call(
-        peerId,
-        { op: 'check', code },
-        AbortSignal.any([signal, AbortSignal.timeout(60_000)]),
-      )
+      const found = await router.call(peerId, { op: 'check', code }, anySignal([signal, AbortSignal.timeout(60_000)]))
       if (methods.size >= MAX_CHECKED) methods.clear()
       methods.set(code, found)
       return found
@@ -117,6 +114,6 @@ export async function update(context: Context, request: Request, before: Program
 
 /** Waits until the owners listen for the triggers. Agents whose owner is slow begin a little later by themselves. */
 export async function awaitReady({ router }: Context, names: string[], signal: AbortSignal): Promise<void> {
-  const ready = (agent: string) => router.callOwner({ op: 'ready', agent }, 10_000, AbortSignal.any([signal]))
+  const ready = (agent: string) => router.callOwner({ op: 'ready', agent }, 10_000, anySignal([signal]))
   await Promise.allSettled(names.map(ready))
 }

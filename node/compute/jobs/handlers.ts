@@ -1,6 +1,7 @@
 import { text } from 'node:stream/consumers'
 import { z } from 'zod'
 import { requestOf } from '../../../consensus/cell-state/index.ts'
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { demand, mayAccess } from '../../base/http/rights.ts'
@@ -59,7 +60,7 @@ async function untilEnded(parts: Parts, id: string, waitSeconds: number, signal:
 /** Asks the node to which a job is assigned. */
 async function progressOf({ node, executor }: Parts, job: Entry, signal: AbortSignal) {
   if (job.node === node.membership.self.peerId) return executor.progress(job.id)
-  const soon = AbortSignal.any([signal, AbortSignal.timeout(5000)])
+  const soon = anySignal([signal, AbortSignal.timeout(5000)])
   const answer = await askPeer(node, job.node!, { type: 'progress', job: job.id }, soon)
   if (answer.type !== 'progress') throw new CodedError('E_JOB_EXCHANGE', 'the job’s node gave a wrong answer')
   return answer

@@ -1,5 +1,6 @@
 import { buffer } from 'node:stream/consumers'
 import { CID } from 'multiformats/cid'
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { decodeNode, readFile, type Content } from '../../files/content/index.ts'
 import type { InputEntry, Outcome, RunOptions, Sandbox, Source } from '../sandbox/index.ts'
@@ -51,7 +52,7 @@ export async function runSpec(
   options: Omit<RunOptions, 'source'>,
 ): Promise<Outcome> {
   const over = new AbortController()
-  const source = sourceOf(content, spec.program, AbortSignal.any([options.signal, over.signal]))
+  const source = sourceOf(content, spec.program, anySignal([options.signal, over.signal]))
   try {
     const [program, stdin, ...inputs] = await Promise.all([
       source.entry('', spec.program),

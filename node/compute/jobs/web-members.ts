@@ -1,4 +1,5 @@
 import { buffer } from 'node:stream/consumers'
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { rosterOf } from '../../mesh/cell/index.ts'
 import { decodeScript, isMarked, lacksWeb, MAX_SCRIPT_BYTES } from '../sandbox/index.ts'
@@ -9,7 +10,7 @@ const READ_TIMEOUT_MS = 5000
 export async function webMembersFor(node: NodeContext, program: string, signal: AbortSignal): Promise<string[]> {
   const members = rosterOf(node.cellState!.tree).map(({ peerId }) => peerId)
   if (!members.some((peerId) => lacksWeb(node, peerId))) return []
-  const soon = AbortSignal.any([signal, AbortSignal.timeout(READ_TIMEOUT_MS)])
+  const soon = anySignal([signal, AbortSignal.timeout(READ_TIMEOUT_MS)])
   // A program that cannot be read fails later, with a better message than this could give.
   const bytes = await buffer(node.content.cat(program, { length: MAX_SCRIPT_BYTES }, soon)).catch(() => undefined)
   const script = bytes && decodeScript(bytes)

@@ -3,6 +3,7 @@ import * as dagCbor from '@ipld/dag-cbor'
 import type { PeerId } from '@libp2p/interface'
 import { execute } from '../../../consensus/cell-state/index.ts'
 import { LEARN, type LearnRequest } from '../../../protocols/learn/index.ts'
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { peerOf } from '../../../protocols/shared/peer-of-key.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
@@ -122,7 +123,7 @@ export class Participant {
     const held = new AbortController()
     const timer = setTimeout(() => held.abort(), HOLD_MS)
     try {
-      return await this.runs.get(request.plan)?.post(request.round, AbortSignal.any([signal, held.signal]))
+      return await this.runs.get(request.plan)?.post(request.round, anySignal([signal, held.signal]))
     } finally {
       clearTimeout(timer)
     }

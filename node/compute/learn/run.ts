@@ -3,6 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import * as dagCbor from '@ipld/dag-cbor'
 import type { Ed25519PrivateKey } from '@libp2p/interface'
 import { cidOf, parametersOf, type Plan, type Post } from '../../../protocols/learn/index.ts'
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { backoffMs } from '../../../protocols/shared/backoff.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { KeyedLock } from '../../../protocols/shared/keyed-lock.ts'
@@ -114,7 +115,7 @@ export class Run {
     for (;;) {
       const { record } = this
       const done = new AbortController()
-      const changed = once(this.#changes, 'change', { signal: AbortSignal.any([signal, done.signal]) }).catch(() => {})
+      const changed = once(this.#changes, 'change', { signal: anySignal([signal, done.signal]) }).catch(() => {})
       try {
         const stored = await (round === 1 ? this.#showFirst() : this.#ports.store.get(this.#postKey(round)))
         if (stored !== undefined || signal.aborted) return stored
@@ -262,7 +263,7 @@ export class Run {
     const { participants } = this.#plan
     const queue = participants.filter((cell) => cell !== this.#ports.cell)
     const failed = new AbortController()
-    const signal = AbortSignal.any([ended, failed.signal])
+    const signal = anySignal([ended, failed.signal])
     for (const cell of queue) this.awaited.add(cell)
     const lane = async (): Promise<void> => {
       for (let cell = queue.shift(); cell !== undefined; cell = queue.shift()) {

@@ -1,5 +1,6 @@
 import type { IncomingMessage } from 'node:http'
 import { z } from 'zod'
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { backoffMs } from '../../../protocols/shared/backoff.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { readUpTo, reasonOf, retryAfterMs, sendRequest } from '../../base/http/outgoing.ts'
@@ -150,7 +151,7 @@ export class Hub {
         clearTimeout(timer)
       }
     }
-    const { response, linked } = await within(this.#follow(ask, AbortSignal.any([signal, stalled.signal])))
+    const { response, linked } = await within(this.#follow(ask, anySignal([signal, stalled.signal])))
     async function* chunks(): AsyncIterable<Uint8Array> {
       const reader = response[Symbol.asyncIterator]()
       try {

@@ -1,4 +1,5 @@
 import { labelsOf, pinOf } from '../../../consensus/cell-state/index.ts'
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { memberId } from '../../../protocols/shared/peer-id.ts'
 import { isOutdated, currentMembers, type CellState } from '../../mesh/cell/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
@@ -57,7 +58,7 @@ export class Router implements Inference {
 
   /** @returns undefined if the manifest cannot be read soon */
   manifest(cid: string, signal: AbortSignal): Promise<Manifest | undefined> {
-    const deadline = AbortSignal.any([signal, AbortSignal.timeout(MANIFEST_TIMEOUT_MS)])
+    const deadline = anySignal([signal, AbortSignal.timeout(MANIFEST_TIMEOUT_MS)])
     return this.#registry.manifest(cid, deadline).catch(() => undefined)
   }
 
@@ -149,7 +150,7 @@ export class Router implements Inference {
     const reports: Report[] = []
     const late = new AbortController()
     const timers = [setTimeout(() => late.abort(), STATE_TIMEOUT_MS)]
-    const deadline = AbortSignal.any([signal, late.signal])
+    const deadline = anySignal([signal, late.signal])
     const ask = async (peerId: string): Promise<void> => {
       const isSelf = peerId === this.#self
       if (!isSelf && this.#node.network.link(peerId) === undefined) return

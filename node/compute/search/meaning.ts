@@ -1,3 +1,4 @@
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { models } from '../models/index.ts'
@@ -23,7 +24,7 @@ export function reasonOf(error: unknown): string {
   return `${messageOf(error)}${hint === undefined ? '' : `; ${hint}`}`
 }
 
-const within = (ms: number, signal: AbortSignal): AbortSignal => AbortSignal.any([signal, AbortSignal.timeout(ms)])
+const within = (ms: number, signal: AbortSignal): AbortSignal => anySignal([signal, AbortSignal.timeout(ms)])
 
 /** Chooses the embedding model, and turns texts into vectors. */
 export class Meaning {

@@ -1,4 +1,5 @@
 import { setImmediate } from 'node:timers/promises'
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { rest } from '../../../protocols/shared/pause.ts'
 import { createSlice, type Slice } from '../../base/host/idle.ts'
 
@@ -40,7 +41,7 @@ export class Pace {
       const hurry = this.#hurry
       if (this.#waiting === 0) {
         if (performance.now() > idle.until || idle.hurry !== hurry) {
-          const slice = createSlice(AbortSignal.any([signal, hurry.signal]), MAX_IDLE_WAIT_MS)
+          const slice = createSlice(anySignal([signal, hurry.signal]), MAX_IDLE_WAIT_MS)
           idle = { until: performance.now() + MAX_IDLE_WAIT_MS, hurry, slice }
         }
         await idle.slice().catch(() => undefined)
@@ -51,6 +52,6 @@ export class Pace {
 
   /** An engine works in another process, where the event loop's load does not show, so it rests as long as it has worked. */
   rest(workedMs: number, signal: AbortSignal): Promise<void> {
-    return rest(workedMs, AbortSignal.any([signal, this.#hurry.signal]))
+    return rest(workedMs, anySignal([signal, this.#hurry.signal]))
   }
 }

@@ -1,5 +1,6 @@
 import { readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { rest } from '../../../protocols/shared/pause.ts'
 import { Semaphore } from '../../../protocols/shared/semaphore.ts'
 import { unlessAborted } from '../../../protocols/shared/unless-aborted.ts'
@@ -87,7 +88,7 @@ export class SearchIndex {
     this.#searchedAt = performance.now()
     await this.open()
     const done = new AbortController()
-    const ended = AbortSignal.any([signal, done.signal])
+    const ended = anySignal([signal, done.signal])
     const after = (ms: number): Promise<void> => (wait ? new Promise(() => {}) : rest(Math.max(0, ms), ended))
     const settle = async (): Promise<void> => {
       await this.#look(wait ? 'wait' : 'search')

@@ -1,3 +1,4 @@
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { Semaphore } from '../../../protocols/shared/semaphore.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
@@ -33,7 +34,7 @@ export function create(node: NodeContext, config: SearchConfig): RunningFeature 
     for (const end = seconds.startTimer(); ;) {
       const current = await changing.run(use, signal)
       try {
-        const found = await find(current, { params, caller, signal: AbortSignal.any([signal, current.stopped]) })
+        const found = await find(current, { params, caller, signal: anySignal([signal, current.stopped]) })
         end()
         return found
       } catch (error) {

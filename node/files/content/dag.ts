@@ -1,4 +1,5 @@
 import type { CID } from 'multiformats/cid'
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import {
   MAX_BLOCK_BYTES,
   MAX_READ_AHEAD_BLOCKS,
@@ -44,7 +45,7 @@ export async function* traverse<Context, Output>(
   options: { get: GetBlock; visit: Visitor<Context, Output>; signal: AbortSignal },
 ): AsyncGenerator<Output> {
   const abandoned = new AbortController()
-  const signal = AbortSignal.any([options.signal, abandoned.signal])
+  const signal = anySignal([options.signal, abandoned.signal])
   const stack: Pending<Context>[] = [{ ...root }]
   let started = 0
   const ahead = new ReadAhead()

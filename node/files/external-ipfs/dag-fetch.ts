@@ -1,5 +1,6 @@
 import { createDecoder } from '@ipld/car/decoder'
 import { CID } from 'multiformats/cid'
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { keyOf } from '../../../protocols/shared/key-of.ts'
 import {
@@ -71,7 +72,7 @@ export class DagFetch {
 
   constructor(init: DagFetchInit) {
     this.#init = init
-    this.#signal = AbortSignal.any([init.signal, this.#failed.signal])
+    this.#signal = anySignal([init.signal, this.#failed.signal])
   }
 
   get tallies(): SourceTally[] {
@@ -110,7 +111,7 @@ export class DagFetch {
     const { root, isDirect, sources } = this.#init
     const tally = this.#tallyOf(source.name)
     const givenUp = new AbortController()
-    const signal = AbortSignal.any([this.#signal, givenUp.signal])
+    const signal = anySignal([this.#signal, givenUp.signal])
     const stall = (): void => givenUp.abort(new SourceFault(`it sent no block for ${sources.stallMs / 1000} s`))
     const timer = setTimeout(stall, sources.stallMs)
     const take = async (cid: CID, bytes: Uint8Array): Promise<void> => {

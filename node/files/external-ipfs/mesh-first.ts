@@ -1,4 +1,5 @@
 import type { CID } from 'multiformats/cid'
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { codeOf } from '../../../protocols/shared/errors.ts'
 import type { GetBlock } from '../content/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
@@ -12,7 +13,7 @@ export async function fromMesh(
   const stored = await content.stored(cid, 'checksum')
   if (stored !== undefined || network.libp2p.getPeers().length === 0) return stored
   const timeout = AbortSignal.timeout(timeoutMs)
-  return get(cid, AbortSignal.any([signal, timeout])).catch((error: unknown) => {
+  return get(cid, anySignal([signal, timeout])).catch((error: unknown) => {
     signal.throwIfAborted()
     if (timeout.aborted || codeOf(error) === 'E_CONTENT_NOT_FOUND') return undefined
     throw error

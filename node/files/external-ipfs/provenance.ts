@@ -1,5 +1,6 @@
 import type { CID } from 'multiformats/cid'
 import { z } from 'zod'
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { parseCid } from '../../../protocols/shared/content-path.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { recordKeysOf } from '../content/index.ts'
@@ -49,7 +50,7 @@ export async function publishingRisk(
   const silent = new Map(builders.map(({ peerId, name }) => [peerId, name]))
   let [witness, isInherited]: [string | undefined, boolean] = [undefined, false]
   try {
-    for await (const row of operations.query('outside', { all: true }, AbortSignal.any([signal, deadline]), params)) {
+    for await (const row of operations.query('outside', { all: true }, anySignal([signal, deadline]), params)) {
       const answer = answerSchema.safeParse(row.data).data
       const member = row.peerId === membership.self.peerId ? membership.self : membership.member(row.peerId)
       if (answer?.isFromOutside === true && holds(member?.allow, ['content.add'])) witness ??= row.name
@@ -69,7 +70,7 @@ export async function publishingRisk(
     await origins.suspect(cid)
     return `according to ${witness}, ${cid} came from outside, in an incomplete archive or as a single block`
   }
-  const asking = AbortSignal.any([signal, AbortSignal.timeout(TIMEOUT_MS)])
+  const asking = anySignal([signal, AbortSignal.timeout(TIMEOUT_MS)])
   if (isInherited || (await Promise.all(released.map((peer) => content.isHeldBy(peer, cid, asking)))).includes(true))
     return undefined
   const names = [...silent.values()]

@@ -1,5 +1,6 @@
 import type { CID } from 'multiformats/cid'
 import { z } from 'zod'
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { messageOf } from '../../../protocols/shared/errors.ts'
 import { JSON_TYPE } from '../../base/http/route.ts'
 import type { SourceRecord } from '../pins/index.ts'
@@ -84,7 +85,7 @@ export class Sources {
   }
 
   #limited(signal: AbortSignal): AbortSignal {
-    return AbortSignal.any([signal, AbortSignal.timeout(this.stallMs)])
+    return anySignal([signal, AbortSignal.timeout(this.stallMs)])
   }
 
   async #providers(router: Source, root: CID, signal: AbortSignal): Promise<string[]> {

@@ -1,6 +1,7 @@
 import type { PeerId } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { ANSWERS, HOST, type AnswerTo, type HostRequest } from '../../../protocols/host/index.ts'
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { callPeer } from '../../../protocols/shared/call.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
@@ -49,7 +50,7 @@ export async function askNode<R extends HostRequest>(
     new CodedError('E_PEER_UNREACHABLE', `${name} offers no hosting, and may need an upgrade`, { cause })
   const open = (signal: AbortSignal) =>
     openFeatureStream(node, peer, { id: HOST.id, topic: 'hosting', missing }, signal)
-  const signal = AbortSignal.any([ended, AbortSignal.timeout(CALL_MS)])
+  const signal = anySignal([ended, AbortSignal.timeout(CALL_MS)])
   return codec.decode(await callPeer(open, HOST, request, { signal, maxBytes: codec.maxBytes })) as AnswerTo<R['op']>
 }
 

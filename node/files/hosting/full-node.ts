@@ -1,4 +1,5 @@
 import { HOST } from '../../../protocols/host/index.ts'
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { serveCalls } from '../../../protocols/shared/call.ts'
 import { messageOf } from '../../../protocols/shared/errors.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
@@ -109,7 +110,7 @@ function handlersOf({ node, state, tenants }: Parts): Handler[] {
 }
 
 function hostsOf(node: NodeContext, state: CellState, ended: AbortSignal): Promise<HostingDocument['hosts']> {
-  const signal = AbortSignal.any([ended, AbortSignal.timeout(LIST_WAIT_MS)])
+  const signal = anySignal([ended, AbortSignal.timeout(LIST_WAIT_MS)])
   const byHost = [...Map.groupBy(wantedCopies(state.tree), ({ host }) => host)].sort(([a], [b]) => (a < b ? -1 : 1))
   return Promise.all(
     byHost.map(async ([cell, rows]) => {

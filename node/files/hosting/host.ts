@@ -5,6 +5,7 @@ import * as Digest from 'multiformats/hashes/digest'
 import { pinOf } from '../../../consensus/cell-state/index.ts'
 import { ProofHash, proofOf } from '../../../protocols/audit/index.ts'
 import { MAX_FOUND, type AnswerTo, type KeptHead, type RequestOf } from '../../../protocols/host/index.ts'
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { backoffMs } from '../../../protocols/shared/backoff.ts'
 import { parseCid } from '../../../protocols/shared/content-path.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
@@ -85,7 +86,7 @@ export class Host {
     const { cell } = asker
     const { subject, roots } = request
     requireValid(request)
-    const waited = AbortSignal.any([signal, AbortSignal.timeout(HOLD_WAIT_MS)])
+    const waited = anySignal([signal, AbortSignal.timeout(HOLD_WAIT_MS)])
     const isWhole = (holding: Holding): boolean => holding.holds.filter((hold) => hold.isWhole).length === roots.length
     try {
       this.#requireNewer(cell, request)
@@ -260,7 +261,7 @@ export class Host {
   /** Returns the candidates that can end without a loss. If the holders take too long to tell, a candidate is retained. */
   async #replacedBy(roots: readonly string[], candidates: readonly string[]): Promise<Set<string>> {
     const replaced = new Set<string>()
-    const signal = AbortSignal.any([this.#stopped, AbortSignal.timeout(HOLD_WAIT_MS)])
+    const signal = anySignal([this.#stopped, AbortSignal.timeout(HOLD_WAIT_MS)])
     for (const [root, covered] of Map.groupBy(await this.#coveredBy(roots, candidates), ([, by]) => by)) {
       const isInPlace = covered.every(([cid]) => staysPut(this.#state.tree, cid, root))
       const found = isInPlace ? undefined : await hashAtHolders(this.#node, root, signal).catch(() => undefined)

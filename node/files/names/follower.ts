@@ -1,4 +1,5 @@
 import { pinOf } from '../../../consensus/cell-state/index.ts'
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
 import type { PeriodicTask } from '../../base/host/scheduler.ts'
@@ -49,7 +50,7 @@ export class Follower {
     for (const name of this.#foreign.keys()) if (follows.get(cell.tree, name) === undefined) this.#foreign.delete(name)
     for (const [name, follow] of follows.entries(cell.tree)) {
       try {
-        await this.#step(name, follow, AbortSignal.any([signal, AbortSignal.timeout(longestMs)]))
+        await this.#step(name, follow, anySignal([signal, AbortSignal.timeout(longestMs)]))
       } catch (error) {
         signal.throwIfAborted()
         log.debug('a pin does not follow its name yet', { name, code: codeOf(error), reason: messageOf(error) })

@@ -1,5 +1,6 @@
 // A light node changes names through a full node of its cell.
 import { NAMES, type NameChange } from '../../../protocols/names/index.ts'
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { callPeer, serveCalls } from '../../../protocols/shared/call.ts'
 import { parsePath } from '../../../protocols/shared/content-path.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
@@ -60,7 +61,7 @@ export function changingAsLightClient(node: NodeContext): Handler[] {
   const { network, membership } = node
   const ask = (change: NameChange, ended: AbortSignal): Promise<unknown> =>
     askCell(node, ASKING, { cell: membership.self.cell, signal: ended }, async (peer, sending) => {
-      const signal = AbortSignal.any([ended, AbortSignal.timeout(OPEN_TIMEOUT_MS)])
+      const signal = anySignal([ended, AbortSignal.timeout(OPEN_TIMEOUT_MS)])
       if (network.libp2p.getConnections(peer).length === 0) await network.connect(peer.toString(), signal)
       const stream = await openStream(network.libp2p, peer, NAMES.id, { signal })
       sending()

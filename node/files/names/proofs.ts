@@ -8,6 +8,7 @@ import { attestedIn, encodeNameProof, versionsIn } from '../../../consensus/ligh
 import type { Operator } from '../../../consensus/chain/types.ts'
 import { entryIn, MAX_PATH } from '../../../consensus/light/state-entry.ts'
 import { query } from '../../../protocols/query/index.ts'
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { defineCodec } from '../../../protocols/shared/codec.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { peerOf } from '../../../protocols/shared/peer-of-key.ts'
@@ -180,7 +181,7 @@ export class NameProofs {
   async #ask(peer: PeerId, { key, root, what, params }: Question, signal: AbortSignal) {
     if (this.#isSelf(peer) && this.#own !== undefined) return this.#own.proveEntry(key, root)
     const { libp2p } = this.#node.network
-    const until = AbortSignal.any([signal, AbortSignal.timeout(TIMEOUT_MS)])
+    const until = anySignal([signal, AbortSignal.timeout(TIMEOUT_MS)])
     if (libp2p.getConnections(peer).length === 0) await this.#node.network.connect(peer.toString(), until)
     return pathIn(query(libp2p, peer, { what, params }, { signal: until }))
   }

@@ -1,6 +1,7 @@
 // How a node asks the other holders of pins about their copies, and how it answers them.
 import { peerIdFromString } from '@libp2p/peer-id'
 import { z } from 'zod'
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { parsePath } from '../../../protocols/shared/content-path.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import type { PinMesh } from './ports.ts'
@@ -124,7 +125,7 @@ async function inTime<T>(question: Question, ask: (signal: AbortSignal) => Promi
   if (silent.has(peerId)) throw silent.get(peerId)
   const deadline = AbortSignal.timeout(waitMs)
   try {
-    return await ask(AbortSignal.any([signal, deadline]))
+    return await ask(anySignal([signal, deadline]))
   } catch (error) {
     if (!deadline.aborted) throw error
     silent.set(peerId, new CodedError('E_TIMEOUT', `the node did not answer within ${waitMs / 1000} s`))

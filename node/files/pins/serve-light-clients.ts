@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import type { PinOp } from '../../../protocols/pins/index.ts'
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { callerWithin, requireRight, type Limit } from '../../base/host/member-limit.ts'
 import { withCaller } from '../../base/http/call-signals.ts'
@@ -80,7 +81,7 @@ export async function serveLightClient(
   requireRight(limit, [op === 'stale' || op in READS ? 'pin.read' : 'pin.write'])
   const caller = limit === undefined ? MEMBER : callerWithin(limit, MEMBER.name)
   try {
-    return await SERVE[op](args, pins, withCaller(AbortSignal.any([signal]), caller))
+    return await SERVE[op](args, pins, withCaller(anySignal([signal]), caller))
   } catch (error) {
     if (!(error instanceof z.ZodError)) throw error
     throw new CodedError('E_PARAMETER', z.prettifyError(error).slice(0, 512))

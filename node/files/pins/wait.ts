@@ -1,3 +1,4 @@
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { sleep } from '../../../protocols/shared/pause.ts'
 import { backoffMs } from '../../../protocols/shared/backoff.ts'
@@ -30,7 +31,7 @@ export async function* untilPinned(
   let last = ''
   let stuckSince: number | undefined
   for (let looks = 0; ; looks += 1) {
-    const wake = doneHere?.aborted === false ? AbortSignal.any([signal, doneHere]) : signal
+    const wake = doneHere?.aborted === false ? anySignal([signal, doneHere]) : signal
     const status = await look()
     refuseTooMany(status, copies)
     const text = JSON.stringify(status)

@@ -1,3 +1,4 @@
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { backoffMs } from '../../../protocols/shared/backoff.ts'
 import { messageOf } from '../../../protocols/shared/errors.ts'
 import type { Announcement } from '../gateway/index.ts'
@@ -89,7 +90,7 @@ export class Announcer {
     const timeout = AbortSignal.timeout(ATTEMPT_MS)
     state.isRunning = true
     try {
-      const done = await subject.announce(AbortSignal.any([this.#stopped.signal, timeout]))
+      const done = await subject.announce(anySignal([this.#stopped.signal, timeout]))
       const { peers, renewInMs } = done ?? { peers: 0, renewInMs: FIRST_RETRY_MS }
       Object.assign(state, { peers, problem: null, failures: 0, dueAt: this.#now() + renewInMs })
     } catch (error) {

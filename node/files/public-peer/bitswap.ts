@@ -3,6 +3,7 @@
 import type { Connection, Libp2p, Stream, StreamMessageEvent } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import { encodingLength } from 'uint8-varint'
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { readFrames, writeFrame } from '../../../protocols/shared/frames.ts'
 import { keyOf } from '../../../protocols/shared/key-of.ts'
 import { sleep } from '../../../protocols/shared/pause.ts'
@@ -172,6 +173,6 @@ class Responder {
   }
 
   #within(ms: number): AbortSignal {
-    return AbortSignal.any([this.#closed.signal, AbortSignal.timeout(ms)])
+    return anySignal([this.#closed.signal, AbortSignal.timeout(ms)])
   }
 }

@@ -2,6 +2,7 @@ import type { Libp2p } from '@libp2p/interface'
 import type { KadDHT, QueryEvent } from '@libp2p/kad-dht'
 import { multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { messageOf } from '../../../protocols/shared/errors.ts'
 import { isUnsupported } from '../../../protocols/shared/open-stream.ts'
 import type { PeerConfig } from './peer.ts'
@@ -61,7 +62,7 @@ export class DhtClient {
     // A peer is identified once for each connection, so one that failed at that, or served no DHT then, needs a new one.
     for (const connection of this.#libp2p.getConnections())
       if (connection.direction === 'outbound') connection.abort(new Error('the peer serves no DHT'))
-    const within = AbortSignal.any([signal, AbortSignal.timeout(DIAL_MS)])
+    const within = anySignal([signal, AbortSignal.timeout(DIAL_MS)])
     const failures = await Promise.all(
       bootstrap.map(async (address) => {
         let remedy = 'check ipfs.peer.bootstrap and the firewall'

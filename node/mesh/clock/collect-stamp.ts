@@ -1,6 +1,7 @@
 import { totalPower } from '../../../consensus/chain/validators.ts'
 import { decodeExport } from '../../../consensus/light/file.ts'
 import { readSet } from '../../../consensus/light/wire.ts'
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { rest } from '../../../protocols/shared/pause.ts'
 import { peerIdOf, peerOf } from '../../../protocols/shared/peer-of-key.ts'
@@ -29,7 +30,7 @@ export async function collectStamp(
   const signatures: StampSignature[] = []
   const over = new AbortController()
   const timers = [setTimeout(() => over.abort(), TIMEOUT_MS)]
-  const asking = AbortSignal.any([signal, over.signal])
+  const asking = anySignal([signal, over.signal])
   await Promise.all(
     validators.map(async ({ key }) => {
       const signed = await askUntilSigned(node, key, sha256, asking)

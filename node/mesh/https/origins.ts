@@ -1,6 +1,7 @@
 import type { PeerId } from '@libp2p/interface'
 import { z } from 'zod'
 import { query } from '../../../protocols/query/index.ts'
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { fullNodesOf } from '../membership/index.ts'
@@ -46,7 +47,7 @@ export async function requireOrigin(node: NodeContext, signal: AbortSignal): Pro
 }
 
 async function ask({ network }: NodeContext, peer: PeerId, ended: AbortSignal): Promise<PublicOrigin | undefined> {
-  const signal = AbortSignal.any([ended, AbortSignal.timeout(ASK_MS)])
+  const signal = anySignal([ended, AbortSignal.timeout(ASK_MS)])
   if (network.libp2p.getConnections(peer).length === 0) await network.connect(peer.toString(), signal)
   for await (const row of query(network.libp2p, peer, { what: 'https', params: {} }, { signal }))
     return originOf(new URL(answer.parse(row).origin), peer.toString())

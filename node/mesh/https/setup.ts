@@ -5,6 +5,7 @@ import { once } from 'node:events'
 import { createServer, isIP } from 'node:net'
 import { connect } from 'node:tls'
 import { multiaddr } from '@multiformats/multiaddr'
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { loadConfig, writeConfig } from '../../base/config/node-config.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
@@ -152,7 +153,7 @@ async function findAddress({ network, api }: NodeContext, own: string[], finder?
     .filter((one) => !isRelayed(one))
   if (finder === undefined) return [...own, ...confirmed.map((one) => hostIn(one) ?? '')].find(isPublic)
   try {
-    const signal = AbortSignal.any([api.stopping, AbortSignal.timeout(ASK_MS)])
+    const signal = anySignal([api.stopping, AbortSignal.timeout(ASK_MS)])
     const said = String(await readUpTo(await sendRequest(new URL(finder), { signal, agent: false }), 256)).trim()
     if (isIP(said) === 0) throw new Error('its answer is no address')
     return said

@@ -13,6 +13,7 @@ import {
   type Ticket,
   type TpmEvidence,
 } from '../../../protocols/admission/index.ts'
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { isRelayed, encrypterOf, MAX_STREAM_WINDOW_BYTES, patchedYamux } from '../network/index.ts'
 
@@ -92,7 +93,7 @@ async function showTicket(
     connectionManager: { reconnectRetries: 0, addressDialTimeout: DIAL_TIMEOUT_MS, dialTimeout: DIAL_TIMEOUT_MS },
   })
   try {
-    await libp2p.dial(firstHopOf(route), { signal: AbortSignal.any([signal, AbortSignal.timeout(DIAL_TIMEOUT_MS)]) })
+    await libp2p.dial(firstHopOf(route), { signal: anySignal([signal, AbortSignal.timeout(DIAL_TIMEOUT_MS)]) })
   } catch (error) {
     // A dial through a relay always fails, because the connection ends with the exchange.
     if (joined() === undefined) throw refusalFrom(error) ?? error

@@ -1,6 +1,7 @@
 import type { Ed25519PrivateKey } from '@libp2p/interface'
 import { multiaddr, type Multiaddr } from '@multiformats/multiaddr'
 import { parseTicket, routesOf, type Ticket } from '../../../protocols/admission/index.ts'
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { rest } from '../../../protocols/shared/pause.ts'
 import { isRelayed, scopeOf } from '../network/index.ts'
@@ -97,7 +98,7 @@ function parsed(addresses: readonly string[]): Multiaddr[] {
 /** Starts one attempt after the other, without waiting long for any, until one of them settles the matter. */
 async function tryRoutes(joiner: Joiner, routes: readonly Multiaddr[], cancelled: AbortSignal): Promise<Outcome[]> {
   const settled = new AbortController()
-  const signal = AbortSignal.any([cancelled, settled.signal])
+  const signal = anySignal([cancelled, settled.signal])
   const attempt = async (route: Multiaddr): Promise<Outcome> => {
     try {
       const joined = await joinPatiently(joiner, route, signal)

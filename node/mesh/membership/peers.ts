@@ -1,5 +1,6 @@
 import type { PeerId, Stream } from '@libp2p/interface'
 import { query } from '../../../protocols/query/index.ts'
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { isUnsupported, openStream } from '../../../protocols/shared/open-stream.ts'
 import { peerOf } from '../../../protocols/shared/peer-of-key.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
@@ -35,7 +36,7 @@ export async function openFeatureStream(
   ended: AbortSignal,
 ): Promise<Stream> {
   const { libp2p } = network
-  const signal = AbortSignal.any([ended, AbortSignal.timeout(openTimeoutMs)])
+  const signal = anySignal([ended, AbortSignal.timeout(openTimeoutMs)])
   if (libp2p.getConnections(peer).length === 0) await network.connect(peer.toString(), signal)
   try {
     return await openStream(libp2p, peer, id, { signal })

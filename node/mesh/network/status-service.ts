@@ -1,4 +1,5 @@
 import type { Connection, ComponentLogger, Libp2p, Stream } from '@libp2p/interface'
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import {
   answerStatus,
   askStatus,
@@ -142,7 +143,7 @@ export class StatusService implements Service {
     try {
       const { signal } = this.#stopped
       // With a signal, libp2p sets no time limit of its own, and one lost answer would end the exchanges for good.
-      const opening = AbortSignal.any([signal, AbortSignal.timeout(OPEN_TIMEOUT_MS)])
+      const opening = anySignal([signal, AbortSignal.timeout(OPEN_TIMEOUT_MS)])
       const stream = await connection.newStream(STATUS_PROTOCOL, { runOnLimitedConnection: true, signal: opening })
       await this.#settle(connection, await askStatus(stream, this.#port(peerId), signal))
     } catch (error) {

@@ -1,5 +1,6 @@
 import type { Connection, Libp2p } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { askForStun, STUN_PROTOCOL } from '../../../protocols/webrtc/index.ts'
 import { hostOf, isRelayed, isWebRtc } from '../network/index.ts'
 
@@ -22,7 +23,7 @@ export async function findStun(
   signal: AbortSignal,
 ): Promise<string[]> {
   async function ask(connection: Connection, known: Multiaddr[]): Promise<string[]> {
-    const port = await askForStun(connection, AbortSignal.any([signal, AbortSignal.timeout(ASK_MS)]))
+    const port = await askForStun(connection, anySignal([signal, AbortSignal.timeout(ASK_MS)]))
     const hosts = [connection.remoteAddr, ...known].flatMap(hostIn).filter((host) => mayReceive(host, port))
     // It is IPv4 that routers translate.
     const host = hosts.find((one) => !one.includes(':')) ?? hosts.map((one) => `[${one}]`)[0]

@@ -2,6 +2,7 @@ import { isIP } from 'node:net'
 import type { Logger, PeerId } from '@libp2p/interface'
 import { multiaddr } from '@multiformats/multiaddr'
 import type { DataChannel, PeerConnection } from 'node-datachannel'
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { asError, CodedError } from '../../../protocols/shared/errors.ts'
 import { rest } from '../../../protocols/shared/pause.ts'
 import {
@@ -72,7 +73,7 @@ export class Session {
       this.#fail('it was closed')
     })
     rtc.setLocalDescription('answer')
-    await rest(GATHER_MS, AbortSignal.any([gathered.signal, this.ended]))
+    await rest(GATHER_MS, anySignal([gathered.signal, this.ended]))
     this.ended.throwIfAborted()
     return descriptionOf(rtc.localDescription()!.sdp)
   }

@@ -2,6 +2,7 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { appendFileSync, existsSync, renameSync, statSync } from 'node:fs'
 import { join } from 'node:path'
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { rest } from '../../../protocols/shared/pause.ts'
 import { acquireLock } from '../../base/storage/lock.ts'
 import { FINAL_EXIT_CODES, type Service } from '../../base/system/services/manager.ts'
@@ -30,7 +31,7 @@ export async function keep(service: Service, keeping: SupervisorOptions): Promis
   const { file, restartMs = 5000, lookMs = 1000, maxLogBytes = 8 * 1024 * 1024 } = keeping
   const lock = await acquireLock(supervisorLock(service.root))
   const removed = new AbortController()
-  const signal = AbortSignal.any([keeping.signal, removed.signal])
+  const signal = anySignal([keeping.signal, removed.signal])
   const timer = setInterval(() => existsSync(file) || removed.abort(), lookMs)
   const log = (text: string | Buffer): void => append(service.log, text, maxLogBytes)
   try {

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs'
 import { stat } from 'node:fs/promises'
 import { join } from 'node:path'
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { confirm } from '../../base/cli/confirm.ts'
 import { advise, type Io } from '../../base/cli/io.ts'
@@ -92,7 +93,7 @@ async function untilTerminated<T>(io: Io, work: (signal: AbortSignal) => Promise
   const abort = () => terminated.abort(new CodedError('E_INTERRUPTED', 'the restore was interrupted before its commit'))
   process.once('SIGTERM', abort).once('SIGHUP', abort)
   try {
-    return await work(AbortSignal.any([io.signal, terminated.signal]))
+    return await work(anySignal([io.signal, terminated.signal]))
   } finally {
     process.off('SIGTERM', abort).off('SIGHUP', abort)
   }

@@ -1,4 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises'
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { backoffMs } from '../../../protocols/shared/backoff.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Sublevel } from '../../base/storage/sublevel.ts'
@@ -141,7 +142,7 @@ export class Queue {
       const failure = await deliver(entry.message, signal)
       if (failure === undefined || failure.isFinal === true) return failure?.problem
       const pauseMs = Math.max(failure.retryAfterMs ?? 0, backoffMs(attempt, FIRST_PAUSE_MS, MAX_PAUSE_MS))
-      const options = { signal: AbortSignal.any([signal, pause.signal]), ref: false }
+      const options = { signal: anySignal([signal, pause.signal]), ref: false }
       await delay(Math.max(0, Math.min(pauseMs, leftMs())), undefined, options).catch(() => undefined)
     }
     return 'it could not be delivered for a day'

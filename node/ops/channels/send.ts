@@ -1,4 +1,5 @@
 import type { IncomingMessage } from 'node:http'
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { retryAfterMs, sendRequest } from '../../base/http/outgoing.ts'
 import { requestFor, type Envelope } from './formats.ts'
 import type { ChannelRow, Destination } from './routes.ts'
@@ -39,7 +40,7 @@ export async function send(
   const { url, ...request } = requestFor(to, message, nowMs)
   const deadline = AbortSignal.timeout(timeoutMs)
   try {
-    const response = await sendRequest(url, { ...request, agent: false, signal: AbortSignal.any([signal, deadline]) })
+    const response = await sendRequest(url, { ...request, agent: false, signal: anySignal([signal, deadline]) })
     const failure = failureOf(to.kind, response, nowMs)
     const error = failure !== undefined && to.kind === 'whatsapp' ? await errorOf(response) : undefined
     response.destroy()

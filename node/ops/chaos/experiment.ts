@@ -1,4 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises'
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { alerts } from '../alerts/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
@@ -39,7 +40,7 @@ export class Experiment {
     const node = this.#node
     const { kind, allowPause } = this.#params
     const peer = node.membership.self.peerId
-    const signal = AbortSignal.any([stopped, this.#cancelled.signal])
+    const signal = anySignal([stopped, this.#cancelled.signal])
     const firedAlerts = await watchAlerts(node)
     const stability = await node.load(stable)
     const verdict = await stability.askToStop({ peer, allowPause, dryRun: false }, signal)

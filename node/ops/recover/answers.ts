@@ -3,6 +3,7 @@ import { tcp } from '@libp2p/tcp'
 import { webSockets } from '@libp2p/websockets'
 import { createLibp2p } from 'libp2p'
 import type { AdmissionHost } from '../../../protocols/admission/index.ts'
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { encrypterOf, isRelayed, parsedAddress, patchedYamux, withoutPeer } from '../../mesh/network/index.ts'
 
 const DIAL_TIMEOUT_MS = 10_000
@@ -29,7 +30,7 @@ export async function answers(peerId: string, addresses: readonly string[], sign
       streamMuxers: [patchedYamux({})],
       connectionGater: { denyDialMultiaddr: () => false },
     })
-    const until = AbortSignal.any([signal, proved.signal, AbortSignal.timeout(DIAL_TIMEOUT_MS)])
+    const until = anySignal([signal, proved.signal, AbortSignal.timeout(DIAL_TIMEOUT_MS)])
     await libp2p.dial(withoutPeer(address).encapsulate(`/p2p/${peerId}`), { signal: until }).catch(() => undefined)
     await libp2p.stop()
   })

@@ -17,6 +17,7 @@ import {
   type RosterEntry,
 } from '../../../consensus/cell-state/index.ts'
 import { parseTicket } from '../../../protocols/admission/index.ts'
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { shellWord } from '../../base/cli/text.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
@@ -170,7 +171,7 @@ async function survey(
   signal: AbortSignal,
 ): Promise<Pick<ReplaceDocument, 'losses' | 'unshared' | 'rights' | 'needsConsent'>> {
   if (isAway(node, old))
-    await node.network.connect(old, AbortSignal.any([signal, AbortSignal.timeout(DIAL_MS)])).catch(() => undefined)
+    await node.network.connect(old, anySignal([signal, AbortSignal.timeout(DIAL_MS)])).catch(() => undefined)
   const [{ tree }, isRunning] = [node.cellState!, !isAway(node, old)]
   const isMember = (peerId: string): boolean =>
     (rosterEntry(tree, originOf(node.membership), peerId)?.status ?? 'active') === 'active'

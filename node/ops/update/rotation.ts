@@ -1,4 +1,5 @@
 // Replaced keys must install nothing on any member, also if the release that has replaced them was refused.
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { codeOf } from '../../../protocols/shared/errors.ts'
 import { beginPeriod, claimUntil } from '../../files/pins/index.ts'
 import type { Updates } from './apply.ts'
@@ -32,7 +33,7 @@ export async function followRoot({ node, board, driver }: Updates, signal: Abort
   const [{ rotation }, chosen] = [board.view(), driver.trust.own]
   if (rotation === undefined || chosen === undefined || rotation.expiresMs < node.clock.earliest()) return
   if (((await driver.trust.newest()) ?? chosen).version >= rotation.version) return
-  const until = AbortSignal.any([signal, AbortSignal.timeout(FETCH_MS)])
+  const until = anySignal([signal, AbortSignal.timeout(FETCH_MS)])
   const read = (path: string) => node.content.cat(path.replace(/^metadata/, rotation.cid), {}, until)
   await driver.releases.followRoots(read, chosen).catch((error: unknown) => {
     if (codeOf(error) !== 'E_UPDATE_RELEASE') throw error

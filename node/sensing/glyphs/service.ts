@@ -1,4 +1,5 @@
 import { CID } from 'multiformats/cid'
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { followedLinks } from '../../files/content/index.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
@@ -100,7 +101,7 @@ export class Glyphs {
         signal,
       )
       const named = pins.filter((pin) => folded(pin.name).includes(folded(name)))
-      const late = AbortSignal.any([signal, AbortSignal.timeout(READ_TIMEOUT_MS)])
+      const late = anySignal([signal, AbortSignal.timeout(READ_TIMEOUT_MS)])
       const rows = await Promise.all(named.map((pin) => this.#rowWith(words, pin, late)))
       signal.throwIfAborted()
       yield* rows.filter((row) => row !== undefined)

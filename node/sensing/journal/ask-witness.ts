@@ -9,6 +9,7 @@ import {
   type AddCheckpoint,
   type NoteSignature,
 } from '../../../consensus/tlog/index.ts'
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { mediaTypeOf } from '../../base/http/media-type.ts'
 import { readUpTo, reasonOf, sendRequest } from '../../base/http/outgoing.ts'
@@ -45,7 +46,7 @@ export async function askWitness(
  * @returns the answers at the address that Kairos witnesses use, and at that of C2SP tlog-witness
  */
 export async function shownBy(url: string, origin: string, stopped: AbortSignal): Promise<string[]> {
-  const signal = AbortSignal.any([stopped, AbortSignal.timeout(ANSWER_MS)])
+  const signal = anySignal([stopped, AbortSignal.timeout(ANSWER_MS)])
   const shown = ['/logs', ''].map(async (part) => {
     const address = `${url.replace(/\/+$/, '')}${part}/${hash('sha256', origin)}/checkpoint`
     return beginningOf(await sendRequest(new URL(address), { signal }))
@@ -54,7 +55,7 @@ export async function shownBy(url: string, origin: string, stopped: AbortSignal)
 }
 
 async function post(url: string, request: AddCheckpoint, stopped: AbortSignal) {
-  const signal = AbortSignal.any([stopped, AbortSignal.timeout(ANSWER_MS)])
+  const signal = anySignal([stopped, AbortSignal.timeout(ANSWER_MS)])
   try {
     const body = formatAddCheckpoint(request)
     const headers = { 'content-type': 'text/plain; charset=utf-8' }

@@ -1,4 +1,5 @@
 import { isQuiet } from '../../../consensus/chain/pace.ts'
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { rest as pause } from '../../../protocols/shared/pause.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
@@ -98,7 +99,7 @@ async function carryFreshReport({ chain, coherence }: NodeContext, signal: Abort
   const carried = new AbortController()
   const unsubscribe = chain.onFinal((_final, { height }) => void (height >= wanted && carried.abort()))
   chain.pace.wake(EPOCHS_TO_CARRY)
-  await pause(CARRY_TIMEOUT_MS, AbortSignal.any([signal, carried.signal]))
+  await pause(CARRY_TIMEOUT_MS, anySignal([signal, carried.signal]))
   unsubscribe()
   return true
 }

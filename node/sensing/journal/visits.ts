@@ -1,4 +1,5 @@
 // In a large mesh the witnesses are not connected to the light nodes, so each light node visits two witnesses.
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { messageOf } from '../../../protocols/shared/errors.ts'
 import { rest } from '../../../protocols/shared/pause.ts'
 import { shuffled } from '../../../protocols/shared/shuffled.ts'
@@ -93,8 +94,8 @@ export class WitnessVisits {
     const signed = new AbortController()
     this.#awaited = { peerId, signed }
     try {
-      await dial(witness, AbortSignal.any([signal, AbortSignal.timeout(VISIT_MS)]))
-      await rest(visitMs, AbortSignal.any([signal, signed.signal]))
+      await dial(witness, anySignal([signal, AbortSignal.timeout(VISIT_MS)]))
+      await rest(visitMs, anySignal([signal, signed.signal]))
     } catch (error) {
       onFailure(error)
     }
@@ -131,7 +132,7 @@ export function visitsOf({ network, membership, log }: Node, hasSigned: VisitsIn
 export async function meetFullNodes({ network }: Pick<Node, 'network'>, signal: AbortSignal): Promise<void> {
   while (!signal.aborted) {
     const away = (await network.peers({ role: 'full' })).filter(({ connected }) => !connected)
-    const until = AbortSignal.any([signal, AbortSignal.timeout(MEETING.timeoutMs)])
+    const until = anySignal([signal, AbortSignal.timeout(MEETING.timeoutMs)])
     const chosen = shuffled(away).slice(0, MEETING.count)
     await Promise.allSettled(chosen.map(({ peerId }) => network.connect(peerId, until)))
     await rest(MEETING.pauseMs, signal)

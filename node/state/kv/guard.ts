@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { MIN_LEASE_SECONDS, type Operation } from '../../../consensus/kv/index.ts'
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { checkRight, type Caller } from '../../base/http/caller.ts'
 import { ALL_RESOURCES, demand, mayAccess, type Resource } from '../../base/http/rights.ts'
@@ -66,7 +67,7 @@ export function guard(
 function guardedWatch(store: Store, caller: Caller, request: WatchRequest, signal: AbortSignal): Watch {
   const resource = resourceOf(request)
   permit(caller, READ, resource)
-  const watch = store.watch(request, caller.ended === undefined ? signal : AbortSignal.any([signal, caller.ended]))
+  const watch = store.watch(request, caller.ended === undefined ? signal : anySignal([signal, caller.ended]))
   async function* responses() {
     for await (const response of watch.responses) {
       permit(caller, READ, resource)

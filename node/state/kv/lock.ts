@@ -1,5 +1,6 @@
 import { once } from 'node:events'
 import { setTimeout as delay } from 'node:timers/promises'
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { setLongTimeout } from '../../../protocols/shared/pause.ts'
 import { createClient, type Client } from '../../base/cli/client.ts'
@@ -52,7 +53,7 @@ export class Lock {
   }
 
   async acquire(onWait: () => void): Promise<{ key: string; revision: number }> {
-    const signal = AbortSignal.any([this.#io.signal, this.lost])
+    const signal = anySignal([this.#io.signal, this.lost])
     const key = `${this.#prefix}${this.#lease}`
     await this.#retry(signal, (client) => client.ask(putKey, { key, value: '', lease: this.#lease }))
     const [own] = (await this.#retry(signal, (client) => client.ask(listKeys, { key }))).entries
@@ -74,7 +75,7 @@ export class Lock {
 
   /** Waits until the lock is lost or the user interrupts, and throws the reason. */
   async untilEnded(): Promise<never> {
-    const signal = AbortSignal.any([this.#io.signal, this.lost])
+    const signal = anySignal([this.#io.signal, this.lost])
     if (!signal.aborted) await once(signal, 'abort')
     throw signal.reason
   }

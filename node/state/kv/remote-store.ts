@@ -1,6 +1,7 @@
 import * as dagCbor from '@ipld/dag-cbor'
 import type { Stream } from '@libp2p/interface'
 import { askKeys } from '../../../protocols/kv/index.ts'
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { askCell, type AskRules, askLast, type PeerNode } from '../../mesh/membership/index.ts'
 import { checkRange, checkRequest, encodeRequest, isOperation, kvError, needsVersion6 } from './check.ts'
@@ -55,7 +56,7 @@ export class RemoteStore implements Store {
   watch(request: WatchRequest, signal: AbortSignal): Watch {
     checkRange(request)
     const progress = { isDue: false }
-    const responses = this.#follow(request, progress, AbortSignal.any([signal, this.#stopped]))
+    const responses = this.#follow(request, progress, anySignal([signal, this.#stopped]))
     return { responses, requestProgress: () => void (progress.isDue = true) }
   }
 

@@ -3,6 +3,7 @@ import { z } from 'zod'
 import * as kv from '../../../consensus/kv/index.ts'
 import { entryIn, MAX_PATH } from '../../../consensus/light/state-entry.ts'
 import { askKeys } from '../../../protocols/kv/index.ts'
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { decodeBounded, defineCodec } from '../../../protocols/shared/codec.ts'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { bytes } from '../../../protocols/shared/fields.ts'
@@ -79,7 +80,7 @@ export async function readShared(node: PeerNode, cell: string, key: Uint8Array, 
     try {
       const question = { key, root: root! }
       const body = encodeRequest({ type: 'prove', ...question })
-      const options = { signal: AbortSignal.any([ended, AbortSignal.timeout(TIMEOUT_MS)]), maxBytes: MAX_PROOF_BYTES }
+      const options = { signal: anySignal([ended, AbortSignal.timeout(TIMEOUT_MS)]), maxBytes: MAX_PROOF_BYTES }
       for await (const message of askKeys((signal) => openKeyStream(node, peer, signal), { body }, options))
         return verify(question, proofCodec.decode(message))
       why = 'a member gave no answer'

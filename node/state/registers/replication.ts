@@ -8,6 +8,7 @@ import {
   serveReplica,
   type SpaceDefinition,
 } from '../../../protocols/registers/index.ts'
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { rest } from '../../../protocols/shared/pause.ts'
 import { shuffled } from '../../../protocols/shared/shuffled.ts'
@@ -211,7 +212,7 @@ export class Replication {
     const { network, membership } = this.#node
     const from = membership.member(peer)?.cell
     if (from === undefined) return
-    const signal = AbortSignal.any([this.#stopped.signal, AbortSignal.timeout(PULL_MS)])
+    const signal = anySignal([this.#stopped.signal, AbortSignal.timeout(PULL_MS)])
     const ask: Ask = (request) => askReplica(network.libp2p, peer, request, signal)
     const known = this.#spaces.all().length
     let kept = 0

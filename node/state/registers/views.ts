@@ -1,3 +1,4 @@
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { ReaderQueue } from '../../base/host/reader-queue.ts'
 import type { Membership } from '../../mesh/membership/index.ts'
@@ -82,7 +83,7 @@ export class Views {
       })
     const removed = selection.space.removed.signal
     const left = new AbortController()
-    const queue = new ReaderQueue<WatchRow>(AbortSignal.any([signal, left.signal, removed]), tooSlow, () =>
+    const queue = new ReaderQueue<WatchRow>(anySignal([signal, left.signal, removed]), tooSlow, () =>
       this.#watchers.delete(watcher),
     )
     const watcher = (space: Space, keys: readonly string[]): void => {

@@ -1,3 +1,4 @@
+import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { sleep } from '../../../../protocols/shared/pause.ts'
 import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
@@ -33,7 +34,7 @@ export class Call {
     this.#method = method
     this.#params = method.isUpload ? withEncodedBody(params) : params
     this.#isRepeatable = !method.isWrite
-    this.#signal = signal === undefined ? this.#stop.signal : AbortSignal.any([signal, this.#stop.signal])
+    this.#signal = signal === undefined ? this.#stop.signal : anySignal([signal, this.#stop.signal])
   }
 
   /** Sends the call at once, whether or not the program reads the answer. */

@@ -1,4 +1,5 @@
 import { GraphQLError, GraphQLList, GraphQLObjectType, GraphQLSchema, type GraphQLFieldConfig } from 'graphql'
+import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { errorBody } from '../../../base/host/errors.ts'
 import type { Caller } from '../../../base/http/caller.ts'
@@ -117,7 +118,7 @@ async function* rowsIn(items: AsyncIterable<Item>): AsyncGenerator<unknown> {
 function subscribeTo(backend: Backend, method: Method, given: Params, operation: Operation): AsyncIterable<unknown> {
   const stop = new AbortController()
   async function* read(): AsyncGenerator<unknown> {
-    const signal = AbortSignal.any([stop.signal, operation.signal])
+    const signal = anySignal([stop.signal, operation.signal])
     try {
       backend.count('graphql')
       const answer = await callMethod(backend, method, plain(given), {

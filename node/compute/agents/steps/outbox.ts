@@ -1,3 +1,4 @@
+import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { backoffMs } from '../../../../protocols/shared/backoff.ts'
 import { codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import type { Effect } from '../outcome.ts'
@@ -76,7 +77,7 @@ export class Outbox {
       return undefined
     }
     if (this.#next()?.[0] !== key) return undefined
-    const signal = AbortSignal.any([this.#owner.signal, AbortSignal.timeout(EFFECT_TIMEOUT_MS)])
+    const signal = anySignal([this.#owner.signal, AbortSignal.timeout(EFFECT_TIMEOUT_MS)])
     return this.#ports.skills.perform(effect, signal).then(
       (value) => ({ value }),
       (error: unknown) => ({ error: { code: codeOf(error), message: messageOf(error).slice(0, 500) } }),

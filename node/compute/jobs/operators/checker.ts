@@ -4,6 +4,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { z } from 'zod'
 import { faultOfVote, signVote, type Vote } from '../../../../protocols/jobs/index.ts'
+import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
@@ -91,7 +92,7 @@ export class Checker {
 
   /** A cell that refuses is replaced by the next. The order differs from job to job, which spreads the work. */
   async #commitments(spec: Uint8Array, terms: Terms, absent: string[], ended: AbortSignal): Promise<Commitment[]> {
-    const signal = AbortSignal.any([ended, AbortSignal.timeout(Math.ceil(2000 * terms.timeLimitSeconds) + 60_000)])
+    const signal = anySignal([ended, AbortSignal.timeout(Math.ceil(2000 * terms.timeLimitSeconds) + 60_000)])
     const rank = (cell: string): string => hash('sha256', `${idOf(spec)} ${cell}`)
     const cells = otherCells(this.#node).sort((a, b) => (rank(a) < rank(b) ? -1 : 1))
     const commitments: Commitment[] = []

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { setTimeout as delay } from 'node:timers/promises'
 import { commitmentOf, SALT_BYTES, signVote, type JobsAnswer, type Vote } from '../../../../protocols/jobs/index.ts'
+import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { Sandbox } from '../../sandbox/index.ts'
@@ -116,7 +117,7 @@ export class TenantJobs {
     await charge(seconds)
     const started = performance.now()
     try {
-      const signal = AbortSignal.any([halted, AbortSignal.timeout(Math.ceil(1000 * seconds) + PREPARE_MS)])
+      const signal = anySignal([halted, AbortSignal.timeout(Math.ceil(1000 * seconds) + PREPARE_MS)])
       const outcome = await runSpec({ content, sandbox: this.#sandbox }, spec, { signal, timeLimitMs: 1000 * seconds })
       if ('cause' in outcome) throw refusal(`the job failed there (${outcome.cause})`)
       const vote = {

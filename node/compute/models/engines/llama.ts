@@ -6,6 +6,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { createServer, type AddressInfo } from 'node:net'
 import { delimiter, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { startOrphanGuard } from '../../../base/host/orphan-guard.ts'
 import { temporaryParent } from '../../../base/storage/temporary.ts'
@@ -90,7 +91,7 @@ export async function startLlama(init: LlamaInit, signal: AbortSignal): Promise<
     child.kill('SIGKILL')
     await ended
   }
-  const deadline = AbortSignal.any([signal, AbortSignal.timeout(LOAD_TIMEOUT_MS)])
+  const deadline = anySignal([signal, AbortSignal.timeout(LOAD_TIMEOUT_MS)])
   while ((await askJson(server, '/health', undefined, deadline).catch(() => undefined)) === undefined) {
     if (failure !== undefined) throw failure
     if (deadline.aborted) {

@@ -1,4 +1,5 @@
 import type { Tree } from '../../../../consensus/cell-state/index.ts'
+import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
@@ -201,7 +202,7 @@ export class Catalog {
   }
 }
 
-const briefly = (signal: AbortSignal): AbortSignal => AbortSignal.any([signal, AbortSignal.timeout(PAGE_TIMEOUT_MS)])
+const briefly = (signal: AbortSignal): AbortSignal => anySignal([signal, AbortSignal.timeout(PAGE_TIMEOUT_MS)])
 
 /** A limited member searches what it may list. */
 function unlessForbidden(error: unknown): void {

@@ -1,4 +1,5 @@
 import { CID } from 'multiformats/cid'
+import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { checkName } from '../../../../protocols/shared/content-path.ts'
 import { decodeNode, readFile, type Content, type GetBlock, type UnixFsNode } from '../../../files/content/index.ts'
 import { glyphIn } from '../../../sensing/glyphs/index.ts'
@@ -18,7 +19,7 @@ const [RAW, DAG_PB] = [0x55, 0x70]
 class Unavailable extends Error {}
 
 export const fetchDeadline = (signal: AbortSignal): AbortSignal =>
-  AbortSignal.any([signal, AbortSignal.timeout(FETCH_TIMEOUT_MS)])
+  anySignal([signal, AbortSignal.timeout(FETCH_TIMEOUT_MS)])
 
 type Reading = Pick<Draft, 'kind' | 'size' | 'skipped' | 'bytes'>
 

@@ -3,6 +3,7 @@ import type { Helia } from 'helia'
 import type { ComponentLogger, Libp2p, PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import type { BlocksClient } from '../../../../protocols/blocks/index.ts'
+import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { keyOf } from '../../../../protocols/shared/key-of.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
@@ -147,7 +148,7 @@ export class Fetcher {
     const onStored = (): void => arrived.abort()
     const key = keyOf(cid.multihash.bytes)
     this.#stored.on(key, onStored)
-    const either = AbortSignal.any([signal, timeout, arrived.signal])
+    const either = anySignal([signal, timeout, arrived.signal])
     const { helia } = this.#init
     const slow = setTimeout(() => operation.problem(cid, 'no_providers', `${this.#asked()} for ${cid}`), REASK_MS)
     try {

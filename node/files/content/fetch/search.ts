@@ -1,6 +1,7 @@
 import type { Helia } from 'helia'
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
+import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { collect } from '../blocks/collect.ts'
 import type { Cancels } from './cancels.ts'
 import { REASK_MS } from '../constants.ts'
@@ -23,7 +24,7 @@ export async function searchBlock(
     }
     const round = AbortSignal.timeout(roundMs)
     try {
-      const options = { signal: AbortSignal.any([signal, round]), onProgress }
+      const options = { signal: anySignal([signal, round]), onProgress }
       const bytes = await collect(helia.blockstore.get(cid, options))
       void cancels.cancelEverywhere(cid, sender)
       return { bytes, sender }

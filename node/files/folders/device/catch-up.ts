@@ -2,6 +2,7 @@
  * A restored home cell is behind its hosts, which then refuse its versions. An owner mends that with one commit. It takes
  * over the files and the access lists that only a host has, and adds a list, which outranks every earlier version.
  */
+import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { hosting } from '../../hosting/index.ts'
 import {
   continuesAccess,
@@ -29,7 +30,7 @@ const SEARCH_MS = 10_000
 
 /** Returns the best version at a host that outranks the head, and whose access lists continue those of the head. */
 async function aheadOf({ node }: Device, { cell }: FolderAddress, head: Version, signal: AbortSignal) {
-  const search = AbortSignal.any([signal, AbortSignal.timeout(SEARCH_MS)])
+  const search = anySignal([signal, AbortSignal.timeout(SEARCH_MS)])
   const { heads } = await (await node.load(hosting)).find(head.access.recoveryKey, search)
   for (const { host, version, list, sequence, ...kept } of heads) {
     if (kept.cell !== cell || (list - head.access.hashes.length || sequence - head.sequence) <= 0) continue

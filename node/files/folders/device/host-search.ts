@@ -1,6 +1,7 @@
 /** Finds and verifies the versions that hosts keep for a recovery key, and reads their blocks. */
 import type { PeerId } from '@libp2p/interface'
 import { query } from '../../../../protocols/query/index.ts'
+import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
 import { sleep } from '../../../../protocols/shared/pause.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
@@ -56,7 +57,7 @@ export function hostBlocks(node: NodeContext, hosts: readonly string[], signal: 
   const areConnected = (): boolean =>
     hosts.every((host) => host === membership.self.cell || connectedOf(node, host).length > 0)
   const missed = new AbortController()
-  const untilMissed = AbortSignal.any([signal, missed.signal])
+  const untilMissed = anySignal([signal, missed.signal])
   const fetch = content.fetch([], {
     members: peers(),
     onProblem: ({ code }) => code === 'no_providers' && missed.abort(),
@@ -100,7 +101,7 @@ async function orphansFor(
   // Not every member holds a copy, and the content may be lost altogether.
   const get: Get = async (cid) =>
     (await node.content.stored(cid)) ??
-    hostBlocks(node, [cell], AbortSignal.any([signal, AbortSignal.timeout(ORPHAN_BLOCK_MS)]))(cid)
+    hostBlocks(node, [cell], anySignal([signal, AbortSignal.timeout(ORPHAN_BLOCK_MS)]))(cid)
   const offers: Offer[] = []
   for (const { version, at } of orphansOf(node)) {
     const read = await readVersion(get, version).catch(() => undefined)

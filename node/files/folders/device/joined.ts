@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs'
 import { mkdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { z } from 'zod'
+import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { backoffMs, jittered } from '../../../../protocols/shared/backoff.ts'
 import { defineCodec } from '../../../../protocols/shared/codec.ts'
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
@@ -167,7 +168,7 @@ export class Joined {
   /** Scans and merges, but waits only until `deadline` aborts. An unfinished scan is never reported as in sync. */
   async scanned(deadline: AbortSignal, options?: { mayDelay: boolean }): Promise<SyncStatus> {
     const done = new AbortController()
-    const waited = rest(2 ** 31 - 1, AbortSignal.any([deadline, done.signal]))
+    const waited = rest(2 ** 31 - 1, anySignal([deadline, done.signal]))
     const fresh = await Promise.race([this.#sync?.syncNow(options), waited]).finally(() => done.abort())
     const status = fresh ?? this.status()
     const isUnproven = fresh === undefined && (status.state === 'in sync' || status.state === 'incomplete')

@@ -1,4 +1,5 @@
 /** Issues, lists and revokes further recovery keys. */
+import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { rest } from '../../../../protocols/shared/pause.ts'
 import { demand } from '../../../base/http/rights.ts'
@@ -16,7 +17,7 @@ const HOSTS_WAIT_MS = 10_000
 
 /** A key recovers nothing until a host has a version that lists it, so this waits for the hosts, and names the others. */
 async function hostWarnings({ node, home }: Device, vault: Vault, peerId: string, ended: AbortSignal) {
-  const signal = AbortSignal.any([ended, AbortSignal.timeout(HOSTS_WAIT_MS)])
+  const signal = anySignal([ended, AbortSignal.timeout(HOSTS_WAIT_MS)])
   for (; ; await rest(250, signal)) {
     signal.throwIfAborted()
     const { hosts } = await home.copies(vault.address, signal)

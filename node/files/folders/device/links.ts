@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto'
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { FolderAnswers } from '../../../../protocols/folders/index.ts'
+import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { demand } from '../../../base/http/rights.ts'
 import { serve, type Handler } from '../../../base/http/serve.ts'
@@ -94,7 +95,7 @@ async function fileMeant(folders: Folders, { name, id, vault }: FoundFolder, giv
   const isUnsynced = async (stored: Entry | undefined) => isOnDisk && differs(join(directory, path), stored)
   let entry = await storedAt(vault, names, signal)
   if (await isUnsynced(entry)) {
-    await joined!.scanned(AbortSignal.any([signal, AbortSignal.timeout(SYNC_MS)]))
+    await joined!.scanned(anySignal([signal, AbortSignal.timeout(SYNC_MS)]))
     entry = await storedAt(vault, names, signal)
     if (await isUnsynced(entry))
       throw new CodedError('E_FOLDER_UNSYNCED', `"${path}" is not stored as it is on this device`, {

@@ -1,3 +1,4 @@
+import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import type { RunningFeature } from '../../../base/host/feature.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { demand, mayAccess } from '../../../base/http/rights.ts'
@@ -35,7 +36,7 @@ export interface FolderSharing {
   takeOver(peerId: string, signal: AbortSignal): Promise<void>
 }
 
-const briefly = (signal: AbortSignal): AbortSignal => AbortSignal.any([signal, AbortSignal.timeout(TIMEOUT_MS)])
+const briefly = (signal: AbortSignal): AbortSignal => anySignal([signal, AbortSignal.timeout(TIMEOUT_MS)])
 
 function reading(folders: Folders): Handler[] {
   const { node, home } = folders.device
@@ -125,7 +126,7 @@ function changing(folders: Folders): Handler[] {
       const added = await folders.add(params, signal)
       const folder = folders.local(added.id)
       // What a large folder's first scan finds later is told by its status.
-      await folder?.scanned(AbortSignal.any([signal, AbortSignal.timeout(FIRST_SCAN_MS)]))
+      await folder?.scanned(anySignal([signal, AbortSignal.timeout(FIRST_SCAN_MS)]))
       return { ...added, warnings: [...(added.warnings ?? []), ...(folder ? await liveDataWarnings(folder) : [])] }
     }),
     serve(routes.joinFolder, async ({ params, signal }) => (await folders.join(params, signal)).row()),

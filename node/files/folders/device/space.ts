@@ -1,5 +1,6 @@
 import { lstat, readdir } from 'node:fs/promises'
 import { join } from 'node:path'
+import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { humanSize } from '../../../base/cli/text.ts'
 
 const MEASURING_MS = 3000
@@ -28,7 +29,7 @@ export async function spaceWarnings(
   places: readonly Place[],
   signal: AbortSignal,
 ): Promise<string[]> {
-  const bytes = await sizeOf(directory, AbortSignal.any([signal, AbortSignal.timeout(MEASURING_MS)]))
+  const bytes = await sizeOf(directory, anySignal([signal, AbortSignal.timeout(MEASURING_MS)]))
   return places
     .filter(({ freeBytes }) => freeBytes < bytes)
     .map(

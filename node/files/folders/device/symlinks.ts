@@ -1,4 +1,5 @@
 /** Turns the sync of symbolic links on and off. Releases before 0.6.0 refuse every directory that has a stored link. */
+import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { isOnTrial } from '../../../base/host/trial.ts'
 import { Tree, type Blocks } from '../format/index.ts'
@@ -12,7 +13,7 @@ const ASK_MS = 3000
 /** Returns the devices that have an older release, and those whose release neither this node nor the home cell knows. */
 async function behind({ node, home }: Device, vault: Vault, peerIds: string[], signal: AbortSignal) {
   const [rows] = await Promise.all([
-    home.devices(vault.address, null, AbortSignal.any([signal, AbortSignal.timeout(ASK_MS)])),
+    home.devices(vault.address, null, anySignal([signal, AbortSignal.timeout(ASK_MS)])),
     home.releases.contact(peerIds, signal, 0, LEVEL['0.6.0']),
   ])
   const levelOf = (peerId: string): number => {

@@ -1,5 +1,6 @@
 /** What a person can do with the trash of a folder. */
 import { dirname, join } from 'node:path'
+import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { demand } from '../../../base/http/rights.ts'
 import { serve, type Handler } from '../../../base/http/serve.ts'
@@ -22,7 +23,7 @@ const FAULTS = {
   open: 'a program still has it open for writing',
 }
 
-const briefly = (signal: AbortSignal): AbortSignal => AbortSignal.any([signal, AbortSignal.timeout(SEARCH_MS)])
+const briefly = (signal: AbortSignal): AbortSignal => anySignal([signal, AbortSignal.timeout(SEARCH_MS)])
 
 const whyUnstored = ({ fault }: Trashed): string =>
   fault === undefined ? 'the home cell has not confirmed a copy of it yet; try again later' : FAULTS[fault]

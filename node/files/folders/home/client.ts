@@ -7,6 +7,7 @@ import {
   type FolderAnswers,
   type FolderRequest,
 } from '../../../../protocols/folders/index.ts'
+import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { callPeer } from '../../../../protocols/shared/call.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { KeyedLock } from '../../../../protocols/shared/keyed-lock.ts'
@@ -68,7 +69,7 @@ class HomeCalls {
     const others = fullNodesOf(this.#node, cell).filter(
       (peer) => isAsked(`${peer}`) && libp2p.getConnections(peer).length > 0,
     )
-    const signal = AbortSignal.any([ended, AbortSignal.timeout(OTHERS_MS)])
+    const signal = anySignal([ended, AbortSignal.timeout(OTHERS_MS)])
     return Promise.all(others.map((peer) => this.#call(peer, request, signal).catch(() => ({}))))
   }
 

@@ -1,6 +1,7 @@
 import { CID } from 'multiformats/cid'
 import { pinOf, sleeps, type Tree } from '../../../../consensus/cell-state/index.ts'
 import type { FolderAnswers, FolderRequest } from '../../../../protocols/folders/index.ts'
+import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import { Pause } from '../../../../protocols/shared/pause.ts'
 import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
@@ -88,7 +89,7 @@ export class Commits {
     const abandon = new AbortController()
     const running = {
       version: request.version,
-      outcome: commit(this.#home, this.#received, request, peerId, AbortSignal.any([abandon.signal, this.#stopped])),
+      outcome: commit(this.#home, this.#received, request, peerId, anySignal([abandon.signal, this.#stopped])),
       abandon,
       timer: setTimeout(() => this.#end(key), ABANDONED_MS).unref(),
     }

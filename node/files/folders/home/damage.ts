@@ -3,6 +3,7 @@ import * as dagPb from '@ipld/dag-pb'
 import { CID } from 'multiformats/cid'
 import { pinOf } from '../../../../consensus/cell-state/index.ts'
 import { MAX_DAMAGED } from '../../../../protocols/folders/index.ts'
+import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { keyOf } from '../../../../protocols/shared/key-of.ts'
 import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
@@ -130,7 +131,7 @@ class Search {
     if (isLeaf(cid)) return !(await this.#lacks(cid)) || this.#note(cid)
     let bytes = await content.stored(cid)
     if (bytes === undefined && (await this.#lacks(cid))) return this.#note(cid)
-    const briefly = (): AbortSignal => AbortSignal.any([this.#signal, AbortSignal.timeout(FETCH_MS)])
+    const briefly = (): AbortSignal => anySignal([this.#signal, AbortSignal.timeout(FETCH_MS)])
     bytes ??= await getterOf(this.#node, id, briefly())(cid).catch(() => undefined)
     if (bytes === undefined) return this.#note(cid)
     const Links = cid.code === dagPb.code ? dagPb.decode(bytes).Links : []

@@ -1,4 +1,5 @@
 /** Knows which release each node of a folder runs, also while they are away. */
+import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { rest } from '../../../../protocols/shared/pause.ts'
 import { warning, type Finding } from '../../../base/host/findings.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
@@ -63,7 +64,7 @@ export class Releases {
     wanted = LEVEL['0.5.0'],
   ): Promise<void> {
     const { network } = this.#node
-    const signal = AbortSignal.any([ended, AbortSignal.timeout(CONTACT_MS)])
+    const signal = anySignal([ended, AbortSignal.timeout(CONTACT_MS)])
     const dial = async (peerId: string): Promise<void> => {
       if (this.levelOf(peerId) >= wanted || network.status(peerId) !== undefined) return
       if (performance.now() - this.#followed.get(peerId)! < againMs) return

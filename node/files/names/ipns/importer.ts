@@ -1,4 +1,5 @@
 import { requestOf } from '../../../../consensus/cell-state/index.ts'
+import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import type { CellState } from '../../../mesh/cell/index.ts'
 import type { EventLog } from '../../../base/host/events.ts'
@@ -43,7 +44,7 @@ export class IpnsImporter {
     if (!this.#cell.isLeader) return
     for (const [name, known] of imports.entries(this.#cell.tree)) {
       try {
-        await this.#step(name, known, AbortSignal.any([signal, AbortSignal.timeout(longestMs)]))
+        await this.#step(name, known, anySignal([signal, AbortSignal.timeout(longestMs)]))
       } catch (error) {
         signal.throwIfAborted()
         this.#log.debug('an imported name was not found', { name, code: codeOf(error), reason: messageOf(error) })

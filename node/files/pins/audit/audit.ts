@@ -4,6 +4,7 @@ import { setImmediate, setTimeout as delay } from 'node:timers/promises'
 import { CID } from 'multiformats/cid'
 import { pinCount, pinOf } from '../../../../consensus/cell-state/index.ts'
 import { createAuditHandler } from '../../../../protocols/audit/index.ts'
+import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { messageOf } from '../../../../protocols/shared/errors.ts'
 import type { Handler } from '../../../../protocols/shared/serve.ts'
 import { untilIdle } from '../../../base/host/idle.ts'
@@ -125,7 +126,7 @@ class AuditService implements Audit {
 
   async precompute(cid: string | CID, signal: AbortSignal): Promise<void> {
     const root = typeof cid === 'string' ? CID.parse(cid) : cid
-    const isMade = await this.#precomputed.make(root, AbortSignal.any([signal, this.#stopping.signal]))
+    const isMade = await this.#precomputed.make(root, anySignal([signal, this.#stopping.signal]))
     if (!isMade) this.#init.log.warn('no challenges were computed for a pin: too many have some', { cid: String(root) })
   }
 

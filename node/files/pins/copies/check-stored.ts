@@ -1,6 +1,7 @@
 import { CID } from 'multiformats/cid'
 import { sleeps } from '../../../../consensus/cell-state/index.ts'
 import { MAX_CHECKED_BLOCKS, type CopiesAnswer } from '../../../../protocols/copies/index.ts'
+import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { messageOf } from '../../../../protocols/shared/errors.ts'
 import { memberId } from '../../../../protocols/shared/peer-id.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
@@ -107,7 +108,7 @@ class Holders {
   async #ask(peerId: string, blocks: readonly CID[], signal: AbortSignal): Promise<CopiesAnswer> {
     const { libp2p } = this.#init
     if (!libp2p.peerId.equals(peerId) && libp2p.getConnections(memberId(peerId)).length === 0)
-      await this.#network.connect(peerId, AbortSignal.any([signal, AbortSignal.timeout(DIAL_MS)]))
+      await this.#network.connect(peerId, anySignal([signal, AbortSignal.timeout(DIAL_MS)]))
     const answer = await hashAt(this.#init, peerId, blocks, signal)
     return this.#countsSleepers ? { ...answer, sleeps: false } : answer
   }

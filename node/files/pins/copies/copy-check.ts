@@ -12,6 +12,7 @@ import {
   type CopiesAnswer,
   type CopiesRequest,
 } from '../../../../protocols/copies/index.ts'
+import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { callPeer, serveCalls } from '../../../../protocols/shared/call.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { isUnsupported, openStream } from '../../../../protocols/shared/open-stream.ts'
@@ -74,7 +75,7 @@ function isOfEarlierRelease(error: unknown): boolean {
 function sentBy({ content }: CopyCheckInit, peerId: string, blocks: readonly CID[], ended: AbortSignal) {
   const sending = new Semaphore(READERS)
   const stateOf = async (cid: CID): Promise<BlockState> => {
-    const signal = AbortSignal.any([ended, AbortSignal.timeout(SENT_BLOCK_MS)])
+    const signal = anySignal([ended, AbortSignal.timeout(SENT_BLOCK_MS)])
     return (await content.isSentBy(peerId, cid, signal)) ? 'pinned' : 'missing'
   }
   return Promise.all(blocks.map((cid) => sending.run(() => stateOf(cid), ended)))

@@ -1,6 +1,7 @@
 import { setTimeout as rest } from 'node:timers/promises'
 import { CID } from 'multiformats/cid'
 import { pinOf } from '../../../../consensus/cell-state/index.ts'
+import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import type { CellState } from '../../../mesh/cell/index.ts'
 import type { Content } from '../../content/index.ts'
 import { EPOCH_MARK, EPOCH_PIN_NAME } from '../marks/marks.ts'
@@ -79,7 +80,7 @@ export class EpochPins {
   /** Removes the pins, and resolves when their blocks have left this node's store. */
   async evict(segments: readonly SegmentPin[]): Promise<void> {
     const { local } = this.#init.content
-    const signal = AbortSignal.any([this.#init.signal, AbortSignal.timeout(UNPIN_TIMEOUT_MS)])
+    const signal = anySignal([this.#init.signal, AbortSignal.timeout(UNPIN_TIMEOUT_MS)])
     await this.remove(segments)
     for (const { root } of segments.slice(0, MAX_REMOVED)) {
       while ((await local.get(root)) !== undefined) await rest(POLL_MS, undefined, { signal })

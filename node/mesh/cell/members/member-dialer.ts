@@ -1,5 +1,6 @@
 import type { Libp2p } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
+import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import type { Service } from '../../../base/host/service.ts'
 import { ticker, type Scheduled } from '../../../base/host/task.ts'
 
@@ -38,7 +39,7 @@ export function createMemberDialer({
       const { since, triedAt } = absences.get(peerId) ?? { since: now, triedAt: -Infinity }
       if (now - triedAt < (now - since < RECENT_MS ? RETRY_SOON_MS : RETRY_AFTER_MS)) continue
       absences.set(peerId, { since, triedAt: now })
-      const signal = AbortSignal.any([abort.signal, AbortSignal.timeout(DIAL_TIMEOUT_MS)])
+      const signal = anySignal([abort.signal, AbortSignal.timeout(DIAL_TIMEOUT_MS)])
       libp2p.dial(peerIdFromString(peerId), { signal }).catch(() => undefined)
     }
   }

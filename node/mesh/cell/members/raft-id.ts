@@ -1,5 +1,6 @@
 import type { MeshState } from '../../../../consensus/chain/types.ts'
 import { FOUNDER_RAFT_ID } from '../../../../consensus/cell-state/index.ts'
+import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { machineTime } from '../../../base/host/wall-clock.ts'
 import { isFirstOfGenesis, isFirstOfRecord, isFounder, mayBeForgotten } from '../founding.ts'
@@ -48,7 +49,7 @@ export class RaftIdentity {
     const ask = (until: AbortSignal, more: Pick<JoinInit, 'alone'> = {}): Promise<number | undefined> =>
       joinCell({ ...asking, ...more, incarnation: log.incarnation, signal: until })
     this.#isJoining = true
-    let raftId = await ask(AbortSignal.any([signal, this.#first.signal]), { alone: () => this.#whyAlone() })
+    let raftId = await ask(anySignal([signal, this.#first.signal]), { alone: () => this.#whyAlone() })
     this.#isJoining = false
     if (raftId === undefined && !signal.aborted)
       raftId = (await isFounder(this.#init, log, true)) ? FOUNDER_RAFT_ID : await ask(signal)

@@ -6,6 +6,7 @@ import { DEFAULT_TRUSTING_MS, foreign } from '../../../../consensus/light/skip.t
 import { vouchFrom } from '../../../../consensus/light/vouch.ts'
 import { readSet } from '../../../../consensus/light/wire.ts'
 import { meshIdOf, parseGenesis } from '../../../../protocols/admission/index.ts'
+import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { usualCid } from '../../../../protocols/shared/content-path.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { verifyBytes } from '../../../../protocols/shared/signature.ts'
@@ -119,7 +120,7 @@ async function localTrust(
   const own = await readMembership(resolvePaths({ path: io.flags.path, env: io.env })).catch((error: unknown) => {
     if (given.mesh === undefined) throw error
   })
-  const signal = AbortSignal.any([io.signal, AbortSignal.timeout(ANSWER_MS)])
+  const signal = anySignal([io.signal, AbortSignal.timeout(ANSWER_MS)])
   const asked = await createClient(Object.create(io, { signal: { value: signal } }) as Io)
     .ask(showTrust, { height })
     .catch(() => void io.signal.throwIfAborted())

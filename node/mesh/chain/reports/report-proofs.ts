@@ -1,4 +1,5 @@
 import type { PeerId } from '@libp2p/interface'
+import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import type { Codec } from '../../../../protocols/shared/codec.ts'
 import { bytes, defineCanonical, listOf } from '../../../../consensus/chain/fields.ts'
 import { inclusionCodec, inclusionOf, summaryWith, type Inclusion } from '../../../../consensus/chain/inclusion.ts'
@@ -152,7 +153,7 @@ export class ReportProofs {
   /** @returns undefined if the peer denies that the summary has the report */
   async #call(peer: PeerId, request: InclusionRequest): Promise<Inclusion | undefined> {
     const open = (signal: AbortSignal) => openStream(this.#node.network.libp2p, peer, INCLUSION.id, { signal })
-    const signal = AbortSignal.any([this.#stopped.signal, AbortSignal.timeout(ANSWER_MS)])
+    const signal = anySignal([this.#stopped.signal, AbortSignal.timeout(ANSWER_MS)])
     const answer = await callPeer(open, INCLUSION, request, { signal, maxBytes: inclusionCodec.maxBytes })
     return answer.length === 0 ? undefined : inclusionCodec.decode(answer)
   }

@@ -1,3 +1,4 @@
+import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { rest } from '../../../../protocols/shared/pause.ts'
 import type { SyncEpoch } from '../../../../protocols/sync/index.ts'
@@ -15,7 +16,7 @@ const ASKED_AT_CHECK = 2
 export async function followOne(run: SyncRun, source: Source): Promise<void> {
   const { client, chain, peers } = run
   const ended = new AbortController()
-  const signal = AbortSignal.any([run.signal, ended.signal])
+  const signal = anySignal([run.signal, ended.signal])
   const watching = watch(run, source, signal).then(() => ended.abort())
   try {
     for await (const followed of read(client.follow(source.peer, chain.height + 1, signal), (error) => {

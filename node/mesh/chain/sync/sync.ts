@@ -1,4 +1,5 @@
 import type { Libp2p, PeerId } from '@libp2p/interface'
+import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { codeOf, messageOf, CodedError } from '../../../../protocols/shared/errors.ts'
 import { openStream } from '../../../../protocols/shared/open-stream.ts'
 import { rest } from '../../../../protocols/shared/pause.ts'
@@ -169,7 +170,7 @@ class Follower implements ChainSync {
     if (best > this.#init.chain.height) await this.#catchUp(sources)
     if (best > this.#init.chain.height) return
     this.#pace.enter('following')
-    await rest(everyMs - (performance.now() % everyMs), AbortSignal.any([this.#stopped.signal, this.#waiting.signal]))
+    await rest(everyMs - (performance.now() % everyMs), anySignal([this.#stopped.signal, this.#waiting.signal]))
   }
 
   async #follow(sources: readonly Source[]): Promise<void> {
@@ -210,7 +211,7 @@ class Follower implements ChainSync {
   async #wait(state: FollowState, problem: string | undefined): Promise<void> {
     this.#pace.enter(state, problem)
     const ms = state === 'idle' ? this.#options.checkMs : this.#options.retryMs
-    await rest(ms, AbortSignal.any([this.#stopped.signal, this.#waiting.signal]))
+    await rest(ms, anySignal([this.#stopped.signal, this.#waiting.signal]))
   }
 }
 

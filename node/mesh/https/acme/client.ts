@@ -1,6 +1,7 @@
 // The requests of ACME (RFC 8555), with profiles and renewal information (RFC 9773).
 import { createPublicKey, hash, sign, type KeyObject } from 'node:crypto'
 import { z } from 'zod'
+import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { sleep } from '../../../../protocols/shared/pause.ts'
 import { readUpTo, reasonOf, retryAfterMs, sendRequest, wordsIn } from '../../../base/http/outgoing.ts'
@@ -153,7 +154,7 @@ export class AcmeClient {
   async #exchange(method: string, address: string, body: string | undefined) {
     const url = new URL(address)
     if (url.protocol !== 'https:' && url.origin !== this.#url.origin) throw new Error('it names an address without TLS')
-    const signal = AbortSignal.any([this.signal, AbortSignal.timeout(REQUEST_MS)])
+    const signal = anySignal([this.signal, AbortSignal.timeout(REQUEST_MS)])
     const headers = body === undefined ? {} : { 'content-type': 'application/jose+json' }
     const response = await sendRequest(url, { method, headers, body, signal })
     const bytes = await readUpTo(response, MAX_ANSWER_BYTES)

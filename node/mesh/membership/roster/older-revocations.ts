@@ -4,6 +4,7 @@ import { z } from 'zod'
 import { peerIdSchema, revocations as agreedRevocations } from '../../../../consensus/cell-state/index.ts'
 import { peerIdFromKey, type Member } from '../../../../protocols/admission/index.ts'
 import { query } from '../../../../protocols/query/index.ts'
+import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { backoffMs, jittered } from '../../../../protocols/shared/backoff.ts'
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import { rest } from '../../../../protocols/shared/pause.ts'
@@ -161,7 +162,7 @@ export class OlderRevocations {
     const peer = peerIdFromString(peerId)
     try {
       for (let [after, count] = ['', 0]; count < MAX_KEPT_OF_CELL; count += PAGE_ROWS) {
-        const signal = AbortSignal.any([this.#stopped.signal, AbortSignal.timeout(PAGE_MS)])
+        const signal = anySignal([this.#stopped.signal, AbortSignal.timeout(PAGE_MS)])
         if (network.libp2p.getConnections(peer).length === 0) await network.connect(peerId, signal)
         const page: Revoked[] = []
         const request = { what: 'revocations', params: { cell, newest, after } }

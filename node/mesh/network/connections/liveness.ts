@@ -1,5 +1,6 @@
 import type { Identify } from '@libp2p/identify'
 import type { Connection, ComponentLogger, Libp2p, PeerId } from '@libp2p/interface'
+import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
 import type { Service } from '../../../base/host/service.ts'
 import { partsOf } from '../patches/connection-parts.ts'
@@ -157,7 +158,7 @@ export class Liveness implements Service {
     if (this.#redialling.has(key)) return
     this.#redialling.add(key)
     try {
-      const signal = AbortSignal.any([this.#stopped.signal, AbortSignal.timeout(REDIAL_MS + 10 * roundTripMs)])
+      const signal = anySignal([this.#stopped.signal, AbortSignal.timeout(REDIAL_MS + 10 * roundTripMs)])
       const spare = this.#links.get(await this.#init.libp2p.dial(remotePeer, { force: true, signal }))
       if (spare !== undefined) spare.isSpare = true
     } catch (error) {

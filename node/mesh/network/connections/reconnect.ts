@@ -1,6 +1,7 @@
 import type { ComponentLogger, Connection, Libp2p, PeerId, PeerInfo } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { multiaddr, type Multiaddr } from '@multiformats/multiaddr'
+import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import type { Service } from '../../../base/host/service.ts'
 import { machineTime } from '../../../base/host/wall-clock.ts'
@@ -211,7 +212,7 @@ export class Reconnect implements Service {
     target.dialling = true
     target.dueMs = machineTime() + ANSWER_MS
     try {
-      const signal = AbortSignal.any([this.#stopped.signal, AbortSignal.timeout(DIAL_TIMEOUT_MS)])
+      const signal = anySignal([this.#stopped.signal, AbortSignal.timeout(DIAL_TIMEOUT_MS)])
       const to = await this.#addressesOf(target, signal)
       const connection = await (Array.isArray(to)
         ? this.#init.libp2p.dial(to, { signal })

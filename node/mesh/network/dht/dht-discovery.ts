@@ -1,4 +1,5 @@
 import type { ComponentLogger, Connection, IdentifyResult, Libp2p, PeerId } from '@libp2p/interface'
+import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { codeOf } from '../../../../protocols/shared/errors.ts'
 import { backoffMs } from '../../../../protocols/shared/backoff.ts'
 import type { Service } from '../../../base/host/service.ts'
@@ -87,7 +88,7 @@ export class DhtDiscovery implements Service {
     this.#unasked.delete(connection)
     this.#asked.delete(connection)
     this.#asked.add(connection)
-    const signal = AbortSignal.any([stopped, AbortSignal.timeout(ANSWER_TIMEOUT_MS)])
+    const signal = anySignal([stopped, AbortSignal.timeout(ANSWER_TIMEOUT_MS)])
     try {
       await this.#init.ask(connection.remotePeer, signal)
     } catch (error) {

@@ -2,6 +2,7 @@ import type { ComponentLogger, Libp2p, PeerId, Stream } from '@libp2p/interface'
 import type { KadDHT } from '@libp2p/kad-dht'
 import type { CID } from 'multiformats/cid'
 import { sha256 } from 'multiformats/hashes/sha2'
+import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { drained } from '../../../../protocols/shared/drain.ts'
 import { codeOf } from '../../../../protocols/shared/errors.ts'
 import { sendFrames } from '../../../../protocols/shared/frames.ts'
@@ -170,7 +171,7 @@ export class ProviderRecords implements Service {
 
   /** Never rejects. @returns those that no peer took */
   async #tell(roots: readonly CID[]): Promise<readonly CID[]> {
-    const signal = AbortSignal.any([this.#stopped.signal, AbortSignal.timeout(PROVIDE_TIMEOUT_MS)])
+    const signal = anySignal([this.#stopped.signal, AbortSignal.timeout(PROVIDE_TIMEOUT_MS)])
     try {
       const closest = await this.#closestTo(roots[0]!, signal)
       // In a mesh with fewer peers than that, every peer is among the closest to every root.
@@ -197,7 +198,7 @@ export class ProviderRecords implements Service {
   async #tellAll(peer: PeerId, all: readonly CID[]): Promise<boolean> {
     const roots = this.#told.takeNews(peer.toString(), all)
     if (roots.length === 0) return true
-    const signal = AbortSignal.any([this.#stopped.signal, AbortSignal.timeout(TELL_TIMEOUT_MS)])
+    const signal = anySignal([this.#stopped.signal, AbortSignal.timeout(TELL_TIMEOUT_MS)])
     let stream: Stream | undefined
     const { peerId } = this.#libp2p
     const addresses = this.#libp2p.getMultiaddrs()
@@ -229,7 +230,7 @@ export class ProviderRecords implements Service {
   async #provide(root: CID): Promise<boolean> {
     let isTaken = false
     try {
-      const signal = AbortSignal.any([this.#stopped.signal, AbortSignal.timeout(PROVIDE_TIMEOUT_MS)])
+      const signal = anySignal([this.#stopped.signal, AbortSignal.timeout(PROVIDE_TIMEOUT_MS)])
       for await (const event of this.#dht.provide(root, { signal }))
         isTaken ||= event.name === 'PEER_RESPONSE' && event.messageName === 'ADD_PROVIDER'
     } catch (error) {

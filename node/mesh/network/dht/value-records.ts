@@ -1,5 +1,6 @@
 import type { Libp2p } from '@libp2p/interface'
 import type { KadDHT } from '@libp2p/kad-dht'
+import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { codeOf } from '../../../../protocols/shared/errors.ts'
 import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
 import type { DhtDatastore } from './dht-datastore.ts'
@@ -88,7 +89,7 @@ export class ValueRecords {
     hear: (event: Event) => void,
   ): Promise<void> {
     try {
-      for await (const event of ask(AbortSignal.any([signal, AbortSignal.timeout(TIMEOUT_MS)]))) hear(event)
+      for await (const event of ask(anySignal([signal, AbortSignal.timeout(TIMEOUT_MS)]))) hear(event)
     } catch {
       signal.throwIfAborted()
     }

@@ -1,3 +1,4 @@
+import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import type { Service } from '../../../base/host/service.ts'
 
 /** Dials under way at once, and authors remembered as tried. */
@@ -32,7 +33,7 @@ export function createAuthorLookup(connect: (peerId: string, signal: AbortSignal
     const oldest = triedAt.keys().next().value
     if (triedAt.size > MAX_REMEMBERED && oldest !== undefined) triedAt.delete(oldest)
     dialling++
-    const signal = AbortSignal.any([abort.signal, AbortSignal.timeout(DIAL_TIMEOUT_MS)])
+    const signal = anySignal([abort.signal, AbortSignal.timeout(DIAL_TIMEOUT_MS)])
     void Promise.resolve()
       .then(() => connect(peerId, signal))
       .catch(() => triedAt.has(peerId) && triedAt.set(peerId, performance.now() - RETRY_AFTER_MS + RETRY_FAILED_MS))

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto'
 import type { AbortOptions, PeerId, PeerInfo } from '@libp2p/interface'
 import type { KadDHT, KadDHTComponents, QueryEvent } from '@libp2p/kad-dht'
+import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 
 /** The table is first refreshed after one to two times this, so that nodes do not all refresh at once. */
 const FIRST_REFRESH_MS = 60_000
@@ -120,7 +121,7 @@ async function* completed(
       .slice(0, CLOSEST)
   await note(lookup)
   const timeout = AbortSignal.timeout(REST_OF_LOOKUP.ms)
-  const options = { signal: signal === undefined ? timeout : AbortSignal.any([signal, timeout]) }
+  const options = { signal: signal === undefined ? timeout : anySignal([signal, timeout]) }
   let requests = 0
   async function askNext(): Promise<void> {
     const next = closest(({ state }) => state !== 'failed').find(({ state }) => state === 'named')

@@ -1,6 +1,7 @@
 import { isIP } from 'node:net'
 import type { Connection, IdentifyResult, Libp2p, PeerId, Stream } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
+import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { LinkedAbort } from '../../../../protocols/shared/linked-abort.ts'
 import { machineTime } from '../../../base/host/wall-clock.ts'
@@ -105,7 +106,7 @@ export class HolePunch {
   /** Dials past libp2p's queue, which would drop `initiator` and might make the dial wait. */
   #dial(peer: PeerId, addresses: Multiaddr[], options: DialOptions): Promise<Connection> {
     const targets = punchTargets(addresses, this.#init.listening()).map((one) => one.encapsulate(`/p2p/${peer}`))
-    const signal = AbortSignal.any([options.signal, this.#init.signal])
+    const signal = anySignal([options.signal, this.#init.signal])
     return Promise.any(
       targets.map(async (target) => {
         const key = target.toString()

@@ -1,5 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Connection, Libp2p, PeerId } from '@libp2p/interface'
+import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { messageOf } from '../../../../protocols/shared/errors.ts'
 import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
 import { BLOCKS_PROTOCOL } from '../../../../protocols/blocks/constants.ts'
@@ -84,7 +85,7 @@ export class Upgrades {
     const wholeMs = RETRY_MS[Math.min(attempt, RETRY_MS.length - 1)]!
     const leastMs = Math.min(wholeMs, SHORTEST_PAUSE_MS)
     await delay(leastMs, undefined, { signal: this.#signal }).catch(() => undefined)
-    await delay(wholeMs - leastMs, undefined, { signal: AbortSignal.any([this.#signal, news]) }).catch(() => undefined)
+    await delay(wholeMs - leastMs, undefined, { signal: anySignal([this.#signal, news]) }).catch(() => undefined)
   }
 
   /** Both ends dial the other's own addresses, since either may be the reachable one. The lower peer id leads the punch. */
@@ -96,7 +97,7 @@ export class Upgrades {
     const direct = addresses
       .map(({ multiaddr }) => withoutPeer(multiaddr).encapsulate(`/p2p/${peer}`))
       .filter((address) => !isRelayed(address) && (isOnThisMachine || scopeOf(address) !== 'machine'))
-    const signal = AbortSignal.any([this.#signal, AbortSignal.timeout(DIRECT_DIAL_TIMEOUT_MS)])
+    const signal = anySignal([this.#signal, AbortSignal.timeout(DIRECT_DIAL_TIMEOUT_MS)])
     const dial = direct.length === 0 ? undefined : this.#libp2p.dial(direct, { signal }).catch(() => undefined)
     await Promise.race([dial, delay(HEAD_START_MS, undefined, { signal: this.#signal })])
     const leads = this.#libp2p.peerId.toString() < peer.toString() && protocols.includes(DCUTR_PROTOCOL)
@@ -116,7 +117,7 @@ export class Upgrades {
     do await delay(GRACE_MS, undefined, { signal: this.#signal })
     while (graces-- > 0 && this.#isTransferring(peer))
     // The peer may have come through the relay because the direct connection is dead.
-    const signal = AbortSignal.any([this.#signal, AbortSignal.timeout(PING_TIMEOUT_MS)])
+    const signal = anySignal([this.#signal, AbortSignal.timeout(PING_TIMEOUT_MS)])
     await unlessAborted(partsOf(direct).muxer!.ping(), signal)
     const relayed = this.#open(peer).filter((connection) => !connection.direct)
     await Promise.all(relayed.map((one) => one.close({ signal }).catch((error: Error) => one.abort(error))))

@@ -1,6 +1,7 @@
 import { createSocket } from 'node:dgram'
 import { isIPv4 } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
+import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { readUpTo, sendRequest } from '../../../base/http/outgoing.ts'
 import { scopeOfHost } from '../addresses/address-scope.ts'
@@ -120,7 +121,7 @@ async function http(
   stop: AbortSignal,
   soap?: { body: string; action: string },
 ): Promise<string> {
-  const signal = AbortSignal.any([stop, AbortSignal.timeout(HTTP_TIMEOUT_MS)])
+  const signal = anySignal([stop, AbortSignal.timeout(HTTP_TIMEOUT_MS)])
   const headers = soap === undefined ? {} : { 'Content-Type': 'text/xml; charset="utf-8"', SOAPAction: soap.action }
   const options = { method: soap === undefined ? 'GET' : 'POST', headers, signal, localAddress: client, agent: false }
   const answer = await readUpTo(await sendRequest(url, { ...options, body: soap?.body }), MAX_DOCUMENT_BYTES)

@@ -3,6 +3,7 @@ import type { IncomingMessage } from 'node:http'
 import { Agent } from 'node:https'
 import { isIP } from 'node:net'
 import type { Subscription } from '../../../../protocols/push/index.ts'
+import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { printable } from '../../../base/cli/text.ts'
 import { readUpTo, sendRequest, wordsIn } from '../../../base/http/outgoing.ts'
@@ -65,7 +66,7 @@ export async function sendPush(
   dialOnlyPublic(agent, url, transport)
   const deadline = AbortSignal.timeout(TIMEOUT_MS)
   try {
-    const signal = AbortSignal.any([ended, deadline])
+    const signal = anySignal([ended, deadline])
     const response = await sendRequest(url, { method: 'POST', headers, body, agent, signal })
     const [failure, status] = [failureOf('push', response, nowMs), response.statusCode!]
     if (failure === undefined) return void response.destroy()

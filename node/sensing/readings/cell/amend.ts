@@ -1,3 +1,4 @@
+import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import type { KeyedLock } from '../../../../protocols/shared/keyed-lock.ts'
 import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
@@ -132,7 +133,7 @@ export class Amender {
     const { root } = (await this.#read(id, signal)).subject
     // A former member will never hand in anything more.
     if (root.mesh !== node.membership.meshId || node.membership.isRevoked(root.site, root.cell)) return true
-    const deadline = AbortSignal.any([signal, AbortSignal.timeout(SITE_MS)])
+    const deadline = anySignal([signal, AbortSignal.timeout(SITE_MS)])
     return unlessAborted(reader.handIn(id, deadline), deadline).then(
       () => true,
       () => (signal.throwIfAborted(), false),

@@ -2,6 +2,7 @@
 import { CID } from 'multiformats/cid'
 import { pinOf, sleeps, type Tree } from '../../../../consensus/cell-state/index.ts'
 import type { Member } from '../../../../protocols/admission/index.ts'
+import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import { memberId } from '../../../../protocols/shared/peer-id.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
@@ -115,7 +116,7 @@ async function copyToMember(node: NodeContext, { before, blocks }: Change, ended
   let failure: unknown
   for (const peerId of others.sort((a, b) => rank(b) - rank(a))) {
     try {
-      const push = await node.content.pushTo(memberId(peerId), AbortSignal.any([ended, AbortSignal.timeout(PUSH_MS)]))
+      const push = await node.content.pushTo(memberId(peerId), anySignal([ended, AbortSignal.timeout(PUSH_MS)]))
       await Promise.all(Array.from(blocks, ([cid, bytes]) => push.push(CID.parse(cid), bytes)))
       await push.finish()
       return [peerId]

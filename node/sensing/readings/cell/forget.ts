@@ -1,4 +1,5 @@
 import { entries, type Tree } from '../../../../consensus/cell-state/index.ts'
+import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
 import { ClaimEdit, pinChangesOf, without } from '../../../files/pins/index.ts'
@@ -48,7 +49,7 @@ export async function forget(ports: CellPorts, name: string, site: string, signa
   }
   await ports.node.pins?.removals?.forget(by)
   // Readers ask only the sites that have a record, so a site that goes on recording needs a new one at once.
-  const deadline = AbortSignal.any([signal, AbortSignal.timeout(SITE_MS)])
+  const deadline = anySignal([signal, AbortSignal.timeout(SITE_MS)])
   await unlessAborted(ports.reader.handIn({ signal: name, site: peerId }, deadline), deadline).catch(() => undefined)
   return count
 }

@@ -2,6 +2,7 @@ import { CID } from 'multiformats/cid'
 import { pinOf, storedClaims } from '../../../../consensus/cell-state/index.ts'
 import type { Member } from '../../../../protocols/admission/index.ts'
 import type { Answers, RequestOf } from '../../../../protocols/readings/index.ts'
+import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { KeyedLock } from '../../../../protocols/shared/keyed-lock.ts'
 import { holds, requireRight } from '../../../base/host/member-limit.ts'
@@ -54,7 +55,7 @@ export class CellServer {
     }
     const fetch = content.fetch([], { members: pinOf(this.#cell.tree, cid)?.allocations ?? [] })
     const timeout = AbortSignal.timeout(BLOCK_MS)
-    return fetch(CID.parse(cid), AbortSignal.any([signal, timeout])).catch((cause: unknown) => {
+    return fetch(CID.parse(cid), anySignal([signal, timeout])).catch((cause: unknown) => {
       if (!timeout.aborted) throw cause
       throw new CodedError(
         'E_CONTENT_NOT_FOUND',

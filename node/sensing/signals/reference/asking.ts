@@ -1,5 +1,6 @@
 // A light site of a large mesh, and a limited one, do not hear the other sites. They ask a full node of their cell.
 import type { PeerId } from '@libp2p/interface'
+import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { callPeer, serveCalls } from '../../../../protocols/shared/call.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { openStream } from '../../../../protocols/shared/open-stream.ts'
@@ -50,7 +51,7 @@ export async function askCell(node: NodeContext, shape: Shape, stopped: AbortSig
   let best: OtherSites | undefined
   for (let at = 0; at < Math.min(MAX_ASKED, connected.length); at++) {
     const peer = connected[(first + at) % connected.length]!
-    const signal = AbortSignal.any([stopped, AbortSignal.timeout(TIMEOUT_MS)])
+    const signal = anySignal([stopped, AbortSignal.timeout(TIMEOUT_MS)])
     try {
       const open = () => openStream(libp2p, peer, PHASES.id, { signal })
       const bytes = await callPeer(open, PHASES, request, { signal, maxBytes: othersCodec.maxBytes })

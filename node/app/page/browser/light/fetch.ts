@@ -1,6 +1,7 @@
 import type { ComponentLogger, Libp2p } from '@libp2p/interface'
 import { MemoryBlockstore } from 'blockstore-core'
 import { MemoryDatastore } from 'datastore-core'
+import { anySignal } from '../../../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../../../protocols/shared/errors.ts'
 import { Cancels } from '../../../../files/content/fetch/cancels.ts'
 import { createBlockExchange } from '../../../../files/content/helia.ts'
@@ -35,7 +36,7 @@ export async function fetchFile(libp2p: Libp2p, log: ComponentLogger, path: stri
   let timer = setTimeout(() => late.abort(), BLOCK_MS)
   const get = async (cid: typeof parsed.root, signal: AbortSignal): Promise<Uint8Array> => {
     try {
-      const { bytes } = await searchBlock(cid, { helia, cancels, signal: AbortSignal.any([signal, late.signal]) })
+      const { bytes } = await searchBlock(cid, { helia, cancels, signal: anySignal([signal, late.signal]) })
       clearTimeout(timer)
       timer = setTimeout(() => late.abort(), BLOCK_MS)
       return bytes

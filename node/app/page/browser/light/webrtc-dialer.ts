@@ -1,6 +1,7 @@
 import { isIP } from 'node:net'
 import type { Connection, Libp2p, PeerId } from '@libp2p/interface'
 import { multiaddr } from '@multiformats/multiaddr'
+import { anySignal } from '../../../../../protocols/shared/any-signal.ts'
 import { asError, CodedError } from '../../../../../protocols/shared/errors.ts'
 import { rest } from '../../../../../protocols/shared/pause.ts'
 import { Semaphore } from '../../../../../protocols/shared/semaphore.ts'
@@ -60,7 +61,7 @@ export function dialWebRtc(libp2p: Libp2p, stopped: AbortSignal): void {
 async function dial(libp2p: Libp2p, relayed: Connection, stopped: AbortSignal): Promise<{ ended: Promise<unknown> }> {
   const { logger, upgrader } = componentsOf(libp2p)
   const lent = new LentConnection(await findStun(libp2p, mayReceive, stopped))
-  const signal = AbortSignal.any([stopped, lent.ended, AbortSignal.timeout(CONNECT_TIMEOUT_MS)])
+  const signal = anySignal([stopped, lent.ended, AbortSignal.timeout(CONNECT_TIMEOUT_MS)])
   try {
     const answer = await sendOffer(relayed, descriptionOf(await unlessAborted(lent.offer.promise, signal)), signal)
     const candidates = answer.candidates.filter(({ host, port }) => isIP(host) !== 0 && mayReceive(host, port))

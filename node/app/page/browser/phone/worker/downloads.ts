@@ -1,4 +1,5 @@
 /** Fetches files into the browser's storage, and keeps the chosen ones there. */
+import { anySignal } from '../../../../../../protocols/shared/any-signal.ts'
 import { CodedError, codeOf } from '../../../../../../protocols/shared/errors.ts'
 import { sleep } from '../../../../../../protocols/shared/pause.ts'
 import { Semaphore } from '../../../../../../protocols/shared/semaphore.ts'
@@ -48,7 +49,7 @@ export class Downloads {
     const { hash } = wanted.entry
     if (!this.#running.has(hash)) {
       const cancel = new AbortController()
-      const file = this.#get(home, wanted, AbortSignal.any([stopped, cancel.signal])).finally(() => {
+      const file = this.#get(home, wanted, anySignal([stopped, cancel.signal])).finally(() => {
         this.#running.delete(hash)
         delete this.progress[hash]
         this.#onChange()
@@ -172,7 +173,7 @@ async function* piecesOf(home: Home, { folder, entry }: OfflineFile, signal: Abo
     const attempt = new AbortController()
     try {
       if (failures > 0) opened = await home.open(folder, signal)
-      const get = home.getter(opened, AbortSignal.any([signal, attempt.signal]))
+      const get = home.getter(opened, anySignal([signal, attempt.signal]))
       for await (const piece of readPieces(get, opened.keyring, entry.pieces.slice(done))) {
         ;[done, failures] = [done + 1, 0]
         yield piece

@@ -1,4 +1,5 @@
 /** A phone that has joined: its light node, and the chores that follow its folders. */
+import { anySignal } from '../../../../../../protocols/shared/any-signal.ts'
 import { sleep } from '../../../../../../protocols/shared/pause.ts'
 import type { LightError } from '../../light/messages.ts'
 import { LightNode } from '../../light/node.ts'
@@ -90,7 +91,7 @@ export class Member {
     const { home } = this
     for (;;) {
       const round = new AbortController()
-      const signal = AbortSignal.any([this.signal, round.signal])
+      const signal = anySignal([this.signal, round.signal])
       try {
         const ids = await home.list(signal)
         for (const id of ids) await home.open(id, signal)

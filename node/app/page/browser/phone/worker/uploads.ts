@@ -1,4 +1,5 @@
 /** The queue of uploads. A file leaves it only when the home cell has committed it, or when the person gives it up. */
+import { anySignal } from '../../../../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../../../../protocols/shared/errors.ts'
 import { readPieces } from '../../../../../files/folders/format/pieces.ts'
 import { Tree } from '../../../../../files/folders/format/tree.ts'
@@ -75,7 +76,7 @@ export class Uploads {
       if (upload.row.step !== 'waiting') continue
       const { id } = upload.queued
       try {
-        const savedAs = await this.#send(upload, home, AbortSignal.any([stopped, upload.cancel.signal]))
+        const savedAs = await this.#send(upload, home, anySignal([stopped, upload.cancel.signal]))
         await queue.delete(id)
         this.#show(upload, { step: 'done', savedAs })
       } catch (error) {
