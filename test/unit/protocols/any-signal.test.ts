@@ -25,6 +25,13 @@ describe('a combined signal without a listener', () => {
     expect(outer.aborted).to.equal(true)
   })
 
+  it('does not keep a source that had already timed out', async () => {
+    const sources = [stopped, AbortSignal.timeout(1)]
+    await eventually('the timeout has passed', () => sources[1].aborted)
+    expect(anySignal(sources).reason.name).to.equal('TimeoutError')
+    await collected(new WeakRef(sources.pop()))
+  })
+
   it('knows of a timeout that has been collected', async () => {
     const timeout = new WeakRef(AbortSignal.timeout(1))
     const signal = anySignal([stopped, timeout.deref()])
