@@ -123,7 +123,9 @@ describe('a cell of three containers whose clients write and read all the time',
     for (const minutes of [10, -10]) {
       await cell.end('b')
       await cell.start('b', TODAY, clockOff(minutes))
-      if ((await cell.leader()) !== 'b') await cell.kairos('b', 'cell', 'transfer', cell.peerId('b')).catch(() => '')
+      const leader = await cell.leader()
+      // The command can time out, because a leader with a wrong clock hands the leadership back.
+      if (leader !== 'b') await cell.kairos(leader, 'cell', 'transfer', cell.peerId('b')).catch(() => '')
       await clients.serves(ANSWERS)
     }
     await isSound()

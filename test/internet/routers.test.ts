@@ -2,7 +2,7 @@ import { expect } from 'chai'
 import { randomBytes } from 'node:crypto'
 import { writeFile } from 'node:fs/promises'
 import { eventually } from '../helpers/processes.ts'
-import { found, hasQuorum, join, linkOf, untilVoters, withInternet, type Host } from './harness/index.ts'
+import { found, hasQuorum, join, leaderOf, linkOf, untilVoters, withInternet, type Host } from './harness/index.ts'
 
 /** Founds a cell on the first host and lets the others join it, with nothing configured. */
 async function cellOf(server: Host, ...others: Host[]): Promise<void> {
@@ -51,7 +51,10 @@ describe('a cell of one server and two hidden hosts', () => {
       const [a, b] = [await internet.home('a', 'random-port'), await internet.home('b', 'random-port')]
       await cellOf(server, a, b)
       await untilLinked(a, b, 'relayed')
-      await server.did(['cell', 'transfer', 'a'])
+      // An election may have taken the leadership from the founder.
+      const leaderName = await eventually('the cell has a leader', () => leaderOf(server))
+      const leader = [server, a, b].find(({ name }) => name === leaderName)!
+      if (leader !== a) await leader.did(['cell', 'transfer', 'a'])
       await expectPinWorks(b, a)
     }))
 
