@@ -5,7 +5,7 @@ import { readConfigFile } from '../../node/app/start/configuration.ts'
 import { resolvePaths } from '../../node/base/config/paths.ts'
 import { lockHolder } from '../../node/base/storage/lock.ts'
 import { storageError } from '../../node/base/storage/storage-error.ts'
-import { CodedError } from '../../protocols/shared/errors.ts'
+import { CodedError, messageOf } from '../../protocols/shared/errors.ts'
 import { NODES, OMEGA, OPERATOR_WEIGHT, plannedConfig, type PlannedNode } from './plan.ts'
 import { kairos } from './cli.ts'
 
@@ -29,6 +29,8 @@ export interface PrepareOptions {
   daysPerSecond: number
   signal: AbortSignal
 }
+
+const JOIN_ATTEMPTS = 4
 
 const genesisFile = (root: string): string => join(root, 'genesis.json')
 const entryFile = (root: string, node: PlannedNode): string => join(root, `${node.name}.founder.json`)
@@ -111,11 +113,22 @@ export async function prepareGuests(nodes: PlacedNode[], options: PrepareOptions
     guests.map(async (node) => {
       if (!isMember(node)) {
         const ticket = await kairos(issuer.path, ['invite', '--role', node.role, '-q'], options.signal)
-        await kairos(node.path, ['join', ticket.trim(), '--name', node.name], options.signal)
+        await joinMesh(node, ticket.trim(), options.signal)
       }
       await configure(node, options)
     }),
   )
+}
+
+/** An election or a busy machine can delay an admission past its time limit. The ticket stays valid for the same key. */
+async function joinMesh(node: PlacedNode, ticket: string, signal: AbortSignal): Promise<void> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return void (await kairos(node.path, ['join', ticket, '--name', node.name], signal))
+    } catch (error) {
+      if (attempt === JOIN_ATTEMPTS || !/E_ADMISSION_(UNAVAILABLE|TIMEOUT)/.test(messageOf(error))) throw error
+    }
+  }
 }
 
 /** As `Promise.all`, but when one fails the others are waited for: none runs on after the launcher has ended. */

@@ -130,7 +130,7 @@ export const REFUSALS = {
   E_ADMISSION_UNAVAILABLE: refusal(
     'the node cannot admit at the moment',
     'try again later: the ticket is not lost',
-    "see this node's log: its own storage failed, it keeps as many redeemed tickets as it may, or it still lacks old revocations",
+    "see this node's log: its cell did not answer in time, its own storage failed, it keeps as many redeemed tickets as it may, or it still lacks old revocations",
   ),
 } as const satisfies Record<string, Refusal>
 

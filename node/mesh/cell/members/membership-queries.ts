@@ -29,7 +29,7 @@ import {
   type Member,
   type Ticket,
 } from '../../../../protocols/admission/index.ts'
-import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
+import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import type { CellRecord } from '../../membership/index.ts'
 import type { Commands, Request } from '../commands.ts'
 import type { CellState } from '../types.ts'
@@ -95,7 +95,7 @@ export function cellRecord(
       return markOfTickets()
     },
     async issue(ticket, certificate, name) {
-      if (state.applied === 0) await state.read().catch(() => Promise.reject(refuse('E_ADMISSION_UNAVAILABLE')))
+      if (state.applied === 0) await state.read().catch((error: unknown) => Promise.reject(unavailable(error)))
       const mark = markOfTickets()
       if (Buffer.compare(ticket.nonce.subarray(ticket.nonce.length - mark.length), mark) !== 0)
         throw refuse('E_TICKET_VOID')
@@ -108,10 +108,15 @@ export function cellRecord(
         return issued
       } catch (error) {
         const code = codeOf(error)
-        throw refuse(isTicketCode(code) ? code : 'E_ADMISSION_UNAVAILABLE')
+        throw isTicketCode(code) ? refuse(code) : unavailable(error)
       }
     },
   }
+}
+
+/** Only this node's owner sees the cause. The peer gets the code. */
+function unavailable(cause: unknown): CodedError {
+  return refuse('E_ADMISSION_UNAVAILABLE', messageOf(cause))
 }
 
 interface Issue {

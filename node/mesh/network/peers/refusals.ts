@@ -15,6 +15,8 @@ export interface Refusal {
 /** How many peers' last refusals are kept, and for how long they are reported. */
 const MAX_KEPT = 64
 const NEWS_MS = 10 * 60_000
+/** A peer that keeps dialling must not fill the log. */
+const WARN_EVERY_MS = 60_000
 
 /**
  * Counts refusals by code and reports them to watchers. Refusals of this node are also kept, so that its operator can
@@ -25,6 +27,7 @@ export class Refusals {
   readonly #count: (refusal: Refusal) => void
   readonly #events: EventLog
   readonly #log: Log
+  #warnedAt = -Infinity
 
   constructor(init: { metrics: Metrics; events: EventLog; log: Log }) {
     const labels = ['code', 'side'] as const
@@ -37,13 +40,21 @@ export class Refusals {
   add(refusal: Refusal): void {
     this.#count(refusal)
     this.#events.publish('peer.refused', { ...refusal })
-    if (refusal.side === 'local') return this.#log.debug('refused a peer', { ...refusal })
+    if (refusal.side === 'local') return this.#logOwn(refusal)
     this.#log.warn('a peer refused this node', { ...refusal })
     const key = refusal.peerId ?? ''
     this.#kept.delete(key)
     this.#kept.set(key, { ...refusal, at: performance.now() })
     const oldest = this.#kept.keys().next().value
     if (this.#kept.size > MAX_KEPT && oldest !== undefined) this.#kept.delete(oldest)
+  }
+
+  /** A failure of this node needs its owner's attention, unlike a peer's fault. */
+  #logOwn(refusal: Refusal): void {
+    if (refusal.code !== 'E_ADMISSION_UNAVAILABLE' || performance.now() - this.#warnedAt < WARN_EVERY_MS)
+      return this.#log.debug('refused a peer', { ...refusal })
+    this.#warnedAt = performance.now()
+    this.#log.warn('this node could not admit a peer', { ...refusal })
   }
 
   /** Forgets a peer's earlier refusal once the peer is connected. */
