@@ -1,6 +1,7 @@
 import { constants, existsSync } from 'node:fs'
 import { access, mkdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
 import { readConfigFile } from '../../node/app/start/configuration.ts'
 import { resolvePaths } from '../../node/base/config/paths.ts'
 import { lockHolder } from '../../node/base/storage/lock.ts'
@@ -30,7 +31,8 @@ export interface PrepareOptions {
   signal: AbortSignal
 }
 
-const JOIN_ATTEMPTS = 4
+const JOIN_ATTEMPTS = 6
+const JOIN_PAUSE_MS = 1_000
 
 const genesisFile = (root: string): string => join(root, 'genesis.json')
 const entryFile = (root: string, node: PlannedNode): string => join(root, `${node.name}.founder.json`)
@@ -127,6 +129,7 @@ async function joinMesh(node: PlacedNode, ticket: string, signal: AbortSignal): 
       return void (await kairos(node.path, ['join', ticket, '--name', node.name], signal))
     } catch (error) {
       if (attempt === JOIN_ATTEMPTS || !/E_ADMISSION_(UNAVAILABLE|TIMEOUT)/.test(messageOf(error))) throw error
+      await delay(JOIN_PAUSE_MS, undefined, { signal })
     }
   }
 }

@@ -148,12 +148,19 @@ class AdmissionEncrypter implements ConnectionEncrypter {
     await line.turnAway(code, lingerMs, error instanceof Challenge ? error.bytes : undefined)
     await hangUp(connection, REFUSAL_LINGER_MS)
     const refused = refusalError(code, 'local', code === codeOf(error) ? messageOf(error) : undefined, error)
-    this.#report(code, 'local', refused.message, remotePeer)
+    const cause = error instanceof Error && code === codeOf(error) ? error.cause : error
+    this.#report(code, 'local', refused.message, remotePeer, cause)
     return refused
   }
 
-  #report(code: string, side: 'local' | 'remote', message: string, remote?: PeerId): void {
-    this.#host.refused({ ...(remote === undefined ? {} : { peerId: remote.toString() }), code, side, message })
+  #report(code: string, side: 'local' | 'remote', message: string, remote?: PeerId, cause?: unknown): void {
+    this.#host.refused({
+      ...(remote === undefined ? {} : { peerId: remote.toString() }),
+      code,
+      side,
+      message,
+      ...(cause !== undefined && { cause: messageOf(cause) }),
+    })
   }
 }
 

@@ -130,16 +130,16 @@ export const REFUSALS = {
   E_ADMISSION_UNAVAILABLE: refusal(
     'the node cannot admit at the moment',
     'try again later: the ticket is not lost',
-    "see this node's log: its cell did not answer in time, its own storage failed, it keeps as many redeemed tickets as it may, or it still lacks old revocations",
+    "see this node's log: its cell did not answer in time, its own storage failed, its list of used tickets is full, or it still lacks old revocations",
   ),
 } as const satisfies Record<string, Refusal>
 
 export type RefusalCode = keyof typeof REFUSALS
 
 /** An error of our own check, before it is known which side reads it. */
-export function refuse(code: RefusalCode, detail?: string): CodedError {
+export function refuse(code: RefusalCode, detail?: string, cause?: unknown): CodedError {
   const { message, hint } = REFUSALS[code]
-  return new CodedError(code, detail === undefined ? message : `${message}: ${detail}`, { hint })
+  return new CodedError(code, detail === undefined ? message : `${message}: ${detail}`, { hint, cause })
 }
 
 /** A TPM may need longer than a handshake lasts, so its challenge ends the connection like a refusal. */

@@ -175,6 +175,8 @@ export interface RefusalInfo {
   /** Who refused: this node (`local`) or the other one (`remote`). */
   side: 'local' | 'remote'
   message: string
+  /** What failed on this node. It may name local paths, so it is only logged. */
+  cause?: string
 }
 
 /** What the encrypter asks of the node. */

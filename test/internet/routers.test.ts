@@ -52,9 +52,11 @@ describe('a cell of one server and two hidden hosts', () => {
       await cellOf(server, a, b)
       await untilLinked(a, b, 'relayed')
       // An election may have taken the leadership from the founder.
-      const leaderName = await eventually('the cell has a leader', () => leaderOf(server))
-      const leader = [server, a, b].find(({ name }) => name === leaderName)!
-      if (leader !== a) await leader.did(['cell', 'transfer', 'a'])
+      await eventually('a leads', async () => {
+        const leader = await leaderOf(server)
+        await [server, b].find(({ name }) => name === leader)?.kairos(['cell', 'transfer', 'a'])
+        return leader === 'a'
+      })
       await expectPinWorks(b, a)
     }))
 

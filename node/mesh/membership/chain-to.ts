@@ -20,7 +20,8 @@ export function chainTo(
   const chain: Certificate[] = []
   for (let peerId = member; founderOf(genesis, peerId) === undefined && !isGranted(peerId); peerId = chain[0]!.issuer) {
     const certificate = certificateOf(peerId)
-    if (certificate === undefined || chain.length === MAX_CHAIN_DEPTH) throw refuse('E_ADMISSION_UNAVAILABLE')
+    if (certificate === undefined || chain.length === MAX_CHAIN_DEPTH)
+      throw refuse('E_ADMISSION_UNAVAILABLE', 'it cannot complete the chain of certificates')
     chain.unshift(certificate)
   }
   return chain

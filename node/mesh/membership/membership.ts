@@ -453,7 +453,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
 /** Waits for a part of a node that has just started. @throws {CodedError} E_ADMISSION_UNAVAILABLE */
 async function soon<T>(coming: Promise<T>): Promise<T> {
   const part = await Promise.race([coming, delay(START_WAIT_MS, undefined, { ref: false })])
-  if (part === undefined) throw refuse('E_ADMISSION_UNAVAILABLE')
+  if (part === undefined) throw refuse('E_ADMISSION_UNAVAILABLE', 'it is still starting')
   return part
 }
 

@@ -92,7 +92,8 @@ export class TicketLedger {
     if (again !== undefined) return certificateCodec.decode(again.certificate)
     if (ticket.expires <= now || ticket.expires <= ledger.forgotten) throw refuse('E_TICKET_EXPIRED')
     if (uses.length >= ticket.uses) throw refuse('E_TICKET_USED')
-    if (ledger.redemptions.length >= MAX_REDEMPTIONS) throw refuse('E_ADMISSION_UNAVAILABLE')
+    if (ledger.redemptions.length >= MAX_REDEMPTIONS)
+      throw refuse('E_ADMISSION_UNAVAILABLE', 'its list of used tickets is full')
     const certificate = await issue(ledger.redemptions.map((each) => certificateCodec.decode(each.certificate)))
     const redemption = {
       ticket: ticket.nonce,

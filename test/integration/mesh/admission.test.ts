@@ -118,11 +118,18 @@ describe('admission between two nodes over TCP', () => {
     store.put = () => Promise.reject(new Error('disk full at /secret/path'))
     const fatal: unknown[] = []
     const broken = membership(m, m.alpha, { store, fatal: (error) => fatal.push(error) })
+    const reported = new Promise((resolve) => broken.addEventListener('refused', ({ detail }) => resolve(detail)))
     const listener = await start(m.alpha.key, admitting(broken.host))
     const dialer = await start(scene.stranger.key, admitting(liar(await ticketed({})(scene))), 0)
     const error = refusalFrom(await failureOf(dialer.dial(listener.getMultiaddrs())))
     expect(error?.code).to.equal('E_ADMISSION_UNAVAILABLE')
     expect(error?.message).not.to.contain('secret')
+    expect(await reported)
+      .to.have.property('cause')
+      .that.includes('disk full')
+    expect(await reported)
+      .to.have.property('message')
+      .that.does.not.include('secret')
     expect(fatal).to.have.length(1)
   })
 

@@ -23,6 +23,6 @@ describe('a guest of the local mesh', () => {
       eventually('the refusal', () => log.includes('E_ADMISSION_UNAVAILABLE')).then(() => cell.run('b')),
     ])
     expect(isMember(relay)).to.equal(true)
-    expect(log).to.match(/cannot admit at the moment: .*(leader|quorum)/)
+    expect(log).to.match(/"reason":"the cell has no leader.*could not admit/)
   })
 })

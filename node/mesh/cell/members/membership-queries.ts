@@ -29,7 +29,7 @@ import {
   type Member,
   type Ticket,
 } from '../../../../protocols/admission/index.ts'
-import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
+import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import type { CellRecord } from '../../membership/index.ts'
 import type { Commands, Request } from '../commands.ts'
 import type { CellState } from '../types.ts'
@@ -114,9 +114,8 @@ export function cellRecord(
   }
 }
 
-/** Only this node's owner sees the cause. The peer gets the code. */
 function unavailable(cause: unknown): CodedError {
-  return refuse('E_ADMISSION_UNAVAILABLE', messageOf(cause))
+  return refuse('E_ADMISSION_UNAVAILABLE', undefined, cause)
 }
 
 interface Issue {

@@ -37,10 +37,11 @@ export class Refusals {
     this.#log = init.log
   }
 
-  add(refusal: Refusal): void {
+  /** The cause stays out of the event, which other members can read in the journal. */
+  add({ cause, ...refusal }: Refusal & { cause?: string }): void {
     this.#count(refusal)
     this.#events.publish('peer.refused', { ...refusal })
-    if (refusal.side === 'local') return this.#logOwn(refusal)
+    if (refusal.side === 'local') return this.#logOwn(refusal, cause)
     this.#log.warn('a peer refused this node', { ...refusal })
     const key = refusal.peerId ?? ''
     this.#kept.delete(key)
@@ -50,11 +51,15 @@ export class Refusals {
   }
 
   /** A failure of this node needs its owner's attention, unlike a peer's fault. */
-  #logOwn(refusal: Refusal): void {
+  #logOwn(refusal: Refusal, cause: string | undefined): void {
     if (refusal.code !== 'E_ADMISSION_UNAVAILABLE' || performance.now() - this.#warnedAt < WARN_EVERY_MS)
-      return this.#log.debug('refused a peer', { ...refusal })
+      return this.#log.debug('refused a peer', { ...refusal, cause })
     this.#warnedAt = performance.now()
-    this.#log.warn('this node could not admit a peer', { ...refusal })
+    this.#log.warn('this node could not admit a peer', {
+      peerId: refusal.peerId,
+      code: refusal.code,
+      reason: cause ?? refusal.message,
+    })
   }
 
   /** Forgets a peer's earlier refusal once the peer is connected. */
