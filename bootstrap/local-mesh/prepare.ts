@@ -1,12 +1,12 @@
 import { constants, existsSync } from 'node:fs'
 import { access, mkdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { setTimeout as delay } from 'node:timers/promises'
 import { readConfigFile } from '../../node/app/start/configuration.ts'
 import { resolvePaths } from '../../node/base/config/paths.ts'
 import { lockHolder } from '../../node/base/storage/lock.ts'
 import { storageError } from '../../node/base/storage/storage-error.ts'
 import { CodedError, messageOf } from '../../protocols/shared/errors.ts'
+import { sleep } from '../../protocols/shared/pause.ts'
 import { NODES, OMEGA, OPERATOR_WEIGHT, plannedConfig, type PlannedNode } from './plan.ts'
 import { kairos } from './cli.ts'
 
@@ -129,7 +129,7 @@ async function joinMesh(node: PlacedNode, ticket: string, signal: AbortSignal): 
       return void (await kairos(node.path, ['join', ticket, '--name', node.name], signal))
     } catch (error) {
       if (attempt === JOIN_ATTEMPTS || !/E_ADMISSION_(UNAVAILABLE|TIMEOUT)/.test(messageOf(error))) throw error
-      await delay(JOIN_PAUSE_MS, undefined, { signal })
+      await sleep(JOIN_PAUSE_MS, signal)
     }
   }
 }
