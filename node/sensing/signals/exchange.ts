@@ -17,13 +17,12 @@ import { signalsTopic } from './feature.ts'
 import type { Identity } from './oscillators/peers.ts'
 import type { OwnSignal } from './own-signal.ts'
 import type { MeshReference } from './reference/reference.ts'
+import { SITE_MS } from './reference/steady.ts'
 import type { PeerSites } from './sites.ts'
 
 export const TICK_MS = 1000
 /** The pause between messages if no slot is due sooner. Recordings are also sent at this pace. */
 const SLOW_MS = 10_000
-/** The pause of a site in a large mesh while the mesh is the reference, because its slots have further to go. */
-const SITE_MS = 5000
 /** With this many slots of each signal that does not feed the chain, the largest message still fits its limit. */
 const NAMED_SLOTS = 32
 /** An empty list is sent a few times, because gossip may lose the news that the last signal was removed. */

@@ -105,10 +105,12 @@ interface LargeMeshInit {
   /** The full nodes of each cell. */
   members?: number
   gridOf(cell: number, site: number): Grid
+  /** The newest slots that a site has not sent yet when a round begins. */
+  unsentOf?(site: number): number
 }
 
 /** The full nodes' views of a large mesh. What they hand on and answer passes through the codecs. Sites lie on three phases. */
-export function largeMesh({ random, cells: count, sitesOfCell, members = 1, gridOf }: LargeMeshInit) {
+export function largeMesh({ random, cells: count, sitesOfCell, members = 1, gridOf, unsentOf }: LargeMeshInit) {
   let next = 0
   const cells = Array.from({ length: count }, (_, cell) => ({
     name: `cell-${cell}`,
@@ -120,6 +122,8 @@ export function largeMesh({ random, cells: count, sitesOfCell, members = 1, grid
     Array.from({ length: sitesOfCell }, (__, site) => ({
       peerId: `site-${cell}-${site}`,
       series: new SlotSeries(SHAPE),
+      own: new SlotSeries(SHAPE),
+      unsent: unsentOf?.(site) ?? 0,
       isStalled: false,
       counts: true,
       grid: gridOf(cell, site),
@@ -144,8 +148,11 @@ export function largeMesh({ random, cells: count, sitesOfCell, members = 1, grid
     /** Makes the slots up to `end`, and begins a round. @returns the full nodes that spoke */
     roundAt(end: number): string[] {
       for (; next <= end; next++)
-        for (const { series, grid, lag, isStalled } of sites.flat())
-          if (!isStalled) series.add(slotAt(next, grid(next) + lag + (3 * normal(random)) / 360))
+        for (const { series, own, unsent, grid, lag, isStalled } of sites.flat()) {
+          if (!isStalled) own.add(slotAt(next, grid(next) + lag + (3 * normal(random)) / 360))
+          const sent = own.slots.get(START_S + next - unsent)
+          if (sent !== undefined) series.add(sent)
+        }
       const said = nodes.flatMap(({ peerId, view, isDown }) => {
         const steady = isDown ? undefined : view.beginRound()
         return steady === undefined
@@ -157,7 +164,7 @@ export function largeMesh({ random, cells: count, sitesOfCell, members = 1, grid
       return said.map(({ peerId }) => peerId)
     },
     t(cell: number, site: number): number {
-      return syncOf(readingOf(sites[cell]![site]!.series, unpackOthers(othersCodec.decode(answer(cell, site)))))
+      return syncOf(readingOf(sites[cell]![site]!.own, unpackOthers(othersCodec.decode(answer(cell, site)))))
     },
   }
 }

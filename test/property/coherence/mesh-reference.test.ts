@@ -113,6 +113,27 @@ describe('the sites of a large mesh, whose cells hand on one steady site', () =>
     }
   })
 
+  seeded('keep their lock beside an island in a cell of three, whichever site has sent last', (random, mains) => {
+    for (const island of [0, 1, 2])
+      for (const from of [51, 54, 57]) {
+        const gridOf = (cell, site) => (cell === 0 && site === island ? shifted(mains, from, 0.15) : mains)
+        const mesh = largeMesh({ random, cells: 2, sitesOfCell: 3, gridOf, unsentOf: (site) => [0, 1, 5][site] })
+        for (const end of [50, 60, 70, 80]) {
+          mesh.roundAt(end)
+          const healthy = [mesh.t(0, (island + 1) % 3), mesh.t(0, (island + 2) % 3), mesh.t(1, 0)]
+          expect(Math.min(...healthy), `slot ${end}, island ${island} from ${from}`).to.be.above(0.98)
+          if (end >= 70) expect(mesh.t(0, island)).to.equal(0)
+        }
+      }
+  })
+
+  seeded('do not wait for a site whose slots are far behind', (random, mains) => {
+    const gridOf = (cell, site) => (cell === 0 && site === 0 ? shifted(mains, 75, 0.15) : mains)
+    const mesh = largeMesh({ random, cells: 1, sitesOfCell: 5, gridOf, unsentOf: (site) => (site === 4 ? 20 : 0) })
+    mesh.roundAt(80)
+    expect([0, 1, 2, 3].map((site) => mesh.t(0, site) > 0.98)).to.eql([false, true, true, true])
+  })
+
   seeded('never count their own slots as another site’s', (random, mains) => {
     const mesh = largeMesh({ random, cells: 1, sitesOfCell: 2, gridOf: (_, site) => shifted(mains, 0, 0.05 * site) })
     mesh.roundAt(60)

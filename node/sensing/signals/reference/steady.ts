@@ -5,6 +5,10 @@ import { pairWindows, type Series } from '../pairs.ts'
 import type { Feed } from '../sites.ts'
 import { pack, unpack } from './packing.ts'
 
+/** The pause of a site in a large mesh while the mesh is the reference, because its slots have further to go. */
+export const SITE_MS = 5000
+/** Each site sends at its own point in the round, so the slots of a punctual one can be this far behind the others'. */
+const MAX_LATE_MS = SITE_MS + 1000
 /** These bound the work, however many sites a cell has. */
 const MAX_JUDGES = 48
 const MAX_CANDIDATES = 8
@@ -31,9 +35,23 @@ function meanT(series: Series, others: readonly Series[]): number {
   return scores.reduce((sum, score) => sum + score, 0) / Math.max(1, others.length)
 }
 
+const endOf = ({ series }: Feed): number => series.newest!.number
+
+/**
+ * The newest slot that all punctual sites have sent. A later one would leave out the same site in every round, and in a
+ * cell of three an island would then be one of the two steady sites.
+ *
+ * @param sites - at least one
+ */
+function commonEnd(sites: readonly Feed[]): number {
+  const ends = sites.map(endOf).toSorted((a, b) => a - b)
+  const earliest = ends[(ends.length - 1) >> 1]! - Math.ceil((1000 * MAX_LATE_MS) / sites[0]!.series.slotUs)
+  return ends.find((end) => end >= earliest)!
+}
+
 /**
  * Finds the two sites that are most in step with the rest of their cell. The second stands in where the first would be
- * compared with itself. Their slots end where half of the sites' slots end, so that none is handed on unchecked.
+ * compared with itself. Their slots end where those of the punctual sites end, so that none is handed on unchecked.
  *
  * @param sites - the sites of one cell that have the same shape and have not stalled
  * @param outside - the steady sites of other cells
@@ -43,8 +61,8 @@ export function steadiest(sites: readonly Feed[], outside: readonly Series[]): S
   const judges = spread(sorted, MAX_JUDGES).filter(
     ({ series }) => isRhythm(series) && pairWindows(series, series).nEff >= MIN_EFFECTIVE_SAMPLES,
   )
-  const endOf = ({ series }: Feed): number => series.newest!.number
-  const end = judges.map(endOf).toSorted((a, b) => a - b)[(judges.length - 1) >> 1]!
+  if (judges.length === 0) return []
+  const end = commonEnd(judges)
   const upToDate = judges.filter((judge) => endOf(judge) >= end && judge.series.slots.has(end))
   const sample = spread(outside, MAX_CANDIDATES)
   const scored = spread(upToDate, MAX_CANDIDATES).flatMap(({ peerId, series: whole }) => {
