@@ -56,11 +56,14 @@ export class FourSites {
   }
 
   epochThat(what: string, holds: (epoch: EpochDocument) => boolean): Promise<EpochDocument> {
+    let latest: unknown
     const look = async () => {
-      const answer = await this.mesh.call<EpochDocument>('alpha', 'epochs/show')
+      const answer = (latest = await this.mesh.call<EpochDocument>('alpha', 'epochs/show'))
       return answer.ok && holds(answer.data) && answer.data
     }
-    return eventually(`an epoch that ${what}`, look, LONGEST_START_MS)
+    return eventually(`an epoch that ${what}`, look, LONGEST_START_MS).catch((error: Error) => {
+      throw new Error(`${error.message}; the latest is ${JSON.stringify(latest)}`, { cause: error })
+    })
   }
 
   allLocked(): Promise<EpochDocument> {

@@ -117,14 +117,31 @@ describe('the sites of a large mesh, whose cells hand on one steady site', () =>
     for (const island of [0, 1, 2])
       for (const from of [51, 54, 57]) {
         const gridOf = (cell, site) => (cell === 0 && site === island ? shifted(mains, from, 0.15) : mains)
-        const mesh = largeMesh({ random, cells: 2, sitesOfCell: 3, gridOf, unsentOf: (site) => [0, 1, 5][site] })
+        const mesh = largeMesh({ random, cells: 1, sitesOfCell: 3, gridOf, unsentOf: (site) => [0, 1, 5][site] })
         for (const end of [50, 60, 70, 80]) {
           mesh.roundAt(end)
-          const healthy = [mesh.t(0, (island + 1) % 3), mesh.t(0, (island + 2) % 3), mesh.t(1, 0)]
+          const healthy = [mesh.t(0, (island + 1) % 3), mesh.t(0, (island + 2) % 3)]
           expect(Math.min(...healthy), `slot ${end}, island ${island} from ${from}`).to.be.above(0.98)
           if (end >= 70) expect(mesh.t(0, island)).to.equal(0)
         }
       }
+  })
+
+  seeded('keep their lock beside an island in a cell of three whose third site is late', (random, mains) => {
+    const gridOf = (_, site) => (site === 1 ? shifted(mains, 60, 0.15) : mains)
+    const mesh = largeMesh({ random, cells: 1, sitesOfCell: 3, gridOf, unsentOf: (site) => [0, 0, 9][site] })
+    mesh.roundAt(80)
+    expect([0, 1, 2].map((site) => mesh.t(0, site) > 0.98)).to.eql([true, false, true])
+  })
+
+  seeded('keep their lock although an island ends with a slot that all others have lost', (random, mains) => {
+    const gridOf = (_, site) => (site === 4 ? shifted(mains, 0, 0.15) : mains)
+    const mesh = largeMesh({ random, cells: 1, sitesOfCell: 5, gridOf, unsentOf: (site) => (site === 4 ? 4 : 0) })
+    for (const end of [75, 76, 80]) {
+      for (const site of mesh.sites[0]!.slice(0, 4)) site.isStalled = end === 76
+      mesh.roundAt(end)
+    }
+    expect([0, 1, 2, 3, 4].map((site) => mesh.t(0, site) > 0.98)).to.eql([true, true, true, true, false])
   })
 
   seeded('do not wait for a site whose slots are far behind', (random, mains) => {

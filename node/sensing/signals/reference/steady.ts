@@ -4,6 +4,7 @@ import { isRhythm } from '../frequency.ts'
 import { pairWindows, type Series } from '../pairs.ts'
 import type { Feed } from '../sites.ts'
 import { pack, unpack } from './packing.ts'
+import { LEAST_T } from './rules.ts'
 
 /** The pause of a site in a large mesh while the mesh is the reference, because its slots have further to go. */
 export const SITE_MS = 5000
@@ -35,18 +36,20 @@ function meanT(series: Series, others: readonly Series[]): number {
   return scores.reduce((sum, score) => sum + score, 0) / Math.max(1, others.length)
 }
 
-const endOf = ({ series }: Feed): number => series.newest!.number
-
 /**
- * The newest slot that all punctual sites have sent. A later one would leave out the same site in every round, and in a
- * cell of three an island would then be one of the two steady sites.
+ * The newest of the recent slots that the most sites have sent. A later one would leave out the same site in every round,
+ * and that site could not tell which of the others has become an island.
  *
  * @param sites - at least one
  */
 function commonEnd(sites: readonly Feed[]): number {
-  const ends = sites.map(endOf).toSorted((a, b) => a - b)
-  const earliest = ends[(ends.length - 1) >> 1]! - Math.ceil((1000 * MAX_LATE_MS) / sites[0]!.series.slotUs)
-  return ends.find((end) => end >= earliest)!
+  const median = sites.map(({ series }) => series.newest!.number).toSorted((a, b) => a - b)[(sites.length - 1) >> 1]!
+  const length = 1 + Math.ceil((1000 * MAX_LATE_MS) / sites[0]!.series.slotUs)
+  const senders = Array.from(
+    { length },
+    (_, back) => sites.filter(({ series }) => series.slots.has(median - back)).length,
+  )
+  return median - senders.indexOf(Math.max(...senders))
 }
 
 /**
@@ -63,7 +66,7 @@ export function steadiest(sites: readonly Feed[], outside: readonly Series[]): S
   )
   if (judges.length === 0) return []
   const end = commonEnd(judges)
-  const upToDate = judges.filter((judge) => endOf(judge) >= end && judge.series.slots.has(end))
+  const upToDate = judges.filter(({ series }) => series.slots.has(end))
   const sample = spread(outside, MAX_CANDIDATES)
   const scored = spread(upToDate, MAX_CANDIDATES).flatMap(({ peerId, series: whole }) => {
     const series = unpack(pack(whole, end))
@@ -71,5 +74,13 @@ export function steadiest(sites: readonly Feed[], outside: readonly Series[]): S
     const rest = judges.flatMap((judge) => (judge.peerId === peerId ? [] : judge.series))
     return { peerId, series, score: meanT(series, rest) + OUTSIDE_SAY * meanT(series, sample) }
   })
-  return scored.toSorted((a, b) => b.score - a.score).slice(0, 2)
+  const [first, ...next] = scored.toSorted((a, b) => b.score - a.score)
+  if (first === undefined) return []
+  // In a cell of three with a late site, the only other candidate may be an island.
+  const late = judges
+    .filter(({ series }) => series.newest!.number < end)
+    .map(({ peerId, series }) => ({ peerId, series: unpack(pack(series)) }))
+  const second =
+    [...next.slice(0, 1), ...late].find(({ series }) => meanT(first.series, [series]) >= LEAST_T) ?? next[0]
+  return second === undefined ? [first] : [first, second]
 }
