@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import * as dagCbor from '@ipld/dag-cbor'
 import { CID } from 'multiformats/cid'
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { keyOf } from '../../../protocols/shared/key-of.ts'
 import type { Sublevel, Write } from '../../base/storage/sublevel.ts'
@@ -11,6 +12,7 @@ import type { Tenant } from './commands.ts'
 const MIN_BLOCK_BYTES = 256
 const MAX_NEW_BLOCKS = 1_048_576
 const SWEEP_ROWS = 4096
+const BRIEF_WAIT_MS = 2000
 
 interface Total extends Pick<Tenant, 'added' | 'freed'> {
   /** Only rows of this round count. Older rows still tell the size of a block, so a recount reads no leaf. */
@@ -32,6 +34,12 @@ export interface Walk {
   signal: AbortSignal
   /** Called with the cost of each new block. It throws to end the walk. */
   charge?: (bytes: number) => void
+}
+
+/** A restored host may have lost many roots, and the tenant waits for their count. Leaves are large, so they keep their time. */
+function impatient({ get, signal }: Walk, root: string): Walk {
+  const briefly = (ended: AbortSignal): AbortSignal => anySignal([ended, AbortSignal.timeout(BRIEF_WAIT_MS)])
+  return { signal, get: (cid, ended) => get(cid, isLeaf(cid) && String(cid) !== root ? ended : briefly(ended)) }
 }
 
 /**
@@ -63,10 +71,14 @@ export class Ledger {
     if (this.#total.added === added && this.#total.freed === freed) return
     const isRecount = this.#total.freed !== freed
     if (isRecount) this.#total = { round: randomUUID().slice(0, 8), bytes: 0, added: '', freed }
+    let hasLoss = false
     for (const root of roots()) {
       // A root that has lost a block must not stop the tenant from sending it again.
-      const addition = await this.measure(root, walk).catch(() => walk.signal.throwIfAborted())
-      if (addition && addition.rows.size > 0) await this.add(addition, '')
+      const addition = await this.measure(root, hasLoss ? impatient(walk, root) : walk).catch(() =>
+        walk.signal.throwIfAborted(),
+      )
+      if (addition === undefined) hasLoss = true
+      else if (addition.rows.size > 0) await this.add(addition, '')
     }
     await this.add({ bytes: 0, rows: new Map() }, added)
     if (isRecount) await this.#deleteRows(([round]) => round !== this.#total.round)

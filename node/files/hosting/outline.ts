@@ -9,6 +9,7 @@ import { code as RAW } from 'multiformats/codecs/raw'
 import { sha256 } from 'multiformats/hashes/sha2'
 import { z } from 'zod'
 import type { HostedHead } from '../../../protocols/host/index.ts'
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { holdsOf, isHeld, newMark } from './tenant-edit.ts'
 import type { Tenants } from './tenants.ts'
@@ -16,6 +17,8 @@ import type { Tenants } from './tenants.ts'
 const MAX_BLOCKS = 20_000
 const MAX_READ_BYTES = 67_108_864
 const READS_AT_ONCE = 16
+/** All roots that are not in this node's store share this wait, because a tenant's call may depend on it. */
+const SEARCH_MS = 5000
 
 /** An outline is dropped without retention, so it must not be able to stand in for another root. Raw links cannot. */
 const outline = z.strictObject({
@@ -63,12 +66,15 @@ export class Outlines {
     this.#subject = subject
   }
 
-  /** Returns the outlines among these roots, with the version of each. */
+  /** Returns the outlines among these roots, with the version of each. One that is missed is retained like any root. */
   async among(roots: readonly string[], signal: AbortSignal): Promise<Map<string, string>> {
-    const [get, found] = [this.#node.content.fetching(), new Map<string, string>()]
+    const { content } = this.#node
+    const [fetch, found] = [content.fetching(), new Map<string, string>()]
+    const searching = anySignal([signal, AbortSignal.timeout(SEARCH_MS)])
+    const get: Get = async (cid) => (await content.stored(cid)) ?? fetch(cid, searching)
     for (const cid of roots.map((root) => CID.parse(root)).filter(({ code }) => code === dagCbor.code)) {
       // A root that this host has lost must not keep the tenant from replacing it.
-      const decoded = await get(cid, signal).then(dagCbor.decode, () => signal.throwIfAborted())
+      const decoded = await get(cid).then(dagCbor.decode, () => signal.throwIfAborted())
       const version = outlineIn(decoded)?.lacks
       if (version !== undefined) found.set(String(cid), version)
     }
