@@ -1,7 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import * as dagCbor from '@ipld/dag-cbor'
 import { CID } from 'multiformats/cid'
-import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { keyOf } from '../../../protocols/shared/key-of.ts'
 import type { Sublevel, Write } from '../../base/storage/sublevel.ts'
@@ -12,7 +11,6 @@ import type { Tenant } from './commands.ts'
 const MIN_BLOCK_BYTES = 256
 const MAX_NEW_BLOCKS = 1_048_576
 const SWEEP_ROWS = 4096
-const BRIEF_WAIT_MS = 2000
 
 interface Total extends Pick<Tenant, 'added' | 'freed'> {
   /** Only rows of this round count. Older rows still tell the size of a block, so a recount reads no leaf. */
@@ -36,10 +34,9 @@ export interface Walk {
   charge?: (bytes: number) => void
 }
 
-/** A restored host may have lost many roots, and the tenant waits for their count. Leaves are large, so they keep their time. */
-function impatient({ get, signal }: Walk, root: string): Walk {
-  const briefly = (ended: AbortSignal): AbortSignal => anySignal([ended, AbortSignal.timeout(BRIEF_WAIT_MS)])
-  return { signal, get: (cid, ended) => get(cid, isLeaf(cid) && String(cid) !== root ? ended : briefly(ended)) }
+interface Recount extends Walk {
+  /** Returns the roots whose first block nobody has. */
+  lostAmong(roots: readonly string[]): Promise<ReadonlySet<string>>
 }
 
 /**
@@ -67,17 +64,18 @@ export class Ledger {
     return this.#total
   }
 
-  async catchUp({ added, freed }: Tenant, roots: () => string[], walk: Walk): Promise<void> {
+  async catchUp({ added, freed }: Tenant, roots: () => string[], walk: Recount): Promise<void> {
     if (this.#total.added === added && this.#total.freed === freed) return
     const isRecount = this.#total.freed !== freed
     if (isRecount) this.#total = { round: randomUUID().slice(0, 8), bytes: 0, added: '', freed }
-    let hasLoss = false
-    for (const root of roots()) {
+    const all = roots()
+    let lost: ReadonlySet<string> | undefined
+    for (const [at, root] of all.entries()) {
+      walk.signal.throwIfAborted()
+      if (lost?.has(root)) continue
       // A root that has lost a block must not stop the tenant from sending it again.
-      const addition = await this.measure(root, hasLoss ? impatient(walk, root) : walk).catch(() =>
-        walk.signal.throwIfAborted(),
-      )
-      if (addition === undefined) hasLoss = true
+      const addition = await this.measure(root, walk).catch(() => walk.signal.throwIfAborted())
+      if (addition === undefined) lost ??= await walk.lostAmong(all.slice(at + 1).filter((one) => !this.#knows(one)))
       else if (addition.rows.size > 0) await this.add(addition, '')
     }
     await this.add({ bytes: 0, rows: new Map() }, added)
@@ -136,6 +134,13 @@ export class Ledger {
     this.#total = { round: '', bytes: 0, added: '', freed: '' }
     await this.#store.del(this.#cell)
     await this.#deleteRows(() => true)
+  }
+
+  /** Whether a root has been counted, or can be counted without reading it. */
+  #knows(root: string): boolean {
+    const cid = CID.parse(root)
+    const row = this.#read(cid)
+    return row !== undefined && (isLeaf(cid) || row[0] === this.#total.round)
   }
 
   #keyOf(multihash: Uint8Array): Uint8Array {

@@ -11,6 +11,7 @@ import { z } from 'zod'
 import type { HostedHead } from '../../../protocols/host/index.ts'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import { searchRoots } from './lost-roots.ts'
 import { holdsOf, isHeld, newMark } from './tenant-edit.ts'
 import type { Tenants } from './tenants.ts'
 
@@ -18,7 +19,7 @@ const MAX_BLOCKS = 20_000
 const MAX_READ_BYTES = 67_108_864
 const READS_AT_ONCE = 16
 /** All roots that are not in this node's store share this wait, because a tenant's call may depend on it. */
-const SEARCH_MS = 5000
+const SEARCH_MS = 10_000
 
 /** An outline is dropped without retention, so it must not be able to stand in for another root. Raw links cannot. */
 const outline = z.strictObject({
@@ -68,15 +69,15 @@ export class Outlines {
 
   /** Returns the outlines among these roots, with the version of each. One that is missed is retained like any root. */
   async among(roots: readonly string[], signal: AbortSignal): Promise<Map<string, string>> {
-    const { content } = this.#node
-    const [fetch, found] = [content.fetching(), new Map<string, string>()]
-    const searching = anySignal([signal, AbortSignal.timeout(SEARCH_MS)])
-    const get: Get = async (cid) => (await content.stored(cid)) ?? fetch(cid, searching)
-    for (const cid of roots.map((root) => CID.parse(root)).filter(({ code }) => code === dagCbor.code)) {
+    const [{ content }, found] = [this.#node, new Map<string, string>()]
+    const candidates = roots.filter((root) => CID.parse(root).code === dagCbor.code)
+    await searchRoots(content, candidates, anySignal([signal, AbortSignal.timeout(SEARCH_MS)]))
+    signal.throwIfAborted()
+    for (const root of candidates) {
       // A root that this host has lost must not keep the tenant from replacing it.
-      const decoded = await get(cid).then(dagCbor.decode, () => signal.throwIfAborted())
-      const version = outlineIn(decoded)?.lacks
-      if (version !== undefined) found.set(String(cid), version)
+      const bytes = await content.stored(CID.parse(root)).catch(() => undefined)
+      const version = bytes && outlineIn(dagCbor.decode(bytes))?.lacks
+      if (version !== undefined) found.set(root, version)
     }
     return found
   }

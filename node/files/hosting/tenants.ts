@@ -10,6 +10,7 @@ import { isoOf } from '../pins/index.ts'
 import { tenants, holds, type Tenant } from './commands.ts'
 import { editTenant, holdsOf, newMark, type TenantEdit } from './tenant-edit.ts'
 import { Ledger, type Addition } from './ledger.ts'
+import { searchRoots } from './lost-roots.ts'
 import type { TenantDocument } from './schemas.ts'
 
 const DEADLINES = 'host'
@@ -220,7 +221,9 @@ export class Tenants {
       holdsOf(tree, cell)
         .flatMap(({ cid }) => (pinOf(tree, cid) === undefined ? [] : [cid]))
         .toArray()
-    await this.#ledgerOf(cell).catchUp(tenant, roots, { get: this.#node.content.fetching(), signal })
+    const { content } = this.#node
+    const lostAmong = (some: readonly string[]): Promise<Set<string>> => searchRoots(content, some, signal)
+    await this.#ledgerOf(cell).catchUp(tenant, roots, { get: content.fetching(), lostAmong, signal })
     return tenant
   }
 

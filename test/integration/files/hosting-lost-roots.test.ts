@@ -1,8 +1,10 @@
+import { setImmediate } from 'node:timers/promises'
 import * as dagCbor from '@ipld/dag-cbor'
 import { expect } from 'chai'
 import { CID } from 'multiformats/cid'
 import { sha256 } from 'multiformats/hashes/sha2'
 import { Ledger } from '../../../node/files/hosting/ledger.ts'
+import { searchRoots } from '../../../node/files/hosting/lost-roots.ts'
 import { Outlines } from '../../../node/files/hosting/outline.ts'
 import { sleep } from '../../../protocols/shared/pause.ts'
 
@@ -11,23 +13,32 @@ const rootOf = async (bytes) => String(CID.createV1(dagCbor.code, await sha256.d
 const outline = dagCbor.encode({ lacks: 'a version', sequence: 1, blocks: [] })
 const kept = await rootOf(outline)
 const lost = await Promise.all(Array.from({ length: 50 }, (_, at) => rootOf(dagCbor.encode(at))))
-const stored = async (cid) => (String(cid) === kept ? outline : undefined)
 
-/** Only the search for the first lost root ends by itself. */
-async function get(cid, ended) {
-  if (String(cid) === lost[0]) throw new Error('nobody sent the block')
-  return (await stored(cid)) ?? sleep(3_600_000, ended)
+/** Another node has the root `kept`. The search for any other root fails when `search` ends. */
+function contentWith(search: (ended: AbortSignal) => Promise<unknown>): any {
+  let isFetched = false
+  const get = async (cid, ended) => {
+    ended.throwIfAborted()
+    if (String(cid) !== kept) return search(ended).then(() => Promise.reject(new Error('nobody sent the block')))
+    isFetched = true
+    return outline
+  }
+  return { fetching: () => get, stored: async (cid) => (isFetched && String(cid) === kept ? outline : undefined) }
 }
 
-describe('a host whose roots nobody has any more', () => {
-  it('counts the other roots without a whole search for each lost one', async () => {
+describe('a host with fifty roots that nobody has any more', () => {
+  it('counts the other roots after five timeouts in a row', async () => {
+    let timeouts = 0
+    const content = contentWith(async () => (timeouts = await setImmediate(timeouts + 1)))
     const ledger = new Ledger({ getSync() {}, async batch() {}, async *entries() {} } as any, 'alpha')
-    await ledger.catchUp({ added: 'a', freed: 'f' } as any, () => [lost[0], lost[1], kept], { get, signal })
-    expect(ledger.bytes).to.equal(256)
+    const walk = { get: content.fetching(), lostAmong: (roots) => searchRoots(content, roots, signal), signal }
+    await ledger.catchUp({ added: 'a', freed: 'f' } as any, () => [...lost, kept], walk)
+    expect([ledger.bytes, timeouts]).to.eql([256, 5])
   })
 
-  it('finds its outline among any number of them', async () => {
-    const outlines = new Outlines({ content: { stored, fetching: () => get } } as any, {} as any, 'alpha', 'folder:1')
-    expect([...(await outlines.among([...lost, kept], signal))]).to.eql([[kept, 'a version']])
+  it('finds an outline at another node, and does not wait for the searches to end', async () => {
+    const content = contentWith((ended) => sleep(3_600_000, ended))
+    const outlines = new Outlines({ content } as any, {} as any, 'alpha', 'folder:1')
+    expect([...(await outlines.among(lost.toSpliced(5, 0, kept), signal))]).to.eql([[kept, 'a version']])
   })
 })
