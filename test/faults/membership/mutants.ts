@@ -30,6 +30,7 @@ export const MUTANTS: Mutant[] = [
       ['node/mesh/cell/members/departed.ts', "if (entry?.status !== 'left') return", 'return'],
       ['node/mesh/cell/recovery/generation-watch.ts', "?.status ?? 'active') === 'active'", "?.status) !== 'revoked'"],
       ['node/mesh/membership/verifier.ts', 'if (isLeft && ', 'if (false && '],
+      ['node/ops/recover/diagnose-cell.ts', 'if (rivals.length === 0) return', 'return'],
     ],
     steps: [[['leave', 0, 'voter']]],
     failure: /was stopped by a new generation/,
