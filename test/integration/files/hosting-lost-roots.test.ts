@@ -6,7 +6,7 @@ import { sha256 } from 'multiformats/hashes/sha2'
 import { Ledger } from '../../../node/files/hosting/ledger.ts'
 import { searchRoots } from '../../../node/files/hosting/lost-roots.ts'
 import { Outlines } from '../../../node/files/hosting/outline.ts'
-import { sleep } from '../../../protocols/shared/pause.ts'
+import { unlessAborted } from '../../../protocols/shared/unless-aborted.ts'
 
 const { signal } = new AbortController()
 const rootOf = async (bytes) => String(CID.createV1(dagCbor.code, await sha256.digest(bytes)))
@@ -37,7 +37,7 @@ describe('a host with fifty roots that nobody has any more', () => {
   })
 
   it('finds an outline at another node, and does not wait for the searches to end', async () => {
-    const content = contentWith((ended) => sleep(3_600_000, ended))
+    const content = contentWith((ended) => unlessAborted(new Promise(() => {}), ended))
     const outlines = new Outlines({ content } as any, {} as any, 'alpha', 'folder:1')
     expect([...(await outlines.among(lost.toSpliced(5, 0, kept), signal))]).to.eql([[kept, 'a version']])
   })
