@@ -83,25 +83,36 @@ function unplacedFiles(trace: string): Set<string> {
   return new Set([...waiting.values()].flatMap((names) => [...names]).filter((name) => name.endsWith('.data')))
 }
 
-/** @returns what is wrong with the store after what was acknowledged; empty when nothing is */
-export async function losses(path: string, { held, deleted }: Acknowledged): Promise<string[]> {
+/**
+ * @param read has the sizes of the blocks that earlier calls have read, which this call only lists and counts
+ * @returns what is wrong with the store after what was acknowledged; empty when nothing is
+ */
+export async function losses(
+  path: string,
+  { held, deleted }: Acknowledged,
+  read = new Map<string, number>(),
+): Promise<string[]> {
   const wrong: string[] = []
   const store = await openBlockStore(path, { onDamaged: (cid) => wrong.push(`damaged ${cid}`) })
   for (const cid of held) if (!(await store.has(CID.parse(cid)))) wrong.push(`lost ${cid}`)
   for (const cid of deleted) if (await store.has(CID.parse(cid))) wrong.push(`back again ${cid}`)
   await store.close()
   const again = await openBlockStore(path, { onDamaged: (cid) => wrong.push(`damaged ${cid}`) })
-  wrong.push(...(await miscounts(again)))
+  wrong.push(...(await miscounts(again, read)))
   await again.close()
   return wrong
 }
 
 /** What was never acknowledged may be there, but whole. Such files are indexed in the background, and then it counts again. */
-async function miscounts(store: BlockStore): Promise<string[]> {
+async function miscounts(store: BlockStore, read: Map<string, number>): Promise<string[]> {
   const [counted, sizes] = [await store.count(), [] as number[]]
-  for await (const { bytes } of store.getAll()) sizes.push((await collect(bytes)).byteLength)
+  for await (const { cid, bytes } of store.getAll()) {
+    const size = read.get(cid.toString()) ?? (await collect(bytes)).byteLength
+    read.set(cid.toString(), size)
+    sizes.push(size)
+  }
   const [total, usedBytes] = [sizes.reduce((sum, size) => sum + size, 0), await store.usedBytes()]
-  if (counted !== (await store.count())) return miscounts(store)
+  if (counted !== (await store.count())) return miscounts(store, read)
   return [
     ...(total === usedBytes ? [] : [`counts ${usedBytes} of ${total} bytes`]),
     ...(sizes.length === counted ? [] : [`counts ${counted} of ${sizes.length} blocks`]),

@@ -29,10 +29,12 @@ describe('the block store on a real disk', function () {
 
   it(`loses nothing that it acknowledged, and serves no half block, in ${KILLS} kills -9`, async () => {
     const all: Acknowledged = { held: new Set(), deleted: new Set() }
+    const read = new Map<string, number>()
     for (let kill = 0; kill < KILLS; kill++) {
       merge(all, await writeUntilKilled(blocks(), randomInt(1, 300)))
-      expect(await losses(blocks(), all)).to.deep.equal([])
+      expect(await losses(blocks(), all, read)).to.deep.equal([])
     }
+    expect(await losses(blocks(), all), 'with every block read again').to.deep.equal([])
     expect(all.held.size).to.be.greaterThan(0)
   })
 
@@ -42,13 +44,15 @@ describe('the block store on a real disk', function () {
       this.skip()
     }
     const all: Acknowledged = { held: new Set(), deleted: new Set() }
+    const read = new Map<string, number>()
     let gone = 0
     for (let cut = 0; cut < POWER_CUTS; cut++) {
       const trace = join(directory, `${cut}.trace`)
       merge(all, await writeUntilKilled(blocks(), randomInt(50, 300), trace))
       gone += await keepSynced(blocks(), trace)
-      expect(await losses(blocks(), all)).to.deep.equal([])
+      expect(await losses(blocks(), all, read)).to.deep.equal([])
     }
+    expect(await losses(blocks(), all), 'with every block read again').to.deep.equal([])
     console.log(`      ${all.held.size} blocks acknowledged; the cuts took ${gone} bytes that were not`)
   })
 
