@@ -5,8 +5,8 @@ import { meshMutantOf } from '../simulation/mesh/mutants.ts'
 import { OPTIONS, type MeshScheduleOptions } from '../simulation/mesh/options.ts'
 import { huntMesh, simulateMesh } from '../simulation/mesh/run.ts'
 
-/** Of four nodes: one validator alone decided, with an extension that nobody else took, and the mesh stood still. */
-const ONCE_FAILED = [122, 224]
+/** Of four nodes, one alone decides. It passes on extensions that nobody else takes, or none, which could halt the mesh. */
+const ONCE_FAILED = [122, 224, 511_569_626]
 const BUDGET_MS = 60_000
 
 /** About one in thirty-five forks; `--mesh --faulty 2` shows more. */

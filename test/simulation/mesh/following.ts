@@ -1,4 +1,4 @@
-import type { checkFinal } from '../../../consensus/chain/index.ts'
+import { isWhole, type checkFinal, type Decided } from '../../../consensus/chain/index.ts'
 import type { Life } from './life.ts'
 import type { MeshNode } from './node.ts'
 import type { SyncedEpoch } from './packets.ts'
@@ -82,11 +82,22 @@ export class Following {
   /** @returns how many were of use */
   async #accept(from: MeshNode, epochs: readonly SyncedEpoch[]): Promise<number> {
     let taken = 0
-    for (const epoch of epochs) {
-      if (!this.#life.isAlive) break
-      const { state } = this.#life.application
-      const { verify } = this.#world.keys.ports
-      const result = this.#check(state, [epoch.block, epoch.certificate], verify)
+    if (!this.#life.isAlive) return taken
+    const decided = this.#verified(from, epochs)
+    // As in `EpochIntake`, an epoch without vote extensions needs its successor, because nobody can build on it.
+    const last = decided.at(-1)
+    if (last !== undefined && !isWhole(last.certificate)) decided.pop()
+    for (const { block, certificate } of decided)
+      if (this.#life.isAlive && (await this.#life.mesh.synced(block, certificate))) taken++
+    return taken
+  }
+
+  /** @returns the valid epochs that follow on the state here */
+  #verified(from: MeshNode, epochs: readonly SyncedEpoch[]): Decided[] {
+    const decided: Decided[] = []
+    let { state } = this.#life.application
+    for (const { block, certificate } of epochs) {
+      const result = this.#check(state, [block, certificate], this.#world.keys.ports.verify)
       if (typeof result === 'string') {
         // It may be final here by now.
         if (result === 'E_EPOCH_HEIGHT') continue
@@ -94,9 +105,9 @@ export class Following {
         this.#world.observer.distrusted(this.#node, from, result)
         break
       }
-      const block = { value: result.value, bytes: epoch.block }
-      if (await this.#life.mesh.synced(block, result.certificate)) taken++
+      decided.push({ block: { value: result.value, bytes: block }, certificate: result.certificate })
+      state = result.state
     }
-    return taken
+    return decided
   }
 }
