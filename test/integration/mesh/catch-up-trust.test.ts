@@ -1,6 +1,7 @@
 import type { Libp2p } from '@libp2p/interface'
 import { expect } from 'chai'
 import { join } from 'node:path'
+import { certificateCodec, plain } from '../../../consensus/chain/index.ts'
 import { cidText, type Checkpoint } from '../../../consensus/light/text.ts'
 import { Epochs } from '../../../node/app/page/browser/light/epochs.ts'
 import { openDatabase } from '../../../node/base/storage/database.ts'
@@ -187,6 +188,35 @@ describe('whom a node believes when it catches up', () => {
   it('tells a restored validator that it has signed later epochs', async () => {
     const { skipped } = await meet(17, peers.pruned, { self: { key: mesh.validators[0]!.key, cell: 'alpha' } })
     expect(skipped!.signed).to.equal(HEAD)
+  })
+
+  it('lets a validator skip to an epoch without vote extensions only if the next one is final', async () => {
+    const four = new TestMesh({ alpha: 1, beta: 1, gamma: 1, delta: 1 })
+    four.advanceTo(HEAD + 1)
+    const peer = await serve(four, 4)
+    const stripped = four.finals.map(({ bytes, certificate }) => ({
+      height: certificate.height,
+      block: bytes,
+      certificate: certificateCodec.encode(plain(certificate)),
+    }))
+    const sending = (...later) => ({
+      client: {
+        ...syncClient(self),
+        async *range(_peer, from, count) {
+          yield* [...stripped.slice(0, HEAD), ...later].slice(from - 1, from - 1 + count)
+        },
+      },
+    })
+    const validator = { self: { key: four.cell('beta')[0].key, cell: 'beta' } }
+    const unsigned = { ...stripped[HEAD], certificate: stripped[HEAD - 1].certificate }
+    for (const liar of [sending(), sending(unsigned)]) {
+      const met = await meet(3, peer, { ...validator, ...liar }, four)
+      expect(met.outcome).to.equal('waits')
+      expect(met.navigator.problem.message).to.contain(`epoch ${HEAD} without its vote extensions`)
+    }
+    expect(await outcome(3, peer, { ...validator, ...sending(stripped[HEAD]) }, four)).to.equal('signatures')
+    expect(await outcome(3, peer, validator, four)).to.equal('signatures')
+    expect(await outcome(3, peer, sending(), four), 'a node without a vote').to.equal('signatures')
   })
 
   const alone = { ...late, self: { key: new TestNode('beta', 'beta').key, cell: 'beta' } }

@@ -7,7 +7,7 @@ import { operatorOf } from '../attestation-proposer.ts'
 import { fetchCheckpoint, type Asking, type Beginning } from '../checkpoint.ts'
 import type { LocalChain } from '../epochs/local-chain.ts'
 import type { Source } from '../sync/sync-peers.ts'
-import { completeOffer, lastSigned, readOffer, verifyOffer, type Offer } from './offer.ts'
+import { checkContinuable, completeOffer, lastSigned, readOffer, verifyOffer, type Offer } from './offer.ts'
 import type { ChainTrust } from './trust.ts'
 
 /** A node replays this many epochs rather than skip them, even if it keeps fewer. */
@@ -201,12 +201,16 @@ export class Navigator {
   }
 
   async #fetch(source: Source, isBlocked: boolean, asking: Asking): Promise<Omit<Skip, 'signed'>> {
-    const { configured } = this.#init
+    const { configured, self } = this.#init
     // A new node gets all epochs from its checkpoint onward, if the peer still has the state of that height.
     const exact = this.isBeginning && (await fetchCheckpoint(source.peer, configured!, asking).catch(() => undefined))
     if (exact) return { ...exact, basis: 'checkpoint' }
     const { offer, basis } = await this.#trustedOffer(source, isBlocked, asking.signal)
-    return { ...(await completeOffer(offer, source.peer, asking)), basis }
+    const found = await completeOffer(offer, source.peer, asking)
+    // A validator of that epoch may still be needed to decide it, and one of the next must build on it.
+    if ([found.state.lastValidators, found.state.validators].some((set) => powerOf(set, self.key) > 0))
+      await checkContinuable(found, source.peer, asking)
+    return { ...found, basis }
   }
 
   async #trustedOffer(

@@ -4,6 +4,7 @@ import {
   certificateCodec,
   checkFinal,
   cidOfSet,
+  isWhole,
   stateCodec,
   type MeshState,
 } from '../../../../consensus/chain/index.ts'
@@ -83,6 +84,23 @@ export async function completeOffer({ content, target }: Offer, peer: PeerId, as
     return { epoch, state: final.state, before }
   }
   throw new CodedError('E_SYNC_SHORT', `the peer did not send its epoch ${height}`)
+}
+
+/**
+ * Checks that the chain can go on after an epoch, by the rule that `EpochIntake` applies to replayed ones.
+ *
+ * @throws {CodedError} E_EPOCH_EXTENSION if the epoch has neither its vote extensions nor a final successor
+ */
+export async function checkContinuable({ epoch, state }: Beginning, peer: PeerId, asking: Asking): Promise<void> {
+  const { client, verify, signal } = asking
+  // The block after a recovery carries no certificate.
+  if (state.lastValidators.length === 0 || isWhole(certificateCodec.decode(epoch.certificate))) return
+  for await (const { block, certificate } of client.range(peer, state.height + 1, 1, signal))
+    if (typeof checkFinal(state, [block, certificate], verify) !== 'string') return
+  throw new CodedError(
+    'E_EPOCH_EXTENSION',
+    `the peer sent epoch ${state.height} without its vote extensions, and no final epoch after it`,
+  )
 }
 
 /** @returns the height of the last of a peer's recent epochs that this key has provably signed, or 0 */
