@@ -190,33 +190,55 @@ describe('whom a node believes when it catches up', () => {
     expect(skipped!.signed).to.equal(HEAD)
   })
 
-  it('lets a validator skip to an epoch without vote extensions only if the next one is final', async () => {
+  const stripped = ({ bytes, certificate }) => ({
+    height: certificate.height,
+    block: bytes,
+    certificate: certificateCodec.encode(plain(certificate)),
+  })
+  /** The peer answers each request for a range from these epochs, without their vote extensions. */
+  const stripping = (finals) => ({
+    client: {
+      ...syncClient(self),
+      async *range(_peer, from, count) {
+        yield* finals.slice(from - 1, from - 1 + count).map(stripped)
+      },
+    },
+  })
+
+  it('lets a validator skip to an epoch without vote extensions only if the next is final, or a person names it', async () => {
     const four = new TestMesh({ alpha: 1, beta: 1, gamma: 1, delta: 1 })
     four.advanceTo(HEAD + 1)
-    const peer = await serve(four, 4)
-    const stripped = four.finals.map(({ bytes, certificate }) => ({
-      height: certificate.height,
-      block: bytes,
-      certificate: certificateCodec.encode(plain(certificate)),
-    }))
-    const sending = (...later) => ({
-      client: {
-        ...syncClient(self),
-        async *range(_peer, from, count) {
-          yield* [...stripped.slice(0, HEAD), ...later].slice(from - 1, from - 1 + count)
-        },
-      },
-    })
+    const [peer, upToHead] = [await serve(four, 4), four.finals.slice(0, HEAD)]
     const validator = { self: { key: four.cell('beta')[0].key, cell: 'beta' } }
-    const unsigned = { ...stripped[HEAD], certificate: stripped[HEAD - 1].certificate }
-    for (const liar of [sending(), sending(unsigned)]) {
-      const met = await meet(3, peer, { ...validator, ...liar }, four)
+    const unsigned = { ...four.finals[HEAD], certificate: upToHead.at(-1).certificate }
+    for (const finals of [upToHead, [...upToHead, unsigned]]) {
+      const met = await meet(3, peer, { ...validator, ...stripping(finals) }, four)
       expect(met.outcome).to.equal('waits')
       expect(met.navigator.problem.message).to.contain(`epoch ${HEAD} without its vote extensions`)
     }
-    expect(await outcome(3, peer, { ...validator, ...sending(stripped[HEAD]) }, four)).to.equal('signatures')
+    expect(await outcome(3, peer, { ...validator, ...stripping(four.finals) }, four)).to.equal('signatures')
     expect(await outcome(3, peer, validator, four)).to.equal('signatures')
-    expect(await outcome(3, peer, sending(), four), 'a node without a vote').to.equal('signatures')
+    const configured = { height: HEAD, cid: upToHead.at(-1).block.value }
+    expect(await outcome(3, peer, { ...validator, ...stripping(upToHead), configured }, four)).to.equal('checkpoint')
+  })
+
+  it('asks for no vote extensions on a sole validator, or on a node without a vote', async () => {
+    for (const node of [{ self: { key: mesh.validators[0].key, cell: 'alpha' } }, {}])
+      expect(await outcome(17, peers.pruned, { ...node, ...stripping(mesh.finals) })).to.equal('signatures')
+  })
+
+  it('skips after all if the peer that claims the next epoch has brought it no further for 30 s', async () => {
+    let ms = 0
+    const { navigator, localChain } = await meet(3, peers.whole, { elapsed: () => ms })
+    const [peer, signal] = [peers.pruned.peerId, AbortSignal.timeout(30_000)]
+    const liar = { peer: peers.whole.peerId, height: 5, lowest: 1 }
+    const sources = [liar, { peer, ...(await syncClient(self).head(peer, signal)) }]
+    const { bytes, block, certificate } = mesh.finals[3]
+    await localChain.application.commit({ value: block.value, bytes }, certificate)
+    for (ms of [30_000, 59_000]) expect(await navigator.choose(sources, signal)).to.deep.equal([liar])
+    ms = 60_000
+    await navigator.choose(sources, signal)
+    expect(localChain.state.height).to.equal(HEAD)
   })
 
   const alone = { ...late, self: { key: new TestNode('beta', 'beta').key, cell: 'beta' } }

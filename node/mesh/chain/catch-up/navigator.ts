@@ -14,6 +14,8 @@ import type { ChainTrust } from './trust.ts'
 const ALWAYS_REPLAYED = 1024
 /** How long a node waits for a better peer to connect before it takes the second-best way. */
 const GRACE_MS = 8_000
+/** How long replay may bring no final epoch before the node turns to the peers that have pruned the next one. */
+const NO_PROGRESS_MS = 30_000
 /** An offer can be a megabyte, so each peer is asked for one at most this often. */
 const RETRY_MS = 3_000
 
@@ -62,6 +64,7 @@ export class Navigator {
   readonly #init: NavigatorInit
   readonly #askedAt = new Map<string, number>()
   #waitingSince: number | undefined
+  #behindSince: { readonly height: number; readonly at: number } | undefined
   #failure: string | undefined
   #isReplayVouched = false
   #isFirstCatchUp: boolean
@@ -88,6 +91,8 @@ export class Navigator {
     const { height } = this.#state
     this.#isFirstCatchUp &&= height === 0 || this.#init.trust.isExpired
     const ahead = sources.filter((source) => source.height > height)
+    if (ahead.length === 0) this.#behindSince = undefined
+    else if (this.#behindSince?.height !== height) this.#behindSince = { height, at: this.#init.elapsed() }
     const allowed = this.#replayable(sources)
     const isBlocked = ahead.length > 0 ? !allowed.some((source) => ahead.includes(source)) : allowed.length === 0
     this.#waitingSince = isBlocked ? (this.#waitingSince ?? this.#init.elapsed()) : this.#stillWaiting
@@ -177,7 +182,11 @@ export class Navigator {
     if (this.isBeginning) return ahead
     if (keep === 0) return isBlocked && this.#hasWaited ? ahead : []
     if (isBlocked || (this.#explicit !== undefined && this.#needsVoucher)) return ahead
-    return ahead.filter(({ height }) => height - this.#state.height > Math.max(keep, ALWAYS_REPLAYED))
+    const own = this.#state.height
+    const isHeldUp = this.#init.elapsed() - (this.#behindSince?.at ?? Infinity) >= NO_PROGRESS_MS
+    return ahead.filter(
+      ({ height, lowest }) => height - own > Math.max(keep, ALWAYS_REPLAYED) || (isHeldUp && lowest > own + 1),
+    )
   }
 
   async #find(sources: readonly Source[], isBlocked: boolean, signal: AbortSignal): Promise<Skip | undefined> {
@@ -201,16 +210,23 @@ export class Navigator {
   }
 
   async #fetch(source: Source, isBlocked: boolean, asking: Asking): Promise<Omit<Skip, 'signed'>> {
-    const { configured, self } = this.#init
+    const { configured } = this.#init
     // A new node gets all epochs from its checkpoint onward, if the peer still has the state of that height.
     const exact = this.isBeginning && (await fetchCheckpoint(source.peer, configured!, asking).catch(() => undefined))
     if (exact) return { ...exact, basis: 'checkpoint' }
     const { offer, basis } = await this.#trustedOffer(source, isBlocked, asking.signal)
     const found = await completeOffer(offer, source.peer, asking)
-    // A validator of that epoch may still be needed to decide it, and one of the next must build on it.
-    if ([found.state.lastValidators, found.state.validators].some((set) => powerOf(set, self.key) > 0))
-      await checkContinuable(found, source.peer, asking)
+    if (this.#needsExtensions(found.state)) await checkContinuable(found, source.peer, asking)
     return { ...found, basis }
+  }
+
+  /** A validator of the state's last epoch may still be needed to decide it, and one of the next must build on it. */
+  #needsExtensions({ height, lastValidators, validators }: MeshState): boolean {
+    const isOwn = ({ key }: { key: Uint8Array }): boolean => equalBytes(key, this.#init.self.key)
+    // A sole validator signs its extension anew, and a recovery epoch has none.
+    if (lastValidators.every(isOwn)) return false
+    // A person may name the last epoch that is left, in order to recover from it.
+    return this.#explicit?.height !== height && [...lastValidators, ...validators].some(isOwn)
   }
 
   async #trustedOffer(

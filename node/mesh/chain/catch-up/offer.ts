@@ -93,8 +93,7 @@ export async function completeOffer({ content, target }: Offer, peer: PeerId, as
  */
 export async function checkContinuable({ epoch, state }: Beginning, peer: PeerId, asking: Asking): Promise<void> {
   const { client, verify, signal } = asking
-  // The block after a recovery carries no certificate.
-  if (state.lastValidators.length === 0 || isWhole(certificateCodec.decode(epoch.certificate))) return
+  if (isWhole(certificateCodec.decode(epoch.certificate))) return
   for await (const { block, certificate } of client.range(peer, state.height + 1, 1, signal))
     if (typeof checkFinal(state, [block, certificate], verify) !== 'string') return
   throw new CodedError(
