@@ -14,6 +14,10 @@ describe('recoveries of a halted chain under virtual time, with partitions, liar
     expect((await simulateRecovery('liar', 70)).violation).to.equal(undefined)
   })
 
+  it('finish when the member with the last epoch was still catching up', async () => {
+    expect((await simulateRecovery('validator', 33_120_701)).violation).to.equal(undefined)
+  })
+
   it('name the precommitted block that is final at a lost node only', async () => {
     expect(await simulateAbandonment(1)).to.include({ violation: undefined, hasAbandoned: true })
   })

@@ -215,6 +215,7 @@ export class NodeChain implements ChainService {
       localChain: this.#localChain,
       validating: this.#validating,
       isValidator: () => this.#isValidator,
+      isRecovering: () => recovery.isUnderWay,
       epochSources: () => recovery.epochSources(),
       navigator: this.#catchUp.navigator,
       onDiverged: (peer) => recovery.ask(peer),

@@ -48,7 +48,7 @@ export async function freshSync(record: TestChain): Promise<Figure> {
   const intake = new EpochIntake({
     state: () => kept.state,
     verify: verifyAside,
-    builds: true,
+    builds: () => true,
     commit: (decided) => kept.application.commitAll(decided),
     now: () => performance.now(),
   })

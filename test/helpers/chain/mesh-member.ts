@@ -115,6 +115,7 @@ export class MeshMember {
       localChain,
       validating: undefined,
       isValidator: () => false,
+      isRecovering: () => false,
       epochSources: () => epochSources({ libp2p: network.libp2p, membership }),
       onDiverged: () => undefined,
       tally: new ChainCounters(),

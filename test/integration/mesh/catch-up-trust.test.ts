@@ -119,6 +119,7 @@ describe('whom a node believes when it catches up', () => {
       inviter: undefined,
       isFellow: () => false,
       isStalled: () => false,
+      isRecovering: () => false,
       isAcross: () => false,
       mayCross: async () => false,
       askForRecoveries: () => undefined,
@@ -205,7 +206,7 @@ describe('whom a node believes when it catches up', () => {
     },
   })
 
-  it('lets a validator skip to an epoch without vote extensions only if the next is final, or a person names it', async () => {
+  it('lets a validator skip to an epoch without vote extensions only if the next is final, or in a recovery', async () => {
     const four = new TestMesh({ alpha: 1, beta: 1, gamma: 1, delta: 1 })
     four.advanceTo(HEAD + 1)
     const [peer, upToHead] = [await serve(four, 4), four.finals.slice(0, HEAD)]
@@ -218,8 +219,8 @@ describe('whom a node believes when it catches up', () => {
     }
     expect(await outcome(3, peer, { ...validator, ...stripping(four.finals) }, four)).to.equal('signatures')
     expect(await outcome(3, peer, validator, four)).to.equal('signatures')
-    const configured = { height: HEAD, cid: upToHead.at(-1).block.value }
-    expect(await outcome(3, peer, { ...validator, ...stripping(upToHead), configured }, four)).to.equal('checkpoint')
+    const recovering = { ...validator, isRecovering: () => true }
+    expect(await outcome(3, peer, { ...recovering, ...stripping(upToHead) }, four)).to.equal('signatures')
   })
 
   it('asks for no vote extensions on a sole validator, or on a node without a vote', async () => {

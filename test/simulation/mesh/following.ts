@@ -84,9 +84,9 @@ export class Following {
     let taken = 0
     if (!this.#life.isAlive) return taken
     const decided = this.#verified(from, epochs)
-    // As in `EpochIntake`, an epoch without vote extensions needs its successor, because nobody can build on it.
-    const last = decided.at(-1)
-    if (last !== undefined && !isWhole(last.certificate)) decided.pop()
+    // As in `EpochIntake`, an epoch without vote extensions needs its successor, because only a recovery can build on it.
+    const [last, isRecovering] = [decided.at(-1), this.#life.recovering?.recoverer.without !== undefined]
+    if (last !== undefined && !isRecovering && !isWhole(last.certificate)) decided.pop()
     for (const { block, certificate } of decided)
       if (this.#life.isAlive && (await this.#life.mesh.synced(block, certificate))) taken++
     return taken

@@ -41,6 +41,8 @@ export interface NavigatorInit extends Omit<Asking, 'signal'> {
   isFellow: (peer: PeerId) => boolean
   /** Whether the chain has given no sign of life here for longer than its pace allows. */
   isStalled: () => boolean
+  /** Whether this node takes part in a recovery, which needs no vote extensions. */
+  isRecovering: () => boolean
   /** Whether this node may skip the recoveries that lie before a peer's state. */
   mayCross: (peer: PeerId, state: MeshState) => Promise<boolean>
   /** Asks which recoveries a peer follows, because the way forward may lead through one. */
@@ -221,12 +223,11 @@ export class Navigator {
   }
 
   /** A validator of the state's last epoch may still be needed to decide it, and one of the next must build on it. */
-  #needsExtensions({ height, lastValidators, validators }: MeshState): boolean {
+  #needsExtensions({ lastValidators, validators }: MeshState): boolean {
     const isOwn = ({ key }: { key: Uint8Array }): boolean => equalBytes(key, this.#init.self.key)
     // A sole validator signs its extension anew, and a recovery epoch has none.
     if (lastValidators.every(isOwn)) return false
-    // A person may name the last epoch that is left, in order to recover from it.
-    return this.#explicit?.height !== height && [...lastValidators, ...validators].some(isOwn)
+    return !this.#init.isRecovering() && [...lastValidators, ...validators].some(isOwn)
   }
 
   async #trustedOffer(

@@ -56,6 +56,7 @@ export class CatchUp {
       ticket: init.ticketCheckpoint,
       inviter: membership.inviter,
       isStalled: () => recovery.isStalled,
+      isRecovering: () => recovery.isUnderWay,
       mayCross: (peer, state) => recovery.maySkipTo(peer, state),
       askForRecoveries: (peer) => recovery.ask(peer),
       isAcross: (peer) => recovery.across().has(peer.toString()),

@@ -18,7 +18,7 @@ export interface IntakeInit {
   readonly state: () => MeshState
   readonly verify: VerifyAside
   /** Whether this node may have to build the next block, which needs the vote extensions of the previous epoch. */
-  readonly builds: boolean
+  readonly builds: () => boolean
   /** Whether blocks may come without their summaries, because this node serves no epochs. */
   readonly mayBeThin?: boolean
   /** Commits consecutive epochs. */
@@ -84,7 +84,7 @@ export class EpochIntake {
     this.#checked = []
     const last = taken.at(-1)
     if (last === undefined) return
-    const isHeld = this.#init.builds && !isWhole(last.result.certificate)
+    const isHeld = this.#init.builds() && !isWhole(last.result.certificate)
     const all = [...this.#pending, ...taken]
     this.#ahead = all
     this.#writing = this.#commit(isHeld ? all.slice(0, -1) : all).then(() => {

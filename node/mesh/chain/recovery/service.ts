@@ -110,8 +110,13 @@ export class ChainRecovery {
     await this.recoverer.settled()
   }
 
+  /** Whether this node takes part in a recovery that is not complete yet. */
+  get isUnderWay(): boolean {
+    return this.recoverer.without !== undefined
+  }
+
   get mayVote(): boolean {
-    return this.recoverer.without === undefined && !this.#needsRecovery
+    return !this.isUnderWay && !this.#needsRecovery
   }
 
   /** How long the chain has given no sign of life here, ms. */

@@ -9,7 +9,7 @@ const ASKED_AT_CHECK = 2
 
 /**
  * Streams final epochs from one peer. It ends when the peer goes silent, sends an invalid epoch or falls behind the
- * others, or when this node becomes a validator.
+ * others, when an epoch that was held back must be fetched again, or when this node becomes a validator.
  *
  * @throws what `take` throws
  */
@@ -18,13 +18,16 @@ export async function followOne(run: SyncRun, source: Source): Promise<void> {
   const ended = new AbortController()
   const signal = anySignal([run.signal, ended.signal])
   const watching = watch(run, source, signal).then(() => ended.abort())
+  let reached = chain.height
   try {
     for await (const followed of read(client.follow(source.peer, chain.height + 1, signal), (error) => {
       if (!signal.aborted) peers.failed(source.peer, error)
     })) {
+      if (chain.height < reached) return
       if ('head' in followed) peers.heard(source.peer, followed.head.height)
       else if (!(await accept(run, source, followed.epoch))) return
       if (run.isValidator()) return
+      reached = Math.max(reached, chain.height)
     }
   } finally {
     ended.abort()

@@ -271,6 +271,8 @@ interface FollowingInit extends Pick<ChainServiceInit, 'role' | 'pollMs' | 'libp
   /** Only a full node has this. */
   validating: Validating | undefined
   isValidator: () => boolean
+  /** A recovery needs the last epoch that any member has, but not its vote extensions. */
+  isRecovering: () => boolean
   /** Connected nodes that keep epochs. */
   epochSources: () => readonly PeerId[]
   /** The epochs of this peer do not continue those here. */
@@ -286,7 +288,7 @@ export function createFollowing(init: FollowingInit): ChainSync {
   const intake = new EpochIntake({
     state: () => localChain.state,
     verify: verifyAside,
-    builds: validating !== undefined,
+    builds: () => validating !== undefined && !init.isRecovering(),
     mayBeThin,
     async commit(decided) {
       await navigator?.beforeReplay()

@@ -26,7 +26,7 @@ describe('mesh: epochs that others decided', () => {
     for (const { certificate } of decided) committed.push({ height: ++height, isExtended: isWhole(certificate) })
   }
   const intakeOf = (builds: boolean, commit = write): EpochIntake =>
-    new EpochIntake({ state: () => states[height]!, verify: verifyAside, builds, now: () => now, commit })
+    new EpochIntake({ state: () => states[height]!, verify: verifyAside, builds: () => builds, now: () => now, commit })
   const give = async (intake: EpochIntake, ...epochs: SyncEpoch[]): Promise<void> => {
     expect(await intake.verify(epochs)).to.equal(epochs.length)
     await intake.take()

@@ -37,7 +37,7 @@ describe('mesh: a certificate made by keys of an old set', () => {
     const commit = async (): Promise<void> => {
       state = states[state.height + 1]!
     }
-    intake = new EpochIntake({ state: () => state, verify: verifyAside, builds: false, now: () => 0, commit })
+    intake = new EpochIntake({ state: () => state, verify: verifyAside, builds: () => false, now: () => 0, commit })
     for (const { bytes, certificate } of mesh.finals.slice(0, -1)) {
       const next = epoch(bytes, certificate)
       expect(await intake.verify([next])).to.equal(1)

@@ -193,6 +193,16 @@ describe('a node that follows the chain', () => {
       await until(() => node.height === 12)
     })
 
+    it('asks its only peer again for an epoch that it has held back and dropped, and does not blame that peer', async () => {
+      const peer = await peers.add(2)
+      await start()
+      await until(() => node.height === 2)
+      node.height = 1
+      peers.grow(3)
+      await until(() => node.height === 3)
+      expect([peer.followed, node.verdicts]).to.deep.equal([[1, 2], []])
+    })
+
     it('does not hurry to ask again a peer that turns it away', async () => {
       const peer = await peers.add(10, { isBusy: true })
       await start({ retryMs: 60_000 })
