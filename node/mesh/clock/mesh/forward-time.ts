@@ -54,7 +54,10 @@ export class ForwardTime {
     this.#firm = firm
     this.#lastAt = this.#openedAt = this.#regularSince = now
     if (written < ceiling) this.#wait = { written, until: now + ceiling - written }
-    if (offset !== undefined) this.#crash = { written, offset }
+    if (offset === undefined) return
+    this.#crash = { written, offset }
+    // The stored offset says that the time runs regularly, so this run must replace it, even with none.
+    this.#offset = NaN
   }
 
   /** Call `raise` before the first reading. */

@@ -138,6 +138,18 @@ describe('mesh time across a power cut', () => {
     expect(node.time.read(node.clocks.estimate, node.clocks.now)).to.equal(node.clocks.estimate)
   })
 
+  it('does not go back at a second crash, when it has resumed ahead of the mesh after the first', async () => {
+    const node = await Node.after(2000)
+    const peak = node.clocks.estimate
+    node.clocks.estimate -= MINUTE
+    await node.boot()
+    node.time.resume(node.clocks)
+    for (let second = 0; second < 3; second++) await node.second()
+    await node.boot(-HOUR)
+    node.time.confirm(node.clocks, peak - node.clocks.estimate)
+    expect(await node.secondsOfWaiting()).to.be.within(1, 10)
+  })
+
   it('keeps its ceiling through a stop during the wait, and does not wait after a clean stop', async () => {
     const node = await Node.after(8 * MINUTE)
     await node.boot()
