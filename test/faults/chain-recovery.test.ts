@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import { readFile } from 'node:fs/promises'
+import { cp, readFile, rename, rm } from 'node:fs/promises'
 import { certificateCodec, plain } from '../../consensus/chain/index.ts'
 import { parseCheckpoint, parseCid, verifyExport } from '../../node/app/library/verify.ts'
 import { loadRows, openDatabase } from '../../node/base/storage/database.ts'
@@ -69,5 +69,24 @@ describe('the chain of one operator', () => {
     await mesh.reach(last - 1, ['two'])
     await remove('one')
     expect(await untilRecovered(mesh, 1, ['two', 'three'])).to.include({ after: last })
+  })
+
+  it('builds on such an epoch when its only validator returns from an older copy', async () => {
+    const [directory, copy] = [mesh.stage.path('one', 'mesh'), mesh.stage.path('copy')]
+    await Promise.all(['one', 'two', 'lamp'].map((name) => mesh.end(name)))
+    await cp(directory, copy, { recursive: true })
+    await mesh.run('one')
+    await mesh.reach((await mesh.chain('one')).height + 3, ['three'])
+    await Promise.all([mesh.end('three'), mesh.end('one')])
+    const last = await stripHead(mesh.stage.path('three', 'mesh', 'chain'))
+    await rm(directory, { recursive: true })
+    await rename(copy, directory)
+    await mesh.run('three')
+    await mesh.run('one')
+    await mesh.reach(last + 3, ['one', 'three'])
+    const [own, other] = await Promise.all(
+      ['one', 'three'].map((name) => mesh.stage.json(name, ['epoch', 'show', String(last)])),
+    )
+    expect(own.cid).to.be.a('string').and.equal(other.cid)
   })
 })

@@ -97,6 +97,11 @@ export class Validating {
     return this.#unknownOwnSignatures >= MAX_UNKNOWN_OWN_SIGNATURES
   }
 
+  /** A sole validator that lacks the vote extension of its last epoch signs a new one when its driver starts. */
+  willNameAnew({ lastValidators }: MeshState): boolean {
+    return !this.isRunning && lastValidators.every(({ key }) => equalBytes(key, this.#init.privateKey.publicKey.raw))
+  }
+
   /** Allows voting, which begins once this node has all epochs before the height of its write-ahead log. */
   release(): Promise<void> {
     this.#isReleased = true

@@ -206,7 +206,7 @@ describe('whom a node believes when it catches up', () => {
     },
   })
 
-  it('lets a validator skip to an epoch without vote extensions only if the next is final, or in a recovery', async () => {
+  it('lets a validator skip to an epoch without vote extensions only if the next is final, or for a recovery', async () => {
     const four = new TestMesh({ alpha: 1, beta: 1, gamma: 1, delta: 1 })
     four.advanceTo(HEAD + 1)
     const [peer, upToHead] = [await serve(four, 4), four.finals.slice(0, HEAD)]
@@ -219,6 +219,8 @@ describe('whom a node believes when it catches up', () => {
     }
     expect(await outcome(3, peer, { ...validator, ...stripping(four.finals) }, four)).to.equal('signatures')
     expect(await outcome(3, peer, validator, four)).to.equal('signatures')
+    const configured = { height: HEAD, cid: upToHead.at(-1).block.value }
+    expect(await outcome(3, peer, { ...validator, ...stripping(upToHead), configured }, four)).to.equal('checkpoint')
     const recovering = { ...validator, isRecovering: () => true }
     expect(await outcome(3, peer, { ...recovering, ...stripping(upToHead) }, four)).to.equal('signatures')
   })
@@ -236,8 +238,9 @@ describe('whom a node believes when it catches up', () => {
     const sources = [liar, { peer, ...(await syncClient(self).head(peer, signal)) }]
     const { bytes, block, certificate } = mesh.finals[3]
     await localChain.application.commit({ value: block.value, bytes }, certificate)
-    for (ms of [30_000, 59_000]) expect(await navigator.choose(sources, signal)).to.deep.equal([liar])
-    ms = 60_000
+    // The new epoch starts the count again, and so does a minute without peers.
+    for (ms of [20_000, 40_000, 100_000, 129_000]) expect(await navigator.choose(sources, signal)).to.deep.equal([liar])
+    ms = 130_000
     await navigator.choose(sources, signal)
     expect(localChain.state.height).to.equal(HEAD)
   })

@@ -66,7 +66,8 @@ export class Navigator {
   readonly #init: NavigatorInit
   readonly #askedAt = new Map<string, number>()
   #waitingSince: number | undefined
-  #behindSince: { readonly height: number; readonly at: number } | undefined
+  /** When this node first and last saw a peer ahead of this height. */
+  #behind: { readonly height: number; readonly since: number; readonly at: number } | undefined
   #failure: string | undefined
   #isReplayVouched = false
   #isFirstCatchUp: boolean
@@ -93,8 +94,7 @@ export class Navigator {
     const { height } = this.#state
     this.#isFirstCatchUp &&= height === 0 || this.#init.trust.isExpired
     const ahead = sources.filter((source) => source.height > height)
-    if (ahead.length === 0) this.#behindSince = undefined
-    else if (this.#behindSince?.height !== height) this.#behindSince = { height, at: this.#init.elapsed() }
+    if (ahead.length > 0) this.#noteBehind(height)
     const allowed = this.#replayable(sources)
     const isBlocked = ahead.length > 0 ? !allowed.some((source) => ahead.includes(source)) : allowed.length === 0
     this.#waitingSince = isBlocked ? (this.#waitingSince ?? this.#init.elapsed()) : this.#stillWaiting
@@ -179,13 +179,20 @@ export class Navigator {
     return isNext && (!hasFellows || this.#hasWaited) ? able : vouched
   }
 
+  /** Time without a peer that is ahead does not count as a lack of progress. */
+  #noteBehind(height: number): void {
+    const [before, at] = [this.#behind, this.#init.elapsed()]
+    const since = before?.height === height && at - before.at < NO_PROGRESS_MS ? before.since : at
+    this.#behind = { height, since, at }
+  }
+
   #worthSkipping(ahead: readonly Source[], isBlocked: boolean): readonly Source[] {
     const { keep } = this.#init
     if (this.isBeginning) return ahead
     if (keep === 0) return isBlocked && this.#hasWaited ? ahead : []
     if (isBlocked || (this.#explicit !== undefined && this.#needsVoucher)) return ahead
     const own = this.#state.height
-    const isHeldUp = this.#init.elapsed() - (this.#behindSince?.at ?? Infinity) >= NO_PROGRESS_MS
+    const isHeldUp = this.#init.elapsed() - (this.#behind?.since ?? Infinity) >= NO_PROGRESS_MS
     return ahead.filter(
       ({ height, lowest }) => height - own > Math.max(keep, ALWAYS_REPLAYED) || (isHeldUp && lowest > own + 1),
     )
@@ -223,11 +230,13 @@ export class Navigator {
   }
 
   /** A validator of the state's last epoch may still be needed to decide it, and one of the next must build on it. */
-  #needsExtensions({ lastValidators, validators }: MeshState): boolean {
+  #needsExtensions({ height, lastValidators, validators }: MeshState): boolean {
     const isOwn = ({ key }: { key: Uint8Array }): boolean => equalBytes(key, this.#init.self.key)
     // A sole validator signs its extension anew, and a recovery epoch has none.
     if (lastValidators.every(isOwn)) return false
-    return !this.#init.isRecovering() && [...lastValidators, ...validators].some(isOwn)
+    // A node that is too far behind to join a recovery gets there when a person names the epoch.
+    if (this.#init.isRecovering() || this.#explicit?.height === height) return false
+    return [...lastValidators, ...validators].some(isOwn)
   }
 
   async #trustedOffer(

@@ -17,8 +17,8 @@ export interface IntakeInit {
   /** Returns the state after this node's last final epoch. */
   readonly state: () => MeshState
   readonly verify: VerifyAside
-  /** Whether this node may have to build the next block, which needs the vote extensions of the previous epoch. */
-  readonly builds: () => boolean
+  /** Whether this node needs the vote extensions of the state's last epoch, because it may have to build on it. */
+  readonly builds: (state: MeshState) => boolean
   /** Whether blocks may come without their summaries, because this node serves no epochs. */
   readonly mayBeThin?: boolean
   /** Commits consecutive epochs. */
@@ -84,7 +84,7 @@ export class EpochIntake {
     this.#checked = []
     const last = taken.at(-1)
     if (last === undefined) return
-    const isHeld = this.#init.builds() && !isWhole(last.result.certificate)
+    const isHeld = this.#init.builds(last.result.state) && !isWhole(last.result.certificate)
     const all = [...this.#pending, ...taken]
     this.#ahead = all
     this.#writing = this.#commit(isHeld ? all.slice(0, -1) : all).then(() => {

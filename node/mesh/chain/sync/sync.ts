@@ -288,7 +288,7 @@ export function createFollowing(init: FollowingInit): ChainSync {
   const intake = new EpochIntake({
     state: () => localChain.state,
     verify: verifyAside,
-    builds: () => validating !== undefined && !init.isRecovering(),
+    builds: (state) => validating !== undefined && !validating.willNameAnew(state) && !init.isRecovering(),
     mayBeThin,
     async commit(decided) {
       await navigator?.beforeReplay()
