@@ -15,6 +15,7 @@ const SHRINK_AFTER_MS = 20_000
 
 let gc: NodeJS.GCFunction | undefined
 let bufferBytes = 0
+let postponedAt = -Infinity
 
 const isGiven = (name: string): boolean => process.execArgv.some((flag) => flag.includes(name))
 
@@ -42,7 +43,7 @@ export function fitHeapToLoad(isSmall = false): () => void {
   }
   let [before, share] = [{ at: performance.now(), cpuMs: cpuMs() }, 0]
   let shrunk = { at: -Infinity, bytes: process.memoryUsage.rss() }
-  let [lookedAt, busyAt] = [-Infinity, -Infinity]
+  let lookedAt = -Infinity
   return () => {
     const now = { at: performance.now(), cpuMs: cpuMs() }
     const [passedMs, usedMs] = [Math.max(1, now.at - before.at), now.cpuMs - before.cpuMs]
@@ -52,8 +53,8 @@ export function fitHeapToLoad(isSmall = false): () => void {
     const isCalm = share < CALM.share
     set('semi-space-growth-factor', isCalm && youngBytes() >= CALM.youngBytes ? 1 : 2)
     set('heap-growing-percent', isCalm ? 20 : 100)
-    if (!isCalm) busyAt = now.at
-    if (now.at - busyAt < SHRINK_AFTER_MS || now.at - shrunk.at < SHRINK.everyMs) return
+    if (!isCalm) postponeShrink()
+    if (now.at - postponedAt < SHRINK_AFTER_MS || now.at - shrunk.at < SHRINK.everyMs) return
     if (now.at - lookedAt < SHRINK.lookMs) return
     lookedAt = now.at
     const bytes = process.memoryUsage.rss()
@@ -63,6 +64,11 @@ export function fitHeapToLoad(isSmall = false): () => void {
     shrinkHeap()
     shrunk = { at: now.at, bytes: process.memoryUsage.rss() }
   }
+}
+
+/** A shrink stops the process for a tenth of a second or more, so work that must be punctual keeps postponing it. */
+export function postponeShrink(): void {
+  postponedAt = performance.now()
 }
 
 function cpuMs(): number {

@@ -1,3 +1,4 @@
+import { postponeShrink } from '../../../base/host/heap.ts'
 import { phaseAt, wrapped, type Motion } from '../oscillators/motion.ts'
 
 /** A faster rhythm gives only the beat that is nearest to each whole second. */
@@ -37,6 +38,7 @@ export class Beats {
     this.stop()
     const [rhythm, nowS] = [this.#init.rhythm(), this.#init.nowS()]
     if (rhythm === undefined) return void (this.#earliestS = nowS)
+    postponeShrink()
     const cycleS = rhythm.rhythmHz > MAX_BEAT_HZ ? 1 : 1 / rhythm.motion.hertz
     // Mesh time goes back when a wrong clock is corrected.
     if (this.#earliestS > nowS + cycleS) this.#earliestS = nowS

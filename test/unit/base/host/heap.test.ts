@@ -33,6 +33,25 @@ describe('the heap', () => {
     expect(counts).to.equal('0\n0\n0\n1\n')
   })
 
+  it('does not shrink while the process gives beats', () => {
+    const program = `
+      import { fitHeapToLoad } from '${HEAP}'
+      import { Beats } from '${new URL('../../sensing/signals/acting/beats.ts', HEAP).href}'
+      let now = 0, collections = 0, rhythm
+      performance.now = () => now
+      process.cpuUsage = () => ({ user: 0, system: 0 })
+      process.memoryUsage.rss = () => now > 0 ? 2e8 : 1e8
+      globalThis.gc = () => collections++
+      const check = fitHeapToLoad()
+      const beats = new Beats({ nowS: () => now / 1000, rhythm: () => rhythm, onBeat() {} })
+      for (rhythm of [{ motion: { timeS: 0, turns: 0, hertz: 1 }, rhythmHz: 1 }, undefined]) {
+        for (let turn = 0; turn < 300; turn++) check((now += 1000), beats.update())
+        console.log(collections)
+      }`
+    const counts = execFileSync(process.execPath, ['--input-type=module', '-e', program], { encoding: 'utf8' })
+    expect(counts).to.equal('0\n1\n')
+  })
+
   it('grows its young generation beyond 16 MiB only while the process is busy', () => {
     const program = `
       import v8 from 'node:v8'
