@@ -9,11 +9,10 @@ import type { Refusal, Result } from './records.ts'
 /** Commands from version 6 on may be this large. Earlier ones keep `MAX_COMMAND_BYTES`, as on released members. */
 const MAX_LARGE_COMMAND_BYTES = 262_144
 const LARGE_SINCE = 6
-/**
- * How many commands each of the versions 1 to 7 has. Released members skip an unknown type of these versions, so every
- * member must know exactly the same types. An unknown type of a later version halts the member instead.
- */
-const FROZEN_COUNTS: readonly number[] = [15, 2, 4, 5, 48, 27, 18]
+/** How many commands each released version has. Members that announce the same version must know the same types. */
+const FROZEN_COUNTS: readonly number[] = [15, 2, 4, 5, 48, 27, 18, 10]
+/** An unknown type halts the member from this version on. Released members skip an unknown type of an earlier version. */
+const HALTS_SINCE = 8
 
 /**
  * One command that a cell can agree on.
@@ -177,14 +176,14 @@ export function createCommandTable<const Definition extends AnyDefinition>(
         return { command, definition: byType.get(command.type)! }
       } catch {
         const { v, type } = headOf(data)
-        const isUnknown = v > version || (v > FROZEN_COUNTS.length && byType.get(type as string)?.since !== v)
+        const isUnknown = v > version || (v >= HALTS_SINCE && byType.get(type as string)?.since !== v)
         return { refused: isUnknown ? 'E_COMMAND_VERSION' : 'E_COMMAND_MALFORMED' }
       }
     },
   }
 }
 
-/** @throws {CodedError} E_COMMAND_VERSION unless the versions 1 to 7 have as many commands as were released */
+/** @throws {CodedError} E_COMMAND_VERSION unless the frozen versions have as many commands as were released */
 export function checkComplete(definitions: readonly AnyDefinition[]): void {
   for (const [index, released] of FROZEN_COUNTS.entries()) {
     const found = definitions.filter(({ since }) => since === index + 1).length

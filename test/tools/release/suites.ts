@@ -18,6 +18,7 @@ const PROVERS = 'spin z3 gcc libc6-dev'
 
 /** Everything that must pass on a release. The quick suites come first. */
 export const SUITES: Suite[] = [
+  { name: 'frozen', command: 'node test/tools/check-frozen.ts' },
   { name: 'code', command: 'npm run check:code' },
   { name: 'quick', command: 'npm test', folders: ['unit', 'property'], debian: FAULTS },
   { name: 'package', command: 'npm run check:package' },

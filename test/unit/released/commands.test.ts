@@ -5,24 +5,24 @@ import { applyEntry, CORE_COMMANDS, createCommandTable, initialState } from '../
 import { registerFeatures } from '../../../node/base/host/catalog.ts'
 import { FEATURES } from '../../../node/features.ts'
 import { loadCommands } from '../../../node/mesh/cell/command-table.ts'
-import { outlineOf } from '../../helpers/command-outline.ts'
+import { outlineCommands, RELEASED_COMMANDS } from '../../helpers/command-outline.ts'
 
 const commandOf = (type, since) => ({ type, since, schema: {}, grows: 0, apply: () => ({ ok: true }) })
 
-describe('the agreed commands of versions 1 to 7', () => {
+describe('the agreed commands of the frozen versions', () => {
+  const released = JSON.parse(readFileSync(RELEASED_COMMANDS, 'utf8'))
+  const newest = Math.max(...Object.values(released).map(({ since }) => since))
   afterEach(() => registerFeatures(FEATURES))
 
   it('are exactly those that were released', async () => {
-    const modules = await Promise.all(FEATURES.flatMap(({ commands }) => commands?.() ?? []))
-    const today = [...CORE_COMMANDS, ...modules.flatMap(({ COMMANDS }) => COMMANDS)].filter(({ since }) => since <= 7)
-    const released = JSON.parse(readFileSync(new URL('../../fixtures/released/commands.json', import.meta.url), 'utf8'))
-    expect(Object.fromEntries(today.map((one) => [one.type, outlineOf(one)]))).to.deep.equal(released)
+    const today = (await outlineCommands()).filter(([, { since }]) => since <= newest)
+    expect(Object.fromEntries(today)).to.deep.equal(released)
   })
 
-  const added = { name: 'added', commands: async () => ({ COMMANDS: [commandOf('added', 7)] }) }
+  const added = { name: 'added', commands: async () => ({ COMMANDS: [commandOf('added', newest)] }) }
   for (const [what, features] of [
     ['lacks the commands of a feature', FEATURES.filter(({ name }) => name !== 'kv')],
-    ['adds a command to a released version', [...FEATURES, added]],
+    ['adds a command to the newest released version', [...FEATURES, added]],
   ])
     it(`stop a program that ${what} before it starts`, async () => {
       registerFeatures(features)
@@ -46,7 +46,7 @@ describe('an entry that is not a known command', () => {
     expect(apply({ v: 8, type: 'noop' })).to.equal('E_COMMAND_VERSION')
   })
 
-  it('is skipped if its version is frozen, as released members skip it', () => {
+  it('is skipped up to version 7, as released members skip it', () => {
     expect(apply({ v: 7, type: 'unknown' })).to.equal('E_COMMAND_MALFORMED')
   })
 
