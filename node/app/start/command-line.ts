@@ -68,9 +68,8 @@ export async function runCommand(args: string[], streams: Streams, interrupt: Ab
     if (!args.includes('--all')) useOverview(program)
     await registerVerbs(program, io, words[0])
     program.hook('preAction', () => limitTime(io, timeout))
-    await program.parseAsync(isHelp ? helpOf(program, words) : withValuesJoined(verbIn(program, words), args), {
-      from: 'user',
-    })
+    if (isHelp) await showHelp(program, words)
+    else await program.parseAsync(withValuesJoined(verbIn(program, words), args), { from: 'user' })
     return io.exitCode
   } catch (error) {
     if (error instanceof CommanderError && error.exitCode === 0) return EXIT.ok
@@ -100,10 +99,13 @@ async function registerVerbs(program: Command, io: Io, verb = ''): Promise<void>
   for (const { register } of modules) await register(program, io)
 }
 
-/** `help pin add` is `pin add --help`; commander itself would explain `pin`. */
-function helpOf(program: Command, words: string[]): string[] {
-  const isVerb = words.length === 0 || isCalled(verbIn(program, words), words.at(-1))
-  return isVerb ? [...words, '--help'] : words
+/** Explains the last verb among the words, whatever follows it. For `help pin add`, commander itself would explain `pin`. */
+async function showHelp(program: Command, words: string[]): Promise<void> {
+  const verb = verbIn(program, words)
+  if (words.length === 0 || isCalled(verb, words.at(-1)) || verb.commands.length === 0) verb.help()
+  // The next word is a misspelt verb, for which commander suggests the right one, or an argument. No action may run.
+  program.hook('preAction', (_, called) => called.help())
+  await program.parseAsync(words, { from: 'user' })
 }
 
 /** A verb of Kubo, IPFS Cluster or etcdctl that has another name here, with or without its arguments. */

@@ -67,6 +67,23 @@ describe('what a person typed', () => {
     expect((await kairosHere(['version', '--enc=xml'])).code).to.equal(128)
   })
 
+  it('is explained and not run if help stands before a whole command', async () => {
+    const cid = 'bafkreihdwdcefgh4dqkjv67uzcmw7ojee6xedzdetojuzjevtenxquvyku'
+    for (const line of [
+      `pin rm ${cid}`,
+      'pin rm no-cid',
+      'kv put key',
+      'member rm two --stolen',
+      'signal heat',
+      'cat -- x',
+    ]) {
+      const { code, stdout, stderr } = await kairosHere(['--path', 'no-such-node', 'help', ...line.split(' ')])
+      expect([code, stderr], line).to.deep.equal([0, ''])
+      expect(stdout, line).to.include(`Usage: kairos ${line.split(' ')[0]} `)
+    }
+    expect((await kairosHere(['help', 'pin', 'stauts'])).stderr).to.include('status')
+  })
+
   it('is explained by help, to the last verb', async () => {
     expect((await kairosHere(['help', 'pin', 'add'])).stdout).to.match(/^Usage: kairos pin add /)
     expect((await kairosHere(['help', 'bogus'])).code).to.equal(128)
