@@ -1,0 +1,119 @@
+/** Makes copies of the program's modules. They share their compiled code, but no variable. */
+import { readFileSync, renameSync, writeFileSync } from 'node:fs'
+import Module, { createRequire } from 'node:module'
+import { dirname } from 'node:path'
+import { fileURLToPath, pathToFileURL } from 'node:url'
+import { compileFunction, Script } from 'node:vm'
+import { crc32 } from 'node:zlib'
+import { count, testerScope, unsimulated } from '../kernel.ts'
+import { levelBinding } from '../level/binding.ts'
+import { replace } from '../patch.ts'
+
+/** It keeps the parsed policy in its own memory, so each copy needs its own. */
+const CEDAR = '@cedar-policy/cedar-wasm/nodejs'
+/** Biscuit can be instantiated only once, and keeps nothing between calls. */
+const BISCUIT = Symbol.for('kairos.biscuit')
+const realPid = process.pid
+
+/** Runs `node/main.ts` in one copy of the modules. */
+export type Main = () => Promise<void>
+
+const compiled = new Map<string, Function>()
+
+function compileOnce(filename: string, parameters: string[], adapt = (source: string) => source): Function {
+  if (!compiled.has(filename))
+    compiled.set(filename, compileFunction(adapt(readFileSync(filename, 'utf8')), parameters, { filename }))
+  return compiled.get(filename)!
+}
+
+/** Node never frees an imported module, so the glue of a WebAssembly module runs as a function. */
+async function importGlue(url: string): Promise<unknown> {
+  if (!url.includes('?instance=')) unsimulated(`the import of ${url}`)
+  return compileOnce(fileURLToPath(url), [], (source) => {
+    const names = Array.from(source.matchAll(/^export (?:class|function|const) (\w+)/gm), ([, name]) => name)
+    return `'use strict';${source.replace(/^export (\{.*)?/gm, '')}\nreturn { initSync, ${names.join()} }`
+  })()
+}
+
+function createOwnRequire(from: string | URL): NodeJS.Require {
+  const real = createRequire(from)
+  const require = (name: string): unknown => {
+    if (name === 'classic-level/binding.js') return levelBinding
+    if (name === 'node:module') return ownModule
+    // Node's loader may look at any real directory.
+    if (name !== CEDAR) return testerScope.runInAsyncScope(() => real(name))
+    const [file, exports] = [real.resolve(name), {}]
+    compileOnce(file, ['exports', 'require', '__dirname'])(exports, real, dirname(file))
+    return exports
+  }
+  return Object.assign(require, real)
+}
+
+const ownModule: object = replace(Object.create(Module), { createRequire: createOwnRequire, flushCompileCache() {} })
+
+/** Libraries keep registries in `globalThis`. */
+function createOwnGlobal(process: object): { runMain: Main } {
+  return replace(Object.create(globalThis), {
+    process,
+    crypto,
+    performance,
+    navigator,
+    gc() {},
+    get [BISCUIT]() {
+      return Reflect.get(globalThis, BISCUIT)
+    },
+    set [BISCUIT](loaded: unknown) {
+      Reflect.set(globalThis, BISCUIT, loaded)
+    },
+  })
+}
+
+export class Program {
+  /** Copies that have only been clients of a running node. Loading another would cost more than most commands. */
+  readonly idleClients: Main[] = []
+  readonly #file: string
+  readonly #script: Script
+  readonly #checksum: number
+  readonly #cachedBytes: number
+
+  constructor(file: string) {
+    const source = readFileSync(file)
+    this.#file = file
+    this.#checksum = crc32(source)
+    const cachedData = this.#readCodeCache()
+    const code = `(process, globalThis, global, Reflect) => ${source.toString('latin1')}`
+    this.#script = new Script(code, { filename: file, cachedData })
+    this.#cachedBytes = this.#script.cachedDataRejected === false ? cachedData!.length : 0
+  }
+
+  async load(process: object): Promise<Main> {
+    count('copies of the program')
+    const global = createOwnGlobal(process)
+    // `reflect-metadata` adds its registry to this object.
+    const ownReflect = replace({}, Reflect)
+    Object.assign(global, { Reflect: ownReflect })
+    const evaluate = this.#script.runInThisContext()(process, global, global, ownReflect)
+    await evaluate(createOwnRequire(this.#file), pathToFileURL(this.#file).href, importGlue)
+    return global.runMain
+  }
+
+  /** Saves what V8 has compiled, if that is clearly more than an earlier run has saved. */
+  saveCodeCache(): void {
+    const code = this.#script.createCachedData()
+    if (code.length < 1.05 * this.#cachedBytes) return
+    const [unfinished, checksum] = [`${this.#file}.cache.${realPid}`, Buffer.alloc(4)]
+    checksum.writeUInt32BE(this.#checksum)
+    writeFileSync(unfinished, Buffer.concat([code, checksum]))
+    renameSync(unfinished, `${this.#file}.cache`)
+  }
+
+  /** V8 compares only the length of the source, so the cache ends in its checksum. */
+  #readCodeCache(): Buffer | undefined {
+    try {
+      const stored = readFileSync(`${this.#file}.cache`)
+      return stored.readUInt32BE(stored.length - 4) === this.#checksum ? stored.subarray(0, -4) : undefined
+    } catch {
+      return undefined
+    }
+  }
+}
