@@ -1,0 +1,101 @@
+/** A mesh is founded, and operators come and go by the votes of the others. */
+import { setTimeout as delay } from 'node:timers/promises'
+import { findValidators, MAX_MEMBERS, redeem, setUpFlags, typeOnAny } from '../joining.ts'
+import type { Cell, Feature, Node } from '../types.ts'
+import { isFull, isRunning, type World } from '../world.ts'
+
+const MAX_OPERATORS = 4
+/** A change of the validators takes effect two epochs after its motion. */
+const HAND_OVER_MS = 5000
+
+export function createFeature(world: World): Feature {
+  /** The first nodes of cells that the validators have not admitted yet. */
+  const applicants = new Set<Node>()
+  let motions = 0
+
+  async function isOperator({ name }: Cell, at: Node): Promise<boolean | undefined> {
+    return (await world.get(at, 'validators'))?.operators.some(({ cell }) => cell === name)
+  }
+
+  /** The validators take turns at making a motion, because each may make only a few. The others vote for it. */
+  async function decide(motion: string): Promise<void> {
+    const validators = await findValidators(world)
+    const [mover] = validators.splice(motions++ % validators.length, 1)
+    const moved = mover && (await world.type(mover, `validator move ${motion} --timeout 20s`))
+    if (!moved?.ok) return
+    for (const voter of validators) await world.type(voter, `validator vote ${moved.json.id} --timeout 20s`)
+    await delay(HAND_OVER_MS)
+  }
+
+  async function admit(node: Node): Promise<boolean> {
+    const { cell, peerId } = node
+    if (!(await isOperator(cell, node)))
+      await decide(`operator --name ${cell.name} --cell ${cell.name} --weight 1 --member ${peerId}`)
+    return (await world.within(10, () => world.get(node, 'members'))) !== undefined
+  }
+
+  async function giveUp(cell: Cell): Promise<void> {
+    cell.isGone = true
+    await Promise.all(world.members(cell).map((node) => world.lose(node)))
+  }
+
+  const isDispensable = ({ cell }: Node): boolean => cell !== world.cells[0] && applicants.size === 0
+
+  return {
+    work: { operators: 1 },
+    actions: {
+      '{new} founds a mesh': {
+        kind: 'operators',
+        weight: 0,
+        allows: () => world.nodes.length === 0,
+        async run(id) {
+          const node = world.addNode(id, world.addCell('home'), 'voter')
+          const { json } = await world.type(node, `init --cell home ${setUpFlags(node)}`)
+          Object.assign(node, { peerId: json.peerId, state: 'member' })
+          world.meshId = json.meshId
+          await world.start(node)
+          await world.within(10, () => world.get(node, 'members'))
+        },
+      },
+      '{new} joins {node} as a new operator': {
+        kind: 'operators',
+        weight: 2,
+        allows: (_, by) =>
+          by.cell === world.cells[0] &&
+          isFull(by) &&
+          isRunning(by) &&
+          applicants.size === 0 &&
+          world.liveCells().length < MAX_OPERATORS &&
+          world.members().length < MAX_MEMBERS,
+        async run(id, by) {
+          const node = world.addNode(id, world.addCell(`${id}-cell`), 'voter')
+          applicants.add(node)
+          const command = `invite --cell ${node.cell.name} --rights issue`
+          const isAdmitted = await world.occupy([node], async () => {
+            const invited = await typeOnAny(world, [by, ...world.fullNodes(by.cell)], command)
+            return (await redeem(world, node, invited)) && (await world.start(node)) && admit(node)
+          })
+          applicants.delete(node)
+          if (!isAdmitted) await giveUp(node.cell)
+        },
+      },
+      'the operator of {node} is voted out': {
+        kind: 'operators',
+        allows: isDispensable,
+        run: ({ cell }) => decide(`remove-operator ${cell.name}`).then(() => giveUp(cell)),
+      },
+      'the operator of {node} is gone for good': {
+        kind: 'loss',
+        weight: 0.15,
+        allows: isDispensable,
+        run: ({ cell }) => giveUp(cell),
+      },
+    },
+    async check() {
+      for (const node of world.fullNodes())
+        await world.expectWithin(60, 'an operator has lost its seat', async () => {
+          return !(await isOperator(node.cell, node)) && `${node.id} does not list ${node.cell.name}`
+        })
+    },
+  }
+}

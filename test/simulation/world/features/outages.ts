@@ -1,0 +1,100 @@
+/** Processes die and freeze, machines are off or lose their power, and links fail. */
+import { setTimeout as delay } from 'node:timers/promises'
+import type { Feature, Node } from '../types.ts'
+import { isRunning, type World } from '../world.ts'
+
+/** A node that makes too few calls within this time is killed where it stands. */
+const LONGEST_FUSE_MS = 20_000
+
+export function createFeature(world: World): Feature {
+  const { network } = world.system
+  const areTwo = (one: Node, other: Node): boolean => one !== other
+
+  async function restart(node: Node): Promise<void> {
+    await delay(1000)
+    if (node.state === 'member') await world.start(node)
+  }
+
+  async function killAtCall(node: Node, call: number, cutsPower: boolean): Promise<void> {
+    const process = node.process!
+    process.killAtCall(call, { cutsPower })
+    if (!(await Promise.race([process.end, delay(LONGEST_FUSE_MS)])))
+      await (cutsPower ? node.machine.cutPower() : world.stop(node, 'SIGKILL'))
+    await restart(node)
+  }
+
+  function separate(side: Node[]): void {
+    for (const { machine } of world.nodes.filter((one) => !side.includes(one)))
+      for (const node of side) {
+        network.cut(node.machine, machine)
+        network.cut(machine, node.machine)
+      }
+  }
+
+  return {
+    faults: { kill: 2, power: 3, absence: 3, pause: 1, network: 3 },
+    actions: {
+      '{node} is killed at call {1..500}': {
+        kind: 'kill',
+        allows: isRunning,
+        run: (node, call) => killAtCall(node, call, false),
+      },
+      '{node} loses power at call {1..500}': {
+        kind: 'power',
+        weight: 2,
+        allows: isRunning,
+        run: (node, call) => killAtCall(node, call, true),
+      },
+      'the cell of {node} loses power': {
+        kind: 'power',
+        run: ({ cell }) =>
+          Promise.all(world.members(cell).map((node) => node.machine.cutPower().then(() => restart(node)))),
+      },
+      '{node} is switched off': {
+        kind: 'absence',
+        allows: (node) => !node.isOff,
+        run: (node) => world.stop(Object.assign(node, { isOff: true })),
+      },
+      '{node} is switched on': {
+        kind: 'absence',
+        allows: (node) => node.process === undefined,
+        run: (node) => world.start(Object.assign(node, { isOff: false })),
+      },
+      '{1..120} s pass': { kind: 'absence', weight: 0.2, run: (seconds) => delay(1000 * seconds) },
+      '{node} freezes for {1..90} s': {
+        kind: 'pause',
+        allows: isRunning,
+        async run(node, seconds) {
+          node.isPaused = true
+          node.machine.pause()
+          await delay(1000 * seconds)
+          node.machine.resume()
+          node.isPaused = false
+        },
+      },
+      '{node} is cut off': { kind: 'network', run: (node) => separate([node]) },
+      '{node} and {node} are cut off together': { kind: 'network', allows: areTwo, run: (...side) => separate(side) },
+      'nothing gets from {node} to {node}': {
+        kind: 'network',
+        allows: areTwo,
+        run: (from, to) => network.cut(from.machine, to.machine),
+      },
+      'the link from {node} to {node} takes {50..3000} ms and carries {20..1000} kB a second': {
+        kind: 'network',
+        allows: areTwo,
+        run: (from, to, delayMs, rate) =>
+          network.slow(from.machine, to.machine, { delayMs, bytesPerSecond: 1000 * rate }),
+      },
+      'the network is mended': {
+        kind: 'network',
+        weight: 0.5,
+        allows: () => world.happened.has('network'),
+        run: () => network.heal(),
+      },
+    },
+    endFaults() {
+      network.heal()
+      for (const node of world.nodes) node.isOff = false
+    },
+  }
+}

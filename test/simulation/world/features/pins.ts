@@ -1,0 +1,195 @@
+/** Files are pinned and unpinned, and their copies rot. The model counts the whole copies on the disks themselves. */
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { DAMAGES, damageFile, listFiles } from '../files.ts'
+import { addMember } from '../joining.ts'
+import type { Complaint, Feature, Node, Receipt } from '../types.ts'
+import { canWrite, explain, isFull, isRunning, REPAIR_GRACE_S, type World } from '../world.ts'
+
+/** A large file is one block in a file of its own. A small one lies in a database, where the model cannot see it. */
+const SIZES = { small: 100, large: 150_000 }
+
+interface Pin {
+  name: string
+  cid: string
+  content: string
+  receipt: Receipt
+  isRemoved?: boolean
+  /** An accident may have taken the last copy. */
+  mayBeLost?: boolean
+  /** The nodes whose copy was damaged, and how. They need not notice that before a read or an audit. */
+  rotten: Map<Node, string>
+}
+
+export function createFeature(world: World): Feature {
+  const pins = new Set<Pin>()
+  let losses = 0
+  const isLarge = ({ content }: Pin): boolean => content.length === SIZES.large
+  const pinsAt = ({ cell }: Node): Pin[] =>
+    [...pins].filter((pin) => pin.receipt.cell === cell && !pin.isRemoved && world.ledger.owes(pin.receipt))
+  const hasSoundDisk = ({ machine: { disk } }: Node): boolean => !disk.faultyPaths && !disk.unreadable
+  const findCid = ({ text }: Complaint) => /baf\w+/.exec(text)?.[0]
+
+  function findCopy(node: Node, { content }: Pin): string | undefined {
+    const files = listFiles(join(node.path, 'blocks')).filter(
+      ({ path, size }) => size === content.length && !path.includes('unfinished'),
+    )
+    return files.find(({ path }) => readFileSync(path, 'latin1') === content)?.path
+  }
+
+  const findHolders = (pin: Pin): Node[] => world.fullNodes(pin.receipt.cell).filter((node) => findCopy(node, pin))
+
+  function onLoss(node: Node): void {
+    losses++
+    for (const pin of pins)
+      if (pin.receipt.cell === node.cell && !findHolders(pin).some((one) => one !== node && !one.mayBeOut))
+        pin.mayBeLost = true
+  }
+
+  async function add(node: Node, size: string, copies: number, waits: boolean): Promise<void> {
+    const [name, lossesBefore] = [world.numbered('file'), losses]
+    const content = name.padEnd(SIZES[size], '.')
+    const command = `add - --pin ${waits ? '--wait ' : ''}--rmin ${copies} --rmax ${copies} --timeout 20s`
+    const { ok, stdout } = await world.type(node, command, { input: content })
+    if (!ok) return
+    const receipt = await world.acknowledge(node)
+    pins.add({
+      name,
+      content,
+      cid: /baf\w+/.exec(stdout)![0],
+      receipt,
+      rotten: new Map(),
+      mayBeLost: losses > lossesBefore,
+    })
+  }
+
+  async function checkAnswers(node: Node, pin: Pin): Promise<void> {
+    const { json } = await world.ask(node, `pin status ${pin.cid} --timeout 15s`)
+    if (json.copies === undefined) return
+    const holders = findHolders(pin)
+    for (const { peerId, name } of json.copies.filter(({ status }) => status === 'pinned'))
+      if (![...holders, ...pin.rotten.keys()].some((one) => one.peerId === peerId))
+        world.report('pin status counts a copy that does not exist', `${node.id} says that ${name} has ${pin.name}`)
+    if (
+      holders.length === 1 &&
+      holders[0] === node &&
+      pin.rotten.size === 0 &&
+      json.copies.some((one) => one.peerId === node.peerId)
+    ) {
+      const findings = (await world.get(node, 'doctor'))?.findings ?? []
+      if (findings.some(({ check, remedy }) => check === 'single copies' && !remedy))
+        world.report('doctor overlooks an only copy', `${node.id} has the only copy of ${pin.name}`)
+    }
+    if (world.happened.has('network') || world.happened.has('clock') || node.cell.isRecovered) return
+    const sound = world.fullNodes(node.cell).filter((one) => isRunning(one) && hasSoundDisk(one) && !one.mayBeOut)
+    if (!sound.some((one) => holders.includes(one))) return
+    const { json: held } = await world.ask(node, `query block ${pin.cid} --peer ${node.peerId}`)
+    if (held.data && pin.rotten.get(node) === 'deleted' && !findCopy(node, pin))
+      world.report('query lists a block whose file is gone', `${node.id} claims ${pin.name}`)
+    if (pin.rotten.size === 0 && sound.filter(({ kind }) => kind === 'voter').length >= json.replicationMin)
+      if (!(await world.within(5 * REPAIR_GRACE_S, () => findHolders(pin).length >= json.replicationMin)))
+        world.report('a pin lacks copies beside sound members', `${pin.name} is only at ${holders.map(({ id }) => id)}`)
+    if (node.machine.disk.faultyPaths || !(holders.includes(node) || pin.rotten.has(node))) return
+    const read = await world.ask(node, `cat ${pin.cid} --timeout 60s`)
+    if (read.stdout !== pin.content && isRunning(node))
+      world.report('a file cannot be read beside a whole copy', `${node.id} reads ${pin.name}: ${explain(read)}`)
+  }
+
+  async function checkPin(pin: Pin): Promise<void> {
+    const [at] = world.fullNodes(pin.receipt.cell)
+    const listed = (await world.insist(at, 'pin ls')).json.pins.find(({ cid }) => cid === pin.cid)
+    if (Boolean(listed) === Boolean(pin.isRemoved))
+      return world.reportLost(pin.receipt, `${at.id} ${listed ? 'has the removed' : 'lacks the'} pin of ${pin.name}`)
+    if (pin.isRemoved || pin.mayBeLost) return
+    // A read makes a node notice its damaged copy.
+    for (const node of [...pin.rotten.keys()].filter(({ state }) => state === 'member'))
+      await world.ask(node, `cat ${pin.cid} --timeout 60s`)
+    // The holder reads the file, because a read elsewhere would make a further copy.
+    await world.expectWithin(6 * REPAIR_GRACE_S, 'pinned content is missing', async () => {
+      const { copies, replicationMin } = (await world.insist(at, `pin status ${pin.cid}`)).json
+      const holders = world
+        .fullNodes(at.cell)
+        .filter((node) => copies.some(({ peerId, status }) => peerId === node.peerId && status === 'pinned'))
+      if (holders.length === 0 || (isLarge(pin) && findHolders(pin).length < replicationMin))
+        return `${pin.name} wants ${replicationMin} copies, and has ${copies.map(({ name, status }) => `${name} ${status}`)}`
+      const read = await world.ask(holders[0], `cat ${pin.cid} --timeout 30s`)
+      return read.stdout !== pin.content && `${holders[0].id} cannot read ${pin.name}: ${explain(read)}`
+    })
+  }
+
+  return {
+    work: { pins: 5 },
+    actions: {
+      '{node} pins a {small|large|large} file with {1|2|2|3} copies and {waits|goes on}': {
+        kind: 'pins',
+        weight: 8,
+        allows: (node, _, copies) => canWrite(node) && copies <= world.fullNodes(node.cell).length,
+        run: (node, size, copies, then) => add(node, size, copies, then === 'waits'),
+      },
+      '{node} removes a pin': {
+        kind: 'pins',
+        allows: (node) => canWrite(node) && pinsAt(node).length > 0,
+        async run(node) {
+          const [pin] = pinsAt(node)
+          pins.delete(pin)
+          if ((await world.type(node, `pin rm ${pin.cid} --timeout 10s`)).ok)
+            pins.add({ ...pin, isRemoved: true, receipt: await world.acknowledge(node) })
+        },
+      },
+      '{node} collects garbage': {
+        kind: 'pins',
+        allows: canWrite,
+        run: (node) => world.type(node, 'repo gc --timeout 20s'),
+      },
+      [`a block file of {node} is ${DAMAGES}`]: {
+        kind: 'pins',
+        weight: 2,
+        allows: (node) => pinsAt(node).some((pin) => findCopy(node, pin)),
+        run(node, damage) {
+          const pin = pinsAt(node).find((one) => findCopy(node, one))!
+          damageFile(findCopy(node, pin)!, damage)
+          pin.rotten.set(node, damage)
+          pin.mayBeLost ||= !findHolders(pin).some(({ mayBeOut }) => !mayBeOut)
+        },
+      },
+    },
+    remedies: [
+      { advice: /kairos pin recover --local/, follow: ({ node }) => world.type(node, 'pin recover --local') },
+      {
+        advice: /kairos repo verify --repair/,
+        async follow({ node }) {
+          for (const one of world.fullNodes(node.cell)) await world.type(one, 'repo verify --repair')
+        },
+      },
+      {
+        advice: /kairos pin rm (CID|baf)/,
+        applies: (complaint) =>
+          findCid(complaint) && !pinsAt(complaint.node).some((pin) => pin.cid === findCid(complaint) && !pin.mayBeLost),
+        follow(complaint) {
+          for (const pin of pins) if (pin.cid === findCid(complaint)) pins.delete(pin)
+          return world.type(complaint.node, `pin rm ${findCid(complaint)} --all-claims`)
+        },
+      },
+      {
+        advice: /add one \(kairos invite/,
+        applies: ({ node, text }) => isFull(node) && /wants (\d+)/.exec(text)![1] > world.fullNodes(node.cell).length,
+        follow: async ({ node }) => void (await addMember(world, world.numbered('new'), node, 'voter')),
+      },
+    ],
+    onLoss,
+    async checkDuringFaults() {
+      const asked = world.fullNodes().filter(isRunning)
+      await Promise.all(
+        asked.flatMap((node) =>
+          pinsAt(node)
+            .filter(isLarge)
+            .slice(-3)
+            .map((pin) => checkAnswers(node, pin)),
+        ),
+      )
+    },
+    async check() {
+      for (const pin of pins) if (world.ledger.owes(pin.receipt)) await checkPin(pin)
+    },
+  }
+}

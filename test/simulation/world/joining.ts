@@ -1,0 +1,58 @@
+/** How a machine gets into the mesh. Several features do this. */
+import type { Answer, Cell, Kind, Node } from './types.ts'
+import { isRunning, type World } from './world.ts'
+
+/** More would make each step slow, and show little that is new. */
+export const MAX_MEMBERS = 8
+
+export function invitation(kind: Kind): string {
+  return { voter: 'invite', sleeper: 'invite --sleeps' }[kind] ?? `invite --role ${kind}`
+}
+
+export function setUpFlags({ names, address }: Node): string {
+  return `--name ${names[0]} --listen ${address} --profile test`
+}
+
+/** Types a command on each of the nodes, until one has the right to it. */
+export async function typeOnAny(world: World, nodes: Node[], command: string): Promise<Answer | undefined> {
+  let answer: Answer | undefined
+  for (const node of new Set(nodes.filter(isRunning))) if ((answer = await world.type(node, command)).ok) break
+  return answer
+}
+
+/** Joins with the ticket in an answer. The operator tries twice, and then gives the machine up. */
+export async function redeem(world: World, node: Node, invited: Answer | undefined): Promise<boolean> {
+  const ticket = invited?.json.ticket
+  for (let tries = 0; ticket && tries < 2; tries++) {
+    const { ok, json } = await world.type(node, `join ${ticket} ${setUpFlags(node)}`)
+    if (!ok) continue
+    Object.assign(node, { peerId: json.peerId, state: 'member', mayBeOut: false })
+    return true
+  }
+  node.state = 'lost'
+  return false
+}
+
+/** Adds a machine to the cell of `by`. @returns the new member, if it could join */
+export async function addMember(world: World, id: string, by: Node, kind: Kind): Promise<Node | undefined> {
+  const node = world.addNode(id, by.cell, kind)
+  const invited = await typeOnAny(world, [by, ...world.fullNodes(by.cell)], invitation(kind))
+  if (!(await redeem(world, node, invited))) return undefined
+  await world.start(node)
+  return node
+}
+
+/** Whether a cell could go on without this node: it has another full node that is not still joining or already going. */
+export function hasHeir(world: World, node: Node): boolean {
+  return world.fullNodes(node.cell).some((one) => one !== node && !one.mayBeOut && !one.isBusy && !one.isDamaged)
+}
+
+/** @returns the running full nodes that vote on motions */
+export async function findValidators(world: World, cell?: Cell): Promise<Node[]> {
+  const found: Node[] = []
+  for (const node of world.fullNodes(cell)) {
+    const members = (await world.get(node, 'validators'))?.operators.flatMap((one) => one.members) ?? []
+    if (members.some(({ isSelf, isValidator }) => isSelf && isValidator)) found.push(node)
+  }
+  return found
+}

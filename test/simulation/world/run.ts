@@ -1,0 +1,31 @@
+/** Plays a seed or a story in a process of its own. */
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
+import type { Plan, Played } from './play.ts'
+import { buildNamedProgram } from './programs.ts'
+
+export interface Job extends Plan {
+  isVerbose?: boolean
+  keepsFiles?: boolean
+}
+
+export interface Outcome extends Played {
+  digest: string
+  virtualS: number
+  cpuS: number
+}
+
+/** @throws {RangeError} for a job that cannot be played; any other error is one of the simulator */
+export async function runWorld(job: Job): Promise<Outcome> {
+  const script = await buildNamedProgram(job.program)
+  const args = ['--no-warnings', join(import.meta.dirname, 'worker.ts')]
+  const child = spawn(process.execPath, args, { stdio: ['pipe', 'inherit', 'inherit', 'pipe'] })
+  child.stdin.end(JSON.stringify({ ...job, script }))
+  const [written, [code, signal]] = await Promise.all([text(child.stdio[3]), once(child, 'exit')])
+  const outcome = written === '' ? { error: `its process ended with ${code ?? signal}` } : JSON.parse(written)
+  if (outcome.isUsage) throw new RangeError(outcome.error)
+  if (outcome.error) throw new Error(`The simulator failed in seed ${job.seed}: ${outcome.error}`)
+  return outcome
+}

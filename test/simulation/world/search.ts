@@ -1,0 +1,59 @@
+/** Plays one seed after another on several cores, and sums up what they did. */
+import { findNewFailure, formatSummary, retell, saveStory } from './report.ts'
+import { runWorld, type Job, type Outcome } from './run.ts'
+
+interface Limits {
+  minutes: number
+  seeds: number
+  jobs: number
+  shrinks: boolean
+}
+
+/** @returns whether every seed has held, apart from known failures */
+export async function search(first: Job, { minutes, seeds, jobs, shrinks }: Limits): Promise<boolean> {
+  const endMs = performance.now() + 60_000 * minutes
+  const outcomes: Outcome[] = []
+  const onEachCore = (work: () => Promise<void>) => Promise.all(Array.from({ length: jobs }, work))
+  let begun = 0
+  console.log(`The search begins at seed ${first.seed}, in ${jobs} processes.`)
+  await onEachCore(async () => {
+    while (begun < seeds && performance.now() < endMs)
+      try {
+        const outcome = await runWorld({ ...first, seed: first.seed + begun++ })
+        outcomes.push(outcome)
+        console.log(formatSummary(outcome) + (outcome.failures.length > 0 ? `; ${saveStory(outcome)}` : ''))
+      } catch (error) {
+        if (error instanceof RangeError) throw error
+        console.log(error.message)
+      }
+  })
+  const failed = outcomes.filter(findNewFailure).sort((a, b) => a.story.steps.length - b.story.steps.length)
+  const groups = Map.groupBy(failed, (outcome) => findNewFailure(outcome)!.check).values()
+  if (shrinks)
+    await onEachCore(async () => {
+      for (const [shortest] of groups) await retell(shortest, findNewFailure(shortest)!)
+    })
+  printTotals(outcomes)
+  const broken = begun - outcomes.length
+  console.log(
+    `Of ${begun} seeds from ${first.seed}, ${failed.length} have a new failure and ${broken} broke the simulator.`,
+  )
+  return failed.length + broken === 0
+}
+
+function printTotals(outcomes: Outcome[]): void {
+  if (outcomes.length === 0) return
+  const sum = (count: (outcome: Outcome) => number): number => outcomes.reduce((all, one) => all + count(one), 0)
+  const printRow = (count: number, text: string): void => console.log(`${String(count).padStart(6)}  ${text}`)
+  for (const action of Object.keys(outcomes[0].counts))
+    printRow(
+      sum(({ counts }) => counts[action]),
+      action,
+    )
+  const failures = outcomes.flatMap((outcome) => outcome.failures)
+  const named = Map.groupBy(failures, ({ known, check }) => (known ? `known failure ${known}` : `FAILED: ${check}`))
+  for (const [name, alike] of named) printRow(alike.length, name)
+  const [steps, cpuS] = [sum(({ story }) => story.steps.length), sum((outcome) => outcome.cpuS)]
+  const rate = `${Math.round((3600 * steps) / cpuS)} in an hour of one core`
+  console.log(`${steps} steps ran, which is ${rate}. ${sum(({ overlaps }) => overlaps)} began during another.`)
+}
