@@ -1,1 +1,41 @@
-export const MUTANTS = {}
+/** Faults that releases once had, as changes of today's sources. The story `test/world/mutants/NAME.story` finds each. */
+import type { Variant } from '../system/build.ts'
+
+interface Mutant extends Pick<Variant, 'changes'> {
+  /** The check that must fail. */
+  check: RegExp
+}
+
+export const MUTANTS: Record<string, Mutant> = {
+  'right-leaves-with-founder': {
+    changes: [['consensus/cell-state/roster-commands.ts', "of ['found', 'issue'] as const", "of ['issue'] as const"]],
+    check: /a cell has lost a right/,
+  },
+  'operator-revokes-another': {
+    changes: [
+      ['node/mesh/cell/members/removal.ts', '    this.#requireOwn(peerId)\n', ''],
+      ['node/mesh/membership/verifier.ts', 'cell === this.#init.self.cell || !this.isOperator(cell)', 'true'],
+    ],
+    check: /the advice does not mend|roster|lost its seat/,
+  },
+  'former-member-takes-over': {
+    changes: [
+      ['node/mesh/cell/members/departed.ts', "if (entry?.status !== 'left') return", 'return'],
+      ['node/mesh/cell/recovery/generation-watch.ts', "?.status ?? 'active') === 'active'", "?.status) !== 'revoked'"],
+      ['node/mesh/membership/verifier.ts', 'if (isLeft && ', 'if (false && '],
+      ['node/ops/recover/diagnose-cell.ts', 'if (rivals.length === 0) return', 'return'],
+    ],
+    check: /new generation without an accident|the advice does not mend/,
+  },
+  'sleeper-counts-as-absent': {
+    changes: [
+      ['node/mesh/chain/recovery/problems.ts', ' && !reachesCell?.(cell)', ''],
+      [
+        'node/ops/recover/service.ts',
+        'one.cell === cell || connectedFullNodes(node, one.cell).length > 0',
+        'one.members.some(({ isConnected }) => isConnected)',
+      ],
+    ],
+    check: /the advice does not mend/,
+  },
+}
