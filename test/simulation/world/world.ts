@@ -44,6 +44,8 @@ export class World {
   /** The kinds of the steps since the last checks. */
   readonly happened = new Set<string>()
   meshId = ''
+  /** The sum of all leaps of wrong clocks. No time that a node has seen is further from the truth. */
+  clockLeapsMs = 0
   readonly #listener: Listener
   readonly #counts = new Map<string, number>()
 
@@ -188,13 +190,18 @@ export class World {
 
   /** Reads a route of the API, which costs less than a command. @returns undefined if the node refuses or is silent */
   async get(node: Node, route: string): Promise<any> {
+    const answer = await this.request(node, `/api/v1/${route}`)
+    return answer?.status === 200 ? JSON.parse(answer.text) : undefined
+  }
+
+  /** Calls the API, by default as the node's owner. @returns undefined if the node is silent */
+  async request(node: Node, path: string, { token, ...init }: RequestInit & { token?: string } = {}) {
     if (!isRunning(node)) return undefined
     const read = (name: string): string => readFileSync(join(node.path, name), 'utf8').trim()
     try {
-      const headers = { authorization: `Bearer ${read('api.token')}` }
-      const response = await fetch(`${read('api')}/api/v1/${route}`, { headers, signal: AbortSignal.timeout(15_000) })
-      const document = await response.json()
-      return response.ok ? document : undefined
+      const headers = { authorization: `Bearer ${token ?? read('api.token')}` }
+      const response = await fetch(read('api') + path, { ...init, headers, signal: AbortSignal.timeout(15_000) })
+      return { status: response.status, text: await response.text() }
     } catch {
       return undefined
     }

@@ -10,8 +10,10 @@ export function createFeature(world: World): Feature {
     actions: {
       'the clock of {node} leaps {2..400} {seconds|minutes|days} {ahead|back}': {
         kind: 'clock',
-        run: ({ machine }, count, unit, direction) =>
-          (machine.clockErrorMs += count * UNITS_MS[unit] * (direction === 'ahead' ? 1 : -1)),
+        run({ machine }, count, unit, direction) {
+          machine.clockErrorMs += count * UNITS_MS[unit] * (direction === 'ahead' ? 1 : -1)
+          world.clockLeapsMs += count * UNITS_MS[unit]
+        },
       },
       'the clock of {node} is set right': {
         kind: 'clock',
