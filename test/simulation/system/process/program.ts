@@ -40,6 +40,8 @@ function createOwnRequire(from: string | URL): NodeJS.Require {
   const require = (name: string): unknown => {
     if (name === 'classic-level/binding.js') return levelBinding
     if (name === 'node:module') return ownModule
+    // Libraries listen to it, and would stay in memory through their listeners.
+    if (name === 'node:cluster' || name === 'cluster') return { isPrimary: true, isMaster: true, on() {} }
     // Node's loader may look at any real directory.
     if (name !== CEDAR) return testerScope.runInAsyncScope(() => real(name))
     const [file, exports] = [real.resolve(name), {}]
@@ -74,7 +76,8 @@ export class Program {
   readonly #file: string
   readonly #script: Script
   readonly #checksum: number
-  readonly #cachedBytes: number
+  /** The numbers of copies that this run has loaded, and the run that saved the code cache. */
+  readonly #copies = { loaded: 0, cached: 0 }
 
   constructor(file: string) {
     const source = readFileSync(file)
@@ -83,11 +86,12 @@ export class Program {
     const cachedData = this.#readCodeCache()
     const code = `(process, globalThis, global, Reflect) => ${source.toString('latin1')}`
     this.#script = new Script(code, { filename: file, cachedData })
-    this.#cachedBytes = this.#script.cachedDataRejected === false ? cachedData!.length : 0
+    if (this.#script.cachedDataRejected !== false) this.#copies.cached = 0
   }
 
   async load(process: object): Promise<Main> {
     count('copies of the program')
+    this.#copies.loaded++
     const global = createOwnGlobal(process)
     // `reflect-metadata` adds its registry to this object.
     const ownReflect = replace({}, Reflect)
@@ -97,21 +101,22 @@ export class Program {
     return global.runMain
   }
 
-  /** Saves what V8 has compiled, if that is clearly more than an earlier run has saved. */
+  /** Saves what V8 has compiled. That takes a while, so only a much larger run replaces the cache of an earlier one. */
   saveCodeCache(): void {
-    const code = this.#script.createCachedData()
-    if (code.length < 1.05 * this.#cachedBytes) return
-    const [unfinished, checksum] = [`${this.#file}.cache.${realPid}`, Buffer.alloc(4)]
-    checksum.writeUInt32BE(this.#checksum)
-    writeFileSync(unfinished, Buffer.concat([code, checksum]))
+    if (this.#copies.loaded <= 2 * this.#copies.cached) return
+    const [unfinished, trailer] = [`${this.#file}.cache.${realPid}`, Buffer.alloc(8)]
+    trailer.writeUInt32BE(this.#checksum)
+    trailer.writeUInt32BE(this.#copies.loaded, 4)
+    writeFileSync(unfinished, Buffer.concat([this.#script.createCachedData(), trailer]))
     renameSync(unfinished, `${this.#file}.cache`)
   }
 
-  /** V8 compares only the length of the source, so the cache ends in its checksum. */
+  /** V8 compares only the length of the source, so the cache also has its checksum. */
   #readCodeCache(): Buffer | undefined {
     try {
       const stored = readFileSync(`${this.#file}.cache`)
-      return stored.readUInt32BE(stored.length - 4) === this.#checksum ? stored.subarray(0, -4) : undefined
+      this.#copies.cached = stored.readUInt32BE(stored.length - 4)
+      return stored.readUInt32BE(stored.length - 8) === this.#checksum ? stored.subarray(0, -8) : undefined
     } catch {
       return undefined
     }
