@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import { PINNED_TEXT, runWholeMesh, type WholeOutcome } from '../simulation/whole/run.ts'
+import { PINNED_TEXT, runWholeMesh, type WholeOutcome } from '../simulation/large-mesh/run.ts'
 
 describe('a mesh of 100 whole nodes in four cells', function () {
   this.timeout(3_600_000)

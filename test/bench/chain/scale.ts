@@ -2,7 +2,7 @@ import { creditMs } from '../../../consensus/bft/timers.ts'
 import { simulateCrowd, type CrowdOutcome } from '../../simulation/mesh/crowd/run.ts'
 import { SIZES } from '../../simulation/mesh/crowd/sizes.ts'
 import { PERIOD_MS } from '../../simulation/mesh/crowd/world.ts'
-import { runWholeMesh, type Shape } from '../../simulation/whole/run.ts'
+import { runWholeMesh, type Shape } from '../../simulation/large-mesh/run.ts'
 import type { Figure, Report } from '../figure.ts'
 import { fedNodes } from './scale-fed.ts'
 

@@ -30,6 +30,8 @@ interface BootOptions {
   program: string
   /** Gets a line for each event, so that `diff` finds where two runs part. */
   traceFile?: string | undefined
+  /** Lets all processes share the variables of modules. It saves memory in a large mesh whose nodes are never killed. */
+  sharesModules?: boolean
 }
 
 class System {
@@ -96,10 +98,10 @@ class System {
 let hasBooted = false
 
 /** From here on the caller's own timers, clocks, randomness and sockets are simulated too. */
-export async function boot({ seed, program, traceFile }: BootOptions): Promise<System> {
+export async function boot({ seed, program, traceFile, sharesModules = false }: BootOptions): Promise<System> {
   if (hasBooted) throw new Error('a process can boot only one system')
   hasBooted = true
-  const system = new System(new Program(program))
+  const system = new System(new Program(program, sharesModules))
   state.dice = new Dice(seed)
   if (traceFile !== undefined) {
     const file = fs.openSync(traceFile, 'w')

@@ -2,6 +2,7 @@
 import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks'
 import { crc32 } from 'node:zlib'
 import { Dice } from '../dice.ts'
+import { Meter } from './meter.ts'
 
 export const LOOPBACK = '127.0.0.1'
 
@@ -9,6 +10,7 @@ export const LOOPBACK = '127.0.0.1'
 export interface Hardware {
   readonly name: string
   readonly host: string
+  readonly meter: Meter
   clockErrorMs: number
   isPaused: boolean
   isOff: boolean
@@ -56,7 +58,7 @@ export const DEATH = Object.freeze({ name: 'Error', message: 'the simulated proc
 
 export const running = new AsyncLocalStorage<Task>()
 /** The code that has booted the system. No fault affects it. */
-export const tester = new Task({ name: 'tester', host: LOOPBACK, clockErrorMs: 0, isPaused: false, isOff: false })
+export const tester = new Task({ name: 'tester', host: LOOPBACK, meter: new Meter(), clockErrorMs: 0, isPaused: false, isOff: false })
 export const currentTask = (): Task => running.getStore() ?? tester
 
 /** The task and the asynchronous context in which a callback was registered. */

@@ -2,6 +2,7 @@
 import { Disk, type DiskFaults } from './disk/disk.ts'
 import { disks, makeDirectories, ROOT } from './disk/tree.ts'
 import { releasePostponed, type Hardware } from './kernel.ts'
+import { Meter } from './meter.ts'
 import { machinesByHost } from './network/ports.ts'
 import { Process, processes, type SimulatedProcess } from './process/process.ts'
 import type { Program } from './process/program.ts'
@@ -23,6 +24,7 @@ export class Machine implements Hardware {
   isPaused = false
   /** True from a power cut until its next process starts. It answers no packet then. */
   isOff = false
+  readonly meter = new Meter()
   readonly #disk = new Disk(this)
   readonly disk: DiskFaults = this.#disk
   readonly #program: Program

@@ -1,6 +1,26 @@
 /** Remembers the results of costly pure functions, which every node would otherwise compute again. */
+import crypto from 'node:crypto'
 import { crc32 } from 'node:zlib'
-import { replace } from './patch.ts'
+import { currentTask } from './kernel.ts'
+import { replace, wrap } from './patch.ts'
+
+const MAX_VERDICTS = 20_000
+
+/** Every node checks the same Ed25519 signatures of votes, reports and certificates. */
+function rememberVerdicts(): void {
+  const verdicts = new Map<string, boolean>()
+  const keyTexts = new WeakMap<crypto.KeyObject, string>()
+  wrap(crypto, 'verify', (real, args) => {
+    const [hash, data, key, signature] = args
+    currentTask().machine.meter.counts.checks++
+    if (hash || key.asymmetricKeyType !== 'ed25519') return real(...args)
+    if (!keyTexts.has(key)) keyTexts.set(key, key.export({ format: 'jwk' }).x)
+    const question = keyTexts.get(key) + crypto.hash('sha256', data, 'base64') + Buffer.from(signature).toString('base64')
+    if (verdicts.size >= MAX_VERDICTS) verdicts.clear()
+    if (!verdicts.has(question)) verdicts.set(question, real(...args))
+    return verdicts.get(question)
+  })
+}
 
 function rememberWasmModules(): void {
   const modules = new Map<string, object>()
@@ -16,5 +36,6 @@ function rememberWasmModules(): void {
 }
 
 export function rememberCostlyResults(): void {
+  rememberVerdicts()
   rememberWasmModules()
 }

@@ -58,6 +58,7 @@ function inTurn(store: Store, change: () => Promise<void>): Promise<void> {
 }
 
 function write(store: Store, writes: Write[], { sync }: Options): Promise<void> {
+  if (sync === true) currentTask().machine.meter.counts.syncs++
   return inTurn(store, async () => {
     if (writes.length === 0) return
     await callLater(store, () => store.append(writes))

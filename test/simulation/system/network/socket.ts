@@ -1,6 +1,7 @@
 /** One end of a TCP connection or a Unix socket. It lies below libp2p, so Noise, yamux and the node's patches run too. */
 import { Duplex } from 'node:stream'
 import { after, Scope, state, trace, type Hardware } from '../kernel.ts'
+import type { Meter } from '../meter.ts'
 import { linkBetween, type Link } from './links.ts'
 import { socketError } from './ports.ts'
 
@@ -59,6 +60,7 @@ export class Socket extends Duplex {
   timeout = 0
   #outgoing: Wire | undefined
   #incoming: Wire | undefined
+  #meter: Meter | undefined
   #idle: NodeJS.Timeout | undefined
 
   constructor(allowHalfOpen = false) {
@@ -78,6 +80,8 @@ export class Socket extends Duplex {
     this.#idle?.refresh()
     if (packet === 'open') {
       this.connecting = false
+      if (!this.#outgoing!.link.isLocal) this.#meter = this.scope.owner.machine.meter
+      this.#meter?.noteOpened()
       this.emit('connect')
     } else if (packet === 'reset') this.destroy(socketError('ECONNRESET', 'read'))
     else if (packet === 'end') {
@@ -85,6 +89,7 @@ export class Socket extends Duplex {
       this.read(0)
     } else if (this.scope.owner.survivesCall()) {
       this.bytesRead += packet.length
+      this.#meter?.noteReceived(packet.length)
       this.push(packet)
     }
   }
@@ -93,6 +98,7 @@ export class Socket extends Duplex {
     const outgoing = this.#outgoing
     if (outgoing === undefined || this.#incoming?.receiver === undefined) return
     this.#incoming.receiver = undefined
+    this.#meter?.noteClosed()
     if (outgoing.from.isOff && !outgoing.link.isLocal) outgoing.loseUndelivered()
     else outgoing.send(packet)
   }
@@ -105,6 +111,7 @@ export class Socket extends Duplex {
     const bytes = Buffer.concat(chunks.map(({ chunk }) => chunk))
     const { link, receiver } = this.#outgoing!
     trace('sends', bytes)
+    this.#meter?.noteSent(bytes.length)
     this.bytesWritten += bytes.length
     this.#idle?.refresh()
     if (receiver !== undefined) this.#outgoing!.send(bytes)

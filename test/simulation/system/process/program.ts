@@ -78,8 +78,11 @@ export class Program {
   readonly #checksum: number
   /** The numbers of copies that this run has loaded, and the run that saved the code cache. */
   readonly #copies = { loaded: 0, cached: 0 }
+  readonly #sharesModules: boolean
+  #shared: Promise<Main> | undefined
 
-  constructor(file: string) {
+  constructor(file: string, sharesModules: boolean) {
+    this.#sharesModules = sharesModules
     const source = readFileSync(file)
     this.#file = file
     this.#checksum = crc32(source)
@@ -89,7 +92,11 @@ export class Program {
     if (this.#script.cachedDataRejected !== false) this.#copies.cached = 0
   }
 
-  async load(process: object): Promise<Main> {
+  load(process: object): Promise<Main> {
+    return this.#sharesModules ? (this.#shared ??= this.#loadCopy(process)) : this.#loadCopy(process)
+  }
+
+  async #loadCopy(process: object): Promise<Main> {
     count('copies of the program')
     this.#copies.loaded++
     const global = createOwnGlobal(process)

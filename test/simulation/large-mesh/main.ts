@@ -1,12 +1,13 @@
 // The process behind `runWholeMesh`. It takes the shape as JSON, prints the outcome, and tells its progress on stderr.
-import { Meter, type Counts } from './meter.ts'
-import type { Shape, WholeOutcome } from './run.ts'
+import { writeFile } from 'node:fs/promises'
+import { setTimeout as delay } from 'node:timers/promises'
+import { SEED } from '../../helpers/seeds.ts'
+import type { Meter, Usage } from '../system/meter.ts'
+import { bootForStage } from '../system/stage/boot.ts'
+import { PINNED_TEXT, type Shape, type WholeOutcome } from './run.ts'
 
-// These are loaded after the clock, so that no library keeps a real timer.
-const { writeFile } = await import('node:fs/promises')
-const { setTimeout: delay } = await import('node:timers/promises')
+const system = await bootForStage({ seed: SEED, sharesModules: true })
 const { document, eventually, Stage } = await import('../../helpers/processes.ts')
-const { PINNED_TEXT } = await import('./run.ts')
 
 /** A site closes the connections that it does not need after 25 seconds. */
 const SETTLE_MS = 40_000
@@ -31,9 +32,8 @@ const founders = cells.map((cell) => `${cell}-full0`)
 const tell = (step: string): void => console.error(`${Math.round(process.uptime())} s: ${step}`)
 
 async function start(name: string, env: NodeJS.ProcessEnv = {}): Promise<void> {
-  const meter = new Meter()
-  meters.set(name, meter)
-  await meter.run(() => stage.run(name, { ...SIGNAL, ...env }))
+  await stage.run(name, { ...SIGNAL, ...env })
+  meters.set(name, system.machine(name).meter)
 }
 
 async function found(): Promise<void> {
@@ -87,7 +87,7 @@ async function count(): Promise<WholeOutcome['counts']> {
   for (const [name, { counts }] of meters) {
     const role = founders.includes(name) ? 'validator' : name.includes('-full') ? 'member' : 'site'
     const most = (busiest[role] ??= { messages: 0, bytes: 0, checks: 0, syncs: 0, connections: 0 })
-    for (const key of Object.keys(counts) as (keyof Counts)[])
+    for (const key of Object.keys(counts) as (keyof Usage)[])
       most[key] = Math.max(most[key], counts[key] / (key === 'connections' ? 1 : COUNTED_S))
   }
   return busiest
@@ -137,7 +137,8 @@ async function run(): Promise<WholeOutcome> {
   const sites = await join('light', range(shape.lightNodes))
   if (shape.hasWitness === true) await startWitness()
   tell('all nodes have joined')
-  for (const name of [...members, ...sites]) await start(name)
+  await Promise.all(members.map((name) => start(name)))
+  await Promise.all(sites.map((name) => start(name)))
   tell('all nodes run')
   await delay(SETTLE_MS)
   tell('the mesh has settled')
@@ -167,9 +168,5 @@ async function run(): Promise<WholeOutcome> {
   }
 }
 
-try {
-  console.log(JSON.stringify(await run()))
-} finally {
-  await stage.close()
-}
-process.exit()
+console.log(JSON.stringify(await run()))
+system.close()

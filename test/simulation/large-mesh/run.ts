@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
-import type { Counts } from './meter.ts'
+import type { Usage } from '../system/meter.ts'
 
 export interface Shape {
   cells: number
@@ -16,7 +16,7 @@ export interface Shape {
 export interface WholeOutcome {
   nodes: number
   /** The busiest node of each role, with rates per second of virtual time. */
-  counts: Partial<Record<'validator' | 'member' | 'site', Counts>>
+  counts: Partial<Record<'validator' | 'member' | 'site', Usage>>
   /** The epochs that became final while the nodes were counted. */
   epochs: number
   /** The CID that each node has for one of those epochs. */
@@ -37,7 +37,7 @@ export interface WholeOutcome {
 
 export const PINNED_TEXT = 'pinned by a site\n'
 
-/** Runs whole nodes with synthetic signals in one other process, under a virtual clock. */
+/** Runs whole nodes with synthetic signals in one other process, on the simulated system. */
 export async function runWholeMesh(shape: Shape): Promise<WholeOutcome> {
   const main = fileURLToPath(new URL('main.ts', import.meta.url))
   const args = ['--max-old-space-size=4096', main, JSON.stringify(shape)]
