@@ -1,8 +1,11 @@
 /** Machines are lost, and operators back up, restore and recover their cells. */
 import { join } from 'node:path'
+import { Failure } from '../failure.ts'
 import { findValidators, hasHeir } from '../joining.ts'
 import type { Answer, Backup, Cell, Complaint, Feature, Node } from '../types.ts'
 import { explain, isFull, isRunning, type World } from '../world.ts'
+
+const REFUSED = 4
 
 export function createFeature(world: World): Feature {
   /** The generation of each cell at the last checks. */
@@ -61,6 +64,20 @@ export function createFeature(world: World): Feature {
     )
     for (const [cell, line] of replies) lines.set(cell, line)
     return replies.length > 0 ? accept(node) : answer
+  }
+
+  async function giveUpLost(complaint: Complaint): Promise<Answer> {
+    const { node } = complaint
+    let leader: Node | undefined
+    for (const other of world.fullNodes(node.cell))
+      if ((await world.get(other, 'cell'))?.role === 'leader') leader = other
+    const answer = await recover(node, '--lost', ...findLostNames(complaint))
+    if (leader !== undefined && String(answer.json.done).includes('Start a new generation'))
+      throw new Failure(
+        'the advice splits a cell that works',
+        `${leader.id} led it, and the ${node.kind} ${node.id} was told: ${complaint.text}`,
+      )
+    return answer
   }
 
   async function restore(node: Node, backup: Backup, command: string, onSpawn?): Promise<Answer> {
@@ -155,7 +172,11 @@ export function createFeature(world: World): Feature {
             await world.start(node)
             const { members = [] } = (await world.get(node, 'members?stale=true')) ?? {}
             const lost = findLostNames({ node, source: 'members', text: members.map(({ name }) => name).join(' ') })
-            await recover(node, ...(lost.length > 0 ? ['--lost', ...lost] : []))
+            // The command refuses while the connection to a lost machine has not timed out.
+            await world.within(
+              60,
+              async () => (await recover(node, ...(lost.length > 0 ? ['--lost', ...lost] : []))).code !== REFUSED,
+            )
           }),
       },
       '{node} runs recover, which is killed at call {1..3000}': {
@@ -178,7 +199,7 @@ export function createFeature(world: World): Feature {
         advice: /--lost NAME|name its voters with --lost/,
         heedsWarning: true,
         applies: (complaint) => findLostNames(complaint).length > 0,
-        follow: (complaint) => recover(complaint.node, '--lost', ...findLostNames(complaint)),
+        follow: giveUpLost,
       },
       {
         advice: /--lost CELL/,
