@@ -125,6 +125,7 @@ export class Play {
     const { kind, run } = this.#actions[prepared.template]
     this.#world.note(`# ${formatStep(step)}`, true)
     this.#world.happened.add(kind)
+    this.#world.stepsBegun++
     this.#played.story.steps.push(step)
     this.#played.counts[prepared.template]++
     if (this.#unfinished.size > 0) this.#played.overlaps++
@@ -149,6 +150,7 @@ export class Play {
     await this.#callFeatures('check')
     for (const cell of world.cells) world.ledger.close(cell, world.fullNodes(cell))
     world.happened.clear()
+    world.stepsBegun = 0
   }
 
   async #callFeatures(hook: 'afterStep' | 'checkDuringFaults' | 'endFaults' | 'check'): Promise<void> {

@@ -18,6 +18,7 @@ const HOUSEHOLDS = [
   ['voter', 'sleeper'],
 ]
 const OPERATORS = [1, 1, 1, 1, 2, 2, 2, 2, 2, 3, 4]
+const NEWCOMERS = ['light', 'sleeper', 'voter', 'new operator']
 const OVERLAP_CHANCE = 0.6
 const LONGEST_OVERLAP_MS = 20_000
 
@@ -74,5 +75,7 @@ export function* drawSteps(world: World, dice: Dice, isPossible: IsPossible, cho
       yield dice.chance(OVERLAP_CHANCE) ? { sentence, overlapMs } : { sentence }
     }
     yield { sentence: SETTLE }
+    const newcomer = drawSentence(`{new} joins {node} as a ${dice.pick(NEWCOMERS)}`, world, dice, recent)
+    if (dice.chance(0.4) && isPossible(newcomer)) yield { sentence: newcomer }
   }
 }

@@ -35,6 +35,7 @@ export interface Node {
   peerId: string
   /** A `retired` node was removed, was replaced or has left, and still has its disk. */
   state: 'joining' | 'member' | 'retired' | 'lost'
+  label?: { rack: string; receipt: Receipt }
   process?: SimulatedProcess
   /** What the node printed when it last stopped by itself. */
   lastError?: string

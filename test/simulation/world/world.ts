@@ -43,6 +43,8 @@ export class World {
   readonly env: Record<string, string> = { KAIROS_PINS_REPAIR_GRACE_S: String(REPAIR_GRACE_S) }
   /** The kinds of the steps since the last checks. */
   readonly happened = new Set<string>()
+  /** The steps that have begun since the last checks. The first one, while it is alone, meets a healthy mesh. */
+  stepsBegun = 0
   meshId = ''
   /** The sum of all leaps of wrong clocks. No time that a node has seen is further from the truth. */
   clockLeapsMs = 0

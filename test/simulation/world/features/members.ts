@@ -71,6 +71,8 @@ export function createFeature(world: World): Feature {
         if (row === undefined) return `${at.id} does not list ${node.id}`
         if (renamed.has(node) && world.ledger.owes(renamed.get(node)!) && row.name !== node.names[0])
           return `${at.id} calls ${node.names[0]} ${row.name}`
+        if (node.label && world.ledger.owes(node.label.receipt) && row.labels.rack !== node.label.rack)
+          return `at ${at.id}, ${node.id} lacks its label`
         // A recovery makes a sleeper a voter, and a command may take effect without an answer.
         node.kind = row.sleeps ? 'sleeper' : 'voter'
         const signs = operator?.members.some(({ peerId }) => peerId === node.peerId)
@@ -91,6 +93,7 @@ export function createFeature(world: World): Feature {
         async run(id, by, kind) {
           const node = await addMember(world, id, by, kind)
           if (node !== undefined) await world.occupy([node], () => awaitSeat(node))
+          else if (world.stepsBegun === 1) world.report('a node cannot join a healthy mesh', id)
         },
       },
       '{node} removes {node}': {
@@ -156,6 +159,15 @@ export function createFeature(world: World): Feature {
           if ((await world.type(at, `member ${kind === 'voter' ? 'always-on' : 'sleeps'} ${node.peerId}`)).ok)
             node.kind = kind
         },
+      },
+      '{node} gets a label': {
+        kind: 'members',
+        allows: (node) => canManage(node) && isFree(node) && !node.label,
+        run: (node) =>
+          world.occupy([node], async () => {
+            if ((await world.type(node, `member label ${node.peerId} rack=${node.id}`)).ok)
+              node.label = { rack: node.id, receipt: await world.acknowledge(node) }
+          }),
       },
       '{node} lets {node} invite': {
         kind: 'members',

@@ -76,6 +76,7 @@ export function createFeature(world: World): Feature {
             return (await redeem(world, node, invited)) && (await world.start(node)) && admit(node)
           })
           applicants.delete(node)
+          if (!isAdmitted && world.stepsBegun === 1) world.report('an operator cannot join a healthy mesh', id)
           if (!isAdmitted) await giveUp(node.cell)
         },
       },

@@ -16,7 +16,10 @@ export function createFeature(world: World): Feature {
     const listed = await world.get(successor, 'members')
     if (listed === undefined || (await findOpen(successor))?.some(isOld) !== false) return false
     successor.replaces = undefined
-    if (!listed.members.some(isOld)) await world.retire(old)
+    if (listed.members.some(isOld)) return true
+    // A recovery ends a replacement without a hand-over.
+    if (!old.cell.hadAccident) successor.label = old.label
+    await world.retire(old)
     return true
   }
 
