@@ -10,7 +10,7 @@ import type { CellOperations, CellService, CellState } from './types.ts'
 import { voterLimitSet } from './members/voter-limit.ts'
 import type { Parts } from '../../base/host/node-context.ts'
 
-type CellParts = Pick<Parts, 'cell' | 'membership' | 'network' | 'config' | 'pins' | 'stop'> &
+type CellParts = Pick<Parts, 'cell' | 'membership' | 'network' | 'config' | 'pins' | 'stop' | 'ifRunning'> &
   Partial<Pick<Parts, 'cellState'>>
 type Names = (peerId: string) => string
 

@@ -106,9 +106,8 @@ function serviceOf(ports: CellPorts, site: Site, calls: Calls): Readings {
     handIn: reader.handIn.bind(reader),
     import: async (name, batches, series) => site.recording(name).import(batches, series),
     keep: (terms, isUtc) => site.keep(terms, isUtc),
-    async handInAll(signal) {
-      for (const kept of site.signals.values()) if (kept.readings > 0) await kept.handInNow(signal)
-    },
+    handInAll: (signal) => site.handInAll(signal),
+    handInAndLeave: (leave, signal) => site.handInAndLeave(leave, signal),
     lengthen(name, keepS, signal) {
       const ask = (fromUs: number) =>
         calls.cell(node.membership.self.cell, { op: 'lengthen', signal: name, keepS, fromUs }, signal)

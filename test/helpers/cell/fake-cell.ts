@@ -96,6 +96,7 @@ export function fakeParts(cell: CellService | undefined, role: Role = 'full') {
     cell,
     membership: { self, members: () => members, member: (id: string) => members.find(({ peerId }) => peerId === id) },
     stop: () => void stopped.count++,
-  } as unknown as Pick<Parts, 'cell' | 'membership' | 'network' | 'config' | 'pins' | 'stop'>
+    ifRunning: () => undefined,
+  } as unknown as Pick<Parts, 'cell' | 'membership' | 'network' | 'config' | 'pins' | 'stop' | 'ifRunning'>
   return { parts, stopped, members }
 }

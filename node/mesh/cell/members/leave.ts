@@ -2,11 +2,16 @@ import { peerIdFromString } from '@libp2p/peer-id'
 import { query } from '../../../../protocols/query/index.ts'
 import type { CellService } from '../types.ts'
 import type { LeaveOptions, LeaveRow } from '../schemas.ts'
+import { optionalService } from '../../../base/host/feature.ts'
 import type { Parts } from '../../../base/host/node-context.ts'
 
 const ASK_MS = 5_000
 
-type LeaveParts = Pick<Parts, 'membership' | 'network' | 'config' | 'pins' | 'stop'>
+type LeaveParts = Pick<Parts, 'membership' | 'network' | 'config' | 'pins' | 'stop' | 'ifRunning'>
+
+const readings = optionalService<{ handInAndLeave(leave: () => Promise<void>, signal: AbortSignal): Promise<void> }>(
+  'readings',
+)
 
 /** @see CellOperations.leave */
 export async function* leaveCell(
@@ -15,14 +20,15 @@ export async function* leaveCell(
   { drain, drainTimeoutMs }: LeaveOptions,
   signal: AbortSignal,
 ): AsyncGenerator<LeaveRow> {
-  const leave = (): Promise<void> => cell.leave()
   if (drain && parts.pins?.drain !== undefined) {
     // A drain moves copies for good, so a refusal must come before it.
     await cell.requireMayLeave()
+    const leave = (): Promise<void> =>
+      parts.ifRunning(readings)?.handInAndLeave(() => cell.leave(), signal) ?? cell.leave()
     const isRepairing = (): Promise<boolean> => leaderRepairs(parts, cell)
     const stall = drainTimeoutMs === undefined ? {} : { stallMs: drainTimeoutMs }
     for await (const copiesLeft of parts.pins.drain({ isRepairing, leave, ...stall }, signal)) yield { copiesLeft }
-  } else await leave()
+  } else await cell.leave()
   try {
     yield { left: parts.membership.self.cell }
   } finally {

@@ -1,5 +1,5 @@
 import { hasHandedOver } from '../../../../consensus/cell-state/index.ts'
-import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { DiskRoom, spaceAt } from '../../../base/storage/disk-room.ts'
 import type { Sublevel } from '../../../base/storage/sublevel.ts'
@@ -23,6 +23,8 @@ export class Site {
   readonly #changes = new Semaphore(1)
   /** One portion of readings is in memory at a time. */
   readonly #handIns = new Semaphore(1)
+  /** The calls of `handInAndLeave` that have not failed. */
+  #departures = 0
 
   constructor(ports: SitePorts, config: ReadingsConfig, init: Pick<KeptSignalInit, 'stopped' | 'onCount'>) {
     this.#ports = ports
@@ -70,6 +72,27 @@ export class Site {
     })
   }
 
+  async handInAll(signal: AbortSignal): Promise<void> {
+    for (const kept of this.signals.values()) if (kept.readings > 0) await kept.handInNow(signal)
+  }
+
+  async handInAndLeave(leave: () => Promise<void>, signal: AbortSignal): Promise<void> {
+    this.#departures++
+    try {
+      await this.handInAll(signal).catch((cause: unknown) => {
+        signal.throwIfAborted()
+        throw new CodedError(codeOf(cause), `the cell does not take the readings of this node: ${messageOf(cause)}`, {
+          cause,
+          hint: '`kairos doctor` says what to do; `kairos leave --no-drain` gives these readings up',
+        })
+      })
+      await leave()
+    } catch (error) {
+      this.#departures--
+      throw error
+    }
+  }
+
   /** @throws {CodedError} E_NOT_KEPT */
   recording(name: string): KeptSignal {
     const kept = this.signals.get(name)
@@ -107,6 +130,10 @@ export class Site {
   }
 
   #requireOpen(): void {
+    if (this.#departures > 0)
+      throw new CodedError('E_OUTCOME_UNKNOWN', 'this node is leaving, so the readings may not reach its cell', {
+        hint: 'send them to another node',
+      })
     const { cellState, membership } = this.#ports.node
     if (cellState === undefined || !hasHandedOver(cellState.tree, membership.self.peerId)) return
     throw new CodedError('E_OUTCOME_UNKNOWN', 'this node has been replaced, so the readings may not reach its cell', {

@@ -84,9 +84,11 @@ export function createFeature(world: World): Feature {
 
   async function record(signal: Signal, how: string, places: Partial<Reading>[]): Promise<void> {
     const { site, name, keepDays, hasSeries } = signal
+    // A node that is on its way out hands in only the signals that it had before.
+    const isLate = site.mayBeOut && !signal.isAdded
     if (!signal.isAdded)
       await world.type(site, `signal add ${name} --push --${hasSeries ? 'series' : 'level'} --keep ${keepDays}d`)
-    const [period, fate] = [new Period(world, keepDays * DAY_MS), doomed.has(site) ? 'open' : 'sent']
+    const [period, fate] = [new Period(world, keepDays * DAY_MS), isLate || doomed.has(site) ? 'open' : 'sent']
     const readings = places.map((place) => ({ room: 'hall', period, fate, value: ++values, ...place }) as Reading)
     signal.readings.push(...readings)
     signal.isAdded = await (how === 'imports' ? importFile : push)(signal, readings)
