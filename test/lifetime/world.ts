@@ -2,7 +2,8 @@ import { Calendar } from '../helpers/time/calendar.ts'
 import { BIN } from '../helpers/kairos.ts'
 import { Operators } from '../helpers/chain/operators.ts'
 import { document, eventually, type Stage } from '../helpers/processes.ts'
-import { scaledProgram, type Fault } from './program.ts'
+import { SCALED } from '../simulation/world/aged.ts'
+import { editedProgram } from './program.ts'
 
 export const FOUNDERS = ['alpha', 'beta', 'gamma']
 export const KEPT_EPOCHS = 8
@@ -35,8 +36,8 @@ export class World {
     this.#bin = bin
   }
 
-  static async open(fault?: Fault): Promise<World> {
-    const bin = await scaledProgram(fault)
+  static async open(): Promise<World> {
+    const bin = await editedProgram('lifetime', SCALED)
     return new World(await Operators.open(), bin)
   }
 

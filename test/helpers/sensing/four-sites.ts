@@ -1,7 +1,8 @@
 import type { EpochDocument } from '../../../node/app/start/operations.ts'
 import { Operators } from '../chain/operators.ts'
 import { eventually, LONGEST_START_MS } from '../processes.ts'
-import { editedProgram, limit } from '../../lifetime/program.ts'
+import { editedProgram } from '../../lifetime/program.ts'
+import { limit } from '../../simulation/world/aged.ts'
 import { PushedWaves, type Wave } from './pushed-waves.ts'
 
 /** The lag of each site in degrees. The full nodes alpha and beta have a cell each, and the light nodes belong to alpha. */

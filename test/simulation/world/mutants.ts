@@ -1,5 +1,6 @@
 /** Faults that releases once had, as changes of today's sources. The story `test/world/mutants/NAME.story` finds each. */
 import type { Variant } from '../system/build.ts'
+import { SCALED } from './aged.ts'
 
 interface Mutant extends Pick<Variant, 'changes'> {
   /** The check that must fail. */
@@ -37,5 +38,23 @@ export const MUTANTS: Record<string, Mutant> = {
       ],
     ],
     check: /the advice does not mend/,
+  },
+  'one-guessed-time': {
+    changes: [
+      ['node/mesh/clock/guarded-clock.ts', /return Math\.floor\(Math\.max\(this\.#system, .*/, 'return this.now()'],
+    ],
+    check: /an expired token is admitted/,
+  },
+  'checkpoint-in-doubt': {
+    changes: [['node/files/folders/home/upkeep.ts', ' || isUnconfirmed', '']],
+    check: /a version of a folder cannot be restored/,
+  },
+  'unguarded-old-date': {
+    changes: [['node/mesh/clock/guarded-clock.ts', 'aheadMs < -TOLERATED_AHEAD_MS', 'false']],
+    check: /doctor overlooks a wrong date/,
+  },
+  'no-catching-up': {
+    changes: [...SCALED, ['node/mesh/chain/sync/sync.ts', /choose: navigator.*/, '']],
+    check: /the chain does not grow|the advice does not mend "record/,
   },
 }

@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import type { Plan, Played } from './play.ts'
-import { buildNamedProgram } from './programs.ts'
+import { buildNamedProgram, drawProgram } from './programs.ts'
 
 export interface Job extends Plan {
   isVerbose?: boolean
@@ -19,10 +19,11 @@ export interface Outcome extends Played {
 
 /** @throws {RangeError} for a job that cannot be played; any other error is one of the simulator */
 export async function runWorld(job: Job): Promise<Outcome> {
-  const script = await buildNamedProgram(job.program)
+  const program = job.program ?? (Array.isArray(job.steps) ? undefined : drawProgram(job.seed))
+  const script = await buildNamedProgram(program)
   const args = ['--no-warnings', join(import.meta.dirname, 'worker.ts')]
   const child = spawn(process.execPath, args, { stdio: ['pipe', 'inherit', 'inherit', 'pipe'] })
-  child.stdin.end(JSON.stringify({ ...job, script }))
+  child.stdin.end(JSON.stringify({ ...job, program, script }))
   const [written, [code, signal]] = await Promise.all([text(child.stdio[3]), once(child, 'exit')])
   const outcome = written === '' ? { error: `its process ended with ${code ?? signal}` } : JSON.parse(written)
   if (outcome.isUsage) throw new RangeError(outcome.error)
