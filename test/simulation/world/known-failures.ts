@@ -43,6 +43,7 @@ export const KNOWN_FAILURES: Record<string, KnownFailure> = {
   'doctor-counts-allocations': { area: 'disks', check: /^doctor overlooks an only copy/ },
   'unreadable-block': { area: 'disks', check: /^a file cannot be read beside a whole copy/, detail: /EIO/ },
   'query-lists-missing-block': { area: 'disks', check: /^query lists a block whose file is gone/ },
+  'erasure-takes-later-reading': { area: 'readings', check: /^an erasure takes a later reading/ },
 }
 
 export function findKnownFailure(check: string, detail: string, transcript: string[]): string | undefined {
