@@ -3,6 +3,7 @@ import fs from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import v8 from 'node:v8'
 import { Dice } from '../dice.ts'
 import { simulateChance } from './chance.ts'
 import { simulateFiles } from './disk/node-fs.ts'
@@ -14,6 +15,7 @@ import { simulateHttp } from './network/http.ts'
 import { network } from './network/links.ts'
 import { simulateTcp } from './network/tcp.ts'
 import { simulateUdp } from './network/udp.ts'
+import { tieSignalsToProcesses } from './process/abort-signals.ts'
 import { processes } from './process/process.ts'
 import { Program } from './process/program.ts'
 import { simulateSurroundings } from './process/surroundings.ts'
@@ -101,6 +103,9 @@ let hasBooted = false
 export async function boot({ seed, program, traceFile, sharesModules = false }: BootOptions): Promise<System> {
   if (hasBooted) throw new Error('a process can boot only one system')
   hasBooted = true
+  // Each start of a node needs the code of the last one again, and the shared heap is too large to collect often.
+  v8.setFlagsFromString('--no-flush-bytecode')
+  v8.setFlagsFromString('--heap-growing-percent=200')
   const system = new System(new Program(program, sharesModules))
   state.dice = new Dice(seed)
   if (traceFile !== undefined) {
@@ -116,6 +121,7 @@ export async function boot({ seed, program, traceFile, sharesModules = false }: 
   simulateUdp()
   simulateHttp()
   simulateSurroundings()
+  tieSignalsToProcesses()
   syncBuiltinESMExports()
   // Stacks are costly, and they would bring the path of the checkout into logs.
   Error.stackTraceLimit = Number(process.env['SIMULATE_STACKS'] ?? 0)

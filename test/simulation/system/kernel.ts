@@ -58,7 +58,14 @@ export const DEATH = Object.freeze({ name: 'Error', message: 'the simulated proc
 
 export const running = new AsyncLocalStorage<Task>()
 /** The code that has booted the system. No fault affects it. */
-export const tester = new Task({ name: 'tester', host: LOOPBACK, meter: new Meter(), clockErrorMs: 0, isPaused: false, isOff: false })
+export const tester = new Task({
+  name: 'tester',
+  host: LOOPBACK,
+  meter: new Meter(),
+  clockErrorMs: 0,
+  isPaused: false,
+  isOff: false,
+})
 export const currentTask = (): Task => running.getStore() ?? tester
 
 /** The task and the asynchronous context in which a callback was registered. */

@@ -15,7 +15,8 @@ function rememberVerdicts(): void {
     currentTask().machine.meter.counts.checks++
     if (hash || key.asymmetricKeyType !== 'ed25519') return real(...args)
     if (!keyTexts.has(key)) keyTexts.set(key, key.export({ format: 'jwk' }).x)
-    const question = keyTexts.get(key) + crypto.hash('sha256', data, 'base64') + Buffer.from(signature).toString('base64')
+    const question =
+      keyTexts.get(key) + crypto.hash('sha256', data, 'base64') + Buffer.from(signature).toString('base64')
     if (verdicts.size >= MAX_VERDICTS) verdicts.clear()
     if (!verdicts.has(question)) verdicts.set(question, real(...args))
     return verdicts.get(question)

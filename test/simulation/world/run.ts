@@ -21,8 +21,9 @@ export interface Outcome extends Played {
 export async function runWorld(job: Job): Promise<Outcome> {
   const program = job.program ?? (Array.isArray(job.steps) ? undefined : drawProgram(job.seed))
   const script = await buildNamedProgram(program)
-  const args = ['--no-warnings', join(import.meta.dirname, 'worker.ts')]
-  const child = spawn(process.execPath, args, { stdio: ['pipe', 'inherit', 'inherit', 'pipe'] })
+  const args = ['--no-warnings', '--min-semi-space-size=32', join(import.meta.dirname, 'worker.ts')]
+  const env = { NODE_COMPILE_CACHE: join(script, '../modules'), ...process.env }
+  const child = spawn(process.execPath, args, { env, stdio: ['pipe', 'inherit', 'inherit', 'pipe'] })
   child.stdin.end(JSON.stringify({ ...job, program, script }))
   const [written, [code, signal]] = await Promise.all([text(child.stdio[3]), once(child, 'exit')])
   const outcome = written === '' ? { error: `its process ended with ${code ?? signal}` } : JSON.parse(written)

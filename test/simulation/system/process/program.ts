@@ -3,6 +3,7 @@ import { readFileSync, renameSync, writeFileSync } from 'node:fs'
 import Module, { createRequire } from 'node:module'
 import { dirname } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
+import { cachedDataVersionTag } from 'node:v8'
 import { compileFunction, Script } from 'node:vm'
 import { crc32 } from 'node:zlib'
 import { count, testerScope, unsimulated } from '../kernel.ts'
@@ -74,21 +75,26 @@ export class Program {
   /** Copies that have only been clients of a running node. Loading another would cost more than most commands. */
   readonly idleClients: Main[] = []
   readonly #file: string
+  readonly #cacheFile: string
   readonly #script: Script
   readonly #checksum: number
   /** The numbers of copies that this run has loaded, and the run that saved the code cache. */
   readonly #copies = { loaded: 0, cached: 0 }
   readonly #sharesModules: boolean
+  /** Copies that come from one function also share what V8 has learned and optimised. */
+  readonly #factory: Function
   #shared: Promise<Main> | undefined
 
   constructor(file: string, sharesModules: boolean) {
     this.#sharesModules = sharesModules
     const source = readFileSync(file)
     this.#file = file
+    this.#cacheFile = `${file}.${cachedDataVersionTag()}.cache`
     this.#checksum = crc32(source)
     const cachedData = this.#readCodeCache()
     const code = `(process, globalThis, global, Reflect) => ${source.toString('latin1')}`
     this.#script = new Script(code, { filename: file, cachedData })
+    this.#factory = this.#script.runInThisContext()
     if (this.#script.cachedDataRejected !== false) this.#copies.cached = 0
   }
 
@@ -103,7 +109,7 @@ export class Program {
     // `reflect-metadata` adds its registry to this object.
     const ownReflect = replace({}, Reflect)
     Object.assign(global, { Reflect: ownReflect })
-    const evaluate = this.#script.runInThisContext()(process, global, global, ownReflect)
+    const evaluate = this.#factory(process, global, global, ownReflect)
     await evaluate(createOwnRequire(this.#file), pathToFileURL(this.#file).href, importGlue)
     return global.runMain
   }
@@ -111,17 +117,17 @@ export class Program {
   /** Saves what V8 has compiled. That takes a while, so only a much larger run replaces the cache of an earlier one. */
   saveCodeCache(): void {
     if (this.#copies.loaded <= 2 * this.#copies.cached) return
-    const [unfinished, trailer] = [`${this.#file}.cache.${realPid}`, Buffer.alloc(8)]
+    const [unfinished, trailer] = [`${this.#cacheFile}.${realPid}`, Buffer.alloc(8)]
     trailer.writeUInt32BE(this.#checksum)
     trailer.writeUInt32BE(this.#copies.loaded, 4)
     writeFileSync(unfinished, Buffer.concat([this.#script.createCachedData(), trailer]))
-    renameSync(unfinished, `${this.#file}.cache`)
+    renameSync(unfinished, this.#cacheFile)
   }
 
   /** V8 compares only the length of the source, so the cache also has its checksum. */
   #readCodeCache(): Buffer | undefined {
     try {
-      const stored = readFileSync(`${this.#file}.cache`)
+      const stored = readFileSync(this.#cacheFile)
       this.#copies.cached = stored.readUInt32BE(stored.length - 4)
       return stored.readUInt32BE(stored.length - 8) === this.#checksum ? stored.subarray(0, -8) : undefined
     } catch {

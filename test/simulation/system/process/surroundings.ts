@@ -57,7 +57,15 @@ function execFile(program: string, ...rest: any[]): void {
   setImmediate(rest.at(-1), systemError('ENOENT', `spawn ${program}`), '', '')
 }
 
+/** The locks of libp2p listen for other threads, of which there are none. */
+class LoneChannel extends EventTarget {
+  postMessage(): void {}
+  close(): void {}
+  unref(): void {}
+}
+
 function closeWaysOut(): void {
+  for (const target of [globalThis, threads]) replace(target, { BroadcastChannel: LoneChannel })
   replace(childProcess, { execFile })
   forbid(childProcess, 'child_process', ['spawn', 'spawnSync', 'fork', 'exec', 'execSync', 'execFileSync'])
   forbid(threads, 'worker_threads', ['Worker'])
