@@ -22,12 +22,12 @@ describe('npm run simulate -- world', () => {
   })
 
   it('shrinks a failure, and prints its commands', async () => {
-    const steps = ['ash founds a mesh', 'ash collects garbage', 'ash writes a key', 'ash deletes a key']
-    const { code, stdout } = await play(steps, '--program', 'deletion-without-effect', '--shrink')
+    const steps = ['ash founds a mesh', 'ash collects garbage', 'the cell of ash loses power']
+    const { code, stdout } = await play(steps, '--program', 'writes-not-synced', '--shrink')
     expect(code).to.equal(1)
-    expect(stdout).to.include('ash$ kairos kv put key-1').and.include('an acknowledged write is lost')
+    expect(stdout).to.include('ash$ kairos init').and.include('FAILED: ')
     expect(readFileSync(join(cwd, '.kairos/world/1-short.story'), 'utf8'))
-      .to.include('deletes')
+      .to.include('power')
       .and.not.include('garbage')
   })
 

@@ -1,4 +1,4 @@
-/** Faults that releases once had, as changes of today's sources. The story `test/world/mutants/NAME.story` finds each. */
+/** Planted faults, as changes of today's sources. The story `test/world/mutants/NAME.story` finds each. */
 import type { Variant } from '../system/build.ts'
 import { SCALED } from './aged.ts'
 
@@ -8,6 +8,10 @@ interface Mutant extends Pick<Variant, 'changes'> {
 }
 
 export const MUTANTS: Record<string, Mutant> = {
+  'writes-not-synced': {
+    changes: [['node/base/storage/database.ts', 'batch(operations, { sync })', 'batch(operations, { sync: false })']],
+    check: /an acknowledged write is lost|a store breaks on a sound disk/,
+  },
   'right-leaves-with-founder': {
     changes: [['consensus/cell-state/roster-commands.ts', "of ['found', 'issue'] as const", "of ['issue'] as const"]],
     check: /a cell has lost a right/,
