@@ -1,9 +1,10 @@
 import { createServer } from 'node:net'
+import { JOBS } from '../tools/runner/jobs.ts'
 
 /** Below the ports that the system gives out by itself: none of these is taken by a connection or a port 0. */
 const LOWEST = 10_000
-const PER_WORKER = 5000
-const WORKERS = 4
+const WORKERS = Math.max(4, JOBS)
+const PER_WORKER = Math.floor(20_000 / WORKERS)
 /** A worker has its own ports: one that a node gives back until it starts again is taken by no other test. */
 const FIRST = LOWEST + (Number(process.env['MOCHA_WORKER_ID'] ?? 0) % WORKERS) * PER_WORKER
 /** Runs of the tests at the same time begin at different places. */

@@ -1,13 +1,12 @@
 import { spawnSync } from 'node:child_process'
 import { existsSync, globSync, statSync } from 'node:fs'
-import { createRequire } from 'node:module'
 import { bundle } from '../../bootstrap/build/bundle.js'
+import { MOCHA } from './runner/mocha.ts'
 
 /**
  * Tests the package that `npm run build:desktop` has made. The tests get their own mounts, network and processes, so
  * the installation leaves nothing on this machine. Arguments go to mocha.
  */
-const MOCHA = createRequire(import.meta.url).resolve('mocha/bin/mocha.js')
 /** A file of each Debian package that the tests need. */
 const PACKAGES = {
   'at-spi2-core': '/usr/libexec/at-spi-bus-launcher',

@@ -1,13 +1,12 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { createRequire } from 'node:module'
 import { buildImage, cleanUp, missing } from '../e2e/engine.ts'
+import { MOCHA } from './runner/mocha.ts'
 
 /**
  * Runs the tests in containers. The exit code is 0 when all have passed, and 1 when one failed or when none could run.
  * What is given is handed to mocha: `npm test -- e2e -g leader`.
  */
-const MOCHA = createRequire(import.meta.url).resolve('mocha/bin/mocha.js')
 
 const lacking = missing()
 if (lacking.length > 0) {

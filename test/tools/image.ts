@@ -1,15 +1,14 @@
 import { spawnSync } from 'node:child_process'
-import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { buildImage, buildProgram, ensureKeys } from '../../bootstrap/appliance/build.ts'
 import { DEFAULT_CACHE, missing, ROOT } from '../../bootstrap/appliance/tools.ts'
 import { GUEST_ADDRESS, HOST_ADDRESS, IMAGES, missingToBoot } from '../image/machine.ts'
+import { MOCHA } from './runner/mocha.ts'
 
 /**
  * Builds the appliance and boots it. The exit code is 0 when all tests have passed, and 1 when one failed or none could
  * run. `--no-build` uses the images of the last run. Other arguments are handed to mocha.
  */
-const MOCHA = createRequire(import.meta.url).resolve('mocha/bin/mocha.js')
 const BUILDS = [
   { name: 'first', variant: 'plain', version: '0.1.0', extras: [] },
   { name: 'bad', variant: 'plain', version: '0.2.0', extras: ['crashing-node'] },

@@ -1,13 +1,12 @@
 import { spawnSync } from 'node:child_process'
-import { createRequire } from 'node:module'
 import { bundle } from '../../bootstrap/build/bundle.js'
 import { missingRequirements } from '../internet/harness/index.ts'
+import { MOCHA } from './runner/mocha.ts'
 
 /**
  * Runs the tests that put nodes behind routers. Arguments go to mocha: `npm test -- internet -g relay`.
  * `--requirements` only checks the machine. The exit code is 1 if a test failed or if none could run.
  */
-const MOCHA = createRequire(import.meta.url).resolve('mocha/bin/mocha.js')
 
 const missing = missingRequirements()
 if (missing.length > 0) {

@@ -1,6 +1,7 @@
 const { appendFileSync } = require('node:fs')
 const { relative } = require('node:path')
 const { reporters } = require('mocha')
+const { recordPassedFiles } = require('./runner/passed-files.cjs')
 
 /** Names a failed test and its error in one line, so that the end of a log is enough to find it. */
 function lineOf(test) {
@@ -21,6 +22,7 @@ module.exports = class Reporter extends reporters.Spec {
       this.durationsMs[name] = (this.durationsMs[name] ?? 0) + duration
     }
     runner.on('test end', count).on('hook end', count)
+    if (process.env.TEST_PASSED) recordPassedFiles(runner, process.env.TEST_PASSED)
   }
 
   epilogue() {

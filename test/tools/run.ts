@@ -1,96 +1,80 @@
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { spawnSync } from 'node:child_process'
+import { appendFileSync } from 'node:fs'
+import { matchesGlob } from 'node:path'
 import { bundle } from '../../bootstrap/build/bundle.js'
-import { MOCHA, runSuite, SUITES } from './suites.ts'
-import { filesOf } from './tiers.ts'
+import { addCounts, printCounts, readLines, type Counts } from './runner/counts.ts'
+import { LARGE_HEAP } from './runner/heap.ts'
+import { JOBS } from './runner/jobs.ts'
+import { MOCHA, runMocha, runSeparately } from './runner/mocha.ts'
+import { slowestFirst } from './runner/order.ts'
+import { runInPool } from './runner/pool.ts'
+import { filesOf, findPlace, TIERS, type Mode } from './tiers.ts'
 
 /**
- * Runs the tiers, the folders of `test/` or the suite that its arguments name, and hands flags to mocha. Several files run
- * at a time, except those in `test/alone`. The output ends with the slowest files, the failed tests and one line of counts.
+ * Runs the tiers, or the folders and files of `test/`, that its arguments name, and hands flags to mocha.
+ * `TEST_PASSED` names a list of files to skip, to which each file that passes is added.
+ * `TEST_TOTALS` names a file that collects the counts of several runs.
  */
-
-/** These tests start nine processes and depend on their timing, so nothing runs beside them. */
-const ALONE = 'test/alone/'
-/** One more than the cores of a small machine: nodes also wait for each other. */
-const JOBS = '3'
+const { TEST_PASSED: passedList, TEST_TOTALS: totalsFile, CI } = process.env
 
 const given = process.argv.slice(2)
 const firstFlag = given.findIndex((word) => word.startsWith('-'))
 const flags = firstFlag < 0 ? [] : given.splice(firstFlag)
+const ignored: string[] = []
+while (flags.includes('--ignore')) ignored.push(flags.splice(flags.indexOf('--ignore'), 2)[1]!)
+// CI must install what a test needs, so a test that skips itself there is a failure.
+if (CI === 'true') flags.push('--forbid-pending')
 const names = given.length > 0 ? given : ['quick']
-if (names.length === 1 && Object.hasOwn(SUITES, names[0]!)) process.exit(runSuite(SUITES[names[0]!]!, flags))
-const unknown = names.find((name) => Object.hasOwn(SUITES, name) || filesOf(name).length === 0)
+const unknown = names.find((name) => filesOf(name).length === 0)
 if (unknown !== undefined) {
-  const suites = Object.keys(SUITES).join(', ')
-  console.error(`"${unknown}" cannot be run here. Name quick, full or folders of test/, or only one of ${suites}.`)
+  console.error(
+    `"${unknown}" has no tests. Name a folder or file of test/, or a tier: ${Object.keys(TIERS).join(', ')}.`,
+  )
   process.exit(2)
 }
 
-interface Counts {
-  passes: number
-  failures: number
-  pending: number
-  /** One line for each failed test. */
-  failed: string[]
-  durationsMs: Record<string, number>
+const named = [...new Set(names.flatMap(filesOf))]
+const passed = passedList === undefined ? [] : readLines(passedList)
+const files = slowestFirst(
+  named.filter((file) => !passed.includes(file) && !ignored.some((glob) => matchesGlob(file, glob))),
+)
+if (passed.length > 0) console.log(`Skipping ${passed.length} files that have passed.`)
+const results: Counts[] = []
+
+async function runTogether(some: string[], options: string[]): Promise<void> {
+  if (some.length > 0) results.push((await runMocha('mocha', [MOCHA, ...some, ...options, ...flags])).counts)
 }
 
-const directory = mkdtempSync(join(tmpdir(), 'kairos-tests-'))
-const countsFile = join(directory, 'counts')
-writeFileSync(countsFile, '')
-
-/** These files take longest. They start first, so that the run does not end with one of them alone. */
-const SLOWEST = [
-  'integration/app/verbs',
-  'faults/update',
-  'faults/folders/random',
-  'faults/rolling',
-  'integration/ops/backup',
-  'faults/cell',
-  'integration/mesh/recovery-page',
-]
-
-/** @returns whether every test passed */
-async function run(files: string[], options: string[]): Promise<boolean> {
-  if (files.length === 0) return true
-  const first = SLOWEST.map((file) => `test/${file}.test.ts`).filter((file) => files.includes(file))
-  // CI must install what a test needs, so a test that skips itself there is a failure.
-  const strict = process.env.CI === 'true' ? ['--forbid-pending'] : []
-  const env = { ...process.env, TEST_COUNTS: countsFile }
-  const child = spawn(process.execPath, [MOCHA, ...options, ...strict, ...flags, ...new Set([...first, ...files])], {
-    stdio: 'inherit',
-    env,
-  })
-  const [code] = (await once(child, 'exit')) as [number | null]
-  return code === 0
+async function runOne(file: string, worker: number): Promise<void> {
+  const { counts, output } = await runSeparately(file, flags, worker)
+  process.stdout.write(output)
+  results.push(counts)
+  if (passedList !== undefined && counts.failures + counts.pending === 0) appendFileSync(passedList, `${file}\n`)
 }
 
 // Nodes in processes of their own start from it.
 await bundle()
 
-const files = names.flatMap(filesOf)
-const isWell = [
-  await run(
-    files.filter((file) => !file.startsWith(ALONE)),
-    ['--parallel', '--jobs', JOBS],
-  ),
-  await run(
-    files.filter((file) => file.startsWith(ALONE)),
-    [],
-  ),
-].every(Boolean)
+for (const [name, tier] of Object.entries(TIERS)) {
+  const own = files.filter((file) => findPlace(file).tier === tier)
+  if (own.length === 0) continue
+  for (const script of tier.setup ?? []) {
+    const { status } = spawnSync(process.execPath, [script], { stdio: 'inherit' })
+    if (status !== 0) process.exit(status ?? 1)
+  }
+  if (tier.launcher === undefined) continue
+  const others = filesOf(name).flatMap((file) => (own.includes(file) ? [] : ['--ignore', file]))
+  results.push((await runMocha(tier.launcher, [tier.launcher, ...others, ...flags])).counts)
+}
 
-const counts = readFileSync(countsFile, 'utf8').trim().split('\n').filter(Boolean)
-rmSync(directory, { recursive: true })
-const all = counts.map((line) => JSON.parse(line) as Counts)
-const sum = (of: 'passes' | 'failures' | 'pending'): number => all.reduce((total, each) => total + each[of], 0)
-const skipped = sum('pending') === 0 ? '' : `, ${sum('pending')} skipped`
-const slowest = all.flatMap(({ durationsMs }) => Object.entries(durationsMs)).toSorted(([, a], [, b]) => b - a)
-console.log('The slowest files:')
-for (const [file, ms] of slowest.slice(0, 10)) console.log(`${(ms / 1000).toFixed(1).padStart(7)} s  ${file}`)
-for (const line of all.flatMap(({ failed }) => failed)) console.log(line)
-console.log(`${sum('passes')} passed, ${sum('failures')} failed${skipped}`)
-process.exitCode = isWell ? 0 : 1
+const direct = files.filter((file) => findPlace(file).tier.launcher === undefined)
+const withMode = (...modes: Mode[]) => direct.filter((file) => modes.includes(findPlace(file).mode))
+const heap = names.every((name) => name === 'quick' || name in TIERS['quick']!.folders) ? LARGE_HEAP : []
+await runTogether(withMode('shared'), ['--parallel', '--jobs', String(JOBS), ...heap])
+await runInPool(withMode('separate', 'simulated').values(), JOBS, runOne)
+await runTogether(withMode('serial'), [])
+
+const total = addCounts(results)
+if (totalsFile !== undefined) appendFileSync(totalsFile, `${JSON.stringify(total)}\n`)
+printCounts(total)
+process.exitCode = total.failures === 0 ? 0 : 1

@@ -1,14 +1,13 @@
 import { spawnSync } from 'node:child_process'
 import { globSync, statSync } from 'node:fs'
-import { createRequire } from 'node:module'
 import { bundle } from '../../bootstrap/build/bundle.js'
 import { fetchWine, missingRequirements } from '../windows/wine.ts'
+import { MOCHA } from './runner/mocha.ts'
 
 /**
  * Tests under Wine the installer that `npm run build:windows` has made. The tests get their own mounts, network and
  * processes, so nothing outlives them. Arguments go to mocha.
  */
-const MOCHA = createRequire(import.meta.url).resolve('mocha/bin/mocha.js')
 
 const [installer] = globSync('.kairos/windows/kairos-*.exe').sort((a, b) => statSync(b).mtimeMs - statSync(a).mtimeMs)
 const missing = [...(installer === undefined ? ['the installer: npm run build:windows'] : []), ...missingRequirements()]

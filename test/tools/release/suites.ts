@@ -1,9 +1,9 @@
+import { TIERS } from '../tiers.ts'
+
 export interface Suite {
   name: string
   /** A line for the shell. A test that skips itself must make it fail. */
   command: string
-  /** The folders of `test/` whose tests it runs. */
-  folders?: string[]
   needsRoot?: true
   /** Debian's packages. */
   debian?: string
@@ -11,7 +11,11 @@ export interface Suite {
   conda?: Record<string, string>
 }
 
-const mocha = (suite: string): string => `npm test -- ${suite} --forbid-pending`
+function testTier(name: string): string {
+  if (!Object.hasOwn(TIERS, name)) throw new Error(`test/tools/tiers.ts has no tier ${name}`)
+  return `npm test -- ${name}`
+}
+
 const RUST = 'npm run build:wasm -- --install'
 const FAULTS = 'curl strace mosquitto age swtpm swtpm-tools tpm2-tools openssl'
 const PROVERS = 'spin z3 gcc libc6-dev'
@@ -20,73 +24,66 @@ const PROVERS = 'spin z3 gcc libc6-dev'
 export const SUITES: Suite[] = [
   { name: 'frozen', command: 'node test/tools/check-frozen.ts' },
   { name: 'code', command: 'npm run check:code' },
-  { name: 'quick', command: 'npm test', folders: ['unit', 'property'], debian: FAULTS },
+  { name: 'quick', command: testTier('quick'), debian: FAULTS },
   { name: 'package', command: 'npm run check:package' },
   { name: 'docs', command: 'npm run docs' },
-  { name: 'wasm', command: `${RUST} && npm run build:wasm -- --check && npm run check:wasm` },
+  { name: 'wasm', command: '.ci/check-rust' },
   { name: 'proofs', command: 'npm run prove', debian: PROVERS },
-  { name: 'browser', command: mocha('browser'), folders: ['browser'], debian: 'chromium' },
+  { name: 'browser', command: testTier('browser'), debian: 'chromium' },
   {
     name: 'full',
-    command: 'npm run test:full',
-    folders: ['integration', 'faults', 'alone'],
+    // The suite `package` runs the test of all verbs, on the installed program.
+    command: `${testTier('full')} --ignore test/integration/app/verbs.test.ts`,
     needsRoot: true,
     debian: FAULTS,
   },
-  { name: 'page', command: mocha('page'), folders: ['page'], debian: 'chromium nginx-light' },
+  { name: 'page', command: testTier('page'), debian: 'chromium nginx-light' },
   {
     name: 'interop',
-    command: `${RUST} && npm run build:firmware -- --install && ${mocha('interop')}`,
-    folders: ['interop'],
+    command: `${RUST} && npm run build:firmware -- --install && ${testTier('interop')}`,
     debian:
       'nginx-light prometheus prometheus-alertmanager chrony etcd-server etcd-client postgresql openssl openssh-client python3-venv qemu-user qemu-system-arm libstdc++6-arm64-cross',
     conda: { go: 'go', ipfs: 'kubo', 'kube-apiserver': 'kubernetes-server' },
   },
   {
     name: 'models',
-    command: mocha('models'),
-    folders: ['models'],
+    command: testTier('models'),
     debian: 'espeak-ng',
     conda: { 'llama-server': 'llama.cpp' },
   },
   {
     name: 'internet',
-    command: mocha('internet'),
-    folders: ['internet'],
+    command: testTier('internet'),
     needsRoot: true,
     debian: 'iproute2 nftables conntrack gcc libc6-dev curl miniupnpd-nftables chromium firefox-esr unbound',
     conda: { go: 'go' },
   },
   {
     name: 'containers',
-    command: `test/tools/with-docker ${mocha('e2e')}`,
-    folders: ['e2e'],
+    command: `test/tools/with-docker ${testTier('e2e')}`,
     needsRoot: true,
     debian: 'iptables',
     conda: { 'docker-compose': 'docker-compose' },
   },
   {
     name: 'desktop',
-    command: `npm run build:desktop && ${mocha('desktop')}`,
-    folders: ['desktop'],
+    command: `npm run build:desktop && ${testTier('desktop')}`,
     needsRoot: true,
     debian:
       'build-essential pkg-config libwebkit2gtk-4.1-dev libayatana-appindicator3-dev at-spi2-core dbus dunst imagemagick iproute2 python3-dbus python3-gi trayer xdotool xdg-utils desktop-file-utils xvfb',
   },
   {
     name: 'windows',
-    command: `npm run build:windows && ${mocha('windows')}`,
-    folders: ['windows'],
+    command: `npm run build:windows && ${testTier('windows')}`,
     needsRoot: true,
     debian: 'nsis mmdebstrap debian-archive-keyring iproute2',
   },
   {
     name: 'appliance',
-    command: mocha('image'),
-    folders: ['image'],
+    command: testTier('image'),
     needsRoot: true,
     debian:
       'mmdebstrap debian-archive-keyring qemu-system-x86 ovmf swtpm swtpm-tools socat mtools openssh-client iproute2 faketime',
   },
-  { name: 'long', command: mocha('long'), folders: ['long'], needsRoot: true, debian: `${FAULTS} ${PROVERS}` },
+  { name: 'long', command: testTier('long'), needsRoot: true, debian: FAULTS },
 ]

@@ -30,14 +30,21 @@ export async function withModules<R>(
 
 type Edit = (text: string) => string
 
+const disassembled: Partial<Record<keyof typeof FILES, { text: string; features: number }>> = {}
+
+function disassemble(name: keyof typeof FILES) {
+  const built = binaryen.readBinary(builtModule(name))
+  const result = { text: built.emitText(), features: built.getFeatures() }
+  built.dispose()
+  return result
+}
+
 /** The built module with its text edited. */
 export function patched(name: keyof typeof FILES, ...edits: readonly Edit[]): Uint8Array {
-  const built = binaryen.readBinary(builtModule(name))
-  const features = built.getFeatures()
-  const changed = binaryen.parseText(edits.reduce((text, edit) => edit(text), built.emitText()))
-  changed.setFeatures(features)
+  const built = (disassembled[name] ??= disassemble(name))
+  const changed = binaryen.parseText(edits.reduce((text, edit) => edit(text), built.text))
+  changed.setFeatures(built.features)
   const bytes = changed.emitBinary()
-  built.dispose()
   changed.dispose()
   return bytes
 }

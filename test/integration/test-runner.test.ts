@@ -1,0 +1,52 @@
+import { expect } from 'chai'
+import { spawnSync } from 'node:child_process'
+import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { basename, join } from 'node:path'
+import { ROOT } from '../helpers/kairos.ts'
+import { readLines } from '../tools/runner/counts.ts'
+
+const PASSES = `it('passes', () => {})`
+
+describe('the runner of the tests', () => {
+  let project: string
+  beforeEach(() => {
+    project = realpathSync(mkdtempSync(join(tmpdir(), 'kairos-runner-')))
+    const mocha = { reporter: join(ROOT, 'test/tools/reporter.cjs') }
+    writeFileSync(join(project, 'package.json'), JSON.stringify({ type: 'module', mocha }))
+  })
+  afterEach(() => rmSync(project, { recursive: true }))
+
+  function write(folder: string, bodies: Record<string, string>): void {
+    mkdirSync(join(project, 'test', folder), { recursive: true })
+    for (const [name, body] of Object.entries(bodies))
+      writeFileSync(join(project, 'test', folder, `${name}.test.ts`), `describe('${name}', () => { ${body} })`)
+  }
+
+  /** @returns the exit code and the last line */
+  function run(script: string, ...args: string[]): [number | null, string | undefined] {
+    const env = { ...process.env, CI: '', TEST_PASSED: 'passed', TEST_TOTALS: 'totals' }
+    const line = [join(ROOT, 'test/tools', script), ...args]
+    const { status, stdout } = spawnSync(process.execPath, line, { cwd: project, env, encoding: 'utf8' })
+    return [status, stdout.trim().split('\n').at(-1)]
+  }
+
+  const listPassed = () => readLines(join(project, 'passed')).map((file) => basename(file, '.test.ts'))
+
+  for (const folder of ['unit', 'long', 'alone']) {
+    it(`resumes with the files of test/${folder} that failed or skipped a test, and adds up both runs`, () => {
+      write(folder, { a: PASSES, b: `${PASSES}; after(() => missing())`, c: `it('has no body')`, d: PASSES })
+      expect(run('run.ts', folder)).to.deep.equal([1, '3 passed, 1 failed, 1 skipped'])
+      expect(listPassed()).to.have.members(['a', 'd'])
+      write(folder, { b: PASSES, c: PASSES })
+      expect(run('run.ts', folder)).to.deep.equal([0, '2 passed, 0 failed'])
+      expect(run('totals.ts')[1]).to.equal('5 passed, 1 failed, 1 skipped')
+    })
+  }
+
+  it('counts a process that ends without a report as a failure', () => {
+    write('long', { a: `it('exits', () => process.exit(0))` })
+    expect(run('run.ts', 'long')).to.deep.equal([1, '0 passed, 1 failed'])
+    expect(listPassed()).to.deep.equal([])
+  })
+})

@@ -1,0 +1,24 @@
+/** These files take longest. They start first, so that a run does not end with one of them alone. */
+const SLOWEST = [
+  'integration/app/verbs',
+  'faults/update',
+  'faults/folders/random',
+  'faults/rolling',
+  'integration/ops/backup',
+  'faults/cell',
+  'integration/mesh/recovery-page',
+  'long/world',
+  'long/lifetime',
+  'long/damage',
+  'long/update-released',
+  'long/simulation',
+  'long/mesh-simulation',
+  // These force full collections, which cost less while a worker has loaded little.
+  'unit/mesh/cell/state-store',
+  'unit/sensing/coherence/ingest',
+  'unit/protocols/frame-bytes',
+].map((name) => `test/${name}.test.ts`)
+
+export function slowestFirst(files: string[]): string[] {
+  return [...new Set([...SLOWEST.filter((file) => files.includes(file)), ...files])]
+}
