@@ -8,7 +8,7 @@ import { rounds } from '../helpers/seeds.ts'
 import { disturb, Wire } from '../helpers/network/wire.ts'
 
 const NAMES = ['a', 'b', 'c']
-/** One in `test:full`, and ten in `npm test -- long`, where the killed nodes also return. */
+/** One in `test:full`, and several in `npm test -- long`, where the killed nodes also return. */
 const ROUNDS = Math.min(rounds(1), 10)
 const PAUSE_MS = 100
 const SCRIPT = scriptOf(`export default {

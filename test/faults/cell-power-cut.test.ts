@@ -3,7 +3,7 @@ import { canCutPower, cutPower } from '../helpers/cell/cell-power.ts'
 import { CellWriters } from '../helpers/cell/cell-writers.ts'
 import { RealCell } from '../helpers/cell/cell.ts'
 
-/** All three of a cell, 20 times, in `npm test -- long`. */
+/** All three of a cell, several times, in `npm test -- long`. */
 describe('a power cut that takes the one real node of a cell', () => {
   it('loses nothing acknowledged, though all that was not synced is gone', async function () {
     if (!canCutPower()) {

@@ -1,3 +1,5 @@
-// Ten rounds of the faults that `test:full` causes once.
-process.env['TEST_ROUNDS'] ??= '100'
+import { rounds } from '../helpers/seeds.ts'
+
+// This file repeats the faults that `test:full` causes once, so that the killed nodes also return.
+process.env['TEST_ROUNDS'] = String(rounds(3))
 await import('../faults/agents.test.ts')

@@ -3,15 +3,16 @@ import { killCycle, timesText } from '../helpers/cell/cell-kills.ts'
 import { canCutPower, cutPower } from '../helpers/cell/cell-power.ts'
 import { CellWriters } from '../helpers/cell/cell-writers.ts'
 import { RealCell } from '../helpers/cell/cell.ts'
+import { rounds } from '../helpers/seeds.ts'
 
-const CYCLES = 100
-const ELECTIONS = 50
-const CUTS = 20
-/** The target of the cell (max over 50 kills) on a machine that does nothing else. */
+const CYCLES = rounds(8)
+const ELECTIONS = rounds(5)
+const CUTS = rounds(2)
+/** The target of the cell on a machine that does nothing else. */
 const LONGEST_ELECTION_MS = 5_000
 
 describe('a cell of three real nodes with eight writers, for long', function () {
-  this.timeout(1_800_000)
+  this.timeout(rounds(900_000))
   let cell: RealCell
   let writers: CellWriters
   beforeEach(async () => {

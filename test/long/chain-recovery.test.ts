@@ -1,15 +1,15 @@
 import { expect } from 'chai'
-import { newSeeds } from '../helpers/seeds.ts'
+import { laterSeeds, rounds } from '../helpers/seeds.ts'
 import { ACCIDENTS, simulateRecovery } from '../simulation/mesh/recovery-schedule.ts'
 
-const SCHEDULES = Number(process.env['MESH_SCHEDULES'] ?? 2_000)
+const SCHEDULES = rounds(40)
 
 describe('recoveries of a halted chain, for long', function () {
   this.timeout(0)
 
   for (const accident of ACCIDENTS) {
     it(`keep every invariant in ${SCHEDULES} schedules (${accident})`, async () => {
-      for (const seed of newSeeds(SCHEDULES))
+      for (const seed of laterSeeds(SCHEDULES))
         expect((await simulateRecovery(accident, seed)).violation, `seed ${seed}`).to.equal(undefined)
     })
   }

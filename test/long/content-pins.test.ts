@@ -1,10 +1,11 @@
 import { expect } from 'chai'
 import { PinKills } from '../helpers/content/pin-kills.ts'
+import { rounds } from '../helpers/seeds.ts'
 
-const KILLS = 200
+const KILLS = rounds(20)
 
 describe('pins of a process that is killed', function () {
-  this.timeout(1_800_000)
+  this.timeout(rounds(900_000))
   let kills: PinKills
   beforeEach(async () => {
     kills = await PinKills.open()

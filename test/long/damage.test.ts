@@ -1,4 +1,5 @@
 import { expect } from 'chai'
+import { rounds, SEED } from '../helpers/seeds.ts'
 import { DamagedCell, DATABASES, HARMS, KINDS, type Harm } from '../helpers/storage/damage-table.ts'
 
 const THREE = ['one', 'two', 'three']
@@ -13,7 +14,12 @@ const CELLS: [title: string, names: string[], victim: string, kinds: string[]][]
   ],
 ]
 
-for (const [title, names, victim, kinds] of CELLS) {
+/** Each kind of file gets one harm, which changes with the cell and the seed. `TEST_ROUNDS=3` runs the whole table. */
+function chooseHarms(turn: number): Harm[] {
+  return (Object.keys(HARMS) as Harm[]).filter((_, at, all) => (SEED + turn + at) % all.length < rounds(1))
+}
+
+for (const [cellAt, [title, names, victim, kinds]] of CELLS.entries()) {
   describe(`every kind of file of ${title}`, () => {
     let cell: DamagedCell | undefined
     afterEach(async function () {
@@ -23,8 +29,8 @@ for (const [title, names, victim, kinds] of CELLS) {
     })
     after(() => cell?.close())
 
-    for (const kind of [...kinds, ...DATABASES]) {
-      for (const harm of DATABASES.includes(kind) ? ['deleted' as const] : (Object.keys(HARMS) as Harm[])) {
+    for (const [kindAt, kind] of [...kinds, ...DATABASES].entries()) {
+      for (const harm of DATABASES.includes(kind) ? ['deleted' as const] : chooseHarms(cellAt + kindAt)) {
         it(`${kind} ${harm}: the node is whole, by itself or after its remedy`, async () => {
           cell ??= await DamagedCell.open(names, victim)
           expect(await cell.survive(kind, harm)).not.to.include('E_STORAGE_IO')

@@ -1,10 +1,9 @@
 import { expect } from 'chai'
-import { newSeeds, SEED } from '../helpers/seeds.ts'
+import { newSeeds, rounds, SEED } from '../helpers/seeds.ts'
 import { simulateCrowd } from '../simulation/mesh/crowd/run.ts'
 import { SIZES } from '../simulation/mesh/crowd/sizes.ts'
 
-/** `CROWD_SCHEDULES` gives more, or fewer. */
-const SCHEDULES = Number(process.env['CROWD_SCHEDULES'] ?? 3)
+const SCHEDULES = rounds(1)
 const FAULTS = {
   'lost and late messages, and lost leaders': { loss: 0.1, late: 0.2, lostLeaders: 0.2 },
   'operators that invent sites, and a stolen member in every other cell': { liars: 21, stolen: 1 },

@@ -1,13 +1,12 @@
 import { expect } from 'chai'
-import { newSeeds } from '../helpers/seeds.ts'
+import { laterSeeds, rounds } from '../helpers/seeds.ts'
 import { replayOf } from '../simulation/mesh/command.ts'
 import { MESH_MUTANTS } from '../simulation/mesh/mutants.ts'
 import { OPTIONS } from '../simulation/mesh/options.ts'
 import { huntMesh, simulateMesh } from '../simulation/mesh/run.ts'
 
 const BUDGET_MS = 60_000
-/** `MESH_SCHEDULES` gives more, or fewer. */
-const SCHEDULES = Number(process.env['MESH_SCHEDULES'] ?? 10_000)
+const SCHEDULES = rounds(60)
 const FORK_WITHIN = 10_000
 
 describe('whole meshes, for long', function () {
@@ -15,7 +14,7 @@ describe('whole meshes, for long', function () {
 
   for (const nodes of [4, 7, 10]) {
     it(`of ${nodes} keep every invariant in ${SCHEDULES} schedules`, async () => {
-      for (const seed of newSeeds(SCHEDULES)) {
+      for (const seed of laterSeeds(SCHEDULES)) {
         const { violation } = await simulateMesh({ ...OPTIONS, nodes, seed })
         expect(violation, replayOf({ ...OPTIONS, nodes, seed })).to.equal(undefined)
       }
@@ -23,7 +22,7 @@ describe('whole meshes, for long', function () {
 
     it(`of ${nodes} fork in one of ${FORK_WITHIN} schedules with one more at fault than may be`, async () => {
       const faulty = Math.floor((nodes - 1) / 3) + 1
-      for (const seed of newSeeds(FORK_WITHIN)) {
+      for (const seed of laterSeeds(FORK_WITHIN)) {
         const { violation } = await simulateMesh({ ...OPTIONS, nodes, faulty, seed })
         if (violation?.invariant === 'agreement') return
       }

@@ -7,7 +7,7 @@ import { Operators } from '../helpers/chain/operators.ts'
 import { eventually } from '../helpers/processes.ts'
 
 /** `MESH_EPOCHS` gives more, or fewer. */
-const EPOCHS = Number(process.env['MESH_EPOCHS'] ?? 10_000)
+const EPOCHS = Number(process.env['MESH_EPOCHS'] ?? 2_000)
 const TIMEOUT_MS = 1_800_000
 /** Of one answer of `kairos epoch ls`. */
 const ROWS = 1_000

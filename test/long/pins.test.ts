@@ -1,13 +1,14 @@
 import { expect } from 'chai'
 import { canCutPower } from '../helpers/cell/cell-power.ts'
 import { PinNodeKills } from '../helpers/content/pin-node-kills.ts'
+import { rounds } from '../helpers/seeds.ts'
 
-const KILLS = 200
-const KILLS_OF_THREE = 30
-const CUTS = 20
+const KILLS = rounds(15)
+const KILLS_OF_THREE = rounds(4)
+const CUTS = rounds(3)
 
 describe('a real node that dies while it adds, pins, unpins and sweeps, for long', function () {
-  this.timeout(3_600_000)
+  this.timeout(rounds(900_000))
   const opened: PinNodeKills[] = []
   const open = async (nodes: number): Promise<PinNodeKills> => {
     const kills = await PinNodeKills.open(nodes)

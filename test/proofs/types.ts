@@ -24,7 +24,7 @@ export interface Mutant {
 export interface Model {
   readonly file: string
   readonly bounds: Bounds
-  /** What `npm test -- long` raises. */
+  /** What `--large` raises. */
   readonly larger: Bounds
   /** What differs in the runs of the real code. */
   readonly traced?: Bounds

@@ -1,3 +1,5 @@
+import { randomInt } from 'node:crypto'
+import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
 import { MUTANTS, mutantOf } from './mutants/index.ts'
 import type { ScheduleOptions } from './options.ts'
@@ -10,8 +12,14 @@ import { ofMesh } from './mesh/command.ts'
 import { MESH_MUTANTS } from './mesh/mutants.ts'
 import { LIES, type Lie } from './mesh/options.ts'
 import type { Outcome } from './schedule.ts'
+import { searchInParallel } from './search/parallel.ts'
+import { SeedRange } from './search/seed-range.ts'
+import { SEARCHES, searchTests } from './search/tests.ts'
 
-const USAGE = `npm run simulate -- [--seeds N] [--seed S] [--nodes N] [--seconds N] [--mutant NAME] [--json] [--trace] [--pins | --mesh]
+const USAGE = `npm run simulate -- [--seeds N | --minutes M] [--seed S] [--nodes N] [--seconds N] [--mutant NAME] [--json] [--trace] [--pins | --mesh]
+npm run simulate -- ${Object.keys(SEARCHES).join('|')} --minutes M [--seed S]
+  --minutes M    start new seeds for this long; the first seed is random unless --seed is given
+  --jobs N       processes of such a search (one for each core)
   --seeds N      schedules to run, from --seed on (1000)
   --seed S       the first seed (1); with --seeds 1 it is replayed alone
   --nodes N      founders of the cell, 1 to 9 (5)
@@ -30,10 +38,13 @@ const USAGE = `npm run simulate -- [--seeds N] [--seed S] [--nodes N] [--seconds
 const COMMAND = 'npm run simulate --'
 
 async function main(): Promise<void> {
-  const { values } = parseArgs({
+  const { values, positionals } = parseArgs({
+    allowPositionals: true,
     options: {
-      seeds: { type: 'string', default: '1000' },
-      seed: { type: 'string', default: '1' },
+      seeds: { type: 'string' },
+      seed: { type: 'string' },
+      minutes: { type: 'string' },
+      jobs: { type: 'string' },
       nodes: { type: 'string' },
       seconds: { type: 'string', default: '10' },
       mutant: { type: 'string' },
@@ -47,38 +58,51 @@ async function main(): Promise<void> {
     },
   })
   if (values.help) return console.log(USAGE)
-  const seeds = whole('--seeds', values.seeds, 1, 1e9)
-  if (values.pins) return ofPins(seeds, whole('--seed', values.seed, 0, 2 ** 32 - 1), values.mutant, values.trace)
+  const minutes = values.minutes === undefined ? undefined : parseMinutes(values.minutes)
+  const defaultSeed = minutes === undefined ? 1 : randomInt(1, 2 ** 30)
+  const seed = whole('--seed', values.seed ?? String(defaultSeed), 0, 2 ** 32 - 1)
+  const jobs = whole('--jobs', values.jobs ?? String(availableParallelism()), 1, 1000)
+  if (minutes !== undefined && values.seeds !== undefined) throw new RangeError('give --seeds or --minutes, not both')
+  if (positionals.length > 0) {
+    if (minutes === undefined) throw new RangeError(`a search of "${positionals.join(' ')}" needs --minutes`)
+    return searchTests(positionals, { seed, jobs, minutes })
+  }
+  if (minutes !== undefined && jobs > 1) return searchInParallel(seed, jobs)
+  if (minutes !== undefined) console.error(`searching from seed ${seed}`)
+  const count = minutes === undefined ? whole('--seeds', values.seeds ?? '1000', 1, 1e9) : Infinity
+  const range = new SeedRange(seed, count, minutes)
+  if (values.pins) return ofPins(range, values.mutant, values.trace)
   if (values.mesh) {
-    const [seed, nodes] = [whole('--seed', values.seed, 0, 2 ** 32 - 1), whole('--nodes', values.nodes ?? '4', 4, 10)]
+    const nodes = whole('--nodes', values.nodes ?? '4', 4, 10)
     const faulty = values.faulty === undefined ? undefined : whole('--faulty', values.faulty, 0, 4)
-    return ofMesh(seeds, { seed, nodes, faulty, lie: lieOf(values.lie), mutant: values.mutant, verbose: values.trace })
+    return ofMesh(range, { seed, nodes, faulty, lie: lieOf(values.lie), mutant: values.mutant, verbose: values.trace })
   }
   if (values.mutant !== undefined) mutantOf(values.mutant)
   const options: ScheduleOptions = {
-    seed: whole('--seed', values.seed, 0, 2 ** 32 - 1),
+    seed,
     nodes: whole('--nodes', values.nodes ?? '5', 1, 9),
     seconds: whole('--seconds', values.seconds, 1, 600),
     mutant: values.mutant,
     verbose: values.trace,
   }
-  await all(seeds, options, values.json)
+  await all(range, options, values.json)
 }
 
-async function all(seeds: number, options: ScheduleOptions, json: boolean): Promise<void> {
+async function all(range: SeedRange, options: ScheduleOptions, json: boolean): Promise<void> {
   const [began, processor] = [performance.now(), process.cpuUsage()]
   let [failed, events, answered] = [0, 0, 0]
-  for (let seed = options.seed; seed < options.seed + seeds; seed++) {
+  for (const seed of range) {
     const outcome = await simulate({ ...options, seed })
     events += outcome.events
     answered += outcome.answered
     if (outcome.violation === undefined) {
-      if (seeds === 1 && !json) console.log(`seed ${seed} holds, trace ${outcome.hash}`)
+      if (range.isSingle && !json) console.log(`seed ${seed} holds, trace ${outcome.hash}`)
       continue
     }
     failed++
     console.log(json ? JSON.stringify({ ...options, ...outcome }) : told({ ...options, seed }, outcome))
   }
+  const seeds = range.tried
   const seconds = (performance.now() - began) / 1000
   const { user, system } = process.cpuUsage(processor)
   const cpuSeconds = (user + system) / 1e6
@@ -89,12 +113,12 @@ async function all(seeds: number, options: ScheduleOptions, json: boolean): Prom
   if (failed > 0) process.exitCode = 1
 }
 
-async function ofPins(seeds: number, first: number, mutant: string | undefined, verbose: boolean): Promise<void> {
+async function ofPins(range: SeedRange, mutant: string | undefined, verbose: boolean): Promise<void> {
   let [failed, moves] = [0, 0]
-  for (let seed = first; seed < first + seeds; seed++) {
+  for (const seed of range) {
     const outcome = await simulatePins({ seed, mutant, verbose })
     moves += outcome.moves
-    if (verbose && (outcome.violation !== undefined || seeds === 1)) console.log(outcome.lines.join('\n'))
+    if (verbose && (outcome.violation !== undefined || range.isSingle)) console.log(outcome.lines.join('\n'))
     if (outcome.violation === undefined) continue
     failed++
     const planted = mutant === undefined ? '' : ` --mutant ${mutant}`
@@ -103,7 +127,7 @@ async function ofPins(seeds: number, first: number, mutant: string | undefined, 
       `  ${COMMAND} --pins --seeds 1 --seed ${seed}${planted} --trace\n  ${JSON.stringify(pinProfileOf(seed))}`,
     )
   }
-  console.log(`${seeds} schedules, ${failed} failed; ${moves} moves`)
+  console.log(`${range.tried} schedules, ${failed} failed; ${moves} moves`)
   if (failed > 0) process.exitCode = 1
 }
 
@@ -121,6 +145,11 @@ function lieOf(text: string | undefined): Lie | undefined {
   const lie = LIES.find((one) => one === text)
   if (lie !== undefined || text === undefined) return lie
   throw new RangeError(`--lie takes ${LIES.join(', ')}, not ${JSON.stringify(text)}`)
+}
+
+function parseMinutes(text: string): number {
+  if (Number(text) > 0) return Number(text)
+  throw new RangeError(`--minutes takes a number above 0, not ${JSON.stringify(text)}`)
 }
 
 function whole(option: string, text: string, least: number, most: number): number {
