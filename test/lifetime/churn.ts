@@ -3,7 +3,7 @@ import { writeFile } from 'node:fs/promises'
 import { admit } from './stages.ts'
 import { settles, type World } from './world.ts'
 
-/** Makes and deletes things, so that each of the scaled limits on them is passed twice (program.ts). */
+/** Makes and deletes things, so that each of the scaled limits on them is passed twice (simulation/world/aged.ts). */
 export async function churn(world: World): Promise<void> {
   const did = (...args: string[]) => world.did('alpha', ...args)
   if (!(await did('space', 'ls')).includes('plans')) await did('space', 'create', 'plans')

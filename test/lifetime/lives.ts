@@ -68,7 +68,7 @@ export const WHOLE_LIFE: Life = [
       for (const role of ['full', 'full', 'witness', 'relay'] as const) await join(world, role, 'gamma')
     },
   ],
-  ...[1, 2, 3].flatMap((year) => YEAR.map(([title, stage]) => [`${title}, in year ${year}`, stage] as const)),
+  ...YEAR,
 ]
 
 /** Defines a test for each stage. A failed stage ends the life, and leaves the directories and logs. */

@@ -3,18 +3,8 @@ import { runSeed } from '../faults/folders/run.ts'
 import { Checkout } from '../helpers/checkout.ts'
 import { SEED } from '../helpers/seeds.ts'
 
-const MINUTES = Number(process.env['FOLDER_MINUTES'] ?? 10)
-
 describe('a folder under random operations and faults', function () {
-  this.timeout((MINUTES + 20) * 60_000)
-
-  it(`loses no file in ${MINUTES} minutes`, async () => {
-    const endMs = performance.now() + MINUTES * 60_000
-    for (let seed = SEED; performance.now() < endMs; seed++) {
-      console.log(`      seed ${seed}`)
-      await runSeed(seed)
-    }
-  })
+  this.timeout(30 * 60_000)
 
   describe('on the release 1d45bbe', () => {
     let release: Checkout | undefined

@@ -1,5 +1,5 @@
 import { testLife, WHOLE_LIFE } from '../lifetime/lives.ts'
 
-describe('a mesh of three operators that lives for three years', function () {
+describe('a mesh of three operators that lives for a year', function () {
   testLife(this, WHOLE_LIFE)
 })

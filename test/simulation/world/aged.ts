@@ -20,7 +20,7 @@ export const SCALED: Edit[] = [
   limit('node/files/names/commands.ts', 'MAX_VERSIONS', 3),
   limit('node/mesh/chain/chain.ts', 'STATE_EVERY', 16),
   limit('node/mesh/chain/epochs/landmarks.ts', 'MAX_LANDMARKS', 16),
-  limit('node/mesh/chain/service.ts', 'validator', 32),
+  limit('node/mesh/chain/service.ts', 'validator', 8),
   limit('node/mesh/clock/unconfirmed-spans.ts', 'MAX_SPANS', 2),
   limit('node/ops/alerts/routes.ts', 'MAX_HISTORY', 4),
   limit('node/state/registers/limits.ts', 'MAX_KEYS', 8),

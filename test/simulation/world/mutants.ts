@@ -51,7 +51,7 @@ export const MUTANTS: Record<string, Mutant> = {
   },
   'checkpoint-in-doubt': {
     changes: [['node/files/folders/home/upkeep.ts', ' || isUnconfirmed', '']],
-    check: /a version of a folder cannot be restored/,
+    check: /a version leaves the history early/,
   },
   'unguarded-old-date': {
     changes: [['node/mesh/clock/guarded-clock.ts', 'aheadMs < -TOLERATED_AHEAD_MS', 'false']],

@@ -255,7 +255,6 @@ export function createFeature(world: World): Feature {
       if (synced.length === 0) return end(folder)
       folder.checkDisks(true)
       await checkVersions(world, folder, synced)
-      folder.reliant.clear()
     },
   }
 }

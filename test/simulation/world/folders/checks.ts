@@ -101,6 +101,9 @@ export async function checkVersions(world: World, folder: Folder, synced: Node[]
   if (world.system.calendarMs > 0)
     for (const node of world.fullNodes(folder.home)) await world.ask(node, 'task run maintain-folders')
   const retained = [...folder.versions].filter(([, { period }]) => period.isRunning)
+  const history = (await world.insist(at, `folder history ${folder.name}`)).stdout
+  for (const [cid] of retained)
+    if (!history.includes(cid)) world.report('a version leaves the history early', `${at.id} does not list ${cid}`)
   for (const [cid, { contents }] of retained.slice(-CHECKED_VERSIONS)) {
     const found = [...(await extract(`restore ${folder.name} --at ${cid} --to`)).values()]
     const missing = contents.filter((name) => !found.includes(name))

@@ -182,6 +182,8 @@ export class Folder {
         )
       this.giveUp(name)
     }
+    for (const { keepers } of this.contents.values()) for (const node of this.reliant) keepers.delete(node)
+    this.reliant.clear()
   }
 }
 
