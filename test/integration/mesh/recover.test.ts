@@ -3,7 +3,7 @@ import { readdir, rm } from 'node:fs/promises'
 import { Household } from '../../helpers/cell/household.ts'
 import { document } from '../../helpers/processes.ts'
 
-// The accidents that must wait for absent members are in test/long/recover.test.ts.
+// The accidents that must wait for absent members are in test/simulated-long/recover.test.ts.
 describe('kairos recover while the leader runs', function () {
   this.timeout(300_000)
   let mesh: Household

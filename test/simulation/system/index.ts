@@ -100,7 +100,12 @@ class System {
 let hasBooted = false
 
 /** From here on the caller's own timers, clocks, randomness and sockets are simulated too. */
-export async function boot({ seed, program, traceFile, sharesModules = false }: BootOptions): Promise<System> {
+export async function boot({
+  seed,
+  program,
+  traceFile = process.env['SIMULATE_TRACE'],
+  sharesModules = false,
+}: BootOptions): Promise<System> {
   if (hasBooted) throw new Error('a process can boot only one system')
   hasBooted = true
   // Each start of a node needs the code of the last one again, and the shared heap is too large to collect often.

@@ -32,10 +32,10 @@ const mocha = new Mocha({
   ...flags,
 })
 mocha.files = files.map((file) => resolve(file))
-await mocha.loadFilesAsync()
+await Promise.race([mocha.loadFilesAsync(), system.failure])
 
 const { promise: ended, resolve: end } = Promise.withResolvers<number>()
-// The reporter's times plan later runs, so they must be real.
+// The times of files in TEST_COUNTS are added to those of other tests, so they must be real.
 let lastNs = process.hrtime.bigint()
 function measure(runnable: Mocha.Runnable): void {
   const nowNs = process.hrtime.bigint()

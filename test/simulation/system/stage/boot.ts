@@ -1,11 +1,12 @@
 /** Lets code that was written for a `Stage` of real processes run on the simulated system. */
 import childProcess from 'node:child_process'
 import { readFileSync } from 'node:fs'
-import { registerHooks, syncBuiltinESMExports } from 'node:module'
+import { createRequire, registerHooks, syncBuiltinESMExports } from 'node:module'
 import { basename } from 'node:path'
 import { BIN } from '../../../helpers/kairos.ts'
 import { boot, buildProgram, type System } from '../index.ts'
 import { currentTask, LOOPBACK, tester, unsimulated } from '../kernel.ts'
+import { levelBinding } from '../level/binding.ts'
 import { replace } from '../patch.ts'
 import type { Process } from '../process/process.ts'
 import { killSimulated } from '../process/view.ts'
@@ -39,7 +40,7 @@ function spawn(system: System, [bin, ...args]: string[], given: NodeJS.ProcessEn
 
 /** Import `test/helpers/processes.ts` only after this. */
 export async function bootForStage(options: { seed: number; sharesModules?: boolean }): Promise<System> {
-  const system = await boot({ ...options, program: await buildProgram(), traceFile: process.env['SIMULATE_TRACE'] })
+  const system = await boot({ ...options, program: await buildProgram() })
   // `freePort` begins at a port that follows from these two.
   delete process.env['MOCHA_WORKER_ID']
   replace(process, { pid: 0, kill: killSimulated })
@@ -47,6 +48,9 @@ export async function bootForStage(options: { seed: number; sharesModules?: bool
     spawn: (_node: string, args: string[], more?: { env?: NodeJS.ProcessEnv }) => spawn(system, args, more?.env),
   })
   syncBuiltinESMExports()
+  // Some tests open the stores of a stopped node.
+  const require = createRequire(import.meta.url)
+  require.cache[require.resolve('classic-level/binding.js')] = { exports: levelBinding, loaded: true } as NodeJS.Module
   registerHooks({
     resolve(specifier, context, next) {
       const found = next(specifier, context)

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { mkdir, rm, symlink, writeFile } from 'node:fs/promises'
 import { readdirSync, readFileSync } from 'node:fs'
 import { isDeepStrictEqual } from 'node:util'
-import { Operators } from '../../helpers/chain/operators.ts'
-import { eventually } from '../../helpers/processes.ts'
+import { Operators } from '../helpers/chain/operators.ts'
+import { eventually } from '../helpers/processes.ts'
 
 describe('folders whose home cell is restored from a backup', function () {
   this.timeout(240_000)
