@@ -3,7 +3,7 @@ import type { Answer, Cell, Kind, Node } from './types.ts'
 import { isRunning, type World } from './world.ts'
 
 /** More would make each step slow, and show little that is new. */
-export const MAX_MEMBERS = 8
+export const MAX_MEMBERS = 7
 
 export function invitation(kind: Kind): string {
   return { voter: 'invite', sleeper: 'invite --sleeps' }[kind] ?? `invite --role ${kind}`

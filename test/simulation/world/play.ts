@@ -11,8 +11,8 @@ import { formatStep, SETTLE, type Step, type Story } from './story.ts'
 import type { Action, Feature } from './types.ts'
 import { World } from './world.ts'
 
-/** Within this time, the answers of a node must show what has happened to it and to its peers. */
-const NOTICE_MS = 45_000
+/** The faults last at least this long after the last step. A check waits longer for an answer that may lag. */
+const NOTICE_MS = 8000
 
 export interface Plan extends Omit<Story, 'steps'> {
   /** The steps of a story, or how many the seed draws. */
@@ -91,7 +91,10 @@ export class Play {
     const { seed, steps, kinds } = this.#plan
     const isPossible = (sentence: string): boolean => this.#prepare(sentence) !== undefined
     if (Array.isArray(steps)) for (const { sentence } of steps) if (sentence !== SETTLE) this.#findTemplate(sentence)
-    const all = Array.isArray(steps) ? steps : drawSteps(this.#world, new Dice(seed), isPossible, kinds).take(steps)
+    const stepsLeft = (): number => steps - this.#played.story.steps.length
+    const all = Array.isArray(steps)
+      ? steps
+      : drawSteps(this.#world, new Dice(seed), { isPossible, stepsLeft, kinds }).take(steps)
     for (const step of all) {
       if (step.sentence !== SETTLE) await this.#take(step)
       else {

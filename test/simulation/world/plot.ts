@@ -21,8 +21,15 @@ const OPERATORS = [1, 1, 1, 1, 2, 2, 2, 2, 2, 3, 4]
 const NEWCOMERS = ['light', 'sleeper', 'voter', 'new operator']
 const OVERLAP_CHANCE = 0.6
 const LONGEST_OVERLAP_MS = 20_000
+const SHORTEST_ROUND = 4
+const LONGEST_ROUND = 10
 
-type IsPossible = (sentence: string) => boolean
+interface PlotOptions {
+  isPossible(sentence: string): boolean
+  stepsLeft(): number
+  /** The kinds of action, if the seed is not to draw them. */
+  kinds?: string[]
+}
 
 function drawWeighted<T>(dice: Dice, entries: [T, number][]): T {
   let rest = dice.next() * entries.reduce((sum, [, weight]) => sum + weight, 0)
@@ -39,41 +46,55 @@ function* drawMesh(world: World, dice: Dice): Generator<string> {
   if (dice.chance(0.5)) yield `${founder} makes a backup`
 }
 
-/** @param chosenKinds - the kinds of action, if the seed is not to draw them */
-export function* drawSteps(world: World, dice: Dice, isPossible: IsPossible, chosenKinds?: string[]): Generator<Step> {
-  const drawKinds = (group: 'work' | 'faults', count: number): string[] => {
-    const entries = world.features.flatMap((feature) => Object.entries(feature[group] ?? {}))
-    return Array.from({ length: count }, () => drawWeighted(dice, entries))
-  }
-  const drawn = [...drawKinds('work', dice.whole(2, 3)), ...drawKinds('faults', dice.whole(1, 3))]
-  const kinds = [...(chosenKinds ?? drawn), 'keys']
+/** @returns the kinds of work and of fault that a seed uses */
+function drawKinds(world: World, dice: Dice, chosen?: string[]): { work: string[]; faults: string[] } {
+  const [work, faults] = ['work', 'faults'].map((group) =>
+    world.features.flatMap((one) => Object.entries(one[group] ?? {})),
+  )
+  const known = ['keys', ...[...work, ...faults].map(([kind]) => kind)]
+  const unknown = chosen?.find((kind) => !known.includes(kind))
+  if (unknown !== undefined) throw new RangeError(`There is no kind "${unknown}". The kinds are ${known.join(', ')}.`)
+  const draw = (entries: [string, number][], count: number): string[] =>
+    chosen?.filter((kind) => entries.some(([one]) => one === kind)) ??
+    Array.from({ length: count }, () => drawWeighted(dice, entries))
+  return { work: draw(work, dice.whole(2, 3)), faults: draw(faults, dice.whole(1, 3)) }
+}
+
+/** Work and faults mostly take turns, so that a fault meets the nodes that are at work. */
+export function* drawSteps(world: World, dice: Dice, { isPossible, stepsLeft, kinds }: PlotOptions): Generator<Step> {
+  const { work, faults } = drawKinds(world, dice, kinds)
   const actions: [string, Action][] = world.features.flatMap((feature) => Object.entries(feature.actions ?? {}))
-  const unknown = kinds.find((kind) => !actions.some(([, action]) => action.kind === kind))
-  if (unknown !== undefined) {
-    const known = new Set(actions.map(([, { kind }]) => kind))
-    throw new RangeError(`No action is of the kind "${unknown}". The kinds are ${[...known].join(', ')}.`)
-  }
-  let recent = [world.unusedName()]
+  let [recent, wasWork] = [[world.unusedName()], false]
   const drawAction = (): string | undefined => {
     for (let rounds = 0; rounds < 20; rounds++) {
-      const kind = dice.pick(kinds)
+      const isWork = dice.chance(wasWork ? 0.35 : 0.8)
+      const kind = (dice.chance(0.85) && dice.pick(isWork ? work : faults)) || 'keys'
       const weights = actions.map(([template, one]) => [template, one.kind === kind ? (one.weight ?? 1) : 0])
-      for (let tries = 0; tries < 10; tries++) {
+      for (let tries = 0; tries < 20; tries++) {
         const sentence = drawSentence(drawWeighted(dice, weights), world, dice, recent)
-        if (isPossible(sentence)) return sentence
+        if (!isPossible(sentence)) continue
+        wasWork = !faults.includes(kind)
+        return sentence
       }
     }
     return undefined
   }
   for (const sentence of drawMesh(world, dice)) if (isPossible(sentence)) yield { sentence }
-  for (;;) {
+  while (world.members().length > 0) {
+    const isNight = dice.chance(0.6)
     for (const { id, kind } of world.members())
-      if (kind === 'sleeper' && dice.chance(0.5)) yield { sentence: `${id} is switched off` }
-    for (let left = dice.whole(4, 10), sentence; left > 0 && (sentence = drawAction()); left--) {
+      if (kind === 'sleeper' && isNight && dice.chance(0.85)) yield { sentence: `${id} is switched off` }
+    const length = dice.whole(SHORTEST_ROUND, LONGEST_ROUND)
+    for (
+      let done = 0, sentence;
+      (done < length || stepsLeft() <= SHORTEST_ROUND) && (sentence = drawAction());
+      done++
+    ) {
       recent = sentence.split(' ')
       const overlapMs = Math.round(30 * (LONGEST_OVERLAP_MS / 30) ** dice.next())
       yield dice.chance(OVERLAP_CHANCE) ? { sentence, overlapMs } : { sentence }
     }
+    if (dice.chance(0.2)) yield { sentence: `${dice.whole(20, 90)} s pass` }
     yield { sentence: SETTLE }
     const newcomer = drawSentence(`{new} joins {node} as a ${dice.pick(NEWCOMERS)}`, world, dice, recent)
     if (dice.chance(0.4) && isPossible(newcomer)) yield { sentence: newcomer }

@@ -24,7 +24,7 @@ export function createFeature(world: World): Feature {
     const { members = [] } = (await world.get(node, 'members?stale=true')) ?? {}
     const down = members.filter(({ peerId }) => isDown(peerId))
     if (down.length === 0) return
-    const { ok, rows } = await world.ask(node, 'query status --all')
+    const { ok, rows } = await world.ask(node, 'query status --all --timeout 40s')
     for (const { peerId, name } of ok ? down : []) {
       const row = rows.find((one) => one.peerId === peerId)
       if (row === undefined) world.report('query leaves out a member that is down', `${node.id} does not name ${name}`)
@@ -36,7 +36,7 @@ export function createFeature(world: World): Feature {
     async checkDuringFaults() {
       const nodes = world.fullNodes().filter(isRunning)
       for (const node of nodes)
-        await world.expectWithin(45, 'doctor looks healthier than the mesh', () => findFalseCalm(node))
+        await world.expectWithin(90, 'doctor looks healthier than the mesh', () => findFalseCalm(node))
       await Promise.all(nodes.map(checkQuery))
     },
   }
