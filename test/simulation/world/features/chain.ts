@@ -21,7 +21,10 @@ export function createFeature(world: World): Feature {
   }
 
   /** The stranger knows the id of the mesh, or after a recovery a checkpoint that the operators have published since. */
-  async function checkNewEpoch(at: Node, { height: before, checkpoint, recoveries }): Promise<void> {
+  async function checkNewEpoch(at: Node, { height: before, recoveries }): Promise<void> {
+    // On a pruned chain, the checkpoint of `chain status` is an earlier epoch.
+    const { rows } = await world.insist(at, 'epoch ls --limit 100')
+    const checkpoint = `${before}:${rows.find(({ height }) => height === before)?.cid}`
     // The cell attests a changed name in an epoch.
     await world.insist(at, `name set ${world.numbered('probe')} ${EMPTY_FILE}`)
     for (const node of followers())

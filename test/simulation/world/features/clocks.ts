@@ -23,7 +23,7 @@ export function createFeature(world: World): Feature {
     },
     remedies: [
       { advice: /kairos time trust|If that time is right/, follow: ({ node }) => world.type(node, 'time trust') },
-      { advice: /kairos time reset/, follow: ({ node }) => world.type(node, 'time reset --yes') },
+      { advice: /kairos time reset/, follow: ({ node }) => world.type(node, 'time reset') },
     ],
     endFaults() {
       for (const { machine } of world.nodes) machine.clockErrorMs = 0
