@@ -15,8 +15,10 @@ import type { Outcome } from './schedule.ts'
 import { searchInParallel } from './search/parallel.ts'
 import { SeedRange } from './search/seed-range.ts'
 import { SEARCHES, searchTests } from './search/tests.ts'
+import { runWorldCommand } from './world/command.ts'
 
-const USAGE = `npm run simulate -- [--seeds N | --minutes M] [--seed S] [--nodes N] [--seconds N] [--mutant NAME] [--json] [--trace] [--pins | --mesh]
+const USAGE = `npm run simulate -- world --help
+npm run simulate -- [--seeds N | --minutes M] [--seed S] [--nodes N] [--seconds N] [--mutant NAME] [--json] [--trace] [--pins | --mesh]
 npm run simulate -- ${Object.keys(SEARCHES).join('|')} --minutes M [--seed S]
   --minutes M    start new seeds for this long; the first seed is random unless --seed is given
   --jobs N       processes of such a search (one for each core)
@@ -38,6 +40,7 @@ npm run simulate -- ${Object.keys(SEARCHES).join('|')} --minutes M [--seed S]
 const COMMAND = 'npm run simulate --'
 
 async function main(): Promise<void> {
+  if (process.argv[2] === 'world') return runWorldCommand(process.argv.slice(3))
   const { values, positionals } = parseArgs({
     allowPositionals: true,
     options: {
