@@ -38,7 +38,7 @@ function findOptions(world: World, printed: Complaint): Option[] {
     .map((remedy) => ({ complaint, remedy }))
 }
 
-async function collectComplaints(world: World): Promise<Complaint[]> {
+export async function collectComplaints(world: World): Promise<Complaint[]> {
   const all = (await Promise.all(world.members().map((node) => examine(world, node)))).flat()
   for (const feature of world.features) all.push(...((await feature.review?.()) ?? []))
   return all

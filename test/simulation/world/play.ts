@@ -2,7 +2,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { Dice } from '../dice.ts'
 import type { System } from '../system/index.ts'
-import { followAdvice } from './advice.ts'
+import { collectComplaints, followAdvice } from './advice.ts'
 import { Failure } from './failure.ts'
 import { findKnownFailure } from './known-failures.ts'
 import { drawSteps } from './plot.ts'
@@ -150,7 +150,12 @@ export class Play {
     world.note(`# ${SETTLE}`, true)
     await this.#callFeatures('endFaults')
     await followAdvice(world)
-    await this.#callFeatures('check')
+    await this.#callFeatures('check').catch(async (error) => {
+      // `doctor` may need a minute to notice a problem, so the operators ask it again when something does not work.
+      if (!(error instanceof Failure) || (await collectComplaints(world)).length === 0) throw error
+      await followAdvice(world)
+      await this.#callFeatures('check')
+    })
     for (const cell of world.cells) world.ledger.close(cell, world.fullNodes(cell))
     world.happened.clear()
     world.stepsBegun = 0

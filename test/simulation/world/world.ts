@@ -277,7 +277,9 @@ export class World {
 /** @returns the error, the problems and the advice that a command has printed */
 export function explain({ ok, json, stderr }: Answer): string {
   const error = readDocuments(stderr).find((one) => one.error)?.error
-  const refusal = error ? `${error.code}: ${error.message}; ${error.hint ?? ''}` : stderr.slice(-400)
+  const refusal = error
+    ? `${error.code}: ${error.message}; ${error.hint ?? ''}`
+    : (json.problem?.message ?? stderr.slice(-400))
   return [json.problems ?? [], json.advice ?? [], ok ? [] : refusal].flat().join(' ')
 }
 
