@@ -57,6 +57,13 @@ export const MUTANTS: Record<string, Mutant> = {
     changes: [['node/mesh/clock/guarded-clock.ts', 'aheadMs < -TOLERATED_AHEAD_MS', 'false']],
     check: /doctor overlooks a wrong date/,
   },
+  'unmounted-drive-deletes': {
+    changes: [
+      ['node/files/folders/sync/marker.ts', /if \(facts !== undefined && .*/, 'return facts ?? {}'],
+      ['node/files/folders/sync/folder.ts', 'return known !== null &&', 'return false &&'],
+    ],
+    check: /a folder loses a file/,
+  },
   'no-catching-up': {
     changes: [...SCALED, ['node/mesh/chain/sync/sync.ts', /choose: navigator.*/, '']],
     check: /the chain does not grow|the advice does not mend "record/,
