@@ -8,6 +8,7 @@ programs use their tokens at bay
 ash makes a backup
 ash revokes a token
 ash loses power at call 1
+60 s pass
 programs use their tokens at ash
 the faults end, and the operators follow the advice
 ash is taken back to its backup
