@@ -24,8 +24,8 @@ const REMARKS = [
     'are counted as one round. The author of a message sends it to every receiver itself.',
   'A site checks the signatures of the validators, so its cost grows with their number, which is at most 64.',
   'The figures of whole nodes count everything that the program sends and receives. All nodes run in one process, with ' +
-    'a signal each, under a clock that advances only when no socket or database call is ' +
-    'pending. A mesh with summaries makes one epoch a second, and one without only as many as its signals ask for. ' +
+    'a signal each, under a virtual clock and on simulated links with a delay of about ' +
+    '3 ms. A mesh with summaries makes one epoch a second, and one without only as many as its signals ask for. ' +
     'A message is one write to a socket, and a connection counts if it was open at any time in 16 seconds.',
 ]
 
