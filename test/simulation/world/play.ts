@@ -69,6 +69,7 @@ export class Play {
   async run(): Promise<Played> {
     this.#takeSteps().then(this.#end.resolve, this.#abort)
     await Promise.race([this.#end.promise, this.#world.system.failure])
+    this.#world.writeLogs()
     return structuredClone(this.#played)
   }
 

@@ -1,5 +1,5 @@
 /** The machines of a run. The world reaches the product only through commands, signals and the API. */
-import { readFileSync } from 'node:fs'
+import { appendFileSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { SimulatedProcess, System } from '../system/index.ts'
@@ -49,6 +49,8 @@ export class World {
   /** The sum of all leaps of wrong clocks. No time that a node has seen is further from the truth. */
   clockLeapsMs = 0
   readonly #listener: Listener
+  readonly #stopping = new Set<SimulatedProcess | undefined>()
+  readonly #runs: [Node, SimulatedProcess][] = []
   readonly #counts = new Map<string, number>()
 
   constructor(system: System, listener: Listener) {
@@ -133,6 +135,7 @@ export class World {
     if (node.isOff || node.state === 'lost') return false
     if (node.process === undefined) {
       const process = this.#spawn(node, ['run'])
+      this.#runs.push([node, process])
       Object.assign(node, { process, lastError: undefined })
       this.note(`${node.id}$ kairos run`, true)
       void process.end.then(({ code, stderr }) => {
@@ -151,9 +154,20 @@ export class World {
 
   async stop({ process }: Node, signal: NodeJS.Signals = 'SIGTERM'): Promise<void> {
     const timer = setTimeout(() => process?.kill('SIGKILL'), LONGEST_STOP_MS)
-    process?.kill(signal)
+    // A second request would make the node give up its orderly stop.
+    if (signal === 'SIGKILL' || !this.#stopping.has(process)) process?.kill(signal)
+    this.#stopping.add(process)
     await process?.end
     clearTimeout(timer)
+  }
+
+  /** Puts the log of each node beside the disks. */
+  writeLogs(): void {
+    for (const [{ id }, { stderr }] of this.#runs)
+      appendFileSync(
+        join(this.system.root, `${id}.log`),
+        stderr.replaceAll(/.+/g, (line) => this.shorten(line)),
+      )
   }
 
   /** The operator switches a node off for good. */

@@ -237,7 +237,7 @@ export function createFeature(world: World): Feature {
       {
         advice: /kairos chain follow/,
         async follow({ node }) {
-          const [validator] = (await findValidators(world)).filter((one) => one !== node)
+          const validator = (await findValidators(world)).find((one) => one !== node)
           const status = validator && (await world.get(validator, 'chain/recovery'))
           return status && world.type(node, `chain follow ${status.checkpoint}`)
         },
