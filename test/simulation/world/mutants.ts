@@ -1,4 +1,4 @@
-/** Planted faults, as changes of today's sources. The story `test/world/mutants/NAME.story` finds each. */
+/** Planted faults, as changes of today's sources. A story of the same name in `test/world/mutants` finds each. */
 import type { Variant } from '../system/build.ts'
 import { SCALED } from './aged.ts'
 

@@ -25,7 +25,8 @@ export const INVALID_MESSAGE_WEIGHT = -10
 
 const TOPIC_SCORE = {
   topicWeight: 1,
-  timeInMeshWeight: 0.01,
+  // gossipsub measures this time by the date, so a clock that went back would give every peer a score that bans it.
+  timeInMeshWeight: 0,
   timeInMeshQuantum: 1000,
   timeInMeshCap: 3600,
   // With `asyncValidation`, gossipsub counts each first delivery twice.
