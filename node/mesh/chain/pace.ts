@@ -8,10 +8,16 @@ import { MAX_WAKE_EPOCHS, type PaceMessage } from '../../../protocols/pace/index
 
 /** A wake-up that asks for nothing new is sent or forwarded at most this often. */
 const REPEAT_MS = 1000
+/** The time of a healthy chain lags by fewer idle epochs than this. */
+const OVERDUE_EPOCHS = 3
+/** An epoch takes its time from the votes on the previous one. */
+const EPOCHS_TO_NEW_TIME = 2
 
 export interface ChainPaceInit {
   self: Uint8Array
   clock: Clock
+  /** The time of day that this node trusts. */
+  now?: () => number
   state: () => MeshState
   /** Whether this node is a validator that is ready to vote, and has not begun the next height. */
   isIdle: () => boolean
@@ -36,6 +42,8 @@ export class ChainPace {
   #aliveAt: number
   /** The keys of the last validator set from which a quorum of heartbeats came. */
   #beatingSet = ''
+  /** The height at which the last epoch first seemed overdue, for as long as that lasts. */
+  #overdueAt: number | undefined
   #cancel = (): void => undefined
   #isStopped = false
 
@@ -179,6 +187,14 @@ export class ChainPace {
     const isSuspect = this.#expectsHeartbeats && this.silenceMs > pulses * pulseMs(state.policy)
     if (isSuspect || (isValidator && awaitsMotions(state)) || [...this.#needs].some((isWaiting) => isWaiting()))
       this.wake()
+    if (isValidator) this.#wakeIfOverdue(state)
+  }
+
+  /** The timer of an idle epoch does not run while a machine is off. A clock that is ahead causes only a few epochs. */
+  #wakeIfOverdue({ height, time, policy }: MeshState): void {
+    const isOverdue = (this.#init.now?.() ?? time) - time > OVERDUE_EPOCHS * policy.idleEpochMs
+    this.#overdueAt = isOverdue ? (this.#overdueAt ?? height) : undefined
+    if (this.#overdueAt !== undefined && height < this.#overdueAt + EPOCHS_TO_NEW_TIME) this.wake(EPOCHS_TO_NEW_TIME)
   }
 }
 

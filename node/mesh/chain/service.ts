@@ -80,6 +80,7 @@ export class NodeChain implements ChainService {
     this.pace = new ChainPace({
       self: init.privateKey.publicKey.raw,
       clock,
+      now: init.now,
       state: () => this.state,
       isIdle: () => this.#validating?.status?.step === 'waiting',
       onWanted: (height) => {
