@@ -18,7 +18,7 @@ export const register: Register = (program, io) => {
   const command = spelled(program.command('leave'), { drainTimeoutMs: '--drain-timeout' })
     .description('leave the cell: move this node’s pins to other members, give up its vote, and stop it')
     .option('-y, --yes', 'do not ask')
-    .option('--no-drain', 'leave immediately; copies on this node are replaced only if other nodes have the content')
+    .option('--no-drain', 'leave immediately, and give up the content and the readings that only this node has')
     .option('--drain-timeout <duration>', 'give up if no copy has moved for this long (10m)', limitArgument)
     .action((flags: Flags) => leave(io, flags))
   examples(command, 'kairos leave --yes', 'kairos leave --yes --no-drain')

@@ -23,11 +23,13 @@ export async function* leaveCell(
   if (drain && parts.pins?.drain !== undefined) {
     // A drain moves copies for good, so a refusal must come before it.
     await cell.requireMayLeave()
-    const leave = (): Promise<void> =>
-      parts.ifRunning(readings)?.handInAndLeave(() => cell.leave(), signal) ?? cell.leave()
     const isRepairing = (): Promise<boolean> => leaderRepairs(parts, cell)
     const stall = drainTimeoutMs === undefined ? {} : { stallMs: drainTimeoutMs }
-    for await (const copiesLeft of parts.pins.drain({ isRepairing, leave, ...stall }, signal)) yield { copiesLeft }
+    const drainThen = (leave: () => Promise<void>) => parts.pins!.drain!({ isRepairing, leave, ...stall }, signal)
+    // The last hand-in of readings may store new copies here, so those are moved too.
+    const drainAgain = async (): Promise<void> => void (await Array.fromAsync(drainThen(() => cell.leave())))
+    const leave = (): Promise<void> => parts.ifRunning(readings)?.handInAndLeave(drainAgain, signal) ?? cell.leave()
+    for await (const copiesLeft of drainThen(leave)) yield { copiesLeft }
   } else await cell.leave()
   try {
     yield { left: parts.membership.self.cell }

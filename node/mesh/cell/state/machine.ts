@@ -38,7 +38,7 @@ const MINOR_KEY = /^(~|session|meta\/(applied|sessions)$)/
  * The records that take access away. The log stores its commit index lazily, so a node that restarts without a quorum
  * knows only what its checkpoint has. These records are therefore written before their commands are answered.
  */
-const ACCESS_KEY = /^(revoked|feature\/(tokens|token-stolen|policy))\//
+const ACCESS_KEY = /^(revoked|feature\/(tokens|token-stolen|token-authority|policy))\//
 
 /** The cell's state machine. The state lives on disk, and its latest changes are written there lazily. */
 export class CellMachine implements StateMachine {
