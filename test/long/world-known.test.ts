@@ -12,5 +12,6 @@ describe('the list of known failures is still right about', () => {
         failures.map(({ known, check }) => known ?? check),
         advice,
       ).to.include(name)
+      expect(failures.filter(({ known }) => !known)).to.deep.equal([])
     })
 })

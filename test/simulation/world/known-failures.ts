@@ -9,6 +9,8 @@ interface KnownFailure {
   detail?: RegExp
   /** What the transcript must show, so that the entry hides as few other faults as it can. */
   after?: RegExp
+  /** As `after`, for the part since the checks last passed. */
+  recently?: RegExp
 }
 
 export const KNOWN_FAILURES: Record<string, KnownFailure> = {
@@ -21,35 +23,51 @@ export const KNOWN_FAILURES: Record<string, KnownFailure> = {
   'surviving-sleeper-refused': {
     area: 'membership',
     check: /^the advice does not mend/,
-    detail: /^(\S+) record generation: .*^\1 peers: [^\n]*E_CERT_REVOKED/ms,
-    after: /member replace.* Start a new generation/s,
+    detail: /record generation: /,
+    after: /member replace/,
+    recently: /(removed or replaced|E_CERT_REVOKED).*--accept[^\n]* no node of \S+ is connected/s,
   },
   'failed-successor': {
     area: 'membership',
     check: /^a cell needs a new generation without an accident/,
-    after: /is replaced by (\w+).*# \1 is lost/s,
+    recently: /is replaced by (\w+).*# \1 is lost/s,
   },
-  'stale-recovery-wins': { area: 'membership', check: /^a recovery drops a write that has survived/ },
+  'stale-recovery-wins': {
+    area: 'membership',
+    check: /^a recovery drops a write that has survived/,
+    recently: /Start a new generation.*copy of the cell’s state aside/s,
+  },
   'sleepers-refuse-successor': {
     area: 'membership',
     check: /^the advice splits a cell that works/,
     detail: /and the sleeper/,
+    after: /member (replace|rm)|kairos leave/,
   },
   'failing-holder-stays': {
     area: 'disks',
     check: /^a pin lacks copies beside sound members/,
-    after: /finds its [\w ]+ (full|read-only|unreadable)/,
+    recently: /finds its [\w ]+ (full|read-only|unreadable)/,
   },
-  'doctor-counts-allocations': { area: 'disks', check: /^doctor overlooks an only copy/ },
+  'doctor-counts-allocations': { area: 'disks', check: /^doctor overlooks an only copy/, detail: /also allocated/ },
   'unreadable-block': { area: 'disks', check: /^a file cannot be read beside a whole copy/, detail: /EIO/ },
   'query-lists-missing-block': { area: 'disks', check: /^query lists a block whose file is gone/ },
-  'erasure-takes-later-reading': { area: 'readings', check: /^an erasure takes a later reading/ },
+  'erasure-takes-later-reading': {
+    area: 'readings',
+    check: /^an erasure takes a later reading/,
+    after: /(freezes|off|nothing gets|sleeps).*erases/s,
+  },
 }
 
-export function findKnownFailure(check: string, detail: string, transcript: string[]): string | undefined {
+export function findKnownFailure(
+  check: string,
+  detail: string,
+  transcript: string[],
+  roundStart: number,
+): string | undefined {
   const fits = (known: KnownFailure): boolean =>
     known.check.test(check) &&
     (known.detail?.test(detail) ?? true) &&
+    (known.recently?.test(transcript.slice(roundStart).join('\n')) ?? true) &&
     (known.after?.test(transcript.join('\n')) ?? true)
   return Object.keys(KNOWN_FAILURES).find((name) => fits(KNOWN_FAILURES[name]))
 }

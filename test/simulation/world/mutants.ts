@@ -8,6 +8,16 @@ interface Mutant extends Pick<Variant, 'changes'> {
 }
 
 export const MUTANTS: Record<string, Mutant> = {
+  'revocations-ignored': {
+    changes: [
+      ['node/mesh/membership/verifier.ts', /return this\.#isRevokedHere\(peerId, cell\) \|\|.*/, 'return false'],
+    ],
+    check: /a revoked key is admitted/,
+  },
+  'doctor-always-content': {
+    changes: [['node/mesh/cell/checks.ts', '?? leadership(parts, cell, nameOf)', "?? good('cell', 'fine')"]],
+    check: /doctor looks healthier/,
+  },
   'writes-not-synced': {
     changes: [['node/base/storage/database.ts', 'batch(operations, { sync })', 'batch(operations, { sync: false })']],
     check: /an acknowledged write is lost|a store breaks on a sound disk/,

@@ -48,6 +48,8 @@ export class Play {
   readonly #played: Played
   readonly #unfinished = new Set<Promise<unknown>>()
   readonly #end = Promise.withResolvers<void>()
+  /** The length of the transcript when the checks last passed. */
+  #roundStart = 0
 
   constructor(system: System, plan: Plan, features: ((world: World) => Feature)[], log: (line: string) => void) {
     this.#plan = plan
@@ -82,7 +84,7 @@ export class Play {
   #record({ check, message }: Failure): Found {
     const { failures, transcript } = this.#played
     const detail = message.replaceAll(/.+/g, (line) => this.#world.shorten(line))
-    const found = { check, detail, known: findKnownFailure(check, detail, transcript) }
+    const found = { check, detail, known: findKnownFailure(check, detail, transcript, this.#roundStart) }
     this.#world.note(`FAILED: ${check}: ${detail}`)
     if (!failures.some((one) => one.check === check && one.known === found.known)) failures.push(found)
     return found
@@ -160,6 +162,7 @@ export class Play {
     for (const cell of world.cells) world.ledger.close(cell, world.fullNodes(cell))
     world.happened.clear()
     world.stepsBegun = 0
+    this.#roundStart = this.#played.transcript.length
   }
 
   async #callFeatures(hook: 'afterStep' | 'checkDuringFaults' | 'endFaults' | 'check'): Promise<void> {

@@ -6,6 +6,9 @@ import { text } from 'node:stream/consumers'
 import type { Plan, Played } from './play.ts'
 import { buildNamedProgram, drawProgram } from './programs.ts'
 
+/** Virtual time stands still in an endless loop, so only a real limit ends one. */
+const HUNG_MS_PER_STEP = 60_000
+
 export interface Job extends Plan {
   isVerbose?: boolean
   keepsFiles?: boolean
@@ -23,7 +26,13 @@ export async function runWorld(job: Job): Promise<Outcome> {
   const script = await buildNamedProgram(program)
   const args = ['--no-warnings', '--min-semi-space-size=32', join(import.meta.dirname, 'worker.ts')]
   const env = { NODE_COMPILE_CACHE: join(script, '../modules'), ...process.env }
-  const child = spawn(process.execPath, args, { env, stdio: ['pipe', 'inherit', 'inherit', 'pipe'] })
+  const timeout = Math.min(2 ** 31 - 1, HUNG_MS_PER_STEP * (10 + (job.steps.length ?? job.steps)))
+  const child = spawn(process.execPath, args, {
+    env,
+    timeout,
+    killSignal: 'SIGKILL',
+    stdio: ['pipe', 'inherit', 'inherit', 'pipe'],
+  })
   child.stdin.end(JSON.stringify({ ...job, program, script }))
   const [written, [code, signal]] = await Promise.all([text(child.stdio[3]), once(child, 'exit')])
   const outcome = written === '' ? { error: `its process ended with ${code ?? signal}` } : JSON.parse(written)

@@ -226,6 +226,7 @@ export class World {
   /** Records a write that this node has just acknowledged, and finds out which disks have it. */
   async acknowledge(node: Node): Promise<Receipt> {
     const receipt = this.ledger.record(node.cell)
+    if (isFull(node) && !node.isDamaged) receipt.holders.add(node)
     const written = isFull(node) ? await this.get(node, 'cell') : undefined
     if (!written?.leader) return receipt
     await delay(REPLICATION_MS)

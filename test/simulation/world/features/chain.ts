@@ -57,18 +57,13 @@ export function createFeature(world: World): Feature {
       const [at] = world.fullNodes()
       if (at === undefined) return
       await checkNewEpoch(at, (await world.insist(at, 'chain status')).json)
-      await readEpochs()
       const { recoveries } = (await world.insist(at, 'chain status')).json
-      const forks = [...epochs].filter(([, shown]) => shown.size > 1).map(([height]) => height)
-      const first = Math.min(...forks)
-      // Only a recovery since the last checks can explain a fork since then.
-      const isVisible = recoveries.some(({ checkpoint }) => !explained.has(checkpoint))
-      if (forks.length > 0 && !isVisible)
-        world.report(
-          'two final epochs conflict',
-          `${[...epochs.get(first)!.values()].join(' and ')} differ at epoch ${first}`,
-        )
-      if (forks.length > 0 || isVisible) epochs.clear()
+      // A new recovery explains that earlier answers differ, but not that the members still do.
+      if (recoveries.some(({ checkpoint }) => !explained.has(checkpoint))) epochs.clear()
+      await readEpochs()
+      const [height, shown] = [...epochs].find(([, cids]) => cids.size > 1) ?? []
+      if (shown)
+        world.report('two final epochs conflict', `${[...shown.values()].join(' and ')} differ at epoch ${height}`)
       for (const { checkpoint } of recoveries) explained.add(checkpoint)
     },
   }

@@ -161,14 +161,6 @@ export function createFeature(world: World): Feature {
         },
       },
     },
-    remedies: [
-      // The operator waits for the next idle epoch, which is further away than a run lasts.
-      {
-        advice: /the last epoch is \d{5,} s old by this clock/,
-        applies: () => system.calendarMs > 0,
-        follow: makeEpoch,
-      },
-    ],
     onLoss: ({ cell }) => bereft.add(cell),
     async check() {
       for (const draft of drafts) {

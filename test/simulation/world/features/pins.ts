@@ -78,7 +78,10 @@ export function createFeature(world: World): Feature {
     ) {
       const findings = (await world.get(node, 'doctor'))?.findings ?? []
       if (findings.some(({ check, remedy }) => check === 'single copies' && !remedy))
-        world.report('doctor overlooks an only copy', `${node.id} has the only copy of ${pin.name}`)
+        world.report(
+          'doctor overlooks an only copy',
+          `${node.id} has the only copy of ${pin.name}${json.copies.length > 1 ? ', which is also allocated to others' : ''}`,
+        )
     }
     if (world.happened.has('network') || world.happened.has('clock') || node.cell.isRecovered) return
     const sound = world.fullNodes(node.cell).filter((one) => isRunning(one) && hasSoundDisk(one) && !one.mayBeOut)
