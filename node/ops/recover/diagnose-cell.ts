@@ -215,6 +215,6 @@ function rivalPlan({ fellows }: CellFacts): Plan | undefined {
   if (rivals.length === 0) return undefined
   return stuck(
     `The cell works, but ${namesIn(rivals)} runs a later generation of it.`,
-    'If that node is stolen, run `kairos recover --stolen NAME`. If it was recovered by mistake, stop it and run `kairos cell rejoin` there. Otherwise this node stops when the other operators have accepted that generation, and `kairos recover` then joins it.',
+    'If that node is stolen, run `kairos recover --stolen NAME`. If it was recovered by mistake, stop it and run `kairos cell rejoin` there. Otherwise this node stops when the other operators have accepted that generation, and `kairos recover` then joins it. If they have agreed and this node runs on, stop it and run `kairos cell rejoin` here, which sets its own changes aside.',
   )
 }

@@ -227,6 +227,11 @@ export function createFeature(world: World): Feature {
         },
       },
       {
+        advice: /If they have agreed .*`kairos cell rejoin` here/,
+        applies: ({ node }) => lines.has(node.cell),
+        follow: ({ node }) => world.stop(node).then(() => world.type(node, 'cell rejoin --yes')),
+      },
+      {
         advice: /--backup FILE/,
         applies: ({ node }) =>
           isFull(node) &&
