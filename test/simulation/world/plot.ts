@@ -20,7 +20,8 @@ const HOUSEHOLDS = [
 const OPERATORS = [1, 1, 1, 1, 2, 2, 2, 2, 2, 3, 4]
 const NEWCOMERS = ['light', 'sleeper', 'voter', 'new operator']
 const OVERLAP_CHANCE = 0.6
-const LONGEST_OVERLAP_MS = 20_000
+/** A quick command reaches its node after 50 ms, and has its answer soon after. */
+const COMMAND_MS = 90
 const SHORTEST_ROUND = 4
 const LONGEST_ROUND = 10
 
@@ -65,19 +66,25 @@ export function* drawSteps(world: World, dice: Dice, { isPossible, stepsLeft, ki
   const { work, faults } = drawKinds(world, dice, kinds)
   const actions: [string, Action][] = world.features.flatMap((feature) => Object.entries(feature.actions ?? {}))
   let [recent, wasWork] = [[world.unusedName()], false]
-  const drawAction = (): string | undefined => {
+  const drawAction = (): Step | undefined => {
     for (let rounds = 0; rounds < 20; rounds++) {
       const isWork = dice.chance(wasWork ? 0.35 : 0.8)
       const kind = (dice.chance(0.85) && dice.pick(isWork ? work : faults)) || 'keys'
-      const weights = actions.map(([template, one]) => [template, one.kind === kind ? (one.weight ?? 1) : 0])
+      const weights = actions.map(([template, one]) => [[template, one], one.kind === kind ? (one.weight ?? 1) : 0])
       for (let tries = 0; tries < 20; tries++) {
-        const sentence = drawSentence(drawWeighted(dice, weights), world, dice, recent)
+        const [template, { lastsMs = COMMAND_MS }] = drawWeighted(dice, weights)
+        const sentence = drawSentence(template, world, dice, recent)
         if (!isPossible(sentence)) continue
         wasWork = !faults.includes(kind)
-        return sentence
+        return dice.chance(OVERLAP_CHANCE) ? { sentence, overlapMs: dice.whole(1, lastsMs) } : { sentence }
       }
     }
     return undefined
+  }
+  // Whatever has happened, a cell must outlive its voters. That comes last, because a dead end ends the run.
+  const drawLastAccident = (): Step | undefined => {
+    const sentence = drawSentence('all voters around {node} are lost', world, dice, recent)
+    return (kinds?.includes('loss') ?? true) && dice.chance(0.5) && isPossible(sentence) ? { sentence } : undefined
   }
   for (const sentence of drawMesh(world, dice)) if (isPossible(sentence)) yield { sentence }
   while (world.members().length > 0) {
@@ -85,14 +92,11 @@ export function* drawSteps(world: World, dice: Dice, { isPossible, stepsLeft, ki
     for (const { id, kind } of world.members())
       if (kind === 'sleeper' && isNight && dice.chance(0.85)) yield { sentence: `${id} is switched off` }
     const length = dice.whole(SHORTEST_ROUND, LONGEST_ROUND)
-    for (
-      let done = 0, sentence;
-      (done < length || stepsLeft() <= SHORTEST_ROUND) && (sentence = drawAction());
-      done++
-    ) {
-      recent = sentence.split(' ')
-      const overlapMs = Math.round(30 * (LONGEST_OVERLAP_MS / 30) ** dice.next())
-      yield dice.chance(OVERLAP_CHANCE) ? { sentence, overlapMs } : { sentence }
+    for (let done = 0; done < length || stepsLeft() <= SHORTEST_ROUND; done++) {
+      const step = (stepsLeft() === 1 && drawLastAccident()) || drawAction()
+      if (step === undefined) break
+      recent = step.sentence.split(' ')
+      yield step
     }
     if (dice.chance(0.2)) yield { sentence: `${dice.whole(20, 90)} s pass` }
     yield { sentence: SETTLE }

@@ -75,6 +75,8 @@ export interface Action {
   kind: string
   /** How often it is drawn among the actions of its kind. The default is 1, and 0 keeps it for written stories. */
   weight?: number
+  /** About how long it is at work, if that is longer than one quick command. The next step often begins within it. */
+  lastsMs?: number
   /** Whether the step makes sense now. It gets the values of the sentence's blanks, as `run` does. */
   allows?(...values: any[]): unknown
   /** Its commands may fail, because another step may be under way. */

@@ -19,6 +19,7 @@ export function createFeature(world: World): Feature {
     actions: {
       '{node} writes a key': { kind: 'keys', weight: 3, allows: canWrite, run: write },
       '{node} writes {3..12} keys in a row': {
+        lastsMs: 1000,
         kind: 'keys',
         allows: canWrite,
         async run(node, count) {

@@ -87,6 +87,7 @@ export function createFeature(world: World): Feature {
     work: { members: 4 },
     actions: {
       '{new} joins {node} as a {voter|sleeper|light|witness|relay}': {
+        lastsMs: 1200,
         kind: 'members',
         weight: 2,
         allows: (_, by, kind) => canManage(by) && hasRoom(by.cell, kind),
@@ -97,12 +98,14 @@ export function createFeature(world: World): Feature {
         },
       },
       '{node} removes {node}': {
+        lastsMs: 1500,
         kind: 'members',
         weight: 3,
         allows: canRemove,
         run: (at, node) => remove(at, node, `member rm ${node.peerId}`),
       },
       '{node} reports {node} as stolen': {
+        lastsMs: 5000,
         kind: 'members',
         weight: 2,
         allows: (at, node) => canRemove(at, node) && isFull(node),
@@ -117,6 +120,7 @@ export function createFeature(world: World): Feature {
         run: (at, node) => world.type(at, `member rm ${node.peerId}`),
       },
       '{node} leaves': {
+        lastsMs: 2500,
         kind: 'members',
         weight: 2,
         allows: (node) => canManage(node) && isFree(node) && hasHeir(world, node),
@@ -151,6 +155,7 @@ export function createFeature(world: World): Feature {
           }),
       },
       '{node} makes {node} a {sleeper|voter}': {
+        lastsMs: 1500,
         kind: 'members',
         weight: 3,
         allows: (at, node, kind) =>

@@ -58,6 +58,7 @@ export function createFeature(world: World): Feature {
         },
       },
       '{new} joins {node} as a new operator': {
+        lastsMs: 3000,
         kind: 'operators',
         weight: 2,
         allows: (_, by) =>
@@ -81,6 +82,7 @@ export function createFeature(world: World): Feature {
         },
       },
       'the operator of {node} is voted out': {
+        lastsMs: 3000,
         kind: 'operators',
         allows: isDispensable,
         run: ({ cell }) => decide(`remove-operator ${cell.name}`).then(() => giveUp(cell)),

@@ -24,6 +24,7 @@ export function createFeature(world: World): Feature {
         (cell ?? one.cell) === one.cell &&
         !world.members().some(({ peerId }) => peerId === one.peerId),
     )
+  const findVoters = (cell: Cell): Node[] => world.members(cell).filter(({ kind }) => kind === 'voter')
   const findWords = (text: string, words: string[]) => [...new Set(words).intersection(new Set(text.match(/[\w-]+/g)))]
   const findLostNames = ({ node, text }: Complaint, cell = node.cell): string[] =>
     findWords(
@@ -129,6 +130,20 @@ export function createFeature(world: World): Feature {
           await lost
         },
       },
+      'all voters around {node} are lost': {
+        kind: 'loss',
+        weight: 0.5,
+        allows: ({ cell }) =>
+          findVoters(cell).length > 0 &&
+          (cell.backups.length > 0 ||
+            world
+              .fullNodes(cell)
+              .some((one) => one.kind === 'sleeper' && !one.isBusy && !one.mayBeOut && !one.isDamaged)),
+        run({ cell }) {
+          cell.hadAccident = true
+          return Promise.all(findVoters(cell).map((node) => world.lose(node)))
+        },
+      },
       '{node} makes a backup': {
         kind: 'backups',
         allows: (node) => isFull(node) && isRunning(node),
@@ -140,6 +155,7 @@ export function createFeature(world: World): Feature {
         },
       },
       '{node} is taken back to its backup': {
+        lastsMs: 1500,
         kind: 'backups',
         allows: (node) =>
           node.cell.backups.at(-1)?.of.peerId === node.peerId && !node.isBusy && !node.isOff && !node.mayBeOut,
@@ -151,6 +167,7 @@ export function createFeature(world: World): Feature {
           }),
       },
       'the voters around {node} are lost, and a restore on {new} is killed at call {1..600} and repeated': {
+        lastsMs: 1500,
         kind: 'backups',
         allows: ({ cell }) =>
           cell.backups.at(-1)?.of.kind === 'voter' &&
@@ -163,6 +180,7 @@ export function createFeature(world: World): Feature {
         },
       },
       '{node} recovers its cell': {
+        lastsMs: 50_000,
         kind: 'loss',
         weight: 2,
         allows: (node) => isFull(node) && !node.isBusy && node.cell.hadAccident && findLost(node.cell).length > 0,
@@ -180,6 +198,7 @@ export function createFeature(world: World): Feature {
           }),
       },
       '{node} runs recover, which is killed at call {1..3000}': {
+        lastsMs: 5000,
         kind: 'recover',
         allows: (node) => isFull(node) && !node.isBusy && !node.isOff,
         run: (node, call) =>

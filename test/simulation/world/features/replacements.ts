@@ -47,12 +47,14 @@ export function createFeature(world: World): Feature {
     work: { replace: 6 },
     actions: {
       '{node} is replaced by {new}': {
+        lastsMs: 5000,
         kind: 'replace',
         weight: 6,
         allows: (old) => isReplaceable(old) && isRunning(old),
         run: replace,
       },
       '{node} dies and is replaced by {new}': {
+        lastsMs: 5000,
         kind: 'replace',
         allows: (old) =>
           isReplaceable(old) &&
