@@ -185,6 +185,11 @@ export class Verifier {
     return isChecked || verdict.basis === 'lineage' ? verdict : { ...verdict, basis: 'unchecked' }
   }
 
+  /** Whether this node knows, without asking anybody, that a node has left its cell. */
+  isKnownAsLeft(peerId: string, cell: string): boolean {
+    return this.#entriesOf(cell)(peerId)?.status === 'left'
+  }
+
   /** Asks a connected signer of this node's cell about a member. @returns whether that member is known to have left */
   async hasLeft(peerId: string): Promise<boolean> {
     const { cell } = this.#init.self

@@ -108,6 +108,13 @@ export class Play {
     if (this.#world.happened.size > 0) await this.#settle()
   }
 
+  #describeMembers(): string {
+    const members = this.#world
+      .members()
+      .map(({ id, kind, process }) => `${id} (${kind}, ${process ? 'running' : 'stopped'})`)
+    return members.join(', ') || 'none'
+  }
+
   #findTemplate(sentence: string): string {
     const template = Object.keys(this.#actions).find((one) => matchSentence(one, sentence))
     if (template !== undefined) return template
@@ -127,7 +134,10 @@ export class Play {
     while (this.#unfinished.size > 0 && !this.#prepare(step.sentence)) await delay(50)
     const prepared = this.#prepare(step.sentence)
     if (prepared === undefined && this.#plan.isLenient) return
-    if (prepared === undefined) throw new RangeError(`The step "${step.sentence}" is not possible at its place.`)
+    if (prepared === undefined)
+      throw new RangeError(
+        `The step "${step.sentence}" is not possible here. The members are: ${this.#describeMembers()}.`,
+      )
     const { kind, run } = this.#actions[prepared.template]
     this.#world.note(`# ${formatStep(step)}`, true)
     this.#world.happened.add(kind)

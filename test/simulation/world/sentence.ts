@@ -1,6 +1,7 @@
 /**
  * A step is a sentence with blanks. `{node}` is a member, `{retired}` is a former one, `{new}` is a name that nothing has
- * yet, `{1..60}` is a whole number, and `{cut|zeroed}` is one of these words.
+ * yet, `{1..60}` is a whole number, and `{cut|zeroed}` is one of these words. A range limits only what is drawn,
+ * and a repeated word is drawn more often.
  */
 import type { Dice } from '../dice.ts'
 import type { Node } from './types.ts'

@@ -31,6 +31,7 @@ export function parseStory(text: string): Story {
     if (line === '' || line.startsWith('#')) continue
     const [, sentence, overlapMs] = /^(.*?)(?:, and within (\d+) ms)?$/.exec(line)!
     if (/^seed \d+$/.test(line)) story.seed = Number(line.split(' ')[1])
+    else if (/^seed\b/.test(line)) throw new RangeError(`"${line}" needs a whole number`)
     else if (/^program \S+$/.test(line)) story.program = line.split(' ')[1]
     else story.steps.push(overlapMs === undefined ? { sentence } : { sentence, overlapMs: Number(overlapMs) })
   }

@@ -92,6 +92,7 @@ async function selectSites({ node, store, signal }: Reader, params: SpanParams):
     // A former member will never hand in anything more.
     if (open !== undefined || root.mesh !== node.membership.meshId || node.membership.isRevoked(root.site, root.cell))
       continue
+    if (node.membership.verifier.isKnownAsLeft(root.site, root.cell)) continue
     // A backlog is handed in oldest first, and may have been cut off. So the last reading counts, and not only the root's time.
     const lastMs =
       root.entries.length === 0 ? root.atMs : Math.min(root.atMs, Math.ceil(totalOf(root.entries).lastUs / 1000))

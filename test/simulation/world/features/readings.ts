@@ -139,8 +139,11 @@ export function createFeature(world: World): Feature {
   }
 
   /** @returns the values of an export, or why it has failed */
-  async function exportValues(at: Node, { name }: Signal): Promise<number[] | string> {
+  async function exportValues(at: Node, { name, site }: Signal): Promise<number[] | string> {
     const answer = await world.ask(at, `signal export ${name} --partial --timeout 30s`)
+    const isFormer = site.state === 'retired' && isFull(site) && site.cell === at.cell && !site.cell.hadAccident
+    if (isFormer && answer.stderr.includes('has handed in readings only up to'))
+      return `it waits for the former ${site.id}`
     if (answer.ok) return answer.rows.map(({ value }) => value)
     return /E_NOT_KEPT|E_READINGS_NONE/.test(answer.stderr) ? [] : explain(answer)
   }
