@@ -129,7 +129,9 @@ export function requireOverlap(trusted: Trusted, height: number, { signers }: Si
   throw new CodedError(
     'E_LIGHT_OVERLAP',
     `of the validators known at epoch ${trusted.height} only ${known} of ${whole} of the power signed epoch ${height}, and trust moves with more than a third`,
-    { hint: 'a path with more epochs between them is needed: export the epoch again' },
+    {
+      hint: 'use the checkpoint that the export printed, or export the epoch again on a node that has the epochs between them',
+    },
   )
 }
 

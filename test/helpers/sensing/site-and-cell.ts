@@ -32,6 +32,7 @@ export function siteAndCell(changedTerms = {}) {
     self,
     meshId: 'mesh',
     isRevoked: () => false,
+    verifier: { isKnownAsLeft: () => false },
     members: () => [],
     names: { of: () => undefined },
     certifiedNameOf: () => self.name,

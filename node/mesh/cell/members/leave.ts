@@ -27,7 +27,9 @@ export async function* leaveCell(
     const stall = drainTimeoutMs === undefined ? {} : { stallMs: drainTimeoutMs }
     const drainThen = (leave: () => Promise<void>) => parts.pins!.drain!({ isRepairing, leave, ...stall }, signal)
     // The last hand-in of readings may store new copies here, so those are moved too.
-    const drainAgain = async (): Promise<void> => void (await Array.fromAsync(drainThen(() => cell.leave())))
+    const drainAgain = async (): Promise<void> => {
+      for await (const _ of drainThen(() => cell.leave())) signal.throwIfAborted()
+    }
     const leave = (): Promise<void> => parts.ifRunning(readings)?.handInAndLeave(drainAgain, signal) ?? cell.leave()
     for await (const copiesLeft of drainThen(leave)) yield { copiesLeft }
   } else await cell.leave()

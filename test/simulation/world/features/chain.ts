@@ -33,13 +33,15 @@ export function createFeature(world: World): Feature {
         return !(height > before) && `${node.id} is at epoch ${height}, and ${at.id} was at ${before}`
       })
     const file = join(world.system.root, world.numbered('epoch'))
-    const isBroken = recoveries.length > 0 || world.system.calendarMs > 0
-    await world.insist(at, `epoch export latest ${isBroken ? `--from ${before} ` : ''}-o ${file}`)
+    // A node that has skipped epochs may know no path from the genesis.
+    const needsCheckpoint =
+      recoveries.length > 0 || world.system.calendarMs > 0 || rows.every(({ height }) => height > 1)
+    await world.insist(at, `epoch export latest ${needsCheckpoint ? `--from ${before} ` : ''}-o ${file}`)
     const machine = world.system.machine('stranger')
     const stranger = { id: 'stranger', machine, path: machine.home, address: at.address } as Node
     const answer = await world.ask(
       stranger,
-      `epoch verify ${file} ${isBroken ? `--checkpoint ${checkpoint}` : `--genesis ${world.meshId}`}`,
+      `epoch verify ${file} ${needsCheckpoint ? `--checkpoint ${checkpoint}` : `--genesis ${world.meshId}`}`,
     )
     if (!answer.ok) world.report('a stranger cannot verify a new epoch', explain(answer))
   }
