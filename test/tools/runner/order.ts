@@ -2,7 +2,7 @@
 const SLOWEST = [
   'integration/app/verbs',
   'faults/update',
-  'faults/folders/random',
+  'long/folders-verbs',
   'faults/rolling',
   'integration/ops/backup',
   'faults/cell',

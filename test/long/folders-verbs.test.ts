@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
-import { SEED } from '../../helpers/seeds.ts'
-import { kairosHere } from '../../helpers/here.ts'
-import { runSeed } from './run.ts'
+import { SEED } from '../helpers/seeds.ts'
+import { kairosHere } from '../helpers/here.ts'
+import { runSeed } from '../faults/folders/run.ts'
 
 /** Lists the verbs below a command, as its help names them. */
 async function verbsOf(command: string): Promise<string[]> {
