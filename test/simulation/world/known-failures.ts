@@ -34,8 +34,9 @@ export const KNOWN_FAILURES: Record<string, KnownFailure> = {
   },
   'stale-recovery-wins': {
     area: 'membership',
-    check: /^a recovery drops a write that has survived/,
-    recently: /Start a new generation.*copy of the cell’s state aside/s,
+    check: /^(a recovery drops a write that has survived|the advice does not mend "run")/,
+    detail: /had it|E_CELL_SUPERSEDED/,
+    recently: /Start a new generation.*(Start a new generation|copy of the cell’s state aside)/s,
   },
   'sleepers-refuse-successor': {
     area: 'membership',

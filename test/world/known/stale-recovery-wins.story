@@ -1,4 +1,4 @@
-# The later recovery ends the earlier one, which has the work.
+# The later recovery ends the earlier one, which has the work. Its node then cannot even rejoin.
 ash founds a mesh
 bay joins ash as a sleeper
 cob joins ash as a sleeper
