@@ -3,7 +3,6 @@ import { appendFileSync } from 'node:fs'
 import { matchesGlob } from 'node:path'
 import { bundle } from '../../bootstrap/build/bundle.js'
 import { addCounts, printCounts, readLines, type Counts } from './runner/counts.ts'
-import { LARGE_HEAP } from './runner/heap.ts'
 import { JOBS } from './runner/jobs.ts'
 import { MOCHA, runMocha, runSeparately } from './runner/mocha.ts'
 import { slowestFirst } from './runner/order.ts'
@@ -69,8 +68,7 @@ for (const [name, tier] of Object.entries(TIERS)) {
 
 const direct = files.filter((file) => findPlace(file).tier.launcher === undefined)
 const withMode = (...modes: Mode[]) => direct.filter((file) => modes.includes(findPlace(file).mode))
-const heap = names.every((name) => name === 'quick' || name in TIERS['quick']!.folders) ? LARGE_HEAP : []
-await runTogether(withMode('shared'), ['--parallel', '--jobs', String(JOBS), ...heap])
+await runTogether(withMode('shared'), ['--parallel', '--jobs', String(JOBS)])
 await runInPool(withMode('separate', 'simulated').values(), JOBS, runOne)
 await runTogether(withMode('serial'), [])
 
