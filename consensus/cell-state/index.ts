@@ -12,6 +12,7 @@ export {
   type FeatureRequest,
 } from './command-table.ts'
 export { commandCodec, CORE_COMMANDS, CORE_TABLE, versionOf, type Command } from './commands.ts'
+export { findDeparture, formatDeparture, LEFT } from './departure.ts'
 export type { Draft, StateChange } from './draft.ts'
 export { noteShared } from './epochs.ts'
 export { defineFeatureMap, featureMapHasEntries, featureMapKeys, type FeatureMap } from './feature-map.ts'
@@ -53,7 +54,6 @@ export {
   entryRecord,
   hasRoster,
   isRosterWhole,
-  LEFT,
   memberChangedBy,
   roster,
   rosterEntry,

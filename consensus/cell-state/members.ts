@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import { defineCommand } from './command-table.ts'
+import { LEFT } from './departure.ts'
 import type { Draft } from './draft.ts'
 import { incarnationSchema, peerIdSchema, reasonSchema, whole } from './fields.ts'
 import { dropLabels } from './labels.ts'
@@ -15,7 +16,7 @@ import {
   type Result,
 } from './records.ts'
 import { handOver } from './roster-commands.ts'
-import { amendEntry, entryRecord, LEFT } from './roster.ts'
+import { amendEntry, entryRecord } from './roster.ts'
 import { takeSeat } from './seats.ts'
 import { markSleeper, sleeps } from './sleepers.ts'
 

@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import { defineCommand } from './command-table.ts'
+import { LEFT } from './departure.ts'
 import type { Draft } from './draft.ts'
 import { noteShared } from './epochs.ts'
 import { peerIdSchema, text } from './fields.ts'
@@ -11,7 +12,6 @@ import {
   amendEntry,
   entryRecord,
   hasRoster,
-  LEFT,
   progressRecord,
   roleSchema,
   rosterEntry,

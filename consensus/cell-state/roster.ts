@@ -1,6 +1,7 @@
 // Who belongs to a cell (adr/0002-one-roster.md). `rosterEntry` is the only reader, and `amendEntry` the only writer.
 import { z } from 'zod'
 import { defineCodec } from '../../protocols/shared/codec.ts'
+import { LEFT } from './departure.ts'
 import type { Draft } from './draft.ts'
 import { noteShared } from './epochs.ts'
 import { certificateSchema, whole } from './fields.ts'
@@ -8,9 +9,6 @@ import { MAX_CERTIFICATE_BYTES, MAX_VALUE_BYTES } from './limits.ts'
 import { certificateOf, memberOf, revocationOf } from './readers.ts'
 import { KEY, readRecord } from './records.ts'
 import { entries, get, type Tree } from './tree.ts'
-
-/** The reason with which `kairos leave` removes a member, in every release. */
-export const LEFT = 'left'
 
 export const roleSchema = z.enum(['full', 'light', 'witness', 'relay'])
 const RIGHTS = ['issue', 'found'] as const

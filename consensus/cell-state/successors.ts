@@ -2,6 +2,7 @@
 import { z } from 'zod'
 import { spend } from './certificates.ts'
 import { defineCommand } from './command-table.ts'
+import { formatDeparture, readDeparture } from './departure.ts'
 import type { Draft } from './draft.ts'
 import { defineFeatureMap } from './feature-map.ts'
 import { nonceSchema, peerIdSchema, whole } from './fields.ts'
@@ -14,7 +15,6 @@ import { amendEntry, rosterEntry, storedOrigin, united, type RosterEntry } from 
 import { entries, type Tree } from './tree.ts'
 
 export const MAX_NOTE_CHARS = 300
-const REPLACED = 'replaced by '
 const note = z.string().max(MAX_NOTE_CHARS)
 const UNKNOWN = { ok: false, code: 'E_REPLACEMENT_UNKNOWN' } as const
 
@@ -66,7 +66,7 @@ export function successorIn(tree: Tree, old: string, { successor, nonce }: Repla
 }
 
 /** The reason with which a successor removes and revokes the old member. */
-export const replacedBy = (successor: string): string => REPLACED + successor
+export const replacedBy = (successor: string): string => formatDeparture({ reason: 'replaced', successor })
 
 /** Whether a replacement has nothing left to do, or must not go on. */
 export function isOver(tree: Tree, old: string, record: Replacement, time: number): boolean {
@@ -76,7 +76,8 @@ export function isOver(tree: Tree, old: string, record: Replacement, time: numbe
   if (entryOf(tree, old)?.status !== 'active') return true
   // A revocation voids the issuer's tickets. Unless the issuer was only replaced, a thief may have chosen the successor.
   const revoked = revocationOf(tree, record.by)
-  if (revoked !== undefined && (successor === undefined || !revoked.reason.startsWith(REPLACED))) return true
+  if (revoked !== undefined && (successor === undefined || readDeparture(revoked.reason).reason !== 'replaced'))
+    return true
   return successor === undefined ? record.expires <= time : entryOf(tree, successor)?.status !== 'active'
 }
 

@@ -1,4 +1,4 @@
-import { certified, requestOf, roster } from '../../../consensus/cell-state/index.ts'
+import { certified, formatDeparture, requestOf, roster } from '../../../consensus/cell-state/index.ts'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { peerIdNamed } from '../membership/index.ts'
@@ -29,7 +29,11 @@ export function createCellOperations(parts: CellParts): CellOperations {
       if (peerId === parts.membership.self.peerId) throw itself()
       const name = cell().status.leftBehind.find((node) => node.peerId === peerId)?.name ?? nameOf(peerId)
       const removal = { peerId, name, reason }
-      await (isStolen ? cell().remove(peerId, reason, 'stolen') : cell().remove(peerId, reason))
+      const text = formatDeparture({
+        reason: isStolen ? 'stolen' : reason === 'lost' ? reason : 'removed',
+        note: reason,
+      })
+      await (isStolen ? cell().remove(peerId, text, 'stolen') : cell().remove(peerId, text))
       return removal
     },
     async grant(member) {

@@ -1,5 +1,5 @@
 import type { PeerId } from '@libp2p/interface'
-import type { Role } from '../../../protocols/admission/index.ts'
+import type { Member, Role } from '../../../protocols/admission/index.ts'
 import type { Membership } from './membership.ts'
 
 /** Whether a peer is admitted to this node's cell in one of these roles. */
@@ -10,6 +10,11 @@ export function isOfCell(
 ): boolean {
   const found = membership.member(peer.toString())
   return found?.cell === membership.self.cell && roles.includes(found.role)
+}
+
+/** Whether a member is a full node of this node's cell. Whether it also has a seat is a matter of the cell's state. */
+export function isFellow(self: Pick<Member, 'cell'>, member: Pick<Member, 'cell' | 'role'> | undefined): boolean {
+  return member?.role === 'full' && member.cell === self.cell
 }
 
 /** Whether a peer may use what this node's cell offers, such as its keys and models. Witnesses and relays may not. */
