@@ -77,6 +77,7 @@ export {
   successorIn,
   successorInherit,
   successorInvite,
+  successorPromote,
   successorUpdate,
   type Replacement,
 } from './successors.ts'

@@ -4,6 +4,7 @@ import { seats, type AgreedPin } from './pin-readers.ts'
 import { isQuarantined } from './quarantine.ts'
 import type { Seat } from './seats.ts'
 import { amongAwake, sleepingChange, sleepingHolders } from './sleeping-copies.ts'
+import { listSuccessors } from './successors.ts'
 import type { Tree } from './tree.ts'
 
 const NOTHING: Change = { add: [], drop: [] }
@@ -56,6 +57,9 @@ export function planRepair(
 ): RepairPlan {
   const standing = seats(tree).filter(({ sleeps }) => !sleeps)
   const sleepers = seats(tree).filter(({ sleeps }) => sleeps)
+  // A successor takes its copies by itself, and keeps them beyond max until it is promoted.
+  const successors = sleepers.length > 0 ? listSuccessors(tree) : []
+  const settled = sleepers.filter(({ peerId }) => !successors.includes(peerId))
   const isUp = (peerId: string): boolean => facts.isDown(peerId) === undefined
   const held = new Map(standing.map(({ seat, pins }) => [seat, pins]))
   const quarantined = standing.filter(({ peerId }) => isQuarantined(tree, peerId))
@@ -69,7 +73,7 @@ export function planRepair(
     const has = awake.length === 0 ? 0 : domainsOf([...awake, ...sleepingHolders(whole, sleepers, copies)])
     if (has < whole.min) short.push({ cid: pin.cid, name: pin.name, wants: whole.min, has })
     const isRest = isNothing(repaired)
-    const extra = isRest && sleepers.length > 0 ? sleepingChange(whole, sleepers, copies, isUp) : NOTHING
+    const extra = isRest && settled.length > 0 ? sleepingChange(whole, settled, copies, isUp) : NOTHING
     if (!isNothing(extra)) {
       moves.push(moveOf(pin, extra, reasonOf(pin, copies, extra)))
       continue

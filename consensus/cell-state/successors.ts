@@ -9,9 +9,12 @@ import { nonceSchema, peerIdSchema, whole } from './fields.ts'
 import { generationOf } from './generation.ts'
 import { grantIssue } from './grants.ts'
 import { MAX_LABELS, MAX_MEMBERS } from './limits.ts'
+import { memberSleeps } from './members.ts'
+import { requireVersion } from './needed-version.ts'
 import { labelsOf, memberOf, revocationOf } from './readers.ts'
 import { KEY, memberRecord, textRecord, type Result } from './records.ts'
 import { amendEntry, rosterEntry, storedOrigin, united, type RosterEntry } from './roster.ts'
+import { sleeps } from './sleepers.ts'
 import { entries, type Tree } from './tree.ts'
 
 export const MAX_NOTE_CHARS = 300
@@ -63,6 +66,11 @@ export function successorIn(tree: Tree, old: string, { successor, nonce }: Repla
   const prefix = KEY.redemption(nonce, '')
   const [key] = entries(tree, { prefix }).next().value ?? []
   return key === prefix + old ? undefined : key?.slice(prefix.length)
+}
+
+/** Lists the nodes that have redeemed the ticket of a replacement. */
+export function listSuccessors(tree: Tree): string[] {
+  return [...replacements.entries(tree)].flatMap(([old, record]) => successorIn(tree, old, record) ?? [])
 }
 
 /** The reason with which a successor removes and revokes the old member. */
@@ -198,6 +206,26 @@ export const successorUpdate = defineCommand({
     if (record === undefined) return UNKNOWN
     if (fields.change.acceptsLoss === false && !mayReturn(record)) return { ok: true }
     return replacements.set(draft, fields.old, { ...record, ...fields.change })
+  },
+})
+
+/**
+ * A successor joins as a member that sleeps, so the cell depends neither on its vote nor on its copies. This command ends
+ * that, and drains the old member. It is one command so that it cannot take effect after a cancellation.
+ */
+export const successorPromote = defineCommand({
+  type: 'successor-promote',
+  since: 9,
+  schema: named,
+  grows: 0,
+  apply(draft, fields) {
+    const [{ old }, record] = [fields, recordOf(draft, fields)]
+    if (record?.successor === undefined || isOver(draft.tree, old, record, draft.time)) return UNKNOWN
+    const member = draft.get(KEY.member(old), memberRecord)!
+    if (member.status !== 'removed') draft.set(KEY.member(old), memberRecord, { ...member, draining: true })
+    // A node of an earlier release that joins later could get a vote, and then halt at this entry.
+    requireVersion(draft, 9)
+    return sleeps(draft.tree, old) ? { ok: true } : memberSleeps.apply(draft, { peerId: record.successor, on: false })
   },
 })
 
