@@ -1,4 +1,5 @@
 /** Plays one seed after another on several cores, and sums up what they did. */
+import { runInPool } from '../../tools/runner/pool.ts'
 import { findNewFailure, formatSummary, retell, saveStory } from './report.ts'
 import { runWorld, type Job, type Outcome } from './run.ts'
 
@@ -13,26 +14,24 @@ interface Limits {
 export async function search(first: Job, { minutes, seeds, jobs, shrinks }: Limits): Promise<boolean> {
   const endMs = performance.now() + 60_000 * minutes
   const outcomes: Outcome[] = []
-  const onEachCore = (work: () => Promise<void>) => Promise.all(Array.from({ length: jobs }, work))
   let begun = 0
+  function* drawSeeds(): Generator<number> {
+    while (begun < seeds && performance.now() < endMs) yield first.seed + begun++
+  }
   console.log(`The search begins at seed ${first.seed}, in ${jobs} processes.`)
-  await onEachCore(async () => {
-    while (begun < seeds && performance.now() < endMs)
-      try {
-        const outcome = await runWorld({ ...first, seed: first.seed + begun++ })
-        outcomes.push(outcome)
-        console.log(formatSummary(outcome) + (outcome.failures.length > 0 ? `; ${saveStory(outcome)}` : ''))
-      } catch (error) {
-        if (error instanceof RangeError) throw error
-        console.log(error.message)
-      }
+  await runInPool(drawSeeds(), jobs, async (seed) => {
+    try {
+      const outcome = await runWorld({ ...first, seed })
+      outcomes.push(outcome)
+      console.log(formatSummary(outcome) + (outcome.failures.length > 0 ? `; ${saveStory(outcome)}` : ''))
+    } catch (error) {
+      if (error instanceof RangeError) throw error
+      console.log(error.message)
+    }
   })
   const failed = outcomes.filter(findNewFailure).sort((a, b) => a.story.steps.length - b.story.steps.length)
   const groups = Map.groupBy(failed, (outcome) => findNewFailure(outcome)!.check).values()
-  if (shrinks)
-    await onEachCore(async () => {
-      for (const [shortest] of groups) await retell(shortest, findNewFailure(shortest)!)
-    })
+  if (shrinks) await runInPool(groups, jobs, ([shortest]) => retell(shortest, findNewFailure(shortest)!))
   printTotals(outcomes)
   const broken = begun - outcomes.length
   console.log(
