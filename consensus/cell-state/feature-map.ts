@@ -46,11 +46,24 @@ export interface FeatureMap<Value> {
   delete(draft: Draft, key: string): Result
 }
 
-export interface FeatureMapLimits {
+export interface FeatureMapOptions {
   /** At most 131 072. */
   readonly maxKeys: number
   /** The total size of the keys and the encoded values, at most 32 MiB. */
   readonly maxBytes: number
+  /** Set this if a change of the map can take access away. See {@link decidesAccess}. */
+  readonly restrictsAccess?: boolean
+}
+
+const accessPrefixes = new Set([KEY.revocation('')])
+
+/**
+ * Tells whether a record of the state can take access away. The log stores its commit index lazily, so a node that restarts
+ * without a quorum knows only its checkpoint. The driver must therefore store such a record before it answers the command.
+ */
+export function decidesAccess(key: string): boolean {
+  for (const prefix of accessPrefixes) if (key.startsWith(prefix)) return true
+  return false
 }
 
 /**
@@ -61,13 +74,14 @@ export interface FeatureMapLimits {
 export function defineFeatureMap<Value>(
   name: string,
   schema: z.ZodType<Value>,
-  { maxKeys, maxBytes }: FeatureMapLimits,
+  { maxKeys, maxBytes, restrictsAccess = false }: FeatureMapOptions,
 ): FeatureMap<Value> {
   if (!NAME.test(name)) throw new RangeError(`not a name for a map of a feature: ${name}`)
   if (maxKeys > MAX_FEATURE_KEYS || maxBytes > MAX_FEATURE_BYTES)
     throw new RangeError(`${name}: at most ${MAX_FEATURE_KEYS} keys and ${MAX_FEATURE_BYTES} bytes`)
   const codec = defineCodec(`state ${name}`, MAX_VALUE_BYTES, schema)
   const prefix = KEY.feature(name, '')
+  if (restrictsAccess) accessPrefixes.add(prefix)
 
   const sizeOf = (draft: Draft, key: string): number => {
     const value = get(draft.tree, prefix + key)

@@ -15,7 +15,13 @@ export { commandCodec, CORE_COMMANDS, CORE_TABLE, versionOf, type Command } from
 export { findDeparture, formatDeparture, LEFT } from './departure.ts'
 export type { Draft, StateChange } from './draft.ts'
 export { noteShared } from './epochs.ts'
-export { defineFeatureMap, featureMapHasEntries, featureMapKeys, type FeatureMap } from './feature-map.ts'
+export {
+  decidesAccess,
+  defineFeatureMap,
+  featureMapHasEntries,
+  featureMapKeys,
+  type FeatureMap,
+} from './feature-map.ts'
 export { peerIdSchema } from './fields.ts'
 export { generationOf, isLeftBehind, nextGeneration, withWholeLog, type Generation } from './generation.ts'
 export { memberSleeps } from './members.ts'

@@ -20,19 +20,27 @@ export type TokenRecord = z.output<typeof recordSchema>
 const partSchema = z.instanceof(Uint8Array)
 
 const LIMITS = { maxKeys: MAX_TOKENS, maxBytes: 16_777_216 }
-export const records = defineFeatureMap('tokens', recordSchema, LIMITS)
+export const records = defineFeatureMap('tokens', recordSchema, { ...LIMITS, restrictsAccess: true })
 export const keys = defineFeatureMap('token-keys', z.array(keySchema).max(MAX_KEYS), LIMITS)
 /** The members that were removed as stolen, by peer id. */
-export const stolen = defineFeatureMap('token-stolen', whole, { maxKeys: 4096, maxBytes: 524_288 })
+export const stolen = defineFeatureMap('token-stolen', whole, {
+  maxKeys: 4096,
+  maxBytes: 524_288,
+  restrictsAccess: true,
+})
 const stolenRecord = defineCodec('time of a theft', 16, whole)
 /** The deflated text of the policy, in parts whose keys sort in their order. */
-export const policyParts = defineFeatureMap<Uint8Array>('policy', partSchema, { maxKeys: 16, maxBytes: 131_072 })
+export const policyParts = defineFeatureMap<Uint8Array>('policy', partSchema, {
+  maxKeys: 16,
+  maxBytes: 131_072,
+  restrictsAccess: true,
+})
 const authoritySchema = { cert: z.string().max(2000), sealedKey: partSchema.refine(({ length }) => length <= 1000) }
 /** The cell's certificate authority, under the key `AUTHORITY`. */
 export const authorities = defineFeatureMap<{ cert: string; sealedKey: Uint8Array }>(
   'token-authority',
   z.strictObject(authoritySchema),
-  { maxKeys: 1, maxBytes: 8192 },
+  { maxKeys: 1, maxBytes: 8192, restrictsAccess: true },
 )
 export const AUTHORITY = 'current'
 

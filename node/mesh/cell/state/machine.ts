@@ -10,6 +10,7 @@ import type {
 import {
   applyEntries,
   configurationOf,
+  decidesAccess,
   initialState,
   neededVersion,
   root,
@@ -34,11 +35,6 @@ export type Changes = ReadonlyMap<string, Uint8Array | null>
 const SLICE = { entries: 256, bytes: 131_072, changes: 4096, ms: 20 }
 /** The annex with the users' keys, and the records that every command changes. None of them decides who has access. */
 const MINOR_KEY = /^(~|session|meta\/(applied|sessions)$)/
-/**
- * The records that take access away. The log stores its commit index lazily, so a node that restarts without a quorum
- * knows only what its checkpoint has. These records are therefore written before their commands are answered.
- */
-const ACCESS_KEY = /^(revoked|feature\/(tokens|token-stolen|token-authority|policy))\//
 
 /** The cell's state machine. The state lives on disk, and its latest changes are written there lazily. */
 export class CellMachine implements StateMachine {
@@ -126,7 +122,7 @@ export class CellMachine implements StateMachine {
     )
     this.#onChanges(changes)
     await room
-    if (changes.keys().some((key) => ACCESS_KEY.test(key))) await this.#writer.settled()
+    if (changes.keys().some(decidesAccess)) await this.#writer.settled()
   }
 
   /** Keeps the entries before the halt. If the divergence marker is removed, the node resumes past the checkpoint. */
