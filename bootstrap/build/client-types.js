@@ -54,7 +54,7 @@ function typeOf(schema, root = schema, open = [], isInput = false) {
   if (schema.prefixItems !== undefined) return `[${schema.prefixItems.map(inner).join(', ')}]`
   if (type === 'array') return `${isInput ? 'Readonly' : ''}Array<${inner(schema.items ?? {})}>`
   if (type === 'object') return objectOf(schema, inner, isInput)
-  if (schema.description === 'The bytes to upload') return 'string | Uint8Array'
+  if (schema.contentEncoding === 'base64' && schema.contentMediaType !== undefined) return 'string | Uint8Array'
   return type === 'integer' ? 'number' : (type ?? 'unknown')
 }
 

@@ -1,5 +1,6 @@
 // Why a node no longer belongs to its cell. The records of all releases have only a text for that, and a recovery must work
 // beside those releases. So `formatDeparture` is the only writer of that text, and `readDeparture` the only reader.
+import { readSuccessor, REPLACED } from '../../protocols/shared/released-texts.ts'
 import { reasonSchema } from './fields.ts'
 import { memberOf, revocationOf } from './readers.ts'
 import type { Tree } from './tree.ts'
@@ -15,7 +16,6 @@ export type Departure =
 
 /** The text with which `kairos leave` removes a member, in every release. */
 export const LEFT = 'left'
-const REPLACED = 'replaced by '
 const STOLEN = 'stolen: '
 
 /** A person's note never passes for another reason. */
@@ -30,7 +30,8 @@ export function formatDeparture(departure: Departure): string {
 
 export function readDeparture(text: string): Departure {
   if (text === LEFT || text === 'lost' || text === 'stolen') return { reason: text }
-  if (text.startsWith(REPLACED)) return { reason: 'replaced', successor: text.slice(REPLACED.length) }
+  const successor = readSuccessor(text)
+  if (successor !== undefined) return { reason: 'replaced', successor }
   return text.startsWith(STOLEN)
     ? { reason: 'stolen', note: text.slice(STOLEN.length) }
     : { reason: 'removed', note: text }

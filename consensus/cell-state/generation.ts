@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { defineCodec } from '../../protocols/shared/codec.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
+import { LEFT_BEHIND, meansLeftBehind } from '../../protocols/shared/released-texts.ts'
 import type { Configuration, Entry } from '../../wasm/raft/types.ts'
 import { certificateRevoke } from './certificates.ts'
 import type { CommandTable } from './command-table.ts'
@@ -27,7 +28,6 @@ import { markSleeper } from './sleepers.ts'
 import { stateOf } from './state.ts'
 import type { Tree } from './tree.ts'
 
-const LEFT_BEHIND = 'left behind by generation'
 const GENERATION_KEY = 'meta/generation'
 /** The old cell may have gone on without the survivor, but not by this many entries or members. */
 const INDEX_GAP = 1_000_000_000
@@ -65,7 +65,7 @@ export function generationOf(tree: Tree): Generation | undefined {
 
 /** Whether a new generation took this node's vote, and the node has neither rejoined nor been revoked since. */
 export function isLeftBehind(tree: Tree, peerId: string): boolean {
-  return memberOf(tree, peerId)?.reason?.startsWith(LEFT_BEHIND) === true && revocationOf(tree, peerId) === undefined
+  return meansLeftBehind(memberOf(tree, peerId)?.reason) && revocationOf(tree, peerId) === undefined
 }
 
 export interface GenerationStart extends Pick<Generation, 'by' | 'cause' | 'time'> {

@@ -18,7 +18,16 @@ export { cellSchema, nameSchema, rightSchema, roleSchema } from './names.ts'
 export { peerIdFromKey, strictKeyFrom, strictKeyOf } from './keys.ts'
 export { formatLink, parseLabel } from './link.ts'
 export { isPassSigned, issuePass } from './pass.ts'
-export { Challenge, refusalError, refusalFrom, REFUSALS, refuse, type Refusal, type RefusalCode } from './refusals.ts'
+export {
+  Challenge,
+  refusalError,
+  refusalFrom,
+  REFUSALS,
+  refuse,
+  stripRefusalMark,
+  type Refusal,
+  type RefusalCode,
+} from './refusals.ts'
 export { decodeTicket, formatTicket, issueTicket, parseTicket } from './ticket.ts'
 export {
   checkpointEntry,

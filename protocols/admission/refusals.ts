@@ -185,6 +185,11 @@ export function refusalFrom(error: unknown, depth = 0): CodedError | undefined {
   return undefined
 }
 
+/** Returns the message of a `refusalError` without the mark that carries its code and side. */
+export function stripRefusalMark(text: string): string {
+  return text.replace(MARKED, '$3')
+}
+
 function lookUp(code: string): Refusal {
   return Object.hasOwn(REFUSALS, code) ? REFUSALS[code as RefusalCode] : UNKNOWN
 }

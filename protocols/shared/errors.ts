@@ -1,5 +1,37 @@
+/** The cases of a code that some caller tells apart. A released code cannot be split, because programs check it. */
+export type ErrorCase =
+  | 'damaged-database'
+  | 'epochs-missing'
+  | 'invalid-parameter'
+  | 'limited-node'
+  | 'missing-keys'
+  | 'no-public-address'
+  | 'out-of-range'
+  | 'out-of-time'
+  | 'overlap'
+  | 'similar-name'
+  | 'taken-address'
+  | 'taken-port'
+  | 'token-expired'
+  | 'unknown-parameter'
+  | 'unknown-route'
+
+/** What a program needs to know of an error besides its code. The API passes it on, but the protocols between peers do not. */
+export interface ErrorDetails {
+  kind: ErrorCase
+  /** The parameter, configuration key or directory that the error is about. */
+  subject?: string
+  values?: string[]
+}
+
+interface CodedErrorOptions {
+  hint?: string | undefined
+  details?: ErrorDetails | undefined
+  cause?: unknown
+}
+
 /**
- * The base of every error of ours: branch on `code`, never on the message.
+ * The base of every error of ours: branch on `code` and `details`, never on the message.
  *
  * @param code - stable, `E_` and capitals; listed with its meaning and exit code in `docs/reference/errors.md`
  * @param message - what happened and why, in a sentence for a person
@@ -9,12 +41,18 @@ export class CodedError extends Error {
   override name = 'CodedError'
   readonly code: string
   readonly hint: string | undefined
+  declare readonly details?: ErrorDetails
 
-  constructor(code: string, message: string, options: { hint?: string | undefined; cause?: unknown } = {}) {
+  constructor(code: string, message: string, options: CodedErrorOptions = {}) {
     super(message, options.cause === undefined ? undefined : { cause: options.cause })
     this.code = code
     this.hint = options.hint
+    if (options.details !== undefined) this.details = options.details
   }
+}
+
+export function isCase(error: unknown, kind: ErrorCase): error is CodedError & { details: ErrorDetails } {
+  return error instanceof CodedError && error.details?.kind === kind
 }
 
 /** @returns the code of an error of ours or of a dependency, `E_INTERNAL` when it has none */

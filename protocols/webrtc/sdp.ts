@@ -9,6 +9,7 @@ const HIGHEST_PRIORITY = 2_130_706_431
 export function descriptionOf(sdp: string): Description {
   const field = (name: string): string => new RegExp(`^a=${name}(\\S+)`, 'im').exec(sdp)?.[1] ?? ''
   // A machine with many interfaces must not crowd out the addresses that STUN has found.
+  // oxlint-disable-next-line kairos/no-english-match -- this is SDP
   const found = [...sdp.matchAll(CANDIDATE)].sort((a, b) => Number(b[3] === 'srflx') - Number(a[3] === 'srflx'))
   return {
     ufrag: field('ice-ufrag:'),

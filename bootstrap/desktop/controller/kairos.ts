@@ -63,6 +63,6 @@ export class Kairos {
 function errorIn(stderr: string): CodedError {
   const line = stderr.split('\n').findLast((one) => one.startsWith('{"error":{"code"'))
   if (line === undefined) return new CodedError('E_INTERNAL', stderr.trim().slice(-400) || 'the node was ended')
-  const { code, message, hint } = JSON.parse(line).error
-  return new CodedError(code, message, { hint })
+  const { code, message, hint, details } = JSON.parse(line).error
+  return new CodedError(code, message, { hint, details })
 }

@@ -13,13 +13,12 @@ export async function useAnotherPort(kairos: Kairos, failure: Failure): Promise<
   if (setting !== undefined) await kairos.command('config', 'set', ...setting)
 }
 
-export function settingFor({ message, hint = '' }: Failure, port: number): [key: string, value: string] | undefined {
-  const key = /[\w.]+\.port\b/.exec(hint)?.[0]
-  if (key !== undefined) return [key, String(port)]
-  const addresses = /cannot listen on (.+): /.exec(message)?.[1]?.split(', ')
-  if (addresses === undefined) return undefined
+export function settingFor({ details }: Failure, port: number): [key: string, value: string] | undefined {
+  const { kind, subject: key, values: addresses = [] } = details ?? {}
+  if (key === undefined) return undefined
+  if (kind === 'taken-port') return [key, String(port)]
   // Only the first fixed port gets the new number, because two listeners cannot share one.
   const first = /\/tcp\/[1-9]\d*/.exec(addresses.join())?.[0]
   const moved = addresses.map((one) => one.replace(/\/tcp\/\d+/, (old) => (old === first ? `/tcp/${port}` : '/tcp/0')))
-  return ['network.listen', moved.join(',')]
+  return [key, moved.join(',')]
 }

@@ -1,10 +1,12 @@
 /** Says what went wrong in words that a person without technical knowledge can act on. */
+import type { ErrorDetails } from '../../../protocols/shared/errors.ts'
 
 /** An error as `kairos --json` and the API report it. */
 export interface Failure {
   code: string
   message: string
   hint?: string | undefined
+  details?: ErrorDetails | undefined
 }
 
 const NEW_LINK = 'Ask the person who invited you for a new link.'
@@ -48,13 +50,13 @@ export const BAD_NAME = 'Give this computer a name of up to 64 letters and digit
 export const FOR_A_SERVER =
   'This invitation is for a server that is always on. Ask the sender for a link for a laptop (a “light” node).'
 
-export function sentenceFor({ code, message }: Failure): string {
-  if (code === 'E_FOLDER_PATH') return folderSentence(message)
+export function sentenceFor({ code, details }: Failure): string {
+  if (code === 'E_FOLDER_PATH') return folderSentence(details)
   return SENTENCES[code] ?? 'Something went wrong in Kairos. Try again. If it keeps happening, restart the computer.'
 }
 
-function folderSentence(message: string): string {
-  return / overlaps /.test(message)
+function folderSentence(details: Failure['details']): string {
+  return details?.kind === 'overlap'
     ? 'Kairos already uses this folder, or one inside or around it. Choose another folder.'
     : 'Kairos cannot save files in this folder. Choose another one, for example in your home folder.'
 }
@@ -71,19 +73,19 @@ export function askToShare(folder: string, computer: string): string {
 }
 
 /**
- * @param reason - why a folder has failed or skips a file, as the node says it
+ * @param cause - why a folder has failed or skips a file
  * @returns undefined if the disk is not the cause
  */
-export function diskSentence(reason: string): string | undefined {
-  if (/disk is full|quota is used up|no space left/.test(reason)) return DISK_FULL
-  if (/permission is denied|read-only/.test(reason))
+export function diskSentence(cause: string): string | undefined {
+  if (cause === 'disk-full') return DISK_FULL
+  if (cause === 'disk-denied')
     return 'Kairos may not read or save some files in this folder. Allow yourself to change the folder and its files.'
-  if (/\.kairos-folder|marker/.test(reason))
+  if (cause === 'marker-missing')
     return 'The folder was moved or its disk is not connected. Put the folder back, or connect the disk.'
   return undefined
 }
 
 export function failureOf(error: unknown): Failure {
-  const { code = 'E_INTERNAL', message = String(error), hint } = error as Partial<Failure>
-  return { code, message, hint }
+  const { code = 'E_INTERNAL', message = String(error), hint, details } = error as Partial<Failure>
+  return { code, message, hint, details }
 }

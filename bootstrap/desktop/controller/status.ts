@@ -2,11 +2,12 @@
 import type { FolderRow } from '../../../node/files/folders/device/routes.ts'
 import type { PeerRow } from '../../../node/mesh/network/schemas.ts'
 import type { Alert } from '../../../node/ops/alerts/routes.ts'
+import { readFolderCauses } from '../../../protocols/shared/released-texts.ts'
 import { diskSentence, sentenceFor, type Failure } from './sentences.ts'
 
 export type State = 'in sync' | 'syncing' | 'paused' | 'offline' | 'needs attention'
 
-export interface Folder extends Pick<FolderRow, 'id' | 'name' | 'state' | 'reason'> {
+export interface Folder extends Pick<FolderRow, 'id' | 'name' | 'state' | 'reason' | 'causes'> {
   conflicts: string[]
   skipped: { reason: string }[]
 }
@@ -42,10 +43,11 @@ export interface Item {
 const MAX_LINES = 3
 
 /** Resuming would also accept a mass deletion, so the tray resumes only what a person has paused. */
-export const isPausedByHand = ({ state, reason }: Pick<Folder, 'state' | 'reason'>): boolean =>
-  state === 'paused' && reason?.includes('by hand') === true
+export const isPausedByHand = (folder: Pick<Folder, 'state' | 'reason' | 'causes'>): boolean =>
+  folder.state === 'paused' && readFolderCauses(folder).includes('paused-by-hand')
 
-const isCutOff = ({ state, reason }: Folder): boolean => state === 'failed' && /can be reached/.test(reason ?? '')
+const isCutOff = (folder: Folder): boolean =>
+  folder.state === 'failed' && readFolderCauses(folder).includes('home-unreachable')
 
 /** A node needs a full node of its cell, unless it is the only one. */
 export function isOnline(role: string, cell: Pick<PeerRow, 'role' | 'connected'>[]): boolean {
@@ -77,12 +79,12 @@ function stoppageOf(folder: Folder, isConnected: boolean): Trouble[] {
     const text = 'Very many files changed or vanished at once. Check the files, then open Kairos and resume the folder.'
     return isPausedByHand(folder) ? [] : [{ key: `paused/${id}`, title, text }]
   }
-  const reasons = [...(state === 'failed' ? [reason ?? ''] : []), ...skipped.map((file) => file.reason)]
-  const ofDisk = reasons.map(diskSentence).find((text) => text !== undefined)
+  const causes = readFolderCauses(folder)
+  const ofDisk = causes.map(diskSentence).find((text) => text !== undefined)
   if (ofDisk !== undefined) return [{ key: `disk/${id}`, title, text: ofDisk }]
   if (state === 'failed' && isConnected && !isCutOff(folder))
     return [{ key: `failed/${id}`, title, text: `Kairos keeps trying. The reason: ${reason}.`, mayPass: true }]
-  const text = reasons.some((one) => one.includes('may only read'))
+  const text = causes.includes('reader-only')
     ? 'You may only read this folder, so your changes stay on this computer. Open Kairos to see which files differ.'
     : 'Some files were left out. Open Kairos to see which, and why.'
   return skipped.length > 0 ? [{ key: `skipped/${id}`, title, text, mayPass: true }] : []

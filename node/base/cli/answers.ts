@@ -1,5 +1,6 @@
 import type { IncomingMessage } from 'node:http'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
+import { readDetails } from '../../../protocols/shared/released-texts.ts'
 import type { ErrorBody } from '../host/errors.ts'
 import { ERROR_TRAILER } from '../http/answer.ts'
 import { FrameReader, FRAMES_HEADER } from '../http/frames.ts'
@@ -59,7 +60,7 @@ export async function* rowsOf<T>(response: IncomingMessage): AsyncIterable<T> {
     rest = lines.pop()!
     for (const line of lines) {
       const row = parsed<T | ErrorBody>(line)
-      if (isLastError(row)) throw new CodedError(row.error.code, row.error.message, { hint: row.error.hint })
+      if (isLastError(row)) throw reviveError(row)
       yield row
     }
   }
@@ -85,11 +86,15 @@ async function textOf(response: IncomingMessage): Promise<string> {
 /** @returns the error that a document of the API tells of */
 function errorIn(text: string): CodedError | undefined {
   try {
-    const { code, message, hint } = (JSON.parse(text) as ErrorBody).error
-    return typeof code === 'string' ? new CodedError(code, message, { hint }) : undefined
+    const body = JSON.parse(text) as ErrorBody
+    return typeof body.error.code === 'string' ? reviveError(body) : undefined
   } catch {
     return undefined
   }
+}
+
+function reviveError({ error }: ErrorBody): CodedError {
+  return new CodedError(error.code, error.message, { hint: error.hint, details: readDetails(error) })
 }
 
 function isLastError(row: unknown): row is ErrorBody {

@@ -1,6 +1,5 @@
 import type { Command } from 'commander'
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import { API_DOCUMENT } from '../http/route.ts'
 
 /** The flag or argument under which a parameter of the API is typed; of several the one that was. */
 type Spellings = Readonly<Record<string, string | readonly string[]>>
@@ -37,21 +36,19 @@ const RESTART =
 /** Rewrites the API's refusal of a route or a parameter, so that it names the verb or the flag that was typed. */
 export function inTypedWords(error: unknown, command: Command): unknown {
   if (!(error instanceof CodedError)) return error
-  if (error.code === 'E_NO_ROUTE' && error.hint?.includes(API_DOCUMENT))
+  const { kind, subject: path = '' } = error.details ?? {}
+  if (kind === 'unknown-route')
     return new CodedError(error.code, 'this node does not know the command and needs an upgrade', { hint: RESTART })
-  // Others of this code speak to people already.
-  if (error.code !== 'E_PARAMETER' || !error.hint?.endsWith(API_DOCUMENT)) return error
-  const [, unknown] = /^Unrecognized keys?: "(\w+)"/.exec(error.message) ?? []
-  if (unknown !== undefined)
+  if (kind === 'unknown-parameter')
     return new CodedError(
       error.code,
-      `this node does not know ${typedAs(unknown, command) ?? unknown} and needs an upgrade`,
+      `this node does not know ${typedAs(path, command) ?? path} and needs an upgrade`,
       {
         hint: RESTART,
       },
     )
-  const [, path, rest = ''] = /^([\w.]+)(: .*)$/s.exec(error.message) ?? []
-  if (path === undefined) return error
+  if (kind !== 'invalid-parameter') return error
+  const rest = error.message.slice(path.length)
   // In the sentence itself only names that are no words: `replicationMax`, not `name`.
   const sentence = rest.replace(/\b[a-z]+[A-Z]\w*\b/g, (word) => typedAs(word, command) ?? word)
   const message = `${typedAs(path, command) ?? path}${sentence}`

@@ -1,6 +1,6 @@
 import { realpath } from 'node:fs/promises'
 import { Document, isMap, isNode, isScalar, isSeq, LineCounter, parseDocument } from 'yaml'
-import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
+import { CodedError, codeOf, messageOf, isCase } from '../../../protocols/shared/errors.ts'
 import { writeFileDurable } from '../storage/files.ts'
 import { isMissing, storageError } from '../storage/storage-error.ts'
 import { readText } from '../storage/text-file.ts'
@@ -107,7 +107,7 @@ export class ConfigDocument {
       )
     } catch (error) {
       if (codeOf(error) !== 'E_CONFIG_INVALID') throw error
-      const hint = `${this.file} is unchanged${howToSetTogether(key, messageOf(error))}`
+      const hint = `${this.file} is unchanged${howToSetTogether(key, error)}`
       throw new CodedError('E_CONFIG_INVALID', messageOf(error), { hint })
     }
   }
@@ -149,8 +149,8 @@ function keepText(keys: Keys, node: unknown, path: readonly PropertyKey[]): void
     for (const { key, value } of node.items)
       keepText(keys, value, path.length === 0 && String(key) === WRAPPER ? [] : [...path, String(key)])
   if (!isScalar(node) || node.value === null || typeof node.value === 'string') return
-  const isText =
-    keyAt(keys, path)?.allowed === 'text' || keyAt(keys, path.slice(0, -1))?.allowed === 'a list, each entry text'
+  const [own, outer] = [keyAt(keys, path), keyAt(keys, path.slice(0, -1))]
+  const isText = (own?.type === 'text' && own.isFreeText) || (outer?.type === 'list' && outer.isFreeText)
   if (isText && node.source !== undefined) node.value = node.source
 }
 
@@ -174,9 +174,9 @@ function invalid(message: string): CodedError {
 }
 
 /** Keys that need each other, such as a certificate and its key, cannot be set one after the other. */
-function howToSetTogether(key: string, faults: string): string {
+function howToSetTogether(key: string, error: unknown): string {
   const section = key.slice(0, key.lastIndexOf('.') + 1)
-  const missing = [...faults.matchAll(/(\S+) is missing;/g)].map((match) => match[1]!)
+  const missing = isCase(error, 'missing-keys') ? error.details.values! : []
   const names = [key, ...missing].filter((one) => one.startsWith(section)).map((one) => one.slice(section.length))
   if (section === '' || names.length < 2 || names.some((name) => name.includes('['))) return ''
   const value = names.map((name) => `${name}: VALUE`).join(', ')

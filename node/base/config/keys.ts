@@ -9,6 +9,8 @@ export interface KeyInfo {
   /** `section` holds other keys. */
   type: 'section' | 'text' | 'number' | 'boolean' | 'list'
   allowed: string
+  /** Whether the value, or each entry of a list, is free text. */
+  isFreeText: boolean
   default: unknown
   description: string
   /** The key is accepted, but nothing reads it. */
@@ -129,10 +131,15 @@ function describe(node: Node, key: string): KeyInfo {
     key,
     type,
     allowed: type === 'number' ? withUnit(key, allowed(node)) : allowed(node),
+    isFreeText: isFreeText(node.type === 'array' ? (node.items ?? {}) : node),
     default: initial,
     description: node.description ?? '',
     isIdle: node.idle === true,
   }
+}
+
+function isFreeText({ type = 'string', anyOf, enum: choices, const: only }: Node): boolean {
+  return type === 'string' && (anyOf ?? choices ?? only) === undefined
 }
 
 function withUnit(key: string, number: string): string {

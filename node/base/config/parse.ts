@@ -25,8 +25,12 @@ export function parseConfig({ type, keys }: Schema, raw: unknown, place: Place):
     .filter((issue) => issue.code !== 'unrecognized_keys')
     .map((issue) => invalid(keys, issue, valueAt(raw, issue.path), place(issue.path)))
   const message = [...unknown.map((path) => `${place(path)}: unknown key ${formatKey(path)}`), ...faults].join('\n')
+  const missing = issues.filter(({ path }) => valueAt(raw, path) === undefined).map(({ path }) => formatKey(path))
   if (unknown.length === 0)
-    throw new CodedError('E_CONFIG_INVALID', message, { hint: 'kairos config validate checks it again' })
+    throw new CodedError('E_CONFIG_INVALID', message, {
+      hint: 'kairos config validate checks it again',
+      details: missing.length > 0 ? { kind: 'missing-keys', values: missing } : undefined,
+    })
   const nearest = unknown.map((path) => nearestKey(keys, formatKey(path))).join(', ')
   throw new CodedError('E_CONFIG_UNKNOWN_KEY', message, { hint: `did you mean ${nearest}?` })
 }
@@ -61,7 +65,7 @@ function unknownPaths(issue: Issue): PropertyKey[][] {
 function invalid(keys: Keys, issue: Issue, value: unknown, place: string): string {
   const known = keyAt(keys, issue.path)
   // "Expected text" would not explain what is wrong with a value that is text.
-  const isBadText = known?.allowed === 'text' && typeof value === 'string'
+  const isBadText = known?.type === 'text' && known.isFreeText && typeof value === 'string'
   const usual = isBadText ? `text (${issue.message})` : (known?.allowed ?? issue.message)
   const allowed = issue.code === 'custom' ? issue.message : usual
   const what = value === undefined ? 'is missing' : `cannot be ${JSON.stringify(value)}`

@@ -1,4 +1,4 @@
-import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
+import { CodedError, codeOf, messageOf, type ErrorDetails } from '../../../protocols/shared/errors.ts'
 import type { ErrorKind, ErrorTable, ExitCode } from './error-kinds.ts'
 import { CORE_ERRORS } from './error-table.ts'
 
@@ -23,6 +23,7 @@ export interface ErrorDocument {
   code: string
   message: string
   hint?: string
+  details?: ErrorDetails
 }
 
 export interface ErrorBody {
@@ -41,9 +42,9 @@ export function exitCodeOf(code: string): ExitCode {
 
 /** The one shape of an error that leaves the process: the API's body, the `--json` line on stderr. */
 export function errorBody(error: unknown): ErrorBody {
-  const hint = error instanceof CodedError ? error.hint : undefined
+  const { hint, details } = error instanceof CodedError ? error : {}
   const body = { code: ownCode(codeOf(error)), message: messageOf(error) }
-  return { error: hint === undefined ? body : { ...body, hint } }
+  return { error: { ...body, ...(hint !== undefined && { hint }), ...(details && { details }) } }
 }
 
 /** An error in a row of a stream that goes on. */

@@ -10,6 +10,13 @@ export const finding = z
     message: z.string(),
     remedy: z.string().exactOptional().describe('The remedy if `ok` is false; otherwise a suggested improvement'),
     isRisk: z.literal(true).exactOptional().describe('It says what would be lost if this machine died now'),
+    about: z
+      .object({
+        kind: z.enum(['signal', 'channel']),
+        name: z.string(),
+        isOfCell: z.literal(true).exactOptional().describe('Every site of the signal finds the same'),
+      })
+      .exactOptional(),
   })
   .meta({ id: 'Finding' })
 /** The result of one check of `kairos doctor`. */
@@ -23,5 +30,7 @@ export const warning = (check: string, message: string, remedy: string): Finding
   remedy,
 })
 export const bad = (check: string, message: string, remedy: string): Finding => ({ check, ok: false, message, remedy })
+/** Names the signal or the channel that a finding is about. */
+export const withSubject = (one: Finding, about: NonNullable<Finding['about']>): Finding => ({ ...one, about })
 /** Marks a finding as an answer to the question what would be lost if this machine died now. */
 export const asRisk = (one: Finding): Finding => ({ ...one, isRisk: true })

@@ -93,10 +93,18 @@ export class Lifecycle {
   }
 }
 
+/** A service did not start. The error has the code, the hint and the details of its cause. */
+export class StartFailure extends CodedError {
+  readonly service: string
+
+  constructor(service: string, cause: unknown) {
+    const { hint, details } = cause instanceof CodedError ? cause : {}
+    super(codeOf(cause), `${service} did not start: ${messageOf(cause)}`, { hint, details, cause })
+    this.service = service
+  }
+}
+
 function named(service: string, error: unknown): CodedError {
-  const hint = error instanceof CodedError ? error.hint : undefined
-  const start = `${service} did not start: `
   // A feature that another one has loaded is named already.
-  const message = messageOf(error).startsWith(start) ? messageOf(error) : start + messageOf(error)
-  return new CodedError(codeOf(error), message, { hint, cause: error })
+  return error instanceof StartFailure && error.service === service ? error : new StartFailure(service, error)
 }

@@ -80,11 +80,16 @@ export function callerWithin(limit: readonly string[], name: string): Caller {
 }
 
 function lacking(limit: readonly string[], action: string | undefined, resource?: Resource): CodedError {
+  const details = { kind: 'limited-node' } as const
   if (action === undefined)
-    return new CodedError('E_FORBIDDEN', 'no limited node may do this', { hint: 'use a node that is not limited' })
+    return new CodedError('E_FORBIDDEN', 'no limited node may do this', {
+      hint: 'use a node that is not limited',
+      details,
+    })
   const name = (typeof resource === 'object' ? resource.prefix : (resource ?? '')).slice(0, 100)
   const right = name !== '' && holds(limit, [action]) ? `${action}:${name}` : action
   return new CodedError('E_FORBIDDEN', `this node lacks the right ${right}; it is limited to ${limit.join(' ')}`, {
     hint: `use another node, or join with a ticket from \`kairos invite --role light --allow ${action} …\``,
+    details,
   })
 }

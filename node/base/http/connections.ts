@@ -75,6 +75,7 @@ export class Connections {
 /** Only Linux tells a process its limit of open files. */
 function descriptorRoom(): number {
   try {
+    // oxlint-disable-next-line kairos/no-english-match -- the text is from Linux
     const limit = Number(/^Max open files +(\d+)/m.exec(readFileSync('/proc/self/limits', 'latin1'))?.[1] ?? Infinity)
     return limit - Math.min(SPARE_DESCRIPTORS, Math.floor(limit / 2))
   } catch {

@@ -236,6 +236,7 @@ async function listen(server: Server, { name, host, port }: ListenerOptions): Pr
     if (codeOf(cause) === 'EADDRINUSE')
       throw new CodedError('E_PORT_TAKEN', `port ${port} of ${host} is in use by another program`, {
         hint: `choose another one with ${name}.port`,
+        details: { kind: 'taken-port', subject: `${name}.port` },
         cause,
       })
     throw new CodedError('E_LISTEN', `cannot listen on ${host}:${port}: ${messageOf(cause)}`, {

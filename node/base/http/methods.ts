@@ -81,7 +81,12 @@ export function paramsSchemaOf({ route, isUpload }: Method): JsonSchema {
   const schema = jsonSchemaOf(route.params, 'input')
   if (!isUpload) return schema
   const upload: JsonSchema['properties'] = {
-    body: { type: 'string', contentEncoding: 'base64', description: 'The bytes to upload' },
+    body: {
+      type: 'string',
+      contentEncoding: 'base64',
+      contentMediaType: 'application/octet-stream',
+      description: 'The bytes to upload',
+    },
     bodyType: { type: 'string', enum: [...route.accepts], default: route.accepts[0] ?? BYTES_TYPE },
   }
   return { ...schema, properties: { ...schema.properties, ...upload }, required: [...(schema.required ?? []), 'body'] }

@@ -2,6 +2,7 @@ import { z } from 'zod'
 import { pathParameters } from './path-template.ts'
 import { kindOfParam } from './query-text.ts'
 import { BYTES_TYPE, JSON_TYPE, NDJSON_TYPE, type Route } from './route.ts'
+import { errorDetails } from './shapes.ts'
 
 type Json = Record<string, unknown>
 
@@ -11,6 +12,7 @@ const ERROR_SCHEMA = z
       code: z.string().describe('A stable code for programs to check'),
       message: z.string(),
       hint: z.string().optional().describe('What to do'),
+      details: errorDetails.optional(),
     }),
   })
   .meta({ id: 'Error' })

@@ -1,5 +1,5 @@
 import type { z } from 'zod'
-import { CodedError } from '../../../protocols/shared/errors.ts'
+import { CodedError, type ErrorDetails } from '../../../protocols/shared/errors.ts'
 import { parserOf } from '../../../protocols/shared/schema-parser.ts'
 import { API_DOCUMENT } from './route.ts'
 
@@ -14,5 +14,11 @@ export function validateParams(schema: z.ZodObject, input: unknown): Record<stri
   const where = issue?.path.join('.')
   throw new CodedError('E_PARAMETER', `${where === '' ? '' : `${where}: `}${issue?.message ?? 'not valid'}`, {
     hint: `parameters: ${Object.keys(schema.shape).join(', ') || 'none'}; see ${API_DOCUMENT}`,
+    details: issue && classifyIssue(issue),
   })
+}
+
+function classifyIssue(issue: z.core.$ZodIssue): ErrorDetails | undefined {
+  if (issue.path.length > 0) return { kind: 'invalid-parameter', subject: issue.path.join('.') }
+  return issue.code === 'unrecognized_keys' ? { kind: 'unknown-parameter', subject: issue.keys[0]! } : undefined
 }

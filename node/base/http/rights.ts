@@ -1,4 +1,4 @@
-import { CodedError } from '../../../protocols/shared/errors.ts'
+import { CodedError, isCase } from '../../../protocols/shared/errors.ts'
 import type { Caller } from './caller.ts'
 import type { Route } from './route.ts'
 import { onSharedAbort } from './shared-abort.ts'
@@ -49,7 +49,7 @@ export function checkResources(caller: Caller, route: Route, params: Record<stri
 
 /** A hint that suggests a similar name could reveal one outside a token's prefixes. */
 export function withoutSuggestion(caller: Caller, error: unknown): unknown {
-  const suggests = caller.may !== undefined && error instanceof CodedError && error.hint?.startsWith('did you mean')
+  const suggests = caller.may !== undefined && isCase(error, 'similar-name')
   return suggests ? new CodedError(error.code, error.message) : error
 }
 

@@ -59,7 +59,10 @@ export class Router {
 }
 
 export function noRoute(): CodedError {
-  return new CodedError('E_NO_ROUTE', 'there is nothing at this path', { hint: `${API_DOCUMENT} lists all routes` })
+  return new CodedError('E_NO_ROUTE', 'there is nothing at this path', {
+    hint: `${API_DOCUMENT} lists all routes`,
+    details: { kind: 'unknown-route' },
+  })
 }
 
 function isTemplate({ path }: Route): boolean {

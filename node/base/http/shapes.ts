@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import type { ErrorCase } from '../../../protocols/shared/errors.ts'
 import type { ErrorDocument } from '../host/errors.ts'
 
 /** Schemas that several features share. */
@@ -26,8 +27,22 @@ function controlIn(text: string): string | undefined {
   return `${CONTROL_NAMES[found] ?? 'a control character'} (${code})`
 }
 
+export const errorDetails = z
+  .object({
+    // A later release may add kinds, so the schema does not list them.
+    kind: z.string().describe('Tells the cases of one code apart') as z.ZodType as z.ZodType<ErrorCase>,
+    subject: z.string().exactOptional().describe('The parameter, configuration key or directory concerned'),
+    values: z.array(z.string()).exactOptional(),
+  })
+  .meta({ id: 'ErrorDetails' })
+
 export const errorDocument = z
-  .object({ code: z.string(), message: z.string(), hint: z.string().exactOptional().describe('What to do') })
+  .object({
+    code: z.string(),
+    message: z.string(),
+    hint: z.string().exactOptional().describe('What to do'),
+    details: errorDetails.exactOptional(),
+  })
   .meta({ id: 'ErrorDocument' }) satisfies z.ZodType<ErrorDocument>
 
 export const complex = z.tuple([z.number(), z.number()]).describe('[re, im]')

@@ -99,7 +99,8 @@ export interface DatabaseOptions {
  */
 export async function openDatabase(directory: string, options: DatabaseOptions): Promise<Database> {
   await ensureDirectory(directory, options.configKey)
-  const explain = (error: unknown) => withRemedy(levelError(error, directory, options.configKey), options.remedy)
+  const explain = (error: unknown) =>
+    withRemedy(levelError(error, directory, options.configKey), directory, options.remedy)
   const sequence = await checkFiles(directory).catch((error: unknown) => Promise.reject(explain(error)))
   const isTight = spaceAt(directory).free < TIGHT_DISK.freeBytes
   const level: Level = new ClassicLevel(directory, {
@@ -298,9 +299,13 @@ function corrupt(directory: string, why: string, cause?: unknown): CodedError {
   return new CodedError('E_STORAGE_CORRUPT', `the database in ${directory} is corrupt: ${why}`, { cause })
 }
 
-function withRemedy(error: CodedError, hint = RESTORE_HINT): CodedError {
+function withRemedy(error: CodedError, directory: string, hint = RESTORE_HINT): CodedError {
   return error.code === 'E_STORAGE_CORRUPT'
-    ? new CodedError(error.code, error.message, { hint, cause: error.cause })
+    ? new CodedError(error.code, error.message, {
+        hint,
+        details: { kind: 'damaged-database', subject: directory },
+        cause: error.cause,
+      })
     : error
 }
 
@@ -329,6 +334,7 @@ function levelError(error: unknown, directory: string, configKey?: string): Code
       cause: error,
     })
   }
+  // oxlint-disable-next-line kairos/no-english-match -- the text is from LevelDB
   if (code === 'LEVEL_CORRUPTION' || LOST_TABLE.test(messageOf(error)))
     return corrupt(directory, messageOf(error), error)
   const errno = ERRNO_BY_TEXT.find(([text]) => messageOf(error).includes(text))?.[1]

@@ -48,6 +48,7 @@ export async function loadNodeKey(file: string, unseal?: () => Promise<Ed25519Pr
 export const NO_NODE_REMEDY =
   'if the node lies on a drive that is not mounted, mount it; for a new node, run `kairos init` or `kairos join TICKET`'
 
+// oxlint-disable-next-line kairos/no-english-match -- this is a file format
 export const isSealed = (text: string): boolean => text.startsWith(SEALED_HEADER)
 
 /** @throws {CodedError} E_KEY_MISSING, E_MODE_TOO_WIDE */

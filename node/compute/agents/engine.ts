@@ -1,10 +1,10 @@
-import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
+import { CodedError, codeOf, messageOf, isCase } from '../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../protocols/shared/semaphore.ts'
 import { programMemory } from '../../base/host/memory.ts'
 import { Runner, type Script } from '../sandbox/index.ts'
 import { Lane, type Lost } from './lane.ts'
 import { MAX_AWAKE, MAX_AWAKE_BYTES, SMALL_INSTANCE_BYTES, STEP_MEMORY_BYTES } from './limits.ts'
-import { parseOutput, stepFailed, type Outcome, type SkillCall } from './outcome.ts'
+import { parseOutput, stepFailed, type Outcome, type SkillCall, stepOverran } from './outcome.ts'
 import { blameOf, HinderedStep, type Blame } from './retries.ts'
 import type { Opening, Turn } from './worker-messages.ts'
 
@@ -81,12 +81,12 @@ export class Engine {
       for (let accidents = 0; ;) {
         const result = await this.#attempt(sandboxed, message)
         if (!('isLost' in result)) return result
-        if (result.cause?.isCertain) throw stepFailed(result.cause.message)
+        if (result.cause?.isOverdue) throw stepOverran()
         if (result.cause && ++accidents === 3) throw new HinderedStep(result.cause.message)
       }
     } catch (error) {
       this.discard(sandboxed)
-      if (messageOf(error).includes('processor time')) this.#overran.set(sandboxed.code, performance.now())
+      if (isCase(error, 'out-of-time')) this.#overran.set(sandboxed.code, performance.now())
       throw error
     } finally {
       this.#steps.give()
@@ -150,7 +150,7 @@ export class Engine {
         if (hasGrown) this.#trim()
         for (const line of report.logs) sandboxed.log(line)
         if (!report.isAwake) this.#awake.delete(sandboxed)
-        if (report.failure !== undefined) throw stepFailed(report.failure)
+        if (report.failure !== undefined) throw report.isOverdue ? stepOverran() : stepFailed(report.failure)
         const output = parseOutput(report.output!)
         if (!Array.isArray(output)) return output
         if (!report.isAwake) throw new HinderedStep('the agents of this node have used up their memory')

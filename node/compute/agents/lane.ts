@@ -4,12 +4,11 @@ import type { Order, Report, Turn } from './worker-messages.ts'
 const MAX_SCRIPTS = 32
 /** A runner that gets no processor at all is replaced after this time. */
 const MAX_TURN_MS = 120_000
-const OVERDUE = { message: 'the step used more than 1 s of processor time', isCertain: true }
 
 /** The worker ended before the turn did. `cause` is set for the turn that was running. */
 export interface Lost {
   isLost: true
-  cause?: { message: string; isCertain: boolean }
+  cause?: { message: string; isOverdue: boolean }
 }
 
 /** One worker thread, which the runner watches. A lane that has ended is not used again. */
@@ -35,7 +34,7 @@ export class Lane {
         this.#stall.refresh()
         this.#waiting.shift()?.(report)
       },
-      onEnd: ({ message, overdue }) => this.end(overdue === undefined ? { message, isCertain: false } : OVERDUE),
+      onEnd: ({ message, overdue }) => this.end({ message, isOverdue: overdue !== undefined }),
     })
   }
 

@@ -43,6 +43,11 @@ export const NOTHING: Outcome = { set: [], removed: [], timers: [], sends: [], e
 
 export const stepFailed = (message: string): CodedError => new CodedError('E_AGENT_FAILED', message.toWellFormed())
 
+export const stepOverran = (): CodedError =>
+  new CodedError('E_AGENT_FAILED', 'the step used more than 1 s of processor time', {
+    details: { kind: 'out-of-time' },
+  })
+
 const API_OF: Record<string, string> = { timers: 'me.after', sends: 'me.send', effects: 'me.do', set: 'me.state' }
 
 /** @returns the outcome of a finished step, or the skills for which it waits @throws {CodedError} E_AGENT_FAILED */

@@ -28,6 +28,8 @@ export interface Turn {
 export interface Report {
   output?: string
   failure?: string
+  /** Whether it was stopped because the step had used up its processor time. */
+  isOverdue?: boolean
   isAwake: boolean
   /** The size of the instance. */
   bytes: number

@@ -123,9 +123,9 @@ async function handle(order: Order): Promise<void> {
   const result = await run(order).then(
     (output) => ({ output }),
     (error: Error) => {
-      const failure = turn.isOver ? 'the step used more than 1 s of processor time' : String(error.message)
+      const isOverdue = turn.isOver
       discard(order.instance)
-      return { failure: failure.slice(0, 1000) }
+      return { failure: String(error.message).slice(0, 1000), isOverdue }
     },
   )
   link.watch(0, 0)

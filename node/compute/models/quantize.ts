@@ -67,6 +67,7 @@ async function run(program: string, args: string[], signal: AbortSignal): Promis
   signal.removeEventListener('abort', kill)
   signal.throwIfAborted()
   if (child.exitCode === 0) return
+  // oxlint-disable-next-line kairos/no-english-match -- the text is from llama.cpp
   if (!/invalid ftype/.test(ending.message)) throw ending
   throw new CodedError('E_MODEL_INPUT', `llama-quantize does not know the type ${args.at(-1)}`, {
     hint: 'the usual types are Q8_0, Q6_K, Q5_K_M and Q4_K_M',

@@ -64,7 +64,9 @@ function checkEncoding(path: string): void {
 
 function explain(path: string, { text, location }: Message): CodedError {
   const place = location === null ? path : `${join(dirname(path), location.file)}:${location.line}`
+  // oxlint-disable-next-line kairos/no-english-match -- the text is from esbuild
   const specifier = /^Could not resolve "(.*)"$/.exec(text)?.[1]
+  // oxlint-disable-next-line kairos/no-english-match -- the text is from esbuild
   if (text.startsWith('No loader'))
     return refuse(`${place}: ${text}`, 'add `with { type: "text" }` or `with { type: "bytes" }` to the import')
   if (specifier === undefined) return refuse(`${place}: ${text.startsWith('No ') ? '' : 'SyntaxError: '}${text}`)

@@ -69,7 +69,9 @@ export function runModule(module: WebAssembly.Module, world: World): number {
   if (by instanceof Exit) return by.code
   const { name, message = 'an exception was not caught' } = by as Partial<Error>
   if (name === 'LinkError') throw new Stop('invalid', `the module does not fit WASI preview 1: ${message}`)
+  // oxlint-disable kairos/no-english-match -- the texts are from V8
   if (name === 'RangeError' && message.includes('call stack')) throw outOfStack()
   if (name === 'RangeError' && /memory/i.test(message)) throw new Stop('runner', `the host has no memory: ${message}`)
+  // oxlint-enable kairos/no-english-match
   throw new Stop('trap', `the module trapped: ${message}`)
 }

@@ -103,6 +103,7 @@ function hostObject(vm: QuickJS, world: World, stop: (reason: Stop) => void): JS
         // Only strings are thrown, because an Error would carry the host's stack into the script.
         if (error instanceof Errno) throw `cannot ${name} "${args[0]}": ${PROBLEMS[error.name] ?? `E${error.name}`}`
         if (error instanceof Stop) stop(error)
+        // oxlint-disable-next-line kairos/no-english-match -- the text is from QuickJS
         else if (/malloc|out of memory/.test(String(error))) stop(outOfMemory(world.task))
         throw `${name} failed`
       }
@@ -115,8 +116,10 @@ function hostObject(vm: QuickJS, world: World, stop: (reason: Stop) => void): JS
 function stopOf(error: unknown, script: Script, { task, log }: World): Stop {
   if (error instanceof Stop) return error
   const { name = 'Error', message = '', stack: packed = '' } = error as Partial<Error>
+  // oxlint-disable kairos/no-english-match -- the texts are from QuickJS
   if (/^out of memory|malloc failed/.test(message)) return outOfMemory(task)
   if (/^Maximum call stack|^stack overflow/.test(message)) return outOfStack()
+  // oxlint-enable kairos/no-english-match
   if (!(error instanceof JSException)) return new Stop('trap', `the script engine failed: ${message}`)
   const stack = inSource(script, String(packed))
   const text = describeException({ name, message, stack })

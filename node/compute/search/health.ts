@@ -4,8 +4,6 @@ import type { Metrics } from '../../base/telemetry/metrics.ts'
 import type { IndexDocument } from './routes.ts'
 import type { SearchIndex } from './search-index.ts'
 
-const PRIVATE = 'private folders are'
-
 export function describeIndex(index: SearchIndex | undefined, maxPassages: number): IndexDocument {
   const indexers = index?.indexers ?? []
   const model = index?.meaning.model
@@ -26,12 +24,23 @@ export function describeIndex(index: SearchIndex | undefined, maxPassages: numbe
   const state = index === undefined ? 'none' : reason ? 'failed' : isBusy ? 'indexing' : isFull ? 'full' : 'ready'
   // The pins come first, so a private folder is named only if nothing else lacks an engine.
   const refused = indexers.find(({ unembeddable }) => unembeddable !== undefined && unembeddable.model === model?.id)
-  const what = refused?.source.embedding === 'here' ? PRIVATE : 'some content is'
+  const isPrivate = refused?.source.embedding === 'here'
+  const what = isPrivate ? 'private folders are' : 'some content is'
   const notice = refused ? `${what} searched only by words: ${refused.unembeddable!.reason}` : index?.meaning.notice
-  return { state, reason, ...sums, maxPassages, skipped, model: model?.name ?? null, notice: notice ?? null }
+  return {
+    state,
+    reason,
+    ...sums,
+    maxPassages,
+    skipped,
+    model: model?.name ?? null,
+    notice: notice ?? null,
+    ...(isPrivate && { isNoticeOnFolders: true }),
+  }
 }
 
-export function checkIndex({ state, reason, items, bytes, skipped, model, notice }: IndexDocument): Finding[] {
+export function checkIndex(index: IndexDocument): Finding[] {
+  const { state, reason, items, bytes, skipped, model, notice } = index
   if (state === 'none') return []
   if (state === 'failed')
     return [
@@ -44,7 +53,7 @@ export function checkIndex({ state, reason, items, bytes, skipped, model, notice
   if (state === 'full')
     return [warning('search', 'the index is full, so some content is not searched', 'raise search.max_passages')]
   // A device without an engine of its own is usual, and no fault.
-  if (model !== null && notice?.startsWith(PRIVATE) === false)
+  if (model !== null && notice && !index.isNoticeOnFolders)
     return [warning('search', notice, 'give the model an engine, or set search.model to none')]
   const unread = Object.values(skipped).reduce((sum, count) => sum + count)
   return [good('search', `${counted(items, 'item')} in ${humanSize(bytes)}, ${unread} of them only by name`)]

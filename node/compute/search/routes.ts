@@ -94,6 +94,7 @@ const indexDocument = z
     model: z.string().nullable().describe('The embedding model'),
     embedded: count.describe('Passages that have a vector of this model'),
     notice: z.string().nullable().describe('Why meaning is not searched, and the remedy'),
+    isNoticeOnFolders: z.boolean().exactOptional().describe('The notice concerns only private folders'),
   })
   .meta({ id: 'SearchIndexDocument' })
 export type IndexDocument = z.output<typeof indexDocument>

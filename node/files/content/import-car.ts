@@ -56,6 +56,7 @@ export async function* importCar(
     } catch (error) {
       if (error instanceof CodedError || signal.aborted) throw error
       throw new CodedError('E_CONTENT_MALFORMED', `the CAR archive cannot be read: ${messageOf(error)}`, {
+        // oxlint-disable-next-line kairos/no-english-match -- the text is from @ipld/car
         hint: /end of data/i.test(messageOf(error))
           ? 'the archive ends too early: copy or export it again'
           : 'give an archive from `kairos get --car` or `ipfs dag export`, and decompress it first if it is compressed',

@@ -132,6 +132,7 @@ function markupType(text: string): string | undefined {
   const root = /^\s*<(\w+)[\s/>]/.exec(text.slice(end))?.[1] ?? ''
   const type = ROOT_ELEMENTS.get(root)
   const isXml = /^\s*<\?xml/.test(text)
+  // oxlint-disable-next-line kairos/no-english-match -- this is HTML
   if (!isXml && (PAGE_ELEMENT.test(root) || /<!doctype html/i.test(text.slice(0, end)))) return PAGE
   if (type !== undefined || !isXml) return type
   if (root === 'html') return 'application/xhtml+xml'

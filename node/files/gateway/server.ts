@@ -62,7 +62,11 @@ export class GatewayServer {
     } catch (cause) {
       if (codeOf(cause) === 'EADDRINUSE') {
         const hint = 'choose another one with gateway.port'
-        throw new CodedError('E_PORT_TAKEN', `port ${port} of ${host} is in use by another program`, { hint, cause })
+        throw new CodedError('E_PORT_TAKEN', `port ${port} of ${host} is in use by another program`, {
+          hint,
+          details: { kind: 'taken-port', subject: 'gateway.port' },
+          cause,
+        })
       }
       const hint = 'check gateway.host, gateway.port, gateway.tls.cert and gateway.tls.key'
       throw new CodedError('E_LISTEN', `the gateway cannot listen on ${host}:${port}: ${messageOf(cause)}`, {

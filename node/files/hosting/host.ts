@@ -10,6 +10,7 @@ import { backoffMs } from '../../../protocols/shared/backoff.ts'
 import { parseCid } from '../../../protocols/shared/content-path.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { sleep } from '../../../protocols/shared/pause.ts'
+import { STALE_HEAD } from '../../../protocols/shared/released-texts.ts'
 import { TokenBuckets } from '../../../protocols/shared/token-bucket.ts'
 import { unlessAborted } from '../../../protocols/shared/unless-aborted.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
@@ -188,7 +189,7 @@ export class Host {
     const objection =
       head === null ? undefined : objectionTo(head, headsOf(this.#state.tree, cell, subject).at(-1)?.[1])
     if (objection !== undefined)
-      throw new CodedError('E_HOST_STALE', `${this.#node.membership.self.cell} refuses the head: ${objection}`, {
+      throw new CodedError('E_HOST_STALE', `${this.#node.membership.self.cell} ${STALE_HEAD}: ${objection}`, {
         hint: 'if this cell was restored from a backup, let a device of the folder sync',
       })
   }

@@ -164,6 +164,7 @@ export class OwnNames {
     const nearest = this.#nearest(name.toLowerCase())
     throw new CodedError('E_NAME_UNKNOWN', `nothing is called ${name} in this cell`, {
       hint: nearest === undefined ? '`kairos name ls` lists the names' : `did you mean ${nearest}?`,
+      details: nearest === undefined ? undefined : { kind: 'similar-name' },
     })
   }
 

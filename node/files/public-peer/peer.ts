@@ -98,8 +98,14 @@ async function sweep(libp2p: Libp2p, datastore: MemoryDatastore): Promise<void> 
 }
 
 function cannotListen({ listen }: PeerConfig, cause: unknown): CodedError {
+  // oxlint-disable-next-line kairos/no-english-match -- the text is from Node
   const [reason = messageOf(cause)] = /listen E[A-Z]+:.*/.exec(messageOf(cause)) ?? []
   const code = reason.includes('EADDRINUSE') ? 'E_PORT_TAKEN' : 'E_LISTEN'
   const hint = 'choose another address with ipfs.peer.listen'
-  return new CodedError(code, `the public peer cannot listen on ${listen.join(', ')}: ${reason}`, { hint, cause })
+  return new CodedError(code, `the public peer cannot listen on ${listen.join(', ')}: ${reason}`, {
+    hint,
+    details:
+      code === 'E_PORT_TAKEN' ? { kind: 'taken-address', subject: 'ipfs.peer.listen', values: [...listen] } : undefined,
+    cause,
+  })
 }

@@ -62,8 +62,10 @@ export function checkPlatform(
     const reason = [error, (error as Error).cause]
       .flatMap((one) => (one === undefined ? [] : messageOf(one)))
       .join(': ')
+    // oxlint-disable-next-line kairos/no-english-match -- the text is from dcap-qvl
     if (BELOW_EVERY_LEVEL.test(reason))
       throw invalidReport('is from an outdated platform, which reaches no level that Intel lists', UPDATE)
+    // oxlint-disable-next-line kairos/no-english-match -- the text is from dcap-qvl
     if (REVOKED.test(reason)) throw invalidReport('rests on a platform or a certificate that Intel has revoked')
     throw unusable(reason.slice(0, 200))
   }

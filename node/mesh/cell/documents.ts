@@ -32,10 +32,12 @@ export function cellDocument(
   const { cell, tree, self, raftId, connected, problem } = view
   const { voters = [], learners = [] } = cell?.configuration ?? {}
   // A removed member has no entry for its Raft id, but it can still have a vote.
-  const peerOf = (id: number): string =>
-    (memberByRaftId(tree, id) ?? members(tree).find((member) => member.id === id))?.peerId ?? `raft id ${id}`
+  const findPeer = (id: number): string | undefined =>
+    (memberByRaftId(tree, id) ?? members(tree).find((member) => member.id === id))?.peerId
+  const peerOf = (id: number): string => findPeer(id) ?? `raft id ${id}`
   const leader = cell === undefined || cell.isLeaderSilent ? 0 : cell.status.leader
   const absent = voters.map(peerOf).filter((peerId) => peerId !== self.peerId && !connected.has(peerId))
+  const unidentified = [...new Set([leader, ...voters, ...learners])].filter((id) => id !== 0 && !findPeer(id))
   const sleepers = learners.map(peerOf).filter((peerId) => sleeps(tree, peerId))
   return {
     cell: self.cell,
@@ -50,6 +52,7 @@ export function cellDocument(
     voters: voters.map(peerOf),
     learners: learners.map(peerOf),
     ...(sleepers.length > 0 && { sleepers }),
+    ...(unidentified.length > 0 && { unidentified: unidentified.map(peerOf) }),
     absent,
     hasQuorum: 2 * absent.length < voters.length,
     problem: problem === undefined ? null : problemOf(problem),

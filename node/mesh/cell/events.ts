@@ -4,7 +4,7 @@ import type { CellService } from './types.ts'
 import type { EventLog } from '../../base/host/events.ts'
 import type { Parts } from '../../base/host/node-context.ts'
 
-type ObservedStatus = Pick<CellStatusDocument, 'leader' | 'term' | 'voters' | 'learners' | 'problem'>
+type ObservedStatus = Pick<CellStatusDocument, 'leader' | 'term' | 'voters' | 'learners' | 'unidentified' | 'problem'>
 type Change = { change: string } & Record<string, unknown>
 
 /** Publishes events for changes of leader, changes of membership, and problems. */
@@ -40,6 +40,6 @@ function* changesOf(before: ObservedStatus, now: ObservedStatus): Generator<Chan
 }
 
 /** Omits members that have a Raft id but no known peer id, because they have not joined yet. */
-function membersOf({ voters, learners }: ObservedStatus): Set<string> {
-  return new Set([...voters, ...learners].filter((peerId) => !peerId.startsWith('raft id ')))
+function membersOf({ voters, learners, unidentified = [] }: ObservedStatus): Set<string> {
+  return new Set([...voters, ...learners].filter((peerId) => !unidentified.includes(peerId)))
 }

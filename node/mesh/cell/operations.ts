@@ -1,6 +1,6 @@
 import { certified, formatDeparture, requestOf, roster } from '../../../consensus/cell-state/index.ts'
 import { peerIdFromString } from '@libp2p/peer-id'
-import { CodedError } from '../../../protocols/shared/errors.ts'
+import { CodedError, orUndefined } from '../../../protocols/shared/errors.ts'
 import { peerIdNamed } from '../membership/index.ts'
 import { leaveCell } from './members/leave.ts'
 import { certifiedName, originOf } from './members/membership-queries.ts'
@@ -116,8 +116,8 @@ export function cellReasons({ cell }: Pick<Parts, 'cell'>): string[] {
 /** Whether this node has no connection to another one. */
 export function isAway({ membership, network }: Pick<Parts, 'membership' | 'network'>, peerId: string): boolean {
   // A joining node hears of the leader and the voters before its state names them.
-  if (peerId.startsWith('raft id ')) return true
-  return peerId !== membership.self.peerId && network.libp2p.getConnections(peerIdFromString(peerId)).length === 0
+  const peer = orUndefined(() => peerIdFromString(peerId))
+  return peerId !== membership.self.peerId && (peer === undefined || network.libp2p.getConnections(peer).length === 0)
 }
 
 /** @returns a function that gives a peer's name, or its peer id if the name is unknown */

@@ -62,6 +62,10 @@ const cellStatus = z.object({
   voters: z.array(z.string()),
   learners: z.array(z.string()),
   sleepers,
+  unidentified: z
+    .array(z.string())
+    .exactOptional()
+    .describe('The labels that stand for members whose peer id this node does not know yet'),
   absent: z.array(z.string()).describe('Voters that this node is not connected to'),
   hasQuorum: z.boolean().describe('A majority of voters is connected, as far as this node sees'),
   problem,

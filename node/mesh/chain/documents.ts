@@ -321,8 +321,8 @@ export function lastOf({ block }: FinalEpoch): LastEpoch {
   return { t: complexOf(t), collapsed, weightAgreeing, header: block.header }
 }
 
-export function problemOf({ code, message, hint }: CodedError): NonNullable<ChainSummary['problem']> {
-  return { code, message, ...(hint === undefined ? {} : { hint }) }
+export function problemOf({ code, message, hint, details }: CodedError): NonNullable<ChainSummary['problem']> {
+  return { code, message, ...(hint === undefined ? {} : { hint }), ...(details && { details }) }
 }
 
 /** Returns an error if this validator is connected to too little voting power for any epoch to become final. */

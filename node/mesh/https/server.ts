@@ -105,6 +105,7 @@ export class PublicServer {
       if (codeOf(cause) === 'EADDRINUSE')
         throw new CodedError('E_PORT_TAKEN', `port ${port} is in use by another program`, {
           hint: `stop that program, or ${forward}`,
+          details: { kind: 'taken-port', subject: 'https.port' },
           cause,
         })
       throw new CodedError('E_LISTEN', `cannot listen for HTTPS on port ${port}: ${messageOf(cause)}`, {

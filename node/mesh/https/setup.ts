@@ -6,13 +6,14 @@ import { createServer, isIP } from 'node:net'
 import { connect } from 'node:tls'
 import { multiaddr } from '@multiformats/multiaddr'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
-import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
+import { CodedError, codeOf, messageOf, isCase } from '../../../protocols/shared/errors.ts'
 import { loadConfig, writeConfig } from '../../base/config/node-config.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { readUpTo, reasonOf, sendRequest } from '../../base/http/outgoing.ts'
 import type { DocumentOf, ParamsOf } from '../../base/http/route.ts'
 import { hostOf as hostIn, isRelayed, loadPortMapping, scopeOfHost, tcpAddress } from '../network/index.ts'
 import { AcmeClient } from './acme/client.ts'
+import { Refusal, Unreached } from './acme/problems.ts'
 import { originSchema, portOf, type HttpsConfig } from './config.ts'
 import { hostOf } from './hosts.ts'
 import type { PublicPort } from './public-port.ts'
@@ -103,7 +104,7 @@ async function chooseUrl(node: NodeContext, before: URL | null, request: Request
     ? undefined
     : await findRouter(listening, node.api.stopping).catch((error: unknown) => {
         const hint = 'turn UPnP on in the router, or forward port 443 by hand and give a name instead'
-        throw refusal(messageOf(error), /no public address/.test(messageOf(error)) ? WAYS_OUT : `${hint}. ${WAYS_OUT}`)
+        throw refusal(messageOf(error), isCase(error, 'no-public-address') ? WAYS_OUT : `${hint}. ${WAYS_OUT}`)
       })
   if (router !== undefined) steps.push(`The router has the public address ${router.host}.`)
   // A name stays, but an address may have changed.
@@ -205,11 +206,10 @@ function reworded(error: unknown): never {
   if (!(error instanceof CodedError) || !['E_ACME_REFUSED', 'E_ACME_UNREACHABLE'].includes(error.code)) throw error
   const { retryAfterMs } = error as { retryAfterMs?: number }
   const later = `try again ${retryAfterMs === undefined ? 'later' : `in ${Math.ceil(retryAfterMs / 60_000)} min`}`
-  const hint = /tries again/.test(error.hint!)
-    ? later
-    : error.hint!.replaceAll('`kairos https renew`', 'the setup again')
+  const mayPass = error instanceof Refusal ? error.kind === 'rateLimited' : error.code === 'E_ACME_UNREACHABLE'
+  const hint = mayPass ? later : error.hint!.replaceAll('`kairos https renew`', 'the setup again')
   throw new CodedError(error.code, error.message, {
-    hint: error.message.includes('has not reached this node') ? `${hint}. ${WAYS_OUT}` : hint,
+    hint: error instanceof Unreached ? `${hint}. ${WAYS_OUT}` : hint,
   })
 }
 

@@ -332,7 +332,11 @@ class MeshNetwork implements Network {
       throw new CodedError(
         taken ? 'E_PORT_TAKEN' : 'E_LISTEN',
         `cannot listen on ${listen.join(', ')}${taken ? ': a port is in use by another program' : ''}`,
-        { hint: 'change network.listen; port 0 takes a free one', cause },
+        {
+          hint: 'change network.listen; port 0 takes a free one',
+          details: taken ? { kind: 'taken-address', subject: 'network.listen', values: [...listen] } : undefined,
+          cause,
+        },
       )
     }
   }

@@ -77,20 +77,18 @@ const CAUSES: Readonly<Record<string, readonly string[]>> = {
 
 /** The findings of `doctor` that are incidents. */
 export function findingFacts(findings: readonly Finding[], seenMs: number): Condition[] {
-  return findings.flatMap(({ check, ok, message, remedy, isRisk }): Condition[] => {
+  return findings.flatMap(({ check, ok, message, remedy, isRisk, about }): Condition[] => {
     if (remedy === undefined || (ok && (isRisk === true || ADVICE.has(check)))) return []
-    const [, signal] = /^signal (.+)/.exec(check) ?? []
     // Every site finds these. The facts of the signals tell them once for the cell.
-    if (signal !== undefined && /^(stalled|another rhythm)/.test(message)) return []
-    const isChannel = check.startsWith('channel ')
+    if (about?.isOfCell) return []
     return [
       {
-        id: signal !== undefined || isChannel ? check.replace(' ', '/') : slug(check),
+        id: about === undefined ? slug(check) : `${about.kind}/${about.name}`,
         text: `${check}: ${message}`,
         action: remedy,
         severity: ok ? 'warning' : 'critical',
         scope: OF_CELL.has(check) ? 'cell' : 'node',
-        causes: signal === undefined ? (CAUSES[check] ?? []) : [`stalled/${signal}`],
+        causes: about?.kind === 'signal' ? [`stalled/${about.name}`] : (CAUSES[check] ?? []),
         seenMs,
       },
     ]

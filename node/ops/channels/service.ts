@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto'
 import { PUSH } from '../../../protocols/push/index.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
-import { good, warning, type Finding } from '../../base/host/findings.ts'
+import { good, warning, type Finding, withSubject } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { serve, type Handler } from '../../base/http/serve.ts'
 import { Directory, notWhatsApp } from './directory.ts'
@@ -255,5 +255,5 @@ function findingOf({ name, host, queued, problem }: ChannelRow): Finding {
   const check = `channel ${name}`
   if (problem === null) return good(check, `goes to ${host}`)
   const remedy = `check the receiver at ${host}, then run \`kairos channel test ${name}\``
-  return warning(check, `${problem}; waiting messages: ${queued}`, remedy)
+  return withSubject(warning(check, `${problem}; waiting messages: ${queued}`, remedy), { kind: 'channel', name })
 }

@@ -2,4 +2,3 @@
 export { stable } from './feature.ts'
 export { hasStopLease } from './lease.ts'
 export { askPeer } from './node-source.ts'
-export { PAUSE_ADVICE } from './stop.ts'

@@ -3,7 +3,13 @@ import { BYTES_TYPE, defineRoute } from '../../base/http/route.ts'
 import { count, isoTime, nothing, peer } from '../../base/http/shapes.ts'
 
 const missing = z
-  .array(z.object({ check: z.enum(['cell', 'chain', 'pins', 'alerts', 'lease']), message: z.string() }))
+  .array(
+    z.object({
+      check: z.enum(['cell', 'chain', 'pins', 'alerts', 'lease']),
+      message: z.string(),
+      isPause: z.literal(true).exactOptional().describe('`allowPause` accepts this'),
+    }),
+  )
   .describe('The reasons why the answer is no')
 
 const stableDocument = z

@@ -4,10 +4,7 @@ import type { Powers, Source } from './source.ts'
 import { cellFault, chainFault, type SurveyedNode, type Survey } from './survey.ts'
 import type { Missing } from './types.ts'
 
-/** A pause is an obstacle that waiting does not remove, because the mesh is too small to do without the node. */
-export type Obstacle = Missing & { isPause?: true }
-
-export function checkCell(found: Survey, node: SurveyedNode): Obstacle[] {
+export function checkCell(found: Survey, node: SurveyedNode): Missing[] {
   if (node.cell === found.ownCell && found.cellProblem !== undefined)
     return [{ check: 'cell', message: found.cellProblem }]
   const voters = found.nodes.filter(({ cell, isVoter }) => cell === node.cell && isVoter)
@@ -40,7 +37,7 @@ export function hasVeto(found: Pick<Survey, 'chain'>, peerId: string): boolean {
   return validatorSets(found, peerId).some((set) => !hasQuorum(set, (other) => other !== peerId))
 }
 
-export function checkChain(found: Survey, node: SurveyedNode): Obstacle[] {
+export function checkChain(found: Survey, node: SurveyedNode): Missing[] {
   const sets = validatorSets(found, node.peerId)
   const validators = new Set(sets.flat().map(({ peerId }) => peerId))
   if (!validators.has(node.peerId)) return []
@@ -69,11 +66,11 @@ export function canHandOver(found: Survey, node: SurveyedNode): boolean {
   return node.cell === found.ownCell && node.status !== undefined && heirs.length > 0 && heirs.every(isSound)
 }
 
-export async function checkPins(source: Source, found: Survey, node: SurveyedNode): Promise<Obstacle[]> {
+export async function checkPins(source: Source, found: Survey, node: SurveyedNode): Promise<Missing[]> {
   const { lone, uncopied } = await pinsOnlyAt(source, found, node.peerId)
   const some = ({ count, first }: Tally): string =>
     count === 1 ? `the pin ${first}` : `${count} pins, such as ${first}`
-  const obstacles: Obstacle[] = []
+  const obstacles: Missing[] = []
   if (uncopied.count > 0)
     obstacles.push({ check: 'pins', message: `no other running member has a whole copy of ${some(uncopied)}` })
   if (lone.count > 0)

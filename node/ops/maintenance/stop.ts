@@ -12,13 +12,11 @@ import {
   takeLease,
 } from './leases.ts'
 import type { Source } from './source.ts'
-import { canHandOver, checkCell, checkChain, checkPins, hasVeto, type Obstacle } from './stop-checks.ts'
+import { canHandOver, checkCell, checkChain, checkPins, hasVeto } from './stop-checks.ts'
 import { statusOf, survey, type SurveyedNode, type Survey } from './survey.ts'
-import type { Stability, StopQuestion, StopVerdict } from './types.ts'
+import type { Missing, Stability, StopQuestion, StopVerdict } from './types.ts'
 
-export const PAUSE_ADVICE = '--allow-pause accepts this'
-
-type Verdict = (obstacles: Obstacle[], notes: string[]) => StopVerdict
+type Verdict = (obstacles: Missing[], notes: string[]) => StopVerdict
 
 /** Decides whether cell, chain and pins survive the stop of a node. If they do, the node gets the cell's lease. */
 export async function askToStop(source: Source, question: StopQuestion): Promise<StopVerdict> {
@@ -46,7 +44,7 @@ async function askInOwnCell(source: Source, found: Survey, node: SurveyedNode, i
     : await endFinishedLeases(source, found.members)
   const mayHandOver = canHandOver(found, node)
   const willHandOver = mayHandOver && source.unlist !== undefined && needsHandOver(found, node)
-  const obstacles: Obstacle[] = [
+  const obstacles: Missing[] = [
     ...leaseObstacles(holders, node),
     ...checkCell(found, node),
     ...checkChain(found, node).filter(({ isPause }) => !(willHandOver && isPause)),
@@ -97,13 +95,13 @@ function needsHandOver(found: Survey, { peerId }: SurveyedNode): boolean {
 function verdictOf(
   without: StopVerdict['without'],
   { allowPause }: StopQuestion,
-  obstacles: Obstacle[],
+  obstacles: Missing[],
   notes: string[],
 ): StopVerdict {
   const accepted = obstacles.filter(({ isPause }) => allowPause && isPause)
   const missing = obstacles
     .filter((obstacle) => !accepted.includes(obstacle))
-    .map(({ check, message, isPause }) => ({ check, message: isPause ? `${message} (${PAUSE_ADVICE})` : message }))
+    .map((one) => (one.isPause ? { ...one, message: `${one.message} (--allow-pause accepts this)` } : one))
   const told = [...accepted.map(({ message }) => message), ...notes]
   return { isStable: missing.length === 0, without, missing, notes: told, leaseUntil: null }
 }

@@ -2,6 +2,8 @@
 export interface Missing {
   check: 'cell' | 'chain' | 'pins' | 'alerts' | 'lease'
   message: string
+  /** Waiting does not help, because the mesh is too small to do without the node. `allowPause` accepts this. */
+  isPause?: true
 }
 
 export interface StopQuestion {

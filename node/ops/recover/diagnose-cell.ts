@@ -6,7 +6,9 @@ import type { CellFacts, Member, RunningFacts, StoredCell } from './routes.ts'
 
 const VOID =
   'Open tickets, capability tokens and links to files become void. Keys, agents and privacy budgets are affected as by a restore.'
-const ON_SURVIVORS = 'Run `kairos recover` on each other member that still exists, so that it joins the new generation.'
+const ON_SURVIVORS = {
+  elsewhere: 'Run `kairos recover` on each other member that still exists, so that it joins the new generation.',
+}
 
 /** @returns undefined if the cell works, and no member has to be removed */
 export function diagnoseCell(facts: RunningFacts, request: Request): Plan | undefined {
@@ -81,13 +83,16 @@ function withoutLeader(cell: CellFacts, request: Request): Plan {
   if (2 * present.length > voters.length)
     return stuck(
       'The cell has no leader, although a majority of its voters is connected.',
-      'Run `kairos doctor` on each voter, and `kairos recover` on one that reports a fault.',
+      { elsewhere: 'Run `kairos doctor` on each voter, and `kairos recover` on one that reports a fault.' },
       'wait',
     )
   if (appliedIndex === 0 && request.backup === undefined)
     return stuck(
       'This node has no copy of its cell’s state, and no leader answers.',
-      'Start the other members, or run `kairos recover` on one of them. If all are lost, run `kairos recover --backup FILE`.',
+      {
+        elsewhere:
+          'Start the other members, or run `kairos recover` on one of them. If all are lost, run `kairos recover --backup FILE`.',
+      },
       'wait',
     )
   const away = voters.filter((one) => !present.includes(one))
@@ -101,7 +106,9 @@ function takeOver(problem: string, cell: CellFacts, request: Request): Plan {
   const ahead = cell.fellows.filter((one) => one.appliedIndex > cell.appliedIndex && !isAmong(request.stolen, one))
   const [best] = ahead.toSorted((a, b) => b.appliedIndex - a.appliedIndex)
   if (best !== undefined)
-    return stuck(problem, `${best.name} has later changes than this node, so run \`kairos recover\` there.`)
+    return stuck(problem, {
+      elsewhere: `${best.name} has later changes than this node, so run \`kairos recover\` there.`,
+    })
   if (cell.hasMetUnknownFellow && namesNobody(request))
     return stuck(
       'A node that this one does not know claims to be of its cell, so the cell may have gone on with other machines.',
@@ -213,8 +220,8 @@ function grantPlan({ self }: RunningFacts, { members }: CellFacts): Plan | undef
 function rivalPlan({ fellows }: CellFacts): Plan | undefined {
   const rivals = fellows.filter(({ isOfLaterGeneration }) => isOfLaterGeneration)
   if (rivals.length === 0) return undefined
-  return stuck(
-    `The cell works, but ${namesIn(rivals)} runs a later generation of it.`,
-    'If that node is stolen, run `kairos recover --stolen NAME`. If it was recovered by mistake, stop it and run `kairos cell rejoin` there. Otherwise this node stops when the other operators have accepted that generation, and `kairos recover` then joins it. If they have agreed and this node runs on, stop it and run `kairos cell rejoin` here, which sets its own changes aside.',
-  )
+  return stuck(`The cell works, but ${namesIn(rivals)} runs a later generation of it.`, {
+    elsewhere:
+      'If that node is stolen, run `kairos recover --stolen NAME`. If it was recovered by mistake, stop it and run `kairos cell rejoin` there. Otherwise this node stops when the other operators have accepted that generation, and `kairos recover` then joins it. If they have agreed and this node runs on, stop it and run `kairos cell rejoin` here, which sets its own changes aside.',
+  })
 }

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
+import { readDetails } from '../../../protocols/shared/released-texts.ts'
 import { someOf } from '../../base/cli/text.ts'
 import { foundResolution } from '../../mesh/membership/index.ts'
 import { lineOf, type Terms } from './line.ts'
@@ -52,7 +53,7 @@ export function diagnoseChain(facts: RunningFacts, request: Request): Plan {
   if (isOperator && request.accept.length > 0) return acceptancePlan(facts, request)
   if (isOperator && (isHalted(facts) || (chain.isInFuture && namesNobody(request))))
     return haltedPlan(facts, request, problem)
-  if (isHalted(facts)) return stuck(problem, 'Run `kairos recover` on a full node of an operator.')
+  if (isHalted(facts)) return stuck(problem, { elsewhere: 'Run `kairos recover` on a full node of an operator.' })
   if (chain.problem !== null) return stuck(problem, sentence(chain.problem.hint ?? 'run `kairos doctor`'))
   return isOperator ? motionsPlan(facts, request) : planOf({})
 }
@@ -79,7 +80,7 @@ function ownCopyPlan({ chain, cell }: RunningFacts, { isFollowUp }: Request): Pl
       ],
     })
   }
-  if (problem?.code !== 'E_MESH_WAL_AHEAD' || !problem.message.includes('has only the epochs')) return undefined
+  if (problem === null || readDetails(problem)?.kind !== 'epochs-missing') return undefined
   const isAway = cell?.members.some(({ seat, isConnected }) => seat !== 'none' && !isConnected) ?? true
   if (isAway || isFollowUp || chain.behind > 0 || chain.operators.length > 1)
     return stuck(
@@ -118,7 +119,9 @@ function haltedPlan(facts: RunningFacts, request: Request, problem: string): Pla
   const isAbstaining = chain.problem?.code === 'E_MESH_WAL_AHEAD'
   if (without.length === 0 && !isOwnAccident && !isAbstaining && (isShared || missing.length > 0)) {
     const who = missing.length === 0 ? 'The validators that are missing' : `The validators ${namesIn(missing)}`
-    return stuck(problem, `${who} must be started. If they are lost, their operator runs \`kairos recover\`.`)
+    return stuck(problem, {
+      elsewhere: `${who} must be started. If they are lost, their operator runs \`kairos recover\`.`,
+    })
   }
   const plan = recoveryPlan(chain, without, [])
   const unknown = 'If operators have joined in epochs that this node lacks, the mesh is split.'

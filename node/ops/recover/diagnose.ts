@@ -47,10 +47,10 @@ function diagnoseFault(facts: StoppedFacts, request: Request): Plan {
   if (facts.damaged !== undefined) return replacementPlan(fault, facts.damaged)
   if (fault.code === 'E_MEMBER_LEFT') return stuck(problem, sentence(fault.hint ?? 'join with a new ticket'))
   if (request.backup === undefined)
-    return stuck(
-      EMPTY,
-      'If the node lies on a drive that is not mounted, mount it. If any member of the cell is left, run `kairos recover` there. If all are lost, run `kairos recover --backup FILE` here.',
-    )
+    return stuck(EMPTY, {
+      elsewhere:
+        'If the node lies on a drive that is not mounted, mount it. If any member of the cell is left, run `kairos recover` there. If all are lost, run `kairos recover --backup FILE` here.',
+    })
   return emptyDirectoryPlan(facts, request.backup, request)
 }
 
@@ -126,8 +126,10 @@ function copyPlan({ twins, self }: RunningFacts): Plan {
 function withTwins(plan: Plan, { twins }: RunningFacts, { stolen }: Request): Plan {
   const open = twins.filter((twin) => !isAmong(stolen, twin))
   if (open.length === 0) return plan
-  const advice =
-    'Run `kairos recover --copy` on the machine that is the copy. If that machine is not yours, run `kairos recover --stolen NAME` on another member. The report ends a few minutes after the copy has stopped.'
+  const advice = {
+    elsewhere:
+      'Run `kairos recover --copy` on the machine that is the copy. If that machine is not yours, run `kairos recover --stolen NAME` on another member. The report ends a few minutes after the copy has stopped.',
+  }
   const problems = [...plan.problems, `Two machines use the key of ${namesIn(open)}.`]
   return { ...plan, problems, advice: [...plan.advice, advice], outlook: plan.outlook === 'wait' ? 'wait' : 'stuck' }
 }

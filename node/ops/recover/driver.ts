@@ -9,7 +9,7 @@ import { EXIT } from '../../base/host/error-kinds.ts'
 import type { Start } from '../../base/cli/program.ts'
 import { diagnose } from './diagnose.ts'
 import { LocalNode } from './local-node.ts'
-import { planOf, refusal, type Facts, type Plan, type Request, type Step } from './plan.ts'
+import { planOf, refusal, type Advice, type Facts, type Plan, type Request, type Step } from './plan.ts'
 import { requestOf, type RecoverFlags } from './request.ts'
 import { carryOut, needsDirectory, POLL_MS, UNTIL_DIALLED_MS, type Work } from './steps.ts'
 
@@ -20,8 +20,6 @@ const UNTIL_MISSED_MS = 3_000
 const TIMEOUT_MS = 45_000
 /** No accident takes more plans than this: four stores, the clock, the cell, the right to invite, the chain and the motions. */
 const MAX_PLANS = 10
-/** Advice with these words is for another machine, where the path of this node would be wrong. */
-const ELSEWHERE = /\b(there|their operator|on (each|one|another|the machine|a full node))\b/
 
 /** What the command prints at its end. The fields of the plan say what is left. */
 interface Report extends Plan {
@@ -48,10 +46,10 @@ export async function recover(io: Io, flags: RecoverFlags, start: Start): Promis
 async function follow(work: Work, { yes, dryRun }: RecoverFlags, report: Report): Promise<void> {
   const { io, node, request } = work
   const earlier: Step[][] = []
-  const advice: string[] = []
+  const advice: Advice[] = []
   for (;;) {
     const plan = await settledPlan(work)
-    Object.assign(report, plan, { advice: [...new Set([...advice, ...plan.advice])] })
+    Object.assign(report, plan, { advice: [...advice, ...plan.advice] })
     if (plan.steps.length === 0 || dryRun === true) return
     if (earlier.length >= MAX_PLANS || earlier.some((steps) => isDeepStrictEqual(steps, plan.steps)))
       throw refusal('the steps have not ended the problem', 'run `kairos doctor`, and then this command again')
@@ -85,8 +83,8 @@ async function confirmed({ io, node, request }: Work, plan: Plan): Promise<void>
 }
 
 /** @returns the advice that follows from the steps */
-async function carryOutAll(work: Work, { steps, advice }: Plan, { done }: Report): Promise<string[]> {
-  const all: string[] = []
+async function carryOutAll(work: Work, { steps, advice }: Plan, { done }: Report): Promise<Advice[]> {
+  const all: Advice[] = []
   for (const step of steps) {
     work.io.signal.throwIfAborted()
     const { notes, endsPlan } = await carryOut(work, step, step === steps.at(-1))
@@ -141,12 +139,14 @@ function planText({ problems, steps, losses }: Plan): string[] {
 function print(io: Io, { isLeftStopped }: LocalNode, { outlook, ...report }: Report): Promise<void> {
   const { done, problems, line } = report
   const canStart = isLeftStopped && (done.length > 0 || outlook === 'fine') && report.steps.length === 0
-  const advice = [...(canStart ? ['Start this node with `kairos run`.'] : []), ...report.advice]
+  const all = [...(canStart ? ['Start this node with `kairos run`.'] : []), ...report.advice]
+  const advice = [...new Set(all.map((one) => (typeof one === 'string' ? one : one.elsewhere)))]
+  const asTyped = [...new Set(all.map((one) => (typeof one === 'string' ? forThisNode(io, one) : one.elsewhere)))]
   const lines = [
     ...section('Done:', done),
     ...(problems.length === 0 && done.length === 0 ? ['There is nothing to recover.'] : []),
     ...planText({ ...report, outlook }),
-    ...section('What to do next:', advice).map((text) => (ELSEWHERE.test(text) ? text : forThisNode(io, text))),
+    ...section('What to do next:', asTyped),
     ...section(
       'Other validators must agree. Their operators run this line on them:',
       line === null ? [] : [`kairos recover --accept ${line}`],

@@ -41,6 +41,7 @@ export function lineOf(meshId: string, given: Terms): string {
 
 /** @throws {CodedError} E_INVALID_INPUT */
 export function readLine(meshId: string, line: string): Terms {
+  // oxlint-disable-next-line kairos/no-english-match -- this is a command line
   const [, body = '', check] = /^(?:kairos recover --accept )?(\S+),check=(\w+)$/.exec(line.trim()) ?? []
   const { data } = terms.safeParse(Object.fromEntries(body.split(',').map((field) => field.split('='))))
   if (data !== undefined && check === checkOf(meshId, body)) return data

@@ -6,9 +6,9 @@ import type { Io } from '../../base/cli/io.ts'
 import { loadConfig } from '../../base/config/node-config.ts'
 import { applyConfiguredPaths, resolvePaths, type Paths } from '../../base/config/paths.ts'
 import { requireDrives } from '../../base/host/drives.ts'
+import { StartFailure } from '../../base/host/lifecycle.ts'
 import { checkFiles } from '../../base/storage/check-files.ts'
 import { lockHolder } from '../../base/storage/lock.ts'
-import { journalRemedy, mainDatabaseRemedy } from '../../base/storage/storage-error.ts'
 import { openSurvived, readSuperseded, withStoppedCell } from '../../mesh/cell/index.ts'
 import { requireMembership } from '../../mesh/membership/index.ts'
 import { stopNode } from '../admin/index.ts'
@@ -117,17 +117,19 @@ export async function pathsOf({ flags, env }: Io): Promise<Paths> {
   return applyConfiguredPaths(paths, (await loadConfig({ path: paths.config, env })).config)
 }
 
-/** Several databases report their damage with one code, and only the remedy always names the directory. */
-async function damagedDatabase(io: Io, { code, hint }: CodedError): Promise<StoppedFacts['damaged']> {
+/** Several databases report their damage with one code. */
+async function damagedDatabase(io: Io, { code, details }: CodedError): Promise<StoppedFacts['damaged']> {
   if (code === 'E_JOURNAL_DAMAGED') return 'journal'
-  if (code !== 'E_STORAGE_CORRUPT') return undefined
+  if (details?.kind !== 'damaged-database') return undefined
   const { data, memory } = await pathsOf(io)
-  if (hint === mainDatabaseRemedy(data)) return 'db'
-  return hint === journalRemedy(memory) ? 'journal' : undefined
+  if (details.subject === data) return 'db'
+  return details.subject === memory ? 'journal' : undefined
 }
 
-function faultOf({ code, message, hint }: CodedError): Fault {
-  return { code, message: message.replace(/^[\w ]+ did not start: /, ''), ...(hint !== undefined && { hint }) }
+function faultOf(error: CodedError): Fault {
+  const { code, hint } = error
+  const message = messageOf(error instanceof StartFailure ? error.cause : error)
+  return { code, message, ...(hint !== undefined && { hint }) }
 }
 
 /** A start that fails at the cell does not reach these stores, but the node needs them to ask the cell. */

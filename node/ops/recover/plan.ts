@@ -77,12 +77,15 @@ type Action =
 
 export type Step = Action & { text: string }
 
+/** The commands of plain advice get this node's `--path`, which would be wrong in advice for another machine. */
+export type Advice = string | { elsewhere: string }
+
 export interface Plan {
   problems: string[]
   steps: Step[]
   losses: string[]
   /** What only people can do. */
-  advice: string[]
+  advice: Advice[]
   /** What the other validators pass to `kairos recover --accept`. */
   line: string | null
   /** `wait` if the problem may pass by itself within a minute, and `stuck` if this command cannot end it here. */
@@ -93,7 +96,7 @@ export function planOf(parts: Partial<Plan>): Plan {
   return { problems: [], steps: [], losses: [], advice: [], line: null, outlook: 'fine', ...parts }
 }
 
-export function stuck(problem: string, advice: string, outlook: Plan['outlook'] = 'stuck'): Plan {
+export function stuck(problem: string, advice: Advice, outlook: Plan['outlook'] = 'stuck'): Plan {
   return planOf({ problems: [problem], advice: [advice], outlook })
 }
 

@@ -31,6 +31,7 @@ export const statusDocument = nodeDocument
     chain: chainSummary,
     memory: z.object({ rssBytes: count }),
     warnings: z.array(z.string()),
+    caveats: z.array(z.string()).exactOptional().describe('The warnings that follow only from the size of the mesh'),
     lines: z
       .array(z.object({ label: z.string(), text: z.string() }))
       .exactOptional()

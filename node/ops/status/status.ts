@@ -1,3 +1,4 @@
+import { stripRefusalMark } from '../../../protocols/admission/index.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import { version, PROTOCOL_VERSION } from '../../base/host/version.ts'
 import { cellReasons, cellSummaries, namesOf } from '../../mesh/cell/index.ts'
@@ -55,9 +56,11 @@ export async function statusOf(parts: Parts, features: Features, uptimeSeconds: 
     warnings: [
       ...twinTexts(parts),
       ...(needsRecovery(parts, chain.problem?.code) ? [RECOVER_WARNING] : []),
-      ...warningsOf(parts, chain.operators),
+      ...parts.refusals.ofThisNode().map((refusal) => refused(parts, refusal)),
+      ...listCaveats(chain.operators),
       ...features.flatMap((feature) => feature.warnings?.() ?? []),
     ],
+    caveats: listCaveats(chain.operators),
     ...(lines.length > 0 && { lines }),
   }
 }
@@ -74,18 +77,15 @@ function needsRecovery({ cell, refusals }: Parts, chainProblem = ''): boolean {
   return hasNoQuorum || /^E_(MESH_NO_QUORUM|MESH_HALTED|CHAIN_RECOVERED)$/.test(chainProblem)
 }
 
-function warningsOf(parts: Parts, operators: number): string[] {
-  const warnings = parts.refusals.ofThisNode().map((refusal) => refused(parts, refusal))
-  if (operators < OPERATORS_FOR_ONE_FAULT) {
-    warnings.push(
-      `a mesh of ${operators} operator${operators === 1 ? '' : 's'} tolerates no Byzantine operator; four tolerate one`,
-    )
-  }
-  return warnings
+function listCaveats(operators: number): string[] {
+  if (operators >= OPERATORS_FOR_ONE_FAULT) return []
+  return [
+    `a mesh of ${operators} operator${operators === 1 ? '' : 's'} tolerates no Byzantine operator; four tolerate one`,
+  ]
 }
 
 function refused(parts: Parts, { peerId, code, message }: Refusal): string {
-  const reason = message.replace(`[${code}] the peer refused this node: `, '')
+  const reason = stripRefusalMark(message)
   return `${peerId === undefined ? 'a peer' : namesOf(parts)(peerId)} refused this node: ${reason} (${code})`
 }
 

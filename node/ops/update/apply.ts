@@ -1,7 +1,7 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { beginPeriod, claimUntil } from '../../files/pins/index.ts'
-import { PAUSE_ADVICE, stable } from '../maintenance/index.ts'
+import { stable } from '../maintenance/index.ts'
 import type { Board } from './board.ts'
 import { updateSet } from './commands.ts'
 import type { Driver } from './driver.ts'
@@ -111,7 +111,7 @@ async function refusePause(node: NodeContext, view: View, signal: AbortSignal): 
   for (const { peerId: peer } of awakeOf(view)) {
     const { missing } = await stability.askToStop({ peer, allowPause: false, dryRun: true }, signal)
     // The chain may need a member only until the others have caught up.
-    const pause = missing.find(({ check, message }) => check !== 'chain' && message.includes(PAUSE_ADVICE))
+    const pause = missing.find(({ check, isPause }) => check !== 'chain' && isPause)
     if (pause !== undefined)
       throw new CodedError('E_NOT_STABLE', `the update cannot restart every member: ${pause.message}`)
   }

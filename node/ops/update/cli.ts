@@ -1,6 +1,7 @@
 import type { Command } from 'commander'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { sleep } from '../../../protocols/shared/pause.ts'
+import { needsRestartByHand } from '../../../protocols/shared/released-texts.ts'
 import { createClient, preferSocket } from '../../base/cli/client.ts'
 import type { Io } from '../../base/cli/io.ts'
 import { durationArgument, examples, type Register } from '../../base/cli/program.ts'
@@ -18,7 +19,6 @@ import {
   type UpdateDocument,
 } from './routes.ts'
 import { stepText, updateText } from './text.ts'
-import { RESTART_BY_HAND } from './view.ts'
 import { resolvePaths } from '../../base/config/paths.ts'
 import { withProof } from './local-proof.ts'
 
@@ -70,7 +70,7 @@ export const register: Register = (program, io) => {
 /** @returns the members that are still on trial, if none of them can restart by itself */
 function waitingForPeople(rollout: UpdateDocument['rollout']): string[] {
   const left = rollout?.members.filter(({ step }) => step === 'trying' || step === 'passed') ?? []
-  return left.every(({ note }) => note?.startsWith(RESTART_BY_HAND)) ? left.map(({ name }) => name) : []
+  return left.every(({ note }) => needsRestartByHand(note)) ? left.map(({ name }) => name) : []
 }
 
 function requireReturned({ rollout }: UpdateDocument): void {

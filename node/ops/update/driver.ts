@@ -1,5 +1,6 @@
 import { sleeps } from '../../../consensus/cell-state/index.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
+import { RESTART_BY_HAND } from '../../../protocols/shared/released-texts.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { endTrial, ownFormats } from '../../base/host/trial.ts'
 import { version } from '../../base/host/version.ts'
@@ -15,7 +16,7 @@ import { confirm, hasTurn, nextAction, report, type Action, type Self } from './
 import { Releases, type StageRequest } from './stage.ts'
 import type { Trust } from './trust.ts'
 import { isOlder } from './versions.ts'
-import { RESTART_BY_HAND, type Rollout, type Step, type View } from './view.ts'
+import type { Rollout, Step, View } from './view.ts'
 
 /** Waiting does not mend these, so they halt the rollout. */
 export const LASTING = /^E_UPDATE_(RELEASE|UNTRUSTED|BY_HAND|LAUNCH)$/

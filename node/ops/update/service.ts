@@ -1,5 +1,6 @@
 import { featureMapKeys } from '../../../consensus/cell-state/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { needsRestartByHand } from '../../../protocols/shared/released-texts.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
@@ -20,7 +21,6 @@ import { applyUpdate, rollBackUpdate, showUpdate, trustRoot, type UpdateDocument
 import { membersWhere, type UpdateStatus } from './update-status.ts'
 import { Trust } from './trust.ts'
 import { isOlder } from './versions.ts'
-import { RESTART_BY_HAND } from './view.ts'
 import { OWNER } from '../../base/http/caller.ts'
 import { takeProof } from './local-proof.ts'
 
@@ -191,8 +191,7 @@ function checksOf({ node, board, driver }: Updates, follower: Follower): Finding
       bad,
     )
   const { note } = members.find(({ peerId }) => peerId === node.membership.self.peerId) ?? {}
-  if (note?.startsWith(RESTART_BY_HAND) === true)
-    return finding(`this node still runs ${version}: ${note}`, 'restart the node by hand')
+  if (needsRestartByHand(note)) return finding(`this node still runs ${version}: ${note}`, 'restart the node by hand')
   if (root !== undefined && own?.digest !== root.digest)
     return finding(
       'this node lacks the root of trust that was chosen last in its cell',

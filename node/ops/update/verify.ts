@@ -89,11 +89,13 @@ async function chosenRoot(fetcher: BlockFetcher, anchor: Anchor): Promise<Buffer
 function reasonOf(error: unknown, missing: string | undefined): string {
   const message = messageOf(error).replace(/^Unable to load .*? error \w*Error: /, '')
   if (message === NOT_FOUND) return `it has no ${missing}`
+  // oxlint-disable kairos/no-english-match -- the texts are from tuf-js
   if (/is expired/.test(message)) return `it has expired (${message})`
   if (/less than current version/.test(message))
     return 'it is older than a release that this node has already verified, so it must be signed again'
   if (/was signed by/.test(message)) return `too few trusted keys have signed it, or it was altered (${message})`
   return /Expected (hash|length)|JSON/.test(message) ? `it was altered (${message})` : message
+  // oxlint-enable kairos/no-english-match
 }
 
 async function* checked(

@@ -27,9 +27,6 @@ const rollout = release.extend({
   trialS: z.number(),
 })
 
-/** The note of a member that cannot go back by itself. */
-export const RESTART_BY_HAND = 'its key needs a passphrase, so it goes back when somebody restarts it'
-
 export const STEPS = ['fetching', 'staged', 'trying', 'passed', 'done', 'failed'] as const
 
 /** How far a member has come in the rollout `id`. Only that member writes it. */

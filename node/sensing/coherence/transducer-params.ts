@@ -121,8 +121,12 @@ function checkRanges(config: TransducerConfig, threshold: number, relativeBandwi
   require(Math.abs(config.omega) <= MAX_OMEGA, 'omega', `a number of rad/s, at most ${MAX_OMEGA}`)
   require(threshold > 0 && threshold < 1, 'threshold', 'between 0 and 1')
   require(relativeBandwidth > 0 && relativeBandwidth <= 1, 'bandwidth', 'above 0 and at most 1')
-  require(duration === undefined || (duration > 0 && duration < Infinity), 'window', 'a positive number of seconds')
-  require(isCount(samples, MAX_WINDOW_SAMPLES), 'window', `a whole number of samples from 1 to ${MAX_WINDOW_SAMPLES}`)
+  require(duration === undefined ||
+    (duration > 0 && duration < Infinity), 'window', 'a positive number of seconds', 'window.duration')
+  require(isCount(
+    samples,
+    MAX_WINDOW_SAMPLES,
+  ), 'window', `a whole number of samples from 1 to ${MAX_WINDOW_SAMPLES}`, 'window.samples')
   require(isCount(lag, MAX_LAG), 'lag', `a whole number of samples from 1 to ${MAX_LAG}`)
   require(step === undefined || (step > 0 && step < Infinity), 'step', 'a positive number of seconds')
 }
@@ -131,7 +135,10 @@ function isCount(value: number, limit: number): boolean {
   return Number.isInteger(value) && value >= 1 && value <= limit
 }
 
-function require(condition: boolean, name: string, what: string): void {
+function require(condition: boolean, name: string, what: string, subject = name): void {
   if (condition) return
-  throw new CodedError('E_TRANSDUCER_CONFIG', `${name} is out of range`, { hint: `${name} must be ${what}` })
+  throw new CodedError('E_TRANSDUCER_CONFIG', `${name} is out of range`, {
+    hint: `${name} must be ${what}`,
+    details: { kind: 'out-of-range', subject },
+  })
 }

@@ -1,5 +1,5 @@
 import { DEFAULT_SIGNAL } from '../../../protocols/signals/index.ts'
-import { good, warning, type Finding } from '../../base/host/findings.ts'
+import { good, warning, type Finding, withSubject } from '../../base/host/findings.ts'
 import type { Metrics } from '../../base/telemetry/metrics.ts'
 import type { SignalComparison } from './routes.ts'
 import { gapText, showCommand } from './text.ts'
@@ -12,6 +12,8 @@ export function findingsOf(signals: readonly SignalComparison[], self: string, n
   const findings = signals.flatMap(({ name, input, sites }) => {
     if (input === null) return []
     const check = `signal ${name}`
+    const ofCell = (message: string, remedy: string): Finding =>
+      withSubject(warning(check, message, remedy), { kind: 'signal', name, isOfCell: true })
     const own = sites.find(({ peerId }) => peerId === self)!
     const named = (state: string): string =>
       sites.flatMap((site) => (site !== own && site.state === state ? [site.name] : [])).join(', ')
@@ -20,15 +22,16 @@ export function findingsOf(signals: readonly SignalComparison[], self: string, n
     const isDefault = name === DEFAULT_SIGNAL
     if (!isDefault && own.state === 'stalled') {
       const cause = input.problem ?? 'the readings have stopped'
-      return [warning(check, `stalled: ${cause}`, `check the sensor and its connection (${input.source})`)]
+      return [ofCell(`stalled: ${cause}`, `check the sensor and its connection (${input.source})`)]
     }
     // A device that sends only what has changed may not have sent the field yet.
     const isEarly = (input.skipped ?? 0) > 0 && input.readings + input.dropped + input.bad === 0
     if (isEarly) return [good(check, `waiting for the first reading: ${input.problem}`)]
-    if (!isDefault && input.problem !== null) return [warning(check, input.problem, `check what the sensor sends`)]
-    if (named('stalled') !== '') return [warning(check, `stalled at ${named('stalled')}`, `${look} on that node`)]
+    if (!isDefault && input.problem !== null)
+      return [withSubject(warning(check, input.problem, `check what the sensor sends`), { kind: 'signal', name })]
+    if (named('stalled') !== '') return [ofCell(`stalled at ${named('stalled')}`, `${look} on that node`)]
     if (named('different') !== '')
-      return [warning(check, `another rhythm or slot at ${named('different')}`, `${look}, and use the same settings`)]
+      return [ofCell(`another rhythm or slot at ${named('different')}`, `${look}, and use the same settings`)]
     return isDefault ? [] : [good(check, own.state === 'waiting' ? 'waiting for the first slot' : 'readings arrive')]
   })
   return [...findings, ...signals.flatMap((signal) => gapFindings(signal, nowMs))]

@@ -71,6 +71,7 @@ function readLimits(lines: readonly string[], fact: string, block: number): { ri
   for (const line of lines) {
     const [, name, action, hex = ''] = RIGHT.exec(line) ?? []
     if (name === fact) limits.rights.push({ action: action!, prefix: textOf(hex, block) })
+    // oxlint-disable-next-line kairos/no-english-match -- this is Datalog
     else limits.expires = Math.min(limits.expires, Date.parse(EXPIRY.exec(line)?.[2] ?? ''))
     if (Number.isNaN(limits.expires)) throw outsideGrammar(block)
     if (limits.rights.length > MAX_RIGHTS)

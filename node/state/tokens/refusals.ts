@@ -1,6 +1,5 @@
-import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
+import { CodedError, isCase, messageOf } from '../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import { EXPIRED } from './token-status.ts'
 import type { Tokens } from './types.ts'
 
 /**
@@ -9,11 +8,12 @@ import type { Tokens } from './types.ts'
  */
 export function withLastingExpiry({ clock }: NodeContext, check: Tokens['authenticate']): Tokens['authenticate'] {
   const refuse = async (error: unknown): Promise<never> => {
-    if (codeOf(error) !== 'E_UNAUTHORIZED' || !messageOf(error).startsWith(EXPIRED)) throw error
+    if (!isCase(error, 'token-expired')) throw error
     await clock.remember()
     if (!clock.isUnconfirmed) throw error
     throw new CodedError('E_UNAUTHORIZED', messageOf(error), {
       hint: 'the clock of this node is unconfirmed, so it goes by the later time; ask the operator to look at `kairos time`',
+      details: error.details,
     })
   }
   return (proof) => {

@@ -4,7 +4,6 @@ import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Grant } from './blocks.ts'
 import { endOf, keys, MAX_KEYS, records, stolen } from './commands.ts'
 
-export const EXPIRED = 'the token expired'
 const REASONS = {
   revoked: 'the token was revoked',
   stolen: 'the token was issued by a member that was removed as stolen',
@@ -63,6 +62,9 @@ export function tokensAt(tree: Tree, subject: string, index: number): string[] {
 export function endError(standing: TokenStatus, { expires }: Grant, now: number): CodedError | undefined {
   if (standing === 'valid' && now < expires) return undefined
   const isExpired = standing === 'valid' || now >= expires
-  const message = isExpired ? `${EXPIRED} at ${new Date(expires).toISOString()}` : REASONS[standing]
-  return new CodedError('E_UNAUTHORIZED', message, { hint: 'ask the operator for a new token: `kairos token create`' })
+  const message = isExpired ? `the token expired at ${new Date(expires).toISOString()}` : REASONS[standing]
+  return new CodedError('E_UNAUTHORIZED', message, {
+    hint: 'ask the operator for a new token: `kairos token create`',
+    details: isExpired ? { kind: 'token-expired' } : undefined,
+  })
 }

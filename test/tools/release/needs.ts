@@ -17,6 +17,7 @@ export function pathFor({ conda = {} }: Suite): string {
 function missingFromDebian({ debian }: Suite): string[] {
   return (debian?.split(' ') ?? []).filter((name) => {
     const { error, stdout } = spawnSync('dpkg-query', ['-W', '-f', '${Status}', name], { encoding: 'utf8' })
+    // oxlint-disable-next-line kairos/no-english-match -- the text is from dpkg
     return error === undefined && !stdout.includes('ok installed')
   })
 }

@@ -17,8 +17,8 @@ describe('events of the cell', () => {
     const head = { type: 'cell', cell: 'alpha' }
     expect(after({ commitIndex: 21 })).to.deep.equal([])
     // Its number is in the log before it is known whose it is.
-    expect(after({ learners: ['raft id 2'] })).to.deep.equal([])
-    expect(after({ learners: [ALPHA_2] })).to.deep.equal([
+    expect(after({ learners: ['raft id 2'], unidentified: ['raft id 2'] })).to.deep.equal([])
+    expect(after({ learners: [ALPHA_2], unidentified: undefined })).to.deep.equal([
       { ...head, change: 'joined', peerId: ALPHA_2, name: 'alpha-2' },
     ])
     expect(after({ learners: [], voters: [ALPHA_1, ALPHA_2] })).to.deep.equal([

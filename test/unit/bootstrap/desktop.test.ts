@@ -17,7 +17,7 @@ import {
   type Folder,
   type View,
 } from '../../../bootstrap/desktop/controller/status.ts'
-import { reasonOf } from '../../../node/files/folders/sync/disk.ts'
+import { findCause } from '../../../node/files/folders/sync/causes.ts'
 import type { Preview } from '../../../node/mesh/membership/preview.ts'
 import type { Alert } from '../../../node/ops/alerts/routes.ts'
 
@@ -49,7 +49,7 @@ const alert = (more: Partial<Alert> = {}) =>
     isSilenced: false,
     ...more,
   }) as Alert
-const BY_HAND = { state: 'paused', reason: 'it was paused by hand' } as const
+const BY_HAND = { state: 'paused', reason: 'any words', causes: ['paused-by-hand'] } as const
 const CUT_OFF = { state: 'failed', reason: "no full node of the folder's home cell a can be reached" } as const
 
 describe('the tray of the desktop application', () => {
@@ -227,20 +227,21 @@ describe('the desktop application', () => {
   })
 
   it('understands why a folder cannot write', () => {
-    const said = (code: string) => diskSentence(reasonOf(Object.assign(new Error(), { code, syscall: 'write' })))
+    const said = (code: string) => diskSentence(findCause(Object.assign(new Error(), { code, syscall: 'write' })))
     for (const code of ['ENOSPC', 'EDQUOT']) expect(said(code)).to.match(/is full/)
     for (const code of ['EACCES', 'EROFS']) expect(said(code)).to.match(/may not read or save/)
   })
 
   it('moves the port that is taken', () => {
     const code = 'E_PORT_TAKEN'
-    expect(settingFor({ code, message: '', hint: 'choose another one with api.port' }, 5)).to.eql(['api.port', '5'])
-    const message =
-      'network did not start: cannot listen on /ip4/0.0.0.0/tcp/18789, /ip6/::/tcp/18789, /ip4/127.0.0.1/tcp/0/ws: a port is in use'
-    expect(settingFor({ code, message }, 5)).to.eql([
-      'network.listen',
-      '/ip4/0.0.0.0/tcp/5,/ip6/::/tcp/5,/ip4/127.0.0.1/tcp/0/ws',
+    expect(settingFor({ code, message: '', details: { kind: 'taken-port', subject: 'api.port' } }, 5)).to.eql([
+      'api.port',
+      '5',
     ])
+    const values = ['/ip4/0.0.0.0/tcp/18789', '/ip6/::/tcp/18789', '/ip4/127.0.0.1/tcp/0/ws']
+    expect(
+      settingFor({ code, message: '', details: { kind: 'taken-address', subject: 'network.listen', values } }, 5),
+    ).to.eql(['network.listen', '/ip4/0.0.0.0/tcp/5,/ip6/::/tcp/5,/ip4/127.0.0.1/tcp/0/ws'])
   })
 
   it('is on battery only while the computer’s own battery discharges without a charger', () => {

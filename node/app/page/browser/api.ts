@@ -1,3 +1,5 @@
+import type { ErrorDetails } from '../../../../protocols/shared/errors.ts'
+import { readDetails } from '../../../../protocols/shared/released-texts.ts'
 import type { DocumentOf, GivenParams, Route, RowOf } from '../../../base/http/route.ts'
 import { FrameReader, FRAMES_HEADER } from '../../../base/http/frames.ts'
 import { addressOf } from './address.ts'
@@ -8,11 +10,13 @@ export class ApiError extends Error {
   override readonly name = 'ApiError'
   readonly code: string
   readonly hint: string | undefined
+  readonly details: ErrorDetails | undefined
 
-  constructor(code: string, message: string, hint?: string) {
+  constructor(code: string, message: string, hint?: string, details?: ErrorDetails) {
     super(message)
     this.code = code
     this.hint = hint
+    this.details = details
   }
 
   /** `JSON.stringify` would omit an error's message. */
@@ -105,15 +109,15 @@ export async function send(path: string, init: RequestInit): Promise<Response> {
 }
 
 interface Refusal {
-  error: { code: string; message: string; hint?: string }
+  error: { code: string; message: string; hint?: string; details?: ErrorDetails }
 }
 
 function isRefusal(value: unknown): value is Refusal {
   return value !== null && typeof value === 'object' && 'error' in value && Object.keys(value).length === 1
 }
 
-function errorIn({ error: { code, message, hint } }: Refusal): ApiError {
-  return new ApiError(code, message, hint)
+function errorIn({ error }: Refusal): ApiError {
+  return new ApiError(error.code, error.message, error.hint, readDetails(error))
 }
 
 export function queryOf(params: object): string {

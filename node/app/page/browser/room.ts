@@ -16,7 +16,7 @@ export abstract class Room extends PageElement {
 
 /** Whether the node's role or the limits of its invitation exclude what was asked for. That is no fault. */
 export function isExcluded(error: ApiError | undefined): boolean {
-  return error?.code === 'E_NOT_IN_ROLE' || (error?.code === 'E_FORBIDDEN' && /\blimited\b/.test(error.message))
+  return error?.code === 'E_NOT_IN_ROLE' || error?.details?.kind === 'limited-node'
 }
 
 /** A placeholder for data that is not known yet. It shows the error, or that the data is loading. */

@@ -1,4 +1,4 @@
-import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { CodedError, type ErrorDetails } from '../../../../protocols/shared/errors.ts'
 import { MAX_MESSAGE_BYTES } from '../limits.ts'
 import type { Dial, Wire } from './types.ts'
 
@@ -22,8 +22,8 @@ export class NodeError extends CodedError {
   /** The status that HTTP would have given. */
   readonly status: number
 
-  constructor(message: string, data: { code?: string; hint?: string; status?: number } = {}) {
-    super(data.code ?? 'E_INTERNAL', message, { hint: data.hint })
+  constructor(message: string, data: { code?: string; hint?: string; details?: ErrorDetails; status?: number } = {}) {
+    super(data.code ?? 'E_INTERNAL', message, { hint: data.hint, details: data.details })
     this.status = data.status ?? 500
   }
 }

@@ -46,6 +46,7 @@ export function systemd(service: Service): Manager {
 
 /** A person may have written a unit of the same name. */
 function refuseForeign(file: string): void {
+  // oxlint-disable-next-line kairos/no-english-match -- this mark is part of the file format
   if (existsSync(file) && !readFileSync(file, 'utf8').startsWith(MARK))
     throw new CodedError('E_SERVICE', `${file} was not written by kairos, so it is left as it is`, {
       hint: 'manage that unit with systemctl --user, or disable it and move its file away',

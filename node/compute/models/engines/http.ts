@@ -120,9 +120,11 @@ function refusal({ name }: Server, status: number, text: string): CodedError {
   const error = parseJson(text)?.['error']
   const stated = isObject(error) ? error['message'] : error
   const message = (typeof stated === 'string' ? stated : `the status is ${status}`).slice(0, 500)
+  // oxlint-disable-next-line kairos/no-english-match -- the text is from the engine
   if (TOO_LONG.test(message)) return tooLong(message.replace(/[.,] (try increasing it|increase the physical).*/, ''))
   // llama-server reports a request that it cannot parse as an error of its own.
   const isInput =
+    // oxlint-disable-next-line kairos/no-english-match -- the text is from the engine
     [400, 422].includes(status) || /json\.exception|Jinja|not supported|Failed to parse (messages|tools)/i.test(message)
   if (isInput) return new CodedError('E_MODEL_INPUT', `${name} refuses the request: ${message}`)
   return new CodedError(status === 429 ? 'E_MODEL_BUSY' : 'E_ENGINE', `${name} failed: ${message}`)

@@ -20,6 +20,7 @@ const UNUSED = {
 export function isHtml(name: string, text: string): boolean {
   return (
     /\.(x?html?|svg)$/i.test(name) ||
+    // oxlint-disable-next-line kairos/no-english-match -- this is HTML
     /^\s*(<\?xml[^>]*>\s*)?<(!doctype html|html|head|body)\b/i.test(text.slice(0, 512))
   )
 }

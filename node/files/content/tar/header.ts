@@ -85,6 +85,7 @@ export function decodePax(record: Uint8Array): Partial<TarHeader> {
     if (key === 'linkpath') found.link = nameOf(value)
     if (key === 'size') found.size = checkedSize(Number(text(value)))
     if (key === 'mtime' && /^-?\d+(\.\d+)?$/.test(text(value))) found.mtime = text(value)
+    // oxlint-disable-next-line kairos/no-english-match -- this is a file format
     if (key === 'comment' && text(value).startsWith(STORED_MODE)) found.mode = octal(value.subarray(STORED_MODE.length))
     at += length
   }

@@ -239,6 +239,7 @@ export class Folders {
     const other = this.joined.values().find(({ record }) => overlaps(record.directory, directory))?.record
     if (other === undefined) return directory
     throw new CodedError('E_FOLDER_PATH', `${given} overlaps the folder "${other.name}" in ${other.directory}`, {
+      details: { kind: 'overlap' },
       hint:
         other.directory === directory
           ? `it is a folder already; if its key file is lost or empty now, run "kairos folder key add ${other.name} --key-file FILE"`

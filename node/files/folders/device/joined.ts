@@ -180,7 +180,10 @@ export class Joined {
     const { id, cell, name, directory, only } = this.record
     const counts = { files, bytes, pending, conflictCopies: conflicts.length, ...(only && { only }) }
     const waiting = waitingOf(this.#device.node, cell, status)
-    return { name, id, cell, directory, state, reason: reason ?? null, version: version ?? null, ...counts, ...waiting }
+    const cause = waiting === undefined ? status.cause : 'home-unreachable'
+    const causes = [...new Set([cause ?? [], status.skipCauses ?? []].flat())]
+    const why = { reason: reason ?? null, ...((reason !== undefined || status.skipped.length > 0) && { causes }) }
+    return { name, id, cell, directory, state, ...why, version: version ?? null, ...counts, ...waiting }
   }
 
   #report(): void {

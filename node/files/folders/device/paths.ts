@@ -53,7 +53,10 @@ export async function usableDirectory(paths: Paths, given: string, { mustExist =
     throw refusal(`${given} is not a directory`, 'name a directory on the machine of the node')
   for (const own of [paths.root, paths.data, paths.blocks])
     if (overlaps(directory, await realPathOf(resolve(own))))
-      throw refusal(`${given} overlaps the node's own directory ${own}`, 'choose a directory beside it')
+      throw new CodedError('E_FOLDER_PATH', `${given} overlaps the node's own directory ${own}`, {
+        hint: 'choose a directory beside it',
+        details: { kind: 'overlap' },
+      })
   await requireWritable(directory)
   return directory
 }

@@ -30,6 +30,12 @@ const folder = named
     directory: z.string(),
     state: z.enum(['syncing', 'in sync', 'incomplete', 'paused', 'failed']),
     reason: z.string().nullable(),
+    causes: z
+      .array(z.string())
+      .optional()
+      .describe(
+        'Why it has stopped or skips files: paused-by-hand, mass-change, home-unreachable, marker-missing, disk-full, disk-denied or reader-only',
+      ),
     waitingFor: z
       .array(z.string())
       .optional()

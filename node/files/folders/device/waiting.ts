@@ -6,7 +6,7 @@ import type { FolderRow } from './routes.ts'
 
 export const UNANSWERED = /^E_(NO_QUORUM|PEER_UNREACHABLE|STOPPING)$/
 
-/** Programs and earlier pages know this situation by the state `failed` and the words "can be reached". */
+/** Programs that were written before `causes` know this situation by the state `failed` and the words "can be reached". */
 export function waitingOf(
   node: NodeContext,
   cell: string,

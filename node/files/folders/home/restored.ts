@@ -1,5 +1,6 @@
 /** What a restore of the cell can leave behind: folders that are behind their hosts, and folders without an owner. */
 import { generationOf, isLeftBehind, rosterEntry, type Tree } from '../../../../consensus/cell-state/index.ts'
+import { reportsStaleHead } from '../../../../protocols/shared/released-texts.ts'
 import { warning, type Finding } from '../../../base/host/findings.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { originOf } from '../../../mesh/cell/index.ts'
@@ -7,11 +8,7 @@ import { copiesOf } from '../../pins/index.ts'
 import { folderRoles, folders } from './commands.ts'
 import { subjectOf } from './records.ts'
 
-/** The agreed report has no error code, and hosts of every release use these words. */
-export const isStale = ({ state, message }: { state: string; message: string }): boolean =>
-  state === 'refused' && message.includes('refuses the head')
-
-export const isBehindHost = (tree: Tree, id: string): boolean => copiesOf(tree, subjectOf(id)).some(isStale)
+export const isBehindHost = (tree: Tree, id: string): boolean => copiesOf(tree, subjectOf(id)).some(reportsStaleHead)
 
 export const adviceWhenBehind = (id: string): string =>
   `this cell was restored from an older state, and a device that owns and syncs the folder now merges the host's version. ` +

@@ -2,6 +2,7 @@ import { generationOf } from '../../../../consensus/cell-state/index.ts'
 import type { FolderAnswers, FolderRequest } from '../../../../protocols/folders/index.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { Pause } from '../../../../protocols/shared/pause.ts'
+import { reportsStaleHead } from '../../../../protocols/shared/released-texts.ts'
 import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
 import { holds, requireRight, type Limit } from '../../../base/host/member-limit.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
@@ -14,7 +15,7 @@ import { versionsOf } from './deltas.ts'
 import type { DeviceReports } from './device-reports.ts'
 import { HistorySizes } from './history-size.ts'
 import type { Links } from './links.ts'
-import { adviceWhenBehind, isBehindHost, isStale, orphansOf } from './restored.ts'
+import { adviceWhenBehind, isBehindHost, orphansOf } from './restored.ts'
 import { roomOf } from './room.ts'
 import {
   changeFolder,
@@ -191,7 +192,7 @@ export class HomeServer {
     const hosts = folder.hosts.map(({ host, version }) => {
       const { state = 'fetching', message: own, fault } = copies[subject]?.find((copy) => copy.host === host) ?? {}
       const said = own || (fault ? `at ${fault.at}, ${fault.message}` : '')
-      const message = isStale({ state, message: said }) ? `${said}; ${adviceWhenBehind(id)}` : said
+      const message = reportsStaleHead({ state, message: said }) ? `${said}; ${adviceWhenBehind(id)}` : said
       const isBehind = state === 'held' && version !== folder.version
       return { host, state: isBehind ? ('fetching' as const) : state, message: message.slice(0, 2048), version }
     })

@@ -4,6 +4,7 @@ import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { shrinkHeap } from '../../../base/host/heap.ts'
 import { isOwnProcess } from '../../../base/host/own-process.ts'
 import { BusyFiles } from './busy-files.ts'
+import { findCause, type Cause } from './causes.ts'
 import { Chores } from './chores.ts'
 import { codeOf, realDisk, reasonOf } from './disk.ts'
 import { Healer } from './healer.ts'
@@ -31,10 +32,13 @@ const MAX_ROUNDS = 10
 const SHRINK_FILES = 10_000
 
 const PAUSES = {
-  'by hand': 'it was paused by hand',
-  'mass change':
-    'over 100 files and a quarter of the folder vanished or changed on this device; check the files, then resume the folder to send the changes',
-}
+  'by hand': { cause: 'paused-by-hand', reason: 'it was paused by hand' },
+  'mass change': {
+    cause: 'mass-change',
+    reason:
+      'over 100 files and a quarter of the folder vanished or changed on this device; check the files, then resume the folder to send the changes',
+  },
+} as const
 
 export type RunningSync = FolderSync & { readonly trash: Trash }
 
@@ -60,7 +64,7 @@ class Loop implements RunningSync {
   #isRunning = false
   /** Whether something has happened that no finished round has seen. */
   #isDue = true
-  #failure: { reason: string; code: string } | undefined
+  #failure: { reason: string; code: string; cause: Cause | undefined } | undefined
   #retries = 0
   #filesAtShrink = 0
   #firstHintMs: number | undefined
@@ -89,14 +93,15 @@ class Loop implements RunningSync {
   }
 
   status(): SyncStatus {
-    const { folder, skipped, transfer, version } = this.#merger
+    const { folder, skipped, causes, transfer, version } = this.#merger
     const { paused } = folder.index.notes
     const { delayed } = this.#busy
     const delayedBytes = delayed.values().reduce((sum, size) => sum + size, 0)
     const known = this.known()
     return {
       state: this.#state(),
-      ...(paused === null ? this.#failure : { reason: PAUSES[paused] }),
+      ...(paused === null ? this.#failure : PAUSES[paused]),
+      ...(causes.length > 0 && { skipCauses: causes }),
       ...(version === undefined ? {} : { version }),
       files: known.files,
       bytes: known.bytes,
@@ -283,7 +288,7 @@ class Loop implements RunningSync {
       return outcome
     } catch (error) {
       if (signal.aborted || error instanceof StaleContent) return 'again'
-      this.#failure = { reason: reasonOf(error), code: codeOf(error) }
+      this.#failure = { reason: reasonOf(error), code: codeOf(error), cause: findCause(error) }
       return 'later'
     }
   }

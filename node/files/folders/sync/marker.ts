@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { mkdir, rmdir, unlink } from 'node:fs/promises'
 import { join } from 'node:path'
 import { syncDirectory, writeFileDurable } from '../../../base/storage/files.ts'
+import { Stoppage } from './causes.ts'
 import { readText, realDisk, type Disk, type Facts } from './disk.ts'
 import { OWN_DIRECTORY, TRASH_DIRECTORY } from './names.ts'
 
@@ -28,7 +29,8 @@ export async function unmarkFolder(directory: string, marker: string): Promise<v
 export async function checkMarker(disk: Disk, directory: string, marker: string): Promise<Facts> {
   const facts = await disk.stat(markerFile(directory))
   if (facts !== undefined && (await readText(disk, markerFile(directory))) === marker) return facts
-  throw new Error(
+  throw new Stoppage(
+    'marker-missing',
     `the marker ${OWN_DIRECTORY}/id is missing or belongs to another folder; mount the disk, or remove the folder and join it again`,
   )
 }

@@ -1,5 +1,6 @@
 import { IS_WINDOWS } from '../../../base/system/system.ts'
 import type { BusyFiles } from './busy-files.ts'
+import { Stoppage, type Cause } from './causes.ts'
 import type { Disk } from './disk.ts'
 import { Folder } from './folder.ts'
 import { meetHead } from './lineage.ts'
@@ -36,6 +37,8 @@ export class Merger {
   readonly scanner: Scanner
   version: string | undefined
   skipped: Skipped[] = []
+  /** The causes that are known of the skipped files. */
+  causes: Cause[] = []
   transfer: Transfer | undefined
   /** While this is set, a mass change goes through. It ends when the changes have been sent. */
   acceptsMassChange = false
@@ -109,7 +112,7 @@ export class Merger {
     else if (this.#massChange.isSeenIn(steps, trees, folder.options.now())) return 'mass change'
     await this.#record(steps)
     const pushes = steps.filter(isRemote)
-    const { hasMore, failures } = await this.#carryOut(
+    const { hasMore, failures, causes } = await this.#carryOut(
       steps,
       busy?.withoutDelayed(pushes, trees) ?? pushes,
       head,
@@ -118,6 +121,7 @@ export class Merger {
     busy?.noteSent(trees)
     const skips = steps.filter((step) => step.do === 'skip').map(({ path, reason }) => ({ path, reason }))
     this.skipped = [...skips, ...Array.from(failures, ([path, reason]) => ({ path, reason }))]
+    this.causes = [...new Set([...steps.flatMap((step) => (step.do === 'skip' && step.cause) || []), ...causes])]
     this.version = head.id
     if (hasMore) return 'again'
     this.acceptsMassChange = false
@@ -188,7 +192,7 @@ export class Merger {
     pushes: RemoteStep[],
     head: Version,
     signal: AbortSignal,
-  ): Promise<{ hasMore: boolean; failures: Map<string, string> }> {
+  ): Promise<{ hasMore: boolean; failures: Map<string, string>; causes: Set<Cause> }> {
     const parts = {
       folder: this.folder,
       scanner: this.scanner,
@@ -206,15 +210,18 @@ export class Merger {
     try {
       await new Pull(transfer).run(hasRules ? rules : pulls)
       if (hasRules && transfer.failures.size > 0)
-        throw new Error(`${IGNORE_FILE} could not be received: ${[...transfer.failures.values()][0]}`)
-      if (hasRules) return { hasMore: true, failures: transfer.failures }
+        throw new Stoppage(
+          [...transfer.causes][0],
+          `${IGNORE_FILE} could not be received: ${[...transfer.failures.values()][0]}`,
+        )
+      if (hasRules) return { hasMore: true, failures: transfer.failures, causes: transfer.causes }
       const push = new Push(transfer, pushes)
       const skipped = steps
         .filter((step) => step.do === 'skip' && this.#mayHoldFiles(step.path))
         .map(({ path }) => path)
       const hasMore = await push.run(head, { skipped, accepted: this.#accepted })
       this.#waiting = new Set(push.waiting.keys())
-      return { hasMore, failures: transfer.failures }
+      return { hasMore, failures: transfer.failures, causes: transfer.causes }
     } finally {
       this.transfer = undefined
     }

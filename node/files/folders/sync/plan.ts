@@ -1,3 +1,4 @@
+import type { Cause } from './causes.ts'
 import type { Ignores } from './ignore.ts'
 import { IGNORE_FILE } from './names.ts'
 import { hasNewPrivacy } from './permissions.ts'
@@ -43,7 +44,7 @@ export type Step =
   | RemoteStep
   | { do: 'record'; path: string; entry: BaseEntry | undefined }
   | { do: 'note ancestor'; path: string; file: LocalFile }
-  | { do: 'skip'; path: string; reason: string }
+  | { do: 'skip'; path: string; reason: string; cause?: Cause }
 
 const READ_ONLY = 'it was changed here, but this device may only read the folder'
 const HIDES_DIRECTORY =
@@ -99,7 +100,7 @@ class Planner {
       return remote !== undefined || !isLitter(local)
     }
     if (local?.kind === 'blocked' && local.isForeign) this.#dropBase(path)
-    if (local?.kind === 'blocked') return this.#skip(path, local.reason)
+    if (local?.kind === 'blocked') return this.#skip(path, local.reason, local.cause)
     if (this.#options.holds?.(path) === false) return this.#leaveOut(path, base, local) || remote !== undefined
     if (isLink(local) && remote !== undefined && remote.kind !== 'file' && !same(local, base)) {
       this.#dropBase(path)
@@ -132,7 +133,7 @@ class Planner {
    * @returns whether the path is left on the disk
    */
   #leaveOut(path: string, base: BaseEntry | undefined, local: LocalEntry | undefined): boolean {
-    if (local?.kind === 'blocked') return this.#skip(path, local.reason)
+    if (local?.kind === 'blocked') return this.#skip(path, local.reason, local.cause)
     if (local?.kind === 'file') {
       const { remote, ancestors } = this.#trees
       if (base === undefined && same(local, remote.get(path)) && !same(local, ancestors?.get(path)))
@@ -198,7 +199,7 @@ class Planner {
     if (base?.kind === 'directory' && news === this.#news.local)
       return remote === undefined || this.#skip(path, NAME_IN_USE)
     this.#news.local++
-    if (this.#options.readOnly) return this.#skip(path, READ_ONLY)
+    if (this.#options.readOnly) return this.#skip(path, READ_ONLY, 'reader-only')
     this.steps.splice(start, 0, { do: 'add directory', path, directory })
     if (remote !== undefined && !same(remote, base))
       this.steps.splice(start, 0, { do: 'copy aside', path, file: remote })
@@ -244,13 +245,13 @@ class Planner {
 
   #send(step: RemoteStep): true {
     this.#news.local++
-    if (this.#options.readOnly) return this.#skip(step.path, READ_ONLY)
+    if (this.#options.readOnly) return this.#skip(step.path, READ_ONLY, 'reader-only')
     this.steps.push(step)
     return true
   }
 
-  #skip(path: string, reason: string): true {
-    this.steps.push({ do: 'skip', path, reason })
+  #skip(path: string, reason: string, cause?: Cause): true {
+    this.steps.push({ do: 'skip', path, reason, ...(cause && { cause }) })
     return true
   }
 }

@@ -2,6 +2,7 @@
 
 import type { WallClock } from '../../../base/host/wall-clock.ts'
 import type { CutContent, FileTarget, SimilarFile } from '../format/index.ts'
+import type { Cause } from './causes.ts'
 import type { Linkage, LocalDirectory, LocalEntry, Privacy, Tree } from './tree.ts'
 
 export interface StoredFile extends Privacy, Linkage {
@@ -173,6 +174,9 @@ export interface SyncStatus {
   reason?: string
   /** The code of the error with which the last round failed. */
   code?: string
+  /** The `reason` for programs, if it is one that they tell apart. */
+  cause?: Cause | undefined
+  skipCauses?: Cause[]
   /** The id of the version that was last merged. */
   version?: string
   files: number

@@ -1,3 +1,4 @@
+import { findCause } from './causes.ts'
 import { Changed, hashOf, inParallel, readUnchanged, stampOf, trustedStamp } from './content.ts'
 import { isAbsence, readBytes, reasonOf, type Facts } from './disk.ts'
 import type { Folder } from './folder.ts'
@@ -260,7 +261,7 @@ export class Scanner {
   #failed(path: string, error: unknown): Blocked {
     if (error instanceof Changed || isAbsence(error)) this.hint(path)
     else this.unreadable.add(path)
-    return blocked(reasonOf(error))
+    return { ...blocked(reasonOf(error)), cause: findCause(error) }
   }
 
   /** A watch of the whole tree also reports paths in directories that are new or ignored. @returns where to look */

@@ -1,3 +1,4 @@
+import { findCause, type Cause } from './causes.ts'
 import { Changed, TransferBudget } from './content.ts'
 import { isAbsence, reasonOf } from './disk.ts'
 import type { Folder } from './folder.ts'
@@ -53,6 +54,7 @@ export interface Parts {
 export class Transfer {
   readonly progress: Progress<Work>
   readonly failures = new Map<string, string>()
+  readonly causes = new Set<Cause>()
   readonly parts: Parts
   readonly signal: AbortSignal
   readonly #budget = new TransferBudget()
@@ -85,6 +87,8 @@ export class Transfer {
     } catch (error) {
       this.signal.throwIfAborted()
       this.holdBack(step.path, reasonOf(error))
+      const cause = findCause(error)
+      if (cause !== undefined) this.causes.add(cause)
       if (error instanceof Changed || isAbsence(error)) this.parts.scanner.distrust(step.path)
     }
     // An upload ends with its commit.

@@ -1,3 +1,4 @@
+import type { Cause } from './causes.ts'
 import type { StoredDirectory, StoredFile } from './ports.ts'
 
 export interface Privacy {
@@ -27,6 +28,7 @@ export interface LocalFile extends Privacy, Linkage {
 export interface Blocked {
   kind: 'blocked'
   reason: string
+  cause?: Cause | undefined
   /** It is a mount point, a link or the like. When it goes, the absence of what it has replaced is no deletion. */
   isForeign?: true
 }

@@ -42,7 +42,7 @@ export async function* leaveCell(
 
 /** Whether the leader repairs pins. If it cannot be asked, assume that it does; the drain's timeout covers the rest. */
 async function leaderRepairs({ membership, network, config }: LeaveParts, { status }: CellService): Promise<boolean> {
-  if (status.leader === null) return true
+  if (status.leader === null || status.unidentified?.includes(status.leader)) return true
   if (status.leader === membership.self.peerId) return config.pins.repair
   const leader = peerIdFromString(status.leader)
   try {

@@ -6,7 +6,7 @@ import { promisify } from 'node:util'
 import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
 import { printable } from '../../../base/cli/text.ts'
 import type { Proof } from '../types.ts'
-import { Refusal, type Problem } from './problems.ts'
+import { Refusal, type Problem, Unreached } from './problems.ts'
 import { createProof } from './signing.ts'
 
 const PRESENT_MS = 600_000
@@ -54,7 +54,7 @@ export function byHandshake(proofs: Map<string, Proof>, port: number): Solver {
         )
       const point = isIP(host) === 0 ? `point ${host} at this machine, ` : ''
       const open = `open port 443 in the firewall, and forward it to port ${port} of this machine without a proxy that ends TLS`
-      return new Refusal(
+      return new Unreached(
         `has not reached this node at port 443 of ${host}`,
         problem,
         `${point}${open}; then run \`kairos https renew\``,

@@ -57,6 +57,9 @@ export class Refusal extends CodedError {
   }
 }
 
+/** The authority has refused because its connection did not arrive at this node. */
+export class Unreached extends Refusal {}
+
 /** What the client adds to an error that an answer has caused. */
 export interface Answered {
   status?: number

@@ -223,6 +223,7 @@ export class Reconnect implements Service {
       postpone(target, target.attempt + 1)
       if (this.#isNeeded(key)) target.dueMs = Math.min(target.dueMs, machineTime() + NEEDED_RETRY_MS)
       if (target.isAddress && target.peerId !== undefined) this.#askAgainWho(key, target)
+      // oxlint-disable-next-line kairos/no-english-match -- the text is from libp2p
       if (ANOTHER_KEY.test(messageOf(error))) this.#meetSuccessor(target)
       if (target.kind === 'hearsay' && target.attempt >= HEARSAY_ATTEMPTS) this.#targets.delete(key)
       this.#init.logger.forComponent('kairos:reconnect')('dial of %s failed: %s', key, codeOf(error))

@@ -123,7 +123,9 @@ export async function findRouter(listening: Multiaddr[], signal: AbortSignal) {
   const gateway = gateways[at]!
   const host = textOf(await callGateway(gateway, 'GetExternalIPAddress', {}, signal), 'NewExternalIPAddress') ?? ''
   if (!isIPv4(host) || host === '0.0.0.0' || scopeOfHost(host) !== 'internet')
-    throw new CodedError('E_UPNP', 'the router has no public address itself, so a port on it would not help')
+    throw new CodedError('E_UPNP', 'the router has no public address itself, so a port on it would not help', {
+      details: { kind: 'no-public-address' },
+    })
   return { gateway, port: sockets[at]!.port, host }
 }
 

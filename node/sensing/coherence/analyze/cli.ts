@@ -1,4 +1,5 @@
 import { InvalidArgumentError, Option, type Command } from 'commander'
+import type { IngestEvent } from '../ingest/events.ts'
 import { namingFlags } from './flag-words.ts'
 import { analyze, type AnalysisResult, type AnalyzeOptions } from './analyze.ts'
 import { analyzeMatrix, type MatrixOptions } from './matrix.ts'
@@ -87,15 +88,7 @@ export function registerCoherenceAnalyze(coherence: Command, io: Io): void {
       if ((flags.columns ?? flags.phaseColumns ?? flags.matrix) !== undefined) {
         return printMatrix(command, { ...flags, file, rateHz: flags.rate, periodS: flags.period }, io)
       }
-      const { rate, period, tau, tauMax, svg, ...rest } = flags
-      const options = { ...rest, file, rateHz: rate, periodS: period, tauS: tau, tauMaxS: tauMax }
-      const result = await analyze(options, { signal: io.signal, stdin: io.stdin }).catch(namingFlags)
-      for (const warning of result.warnings) io.note(`warning: ${printable(warning)}`)
-      if (svg !== undefined) {
-        const picture = Buffer.from(svgPlot(curve(result), { ...result, title: titleOf(result) }))
-        if (!(await writeOutput(io, svg, [picture], { isText: true, replaces: true }))) return
-      }
-      await io.document(result, () => describe(result, io))
+      await printAnalysis(file, flags, io)
     })
   const recording = 'bootstrap/recording/seattle-weather-hourly-normals.csv'
   const daily = `${recording} --column temperature --block 24 --rate 1/3600 --period 86400`
@@ -105,6 +98,20 @@ export function registerCoherenceAnalyze(coherence: Command, io: Io): void {
     `kairos coherence analyze ${daily} --window 364 --json`,
     `kairos coherence analyze ${recording} --matrix --block 24 --rate 1/3600 --period 86400`,
   )
+}
+
+async function printAnalysis(file: string, flags: Flags, io: Io): Promise<void> {
+  const { rate, period, tau, tauMax, svg, ...rest } = flags
+  const options = { ...rest, file, rateHz: rate, periodS: period, tauS: tau, tauMaxS: tauMax }
+  let hasTimes = false
+  const onEvent = (event: IngestEvent): void => void (hasTimes ||= event.type === 'input' && event.hasTimes === true)
+  const result = await analyze(options, { signal: io.signal, stdin: io.stdin, onEvent }).catch(namingFlags)
+  for (const warning of result.warnings) io.note(`warning: ${printable(warning)}`)
+  if (svg !== undefined) {
+    const picture = Buffer.from(svgPlot(curve(result), { ...result, title: titleOf(result) }))
+    if (!(await writeOutput(io, svg, [picture], { isText: true, replaces: true }))) return
+  }
+  await io.document(result, () => describe(result, hasTimes, io))
 }
 
 async function printMatrix(command: Command, options: MatrixOptions, io: Io): Promise<void> {
@@ -137,7 +144,7 @@ function titleOf({ threshold, falseAlarm, nEff }: AnalysisResult): string {
   return `|T|², phase-locked at ${threshold}; false alarm ≤ ${falseAlarm.toPrecision(2)} (N_eff ${nEff.toFixed(1)})`
 }
 
-function describe(result: AnalysisResult, io: Io): string {
+function describe(result: AnalysisResult, hasTimes: boolean, io: Io): string {
   const { t, magnitudeSquared, firstCollapse, intervals } = result
   const facts = list([
     ['input', result.input],
@@ -149,11 +156,11 @@ function describe(result: AnalysisResult, io: Io): string {
     ['T', `${t[0].toFixed(6)} ${t[1] < 0 ? '-' : '+'} ${Math.abs(t[1]).toFixed(6)}i`],
     ['|T|²', `${magnitudeSquared.toFixed(6)}, ${result.collapsed ? 'phase-locked' : 'not phase-locked'}`],
     ['false alarm', `noise alone reaches ${result.threshold} with probability ≤ ${result.falseAlarm.toPrecision(2)}`],
-    ['first phase lock', firstCollapse === null ? 'never' : moment(result, firstCollapse)],
+    ['first phase lock', firstCollapse === null ? 'never' : moment(hasTimes, firstCollapse)],
   ])
   const rows = intervals
     .slice(0, MAX_INTERVAL_ROWS)
-    .map(([from, to]) => [moment(result, from), moment(result, to), `${short(to - from)} s`])
+    .map(([from, to]) => [moment(hasTimes, from), moment(hasTimes, to), `${short(to - from)} s`])
   const more = intervals.length > rows.length ? `… and ${intervals.length - rows.length} more, see --json\n` : ''
   const spans = rows.length === 0 ? '' : `\n${table(['phase-locked from', 'to', 'for'], rows)}${more}`
   const { stdout } = io
@@ -163,8 +170,8 @@ function describe(result: AnalysisResult, io: Io): string {
 }
 
 /** Formats a time as a date if the recording has dates, and as seconds otherwise. */
-function moment({ input }: AnalysisResult, time: number): string {
-  const isDate = input.includes(', times as ') && time >= LEAST_DATE_S
+function moment(hasTimes: boolean, time: number): string {
+  const isDate = hasTimes && time >= LEAST_DATE_S
   return isDate ? new Date(time * 1000).toISOString().replace('.000', '') : `${short(time)} s`
 }
 

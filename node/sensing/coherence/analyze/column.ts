@@ -109,7 +109,7 @@ async function readTable(options: Options, input: AsyncIterable<Uint8Array>, sig
   reader.end()
   if (!read.values.some(Number.isFinite))
     throw new CodedError('E_INPUT_EMPTY', `${file} holds no readings`, where && { hint: 'check --where' })
-  read.isDated = read.times[0]! >= LEAST_DATE_S || reader.form.includes(', times as dates')
+  read.isDated = read.times[0]! >= LEAST_DATE_S || reader.times.form?.hasDates === true
   return read.isTimed
     ? read
     : { ...read, calendarColumn: reader.names.find((name) => name !== read.column && isCalendarName(name)) }

@@ -1,7 +1,9 @@
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { lineBytes } from '../ingest/lines.ts'
+import { GIVE_RATE } from '../ingest/remedies.ts'
 import { FILE_AHEAD } from '../ingest/sources.ts'
 import { TableReader } from '../ingest/table.ts'
+import type { TimeForm } from '../ingest/times.ts'
 import { RepeatedHour, UnsetClock } from './doubtful-times.ts'
 import { namingFlags } from './flag-words.ts'
 import type { AnalyzeOptions } from './options.ts'
@@ -69,6 +71,10 @@ export class DatedReader {
     return this.#table.form
   }
 
+  get timeForm(): TimeForm | undefined {
+    return this.#table.times.form
+  }
+
   /** Yields after each chunk of the file, so that the caller can pass the readings on. */
   async *read(file: AsyncIterable<Uint8Array>): AsyncGenerator<void> {
     try {
@@ -79,10 +85,10 @@ export class DatedReader {
       if (this.#refusal !== undefined) throw this.#refusal
     } catch (error) {
       if (!(error instanceof CodedError)) throw error
-      const hint = error.hint?.replace('the rate in place of the times', '--dates dmy or --dates mdy')
+      const hint = error.hint?.replace(GIVE_RATE, 'give --dates dmy or --dates mdy')
       namingFlags(new CodedError(error.code, error.message, { hint: hint && withoutKeys(hint) }))
     }
-    const [, change] = /daylight saving time at (.{16})/.exec(this.warnings.join()) ?? []
+    const change = this.#table.times.clockChange
     if (change !== undefined && this.#options.zone === undefined)
       throw new CodedError('E_INPUT_TIME', `the times name no zone, and the clocks seem to change at ${change}`, {
         hint: 'give the zone, such as --zone Europe/Berlin or --zone UTC',
@@ -99,8 +105,7 @@ export class DatedReader {
   }
 
   #checkDate(time: number): void {
-    if (!this.form.includes(', times as dates'))
-      throw new CodedError('E_INPUT_TIME', 'the time has no date', { hint: DATE_HINT })
+    if (!this.timeForm?.hasDates) throw new CodedError('E_INPUT_TIME', 'the time has no date', { hint: DATE_HINT })
     if (time < 0) throw new CodedError('E_INPUT_TIME', 'the time is before 1970', { hint: 'remove such rows' })
   }
 }

@@ -3,6 +3,7 @@ import { decoded } from './encoding.ts'
 import { CR, LF } from './lines.ts'
 import { excerpt, type NumberReader } from './numbers.ts'
 import { fieldsOf, type Separator } from './quotes.ts'
+import { SKIP_BAD } from './remedies.ts'
 
 /** Gives access to the cells of one row at a time. */
 export interface Cells {
@@ -118,7 +119,7 @@ export class CsvCells implements Cells {
     throw new CodedError('E_INPUT_SYNTAX', `${fields.length} fields, but ${width} columns: ${excerpt(row)}`, {
       hint: isComma
         ? 'decimal commas need quotes, or semicolons between the columns'
-        : 'correct the line, or set on_bad_sample to invalid to skip it',
+        : `correct the line, or ${SKIP_BAD} to skip it`,
     })
   }
 }

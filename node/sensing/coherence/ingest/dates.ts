@@ -1,5 +1,6 @@
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { excerpt } from './numbers.ts'
+import { GIVE_RATE } from './remedies.ts'
 
 const MONTHS = 'January February March April May June July August September October November December'.split(' ')
 const WEEKDAY = /^(?:mon|tue|wed|thu|fri|sat|sun)[a-z]*[., ]+/i
@@ -108,6 +109,6 @@ function isNextDay(days: readonly string[]): boolean | undefined {
 function eitherWay(text: string, first: number, second: number): CodedError {
   const message = `${excerpt(text)} can be ${first} ${MONTHS[second - 1]} or ${second} ${MONTHS[first - 1]}`
   return new CodedError('E_INPUT_TIME', message, {
-    hint: 'write dates as 2026-01-31, or give the rate in place of the times',
+    hint: `write dates as 2026-01-31, or ${GIVE_RATE}`,
   })
 }

@@ -7,7 +7,7 @@ export type IngestEvent =
   | { readonly type: 'loop'; readonly pass: number; readonly time: number }
   | { readonly type: 'bad-sample'; readonly line: number; readonly error: CodedError }
   /** Describes the input's format for users. It is sent at the first reading, and again at the end if more is known. */
-  | { readonly type: 'input'; readonly text: string }
+  | { readonly type: 'input'; readonly text: string; readonly hasTimes?: true }
   /** A warning about the input. */
   | { readonly type: 'warning'; readonly text: string }
   /** A reading of a live stream was dropped because of its time. */

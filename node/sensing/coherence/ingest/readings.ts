@@ -39,9 +39,13 @@ export function readings(options: ReadingsOptions): (source: AsyncIterable<LineB
       bad: (error, line) => onEvent({ type: 'bad-sample', line, error }),
       warn: (text) => onEvent({ type: 'warning', text }),
     })
+    function describeInput(): void {
+      form = reader.form
+      onEvent({ type: 'input', text: form, ...(reader.times.form && { hasTimes: true }) })
+    }
     function* taken(): Generator<Reading[]> {
       if (batch.length === 0) return
-      if (form === '') onEvent({ type: 'input', text: (form = reader.form) })
+      if (form === '') describeInput()
       yield batch
       batch = []
     }
@@ -51,7 +55,7 @@ export function readings(options: ReadingsOptions): (source: AsyncIterable<LineB
     }
     reader.end()
     yield* taken()
-    if (form !== '' && form !== reader.form) onEvent({ type: 'input', text: reader.form })
+    if (form !== '' && form !== reader.form) describeInput()
   }
 }
 

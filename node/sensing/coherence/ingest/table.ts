@@ -173,10 +173,14 @@ export class TableReader {
     return this.#format?.names ?? []
   }
 
+  get times(): Readonly<Pick<TimeReader, 'form' | 'clockChange'>> {
+    return this.#times
+  }
+
   /** How the input is written, for people. */
   get form(): string {
     const decimal = this.#numbers.decimal === ',' ? ', decimal comma' : ''
-    const times = this.#times.form === undefined ? '' : `, times as ${this.#times.form}`
+    const times = this.#times.form === undefined ? '' : `, times as ${this.#times.form.text}`
     return `${this.#format?.text ?? 'nothing'}${decimal}${times}${this.#isDescending ? ', newest first' : ''}, ${this.#encoding}`
   }
 
@@ -345,7 +349,7 @@ export class TableReader {
       return time + this.#shift
     }
     if (this.#isRestarted(time)) return this.#last + this.#step
-    if (this.#times.form?.startsWith('dates') === true) {
+    if (this.#times.form?.hasDates) {
       const back = `${Number((this.#last - this.#shift - time).toPrecision(6))} s`
       throw new CodedError('E_INPUT_TIME', `the time goes back by ${back} to ${excerpt(timeText(format).trim())}`, {
         hint: 'sort the rows by time; if the clocks were changed, give --zone (signal.zone); if the file holds several series, choose one with --where (signal.where)',

@@ -1,6 +1,7 @@
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { DateReader } from './dates.ts'
 import { excerpt, type NumberReader } from './numbers.ts'
+import { SKIP_BAD } from './remedies.ts'
 import { WallClock } from './wall-clock.ts'
 import { offsetOf, Zone } from '../../../base/host/time-zone.ts'
 
@@ -43,10 +44,22 @@ const HEADER_UNITS = [
   { header: /[ _([]h[)\]]?$/i, scale: 1 / HOUR_S, name: 'hours' },
 ]
 
+/** How a file writes its times. */
+export interface TimeForm {
+  /** The form in words. */
+  readonly text: string
+  readonly hasDates?: true
+  readonly lacksZone?: true
+}
+
+const LOCAL_MOMENTS: TimeForm = { text: 'dates and times without a zone', hasDates: true, lacksZone: true }
+const SERIAL_DAYS: TimeForm = { text: 'days of a spreadsheet' }
+const MOMENTS: TimeForm = { text: 'dates and times', hasDates: true }
+
 /** Reads times as one file writes them, each after the one before. Those without a zone count as UTC by default. */
 export class TimeReader {
-  /** how the file writes them, for people; undefined before the first */
-  form: string | undefined
+  /** It is undefined before the first time. */
+  form: TimeForm | undefined
   readonly #numbers: NumberReader
   readonly #dates: DateReader
   readonly #zone: Zone | undefined
@@ -109,11 +122,16 @@ export class TimeReader {
     return steps(-1) > Math.max(1, 2 * steps(1))
   }
 
+  /** The local time of a change of the clocks that was inferred. */
+  get clockChange(): string | undefined {
+    const wall = this.#wall?.changedAt
+    return wall === undefined ? undefined : new Date(wall * 1000).toISOString().slice(0, 16).replace('T', ' ')
+  }
+
   /** What people should know if a change of the clocks was inferred. */
   get warnings(): string[] {
-    const wall = this.#wall?.changedAt
-    if (wall === undefined) return []
-    const moment = new Date(wall * 1000).toISOString().slice(0, 16).replace('T', ' ')
+    const moment = this.clockChange
+    if (moment === undefined) return []
     return [
       `the clocks seem to change for daylight saving time at ${moment}, so later times were moved by an hour; ` +
         'give --zone (signal.zone) for exact times',
@@ -138,7 +156,7 @@ export class TimeReader {
     }
     const date = /^\d+(?:[.,]\d*)?$/.test(text) ? undefined : this.#dates.read(text)
     if (date === undefined) return this.#number(text, name)
-    this.form ??= 'dates'
+    this.form ??= { text: 'dates', hasDates: true }
     return this.#local(date)
   }
 
@@ -162,7 +180,7 @@ export class TimeReader {
     const value = this.#numbers.read(text, name)
     if (Number.isNaN(value)) throw new CodedError('E_INPUT_NUMBER', `${name} is empty`)
     if (this.#isSerial) {
-      this.form = 'days of a spreadsheet'
+      this.form = SERIAL_DAYS
       return this.#local(Math.round((value - SERIAL_1970) * DAY_S * 1000) / 1000)
     }
     if (this.#scale === undefined) {
@@ -170,7 +188,7 @@ export class TimeReader {
         (value < 1e9 ? HEADER_UNITS.find(({ header }) => header.test(name)) : undefined) ??
         UNITS.find(({ from }) => value >= from)!
       this.#scale = scale
-      this.form = form
+      this.form = { text: form }
     }
     return value / this.#scale
   }
@@ -186,8 +204,7 @@ export class TimeReader {
     const hours = this.#hours(Number(text.slice(hourAt, colon)), tail)
     const days = this.#days(date)
     if (days === undefined || !(hours <= 24 && minutes < 60 && seconds < 61)) throw unreadable(text, name)
-    this.form ??=
-      date === '' ? 'times of day' : this.#tail.isLocal ? 'dates and times without a zone' : 'dates and times'
+    this.form ??= date === '' ? { text: 'times of day' } : this.#tail.isLocal ? LOCAL_MOMENTS : MOMENTS
     const time = days + hours * HOUR_S + minutes * 60 + seconds
     if (!this.#tail.isLocal) return time - this.#tail.seconds
     return this.#wall?.next(time, date !== '') ?? time
@@ -241,6 +258,6 @@ function fractionEnd(text: string, from: number): number {
 function unreadable(text: string, name: string): CodedError {
   const hint = /:\d\d ?[A-Z]{3,4}$/.test(text)
     ? 'give the time zone with --zone (signal.zone), such as America/Chicago'
-    : 'write times as 2026-01-31 12:00 and months as 2026-01, or set on_bad_sample to invalid to skip the line'
+    : `write times as 2026-01-31 12:00 and months as 2026-01, or ${SKIP_BAD} to skip the line`
   return new CodedError('E_INPUT_NUMBER', `${name} is not a time: ${excerpt(text)}`, { hint })
 }

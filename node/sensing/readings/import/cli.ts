@@ -42,16 +42,14 @@ export function registerImport(signal: Command, io: Io): void {
       const chunks = table.chunks(asText(readSource(io, file), () => (isParquet = true)))
       if (dryRun) for await (const _ of chunks);
       else for await (const _ of createClient(io).upload(importReadings, { name, tag }, { type: BYTES_TYPE, chunks }));
-      const { column, form: found, warnings, bad, missing } = table.reader
-      const form = isParquet ? `Parquet${/, times[^,]*/.exec(found) ?? ''}` : found
+      const { column, form: found, timeForm, warnings, bad, missing } = table.reader
+      const form = isParquet ? `Parquet${timeForm ? `, times as ${timeForm.text}` : ''}` : found
       const document = { name, ...table.sums, column, form, skipped: bad, missing, warnings, dryRun: dryRun === true }
       for (const warning of warnings) io.note(`warning: ${printable(warning)}`)
       if (bad > 0) io.note(`warning: skipped ${counted(bad, 'line')} that could not be read`)
       await io.document(document, (width) => {
         const { readings, firstMs, lastMs, min, max } = table.sums
-        const zone = /without a zone/.test(form)
-          ? `; taken as ${options.zone ?? 'UTC unless the header names a zone'}`
-          : ''
+        const zone = timeForm?.lacksZone ? `; taken as ${options.zone ?? 'UTC unless the header names a zone'}` : ''
         const pairs: [string, string][] = [
           ['times', `${timeText(firstMs)} to ${timeText(lastMs)}`],
           ['values', `${min} to ${max}, from the column ${column}`],

@@ -2,6 +2,7 @@ import { setImmediate } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import { MAX_COMMIT_BYTES, MAX_COMMIT_SEGMENTS, type Answers } from '../../../../protocols/readings/index.ts'
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
+import { refusesRootVersion } from '../../../../protocols/shared/released-texts.ts'
 import { sign } from '../../../../protocols/shared/signature.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import type { Calls } from '../calls.ts'
@@ -210,8 +211,7 @@ async function commit(
     ...(tail && { merges: tail.cid }),
   }))
   await calls.cell(cell, { op: 'commit', root: rootBytes, segments }, signal).catch((cause: unknown) => {
-    // This is how a full node of 0.5.0 refuses the version of the root.
-    if (v === 1 || !/root of readings: v /.test(messageOf(cause))) throw cause
+    if (v === 1 || !refusesRootVersion(messageOf(cause))) throw cause
     throw new CodedError('E_MEMBER_OUTDATED', 'a full node of the cell cannot keep series', {
       hint: 'upgrade all full nodes of the cell',
     })

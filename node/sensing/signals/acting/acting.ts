@@ -1,6 +1,6 @@
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { sleep } from '../../../../protocols/shared/pause.ts'
-import { warning, type Finding } from '../../../base/host/findings.ts'
+import { warning, type Finding, withSubject } from '../../../base/host/findings.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import type { SignalComparison, SignalSettings, WatchRow } from '../routes.ts'
 import { showCommand } from '../text.ts'
@@ -117,13 +117,20 @@ export class Acting {
 
   findings(): Finding[] {
     const brokers = [...this.#publishers].flatMap(([name, { problem }]) =>
-      problem === undefined ? [] : warning(`signal ${name}`, problem, 'check the broker that --publish names'),
+      problem === undefined
+        ? []
+        : withSubject(warning(`signal ${name}`, problem, 'check the broker that --publish names'), {
+            kind: 'signal',
+            name,
+          }),
     )
     const rhythms = [...this.view.oscillators.own.keys()].flatMap((name) => {
       const apart = this.view.compare(name)!.sites.filter((site) => site.isOscillator && site.state === 'different')
       const message = `another rhythm at ${apart.map((site) => site.name).join(', ')}`
       const remedy = `run \`${showCommand(name)}\`, and use the same --rhythm everywhere`
-      return apart.length === 0 ? [] : warning(`signal ${name}`, message, remedy)
+      return apart.length === 0
+        ? []
+        : withSubject(warning(`signal ${name}`, message, remedy), { kind: 'signal', name, isOfCell: true })
     })
     return [...brokers, ...rhythms]
   }

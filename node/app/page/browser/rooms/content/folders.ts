@@ -39,8 +39,9 @@ const COPIES: Record<string, [tone: string, text: string]> = {
   unreachable: ['watch', t('cannot be reached')],
 }
 
-const isPausedByHand = ({ reason }: FolderRow): boolean => reason === 'it was paused by hand'
-const isCutOff = ({ state, reason }: FolderRow): boolean => state === 'failed' && /can be reached/.test(reason ?? '')
+const isPausedByHand = ({ causes = [] }: FolderRow): boolean => causes.includes('paused-by-hand')
+const isCutOff = ({ state, causes = [] }: FolderRow): boolean =>
+  state === 'failed' && causes.includes('home-unreachable')
 
 function reasonOf(folder: FolderRow): TemplateResult | typeof nothing {
   if (folder.reason === null || isPausedByHand(folder)) return nothing

@@ -133,17 +133,15 @@ export function overviewOf(known: OverviewData, nodes: readonly MeshNode[]): Ove
   return { tone: 'good', notes, title: t('{0}, all is well', who) }
 }
 
-function problemsOf({ status: { ready, reasons, chain, cells, warnings } }: OverviewData): Note[] {
+function problemsOf({ status: { ready, reasons, chain, cells, warnings, caveats = [] } }: OverviewData): Note[] {
   const problems = [chain.problem, ...cells.map(({ problem }) => problem)].flatMap((problem) => problem?.message ?? [])
   const told = ready ? [] : reasons
   // A reason also says where the problem is.
   const wrong = new Set([...told, ...problems.filter((problem) => !told.some((reason) => reason.includes(problem)))])
   return [
     ...[...wrong].map((text): Note => ({ tone: 'bad', text })),
-    // Every small mesh has this warning, and the Chain room says the same in plain words.
-    ...warnings
-      .filter((text) => !text.includes('no Byzantine operator'))
-      .map((text): Note => ({ tone: 'quiet', text })),
+    // Every small mesh has these warnings, and the Chain room says the same in plain words.
+    ...warnings.filter((text) => !caveats.includes(text)).map((text): Note => ({ tone: 'quiet', text })),
   ]
 }
 

@@ -1,0 +1,87 @@
+/**
+ * Releases before 0.7.0 say some things only in a sentence. This module translates those sentences into the codes and
+ * fields by which the program decides. No other module may match our own English, and a lint rule checks that.
+ * The texts here are frozen, because released programs send them.
+ */
+import type { ErrorDetails } from './errors.ts'
+
+interface ReportedError {
+  code: string
+  message: string
+  hint?: string | undefined
+  details?: ErrorDetails | undefined
+}
+
+/** Returns the details of an error that a node of any release has reported. */
+export function readDetails({ code, message, hint = '', details }: ReportedError): ErrorDetails | undefined {
+  if (details !== undefined) return details
+  if (code === 'E_MESH_WAL_AHEAD' && message.includes('has only the epochs')) return { kind: 'epochs-missing' }
+  if (code === 'E_FOLDER_PATH' && message.includes(' overlaps ')) return { kind: 'overlap' }
+  // The protocols between peers carry no details, so the refusal of a full node arrives as text.
+  if (code === 'E_FORBIDDEN' && /no limited node may|it is limited to/.test(message)) return { kind: 'limited-node' }
+  if (!hint.includes('/api/v1/openapi.json')) return undefined
+  if (code === 'E_NO_ROUTE') return { kind: 'unknown-route' }
+  if (code !== 'E_PARAMETER') return undefined
+  const [, unknown] = /^Unrecognized keys?: "(\w+)"/.exec(message) ?? []
+  if (unknown !== undefined) return { kind: 'unknown-parameter', subject: unknown }
+  const [, invalid] = /^([\w.]+): /.exec(message) ?? []
+  return invalid === undefined ? undefined : { kind: 'invalid-parameter', subject: invalid }
+}
+
+interface ReportedFolder {
+  reason: string | null
+  causes?: string[] | undefined
+  skipped?: { reason: string }[]
+}
+
+const FOLDER_CAUSES = Object.entries({
+  'paused-by-hand': /^it was paused by hand/,
+  'mass-change': /^over 100 files/,
+  'home-unreachable': /can be reached/,
+  'marker-missing': /^the marker /,
+  'disk-full': /disk is full|quota is used up|no space left/,
+  'disk-denied': /permission is denied|read-only/,
+  'reader-only': /may only read/,
+})
+
+/** Returns why a folder has stopped or skips files, on a node of any release. */
+export function readFolderCauses({ reason, causes, skipped = [] }: ReportedFolder): string[] {
+  if (causes !== undefined) return causes
+  const texts = [reason ?? '', ...skipped.map((file) => file.reason)]
+  return FOLDER_CAUSES.filter(([, words]) => texts.some((text) => words.test(text))).map(([cause]) => cause)
+}
+
+/** Whether a full node of 0.5.0 has refused a root of readings because of its version. */
+export function refusesRootVersion(message: string): boolean {
+  return message.includes('root of readings: v ')
+}
+
+// The agreed records below have a text but no code. Every release reads them, so this one must write the same words.
+
+/** A host says this of a head that is older than its own. */
+export const STALE_HEAD = 'refuses the head'
+
+export function reportsStaleHead({ state, message }: { state: string; message: string }): boolean {
+  return state === 'refused' && message.includes(STALE_HEAD)
+}
+
+/** The note of a member that cannot end the trial of an update by itself begins with these words. */
+export const RESTART_BY_HAND = 'its key needs a passphrase, so it goes back when somebody restarts it'
+
+export function needsRestartByHand(note: string | null | undefined): boolean {
+  return note?.startsWith(RESTART_BY_HAND) === true
+}
+
+/** A new generation gives this reason, and its number, to the members that it does not take along. */
+export const LEFT_BEHIND = 'left behind by generation'
+
+export function meansLeftBehind(reason: string | null | undefined): boolean {
+  return reason?.startsWith(LEFT_BEHIND) === true
+}
+
+/** The reason of a member that was replaced is this, and the peer id of its successor. */
+export const REPLACED = 'replaced by '
+
+export function readSuccessor(reason: string): string | undefined {
+  return reason.startsWith(REPLACED) ? reason.slice(REPLACED.length) : undefined
+}

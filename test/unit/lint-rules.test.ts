@@ -1,0 +1,52 @@
+import assert from 'node:assert/strict'
+import { spawnSync } from 'node:child_process'
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { ROOT } from '../helpers/kairos.ts'
+
+const REFUSED = [
+  "problem.message.includes('has only the epochs')",
+  "error.hint?.startsWith('did you mean')",
+  "peerId.startsWith('raft id ')",
+  "/stalled/.test(reason ?? '')",
+  '/limited/.exec(messageOf(error))',
+  "String(error).toLowerCase().endsWith('expired')",
+  'text.match(new RegExp(`cannot listen on ${port}`))',
+  'LOCAL.test(text)',
+  'message.includes(IMPORTED)',
+  "'it was paused by hand' === row.reason",
+  "switch (error.message) { case 'no leader': }",
+]
+const ALLOWED = [
+  "import { IMPORTED } from './other.ts'",
+  'const LOCAL = /on another machine/',
+  '/^E_(KV|STATE)_FULL$/.test(codeOf(error))',
+  "state === 'in sync' || reason === 'stolen'",
+  "path.endsWith('.json')",
+  'message.includes(hint)',
+  "message.includes('call stack') // oxlint-disable-line kairos/no-english-match -- the text is from V8",
+]
+
+describe('the lint rule against matches on English', () => {
+  it('refuses every way to decide by a sentence, and nothing else', () => {
+    const directory = mkdtempSync(join(tmpdir(), 'kairos-lint-'))
+    const lines = [...ALLOWED, ...REFUSED]
+    try {
+      mkdirSync(join(directory, 'node'))
+      writeFileSync(join(directory, 'node/a.ts'), lines.join('\n;'))
+      const args = [
+        join(ROOT, 'node_modules/oxlint/bin/oxlint'),
+        '-c',
+        join(ROOT, 'test/tools/oxlint.json'),
+        '-f',
+        'unix',
+      ]
+      const { stdout } = spawnSync(process.execPath, args, { cwd: directory, encoding: 'utf8' })
+      const found = Array.from(stdout.matchAll(/a\.ts:(\d+):.*no-english-match/g), ([, line]) => lines[line - 1])
+      assert.deepEqual(found.toSorted(), REFUSED.toSorted())
+    } finally {
+      rmSync(directory, { recursive: true })
+    }
+  })
+})
