@@ -12,6 +12,9 @@ export { orderedReports, type WeightedReport } from './global/reports.ts'
 export { weightedSum } from './global/weighted-sum.ts'
 export { blockStep, checkBlocks, createBlocks, goertzel, type Reading } from './goertzel.ts'
 export { MIN_EFFECTIVE_SAMPLES } from './constants.ts'
+export { refuseOtherAudio } from './ingest/encoding.ts'
+export { ByteReader } from './wav/byte-reader.ts'
+export { Wav } from './wav/wav.ts'
 export { CountedTimes } from './ingest/counted-times.ts'
 export {
   createIngest,
@@ -19,6 +22,7 @@ export {
   mulberry32,
   signalOmega,
   signalStep,
+  systemClock,
   type Clock,
   type IngestEvent,
   type SignalConfig,

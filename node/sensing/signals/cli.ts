@@ -54,6 +54,7 @@ export const register: Register = (program, io) => {
   registerShow(signal, io, displaced)
   registerAdd(signal, io)
   registerSet(signal, io)
+  registerFeed(signal, io)
   registerWatch(signal, io)
   routeVerb(signal, io, listSignals, {
     name: 'ls',
@@ -85,7 +86,11 @@ export const register: Register = (program, io) => {
 function yieldToSignalNames(program: Command, signal: Command): () => Command | undefined {
   let displaced: Command | undefined
   program.hook('preSubcommand', ({ args: [, word = '', ...rest] }, verb) => {
-    const valued = ['--every', '--reference', ...(word === 'watch' ? ['--from', '--to'] : [])]
+    const valued = [
+      '--every',
+      '--reference',
+      ...(['watch', 'feed', 'events'].includes(word) ? ['--from', '--to', '--where'] : []),
+    ]
     const isOfShow = (arg: string, at: number): boolean =>
       ['--watch', '--long', '-l', ...valued].includes(arg.split('=')[0]!) || valued.includes(rest[at - 1] ?? '')
     if (verb !== signal || !LATER_SUBCOMMANDS.includes(word) || !rest.every(isOfShow)) return
@@ -137,6 +142,10 @@ function settingFlags(command: Command): Command {
     .option('--mqtt <url>', 'subscribe to mqtt[s]://[USER:PASSWORD@]HOST[:PORT]/TOPIC')
     .option('--serial <device>', 'read lines from a serial port, such as /dev/ttyUSB0')
     .option('--baud <n>', 'the speed of the serial port; by default 115200', countArgument(50, 4_000_000))
+    .option('--pmu <url>', 'read IEEE C37.118.2 from a phasor measurement unit at tcp://HOST[:PORT]')
+    .option('--pmu-id <n>', 'the ID code of the PMU’s data stream; by default 1', countArgument(0, 65_535))
+    .option('--station <name>', 'with --pmu: the name or the ID code of the station; by default the first')
+    .option('--channel <name>', 'with --pmu: the name or the number of the phasor; by default the first voltage')
     .option('--push', 'accept InfluxDB line protocol; prints the URL and a token')
     .option('--oscillator', 'have no sensor, and fall into step with the oscillators and sensors of this name')
     .option(
@@ -183,6 +192,7 @@ function registerAdd(signal: Command, io: Io): void {
   examples(
     command,
     'kairos signal add mains --mqtt mqtt://localhost/hall/volts --rhythm 50Hz --rate 1000 --chain --keep 1d',
+    'kairos signal add grid --pmu tcp://localhost:4712 --pmu-id 7 --channel VA --rhythm 50Hz',
     'kairos signal add heat --push --level --keep 365d',
     "kairos signal add home --mqtt 'mqtt://localhost/#' --series --keep 365d",
     'kairos signal add pulse --oscillator --rhythm 1s --publish mqtt://localhost/lamp',
@@ -195,6 +205,24 @@ function registerSet(signal: Command, io: Io): void {
     .option('--site <site>', 'on a full node: only give a longer --keep to what the cell holds of this site')
     .action((name: string, flags: AddFlags & SetFlags) => set(io, name, flags))
   examples(command, 'kairos signal set heat --keep 730d', 'kairos signal set heat --field temp --unset tag')
+}
+
+function registerFeed(signal: Command, io: Io): void {
+  const command = signal
+    .command('feed')
+    .description('send the samples of a sound card, or of a WAV file, to a signal')
+    .argument('<name>', 'a signal that was added with --push')
+    .argument('[file]', 'a WAV file, which is played at its own speed, or - for stdin', '-')
+    .option('--channel <n>', 'the number of the channel, or left or right', '1')
+    .action(async (name: string, file: string, { channel }: { channel: string }) => {
+      const { feedSignal } = await import('./feed/feed.ts')
+      await feedSignal(io, name, file, channel)
+    })
+  examples(
+    command,
+    'kairos signal feed mains hum.wav --channel 2',
+    'arecord -f S16_LE -r 8000 | kairos signal feed mains',
+  )
 }
 
 function settingsOf(name: string, { rhythm, rate, slot, delay, window, keep, startPhase, ...flags }: AddFlags) {

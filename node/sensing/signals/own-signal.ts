@@ -1,3 +1,4 @@
+import { CodedError } from '../../../protocols/shared/errors.ts'
 import { MAX_SLOTS, STEPPED_BOUND_MS, type Slot } from '../../../protocols/signals/index.ts'
 import { areClocksTooCoarse, ASSUMED_ERROR_MS, SlotMaker, CountedTimes } from '../coherence/index.ts'
 import type { MeshTime } from '../../base/host/mesh-time.ts'
@@ -53,6 +54,8 @@ export interface Batch {
   times: number[]
   /** The series of each reading, if the signal keeps many. */
   series?: string[]
+  /** The sender counts its samples itself. `first` is the number of the first of these. */
+  stream?: { id: string; rateHz: number; first: number }
 }
 
 /** Takes the timed readings of each batch, beside the slots. Times are mesh time in seconds. */
@@ -105,7 +108,8 @@ export class NamedSignal implements OwnSignal {
   readingWriter: ReadingWriter | undefined
   readonly #init: NamedSignalInit
   readonly #maker: SlotMaker
-  readonly #counted = new CountedTimes()
+  #counted = new CountedTimes()
+  #streamId: string | undefined
   readonly #counts = { readings: 0, dropped: 0, bad: 0, skipped: 0 }
   #position = 0
   #lastLength = 1
@@ -200,7 +204,8 @@ export class NamedSignal implements OwnSignal {
       : undefined
     const isDisplaced = this.settings.chain === true && this.chain === undefined
     return {
-      source: broker === undefined ? (this.settings.serial ?? 'push') : `${broker.url}/${broker.topic}`,
+      source:
+        broker === undefined ? (this.settings.serial ?? this.settings.pmu ?? 'push') : `${broker.url}/${broker.topic}`,
       times: this.#times,
       ...this.#counts,
       ...(this.retained > 0 && { retained: this.retained }),
@@ -230,8 +235,9 @@ export class NamedSignal implements OwnSignal {
    *
    * @returns how many readings were accepted, and how many were dropped because of their times
    */
-  take({ values, times, series }: Batch): { accepted: number; dropped: number } {
-    const { rateHz, times: mode } = this.settings
+  take({ values, times, series, stream }: Batch): { accepted: number; dropped: number } {
+    const [rateHz, mode] = [stream?.rateHz ?? this.settings.rateHz, this.settings.times]
+    if (stream !== undefined && values.length > 0) this.#followStream(stream)
     const isCounted = series === undefined && rateHz !== undefined && (mode === 'count' || times.every(Number.isNaN))
     const present = values.reduce((sum, value) => sum + (Number.isNaN(value) ? 0 : 1), 0)
     const latest = this.#init.meshTime.now() / 1000 + MAX_AHEAD_S
@@ -246,6 +252,19 @@ export class NamedSignal implements OwnSignal {
     if (present > dropped) this.#noteHeard(times)
     if (present > 0) this.#miss = undefined
     return { accepted: present - dropped, dropped }
+  }
+
+  /** The samples of two streams would make one false wave, so the newer stream displaces the older. */
+  #followStream({ id, first }: NonNullable<Batch['stream']>): void {
+    if (id !== this.#streamId) {
+      if (first > 0 && this.#streamId !== undefined && !this.isSilent)
+        throw new CodedError('E_SIGNAL_STREAM', `another stream now feeds the signal ${this.settings.name}`, {
+          hint: 'give each sensor a signal of its own',
+        })
+      this.#streamId = id
+      this.#counted = new CountedTimes()
+    }
+    this.#position = first
   }
 
   #noteHeard(times: readonly number[]): void {

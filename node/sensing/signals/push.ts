@@ -14,6 +14,7 @@ import type { Batch, NamedSignal } from './own-signal.ts'
 import { SECRET_PREFIX, type Registry } from './registry.ts'
 import { pingInflux, pushReadings, writeV1, writeV2 } from './routes.ts'
 import { parseLines } from './selection.ts'
+import { checkStream } from './settings.ts'
 
 type WriteCall = Call<ParamsOf<typeof writeV1> & ParamsOf<typeof writeV2>>
 
@@ -52,7 +53,7 @@ export function pushHandlers(node: NodeContext, registry: Registry): Handler[] {
         : json({ version: INFLUX_VERSION })
       return new Reply(status, { ...headers, 'x-influxdb-version': INFLUX_VERSION, 'x-influxdb-build': 'OSS' }, body)
     }),
-    serve(pushReadings, async ({ params: { name, values, times } }) => {
+    serve(pushReadings, async ({ params: { name, values, times, stream } }) => {
       if (values.length > 0) await requireMeshTime(node)
       if (times !== undefined && times.length !== values.length)
         throw new CodedError('E_INVALID_INPUT', `there are ${values.length} values but ${times.length} times`)
@@ -61,6 +62,11 @@ export function pushHandlers(node: NodeContext, registry: Registry): Handler[] {
         throw new CodedError('E_INVALID_INPUT', `the signal ${name} keeps many series, and these readings name none`, {
           hint: 'send line protocol to /api/v2/write',
         })
+      if (stream !== undefined) {
+        const { rhythmHz } = signal.settings
+        checkStream(signal.settings, stream.rateHz, times !== undefined)
+        return { ...(await take(signal, { values, times: [], stream })), ...(rhythmHz && { rhythmHz }) }
+      }
       // A signal that only measures may have times of any origin.
       for (const ms of signal.readingWriter === undefined ? [] : (times ?? [])) {
         const problem = signal.clock.problemOf(ms / 1000)

@@ -14,14 +14,27 @@ import { Learned, type Facts } from './learned.ts'
 import { endSession, subscribe } from './mqtt.ts'
 import { NamedSignal, type OwnSignal } from './own-signal.ts'
 import type { SignalChange, SignalSettings } from './routes.ts'
-import { brokerOf, changedSettings, checkSettings } from './settings.ts'
+import { addImpliedSettings, brokerOf, changedSettings, checkSettings } from './settings.ts'
 import type { SlotEvent } from './types.ts'
 import { readings } from './optional.ts'
 
 /** Lets people, and programs that look for leaked secrets, tell a signal's secret from a token. */
 export const SECRET_PREFIX = 'ksig_'
 
-const SELECTORS = ['mqtt', 'serial', 'push', 'field', 'measurement', 'tag', 'idFields', 'series'] as const
+const SELECTORS = [
+  'mqtt',
+  'serial',
+  'pmu',
+  'pmuId',
+  'station',
+  'channel',
+  'push',
+  'field',
+  'measurement',
+  'tag',
+  'idFields',
+  'series',
+] as const
 
 /** Starts an oscillator, and passes on the lock and the beats of a signal. @returns a function that ends that */
 type Attach = (settings: SignalSettings, isNew: boolean) => Promise<() => void>
@@ -72,6 +85,14 @@ export class Registry {
       this.#inputs.clear()
     })
     await this.#changes.settled()
+  }
+
+  /** A PMU names its own rhythm. It is asked only once the other settings are known to be valid. */
+  async completeSettings(settings: SignalSettings, signal: AbortSignal): Promise<SignalSettings> {
+    if (settings.pmu === undefined || settings.rhythmHz !== undefined) return settings
+    this.#check({ ...settings, rhythmHz: 50 })
+    const { askNominalHz } = await import('./pmu/connection.ts')
+    return { ...settings, rhythmHz: await askNominalHz(settings, signal) }
   }
 
   /** @returns the secret of a signal that accepts pushes */
@@ -142,7 +163,7 @@ export class Registry {
     const [{ settings }, { name }] = [stored, was]
     const [running, input] = [this.own.get(name), this.#inputs.get(name)!]
     if (isOnlyKeeping && running instanceof NamedSignal && was.keepS !== undefined) {
-      await readingWriterOf(this.#node, Object.assign(running.settings, settings))
+      await readingWriterOf(this.#node, Object.assign(running.settings, addImpliedSettings(settings)))
       return
     }
     input.disconnect()
@@ -160,10 +181,15 @@ export class Registry {
     checkSettings(settings)
     checkHosts(this.#node, settings)
     // After a rollback, 0.5.0 would misread a backlog of series, and would take an oscillator for a sensor.
-    if (isOnTrial() && (settings.series === true || settings.oscillator === true))
-      throw new CodedError('E_MEMBER_OUTDATED', 'series and oscillators are not used while a release is on trial', {
-        hint: 'try again when `kairos update status` shows that the release is confirmed',
-      })
+    // 0.6.0 would not read a PMU.
+    if (isOnTrial() && (settings.series === true || settings.oscillator === true || settings.pmu !== undefined))
+      throw new CodedError(
+        'E_MEMBER_OUTDATED',
+        'PMUs, series and oscillators are not used while a release is on trial',
+        {
+          hint: 'try again when `kairos update status` shows that the release is confirmed',
+        },
+      )
     // An oscillator that cannot hear the others would only pull them away.
     if (settings.oscillator === true) requireRight(this.#node.membership.self.allow, ['signal.read'], settings.name)
   }
@@ -225,7 +251,8 @@ export class Registry {
   }
 
   async #run(stored: Stored, isNew = false): Promise<void> {
-    const { settings, secretHash, nonce } = stored
+    const { secretHash, nonce } = stored
+    const settings = addImpliedSettings(stored.settings)
     const { name } = settings
     if (settings.oscillator === true)
       return void this.#inputs.set(name, { secretHash, disconnect: await this.#attach(settings, isNew) })
@@ -244,7 +271,7 @@ export class Registry {
       signal.chain = feedChain(coherence, signal)
     const owner = [this.#node.membership.self.peerId, nonce ?? []].flat().join(' ')
     const open = () => connect(signal, owner)
-    const hasInput = settings.serial !== undefined || settings.mqtt !== undefined
+    const hasInput = (settings.serial ?? settings.mqtt ?? settings.pmu) !== undefined
     const waited = hasInput ? this.#node.meshTime.waiting?.() : undefined
     const close = waited === undefined ? await open() : connectAfter(waited, signal, open)
     this.own.set(name, signal)
@@ -292,6 +319,7 @@ function sessionOf({ mqtt, keepS, timeField, times }: SignalSettings): unknown[]
 /** @returns a function that closes the signal's input, unless its readings are pushed */
 async function connect(signal: NamedSignal, owner: string): Promise<(() => void) | undefined> {
   if (signal.settings.serial !== undefined) return (await import('./serial.ts')).readSerial(signal)
+  if (signal.settings.pmu !== undefined) return (await import('./pmu/connection.ts')).readPmu(signal)
   return signal.settings.mqtt === undefined ? undefined : subscribe(signal, owner)
 }
 

@@ -25,6 +25,10 @@ const settings = z.strictObject({
   mqtt: z.string().max(2048).exactOptional().describe('Subscribe to mqtt[s]://[USER:PASSWORD@]HOST[:PORT]/TOPIC'),
   serial: text('Read lines from this serial port, such as /dev/ttyUSB0. Only the node’s owner may set it'),
   baud: z.number().int().min(50).max(4_000_000).exactOptional().describe('The speed of the port; by default 115200'),
+  pmu: text('Read IEEE C37.118.2 from tcp://HOST[:PORT]. Without `rhythmHz`, the node asks the PMU for it'),
+  pmuId: z.number().int().min(0).max(65_535).exactOptional().describe('The ID code of its data stream; by default 1'),
+  station: text('The name or the ID code of the PMU’s station; by default the first'),
+  channel: text('The name or the number of the station’s phasor; by default the first voltage'),
   push: flag('Accept InfluxDB line protocol, with a secret of the signal’s own'),
   oscillator: flag('Have no sensor, and fall into step with the other oscillators and the sensors of this name'),
   startDegrees: z
@@ -104,7 +108,9 @@ const ownInput = z
   .object({
     source: z
       .string()
-      .describe('`push`, the broker’s URL without credentials, the serial port, or the source in the configuration'),
+      .describe(
+        '`push`, the URL of the broker or the PMU without credentials, the serial port, or the source in the configuration',
+      ),
     times: z.enum(['host', 'utc', 'count', 'recorded']),
     readings: count.describe('Readings that were accepted since the node started'),
     dropped: count.describe('Readings with a future time, and unless they are kept, with a repeated or backward one'),
@@ -334,8 +340,22 @@ export const pushReadings = defineRoute({
     name,
     values: z.array(z.number().min(-MAX_READING).max(MAX_READING)),
     times: z.array(z.number().min(0)).exactOptional().describe('Unix milliseconds, one for each value'),
+    stream: z
+      .strictObject({
+        id: lineOfText(64).describe('A new stream has a new id, and takes over from the one before'),
+        rateHz: z.number().min(1e-8).max(1e7),
+        first: count.describe('How many samples of the stream came before these, including lost ones'),
+      })
+      .exactOptional()
+      .describe('In place of `times`: the values are evenly spaced samples of a live stream, as from a sound card'),
   }),
-  answers: { document: z.object({ accepted: count, dropped: count }) },
+  answers: {
+    document: z.object({
+      accepted: count,
+      dropped: count,
+      rhythmHz: z.number().exactOptional().describe('With `stream`: the rhythm of the signal, if it has one'),
+    }),
+  },
 })
 
 const precision = z

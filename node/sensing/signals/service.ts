@@ -214,8 +214,9 @@ function handlersOf(node: NodeContext, acting: Acting, registry: Registry): Hand
       if (!(await acting.hearsOf(name, call.signal))) throw unheard(node, name)
       return ndjson(call, acting.watch(name, beats, call.signal), { live: true })
     }),
-    serve(addSignal, async ({ params, caller }) => {
-      requireOwnerForPort(params, caller)
+    serve(addSignal, async ({ params: given, caller, signal }) => {
+      requireOwnerForPort(given, caller)
+      const params = await registry.completeSettings(given, signal)
       const token = await registry.add(params)
       const warmUpS = params.chain === true ? warmUpOf(node, params) : undefined
       const added = { name: params.name, slotS: shapeOf(params).slotUs / 1e6, token, ...(warmUpS && { warmUpS }) }

@@ -9,10 +9,13 @@ import type { Shape } from './types.ts'
 /** `kairos signal NAME` takes these for subcommands. Later subcommands are not reserved, because signals may have their names. */
 const RESERVED = ['add', 'ls', 'rm', 'show', 'help']
 const OF_OSCILLATORS = ['name', 'oscillator', 'rhythmHz', 'startDegrees', 'publish']
+const OF_PMUS = ['pmuId', 'station', 'channel'] as const
+const NOT_OF_PMUS = ['level', 'series', 'field', 'timeField', 'tag', 'idFields'] as const
+const PMU_PORT = 4712
 
 /** A signal has one setting of each of these groups. */
 const CHOICES = [
-  ['mqtt', 'serial', 'push'],
+  ['mqtt', 'serial', 'pmu', 'push'],
   ['rhythmHz', 'level'],
 ]
 
@@ -35,23 +38,27 @@ export function shapeOf(settings: Pick<SignalSettings, 'rhythmHz' | 'rateHz' | '
 
 export function changedSettings(before: SignalSettings, { unset = [], ...given }: SignalChange): SignalSettings {
   const replaced = CHOICES.filter((group) => group.some((key) => Reflect.get(given, key))).flat()
+  if (replaced.includes('pmu') && given.pmu === undefined) replaced.push(...OF_PMUS)
   const kept = Object.entries(before).filter(([key]) => ![...unset, ...replaced].includes(key))
   return { ...Object.fromEntries(kept), ...given }
 }
 
 /** @throws {CodedError} E_INVALID_INPUT with the flag to change */
 export function checkSettings(settings: SignalSettings): void {
-  const { name, mqtt, serial, push = false, rhythmHz, level = false, phases = false, rateHz, slotS, times } = settings
+  const { name, mqtt, serial, pmu, push = false, rhythmHz, level = false, rateHz, slotS, times } = settings
+  const { phases = false } = addImpliedSettings(settings)
   need(name !== DEFAULT_SIGNAL, 'the signal default comes from the configuration', 'use `kairos config set signal.…`')
   need(!RESERVED.includes(name), `${name} is a subcommand of \`kairos signal\``, 'choose another name')
   if (settings.publish !== undefined) checkPublish(settings.publish, mqtt)
   if (settings.oscillator === true) return checkOscillator(settings)
   need(settings.startDegrees === undefined, 'only an oscillator starts at a phase', 'leave out --start-phase')
-  const inputs = [mqtt !== undefined, serial !== undefined, push].filter(Boolean)
-  const choice = 'give either --mqtt URL, --serial DEVICE or --push, or --oscillator for a signal without a sensor'
+  const inputs = [mqtt !== undefined, serial !== undefined, pmu !== undefined, push].filter(Boolean)
+  const choice =
+    'give either --mqtt URL, --serial DEVICE, --pmu URL or --push, or --oscillator for a signal without a sensor'
   need(inputs.length === 1, 'a signal needs exactly one input', choice)
   need(serial?.startsWith('/') ?? true, 'the serial port needs its full path', 'give a device such as /dev/ttyUSB0')
   need(serial !== undefined || settings.baud === undefined, 'only a serial port has a speed', 'leave out --baud')
+  checkPmu(settings)
   if (settings.series === true) checkSeries(settings)
   need(
     settings.series === true || (rhythmHz !== undefined) !== level,
@@ -78,13 +85,50 @@ export function checkSettings(settings: SignalSettings): void {
   need(push || settings.measurement === undefined, 'only line protocol has measurements', 'leave out --measurement')
   need(!push || settings.idFields === undefined, 'line protocol names its devices with tags', 'leave out --id-fields')
   if (mqtt !== undefined) brokerOf(mqtt)
-  need(push || times !== 'utc' || settings.timeField !== undefined, 'the messages have no times', 'give --time-field')
+  const hasTimes = push || (pmu ?? settings.timeField) !== undefined
+  need(times !== 'utc' || hasTimes, 'the messages have no times', 'give --time-field')
   if (rhythmHz === undefined) return
   need((slotS ?? Infinity) * rhythmHz >= 0.999, 'a slot must hold at least one cycle', 'raise --slot, or leave it out')
   if (phases || rateHz === undefined) return
   const isEnough = rateHz > 2 * rhythmHz && (rateHz * shapeOf(settings).slotUs) / 1e6 >= MIN_READINGS - 0.001
   const hint = `sample more than twice a cycle, and at least ${MIN_READINGS} times a slot (--slot)`
   need(isEnough, `${rateHz} readings a second cannot show a rhythm of ${rhythmHz} Hz`, hint)
+}
+
+function nameFlag(setting: string): string {
+  return setting.replace(/(Hz|Ms|S)$/, '').replace(/[A-Z]/, (letter) => `-${letter.toLowerCase()}`)
+}
+
+/** A PMU sends phases with UTC times, at its own rate. That is not stored, so it ends when the signal gets another input. */
+export function addImpliedSettings(settings: SignalSettings): SignalSettings {
+  const { rateHz: _, ...others } = settings
+  return settings.pmu === undefined ? settings : { times: 'utc', ...others, phases: true }
+}
+
+function checkPmu(settings: SignalSettings): void {
+  const { pmu, times, rhythmHz = 50 } = settings
+  for (const key of pmu === undefined ? OF_PMUS : NOT_OF_PMUS) {
+    const problem = `--${nameFlag(key)} ${pmu === undefined ? 'applies only' : 'does not apply'} to a PMU`
+    need((settings[key] ?? false) === false, problem, `leave out --${nameFlag(key)}`)
+  }
+  if (pmu === undefined) return
+  parsePmuAddress(pmu)
+  need(times !== 'count', 'a PMU sends its own times', 'leave out --times')
+  need([50, 60].includes(rhythmHz), 'a PMU measures a grid of 50 or 60 Hz', 'give --rhythm 50Hz or 60Hz')
+}
+
+export function parsePmuAddress(address: string): { host: string; port: number } {
+  const url = /^tcp:\/\/[^\s/?#@]+\/?$/.test(address) ? URL.parse(address) : null
+  const hint = 'write it as tcp://HOST:PORT; UDP and TLS are not supported'
+  need(url !== null && url.port !== '0', 'the address of the PMU is not valid', hint)
+  return { host: url.hostname.replace(/^\[|\]$/g, ''), port: Number(url.port || PMU_PORT) }
+}
+
+/** @throws {CodedError} E_INVALID_INPUT unless the signal can take a stream of samples at this rate */
+export function checkStream({ name, phases, rhythmHz = 0 }: SignalSettings, rateHz: number, hasTimes: boolean): void {
+  need(!hasTimes, 'the samples of a stream are counted, and have no times', 'give either times or stream')
+  need(!phases, `the signal ${name} takes phases, not samples`, `run \`kairos signal set ${name} --unset phases\``)
+  need(rateHz > 2 * rhythmHz, `${rateHz} samples a second cannot show a rhythm of ${rhythmHz} Hz`, 'raise the rate')
 }
 
 function checkSeries({ keepS, serial, rhythmHz, phases, chain, rateHz, publish }: SignalSettings): void {
@@ -98,7 +142,7 @@ function checkOscillator(settings: SignalSettings): void {
   need(!settings.chain, 'an oscillator measures nothing, so it cannot feed the chain', 'leave out --chain')
   const [other] =
     Object.entries(settings).find(([key, value]) => !OF_OSCILLATORS.includes(key) && value !== false) ?? []
-  const flag = other?.replace(/(Hz|Ms|S)$/, '').replace(/[A-Z]/, (letter) => `-${letter.toLowerCase()}`)
+  const flag = other && nameFlag(other)
   need(other === undefined, `an oscillator has no sensor, so --${flag} does not apply`, `leave out --${flag}`)
   need(settings.rhythmHz !== undefined, 'an oscillator needs a rhythm', 'give one such as --rhythm 1s')
 }

@@ -15,6 +15,8 @@ export const LATER_SUBCOMMANDS: readonly string[] = [
   'series',
   'erase',
   'set',
+  'feed',
+  'events',
 ]
 
 export function showCommand(name: string): string {

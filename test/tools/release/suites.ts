@@ -42,7 +42,7 @@ export const SUITES: Suite[] = [
     name: 'interop',
     command: `${RUST} && npm run build:firmware -- --install && ${testTier('interop')}`,
     debian:
-      'nginx-light prometheus prometheus-alertmanager chrony etcd-server etcd-client postgresql openssl openssh-client python3-venv qemu-user qemu-system-arm libstdc++6-arm64-cross',
+      'nginx-light prometheus prometheus-alertmanager chrony etcd-server etcd-client postgresql openssl openssh-client python3-venv tshark sox alsa-utils qemu-user qemu-system-arm libstdc++6-arm64-cross',
     conda: { go: 'go', ipfs: 'kubo', 'kube-apiserver': 'kubernetes-server' },
   },
   {

@@ -1,3 +1,5 @@
+import { writeFile } from 'node:fs/promises'
+import { makeWav } from '../../helpers/sensing/wav.ts'
 import type { Cases, Scene } from '../scene.ts'
 import { kept } from './reading-back.ts'
 
@@ -17,6 +19,15 @@ export const CASES: Cases = {
     args: async (s) => [...(await added(s)), '--field', 't'],
     says: /^changed the signal/,
     has: 'segments',
+  },
+  'signal feed': {
+    async args(s) {
+      const file = await s.file()
+      await writeFile(file, makeWav({ seconds: 0.2 }))
+      return [...(await added(s)), file]
+    },
+    says: /^fed 0.2 s/m,
+    has: 'readings',
   },
   'signal rm': { args: added, says: /removed/, has: 'name' },
 }

@@ -8,11 +8,13 @@ import { FILE_AHEAD } from '../ingest/sources.ts'
 import { until } from '../ingest/transforms.ts'
 import { falseAlarm } from '../statistics.ts'
 import { createTransducer, step, type TransducerState } from '../transducer.ts'
+import type { Wav } from '../wav/wav.ts'
 import { readEdfHeader } from './edf.ts'
 import { edfTable } from './edf-table.ts'
 import { evenRate, headOf, isEven, readHead, type Head } from './even.ts'
 import { isOne, need, signalOf, transducerOf, type AnalyzeOptions } from './options.ts'
 import { createTrace, finish, MAX_INTERVALS, MAX_POINTS, note, type SeriesPoint, type Trace } from './trace.ts'
+import { analyzeByFormat, chooseWavTiming, readWavChannel } from './wav-input.ts'
 
 export type { AnalyzeOptions } from './options.ts'
 export type { SeriesPoint } from './trace.ts'
@@ -53,6 +55,19 @@ export interface AnalysisResult {
  *   cannot work; E_INPUT_… for bad input, with its line; E_INPUT_EMPTY when no sample of T came of it
  */
 export async function analyze(options: AnalyzeOptions, deps: IngestDeps): Promise<AnalysisResult> {
+  return analyzeByFormat(options, deps, { wav: analyzeWav, other: analyzeEdfOrTable })
+}
+
+async function analyzeWav(options: AnalyzeOptions, deps: IngestDeps, wav: Wav): Promise<AnalysisResult> {
+  const [{ column = '1', phaseColumn, referenceColumn }, { channels }] = [options, wav.header]
+  need((phaseColumn ?? referenceColumn) === undefined, 'a WAV file holds no phases: use --column or --columns')
+  const readings = readWavChannel(wav, wav.findChannel(column))
+  const result = await analyzeTable({ ...options, ...chooseWavTiming(wav, options), column }, { ...deps, readings })
+  if (channels === 1 || options.column !== undefined) return result
+  return { ...result, warnings: [`channel 1 of ${channels} was read; --column chooses another`, ...result.warnings] }
+}
+
+async function analyzeEdfOrTable(options: AnalyzeOptions, deps: IngestDeps): Promise<AnalysisResult> {
   const edf = options.file === '-' ? undefined : await readEdfHeader(options.file)
   if (edf === undefined) return analyzeTable(options, deps)
   const { column, phaseColumn, referenceColumn } = options

@@ -51,7 +51,7 @@ export function registerCoherenceAnalyze(coherence: Command, io: Io): void {
   const command = coherence
     .command('analyze')
     .description('analyse the coherence of a recording, offline')
-    .argument('<file>', 'CSV, NDJSON or EDF, or - for stdin')
+    .argument('<file>', 'CSV, NDJSON, EDF or WAV, or - for stdin')
     .option('--column <name>', 'the column of raw samples, by name or number; needs --block')
     .option('--block <n>', 'samples per Goertzel block, at least one cycle', countArgument(2))
     .option('--phase-column <name>', 'phases in rad')

@@ -10,10 +10,12 @@ import { TableReader } from '../ingest/table.ts'
 import { until } from '../ingest/transforms.ts'
 import { kernelSource, UnitPhasors } from '../kernels.ts'
 import { falseAlarm } from '../statistics.ts'
+import type { Wav } from '../wav/wav.ts'
 import { readEdfHeader } from './edf.ts'
 import { edfTable } from './edf-table.ts'
 import { type AnalyzeOptions, isOne, need } from './options.ts'
 import { PairSums } from './pair-sums.ts'
+import { analyzeByFormat, chooseWavTiming } from './wav-input.ts'
 
 /** Memory and time grow with the number of pairs, which is 130 816 at this limit. */
 export const MAX_COLUMNS = 512
@@ -81,6 +83,35 @@ export interface MatrixResult {
  *   much at once; E_INPUT_… for bad input, with its line; E_INPUT_EMPTY when there was nothing to compare
  */
 export async function analyzeMatrix(options: MatrixOptions, deps: IngestDeps): Promise<MatrixResult> {
+  return analyzeByFormat(options, deps, { wav: analyzeWav, other: analyzeEdfOrTable })
+}
+
+async function analyzeWav(given: MatrixOptions, deps: IngestDeps, wav: Wav): Promise<MatrixResult> {
+  const { channels } = wav.header
+  need(given.phaseColumns === undefined, 'a WAV file holds no phases: use --columns')
+  need(channels > 1, `a matrix needs two channels, and ${wav.name} has one`)
+  const options = { ...given, ...chooseWavTiming(wav, given) }
+  const omega = checkedOmega(options)!
+  const names = given.columns ?? Array.from({ length: channels }, (_, at) => `${at + 1}`)
+  checkSize(names, options)
+  const units = new UnitPhasors(await (deps.kernels ?? kernelSource())())
+  try {
+    const sums = new PairSums(names.length, units)
+    const run: Run = { options, omega, names, unclear: [], samples: 0, bad: 0, sums, warnings: [] }
+    const [take, row] = [blockwise(run, omega, units), new Float64Array(names.length)]
+    for await (const block of wav.read(names.map((name) => wav.findChannel(name)))) {
+      for (const k of block[0]!.keys()) {
+        for (let c = 0; c < row.length; c++) row[c] = block[c]![k]!
+        take(run.samples++ / options.rateHz, row)
+      }
+    }
+    return resultOf(run, wav.header.text)
+  } finally {
+    units.free()
+  }
+}
+
+async function analyzeEdfOrTable(options: MatrixOptions, deps: IngestDeps): Promise<MatrixResult> {
   const edf = options.file === '-' ? undefined : await readEdfHeader(options.file)
   if (edf === undefined) return analyzeTable(options, deps)
   const { columns, phaseColumns, matrix, block, omega, periodS } = options

@@ -5,7 +5,7 @@ import type { TransducerConfig, Window } from '../transducer-params.ts'
 
 /** What to analyse and how; the flags of `coherence analyze`. */
 export interface AnalyzeOptions {
-  /** CSV with a header, NDJSON or EDF; `-` reads the live stream */
+  /** CSV with a header, NDJSON, EDF or WAV; `-` reads the live stream */
   readonly file: string
   /** raw real samples, with `block` */
   readonly column?: string | undefined

@@ -24,8 +24,30 @@ const NO_TEXT = [
   ['PAR1', 'a Parquet file', 'save it as CSV'],
 ] as const
 
+const OTHER_AUDIO = [
+  [/^fLaC/, 'compressed with FLAC'],
+  [/^OggS\0/, 'compressed in an Ogg file'],
+  [/^ID3[^\t-\xff]\0|^\xff[\xe2\xe3\xf2\xf3\xfa\xfb]/, 'compressed with MP3'],
+  [/^\0.{3}ftyp/s, 'compressed in an MP4 or M4A file'],
+  [/^FORM.{4}AIF[FC]/s, 'an AIFF file'],
+  [/^riff\.\x91/, 'a Wave64 file'],
+  [/^(?:caff|\.snd)\0/, 'a CAF or AU file'],
+] as const
+
+/** @throws CodedError E_INPUT_SYNTAX for sound in another format than WAV */
+export function refuseOtherAudio(bytes: Buffer): void {
+  const [, what] = OTHER_AUDIO.find(([beginning]) => beginning.test(bytes.toString('latin1', 0, 12))) ?? []
+  if (what !== undefined)
+    throw new CodedError('E_INPUT_SYNTAX', `the recording is ${what}`, { hint: 'convert it to WAV with sox or ffmpeg' })
+}
+
 /** @throws CodedError E_INPUT_SYNTAX */
-function refuseNoText(bytes: Buffer): void {
+export function refuseNoText(bytes: Buffer): void {
+  refuseOtherAudio(bytes)
+  if (bytes.toString('latin1', 0, 4) === 'RIFF' && bytes.toString('latin1', 8, 12) === 'WAVE')
+    throw new CodedError('E_INPUT_SYNTAX', 'the recording is not text, but a WAV file', {
+      hint: 'only `kairos coherence analyze` and `kairos signal feed` read WAV',
+    })
   for (const [beginning, what, hint] of NO_TEXT) {
     if (bytes.toString('latin1', 0, beginning.length) !== beginning) continue
     throw new CodedError('E_INPUT_SYNTAX', `the recording is not text, but ${what}`, { hint })

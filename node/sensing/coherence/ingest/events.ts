@@ -1,5 +1,6 @@
 import type { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { MeshTime } from '../../../base/host/mesh-time.ts'
+import type { Reading } from '../goertzel.ts'
 import type { KernelSource } from '../kernels.ts'
 
 /** The events of a running ingest. Each bad sample is one event, so a listener that logs them must limit its output. */
@@ -41,6 +42,8 @@ export interface IngestDeps {
   readonly meshTime?: MeshTime | undefined
   /** bytes of the live stream, for source `stdin`; default the process's own */
   readonly stdin?: AsyncIterable<Uint8Array>
+  /** Readings that are already decoded, in place of those of the configured source. */
+  readonly readings?: AsyncIterable<Reading[]>
   readonly header?: HeaderMemory | undefined
   /**
    * How many characters of stdin to read ahead to detect the format. The default is 0, because a stream may be slow.

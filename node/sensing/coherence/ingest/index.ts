@@ -35,7 +35,7 @@ export function createIngest(config: SignalConfig, deps: IngestDeps): AsyncItera
   const { ahead, onElapsed, header } = deps
   const meshTime = config.source === 'stdin' ? deps.meshTime : undefined
   const drops = meshTime && wrongTimes(config, meshTime, (text) => onEvent({ type: 'dropped', text }))
-  const raw = readSource(config, { onEvent, clock, stdin, ahead, onElapsed, drops, header })
+  const raw = deps.readings ?? readSource(config, { onEvent, clock, stdin, ahead, onElapsed, drops, header })
   const read = until(meshTime === undefined ? raw : withKnownTime(raw, meshTime), signal)
   const source = meshTime === undefined ? read : liveTimes(config, meshTime, clock)(read)
   const speed = config.source === 'stdin' ? 'max' : (config.speed ?? 1)

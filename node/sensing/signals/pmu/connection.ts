@@ -1,0 +1,95 @@
+import { connect } from 'node:net'
+import { addAbortSignal } from 'node:stream'
+import { isDeepStrictEqual } from 'node:util'
+import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
+import { rest } from '../../../../protocols/shared/pause.ts'
+import type { NamedSignal } from '../own-signal.ts'
+import type { SignalSettings } from '../routes.ts'
+import { parsePmuAddress } from '../settings.ts'
+import { COMMAND, encodeCommand } from './frames.ts'
+import { PmuSession, type Received } from './session.ts'
+
+const RETRY_MS = 1000
+/** A connection is given up after this long without a data frame. */
+const SILENCE_MS = 5000
+
+/** Feeds a signal from its PMU, and reconnects for as long as that is away. @returns a function that disconnects */
+export function readPmu(signal: NamedSignal): () => void {
+  const stop = new AbortController()
+  signal.connectionProblem = `not yet connected to ${signal.settings.pmu}`
+  void keepReading(signal, stop.signal)
+  return () => stop.abort()
+}
+
+async function keepReading(signal: NamedSignal, stop: AbortSignal): Promise<void> {
+  const { settings, learned } = signal
+  while (!stop.aborted) {
+    const session = new PmuSession(settings, learned.facts.source)
+    try {
+      await converse(settings.pmu!, session, stop, ({ batch, problems, hasData }) => {
+        if (problems.length > 0) signal.noteBad(problems.at(-1)!, problems.length)
+        if (hasData) signal.connectionProblem = undefined
+        if (batch.values.length === 0) return
+        const { source } = session.choice!
+        if (!isDeepStrictEqual(source, learned.facts.source)) learned.note({ source })
+        signal.take(batch)
+      })
+    } catch (error) {
+      signal.connectionProblem = describeFailure(settings.pmu!, error)
+    }
+    await rest(RETRY_MS, stop)
+  }
+}
+
+/** Asks a PMU whether its grid has 50 or 60 Hz. @throws {CodedError} E_SIGNAL_PMU, E_INVALID_INPUT */
+export async function askNominalHz(settings: SignalSettings, stop: AbortSignal): Promise<number> {
+  const session = new PmuSession(settings)
+  try {
+    await converse(settings.pmu!, session, stop, () => session.choice !== undefined)
+    return session.choice!.station.nominalHz
+  } catch (cause) {
+    if (cause instanceof CodedError) throw cause
+    const hint = 'check the address; with --rhythm 50Hz or 60Hz, the signal is added and waits for the PMU'
+    throw new CodedError('E_SIGNAL_PMU', describeFailure(settings.pmu!, cause), { hint, cause })
+  }
+}
+
+function describeFailure(address: string, error: unknown): string {
+  const hint = error instanceof CodedError && error.hint !== undefined ? `; ${error.hint}` : ''
+  return `cannot read ${address}: ${messageOf(error) || codeOf(error)}${hint}`
+}
+
+/** Runs one connection until `take` returns true. @throws why the connection has ended before that */
+async function converse(
+  address: string,
+  session: PmuSession,
+  stop: AbortSignal,
+  take: (received: Received) => boolean | void,
+): Promise<void> {
+  const socket = addAbortSignal(stop, connect({ ...parsePmuAddress(address), noDelay: true }))
+  let problem: string | undefined
+  const explain = (otherwise: string): Error => {
+    if (socket.connecting) return new Error('the host does not answer')
+    const unanswered = `the PMU sends no configuration for the stream ${session.streamId}; give its ID code with --pmu-id`
+    return new Error(problem ?? (session.choice === undefined ? unanswered : otherwise))
+  }
+  const timer = setTimeout(() => socket.destroy(explain('the PMU sends no data')), SILENCE_MS)
+  const send = (command: number): void => {
+    // Commands must not pile up for a device that reads none.
+    if (!socket.writableNeedDrain) socket.write(encodeCommand(session.streamId, command, Date.now()))
+  }
+  try {
+    send(COMMAND.sendConfiguration)
+    for await (const chunk of socket) {
+      const received = session.receive(chunk as Buffer)
+      if (take(received) === true) return
+      problem = received.hasData ? undefined : (received.problems.at(-1) ?? problem)
+      if (received.hasData) timer.refresh()
+      for (const command of received.commands) send(command)
+    }
+    throw explain('the PMU has closed the connection')
+  } finally {
+    clearTimeout(timer)
+    socket.destroy()
+  }
+}
