@@ -13,4 +13,6 @@ run('node_modules/typescript-native/bin/tsc', '-p', 'test/tools/tsconfig.build.j
 // The modules with `.tokens.` in their names check no signatures, and serve only simulations.
 for (const file of globSync('wasm/modules/*.{wasm,js,d.ts}'))
   if (!file.includes('.tokens.')) cpSync(file, `dist/${file}`)
+// These run inside QuickJS, and are read as text.
+for (const file of globSync('node/compute/*/guest/*.js')) cpSync(file, `dist/${file}`)
 for (const step of ['client-types', 'prune-types', 'page', 'bundle']) run(`bootstrap/build/${step}.js`)

@@ -8,14 +8,10 @@ const sources = globSync('{node,protocols,consensus}/**/*.ts', { cwd: ROOT })
   .filter((path) => !/^node\/(base\/cli|app\/library|app\/page\/browser)\/|\/cli([-/][\w-]+)?\.ts$/.test(path))
   .map((path) => ({ path, text: readFileSync(join(ROOT, path), 'utf8') }))
 
-/** These files run only in verbs or in the sandbox, or default to the machine's clock for verbs. */
+/** These files run only in verbs, or default to the machine's clock for verbs. */
 const OUTSIDE_A_NODE = [
   'node/mesh/cell/recovery/start-generation.ts',
   'node/base/cli/time-argument.ts',
-  'node/compute/functions/namespace-code.ts',
-  'node/compute/sandbox/runtime/console.ts',
-  'node/compute/sandbox/runtime/forms.ts',
-  'node/compute/sandbox/runtime/intl.ts',
   'node/state/kv/transfer/copy.ts',
   'node/state/kv/transfer/types.ts',
   'node/ops/maintenance/api-source.ts',

@@ -11,10 +11,12 @@ import {
   webOf,
   type Script,
   type WebNeeds,
+  readGuestCode,
 } from '../sandbox/index.ts'
-import { SANDBOXED_CODE } from './sandboxed-code.ts'
 import { SMALL_INSTANCE_BYTES, STEP_CPU_MS, STEP_MEMORY_BYTES } from './limits.ts'
 import type { Order, Report, Turn } from './worker-messages.ts'
+
+const SANDBOXED_CODE = readGuestCode(new URL('guest/agent.js', import.meta.url))
 
 const MAX_OUTPUT_CHARS = 524_288
 const MAX_LOG_LINES = 100

@@ -1,13 +1,14 @@
 // A thread of the runner process. Each open request has a QuickJS instance to itself, so stopping one harms no other.
 import { randomFillSync, randomInt } from 'node:crypto'
 import type { JSValueHandle, QuickJS } from 'quickjs-wasi'
-import { cpuMs, createEngine, link, settle, webOf, type WebNeeds } from '../sandbox/index.ts'
-import { NAMESPACE_CODE } from './namespace-code.ts'
-import { SANDBOXED_CODE } from './sandboxed-code.ts'
-import { CPU_MS, CPU_SHARE, LIMITS, LOAD_CPU_MS, MAX_BODY_BYTES, MEMORY_BYTES } from './limits.ts'
+import { cpuMs, createEngine, link, settle, webOf, type WebNeeds, readGuestCode } from '../sandbox/index.ts'
+import { CPU_MS, CPU_SHARE, LIMITS, LOAD_CPU_MS, MAX_BODY_BYTES, MEMORY_BYTES, PIECE_BYTES } from './limits.ts'
 import type { Order, Program, Report } from './messages.ts'
 import { redactorOf } from './redact.ts'
 import { Turns } from './turns.ts'
+
+const SANDBOXED_CODE = readGuestCode(new URL('guest/function.js', import.meta.url), { PIECE_BYTES })
+const NAMESPACE_CODE = readGuestCode(new URL('guest/namespace.js', import.meta.url))
 
 const MAX_IDLE = 32
 /** An instance that has grown beyond this is not kept for another request. */

@@ -2,6 +2,7 @@ import { EvalFlags, JSException, type JSValueHandle, type QuickJS } from 'quickj
 import { createEngine, describeException, settle } from './engine.ts'
 import { inSource } from './host/stack.ts'
 import type { World } from './run-module.ts'
+import { readRuntimeCode } from './runtime/install.ts'
 import type { Script } from './script.ts'
 import { outOfFuel, outOfMemory, outOfStack, START_MS, Stop } from './task.ts'
 import { Errno, fail } from './wasi/errno.ts'
@@ -11,41 +12,6 @@ import { isMarked, webOf } from './web.ts'
 
 /** QuickJS asks whether to stop after this many calls and jumps. */
 const FUEL_PER_POLL = 10_000
-
-/**
- * Runs inside QuickJS, and calls the script's default export with the `job` object. It returns the promise of that call,
- * and the check for unhandled rejections.
- */
-const PRELUDE = `(host, main, given) => {
-  const print = (stream, line) => host[stream](encode(line + '\\n'))
-  const { toJson, throwUnhandled, Utf8Decoder } = takeRuntime(print, { hasDataOnStdout: true })
-  const encode = (data, place) => typeof data === 'string' ? new TextEncoder().encode(data)
-    : ArrayBuffer.isView(data) ? new Uint8Array(data.buffer, data.byteOffset, data.byteLength)
-    : data instanceof ArrayBuffer ? new Uint8Array(data) : encode(toJson(data, place, 'output') + '\\n')
-  function write(path, data) {
-    if (data === undefined) throw new TypeError('the data for ' + path + " is undefined; pass '' for an empty file")
-    return Promise.resolve(host.write(String(path), encode(data, 'the data for ' + path)))
-  }
-  const read = (path, { offset = 0, length = Infinity } = {}) => host.read(String(path), offset, length)
-  const decode = (bytes) => new Utf8Decoder().decode(bytes)
-  const job = {
-    ...JSON.parse(given),
-    read: async (path, range) => read(path, range),
-    text: async (path) => decode(read(path)),
-    size: async (path) => host.size(String(path)),
-    list: async (path = '.') => JSON.parse(host.list(String(path))),
-    stdin: async () => decode(host.stdin()),
-    write,
-  }
-  async function start() {
-    const { default: run } = await import(main)
-    if (typeof run !== 'function') throw new TypeError(main.slice(2) + ' must have a function as its default export')
-    const value = await run(job)
-    const line = typeof value === 'string' && !value.endsWith('\\n') ? value + '\\n' : value
-    if (value !== undefined) host.stdout(encode(line, 'the result'))
-  }
-  return { promise: start(), throwUnhandled }
-}`
 
 const PROBLEMS: Partial<Record<Errno['name'], string>> = {
   NOENT: 'there is no such file',
@@ -147,7 +113,8 @@ export async function runScript(script: Script, world: World): Promise<number> {
     const host = hostObject(vm, world, (reason) => (stopped ??= reason))
     const env = Object.fromEntries(Object.entries(task.env).sort(([a], [b]) => (a < b ? -1 : 1)))
     const texts = [`./${script.main}`, JSON.stringify({ args: task.args, env })].map((text) => vm.newString(text))
-    const started = vm.callFunction(vm.evalCode(PRELUDE, '<host>', EvalFlags.STRICT), vm.undefined, host, ...texts)
+    const prelude = vm.evalCode(readRuntimeCode('job'), '<host>', EvalFlags.STRICT)
+    const started = vm.callFunction(prelude, vm.undefined, host, ...texts)
     const promise = started.getProp('promise')
     await settle(vm)
     const settled = promise.promiseState === 0 ? undefined : await vm.resolvePromise(promise)

@@ -1,4 +1,4 @@
-// Answers what a script of runtime 2 asks of Node. The other end is runtime/host.ts, and a script can tamper with it.
+// Answers what a script of runtime 2 asks of Node. The other end is guest/host.js, and a script can tamper with it.
 import type { JSValueHandle, QuickJS } from 'quickjs-wasi'
 import { borrow } from '../cpu-time.ts'
 import type { Script } from '../script.ts'

@@ -1,79 +1,37 @@
 // What every script finds in its instance, whether it is a job, an agent or a function.
 import { EvalFlags, type JSValueHandle, type QuickJS, type QuickJSOptions } from 'quickjs-wasi'
 import type { Bridge } from '../host/bridge.ts'
+import { PIECE_BYTES } from '../host/codecs.ts'
+import { METHODS } from '../host/crypto.ts'
 import { HOST_GLOBALS, WEB_GLOBALS } from '../web.ts'
-import { CLONE } from './clone.ts'
-import { CONSOLE } from './console.ts'
-import { CRYPTO } from './crypto.ts'
 import { formatValues } from './format.ts'
-import { DESCRIBE } from './describe.ts'
-import { ENCODING } from './encoding.ts'
-import { EVENTS } from './events.ts'
-import { FORMS } from './forms.ts'
-import { HOST, HOST_SETUP } from './host.ts'
-import { HTTP } from './http.ts'
-import { INTL } from './intl.ts'
-import { TO_JSON } from './json.ts'
-import { polyfill, STREAMS } from './streams.ts'
-import { URL_CALLS, URL_CLASSES } from './url.ts'
+import { readGuestCode } from './guest-code.ts'
+import { polyfill } from './streams.ts'
+import { FIELDS, URL_CALLS } from './url.ts'
 
 /** A part is compiled when a script first uses it, so an instance pays only for what it needs. */
-const PARTS: Record<string, string> = {
-  clone: CLONE,
-  console: CONSOLE,
-  crypto: CRYPTO,
-  describe: DESCRIBE,
-  encoding: ENCODING,
-  events: EVENTS,
-  forms: FORMS,
-  host: HOST,
-  http: HTTP,
-  intl: INTL,
-  json: TO_JSON,
-  streams: STREAMS,
-  url: URL_CLASSES,
+const PARTS = new Set('clone console crypto describe encoding events forms host http intl json streams url'.split(' '))
+const CONSTANTS: Record<string, Record<string, unknown>> = {
+  crypto: { METHODS },
+  streams: { PIECE_BYTES },
+  url: { FIELDS },
+}
+
+/** @param name - a file of ../guest, without its extension */
+export function readRuntimeCode(name: string): string {
+  return readGuestCode(new URL(`../guest/${name}.js`, import.meta.url), CONSTANTS[name])
+}
+
+/** A script can choose the name, so it must not become a path unchecked. */
+function readPart(name: string): string {
+  if (name === 'polyfill') return polyfill()
+  if (!PARTS.has(name)) throw 'the runtime has no such part'
+  return readRuntimeCode(name)
 }
 
 /** These take and return JSON values. They keep no state and reach nothing outside the thread. */
 const CALLS: Record<string, (...args: never[]) => unknown> = { ...URL_CALLS, format: formatValues }
 const MAX_CALL_CHARS = 8_388_608
-
-/**
- * The code that starts a script calls `takeRuntime(print)` once, where `print(stream, text)` receives the console's lines.
- * It gets `toJson` and `checkJson` (json.ts), `show`, which formats any value, and `throwUnhandled`, which throws if a
- * promise was rejected and nothing has handled that. With the option `hasDataOnStdout`, plain data is printed there as JSON.
- */
-const SETUP = String.raw`(load, callHost, unhandled, globals) => {
-  const { parse, stringify } = JSON
-  const parts = {}
-  const part = (name) => (parts[name] ??= load(name)(runtime))
-  const runtime = {
-    part,
-    Utf8Decoder: TextDecoder,
-    call: (name, ...args) => parse(callHost(name, stringify(args))),
-    format: (style, values) => runtime.call('format', style, part('describe')(values)),
-    show: (value) => (typeof value === 'string' ? value : runtime.format('log', [value])),
-    checkJson: (value, place, use) => part('json')(value, place, use),
-    toJson: (value, place, use) => (runtime.checkJson(value, place, use), stringify(value)),
-    throwUnhandled() {
-      for (const reason of unhandled()) {
-        const { name = 'Error', message = runtime.show(reason), stack = '' } = reason instanceof Error ? reason : {}
-        throw Object.assign(new Error(message + ' (in a promise that nothing awaited)'), { name, stack })
-      }
-    },
-  }
-  for (const [from, names] of Object.entries(parse(globals)))
-    for (const name of names) {
-      const set = (value) => (Object.defineProperty(globalThis, name, { value, writable: true }), value)
-      Object.defineProperty(globalThis, name, { configurable: true, get: () => set(part(from)[name]), set })
-    }
-  if ('Request' in globalThis) globalThis.self = globalThis
-  globalThis.takeRuntime = (print, { hasDataOnStdout = false } = {}) => {
-    delete globalThis.takeRuntime
-    return Object.assign(runtime, { print, hasDataOnStdout })
-  }
-  return runtime
-}`
 
 const BASIC = { console: ['console'], url: ['URL', 'URLSearchParams'], clone: ['structuredClone'] }
 const GLOBALS = {
@@ -141,7 +99,7 @@ export function installRuntime(vm: QuickJS, { rejections, hasWeb, isRepeatable, 
       returned = undefined
       return (returned = run(...args))
     })
-  using load = define('load', (name) => evaluate(name.toString() === 'polyfill' ? polyfill() : PARTS[name.toString()]!))
+  using load = define('load', (name) => evaluate(readPart(name.toString())))
   using callHost = define('call', (name, args) => vm.newString(call(name, args)))
   using unhandled = define('unhandled', () => {
     const list = vm.newArray()
@@ -149,12 +107,14 @@ export function installRuntime(vm: QuickJS, { rejections, hasWeb, isRepeatable, 
     if (reason !== undefined) list.setProp('0', reason)
     return list
   })
-  using setup = evaluate(SETUP)
+  using setup = evaluate(readRuntimeCode('setup'))
   using globals = vm.newString(GLOBALS[bridge !== undefined ? 'hosted' : hasWeb ? 'web' : 'basic'])
   using runtime = vm.callFunction(setup, vm.undefined, load, callHost, unhandled, globals)
   if (bridge === undefined) return
   using host = vm.newObject()
   for (const [name, run] of Object.entries(bridge.functions()))
     define(name, run).consume((made) => host.setProp(name, made))
-  evaluate(HOST_SETUP).consume((more) => vm.callFunction(more, vm.undefined, runtime, host).dispose())
+  evaluate(readRuntimeCode('host-setup')).consume((more) =>
+    vm.callFunction(more, vm.undefined, runtime, host).dispose(),
+  )
 }

@@ -6,7 +6,7 @@
  * - `kept`: as `output`, but a script will read the value again, so private fields and an array's properties count as lost.
  * - `shown`: as `output`, but JSON must not hide `undefined`.
  */
-export const TO_JSON = String.raw`() => {
+export default () => {
   const { getPrototypeOf, keys, prototype: PLAIN } = Object
   const REMEDIES = {
     Map: 'use a plain object, or convert it with [...map]',
@@ -67,4 +67,4 @@ export const TO_JSON = String.raw`() => {
   }
 
   return (value, place, use) => void visit({ place, use, path: [], parents: [] }, value, false)
-}`
+}

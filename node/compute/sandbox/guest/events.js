@@ -1,5 +1,5 @@
 /** Runs inside QuickJS. Events have one target, so they neither bubble nor are captured. */
-export const EVENTS = String.raw`({ host }) => {
+export default ({ host }) => {
   const captures = (options) => host !== undefined && Boolean(Object(options) === options ? options.capture : options)
   let dispatch, abort
 
@@ -96,4 +96,4 @@ export const EVENTS = String.raw`({ host }) => {
     abort(reason) { abort(this.#signal, reason) }
   }
   return { Event, CustomEvent, EventTarget, AbortSignal, AbortController }
-}`
+}

@@ -3,7 +3,7 @@
  * the JSON of `Opening`, and returns the function through which the worker drives steps. The script can tamper with all
  * of this, so the node trusts nothing that comes out of it (outcome.ts).
  */
-export const SANDBOXED_CODE = String.raw`(log, opening) => {
+export default (log, opening) => {
   const { parse, stringify } = JSON
   const { main, name, index, args, profile, state, seed } = parse(opening)
   const saved = new Map(state)
@@ -110,4 +110,4 @@ export const SANDBOXED_CODE = String.raw`(log, opening) => {
       }
     }
   }
-}`
+}

@@ -1,5 +1,7 @@
+// oxlint-disable unicorn/no-new-array -- the copy of an array keeps its holes
+
 /** Runs inside QuickJS. The engine's own extension turns boxed values into empty objects and cannot transfer. */
-export const CLONE = String.raw`() => {
+export default () => {
   const ERRORS = { EvalError, RangeError, ReferenceError, SyntaxError, TypeError, URIError }
   const REFUSED = /^(Promise|Weak\w+|Symbol|URL|URLSearchParams|.*Generator|.*Iterator)$/
   const hidden = (value) => ({ value, writable: true, configurable: true })
@@ -47,4 +49,4 @@ export const CLONE = String.raw`() => {
     return copy
   }
   return { structuredClone }
-}`
+}

@@ -1,5 +1,5 @@
 /** Runs inside QuickJS. It makes `Intl` and the locale methods of the built-in types, whose work host/intl.ts does. */
-export const INTL = String.raw`({ part, host }) => {
+export default ({ part, host }) => {
   const { ask, packed } = part('host')
   const hows = new WeakMap()
   const define = (owner, name, value) => Object.defineProperty(owner, name, { value, writable: true, configurable: true })
@@ -89,4 +89,4 @@ export const INTL = String.raw`({ part, host }) => {
     TypedArray: list,
   }
   return { Intl, methods }
-}`
+}

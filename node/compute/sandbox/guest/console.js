@@ -1,5 +1,7 @@
+// oxlint-disable kairos/no-english-match -- the text is from QuickJS
+
 /** Runs inside QuickJS. It makes `console`, which passes its lines to the runtime's `print`. */
-export const CONSOLE = String.raw`(runtime) => {
+export default (runtime) => {
   const [counts, timers] = [new Map(), new Map()]
   let indent = ''
 
@@ -68,4 +70,4 @@ export const CONSOLE = String.raw`(runtime) => {
     clear() {},
   }
   return { console }
-}`
+}

@@ -2,7 +2,7 @@
  * Runs inside QuickJS. It makes `Headers`, `Request`, `Response` and `fetch`. A body stays text or bytes until a script
  * asks for its stream, so most requests never compile the streams. `runtime.send(request)` performs a `fetch`.
  */
-export const HTTP = String.raw`(runtime) => {
+export default (runtime) => {
   const { part } = runtime
   const CUSTOM = Symbol.for('nodejs.util.inspect.custom')
   const TOKEN = /^[\w!#$%&'*+.^|~\x60-]+$/
@@ -281,4 +281,4 @@ export const HTTP = String.raw`(runtime) => {
 
   const requestFrom = (fields) => new Request(TRUSTED, fields)
   return { Headers, Request, Response, fetch, requestFrom, responseFrom, pairsOf, take, isStream, toBytes, join, decode }
-}`
+}

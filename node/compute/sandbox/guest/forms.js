@@ -1,5 +1,5 @@
 /** Runs inside QuickJS. It makes `Blob`, `File` and `FormData`, and reads and writes multipart/form-data. */
-export const FORMS = String.raw`({ part }) => {
+export default ({ part }) => {
   const { toBytes, join, decode } = part('http')
   let bytesOf
 
@@ -122,4 +122,4 @@ export const FORMS = String.raw`({ part }) => {
     return form
   }
   return { Blob, File, FormData, bytesOf, readForm, writeForm }
-}`
+}

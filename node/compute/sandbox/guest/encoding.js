@@ -1,5 +1,5 @@
 /** Runs inside QuickJS. The engine's own decoder is fast but knows only UTF-8, so the host decodes the rest. */
-export const ENCODING = String.raw`({ part, Utf8Decoder }) => {
+export default ({ part, Utf8Decoder }) => {
   const PIECE_BYTES = 2 ** 20
 
   function optionsOf(options) {
@@ -41,4 +41,4 @@ export const ENCODING = String.raw`({ part, Utf8Decoder }) => {
     get [Symbol.toStringTag]() { return 'TextDecoder' }
   }
   return { TextDecoder }
-}`
+}

@@ -2,7 +2,7 @@
  * Runs inside QuickJS, and makes a namespace of Workers KV from the cell's keys below a prefix. The metadata of a key is
  * in a second key, with the byte 255 after the prefix. No name has that byte, and it sorts after all of them.
  */
-export const NAMESPACE_CODE = String.raw`(prefix, ask, Response) => {
+export default (prefix, ask, Response) => {
   // A value is read in base64, and the result of a skill may have 1 MiB.
   const MAX_VALUE_BYTES = 750000
   const [encoder, decoder] = [new TextEncoder(), new TextDecoder('utf-8', { ignoreBOM: true })]
@@ -72,4 +72,4 @@ export const NAMESPACE_CODE = String.raw`(prefix, ask, Response) => {
       return { keys, list_complete: !more, ...(more && { cursor: keyOf([], names.at(-1)) }), cacheStatus: null }
     },
   }
-}`
+}

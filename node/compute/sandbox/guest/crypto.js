@@ -1,7 +1,8 @@
-import { METHODS } from '../host/crypto.ts'
+// oxlint-disable no-unused-vars, typescript/no-extraneous-class -- a key's material is dropped by a rest pattern, and the standard prescribes the classes
+// `readGuestCode` puts the value of METHODS in place of that name.
 
 /** Runs inside QuickJS. It makes `crypto`, whose work host/crypto.ts does. */
-export const CRYPTO = String.raw`({ part }) => {
+export default ({ part }) => {
   const { ask, later, packed, makers, bytesOf } = part('host')
   const OWN = Symbol()
   class Closed {
@@ -27,7 +28,7 @@ export const CRYPTO = String.raw`({ part }) => {
   makers.key = (text) => new CryptoKey(OWN, text)
 
   class SubtleCrypto extends Closed {}
-  for (const name of ${JSON.stringify(METHODS)}) SubtleCrypto.prototype[name] = async (...args) => later('subtle', name, ...args)
+  for (const name of METHODS) SubtleCrypto.prototype[name] = async (...args) => later('subtle', name, ...args)
   const subtle = new SubtleCrypto(OWN)
 
   class Crypto extends Closed {
@@ -50,4 +51,4 @@ export const CRYPTO = String.raw`({ part }) => {
   for (const { name, prototype } of [Crypto, CryptoKey, SubtleCrypto])
     Object.defineProperty(prototype, Symbol.toStringTag, { value: name, configurable: true })
   return { crypto: new Crypto(OWN), Crypto, CryptoKey, SubtleCrypto }
-}`
+}

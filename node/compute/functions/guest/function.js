@@ -1,11 +1,11 @@
-import { PIECE_BYTES } from './limits.ts'
+// `readGuestCode` puts the value of PIECE_BYTES in place of that name.
 
 /**
  * The code that runs inside QuickJS beside a function's script. It evaluates to a function that takes the host's
  * `post(op, number, text, bytes)` and the JSON of the script's name and environment, and returns the function through which
  * the worker passes in events. An instance serves one request at a time.
  */
-export const SANDBOXED_CODE = String.raw`(post, opening, namespaceOf) => {
+export default (post, opening, namespaceOf) => {
   const { parse, stringify } = JSON
   const { main, env: values, hasAssets, kv = {} } = parse(opening)
   const runtime = takeRuntime((_, text) => post('log', 0, text))
@@ -59,7 +59,7 @@ export const SANDBOXED_CODE = String.raw`(post, opening, namespaceOf) => {
     if (typeof chunk !== 'string' && !ArrayBuffer.isView(chunk) && !(chunk instanceof ArrayBuffer))
       throw new TypeError('the stream of a response must hold bytes or text')
     const bytes = http.toBytes(chunk)
-    for (let at = 0; at < bytes.length; at += ${PIECE_BYTES}) await ask('write', null, bytes.subarray(at, at + ${PIECE_BYTES}))
+    for (let at = 0; at < bytes.length; at += PIECE_BYTES) await ask('write', null, bytes.subarray(at, at + PIECE_BYTES))
   }
 
   async function respond(own, response, isHead) {
@@ -74,7 +74,7 @@ export const SANDBOXED_CODE = String.raw`(post, opening, namespaceOf) => {
       for (let step; !(step = await reader.read()).done; ) await write(step.value)
     } else {
       const bytes = source === null ? undefined : http.toBytes(source)
-      if (!(bytes?.length > ${PIECE_BYTES})) return post('whole', 0, stringify(head), bytes)
+      if (!(bytes?.length > PIECE_BYTES)) return post('whole', 0, stringify(head), bytes)
       await ask('head', { ...head, length: bytes.length })
       if (!isHead) await write(bytes)
     }
@@ -135,4 +135,4 @@ export const SANDBOXED_CODE = String.raw`(post, opening, namespaceOf) => {
       console.error(error)
     }
   }
-}`
+}

@@ -1,5 +1,5 @@
 /** Runs inside QuickJS. It turns a list of values into the `Description` from which format.ts rebuilds them. */
-export const DESCRIBE = String.raw`({ inSource = String }) => {
+export default ({ inSource = String }) => {
   const CUSTOM = Symbol.for('nodejs.util.inspect.custom')
   const MAX_VALUES = 20000
   const MAX_ITEMS = 1000
@@ -67,4 +67,4 @@ export const DESCRIBE = String.raw`({ inSource = String }) => {
       objects.push((count < MAX_VALUES && attempt(() => objectOf(value, refer))) || { kind: 'text', text: '[Object]', fields: [] })
     return { roots, objects }
   }
-}`
+}
