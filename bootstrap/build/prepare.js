@@ -5,14 +5,13 @@ import { spawnSync } from 'node:child_process'
 import { existsSync, realpathSync } from 'node:fs'
 import { basename } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { putBack, setAside } from './slim.js'
+import { deleteUnread, writeIgnoreFiles } from './slim.js'
 
 const root = realpathSync(fileURLToPath(new URL('../..', import.meta.url)))
 const { npm_config_local_prefix: installing = root, npm_command: command, _PACOTE_NO_PREPARE_: isClone } = process.env
 
-putBack(root)
 if (realpathSync(installing) !== root) build()
-else if (command === 'pack' || command === 'publish') setAside(root)
+else if (command === 'pack' || command === 'publish') writeIgnoreFiles(root)
 // The clone first gets its own install, by an npm that says so: nobody will start a node there.
 else if (isClone === undefined) {
   await import('./link-bin.js')
@@ -30,5 +29,5 @@ function build() {
   const { status } = spawnSync('npm run build', { cwd: root, shell: true, stdio: 'inherit' })
   process.exitCode = status ?? 1
   // npm runs no `postpack` here, so only a clone that npm deletes afterwards may be thinned out.
-  if (status === 0 && basename(root).startsWith('git-clone')) setAside(root)
+  if (status === 0 && basename(root).startsWith('git-clone')) deleteUnread(root)
 }

@@ -1,10 +1,11 @@
-// npm packs the libraries that the package carries whole, whatever `files` says. What no node loads is therefore moved
-// aside before packing, and `postpack` or the next `npm install` puts it back (docs/internals/dependencies.md, "Install").
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs'
-import { dirname, join, relative } from 'node:path'
+// npm packs the libraries that the package carries whole, whatever `files` says. This module leaves out what no node loads
+// (docs/internals/dependencies.md, "Install").
+import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { basename, dirname, join, relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
-const ASIDE = 'node_modules/.unpacked'
+/** The first line of our ignore files, which tells them from those of a library. */
+const MARK = '# kairos-pack\n'
 /** The entry of `helia` imports these, and Kairos loads only its class (node/files/content/helia-class.ts). */
 const NEVER_LOADED = ['@helia/http', '@helia/libp2p']
 /** Source maps, TypeScript sources, manuals, builds for a script tag, and the C++ of a module that comes compiled. */
@@ -18,26 +19,58 @@ const UNREAD_IN = {
 /** npm needs the manifest of every library, and the licences go wherever a library goes. */
 const ALWAYS_KEPT = /(^|\/)(package\.json|(licen[cs]e|notice|copying)[^/]*)$/i
 
-/** @param root - the folder of package.json */
-export function setAside(root) {
-  const { packages } = JSON.parse(readFileSync(join(root, 'package-lock.json'), 'utf8'))
-  const loaded = librariesOf(packages, NEVER_LOADED)
-  for (const path of librariesOf(packages, [])) {
-    if (!existsSync(join(root, path))) continue
-    const unreadHere = UNREAD_IN[path.split('node_modules/').at(-1)]
-    const isUnread = (file) => !loaded.has(path) || UNREAD.test(file) || unreadHere?.test(file)
-    for (const file of filesIn(join(root, path)))
-      if (!file.startsWith('node_modules/') && !ALWAYS_KEPT.test(file) && isUnread(file))
-        move(join(root, path, file), join(root, ASIDE, path, file))
+/**
+ * Tells npm what to leave out, and changes no file of a library. npm reads `.npmignore` in a library's subfolders, though
+ * not in its top folder. Nothing else reads these files, so an interrupted `npm pack` does no harm.
+ *
+ * @param root - the folder of package.json
+ */
+export function writeIgnoreFiles(root) {
+  for (const [folder, names] of findUnreadByFolder(root)) {
+    const file = join(folder, '.npmignore')
+    if (existsSync(file) ? !isOurs(file) : existsSync(join(folder, '.gitignore'))) continue
+    writeFileSync(file, MARK + names.map((name) => `/${name.replace(/[^\w.-]/g, '\\$&')}\n`).join(''))
   }
 }
 
-/** Puts back what `setAside` has moved, unless npm has installed the file again since. */
-export function putBack(root) {
-  const aside = join(root, ASIDE)
-  if (!existsSync(aside)) return
-  for (const file of filesIn(aside)) if (!existsSync(join(root, file))) move(join(aside, file), join(root, file))
-  rmSync(aside, { recursive: true })
+export function removeIgnoreFiles(root) {
+  for (const folder of findUnreadByFolder(root).keys()) {
+    const file = join(folder, '.npmignore')
+    if (existsSync(file) && isOurs(file)) rmSync(file)
+  }
+}
+
+/** This is only for a copy of the project that is thrown away after packing. */
+export function deleteUnread(root) {
+  for (const { library, file } of findUnread(root)) rmSync(join(library, file))
+}
+
+function isOurs(file) {
+  return readFileSync(file, 'utf8').startsWith(MARK)
+}
+
+function findUnreadByFolder(root) {
+  const folders = new Map()
+  for (const { library, file } of findUnread(root)) {
+    if (!file.includes('/')) continue
+    const folder = join(library, dirname(file))
+    if (!folders.has(folder)) folders.set(folder, [])
+    folders.get(folder).push(basename(file))
+  }
+  return folders
+}
+
+function* findUnread(root) {
+  const { packages } = JSON.parse(readFileSync(join(root, 'package-lock.json'), 'utf8'))
+  const loaded = librariesOf(packages, NEVER_LOADED)
+  for (const path of librariesOf(packages, [])) {
+    const library = join(root, path)
+    if (!existsSync(library)) continue
+    const unreadHere = UNREAD_IN[path.split('node_modules/').at(-1)]
+    const isUnread = (file) => !loaded.has(path) || UNREAD.test(file) || unreadHere?.test(file)
+    for (const file of filesIn(library))
+      if (!file.startsWith('node_modules/') && !ALWAYS_KEPT.test(file) && isUnread(file)) yield { library, file }
+  }
 }
 
 /** @returns the folders of the libraries that the package's dependencies lead to, except by way of `skipped` */
@@ -69,9 +102,4 @@ function filesIn(folder) {
     .map((entry) => relative(folder, join(entry.parentPath, entry.name)).replaceAll('\\', '/'))
 }
 
-function move(from, to) {
-  mkdirSync(dirname(to), { recursive: true })
-  renameSync(from, to)
-}
-
-if (import.meta.main) putBack(fileURLToPath(new URL('../..', import.meta.url)))
+if (import.meta.main) removeIgnoreFiles(fileURLToPath(new URL('../..', import.meta.url)))

@@ -1,8 +1,9 @@
 import { expect } from 'chai'
-import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { execSync } from 'node:child_process'
+import { readdirSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
-import { putBack, setAside } from '../../../bootstrap/build/slim.js'
+import { deleteUnread, removeIgnoreFiles, writeIgnoreFiles } from '../../../bootstrap/build/slim.js'
 import { OLDEST_NODE, requireNodeVersion } from '../../../node/base/host/node-version.ts'
 import { ROOT } from '../../helpers/kairos.ts'
 
@@ -15,27 +16,53 @@ const packages = {
   'node_modules/axios': {},
   'node_modules/tool': { dev: true },
 }
-const KEPT = ['helia/a.js', 'helia/a.d.ts', 'shared/a.js', 'axios/package.json', 'axios/LICENSE.md', 'tool/a.js.map']
-const UNREAD = ['helia/a.js.map', 'helia/src/a.ts', 'axios/a.js', '@helia/http/node_modules/shared/a.js']
+const KEPT = [
+  'helia/a.js',
+  'helia/a.d.ts',
+  'helia/src/a.js',
+  'shared/a.js',
+  'axios/package.json',
+  'axios/LICENSE.md',
+  'tool/a.js.map',
+]
+const UNREAD = [
+  'helia/a.js.map',
+  'helia/src/a.ts',
+  'helia/src/[b].ts',
+  'axios/a.js',
+  '@helia/http/node_modules/shared/a.js',
+]
 
 describe('the package', () => {
-  it('is packed without what no node loads, and the checkout gets all of it back', () => {
-    const root = mkdtempSync(join(tmpdir(), 'kairos-slim-'))
-    const modules = join(root, 'node_modules')
-    const files = () => globSync('**/*', { cwd: modules }).filter((file) => statSync(join(modules, file)).isFile())
-    try {
-      writeFileSync(join(root, 'package-lock.json'), JSON.stringify({ packages }))
-      for (const file of [...KEPT, ...UNREAD]) {
-        mkdirSync(dirname(join(modules, file)), { recursive: true })
-        writeFileSync(join(modules, file), file)
-      }
-      setAside(root)
-      expect(files()).to.have.members(KEPT.map((file) => join(file)))
-      putBack(root)
-      for (const file of [...KEPT, ...UNREAD]) expect(readFileSync(join(modules, file), 'utf8')).to.equal(file)
-    } finally {
-      rmSync(root, { recursive: true })
+  let root: string
+  const pathOf = (file = '') => join(root, 'node_modules', file)
+  const listFiles = () => readdirSync(pathOf(), { recursive: true }).filter((file) => statSync(pathOf(file)).isFile())
+  beforeEach(() => {
+    root = mkdtempSync(join(tmpdir(), 'kairos-slim-'))
+    writeFileSync(join(root, 'package-lock.json'), JSON.stringify({ packages }))
+    for (const file of [...KEPT, ...UNREAD]) {
+      mkdirSync(dirname(pathOf(file)), { recursive: true })
+      writeFileSync(pathOf(file), '{}')
     }
+  })
+  afterEach(() => rmSync(root, { recursive: true }))
+
+  it('is packed without the sources of its libraries, which stay in their places', () => {
+    const manifest = { name: 'a', version: '1.0.0', ...packages[''], bundleDependencies: true }
+    writeFileSync(join(root, 'package.json'), JSON.stringify(manifest))
+    writeFileSync(pathOf('helia/package.json'), '{"name":"helia","version":"1.0.0"}')
+    const before = listFiles()
+    writeIgnoreFiles(root)
+    expect(listFiles()).to.include.members(before)
+    const report = execSync('npm pack . --dry-run --json --no-update-notifier', { cwd: root, encoding: 'utf8' })
+    expect(report.match(/helia\/src\/[^"]+/g)).to.eql(['helia/src/a.js'])
+    removeIgnoreFiles(root)
+    expect(listFiles()).to.have.members(before)
+  })
+
+  it('has nothing that no node loads when it comes from a clone', () => {
+    deleteUnread(root)
+    expect(listFiles()).to.have.members(KEPT.map((file) => join(file)))
   })
 
   it('names the Node that it needs, which is the same for the command and the library', () => {
