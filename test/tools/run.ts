@@ -3,6 +3,8 @@ import { appendFileSync } from 'node:fs'
 import { matchesGlob } from 'node:path'
 import { bundle } from '../../bootstrap/build/bundle.js'
 import { addCounts, printCounts, readLines, type Counts } from './runner/counts.ts'
+import { runWithCoverage } from './runner/coverage.ts'
+import { findFeatureTests } from './runner/features.ts'
 import { JOBS } from './runner/jobs.ts'
 import { MOCHA, runMocha, runSeparately } from './runner/mocha.ts'
 import { slowestFirst } from './runner/order.ts'
@@ -10,13 +12,15 @@ import { runInPool } from './runner/pool.ts'
 import { filesOf, findPlace, TIERS, type Mode } from './tiers.ts'
 
 /**
- * Runs the tiers, or the folders and files of `test/`, that its arguments name, and hands flags to mocha.
+ * Runs the tiers, the features, or the folders and files of `test/` that its arguments name.
+ * Flags other than `--coverage` go to mocha.
  * `TEST_PASSED` names a list of files to skip, to which each file that passes is added.
  * `TEST_TOTALS` names a file that collects the counts of several runs.
  */
 const { TEST_PASSED: passedList, TEST_TOTALS: totalsFile, CI } = process.env
 
-const given = process.argv.slice(2)
+const args = process.argv.slice(2).filter((word) => word !== '--coverage')
+const given = [...args]
 const firstFlag = given.findIndex((word) => word.startsWith('-'))
 const flags = firstFlag < 0 ? [] : given.splice(firstFlag)
 const ignored: string[] = []
@@ -24,15 +28,17 @@ while (flags.includes('--ignore')) ignored.push(flags.splice(flags.indexOf('--ig
 // CI must install what a test needs, so a test that skips itself there is a failure.
 if (CI === 'true') flags.push('--forbid-pending')
 const names = given.length > 0 ? given : ['quick']
-const unknown = names.find((name) => filesOf(name).length === 0)
+const selections = names.map((name) => (filesOf(name).length > 0 ? filesOf(name) : findFeatureTests(name)))
+const unknown = names.find((_, at) => selections[at]!.length === 0)
 if (unknown !== undefined) {
   console.error(
-    `"${unknown}" has no tests. Name a folder or file of test/, or a tier: ${Object.keys(TIERS).join(', ')}.`,
+    `"${unknown}" has no tests. Name a feature such as pins, a folder or file of test/, or a tier: ${Object.keys(TIERS).join(', ')}.`,
   )
   process.exit(2)
 }
+if (process.argv.includes('--coverage')) process.exit(runWithCoverage([import.meta.filename, ...args], names))
 
-const named = [...new Set(names.flatMap(filesOf))]
+const named = [...new Set(selections.flat())]
 const passed = passedList === undefined ? [] : readLines(passedList)
 const files = slowestFirst(
   named.filter((file) => !passed.includes(file) && !ignored.some((glob) => matchesGlob(file, glob))),
@@ -52,7 +58,7 @@ async function runOne(file: string, worker: number): Promise<void> {
 }
 
 // Nodes in processes of their own start from it.
-await bundle()
+if (process.env['NODE_V8_COVERAGE'] === undefined) await bundle()
 
 for (const [name, tier] of Object.entries(TIERS)) {
   const own = files.filter((file) => findPlace(file).tier === tier)

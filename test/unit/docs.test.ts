@@ -4,7 +4,7 @@ import { dirname, join, relative } from 'node:path'
 import { referencePages } from '../tools/reference.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
-const PAGES = ['*.md', '{docs,node,consensus,protocols,wasm,bootstrap,test}/**/*.md']
+const PAGES = ['*.md', '.github/*.md', '{docs,node,consensus,protocols,wasm,bootstrap,test}/**/*.md']
 const SOURCES = ['{node,consensus,protocols,wasm,bootstrap,test}/**/*.{ts,js,cjs,rs,toml}']
 const OTHER_FILES = ['*.{json,yml}', '.ci/*', 'bootstrap/**/*']
 /** Written by `npm run docs`, by builds, or handed out as they were. */

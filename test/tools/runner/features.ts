@@ -1,0 +1,46 @@
+import { globSync } from 'node:fs'
+import { basename, sep } from 'node:path'
+import { filesOf } from '../tiers.ts'
+
+/** The folders of the features, such as `node/files/pins`. */
+export const FEATURES = globSync('node/*/*/')
+  .map((folder) => folder.replaceAll(sep, '/'))
+  .filter((folder) => !folder.includes('.'))
+
+/** The other names that the tests of a feature bear. */
+const ALIASES: Record<string, string[]> = {
+  admin: ['services', 'base/run'],
+  autoscale: ['swarm', 'rollups'],
+  channels: ['ops/push', 'alerts'],
+  'cluster-api': ['ipfs-clients'],
+  'etcd-api': ['etcd'],
+  'external-ipfs': ['gateway', 'large-archive'],
+  'kubo-api': ['ipfs-clients', 'kubo-hints'],
+  library: ['transports', 'rpc/client'],
+  membership: ['admission', 'roster', 'members', 'joining'],
+  maintenance: ['upkeep'],
+  'pinning-api': ['ipfs-clients'],
+  recover: ['recovery'],
+  resolutions: ['governance'],
+  tasks: ['scheduler'],
+  tpm: ['attest', 'sealing'],
+}
+
+let candidates: string[] | undefined
+
+/** Finds the folders of the code that a name stands for. It may be `pins`, `files/pins`, `node/files/pins` or a group. */
+export function findFeatures(name: string): string[] {
+  return FEATURES.filter((folder) => `/${folder}/`.includes(`/${name.replace(/\/$/, '')}/`))
+}
+
+/** Finds the files of the tiers `quick` and `full` that have the name in their path, in the singular or the plural. */
+export function findFeatureTests(name: string): string[] {
+  const features = findFeatures(name).map((folder) => basename(folder))
+  const wanted = [name, ...features, ...features.flatMap((feature) => ALIASES[feature] ?? [])].map(toWords)
+  candidates ??= ['quick', 'full'].flatMap(filesOf)
+  return candidates.filter((file) => wanted.some((words) => toWords(file).includes(words)))
+}
+
+function toWords(path: string): string {
+  return ` ${path} `.replace(/s?[ ./-]+/g, ' ')
+}
