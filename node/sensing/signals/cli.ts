@@ -21,6 +21,7 @@ import { timeArgument } from '../../base/cli/time-argument.ts'
 import { allFeatures } from '../../base/host/catalog.ts'
 import { actingText, registerWatch } from './acting/cli.ts'
 import { comparisonText, shapeText } from './comparison-text.ts'
+import type { FeedFlags } from './feed/feed.ts'
 import {
   addSignal,
   changeSignal,
@@ -214,9 +215,10 @@ function registerFeed(signal: Command, io: Io): void {
     .argument('<name>', 'a signal that was added with --push')
     .argument('[file]', 'a WAV file, which is played at its own speed, or - for stdin', '-')
     .option('--channel <n>', 'the number of the channel, or left or right', '1')
-    .action(async (name: string, file: string, { channel }: { channel: string }) => {
+    .option('--raw <rate>', 'read one channel of S16_LE without a header, at this rate', countArgument(1, 10_000_000))
+    .action(async (name: string, file: string, flags: FeedFlags) => {
       const { feedSignal } = await import('./feed/feed.ts')
-      await feedSignal(io, name, file, channel)
+      await feedSignal(io, name, file, flags)
     })
   examples(
     command,

@@ -92,7 +92,10 @@ export class Registry {
     if (settings.pmu === undefined || settings.rhythmHz !== undefined) return settings
     this.#check({ ...settings, rhythmHz: 50 })
     const { askNominalHz } = await import('./pmu/connection.ts')
-    return { ...settings, rhythmHz: await askNominalHz(settings, signal) }
+    return {
+      ...settings,
+      rhythmHz: await askNominalHz(settings, { stop: signal, now: () => this.#node.meshTime.now() }),
+    }
   }
 
   /** @returns the secret of a signal that accepts pushes */

@@ -67,6 +67,8 @@ describe('signals from instruments', () => {
     expect(cut.stderr).to.include('cut off: it holds 500 of 1000 samples; fed 0.5 s')
     expect((await older).stderr).to.include('another stream now feeds')
     expect((await signal('feed', 'hum', await saveWav('raw', Buffer.alloc(99)))).stderr).to.include('WAV header')
+    const raw = await stage.json('one', ['signal', 'feed', 'hum', stage.path('raw'), '--raw', '1000'])
+    expect(raw).to.include({ readings: 49, rateHz: 1000 })
     expect((await signal('feed', 'hum', await saveWav('slow', makeWav({ rate: 80 })))).stderr).to.include('cannot show')
   })
 

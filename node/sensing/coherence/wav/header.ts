@@ -14,7 +14,7 @@ const CODECS: Partial<Record<number, string>> = {
 /** No field that is read lies further into its chunk. */
 const FIELD_BYTES = 40
 
-export interface WavFormat {
+interface WavFormat {
   /** Such as `WAV, 16-bit PCM, 2 channels, 48000 Hz`. */
   text: string
   rateHz: number
@@ -35,6 +35,11 @@ export interface WavHeader extends WavFormat {
 export async function beginsLikeWav(input: ByteReader): Promise<boolean> {
   const head = (await input.peek(12)).toString('latin1', 0, 12)
   return /^(?:RIF[FX]|[RB][FW]64)(?:.{4}WAVE|.{0,7})$/s.test(head)
+}
+
+export function makeRawHeader(rateHz: number): WavHeader {
+  const format = { text: `raw S16_LE, ${rateHz} Hz`, rateHz, channels: 1, sampleBytes: 2 }
+  return { ...format, decode: chooseDecoder(PCM, 2, false), dataBytes: Infinity, end: Infinity, isOpenEnded: true }
 }
 
 /** Reads up to the first sample. @throws {CodedError} E_INPUT_SYNTAX */

@@ -1,6 +1,6 @@
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { ByteReader } from './byte-reader.ts'
-import { beginsLikeWav, readWavHeader, type WavHeader } from './header.ts'
+import { beginsLikeWav, makeRawHeader, readWavHeader, type WavHeader } from './header.ts'
 
 const MAX_BLOCK_FRAMES = 4096
 
@@ -18,10 +18,15 @@ export class Wav {
     this.header = header
   }
 
-  /** @returns undefined for another format, of which nothing is taken @throws {CodedError} E_INPUT_SYNTAX */
-  static async open(input: ByteReader, file: string): Promise<Wav | undefined> {
+  /**
+   * @param rawRateHz - an input without a header is one channel of S16_LE at this rate
+   * @returns undefined for another format, of which nothing is taken
+   * @throws {CodedError} E_INPUT_SYNTAX
+   */
+  static async open(input: ByteReader, file: string, rawRateHz?: number): Promise<Wav | undefined> {
     const name = file === '-' ? 'the input' : file
-    return (await beginsLikeWav(input)) ? new Wav(input, name, await readWavHeader(input, name)) : undefined
+    if (await beginsLikeWav(input)) return new Wav(input, name, await readWavHeader(input, name))
+    return rawRateHz === undefined ? undefined : new Wav(input, name, makeRawHeader(rawRateHz))
   }
 
   /** Returns the index of a channel that is named by its number, or as `left` or `right`. */
@@ -51,7 +56,7 @@ export class Wav {
     }
   }
 
-  /** arecord begins a new file in the same stream after each 2 GiB, whereas sox writes on beyond its placeholder. */
+  /** A stream may go on beyond its placeholder, with further samples or with a new file. */
   async *#readFiles(frameBytes: number): AsyncGenerator<Buffer> {
     const input = this.#input
     for (let { header } = this; ; header = await readWavHeader(input, this.name)) {

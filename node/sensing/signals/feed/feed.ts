@@ -16,13 +16,18 @@ const MAX_WAITING = 32_768
 /** The errors of a node that restarts. */
 const PASSING = ['E_NODE_UNREACHABLE', 'E_NODE_NOT_RUNNING', 'E_STOPPING', 'E_SIGNAL_TIME']
 
+export interface FeedFlags {
+  channel: string
+  raw?: number
+}
+
 /** Sends one channel of a WAV stream to a signal, until the stream ends. */
-export async function feedSignal(io: Io, name: string, file: string, channel: string): Promise<void> {
-  const hint = `send WAV, as in \`arecord -t wav -f S16_LE -r 8000 | kairos signal feed ${name}\``
+export async function feedSignal(io: Io, name: string, file: string, { channel, raw }: FeedFlags): Promise<void> {
+  const hint = `send WAV, as in \`arecord -t wav -f S16_LE -r 8000 | kairos signal feed ${name}\`, or see --raw`
   if (file === '-' && io.stdin.isTTY === true) throw new CodedError('E_USAGE', 'nothing is piped in', { hint })
   const input = new ByteReader(readSource(io, file))
   try {
-    const wav = await Wav.open(input, file)
+    const wav = await Wav.open(input, file, raw)
     if (wav !== undefined) return await feedWav(io, name, wav, wav.findChannel(channel))
     const head = await input.peek(1)
     refuseOtherAudio(head)

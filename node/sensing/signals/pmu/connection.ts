@@ -13,6 +13,12 @@ const RETRY_MS = 1000
 /** A connection is given up after this long without a data frame. */
 const SILENCE_MS = 5000
 
+interface Link {
+  stop: AbortSignal
+  /** Mesh time in milliseconds, with which commands are stamped. */
+  now(): number
+}
+
 /** Feeds a signal from its PMU, and reconnects for as long as that is away. @returns a function that disconnects */
 export function readPmu(signal: NamedSignal): () => void {
   const stop = new AbortController()
@@ -26,7 +32,7 @@ async function keepReading(signal: NamedSignal, stop: AbortSignal): Promise<void
   while (!stop.aborted) {
     const session = new PmuSession(settings, learned.facts.source)
     try {
-      await converse(settings.pmu!, session, stop, ({ batch, problems, hasData }) => {
+      await converse(settings.pmu!, session, { stop, now: () => signal.meshTimeMs }, ({ batch, problems, hasData }) => {
         if (problems.length > 0) signal.noteBad(problems.at(-1)!, problems.length)
         if (hasData) signal.connectionProblem = undefined
         if (batch.values.length === 0) return
@@ -42,10 +48,10 @@ async function keepReading(signal: NamedSignal, stop: AbortSignal): Promise<void
 }
 
 /** Asks a PMU whether its grid has 50 or 60 Hz. @throws {CodedError} E_SIGNAL_PMU, E_INVALID_INPUT */
-export async function askNominalHz(settings: SignalSettings, stop: AbortSignal): Promise<number> {
+export async function askNominalHz(settings: SignalSettings, link: Link): Promise<number> {
   const session = new PmuSession(settings)
   try {
-    await converse(settings.pmu!, session, stop, () => session.choice !== undefined)
+    await converse(settings.pmu!, session, link, () => session.choice !== undefined)
     return session.choice!.station.nominalHz
   } catch (cause) {
     if (cause instanceof CodedError) throw cause
@@ -63,7 +69,7 @@ function describeFailure(address: string, error: unknown): string {
 async function converse(
   address: string,
   session: PmuSession,
-  stop: AbortSignal,
+  { stop, now }: Link,
   take: (received: Received) => boolean | void,
 ): Promise<void> {
   const socket = addAbortSignal(stop, connect({ ...parsePmuAddress(address), noDelay: true }))
@@ -76,7 +82,7 @@ async function converse(
   const timer = setTimeout(() => socket.destroy(explain('the PMU sends no data')), SILENCE_MS)
   const send = (command: number): void => {
     // Commands must not pile up for a device that reads none.
-    if (!socket.writableNeedDrain) socket.write(encodeCommand(session.streamId, command, Date.now()))
+    if (!socket.writableNeedDrain) socket.write(encodeCommand(session.streamId, command, now()))
   }
   try {
     send(COMMAND.sendConfiguration)
