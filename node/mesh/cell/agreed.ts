@@ -100,6 +100,18 @@ export const secretReplace = defineCommand({
   },
 })
 
+const motionId = z.string().regex(/^[0-9a-f]{64}$/)
+export const exitMotions = defineFeatureMap('operator-exit', motionId, { maxKeys: 1, maxBytes: 256 })
+
+/** Has the cell's validators vote for this motion, provided that it removes their own operator. */
+export const operatorLeave = defineCommand({
+  type: 'operator-leave',
+  since: 9,
+  schema: { motion: motionId },
+  grows: 1,
+  apply: (draft, { motion }) => exitMotions.set(draft, 'motion', motion),
+})
+
 /** The commands of the cell that came after its core commands. */
 export const COMMANDS = [
   memberGrant,
@@ -113,6 +125,7 @@ export const COMMANDS = [
   rosterDerive,
   rosterGrant,
   rosterRename,
+  operatorLeave,
 ]
 
 /** The cell makes a first secret only if it has none. */

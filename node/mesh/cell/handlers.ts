@@ -8,8 +8,10 @@ import { checkCell } from './checks.ts'
 import { publishCellEvents } from './events.ts'
 import { checkGeneration } from './recovery/generation-checks.ts'
 import { createCellLinks } from './links/index.ts'
+import { checkSeats, leaveMesh, supportExit } from './members/operator-exit.ts'
+import { checkRemovals } from './members/unfinished.ts'
 import { observeCell } from './metrics.ts'
-import { isAway } from './operations.ts'
+import { isAway, namesOf } from './operations.ts'
 import * as route from './routes.ts'
 import { secretsOf } from './secrets.ts'
 import { allFeatures } from '../../base/host/catalog.ts'
@@ -25,6 +27,7 @@ export function create(node: NodeContext): RunningFeature {
   }
   const links = node.cell && createCellLinks(node, node.cell)
   const secrets = node.cellState && secretsOf(node)
+  const stopSupporting = node.cellState && supportExit(node)
   return {
     // Every member shares the secret, because the leader may be a new member that does not have it yet.
     tasks: secrets ? [{ name: 'cell secret', everyMs: SHARE_MS, run: () => secrets.share() }] : [],
@@ -33,7 +36,10 @@ export function create(node: NodeContext): RunningFeature {
       if (node.cellState !== undefined && generationOf(node.cellState.tree) !== undefined) node.network.refreshStatus()
       await links?.start()
     },
-    stop: async () => links?.stop(),
+    async stop() {
+      stopSupporting?.()
+      await links?.stop()
+    },
     handlers: [
       serve(route.listMembers, async ({ params }) => ({
         members: (await cell.members(params)).map((row) =>
@@ -53,10 +59,13 @@ export function create(node: NodeContext): RunningFeature {
       serve(route.limitVoters, ({ params }) => cell.limitVoters(params.most)),
       serve(route.takeSnapshot, () => cell.snapshot()),
       serve(route.leaveCell, ({ params, signal }) => cell.leave(params, signal)),
+      serve(route.leaveAsOperator, ({ signal }) => leaveMesh(node, signal)),
     ],
     checks: async () => [
       ...(await checkCell(node, await links?.survey(), node.clock.system())),
       ...checkGeneration(node),
+      ...(node.cell?.status.problem === null ? checkRemovals(node.cellState!.tree, namesOf(node)) : []),
+      ...checkSeats(node),
     ],
   }
 }

@@ -10,6 +10,7 @@ import {
   leaderDocument,
   leaveOptions,
   leaveRow,
+  operatorExitRow,
   removalDocument,
   sleepsDocument,
   snapshotDocument,
@@ -160,4 +161,15 @@ export const leaveCell = defineRoute({
     'remaining copies; the last row is sent when shutdown begins. Disconnecting earlier cancels the drain.',
   params: leaveOptions,
   answers: { rows: leaveRow },
+})
+
+export const leaveAsOperator = defineRoute({
+  method: 'POST',
+  path: '/api/v1/leave/operator',
+  policy: 'admin',
+  summary:
+    'Asks the other operators to remove this cell from the chain, waits for their votes, and stops the node. ' +
+    'Disconnecting earlier leaves the motion open.',
+  params: nothing,
+  answers: { rows: operatorExitRow },
 })

@@ -160,3 +160,11 @@ export const leaveRow = z
   ])
   .meta({ id: 'LeaveRow' })
 export type LeaveRow = z.output<typeof leaveRow>
+export const operatorExitRow = z.union([
+  z.object({
+    motion: z.string().describe('The motion for which the other operators must vote'),
+    needsOwnVotes: z.boolean().describe('The other validators of this cell do not vote for it by themselves'),
+  }),
+  z.object({ left: z.string().describe('The cell; present in the last row') }),
+])
+export type OperatorExitRow = z.output<typeof operatorExitRow>

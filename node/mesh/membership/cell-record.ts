@@ -13,6 +13,8 @@ export interface CellRecord {
   grantSelf(): Promise<void>
   /** @throws {CodedError} E_MEMBER_OUTDATED, naming the members that cannot serve a limited light node */
   requireLimits(): Promise<void>
+  /** The member whose successor the ticket invites. The joiner may ask for that member's name. */
+  findPredecessor?(ticket: Ticket): string | undefined
   /** The bytes that the nonce of a new ticket must end with, so that a recovery makes earlier tickets void. */
   ticketMark(): Promise<Uint8Array>
   /**

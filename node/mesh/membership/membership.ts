@@ -435,7 +435,9 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
       // A renamed node that asks for its first name again keeps the new one, and another node may have the first by now.
       const first = founderOf(this.genesis, subject) ?? record.certificateOf(subject)
       const kept = first?.name === name ? this.names.of({ peerId: subject, cell: ticket.cell }) : undefined
-      requireFree(kept ?? name, subject, this.members())
+      const replaced = record.findPredecessor?.(ticket)
+      const holders = this.members().filter(({ peerId }) => peerId !== replaced)
+      requireFree(kept ?? name, subject, holders)
       const issued = await record.issue(ticket, await certificate(), folded(name))
       // The ticket with which the node once joined gives it the same certificate, and changes nothing.
       if (this.verifier.roster?.entry(subject)?.status === 'left') throw refuse('E_TICKET_USED')

@@ -63,7 +63,7 @@ export function previewText(preview: Preview): string {
     ['node', `${role} of cell ${cell}${allow === undefined ? '' : `, limited to ${printable(allow.join(' '))}`}`],
   ]
   if (folder !== null) rows.push(['folder', `${folder.name}, as ${folder.as}`])
-  if (preview.sleeps) rows.push(['sleeps', 'it may be off at any time, and gets no vote'])
+  if (preview.sleeps) rows.push(['sleeps', 'it may be off at any time, and gets no vote unless it replaces a voter'])
   if (preview.requiresTpm) rows.push(['needs', 'a TPM: add --tpm'])
   return list([...rows, ['until', expires]])
 }

@@ -2,6 +2,7 @@ import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { serve } from '../../base/http/serve.ts'
 import { agreedMembers } from './peers/agreed-members.ts'
+import { answerFullNodes, createCellSearch } from './peers/cell-search.ts'
 import { checkNetwork } from './checks.ts'
 import { observeReach } from './metrics.ts'
 import { overviewOfPeers, pageOfPeers, requireKnownCell } from './peers/peer-pages.ts'
@@ -12,8 +13,10 @@ export function create(node: NodeContext): RunningFeature {
   network.expectMembers(() => agreedMembers(node))
   observeReach(metrics, network)
   return {
+    ...(node.cell === undefined && createCellSearch(node)),
     checks: () => checkNetwork(node),
     answers: {
+      'full-nodes': answerFullNodes(node),
       async *peers({ cell }) {
         yield* typeof cell === 'string' ? await network.peers({ cell }) : await operations.peers()
       },

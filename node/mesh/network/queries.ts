@@ -1,3 +1,4 @@
+import { EVERYBODY } from '../../base/host/member-limit.ts'
 import type { QueryDeclaration } from '../../base/host/query-topic.ts'
 
 export const QUERIES: Record<string, QueryDeclaration> = {
@@ -18,6 +19,14 @@ export const QUERIES: Record<string, QueryDeclaration> = {
       ['RECEIVED', 10, 'receivedBytes'],
       ['SENT', 10, 'sentBytes'],
       ['LAST SEEN', 25, 'lastSeen'],
+    ],
+  },
+  'full-nodes': {
+    // A limited sensor must find its cell too.
+    need: EVERYBODY,
+    columns: [
+      ['PEER', 53, 'peerId'],
+      ['ITS NAME', 0, 'name'],
     ],
   },
 }

@@ -24,6 +24,7 @@ const ADVICE = new Set([
   'record upgrade',
   'reference',
   'reports',
+  'successor',
 ])
 
 /** The checks whose findings are the same on every node of a cell, so that only its leader sends them. */

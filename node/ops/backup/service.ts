@@ -3,18 +3,20 @@ import type { RunningFeature } from '../../base/host/feature.ts'
 import { asRisk, good, warning, type Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { serve } from '../../base/http/serve.ts'
+import type { Backups } from './feature.ts'
 import { makeBackup, noteBackup, type LastBackup } from './routes.ts'
 
 const LAST_KEY = 'last'
 const OLD_MS = 7 * 86_400_000
 const COMMAND = 'run kairos backup --secrets --content -o FILE, and keep the file on another machine'
 
-export function create(node: NodeContext): RunningFeature {
+export function create(node: NodeContext): RunningFeature<Backups> {
   const store = node.store('backup')
   let last: LastBackup | undefined
   const gauge = node.metrics.gauge('kairos_backup_last_timestamp_seconds', 'When the last backup was made; 0 if never')
   node.metrics.beforeScrape(() => gauge.set(last === undefined ? 0 : Date.parse(last.created) / 1000))
   return {
+    provides: { hasSecretsSince: (timeMs) => last?.secrets === true && Date.parse(last.created) >= timeMs },
     async start() {
       const stored = await store.get(LAST_KEY)
       last = stored && JSON.parse(Buffer.from(stored).toString())

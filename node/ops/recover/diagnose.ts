@@ -4,6 +4,7 @@ import { diagnoseChain } from './diagnose-chain.ts'
 import { isAmong, namesIn, namesNobody, planOf, refusal, sentence, stuck } from './plan.ts'
 import type { Facts, Fault, Plan, Request, StoppedFacts, Store } from './plan.ts'
 import type { RunningFacts } from './routes.ts'
+import { withUnfinished } from './unfinished.ts'
 
 const CELL_FAULT = /^E_(CELL_(SUPERSEDED|LOG_CORRUPT|STATE_CORRUPT|BLOCK_MISSING|BLOCK_CORRUPT)|STATE_DIVERGED)$/
 const CHAIN_FAULT = /^E_MESH_(STORE|WAL)_DAMAGED$/
@@ -36,7 +37,8 @@ export function diagnose(facts: Facts, request: Request): Plan {
   const fault = [facts.cell?.problem, facts.chain.problem].find((one) => one && isKnownFault(one.code))
   if (fault) return diagnoseFault({ fault, cell: facts.cell }, request)
   const first = diagnoseClock(facts, request) ?? diagnoseCell(facts, request)
-  return withTwins(first ?? withAbsences(diagnoseChain(facts, request), facts), facts, request)
+  const plan = withUnfinished(first ?? withAbsences(diagnoseChain(facts, request), facts), facts, request)
+  return withTwins(plan, facts, request)
 }
 
 function diagnoseFault(facts: StoppedFacts, request: Request): Plan {

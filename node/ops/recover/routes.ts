@@ -70,12 +70,23 @@ const chain = z.object({
 })
 export type ChainFacts = z.output<typeof chain>
 
+const unfinished = named.extend({
+  kind: z
+    .enum(['hand-over', 'absence', 'revocation', 'orphaned', 'removal', 'theft', 'departure', 'drain'])
+    .describe(
+      'The first three are what a replacement is at. A member is `orphaned` if its successor removed it and has gone',
+    ),
+  successor: named.extend({ isConnected: z.boolean(), awaitsVote: z.boolean() }).nullable(),
+})
+export type Unfinished = z.output<typeof unfinished>
+
 const facts = z
   .object({
     meshId: z.string(),
     self: named.extend({ cell: z.string() }),
     uptimeMs: z.number(),
     clock: z.object({ system: isoTime, isUnconfirmed: z.boolean(), isBehindRecords: z.boolean() }),
+    unfinished: z.array(unfinished).exactOptional().describe('The members whose way out of the cell has begun'),
     twins: z.array(named).describe('The nodes whose key is used by two machines'),
     cell: cell.nullable().describe('null on a node that is not a full node'),
     chain,

@@ -9,6 +9,7 @@ import { TOLERATED_AHEAD_MS } from '../../mesh/clock/index.ts'
 import { givenFound } from '../../mesh/membership/index.ts'
 import { showFacts, type CellFacts, type ChainFacts, type RunningFacts } from './routes.ts'
 import { storedCell } from './stored-cell.ts'
+import { listUnfinished } from './unfinished-facts.ts'
 
 const ASK_TIMEOUT_MS = 5_000
 const fellowStatus = z.object({
@@ -34,6 +35,7 @@ async function factsOf(node: NodeContext): Promise<RunningFacts> {
       isUnconfirmed: clock.jumpMs > 0,
       isBehindRecords: isCellInFuture || chain.isInFuture,
     },
+    unfinished: listUnfinished(node),
     twins: twins.map((one) => named(node, one)),
     cell,
     chain,

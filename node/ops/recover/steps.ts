@@ -10,6 +10,7 @@ import {
   beginTrial,
   endTrial,
   grantRight,
+  markAlwaysOn,
   recoverCell,
   rejoinCell,
   removeMember,
@@ -18,6 +19,7 @@ import {
 import { followRecovery, moveMotion, readMemory, recoverChain, voteOnMotion } from '../../mesh/chain/index.ts'
 import { resetClock, trustClock } from '../../mesh/clock/index.ts'
 import { placesOf, runRestore } from '../backup/index.ts'
+import { cancelReplacement } from '../replace/index.ts'
 import { liveLeader } from './diagnose-cell.ts'
 import { pathsOf, type LocalNode } from './local-node.ts'
 import type { Request, Step, Store } from './plan.ts'
@@ -76,6 +78,8 @@ async function ask(io: Io, step: Step): Promise<string[]> {
   if (step.kind === 'reset-time') return (await client.ask(resetClock)).done
   if (step.kind === 'grant') await client.ask(grantRight, { peer: step.peerId, right: 'issue' })
   if (step.kind === 'recover-chain') await client.ask(recoverChain, { without: step.without, accept: step.accept })
+  if (step.kind === 'promote') await client.ask(markAlwaysOn, { peer: step.peerId })
+  if (step.kind === 'cancel-replacement') await client.ask(cancelReplacement, { peer: step.peerId })
   if (step.kind === 'follow') await client.ask(followRecovery, { checkpoint: step.checkpoint })
   if (step.kind === 'move') await client.ask(moveMotion, { change: step.change })
   if (step.kind === 'vote') await client.ask(voteOnMotion, { motion: step.motion })

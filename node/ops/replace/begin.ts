@@ -1,17 +1,19 @@
 // What an operator can do about a replacement: begin it, look at it, agree to it, and cancel it.
 import {
+  findDeparture,
   isOver,
   memberOf,
   pinOf,
-  replacedBy,
   replacements,
   requestOf,
   rightsBeyond,
   roster,
   rosterEntry,
+  sleeps,
   successorEnd,
   successorIn,
   successorInvite,
+  successorPromote,
   successorUpdate,
   type Replacement,
   type RosterEntry,
@@ -25,9 +27,11 @@ import type { ParamsOf } from '../../base/http/route.ts'
 import { ownersOfFolders } from '../../files/folders/index.ts'
 import { isAway, namesOf, originOf } from '../../mesh/cell/index.ts'
 import { mayNotInvite, peerIdNamed } from '../../mesh/membership/index.ts'
+import { listSignals } from './belongings.ts'
 import { isLostWith, sortFolders } from './decisions.ts'
 import { consent, noteConsent } from './predecessor.ts'
-import type { Losses, ReplaceDocument, replaceMember, ReplacementRow } from './routes.ts'
+import type { CancelDocument, Losses, ReplaceDocument, replaceMember, ReplacementRow } from './routes.ts'
+import { describeRisk } from './text.ts'
 
 const DIAL_MS = 3000
 const MAX_LISTED_PINS = 20
@@ -64,8 +68,21 @@ export function isRetired(node: NodeContext, old: string, record: Replacement): 
   return old === node.membership.self.peerId && isRemoved(node, old, record)
 }
 
-function isRemoved({ cellState }: NodeContext, old: string, { successor }: Replacement): boolean {
-  return successor !== undefined && memberOf(cellState!.tree, old)?.reason === replacedBy(successor)
+/** Whether the successor has taken the old member's seat, after which the replacement cannot be cancelled. */
+export function isRemoved({ cellState }: NodeContext, old: string, { successor }: Replacement): boolean {
+  const departure = findDeparture(cellState!.tree, old)
+  return departure?.reason === 'replaced' && departure.successor === successor
+}
+
+/** Whether all members can keep a successor without a vote, and with copies beyond a pin's maximum. */
+export async function canStandBy({ cellState }: NodeContext): Promise<boolean> {
+  try {
+    await cellState!.requireKnown(successorPromote.type)
+    return true
+  } catch (error) {
+    if (codeOf(error) !== 'E_MEMBER_OUTDATED') throw error
+    return false
+  }
 }
 
 export async function replaceOld(
@@ -74,11 +91,13 @@ export async function replaceOld(
   signal: AbortSignal,
 ): Promise<ReplaceDocument> {
   const cell = node.cellState!
-  const { peerId: old, sleeps } = await findOld(node, peer)
+  const { peerId: old, sleeps: oldSleeps } = await findOld(node, peer)
   const record = underWay(node).get(old)
   const row = rowOf(node, old, record)
   if (row.successor === null) await requireMayBegin(node, row)
-  const plan = { ...row, ...(await survey(node, row, signal)), ticket: null, expires: null }
+  const isStandby = await canStandBy(node)
+  const risk = isStandby ? null : describeRisk(row.name)
+  const plan = { ...row, risk, ...(await survey(node, row, signal)), ticket: null, expires: null }
   if (dryRun) return plan
   const acceptsLoss = plan.losses !== null
   if (acceptsLoss && !acceptLoss)
@@ -91,7 +110,7 @@ export async function replaceOld(
     return isAway(node, row.successor.peerId) ? plan : { ...plan, waiting: 'the successor goes on without it' }
   }
   await node.cell!.requireRoster()
-  const request = { role: 'full' as const, ...lifetime, ...(sleeps && { sleeps }) }
+  const request = { role: 'full' as const, ...lifetime, ...((oldSleeps || isStandby) && { sleeps: true }) }
   const { ticket, expires, warning } = await node.operations.invite(request)
   const terms = { nonce: Uint8Array.from(parseTicket(ticket).nonce), expires: Date.parse(expires) }
   const by = node.membership.self.peerId
@@ -121,14 +140,19 @@ export async function agree(node: NodeContext, peer: string): Promise<Omit<Repla
   return row
 }
 
-export async function cancel(node: NodeContext, peer: string): Promise<Omit<ReplacementRow, 'waiting'>> {
+export async function cancel(node: NodeContext, peer: string): Promise<CancelDocument> {
   const { old, record, row } = await findUnderWay(node, peer)
   if (isRemoved(node, old, record))
     throw new CodedError('E_REPLACEMENT_BEGUN', `${row.name} has already been removed, and is about to be revoked`, {
-      hint: 'keep the successor running',
+      hint: 'keep the successor running; if it is lost, run `kairos recover`',
     })
   await node.cellState!.submit(requestOf(successorEnd, { old, nonce: record.nonce }))
-  return row
+  const successor = row.successor?.peerId
+  const mayVote = (): boolean => successor !== undefined && !sleeps(node.cellState!.tree, successor)
+  // The successor has just been promoted. If the cell already needs its vote, the answer says that it keeps it.
+  if (mayVote() && !isAway(node, old) && (await canStandBy(node)))
+    await node.cell!.setSleeps(successor!, true).catch(() => undefined)
+  return { ...row, successorVotes: mayVote() }
 }
 
 /** Finds a member in the present state. One that a recovery has left behind can be replaced too. */
@@ -169,9 +193,13 @@ async function survey(
   node: NodeContext,
   { peerId: old, successor }: ReplacementRow,
   signal: AbortSignal,
-): Promise<Pick<ReplaceDocument, 'losses' | 'unshared' | 'rights' | 'needsConsent'>> {
+): Promise<Pick<ReplaceDocument, 'losses' | 'unshared' | 'rights' | 'needsConsent' | 'signals'>> {
   if (isAway(node, old))
     await node.network.connect(old, anySignal([signal, AbortSignal.timeout(DIAL_MS)])).catch(() => undefined)
+  // The connection to a member that has just died can still look open.
+  const signals = isAway(node, old)
+    ? null
+    : await listSignals(node, old, signal).catch((error: unknown) => (isAway(node, old) ? null : Promise.reject(error)))
   const [{ tree }, isRunning] = [node.cellState!, !isAway(node, old)]
   const isMember = (peerId: string): boolean =>
     (rosterEntry(tree, originOf(node.membership), peerId)?.status ?? 'active') === 'active'
@@ -180,10 +208,10 @@ async function survey(
   const { peerId: self } = node.membership.self
   const rights = rightsBeyond(tree, old, self)
   const isAgreed = old === self || (successor !== null && replacements.get(tree, old)?.isAgreed === true)
-  const needsConsent =
-    isRunning && !isAgreed && (rights.length > 0 || folders.some(({ owners }) => owners.includes(old)))
+  const hasSecrets = Boolean(signals?.length) || folders.some(({ owners }) => owners.includes(old))
+  const needsConsent = isRunning && !isAgreed && (rights.length > 0 || hasSecrets)
   const losses = isRunning ? null : { ...(await lostPins(node, old, signal)), folders: lost }
-  return { losses, unshared, rights, needsConsent }
+  return { losses, unshared, rights, needsConsent, signals }
 }
 
 /** Looks at all pins, because repair may have moved the allocation of one whose blocks only the old member has. */

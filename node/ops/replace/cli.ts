@@ -6,7 +6,7 @@ import { durationArgument, examples, type Register } from '../../base/cli/progra
 import { printable } from '../../base/cli/text.ts'
 import { spelled } from '../../base/cli/typed-words.ts'
 import { agreeToReplacement, cancelReplacement, replaceMember, type ReplaceDocument } from './routes.ts'
-import { cancelText, consentText, lossesText, progressText, stepsText } from './text.ts'
+import { cancelText, consentText, describeSignals, lossesText, progressText, stepsText } from './text.ts'
 
 interface Flags {
   yes?: true
@@ -23,7 +23,7 @@ export const register: Register = (members, io) => {
     .option('--dry-run', 'only show what would be lost, or how far the replacement has got')
     .option('--for <duration>', 'the ticket expires after this long; one day by default', durationArgument)
     .addOption(
-      new Option('--agree', 'on the member itself: let the successor have its folders and rights').conflicts([
+      new Option('--agree', 'on the member itself: let the successor have its folders, signals and rights').conflicts([
         'dryRun',
         'for',
         'cancel',
@@ -54,6 +54,8 @@ async function replace(io: Io, peer: string, flags: Flags): Promise<void> {
   const lifetime = flags.for === undefined ? {} : { expiresInSeconds: Math.ceil(flags.for) }
   const plan = await client.ask(replaceMember, { peer, ...lifetime, dryRun: true })
   if (flags.dryRun) return io.document(plan, () => planText(plan))
+  // The risk must be seen, even with --quiet.
+  if (plan.risk && !io.flags.json) io.stderr.write(`${printable(plan.risk)}\n`)
   if (plan.losses !== null) {
     const listed = lossesText(plan.name, plan.losses, plan.rights)
     // Whoever is asked must see the list, even with --quiet.
@@ -73,7 +75,8 @@ function planText(plan: ReplaceDocument): string {
   return [
     ...(plan.waiting === '' ? [] : [progressText(plan)]),
     plan.losses === null
-      ? printable(`${plan.name} is running, so it can hand over all that it has`)
+      ? printable(`${plan.name} is running, so it can hand over ${plan.signals ? 'all that it has' : 'its data'}`)
       : lossesText(plan.name, plan.losses, plan.rights),
+    ...[...describeSignals(plan), ...(plan.risk ? [plan.risk] : [])].map(printable),
   ].join('\n')
 }

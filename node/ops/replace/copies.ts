@@ -24,21 +24,29 @@ export async function* pinPages({ cellState }: NodeContext, signal: AbortSignal)
   }
 }
 
-/** Allocates the old member's copies to this node. The old member keeps the blocks until this node has hashed them. */
-export async function takeCopies(node: NodeContext, old: string, signal: AbortSignal): Promise<void> {
+/**
+ * A successor that sleeps does not count towards a pin's maximum, so it can `add` its copy, and `drop` the old member's
+ * after the removal. Any other must `move` the copy, and the old member keeps the blocks only until they are hashed here.
+ */
+export type Taking = 'add' | 'drop' | 'move'
+
+export async function takeCopy(node: NodeContext, old: string, cid: string, taking: Taking): Promise<void> {
   const [cell, self] = [node.cellState!, node.membership.self.peerId]
-  const take = async (cid: string): Promise<void> => {
-    const pin = pinOf(cell.tree, cid)
-    if (pin === undefined || !pin.allocations.includes(old) || pin.allocations.includes(self)) return
-    try {
-      await cell.submit({ type: 'pin-move', cid, revision: pin.revision, add: [self], drop: [old] })
-    } catch (error) {
-      if (codeOf(error) === 'E_PIN_CHANGED') return take(cid)
-      if (!SETTLED.has(codeOf(error))) throw error
-    }
+  const pin = pinOf(cell.tree, cid)
+  if (!pin?.allocations.includes(old) || pin.allocations.includes(self) !== (taking === 'drop')) return
+  const change = { add: taking === 'drop' ? [] : [self], drop: taking === 'add' ? [] : [old] }
+  try {
+    await cell.submit({ type: 'pin-move', cid, revision: pin.revision, ...change })
+  } catch (error) {
+    if (codeOf(error) === 'E_PIN_CHANGED') return takeCopy(node, old, cid, taking)
+    if (!SETTLED.has(codeOf(error))) throw error
   }
-  if (pinsHeldBy(cell.tree, old) === 0) return
-  for await (const page of pinPages(node, signal)) await Promise.all(page.map(({ cid }) => take(cid)))
+}
+
+export async function takeCopies(node: NodeContext, old: string, taking: Taking, signal: AbortSignal): Promise<void> {
+  if (pinsHeldBy(node.cellState!.tree, old) === 0) return
+  for await (const page of pinPages(node, signal))
+    await Promise.all(page.map(({ cid }) => takeCopy(node, old, cid, taking)))
 }
 
 interface Fault {

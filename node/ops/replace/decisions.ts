@@ -2,6 +2,8 @@
 import { shellWord } from '../../base/cli/text.ts'
 import type { PinStatusDocument } from '../../files/pins/index.ts'
 
+const NO_SECRET = 'the successor does not have the secret of the cell yet'
+
 /** What the successor knows about itself or about the old member. */
 export interface Party {
   votes: boolean
@@ -18,12 +20,25 @@ export interface ReplacementFacts {
   /** The old member is connected. */
   isRunning: boolean
   acceptsLoss: boolean
+  /** The chain grows, and the successor has caught up with it. */
+  followsChain: boolean
 }
 
 /** @returns why the successor must not touch the old member's copies yet */
 export function absenceOf({ name, isRunning, acceptsLoss }: ReplacementFacts): string | undefined {
   if (isRunning || acceptsLoss) return undefined
   return `${name} does not answer; start it, or run \`kairos member replace ${shellWord(name)}\` again if it is lost`
+}
+
+/** @returns why the successor must stay a learner, apart from the old member's data */
+export function findPromotionObstacle(situation: ReplacementFacts): string | undefined {
+  const { old, successor, isRunning, followsChain } = situation
+  if (!isRunning) return absenceOf(situation)
+  if (old.hasSecret && !successor.hasSecret) return NO_SECRET
+  // After the promotion nothing may wait for people, as a halted chain would.
+  if (old.signs && !followsChain)
+    return 'the chain has halted, or the successor is behind; see `kairos chain status` there'
+  return undefined
 }
 
 /** @returns why the cell cannot do without the old member yet, apart from its data */
@@ -34,7 +49,7 @@ export function obstacleOf(situation: ReplacementFacts): string | undefined {
   if (old.votes && !successor.votes) return 'the successor has no vote yet'
   // A dead member can give nothing, and may have halted the chain, which only its removal starts again.
   if (!isRunning) return undefined
-  if (old.hasSecret && !successor.hasSecret) return 'the successor does not have the secret of the cell yet'
+  if (old.hasSecret && !successor.hasSecret) return NO_SECRET
   if (old.signs && !successor.signs) return 'the chain does not list the successor yet; see `kairos chain status`'
   return undefined
 }

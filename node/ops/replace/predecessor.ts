@@ -9,9 +9,11 @@ import {
 } from '../../../consensus/cell-state/index.ts'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import { hasStoredState } from '../../base/host/stored-state.ts'
 import { folders } from '../../files/folders/index.ts'
 import { namesOf } from '../../mesh/cell/index.ts'
 import { readings } from '../../sensing/readings/index.ts'
+import { signals } from '../../sensing/signals/index.ts'
 import { agreementAdvice } from './text.ts'
 
 type Change = Partial<Pick<Replacement, 'served' | 'obstacle' | 'acceptsLoss'>> & { isAgreed?: true; isClosed?: true }
@@ -26,6 +28,15 @@ function update(node: NodeContext, nonce: Replacement['nonce'], change: Change) 
 /** Any full node can write to the agreed state, so this node gives away keys only on the word of its own disk. */
 export function noteConsent(node: NodeContext, nonce: Replacement['nonce']): Promise<void> {
   return storeOf(node).put(CONSENT, nonce)
+}
+
+export async function hasConsented(node: NodeContext, nonce: Uint8Array): Promise<boolean> {
+  const noted = await storeOf(node).get(CONSENT)
+  return noted !== undefined && Buffer.compare(noted, nonce) === 0
+}
+
+export async function exportSignals(node: NodeContext): Promise<Map<string, Uint8Array>> {
+  return (await hasStoredState(node, 'signals')) ? (await node.load(signals)).exportAll() : new Map()
 }
 
 export async function consent(node: NodeContext, nonce: Replacement['nonce']): Promise<void> {
@@ -54,11 +65,11 @@ export async function handOver(node: NodeContext, record: Replacement, signal: A
 
 async function handOverKeys(node: NodeContext, successor: string, nonce: Uint8Array, signal: AbortSignal) {
   const { peerId } = node.membership.self
-  const noted = await storeOf(node).get(CONSENT)
+  const isAgreed = await hasConsented(node, nonce)
   const requireConsent = (): void => {
-    if (noted === undefined || Buffer.compare(noted, nonce) !== 0)
-      throw new CodedError('E_FORBIDDEN', agreementAdvice(namesOf(node)(peerId)))
+    if (!isAgreed) throw new CodedError('E_FORBIDDEN', agreementAdvice(namesOf(node)(peerId)))
   }
   if (rightsBeyond(node.cellState!.tree, peerId, successor).length > 0) requireConsent()
+  if ((await exportSignals(node)).size > 0) requireConsent()
   await (await node.load(folders)).handOver(successor, requireConsent, signal)
 }

@@ -25,6 +25,8 @@ const replaceDocument = replacementRow
     losses: losses.nullable().describe('What would be lost; null if the member answers'),
     unshared: z.array(z.string()).describe('The ids of the folders that another owner must share with the successor'),
     rights: z.array(z.string()).describe('The rights that the successor gets and this node lacks'),
+    signals: z.array(z.string()).nullable().describe('The signals that move; null if they are lost'),
+    risk: z.string().nullable().describe('What a failure of the successor would cost; null if nothing'),
     needsConsent: z.boolean().describe('The replacement waits for `--agree` on the member itself'),
     ticket: z.string().nullable().describe('Null in a dry run, and once the successor has joined'),
     expires: isoTime.nullable(),
@@ -61,10 +63,16 @@ export const agreeToReplacement = defineRoute({
   method: 'POST',
   path: '/api/v1/replacements/agree',
   policy: 'admin',
-  summary: 'Lets the successor of this node have its folders and rights, if another node has begun the replacement.',
+  summary:
+    'Lets the successor of this node have its folders, signals and rights, if another node has begun the replacement.',
   params: z.strictObject({ peer }),
   answers: { document: replacementRow.omit({ waiting: true }) },
 })
+
+const cancelDocument = replacementRow
+  .omit({ waiting: true })
+  .extend({ successorVotes: z.boolean().describe('The successor has a vote, or gets one when it runs') })
+export type CancelDocument = z.output<typeof cancelDocument>
 
 export const cancelReplacement = defineRoute({
   method: 'POST',
@@ -72,5 +80,5 @@ export const cancelReplacement = defineRoute({
   policy: 'admin',
   summary: 'Ends a replacement and voids its ticket. The old member stays, and so does a successor that has joined.',
   params: z.strictObject({ peer }),
-  answers: { document: replacementRow.omit({ waiting: true }) },
+  answers: { document: cancelDocument },
 })

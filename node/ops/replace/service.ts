@@ -1,11 +1,21 @@
-import { replacements, requestOf, successorEnd, successorIn } from '../../../consensus/cell-state/index.ts'
+import {
+  replacements,
+  requestOf,
+  sleeps,
+  successorEnd,
+  successorIn,
+  successorPromote,
+  type Replacement,
+} from '../../../consensus/cell-state/index.ts'
 import { shellWord } from '../../base/cli/text.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
-import { warning } from '../../base/host/findings.ts'
+import { warning, type Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { ScheduledTasks } from '../../base/host/scheduler.ts'
 import { serve } from '../../base/http/serve.ts'
-import { agree, cancel, isRetired, replaceOld, rowOf, underWay } from './begin.ts'
+import { Aftermath } from './aftermath.ts'
+import { agree, cancel, isRemoved, isRetired, replaceOld, rowOf, underWay } from './begin.ts'
+import { answerBelongings } from './belongings.ts'
 import { handOver } from './predecessor.ts'
 import { agreeToReplacement, cancelReplacement, listReplacements, replaceMember } from './routes.ts'
 import { Succession } from './successor.ts'
@@ -18,11 +28,13 @@ export function create(node: NodeContext): RunningFeature {
   const rows = () => Array.from(underWay(node), ([old, record]) => rowOf(node, old, record))
   const gauge = node.metrics.gauge('kairos_cell_replacements_entries', 'Members of the cell that are being replaced')
   node.metrics.beforeScrape(() => gauge.set(underWay(node).size))
-  const run = driverOf(node)
+  const aftermath = new Aftermath(node)
+  const drive = driverOf(node, aftermath)
+  const run = (signal: AbortSignal): Promise<void> => drive(signal).then(() => void (signal.aborted || schedule()))
   let tasks: ScheduledTasks | undefined
   let unsubscribe: (() => void) | undefined
   const schedule = (): void => {
-    if (replacements.use(cell.tree).keys > 0)
+    if (replacements.use(cell.tree).keys > 0 || aftermath.lacksName)
       tasks ??= node.scheduler.schedule([{ name: 'replace members', everyMs: LOOK_EVERY_MS, run }])
     else {
       void tasks?.stop()
@@ -31,6 +43,7 @@ export function create(node: NodeContext): RunningFeature {
   }
   return {
     async start() {
+      await aftermath.load()
       const prefix = replacements.keyOf('')
       unsubscribe = cell.subscribe((keys) => void (keys.some((key) => key.startsWith(prefix)) && schedule()), schedule)
       schedule()
@@ -45,20 +58,33 @@ export function create(node: NodeContext): RunningFeature {
       serve(agreeToReplacement, ({ params }) => agree(node, params.peer)),
       serve(cancelReplacement, ({ params }) => cancel(node, params.peer)),
     ],
-    warnings: () => rows().map(progressText),
-    checks: () =>
-      Array.from(underWay(node), ([old, record]) => {
-        const row = rowOf(node, old, record)
-        if (isRetired(node, old, record))
-          return warning('replacement', progressText(row), 'the other findings about this node need no action')
-        const ending = `\`kairos member replace ${shellWord(row.name)} --cancel\` ends the replacement`
-        return warning('replacement', progressText(row), `keep both machines running; ${ending}`)
-      }),
+    answers: { 'hand-over': answerBelongings(node) },
+    warnings: () => [...rows().map(progressText), ...aftermath.warnings()],
+    checks: () => [...Array.from(underWay(node), ([old, record]) => check(node, old, record)), ...aftermath.check()],
   }
 }
 
+/** It names `--cancel` only while that command would succeed. */
+function check(node: NodeContext, old: string, record: Replacement): Finding {
+  const row = rowOf(node, old, record)
+  const advise = (remedy: string): Finding => warning('replacement', progressText(row), remedy)
+  if (isRetired(node, old, record)) return advise('the other findings about this node need no action')
+  if (isRemoved(node, old, record) || !node.cell!.status.hasQuorum)
+    return advise('keep both machines running; if one is lost for good, run `kairos recover`')
+  return advise(
+    `keep both machines running; \`kairos member replace ${shellWord(row.name)} --cancel\` ends the replacement`,
+  )
+}
+
+/** A successor of 0.6.0 waits for its vote before it asks for the hand-over. */
+async function promoteIfOutdated({ cell, cellState, network }: NodeContext, old: string, { successor }: Replacement) {
+  if (successor === undefined || !sleeps(cellState!.tree, successor) || sleeps(cellState!.tree, old)) return
+  if (Number(network.status(successor)?.heads['commands']) < successorPromote.since)
+    await cell!.setSleeps(successor, false)
+}
+
 /** Each node does its own part: the leader forgets what is over, the old member hands over, the successor takes over. */
-function driverOf(node: NodeContext): (signal: AbortSignal) => Promise<void> {
+function driverOf(node: NodeContext, aftermath: Aftermath): (signal: AbortSignal) => Promise<void> {
   const [cell, self] = [node.cellState!, node.membership.self.peerId]
   const successions = new Map<string, Succession>()
   let hasStarted = false
@@ -66,14 +92,16 @@ function driverOf(node: NodeContext): (signal: AbortSignal) => Promise<void> {
   return async (signal) => {
     // The old member's features must all run, or it would overlook what they have.
     if (!hasStarted) return
+    await aftermath.takeName()
     const open = underWay(node)
     for (const [old, { nonce }] of cell.isLeader ? replacements.entries(cell.tree).toArray() : [])
       if (!open.has(old)) await cell.submit(requestOf(successorEnd, { old, nonce }))
     for (const [old, record] of open) {
+      if (cell.isLeader) await promoteIfOutdated(node, old, record)
       if (old === self) await handOver(node, record, signal)
       if (successorIn(cell.tree, old, record) !== self) continue
       const key = record.nonce.join()
-      if (!successions.has(key)) successions.set(key, new Succession(node, old, record.nonce))
+      if (!successions.has(key)) successions.set(key, new Succession(node, aftermath, old, record.nonce))
       await successions.get(key)!.run(signal)
     }
   }

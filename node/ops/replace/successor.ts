@@ -8,20 +8,25 @@ import {
   replacedBy,
   replacements,
   requestOf,
+  sleeps,
   successorEnd,
   successorInherit,
+  successorPromote,
   successorUpdate,
   type Replacement,
 } from '../../../consensus/cell-state/index.ts'
 import { backoffMs } from '../../../protocols/shared/backoff.ts'
-import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
+import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { sleep } from '../../../protocols/shared/pause.ts'
 import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { folders } from '../../files/folders/index.ts'
 import { holdsSecrets, isAway, namesOf } from '../../mesh/cell/index.ts'
-import { faultOf, pinPages, takeCopies } from './copies.ts'
-import { absenceOf, obstacleOf, type Party, type ReplacementFacts } from './decisions.ts'
+import type { Aftermath } from './aftermath.ts'
+import { canStandBy } from './begin.ts'
+import { takeBelongings } from './belongings.ts'
+import { faultOf, pinPages, takeCopies, takeCopy, type Taking } from './copies.ts'
+import { absenceOf, findPromotionObstacle, obstacleOf, type Party, type ReplacementFacts } from './decisions.ts'
 
 /** The old member goes on working, so it is asked again if its hand-over is older than this. */
 const FRESH_MS = 30_000
@@ -34,21 +39,27 @@ type WaitCheck = () => Promise<string | undefined> | string | undefined
  * The successor's side of a replacement. The steps come in one order, and after a crash all are repeated:
  *
  * 1. It inherits the labels, the rank, and the rights that need no consent.
- * 2. It takes the copies, and the old member gets no new ones.
- * 3. It waits for its vote, the cell's secret and its place in the chain, and has the copies hashed.
- * 4. The old member hands over its folders and its backlog, and the pins that this adds are hashed too.
- * 5. The coordinator of removals lets the chain release the old member, and takes its vote.
+ * 2. It adds its own copies to the old member's, has them hashed, and waits for the cell's secret.
+ * 3. The old member hands over its folders, its signals and its backlog, and the pins that this adds are hashed too.
+ * 4. It is promoted. Until then it is marked as a member that sleeps, so its loss costs the cell nothing.
+ * 5. The chain lists it. The coordinator of removals lets the chain release the old member, and takes its vote.
  * 6. The old member can add no more pins now. Its last ones are hashed, and its key is taken off its folders.
- * 7. The coordinator revokes it.
+ * 7. The coordinator revokes the old member, whose name is then free.
+ *
+ * Beside a member of 0.6.0 the successor votes from the start, and step 2 moves the copies.
  */
 export class Succession {
   readonly #node: NodeContext
+  readonly #aftermath: Aftermath
   readonly #named: { old: string; nonce: Replacement['nonce'] }
   /** The pins that have not changed since this entry of the log need no further check. */
   #checkedUpTo = -1
+  /** The cell does not depend on this node yet. */
+  #isStandby = false
 
-  constructor(node: NodeContext, old: string, nonce: Replacement['nonce']) {
+  constructor(node: NodeContext, aftermath: Aftermath, old: string, nonce: Replacement['nonce']) {
     this.#node = node
+    this.#aftermath = aftermath
     this.#named = { old, nonce }
   }
 
@@ -65,32 +76,62 @@ export class Succession {
 
   async #takeOver(signal: AbortSignal): Promise<void> {
     const [node, cell, { old }] = [this.#node, this.#node.cellState!, this.#named]
+    await this.#aftermath.note(old, { awaitsVote: !sleeps(cell.tree, old) })
     if (this.#record.successor === undefined) await execute(cell, successorInherit, this.#named)
     await this.#wait(() => absenceOf(this.#situation), signal)
+    this.#isStandby =
+      sleeps(cell.tree, node.membership.self.peerId) && (!sleeps(cell.tree, old) || (await canStandBy(node)))
     // Repair would spread the copies of a draining member over the whole cell, so most are taken before the drain.
-    await takeCopies(node, old, signal)
-    if (memberOf(cell.tree, old)?.status !== 'removed' && !isDraining(cell.tree, old)) {
-      await node.cell!.drain(old, true)
-      await takeCopies(node, old, signal)
-    }
+    await takeCopies(node, old, this.#taking, signal)
+    if (!this.#isStandby) await this.#drain()
     for (let isFresh = false; !isFresh;) {
-      await this.#wait(() => obstacleOf(this.#situation), signal)
+      const findObstacle = this.#isStandby ? findPromotionObstacle : obstacleOf
+      await takeCopies(node, old, this.#taking, signal)
       await this.#checkCopies(signal)
-      await this.#askForHandOver(signal)
+      await this.#wait(() => findObstacle(this.#situation), signal)
+      // The signals run here before the second request closes them there, so that no message of a broker is missed.
+      await this.#receive(this.#record.asked, signal)
+      await this.#receive(await execute(cell, successorInherit, this.#named), signal)
       const since = performance.now()
       await this.#checkCopies(signal)
-      isFresh = performance.now() - since < FRESH_MS && obstacleOf(this.#situation) === undefined
+      if (performance.now() - since >= FRESH_MS || findObstacle(this.#situation) !== undefined) continue
+      if (this.#isStandby) await this.#promote()
+      await this.#wait(() => obstacleOf(this.#situation), signal)
+      isFresh = performance.now() - since < FRESH_MS
     }
   }
 
-  async #askForHandOver(signal: AbortSignal): Promise<void> {
-    const asked = await execute(this.#node.cellState!, successorInherit, this.#named)
+  async #drain(): Promise<void> {
+    const [{ tree }, { old }] = [this.#node.cellState!, this.#named]
+    this.#requireUnderWay()
+    if (memberOf(tree, old)?.status !== 'removed' && !isDraining(tree, old)) await this.#node.cell!.drain(old, true)
+  }
+
+  async #promote(): Promise<void> {
+    const { cell, cellState, membership } = this.#node
+    try {
+      await cellState!.submit(requestOf(successorPromote, this.#named))
+    } catch (error) {
+      // A member of 0.6.0 has joined since the start, or a release is on trial.
+      if (codeOf(error) !== 'E_MEMBER_OUTDATED') throw error
+      this.#requireUnderWay()
+      if (!sleeps(cellState!.tree, this.#named.old)) await cell!.setSleeps(membership.self.peerId, false)
+      await this.#drain()
+    }
+    this.#isStandby = false
+  }
+
+  /** Waits until the old member has served this request, and takes what it has released. */
+  async #receive(asked: number, signal: AbortSignal): Promise<void> {
+    const [node, { old }] = [this.#node, this.#named]
     await this.#wait(() => {
       const [{ served, obstacle }, situation] = [this.#record, this.#situation]
-      if (served >= asked) return undefined
       if (!situation.isRunning) return absenceOf(situation)
+      if (served >= asked) return undefined
       return `${situation.name} has not handed over yet${obstacle && `: ${obstacle}`}`
     }, signal)
+    if (this.#record.acceptsLoss && isAway(node, old)) return
+    await this.#aftermath.note(old, { directories: await takeBelongings(node, old, signal) })
   }
 
   async #checkCopies(signal: AbortSignal): Promise<void> {
@@ -98,6 +139,8 @@ export class Succession {
     const { applied } = cell
     let wasAway = false
     const look = async (cid: string): Promise<string | undefined> => {
+      this.#requireUnderWay()
+      await takeCopy(node, this.#named.old, cid, this.#taking)
       const pin = pinOf(cell.tree, cid)
       wasAway ||= isAway(node, this.#named.old)
       const fault = pin && (await faultOf(node, this.#named.old, pin, signal))
@@ -125,10 +168,16 @@ export class Succession {
       },
       settle: async () => {
         await this.#checkCopies(signal)
-        await (await this.#node.load(folders)).takeOver(this.#named.old, signal)
+        const { old } = this.#named
+        const offered = await (await this.#node.load(folders)).takeOver(old, signal)
+        await takeCopies(this.#node, old, 'drop', signal)
+        await this.#aftermath.note(old, { folders: offered, awaitsVote: false })
       },
     })
+    await this.#aftermath.takeName()
     await cellState!.submit(requestOf(successorEnd, this.#named))
+    const log = this.#node.log.forComponent('kairos:cell')
+    for (const next of this.#aftermath.warnings()) log.warn('this node has taken over', { next })
   }
 
   /** Repeats `look` until it names nothing to wait for. */
@@ -145,6 +194,10 @@ export class Succession {
     const waiting = reason.slice(0, MAX_NOTE_CHARS).toWellFormed()
     if (this.#record.waiting !== waiting)
       await this.#node.cellState!.submit(requestOf(successorUpdate, { ...this.#named, change: { waiting } }))
+  }
+
+  get #taking(): Taking {
+    return this.#isStandby ? 'add' : 'move'
   }
 
   get #reason(): string {
@@ -184,6 +237,7 @@ export class Succession {
       successor: partyOf(self.peerId),
       isRunning: !isAway(node, old),
       acceptsLoss: this.#record.acceptsLoss,
+      followsChain: node.chain.isCurrent && node.chain.summary().problem === null,
     }
   }
 }

@@ -1,5 +1,7 @@
-import { counted, printable, shellWord } from '../../base/cli/text.ts'
-import type { Losses, ReplaceDocument, ReplacementRow } from './routes.ts'
+import { counted, printable, shellWord, someOf } from '../../base/cli/text.ts'
+import type { CancelDocument, Losses, ReplaceDocument, ReplacementRow } from './routes.ts'
+
+export const BACKUP_COMMAND = 'kairos backup --secrets --content -o FILE'
 
 const shortId = (id: string): string => id.slice(0, 12)
 
@@ -8,7 +10,7 @@ export function progressText({ name, successor, waiting }: ReplacementRow): stri
 }
 
 export function agreementAdvice(name: string): string {
-  return `to let the successor have its folders and rights, run \`kairos member replace ${shellWord(name)} --agree\` on ${name}`
+  return `to let the successor have its folders, signals and rights, run \`kairos member replace ${shellWord(name)} --agree\` on ${name}`
 }
 
 function leftoverAdvice(name: string): string {
@@ -25,6 +27,7 @@ export function lossesText(name: string, { pinCount, pins, folders }: Losses, ri
         `  the folder ${shortId(id)}, which has no other owner; \`kairos folder recover\` gets its files only with its recovery key`,
     ),
     '  any folder of another cell that has no other owner, which this node cannot list',
+    '  its signals with their secrets, which you must add again',
     '  the readings that it has not handed in, and the changes of folders that it has not sent',
     ...(pinCount === 0 ? ['Running members have all its pins.'] : []),
     ...rights.map((right) => `With the revocation, the successor gets the right ${right}, which this node lacks.`),
@@ -32,25 +35,51 @@ export function lossesText(name: string, { pinCount, pins, folders }: Losses, ri
   return lines.map(printable).join('\n')
 }
 
-export function stepsText({ name, expires, losses, unshared, needsConsent }: ReplaceDocument): string {
+export function describeRisk(name: string): string {
+  return `a member may run 0.6.0 or a release on trial, so the successor takes the vote and the copies of ${name} before the hand-over; the risk is that its failure stops the cell or loses an only copy, so upgrade all members or make a backup first`
+}
+
+/** A node of 0.6.0 answers without `signals` and `risk`. */
+export function describeSignals({ name, signals, losses }: ReplaceDocument): string[] {
+  if (losses !== null || signals?.length === 0) return []
+  if (!signals) return [`the signals of ${name} are lost, because its release cannot hand them over`]
+  return [
+    `these signals move with their secrets: ${someOf(signals)}; connect sensors that push or have a cable to the new machine, which must run this release`,
+  ]
+}
+
+export function stepsText(document: ReplaceDocument): string {
+  const { name, expires, losses, unshared, needsConsent } = document
   const lines = [
     `ticket for the successor of ${name}, one use, until ${expires}`,
     `run \`kairos join TICKET\` and \`kairos run\` on the new machine; it takes over and then revokes ${name}`,
+    `to keep the name, join with \`--name ${shellWord(name)}\``,
+    ...describeSignals(document),
     ...(losses === null ? [leftoverAdvice(name)] : []),
     ...(needsConsent ? [agreementAdvice(name)] : []),
     ...unshared.map(
       (id) => `an owner of the folder ${shortId(id)} must share it with the new node, and unshare ${name}`,
     ),
+    'when it has taken over, `kairos doctor` there prints the command that places each folder',
+    `finally, make a new backup there with \`${BACKUP_COMMAND}\`, because those of ${name} will hold a revoked key`,
   ]
   return lines.map(printable).join('\n')
 }
 
 export function consentText({ name, successor }: Omit<ReplacementRow, 'waiting'>): string {
-  return printable(`${successor?.name ?? 'the node that joins with the ticket'} gets the folders and rights of ${name}`)
+  return printable(
+    `${successor?.name ?? 'the node that joins with the ticket'} gets the folders, signals and rights of ${name}`,
+  )
 }
 
-export function cancelText({ name, successor }: Omit<ReplacementRow, 'waiting'>): string {
+export function cancelText({ name, successor, successorVotes }: CancelDocument): string {
   if (successor === null) return printable(`${name} stays a member, and the ticket for its successor is void`)
   const removal = `\`kairos member rm ${shellWord(successor.name)}\` removes it`
-  return printable(`${name} stays a member, and so does ${successor.name} with all that it has received; ${removal}`)
+  const vote =
+    successorVotes === false
+      ? `, but without a vote; \`kairos member always-on ${shellWord(successor.name)}\` gives it one, and`
+      : ';'
+  return printable(
+    `${name} stays a member, and so does ${successor.name} with all that it has received${vote} ${removal}`,
+  )
 }

@@ -3,13 +3,13 @@ import { defineFeature } from '../../base/host/feature.ts'
 import { NOBODY, SIGNAL_WRITERS, type NameReader } from '../../base/host/member-limit.ts'
 import { hasStoredState } from '../../base/host/stored-state.ts'
 import { ERRORS } from './errors.ts'
-import type { Signals } from './types.ts'
+import type { Signals, SignalTransfer } from './types.ts'
 
 export const signalsTopic = (meshId: string): string => `/kairos/signals/1/${meshId}`
 export const oscillatorsTopic = (meshId: string): string => `/kairos/oscillators/1/${meshId}`
 
 /** Named signals, which the sites of a mesh compare on shared slots of time. */
-export const signals = defineFeature<Signals>({
+export const signals = defineFeature<Signals & SignalTransfer>({
   name: 'signals',
   wants: ['readings'],
   secretStores: ['signals'],

@@ -9,6 +9,7 @@ import { isOnTrial } from '../../base/host/trial.ts'
 import type { Sublevel } from '../../base/storage/sublevel.ts'
 import { feedChain, requireFreeChain } from './chain.ts'
 import { defaultSignal } from './default-signal.ts'
+import { exportedSignal } from './exported.ts'
 import { checkHosts, readingWriterOf, type ReadingWriter } from './keep.ts'
 import { Learned, type Facts } from './learned.ts'
 import { endSession, subscribe } from './mqtt.ts'
@@ -107,10 +108,7 @@ export class Registry {
         throw new CodedError('E_SIGNAL_EXISTS', `this node already has a signal ${name}`, {
           hint: `change it with \`kairos signal set ${name}\`, or first run \`kairos signal rm ${name}\``,
         })
-      if (this.#inputs.size + Number(this.own.has(DEFAULT_SIGNAL)) >= MAX_SIGNALS)
-        throw new CodedError('E_SIGNAL_LIMIT', `a node can have at most ${MAX_SIGNALS} signals`, {
-          hint: 'remove one with `kairos signal rm`, or add this one to another node',
-        })
+      this.#requireRoom()
       this.#requireFreePort(settings)
       if (settings.chain === true) requireFreeChain(this.#node.coherence)
       const secret = settings.push === true ? newSecret() : null
@@ -122,6 +120,32 @@ export class Registry {
       await this.#store.put(name, Buffer.from(JSON.stringify(stored)))
       await this.#run(stored, true)
       return secret
+    })
+  }
+
+  async exportAll(): Promise<Map<string, Uint8Array>> {
+    const all = new Map<string, Uint8Array>()
+    for await (const [name, value] of this.#store.entries()) all.set(Buffer.from(name).toString(), value)
+    return all
+  }
+
+  /** @see SignalTransfer.adopt */
+  adopt(exported: Uint8Array): Promise<void> {
+    return this.#changes.run(async () => {
+      const stored: Stored = exportedSignal.parse(JSON.parse(Buffer.from(exported).toString()))
+      const { settings, secretHash, nonce } = stored
+      // A host may have left the mesh since the signal was added.
+      this.#check({ ...settings, ...(settings.with && { with: [] }) })
+      const own = await this.#store.get(settings.name)
+      const before = own && (JSON.parse(Buffer.from(own).toString()) as Stored)
+      if (before === undefined) this.#requireRoom()
+      else if (
+        before.nonce !== nonce ||
+        isDeepStrictEqual([before.settings, before.secretHash], [settings, secretHash])
+      )
+        return
+      await this.#store.put(settings.name, Buffer.from(JSON.stringify(stored)))
+      await (before === undefined ? this.#run(stored, true) : this.#rerun(stored, before.settings, false))
     })
   }
 
@@ -195,6 +219,13 @@ export class Registry {
       )
     // An oscillator that cannot hear the others would only pull them away.
     if (settings.oscillator === true) requireRight(this.#node.membership.self.allow, ['signal.read'], settings.name)
+  }
+
+  #requireRoom(): void {
+    if (this.#inputs.size + Number(this.own.has(DEFAULT_SIGNAL)) >= MAX_SIGNALS)
+      throw new CodedError('E_SIGNAL_LIMIT', `a node can have at most ${MAX_SIGNALS} signals`, {
+        hint: 'remove one with `kairos signal rm`, or add this one to another node',
+      })
   }
 
   #requireOwn(name: string): void {

@@ -32,7 +32,7 @@ import {
 } from './routes.ts'
 import { shapeOf } from './settings.ts'
 import { PeerSites } from './sites.ts'
-import type { Signals, SlotEvent } from './types.ts'
+import type { Signals, SignalTransfer, SlotEvent } from './types.ts'
 import { readings, rollups } from './optional.ts'
 
 /** Adding a kept signal waits this long for the cell. */
@@ -40,7 +40,7 @@ const CELL_MS = 10_000
 
 type Listener = (event: SlotEvent) => void
 
-export function create(node: NodeContext): RunningFeature<Signals> {
+export function create(node: NodeContext): RunningFeature<Signals & SignalTransfer> {
   const { membership } = node
   const listeners = new Set<Listener>([
     (event) => rollUp(node, registry, event),
@@ -65,7 +65,7 @@ export function create(node: NodeContext): RunningFeature<Signals> {
     together: () => signals.compare(feed() ?? DEFAULT_SIGNAL)?.together ?? null,
   })
   return {
-    provides: signals,
+    provides: { ...signals, exportAll: () => registry.exportAll(), adopt: (bytes) => registry.adopt(bytes) },
     async start() {
       await node.meshTime.keep()
       await authors.start()

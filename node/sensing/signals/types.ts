@@ -18,6 +18,14 @@ export interface SlotEvent extends Shape {
   readonly slot: OwnSlot
 }
 
+/** How signals move to the successor of a node. */
+export interface SignalTransfer {
+  /** The signals that were added to this node, by name. The bytes hold their secrets. */
+  exportAll(): Promise<Map<string, Uint8Array>>
+  /** Runs an exported signal here, unless this node has added a signal of that name itself. It can be repeated. */
+  adopt(exported: Uint8Array): Promise<void>
+}
+
 /** What other features get from `await node.load(signals)`. */
 export interface Signals {
   /** The names of all signals that this node has or hears of, sorted. */

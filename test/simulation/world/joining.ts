@@ -1,4 +1,5 @@
 /** How a machine gets into the mesh. Several features do this. */
+import { setTimeout as delay } from 'node:timers/promises'
 import type { Answer, Cell, Kind, Node } from './types.ts'
 import { isRunning, type World } from './world.ts'
 
@@ -55,4 +56,13 @@ export async function findValidators(world: World, cell?: Cell): Promise<Node[]>
     if (members.some(({ isSelf, isValidator }) => isSelf && isValidator)) found.push(node)
   }
   return found
+}
+
+/** Whether the member that this node replaces sees it without a vote, once its last messages have arrived. */
+export async function isStandingBy(world: World, { replaces: old, peerId }: Node): Promise<boolean> {
+  if (old === undefined) return false
+  await delay(500)
+  const { members = [] } = (await world.get(old, 'members?stale=true')) ?? {}
+  const isKept = members.some(({ isSelf, draining }) => isSelf && !draining)
+  return isKept && members.every((one) => one.peerId !== peerId || one.sleeps)
 }

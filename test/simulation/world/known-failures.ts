@@ -27,11 +27,6 @@ export const KNOWN_FAILURES: Record<string, KnownFailure> = {
     after: /member replace/,
     recently: /(removed or replaced|E_CERT_REVOKED).*--accept[^\n]* no node of \S+ is connected/s,
   },
-  'failed-successor': {
-    area: 'membership',
-    check: /^a cell needs a new generation without an accident/,
-    recently: /is replaced by (\w+).*# \1 is lost/s,
-  },
   'stale-recovery-wins': {
     area: 'membership',
     check: /^(a recovery drops a write that has survived|the advice does not mend "run")/,

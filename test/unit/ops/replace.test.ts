@@ -6,19 +6,29 @@ import {
   isOver,
   labelsOf,
   memberOf,
+  memberSleeps,
   replacedBy,
   replacements,
   rosterDerive,
   rosterEntry,
   seniorityOf,
+  sleeps,
   stateOf,
   successorEnd,
   successorInherit,
   successorInvite,
+  successorPromote,
   successorUpdate,
 } from '../../../consensus/cell-state/index.ts'
+import { listHalfRemoved } from '../../../node/mesh/cell/members/unfinished.ts'
 import { heirsOfVotes } from '../../../node/mesh/cell/members/voter-limit.ts'
-import { checkedAt, isLostWith, obstacleOf, sortFolders } from '../../../node/ops/replace/decisions.ts'
+import {
+  checkedAt,
+  findPromotionObstacle,
+  isLostWith,
+  obstacleOf,
+  sortFolders,
+} from '../../../node/ops/replace/decisions.ts'
 import { bytes, peer, Replica } from '../consensus/cell-state/cell.ts'
 
 const [OLD, B, NEW] = ['a', 'b', 'c'].map(peer)
@@ -137,6 +147,31 @@ describe('the agreed state of a replacement', () => {
     expect(ended).to.deep.equal([false, true])
   })
 
+  it('promotes a successor and drains the old member in one step, but not after a cancellation', () => {
+    const after = (prepare) => {
+      const cell = new Cell()
+      cell.inherit()
+      cell.edit(memberSleeps, { peerId: NEW, on: true })
+      prepare(cell)
+      cell.edit(successorPromote, NAMED)
+      return [sleeps(cell.tree, NEW), isDraining(cell.tree, OLD)]
+    }
+    expect(after(() => undefined)).to.deep.equal([false, true])
+    expect(after((cell) => cell.edit(successorEnd, NAMED))).to.deep.equal([true, false])
+    expect(after((cell) => cell.edit(memberSleeps, { peerId: OLD, on: true }))).to.deep.equal([true, true])
+  })
+
+  it('leaves an unfinished removal if it ends between the removal and the revocation', () => {
+    const cell = new Cell()
+    cell.inherit()
+    cell.run({ type: 'member-remove', peerId: OLD, reason: replacedBy(NEW) })
+    expect(listHalfRemoved(cell.tree)).to.deep.equal([])
+    cell.edit(successorEnd, NAMED)
+    expect(listHalfRemoved(cell.tree)).to.deep.equal([OLD])
+    cell.revoke(OLD, 'lost')
+    expect(listHalfRemoved(cell.tree)).to.deep.equal([])
+  })
+
   it('stops draining the old member when it is cancelled', () => {
     const cell = new Cell()
     cell.inherit()
@@ -158,6 +193,13 @@ describe('the decisions of a replacement', () => {
     expect(obstacle({ hasSecret: false })).to.include('secret')
     const sleeper = { ...whole, votes: false, signs: false }
     expect(obstacle(sleeper, { old: sleeper })).to.equal(undefined)
+  })
+
+  it('promote no successor that would then wait for a halted chain, unless the old member is lost', () => {
+    const halted = { name: 'desk', old: whole, successor: { hasSecret: true }, isRunning: true, followsChain: false }
+    expect(findPromotionObstacle(halted)).to.include('halted')
+    expect(findPromotionObstacle({ ...halted, followsChain: true })).to.equal(undefined)
+    expect(findPromotionObstacle({ ...halted, isRunning: false, acceptsLoss: true })).to.equal(undefined)
   })
 
   it('give up a silent member only with consent, and then do not wait for the chain', () => {

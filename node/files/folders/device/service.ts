@@ -32,8 +32,9 @@ export interface FolderSharing {
   contents(): FolderContents[]
   /** Makes a node an owner of all that this device owns, and sends this device's changes. */
   handOver(peerId: string, requireConsent: () => void, signal: AbortSignal): Promise<void>
-  /** Takes a node off the folders that this device owns. */
-  takeOver(peerId: string, signal: AbortSignal): Promise<void>
+  /** Takes a node off the folders that this device owns. @returns the folders that this device can still join */
+  takeOver(peerId: string, signal: AbortSignal): Promise<{ id: string; name: string }[]>
+  listJoined(): { id: string; directory: string }[]
 }
 
 const briefly = (signal: AbortSignal): AbortSignal => anySignal([signal, AbortSignal.timeout(TIMEOUT_MS)])
@@ -179,7 +180,11 @@ export async function create(node: NodeContext): Promise<RunningFeature<FolderSh
     provides: {
       contents: () => [...folders.joined].flatMap(({ contents }) => contents ?? []),
       handOver: (...call) => handOver(folders, ...call),
-      takeOver: (...call) => takeOver(folders, ...call),
+      async takeOver(peerId, signal) {
+        await takeOver(folders, peerId, signal)
+        return (await folders.offers(true, signal)).offers
+      },
+      listJoined: () => Array.from(folders.joined, ({ record }) => record),
     },
     handlers: [
       reading,

@@ -1,4 +1,5 @@
-import { leaveCell } from '../routes.ts'
+import { Option } from 'commander'
+import { leaveAsOperator, leaveCell } from '../routes.ts'
 import { awaitStop } from '../../../base/cli/await-stop.ts'
 import { createClient } from '../../../base/cli/client.ts'
 import { confirm } from '../../../base/cli/confirm.ts'
@@ -10,6 +11,7 @@ import { printable } from '../../../base/cli/text.ts'
 
 interface Flags {
   yes?: true
+  operator?: true
   drain: boolean
   drainTimeout?: number
 }
@@ -20,8 +22,39 @@ export const register: Register = (program, io) => {
     .option('-y, --yes', 'do not ask')
     .option('--no-drain', 'leave immediately, and give up the content and the readings that only this node has')
     .option('--drain-timeout <duration>', 'give up if no copy has moved for this long (10m)', limitArgument)
-    .action((flags: Flags) => leave(io, flags))
-  examples(command, 'kairos leave --yes', 'kairos leave --yes --no-drain')
+    .addOption(
+      new Option(
+        '--operator',
+        'take the whole cell out of the mesh, once the other operators have voted for that',
+      ).conflicts(['drain', 'drainTimeout']),
+    )
+    .action((flags: Flags) => (flags.operator ? leaveMesh : leave)(io, flags))
+  examples(command, 'kairos leave --yes', 'kairos leave --yes --no-drain', 'kairos leave --operator')
+}
+
+async function leaveMesh(io: Io, { yes }: Flags): Promise<void> {
+  if (yes === undefined)
+    await confirm(
+      io,
+      'This cell gives up its seat as an operator, and this node stops. Copies that it hosts for others do not move.',
+    )
+  const client = createClient(io)
+  let document: { left: string } | undefined
+  for await (const row of client.rows(leaveAsOperator, {})) {
+    if ('left' in row) document = row
+    else if (!io.flags.json) {
+      const who = `the other operators${row.needsOwnVotes ? ' and the other validators of this cell' : ''}`
+      // The command cannot end without this line, so --quiet does not hide it.
+      io.stderr.write(`waiting until ${who} have run \`kairos validator vote ${row.motion.slice(0, 12)}\`\n`)
+      io.note('After Ctrl-C the motion stays open, and this command resumes. To withdraw, ask them to vote with --no.')
+    }
+  }
+  await awaitStop(io, client)
+  await io.document(document, () =>
+    printable(
+      `${document?.left} is no longer an operator; this node has stopped, and you can stop the cell’s other nodes`,
+    ),
+  )
 }
 
 async function leave(io: Io, { yes, drain, drainTimeout }: Flags): Promise<void> {

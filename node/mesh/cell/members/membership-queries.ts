@@ -15,6 +15,7 @@ import {
   revocationOf,
   root,
   rosterName,
+  rosterRename,
   timeResetOf,
   type CellMember,
   type Origin,
@@ -30,9 +31,10 @@ import {
   type Ticket,
 } from '../../../../protocols/admission/index.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
-import type { CellRecord } from '../../membership/index.ts'
+import { folded, type CellRecord } from '../../membership/index.ts'
 import type { Commands, Request } from '../commands.ts'
 import type { CellState } from '../types.ts'
+import { findPredecessor, formatInterimName } from './interim-name.ts'
 import { isPermanentLearner } from './voter-limit.ts'
 
 /** This must be shorter than the handshake's timeout of 10 s. */
@@ -89,6 +91,7 @@ export function cellRecord(
         },
       )
     },
+    findPredecessor: ({ nonce }) => findPredecessor(tree(), nonce),
     async ticketMark() {
       // A member that has just joined does not know its generation before the first snapshot.
       if (state.applied === 0) await state.read().catch(() => undefined)
@@ -100,9 +103,10 @@ export function cellRecord(
       if (Buffer.compare(ticket.nonce.subarray(ticket.nonce.length - mark.length), mark) !== 0)
         throw refuse('E_TICKET_VOID')
       try {
-        const issued = await commit(commands, { ticket, certificate, issuer, name })
+        const [{ subject: peerId }, old] = [certificate, findPredecessor(tree(), ticket.nonce)]
+        const isNamesake = old !== undefined && old !== peerId && folded(certifiedName(tree(), old)) === name
+        const issued = await (isNamesake ? commitNamesake : commit)(commands, { ticket, certificate, issuer, name })
         // The node gets its certificate only after this, so it never votes. A member that redeems again stays as it is.
-        const { subject: peerId } = certificate
         if (isForSleeper(ticket) && !currentMembers(tree()).some((member) => member.peerId === peerId))
           await commands.submit(requestOf(memberSleeps, { peerId, on: true }), REDEEM_TIMEOUT_MS)
         return issued
@@ -140,6 +144,16 @@ export function issueRequest({ ticket, certificate, issuer, name }: Issue): Requ
 async function commit(commands: Commands, issue: Issue): Promise<Certificate> {
   const { certificate: committed } = await commands.submit(issueRequest(issue), REDEEM_TIMEOUT_MS)
   return committed === undefined ? issue.certificate : certificateCodec.decode(committed)
+}
+
+/** The certificate has the name of the member that is being replaced, and the roster an interim one. */
+async function commitNamesake(commands: Commands, issue: Issue): Promise<Certificate> {
+  const { name: wanted, subject: peerId } = issue.certificate
+  const name = formatInterimName(wanted, peerId)
+  const issued = await commit(commands, { ...issue, name: folded(name) })
+  if (issued.name === wanted)
+    await commands.submit(requestOf(rosterRename, { peerId, name, folded: folded(name) }), REDEEM_TIMEOUT_MS)
+  return issued
 }
 
 type TicketCode = typeof TICKET_CODES extends Set<infer Code> ? Code : never

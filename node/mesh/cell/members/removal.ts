@@ -177,10 +177,13 @@ export class Removals {
     if (joiner !== undefined) await comesTrue(() => !isLast())
     if (isLast()) {
       const name = this.#nameOf(peerId)
+      const hasOthers = (this.#init.chain()?.state.operators?.length ?? 0) > 1
+      const exit = hasOthers ? '; `kairos leave --operator` takes the whole cell out of the mesh' : ''
       throw new CodedError('E_MEMBER_LAST', `${name} is the only voter, and a cell needs one that is always on`, {
         hint:
           joiner === undefined
-            ? 'first invite a full node (`kairos invite --role full`) and start it, or run `kairos member always-on NAME` for a member that sleeps'
+            ? 'first invite a full node (`kairos invite --role full`) and start it, or run `kairos member always-on NAME` for a member that sleeps' +
+              exit
             : `start ${this.#nameOf(joiner)} if it is stopped, and wait until \`kairos members\` shows it as a voter`,
       })
     }

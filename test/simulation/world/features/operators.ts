@@ -2,7 +2,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { findValidators, MAX_MEMBERS, redeem, setUpFlags, typeOnAny } from '../joining.ts'
 import type { Cell, Feature, Node } from '../types.ts'
-import { isFull, isRunning, type World } from '../world.ts'
+import { explain, isFull, isRunning, type World } from '../world.ts'
 
 const MAX_OPERATORS = 4
 /** A change of the validators takes effect two epochs after its motion. */
@@ -37,6 +37,33 @@ export function createFeature(world: World): Feature {
   async function giveUp(cell: Cell): Promise<void> {
     cell.isGone = true
     await Promise.all(world.members(cell).map((node) => world.lose(node)))
+  }
+
+  /** Only the other operators type anything after the one command. They learn of the motion from `doctor`. */
+  async function leave(node: Node): Promise<void> {
+    const isHealthy = world.stepsBegun === 1
+    const leaving = world.type(node, 'leave --operator --yes --timeout 90s')
+    for (const voter of (await findValidators(world)).filter(({ cell }) => cell !== node.cell)) {
+      const findVote = async () => /validator vote \w+/.exec((await findSeat(voter))?.remedy ?? '')?.[0]
+      const vote = await world.within(10, findVote)
+      if (vote !== undefined) await world.type(voter, `${vote} --timeout 20s`)
+    }
+    const answer = await leaving
+    if (!answer.ok && isHealthy && world.stepsBegun === 1)
+      world.report('an operator cannot leave a healthy mesh', explain(answer))
+    await checkSeatIsLost(node.cell)
+    await giveUp(node.cell)
+  }
+
+  const findSeat = async (node: Node) =>
+    (await world.get(node, 'doctor'))?.findings.find(({ check }) => check === 'record seat')
+
+  async function checkSeatIsLost(cell: Cell): Promise<void> {
+    for (const node of world.fullNodes(cell).filter((one) => !one.isBusy)) {
+      const isHidden = async () => (await findSeat(node))?.ok !== false && (await isOperator(cell, node)) === false
+      if (!(await world.within(20, async () => !(await isHidden()))))
+        world.report('doctor overlooks a lost seat', node.id)
+    }
   }
 
   const isDispensable = ({ cell }: Node): boolean => cell !== world.cells[0] && applicants.size === 0
@@ -85,11 +112,21 @@ export function createFeature(world: World): Feature {
         lastsMs: 3000,
         kind: 'operators',
         allows: isDispensable,
-        run: ({ cell }) => decide(`remove-operator ${cell.name}`).then(() => giveUp(cell)),
+        async run({ cell }) {
+          await decide(`remove-operator ${cell.name}`)
+          await checkSeatIsLost(cell)
+          await giveUp(cell)
+        },
+      },
+      'the operator of {node} leaves': {
+        lastsMs: 3000,
+        kind: 'operators',
+        allows: (node) => isDispensable(node) && node.kind === 'voter' && isRunning(node),
+        run: leave,
       },
       'the operator of {node} is gone for good': {
         kind: 'loss',
-        weight: 0.15,
+        weight: 0.5,
         allows: isDispensable,
         run: ({ cell }) => giveUp(cell),
       },

@@ -1,7 +1,7 @@
 /** Machines are lost, and operators back up, restore and recover their cells. */
 import { join } from 'node:path'
 import { Failure } from '../failure.ts'
-import { findValidators, hasHeir } from '../joining.ts'
+import { findValidators, hasHeir, isStandingBy } from '../joining.ts'
 import type { Answer, Backup, Cell, Complaint, Feature, Node } from '../types.ts'
 import { explain, isFull, isRunning, type World } from '../world.ts'
 
@@ -121,12 +121,9 @@ export function createFeature(world: World): Feature {
         allows: (node) =>
           !isFull(node) || hasHeir(world, node) || node.cell.backups.length > 0 || node.replaces?.state === 'member',
         async run(node) {
-          // A successor that has not taken over is no reason for a recovery.
-          const old = node.replaces
           const lost = world.lose(node)
-          const listed = old && (await world.get(old, 'members?stale=true'))
-          if (isFull(node) && !listed?.members.some(({ isSelf, status }) => isSelf && status === 'voter'))
-            node.cell.hadAccident = true
+          // A successor that was not promoted is no reason for a recovery.
+          if (isFull(node) && !(await isStandingBy(world, node))) node.cell.hadAccident = true
           await lost
         },
       },

@@ -1,8 +1,20 @@
 /** Machines are replaced, whether they still run or not. */
 import { setTimeout as delay } from 'node:timers/promises'
-import { MAX_MEMBERS, redeem, typeOnAny } from '../joining.ts'
+import { hasHeir, isStandingBy, MAX_MEMBERS, redeem, typeOnAny } from '../joining.ts'
 import type { Complaint, Feature, Node } from '../types.ts'
 import { isFull, isRunning, type World } from '../world.ts'
+
+/** The steps of a replacement, by the rows of the old member and its successor in `members`, and by what it waits for. */
+const STEPS: Record<string, (old: any, successor: any, waiting: string) => unknown> = {
+  'before it runs': () => true,
+  'once it is a member': (_, successor) => successor,
+  'once it has copies': (_, successor) => successor?.copies > 0,
+  'while it waits for the hand-over': (_, __, waiting) => waiting.includes('has not handed over yet: '),
+  'once it votes': (_, successor) => successor?.counts === 'voter',
+  'once the old member is out': (old) => !old,
+}
+/** Repair and the release of a dropped copy take less time than this. */
+const SETTLE_MS = 15_000
 
 export function createFeature(world: World): Feature {
   const findOpen = async (at: Node) => (await world.get(at, 'replacements'))?.replacements
@@ -16,6 +28,7 @@ export function createFeature(world: World): Feature {
     const listed = await world.get(successor, 'members')
     if (listed === undefined || (await findOpen(successor))?.some(isOld) !== false) return false
     successor.replaces = undefined
+    if (listed.members.some(({ isSelf, sleeps }) => isSelf && sleeps)) successor.kind = 'sleeper'
     if (listed.members.some(isOld)) return true
     // A recovery ends a replacement without a hand-over.
     if (!old.cell.hadAccident) successor.label = old.label
@@ -23,7 +36,44 @@ export function createFeature(world: World): Feature {
     return true
   }
 
-  async function replace(old: Node, id: string): Promise<void> {
+  /** @returns whether the replacement has come to this step */
+  async function reaches(old: Node, successor: Node, step: string): Promise<boolean> {
+    for (let looks = 0; looks < 200; looks++, await delay(100)) {
+      const { members = [] } = (await world.get(old, 'members?stale=true')) ?? {}
+      const [own, row] = [old, successor].map((node) => members.find(({ peerId }) => peerId === node.peerId))
+      const open = (await findOpen(old))?.find(({ peerId }) => peerId === old.peerId)
+      if (STEPS[step](own, row, open?.waiting ?? '')) return true
+      if (own === undefined) break
+    }
+    return false
+  }
+
+  /**
+   * Before its promotion, the loss of a successor costs no quorum, copy, token or break. So the other features are not told
+   * of that loss, and their checks excuse nothing.
+   */
+  async function disturb(old: Node, successor: Node, fate: string, step: string): Promise<void> {
+    const { stepsBegun } = world
+    if (step !== 'before it runs') void world.start(successor)
+    if (!(await reaches(old, successor, step))) return
+    if (step.includes('waits')) {
+      await delay(SETTLE_MS)
+      const isStillWaiting = world.stepsBegun === stepsBegun && (await reaches(old, successor, step))
+      if (isStillWaiting && !(await isStandingBy(world, successor)) && isRunning(old))
+        world.report('a successor is promoted before the hand-over', successor.id)
+    }
+    if (fate === 'crashes') return world.stop(successor, 'SIGKILL')
+    if (fate === 'is cancelled') return void (await world.type(old, `member replace ${old.peerId} --cancel`))
+    successor.state = 'lost'
+    await successor.machine.cutPower()
+    world.note(`${successor.id} is lost`, true)
+    const isHarmless = await isStandingBy(world, successor)
+    if (!isHarmless) old.cell.hadAccident = true
+    // Another step may have stored something only there.
+    if (!isHarmless || world.stepsBegun > stepsBegun) world.noteLoss(successor)
+  }
+
+  async function replace(old: Node, id: string, fate?: string, step?: string): Promise<void> {
     const successor = Object.assign(world.addNode(id, old.cell, old.kind), { replaces: old })
     const command = `member replace ${old.peerId}`
     const isDead = old.state === 'lost'
@@ -32,6 +82,7 @@ export function createFeature(world: World): Feature {
       const invited = await typeOnAny(world, [old, ...world.fullNodes(old.cell)], isDead ? `${command} --yes` : command)
       if (!(await redeem(world, successor, invited))) return
       if (!isDead && world.fullNodes(old.cell).length > 2) await world.type(old, `${command} --agree`)
+      if (fate !== undefined) await disturb(old, successor, fate, step!)
       await world.start(successor)
       await world.within(45, () => concludes(successor))
       await delay(3000)
@@ -42,6 +93,8 @@ export function createFeature(world: World): Feature {
     isFull(old) && !old.isBusy && !old.mayBeOut && !old.replaces && world.members().length <= MAX_MEMBERS
   const findOld = ({ text }: Complaint): Node =>
     world.nodes.findLast(({ peerId }) => peerId && text.startsWith(peerId))!
+  const findLostSuccessor = ({ text }: Complaint): Node | undefined =>
+    world.nodes.find(({ state, replaces, names }) => state === 'lost' && replaces && text.includes(` by ${names[0]}:`))
 
   return {
     work: { replace: 6 },
@@ -51,6 +104,17 @@ export function createFeature(world: World): Feature {
         kind: 'replace',
         weight: 6,
         allows: (old) => isReplaceable(old) && isRunning(old),
+        run: replace,
+      },
+      [`{node} is replaced by {new}, which {is lost|is lost|crashes|is cancelled} {${Object.keys(STEPS).join('|')}}`]: {
+        lastsMs: 5000,
+        kind: 'replace',
+        weight: 4,
+        // A cell whose only voter is lost needs a backup.
+        allows: (old, _, fate, step) =>
+          isReplaceable(old) &&
+          isRunning(old) &&
+          (fate !== 'is lost' || !step.includes('is out') || hasHeir(world, old)),
         run: replace,
       },
       '{node} dies and is replaced by {new}': {
@@ -73,6 +137,21 @@ export function createFeature(world: World): Feature {
       },
     },
     remedies: [
+      {
+        advice: /the successor does not answer.*kairos member replace \S+ --cancel/,
+        heedsWarning: true,
+        applies: findLostSuccessor,
+        async follow(complaint) {
+          const { replaces, peerId } = findLostSuccessor(complaint)!
+          const answer = await world.type(complaint.node, `member replace ${replaces!.peerId} --cancel`)
+          return answer.ok ? world.type(complaint.node, `member rm ${peerId}`) : answer
+        },
+      },
+      {
+        advice: /has not taken over from.*kairos member always-on/,
+        heedsWarning: true,
+        follow: ({ node }) => world.type(node, `member always-on ${node.peerId}`),
+      },
       {
         advice: /member replace \S+ --agree/,
         applies: (complaint) => findOld(complaint)?.state === 'member',

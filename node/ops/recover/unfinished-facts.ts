@@ -1,0 +1,35 @@
+import {
+  configurationOf,
+  findDeparture,
+  isOver,
+  members,
+  replacements,
+  sleeps,
+  successorIn,
+} from '../../../consensus/cell-state/index.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import { isAway, listHalfRemoved, namesOf } from '../../mesh/cell/index.ts'
+import type { Unfinished } from './routes.ts'
+
+export function listUnfinished(node: NodeContext): Unfinished[] {
+  if (node.cellState === undefined || node.cell?.status.problem) return []
+  const [{ tree }, nameOf] = [node.cellState, namesOf(node)]
+  const halfRemoved = listHalfRemoved(tree)
+  return [...members(tree)].flatMap(({ id, peerId, status, draining }) => {
+    const report = (kind: Unfinished['kind'], successor: Unfinished['successor'] = null): Unfinished[] => [
+      { kind, peerId, name: nameOf(peerId), successor },
+    ]
+    const [record, reason] = [replacements.get(tree, peerId), findDeparture(tree, peerId)?.reason]
+    const heir = record && !isOver(tree, peerId, record, 0) ? successorIn(tree, peerId, record) : undefined
+    if (heir !== undefined) {
+      const awaitsVote = sleeps(tree, heir) && !sleeps(tree, peerId)
+      const successor = { peerId: heir, name: nameOf(heir), isConnected: !isAway(node, heir), awaitsVote }
+      if (reason === 'replaced') return report('revocation', successor)
+      return report(isAway(node, peerId) && !record!.acceptsLoss ? 'absence' : 'hand-over', successor)
+    }
+    if (halfRemoved.includes(peerId))
+      return report(reason === 'replaced' ? 'orphaned' : reason === 'stolen' ? 'theft' : 'removal')
+    if (reason === 'left' && configurationOf(tree).voters.includes(id)) return report('departure')
+    return status !== 'removed' && draining === true ? report('drain') : []
+  })
+}

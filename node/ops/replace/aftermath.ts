@@ -1,0 +1,123 @@
+// What is left to do on a successor when its replacement has ended. The cell forgets a replacement, so the node keeps a note.
+import { requestOf, revocationOf, rosterRename, sleeps } from '../../../consensus/cell-state/index.ts'
+import { codeOf } from '../../../protocols/shared/errors.ts'
+import { printable, shellWord } from '../../base/cli/text.ts'
+import { warning, type Finding } from '../../base/host/findings.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import { folders } from '../../files/folders/index.ts'
+import { certifiedName, formatInterimName, namesOf } from '../../mesh/cell/index.ts'
+import { folded } from '../../mesh/membership/index.ts'
+import { backup } from '../backup/index.ts'
+import { underWay } from './begin.ts'
+import { NOTE_KEY } from './feature.ts'
+import { BACKUP_COMMAND } from './text.ts'
+
+/** After this time the operator is taken to want things as they are. */
+const REMIND_MS = 7 * 86_400_000
+
+interface Note {
+  old: string
+  /** The time of the last change, in Unix milliseconds. */
+  time: number
+  /** The old member did not sleep, and has not been removed yet. */
+  awaitsVote?: boolean
+  /** Where the old member had its folders, by their ids. */
+  directories?: Record<string, string>
+  folders?: { id: string; name: string }[]
+}
+
+export class Aftermath {
+  readonly #node: NodeContext
+  #note: Note | undefined
+  #isNameTaken = false
+
+  constructor(node: NodeContext) {
+    this.#node = node
+  }
+
+  async load(): Promise<void> {
+    const store = this.#node.store('replace')
+    const bytes = await store.get(NOTE_KEY)
+    this.#note = bytes && JSON.parse(Buffer.from(bytes).toString())
+    if (this.#note === undefined || underWay(this.#node).has(this.#note.old) || this.lacksName) return
+    // The stored state may lack the last entries, so only its age ends a note.
+    if (this.#ended !== undefined) return
+    await store.del(NOTE_KEY)
+    this.#note = undefined
+  }
+
+  async note(old: string, change: Omit<Note, 'old' | 'time'>): Promise<void> {
+    this.#note = { ...(this.#note?.old === old && this.#note), ...change, old, time: this.#node.clock.now() }
+    await this.#node.store('replace').put(NOTE_KEY, Buffer.from(JSON.stringify(this.#note)))
+  }
+
+  /** Whether this node still has its interim name, although the member whose name it asked for is revoked. */
+  get lacksName(): boolean {
+    const [{ tree }, { self, certificate }] = [this.#node.cellState!, this.#node.membership]
+    if (this.#note === undefined || this.#isNameTaken || !revocationOf(tree, this.#note.old)) return false
+    return certifiedName(tree, self.peerId) === formatInterimName(certificate?.name ?? '', self.peerId)
+  }
+
+  async takeName(): Promise<void> {
+    if (!this.lacksName) return
+    const { name, subject: peerId } = this.#node.membership.certificate!
+    try {
+      await this.#node.cellState!.submit(requestOf(rosterRename, { peerId, name, folded: folded(name) }))
+    } catch (error) {
+      if (codeOf(error) !== 'E_NAME_TAKEN') throw error
+      this.#isNameTaken = true
+    }
+  }
+
+  check(): Finding[] {
+    return [...this.#checkFolders(), ...this.#checkNode()]
+  }
+
+  /** Every member can read these, so they name no folder. */
+  warnings(): string[] {
+    const unplaced =
+      'some folders have no directory here yet; `kairos doctor` prints the `folder join` command for each'
+    return [
+      ...(this.#checkFolders().length > 0 ? [unplaced] : []),
+      ...this.#checkNode().map(({ message, remedy }) => `${message}; ${remedy}`),
+    ]
+  }
+
+  get #ended(): Note | undefined {
+    const [node, note] = [this.#node, this.#note]
+    return note && node.clock.now() - note.time < REMIND_MS && !underWay(node).has(note.old) ? note : undefined
+  }
+
+  #checkFolders(): Finding[] {
+    const { folders: all = [], directories = {} } = this.#ended ?? {}
+    const joined = new Set(
+      this.#node
+        .ifRunning(folders)
+        ?.listJoined()
+        .map(({ id }) => id),
+    )
+    return all
+      .filter(({ id }) => !joined.has(id))
+      .map(({ id, name }) => {
+        const isClear = all.filter((one) => one.name === name).length === 1 && !name.startsWith('-')
+        const words = `${shellWord(isClear ? name : id)} ${shellWord(directories[id] ?? 'DIRECTORY')}`
+        return remind(`the folder ${name} has no directory on this machine yet`, `run \`kairos folder join ${words}\``)
+      })
+  }
+
+  #checkNode(): Finding[] {
+    const [node, note] = [this.#node, this.#ended]
+    if (note === undefined) return []
+    const [{ tree }, { peerId }, nameOf] = [node.cellState!, node.membership.self, namesOf(node)]
+    if (note.awaitsVote && sleeps(tree, peerId)) {
+      const remedy = `give it one with \`kairos member always-on ${shellWord(nameOf(peerId))}\`, or run \`kairos leave\``
+      return [remind(`this node has not taken over from ${nameOf(note.old)}, so it has no vote`, remedy)]
+    }
+    if (!revocationOf(tree, note.old) || node.ifRunning(backup)?.hasSecretsSince(note.time) !== false) return []
+    return [remind('the backups of the old machine hold a revoked key', `make a new one with \`${BACKUP_COMMAND}\``)]
+  }
+}
+
+function remind(message: string, remedy: string): Finding {
+  return warning('successor', printable(message), printable(remedy))
+}

@@ -1,0 +1,70 @@
+// What only the old member's own disk has: its signals, and the directories of its folders. The successor asks it directly.
+import { z } from 'zod'
+import { query } from '../../../protocols/query/index.ts'
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
+import { codeOf } from '../../../protocols/shared/errors.ts'
+import { memberId } from '../../../protocols/shared/peer-id.ts'
+import { replacements } from '../../../consensus/cell-state/index.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import type { QueryAnswer } from '../../base/host/query-topic.ts'
+import { folders } from '../../files/folders/index.ts'
+import { seal, unseal } from '../../mesh/cell/index.ts'
+import { isOfCell } from '../../mesh/membership/index.ts'
+import { signals } from '../../sensing/signals/index.ts'
+import { exportSignals, hasConsented } from './predecessor.ts'
+
+const ASK_TIMEOUT_MS = 15_000
+const MAX_ROWS = 1024
+
+/** `id` is the name of a signal or the id of a folder. Only the successor gets `box`, which is sealed for its key. */
+const row = z.object({ kind: z.string(), id: z.string().max(128), box: z.base64().optional() })
+type Row = z.output<typeof row>
+
+export function answerBelongings(node: NodeContext): QueryAnswer {
+  return async function* (_, { peer }) {
+    if (peer !== undefined && !isOfCell(node.membership, peer, ['full'])) return
+    await node.started
+    const record = replacements.get(node.cellState!.tree, node.membership.self.peerId)
+    const isHeir = record !== undefined && record.successor === `${peer}` && (await hasConsented(node, record.nonce))
+    const wrap = (kind: string, id: string, content: Uint8Array): Row =>
+      isHeir ? { kind, id, box: Buffer.from(seal(content, `${peer}`)).toString('base64') } : { kind, id }
+    for (const [name, bytes] of await exportSignals(node)) yield wrap('signal', name, bytes)
+    for (const { id, directory } of isHeir ? (await node.load(folders)).listJoined() : [])
+      yield wrap('folder', id, Buffer.from(directory))
+  }
+}
+
+/** @returns undefined if the member runs a release that hands none of this over */
+async function askForBelongings(node: NodeContext, old: string, ended: AbortSignal): Promise<Row[] | undefined> {
+  const [rows, signal] = [[] as Row[], anySignal([ended, AbortSignal.timeout(ASK_TIMEOUT_MS)])]
+  try {
+    for await (const one of query(node.network.libp2p, memberId(old), { what: 'hand-over', params: {} }, { signal }))
+      if (rows.push(row.parse(one)) === MAX_ROWS) break
+  } catch (error) {
+    if (codeOf(error) === 'E_QUERY_UNKNOWN') return undefined
+    throw error
+  }
+  return rows
+}
+
+/** @returns null if the running member cannot hand its signals over */
+export async function listSignals(node: NodeContext, old: string, signal: AbortSignal): Promise<string[] | null> {
+  if (old === node.membership.self.peerId) return [...(await exportSignals(node)).keys()]
+  return (await askForBelongings(node, old, signal))?.flatMap(({ kind, id }) => (kind === 'signal' ? id : [])) ?? null
+}
+
+/** Starts the old member's signals on this node. @returns the directories of its folders, by their ids */
+export async function takeBelongings(
+  node: NodeContext,
+  old: string,
+  signal: AbortSignal,
+): Promise<Record<string, string>> {
+  const directories = new Map<string, string>()
+  for (const { kind, id, box } of (await askForBelongings(node, old, signal)) ?? []) {
+    if (box === undefined) continue
+    const content = unseal(Buffer.from(box, 'base64'), node.privateKey)
+    if (kind === 'signal') await (await node.load(signals)).adopt(content)
+    if (kind === 'folder') directories.set(id, Buffer.from(content).toString())
+  }
+  return Object.fromEntries(directories)
+}
