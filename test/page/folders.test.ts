@@ -48,7 +48,7 @@ describe('the folders on the page', () => {
     await looking.inspect('folder-share')
     await press('Share the folder')
     await page.getByText('The folder is shared.').waitFor()
-    await page.goto(`${(await mesh.stage.did('beta', ['ui', '--no-open'])).trim()}/content`)
+    await page.goto(`${(await mesh.stage.did('beta', ['ui', '--no-open'])).trim()}#/content`)
     await press('Accept a folder')
     await page.getByLabel('Where to keep it').fill(mesh.stage.path('copy'))
     await looking.inspect('folder-accept')

@@ -221,7 +221,7 @@ let hadCode = false
 
 /** @returns the session that the code in the address grants; undefined if there is no code or it has expired */
 async function signedIn(): Promise<PageSession | undefined> {
-  const [, code, room] = /^#code=([\w-]+)(\/.*)?$/.exec(location.hash) ?? []
+  const [, code, room] = /^#code=([\w-]+)(?:#|%23)?(\/.*)?$/.exec(location.hash) ?? []
   if (code === undefined) return undefined
   hadCode = true
   keep('renewed', Date.now())
