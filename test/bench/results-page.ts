@@ -5,7 +5,7 @@ import { SECTIONS, type Row } from './results-rows.ts'
 const INTRODUCTION = `# Benchmarks
 
 Each heading names a group. \`npm run bench -- GROUP\` prints all its figures and their targets, and \`--write\` also updates
-this page. The method stands in or after each table. Times and ratios depend strongly on the CPU. Unless a group says otherwise, it was
+this page. The method stands in or after each table. Times and ratios depend strongly on the CPU. Figures are rounded, and ratios come from the exact values. Unless a group says otherwise, it was
 measured on this day and machine:`
 const COLUMNS = ['task', 'Kairos', 'peer', 'Kairos is']
 const TIME_UNITS = ['s', 'ms', 'µs']
@@ -88,13 +88,21 @@ function inWords(ratio: number, { more, less, same }: typeof SPEED): string {
 
 function amount(figure: Figure | undefined): string {
   if (figure === undefined) return MISSING
-  return figure.unit === '× NumPy' ? inWords(figure.value, SPEED) : `${shown(figure.value)} ${figure.unit}`
+  return figure.unit === '× NumPy'
+    ? inWords(figure.value, SPEED)
+    : `${shown(figure.value, countDigits(figure.unit))} ${figure.unit}`
+}
+
+/** Times and rates vary by several per cent between runs, sizes vary less, and counts hardly at all. */
+function countDigits(unit: string): number {
+  if (/^(agents|connections|cycles|epochs|syncs|terms|%|)$/.test(unit)) return 4
+  return /^([kMG]i?)?B$/.test(unit) ? 3 : 2
 }
 
 export function row(cells: string[]): string {
   return `| ${cells.join(' | ')} |`
 }
 
-export function shown(value: number): string {
-  return value.toLocaleString('en', { maximumSignificantDigits: 4 }).replaceAll(',', ' ')
+export function shown(value: number, digits = 4): string {
+  return value.toLocaleString('en', { maximumSignificantDigits: digits }).replaceAll(',', ' ')
 }

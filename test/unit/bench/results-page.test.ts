@@ -54,7 +54,7 @@ describe('the page of results', () => {
     const asked = reportOf('ms', { 'round trip on a WebSocket, median': 778, 'a commit, p99': 3 })
     const page = updatedPage(old, { asked }, 'Monday')
     expect(page).to.match(/Monday\n\n## asked.*## node/s)
-    expect(page).to.include('| < 1 ms | 778 ms, **missed** |').and.include('| < 100 ms | 3 ms; not measured |')
+    expect(page).to.include('| < 1 ms | 780 ms, **missed** |').and.include('| < 100 ms | 3 ms; not measured |')
   })
 
   it('loses nothing of the committed page', () => {
