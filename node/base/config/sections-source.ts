@@ -41,7 +41,7 @@ function transducer(tauMax: number, witnessInterval: number, description: string
     .strictObject({
       enabled: flag(
         true,
-        'Whether this transducer runs, if the role has it. A node counts in the mesh only if it runs both.',
+        'Whether this transducer runs, if the role has it. A full node has both. A light site has only the Emissary, and counts with that.',
       ),
       tau_max: positive(
         tauMax,
