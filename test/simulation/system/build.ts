@@ -20,6 +20,17 @@ const ADAPTATIONS: Change[] = [
   ['/node/main.ts', /\n\n([^]*)/, '\nglobalThis.runMain = async () => {\n$1}'],
   // Folders do their cryptography in the main thread, as they do wherever a worker cannot start.
   ['/node/files/folders/format/cipher-thread.ts', 'let cannotStart = false', 'let cannotStart = true'],
+  // A tester that defines these functions can make a node lie, as world/features/liars.ts does.
+  [
+    '/protocols/sync/serve.ts',
+    'this.#init = init',
+    'this.#init = { ...init, chain: globalThis.falsifyChain?.(process.env.HOME, init.chain) ?? init.chain }',
+  ],
+  [
+    '/consensus/bft/height.ts',
+    'transport.publish(height, effect.bytes)',
+    'globalThis.withholdsVote?.(process.env.HOME, effect.bytes) || $&',
+  ],
 ]
 
 /**

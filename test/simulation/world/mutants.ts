@@ -74,6 +74,25 @@ export const MUTANTS: Record<string, Mutant> = {
     ],
     check: /a folder loses a file/,
   },
+  'sole-validator-holds-back': {
+    changes: [['node/mesh/chain/sync/sync.ts', ' && !validating.willNameAnew(state)', '']],
+    check: /two final epochs conflict/,
+  },
+  'recovery-needs-extensions': {
+    changes: [
+      ['node/mesh/chain/sync/sync.ts', ' && !init.isRecovering()', ''],
+      ['node/mesh/chain/catch-up/navigator.ts', 'this.#init.isRecovering() || ', ''],
+    ],
+    check: /the advice does not mend "record/,
+  },
+  'promise-counts-as-progress': {
+    changes: [...SCALED, ['node/mesh/chain/catch-up/navigator.ts', 'isHeldUp && ', 'false && ']],
+    check: /a node gets no new epoch/,
+  },
+  'skip-without-extensions': {
+    changes: [['node/mesh/chain/catch-up/navigator.ts', 'this.#needsExtensions(found.state)', 'false']],
+    check: /a node gets no new epoch/,
+  },
   'no-catching-up': {
     changes: [...SCALED, ['node/mesh/chain/sync/sync.ts', /choose: navigator.*/, '']],
     check: /the chain does not grow|the advice does not mend "record/,

@@ -1,7 +1,8 @@
 /** No two final epochs conflict without a visible recovery, and a stranger verifies a new epoch. */
+import { cpSync, existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Feature, Node } from '../types.ts'
-import { explain, isRunning, type World } from '../world.ts'
+import { explain, isFull, isRunning, type World } from '../world.ts'
 
 const EMPTY_FILE = 'bafkreihdwdcefgh4dqkjv67uzcmw7ojee6xedzdetojuzjevtenxquvyku'
 
@@ -46,7 +47,61 @@ export function createFeature(world: World): Feature {
     if (!answer.ok) world.report('a stranger cannot verify a new epoch', explain(answer))
   }
 
+  const readHeight = async (node: Node): Promise<number> => (await world.get(node, 'chain/recovery'))?.height ?? 0
+  const canAsk = (node: Node): boolean => isFull(node) && isRunning(node)
+  const locateCopy = ({ id }: Node): string => join(world.system.root, `${id}-mesh`)
+
+  /** It gives up when an epoch does not come. */
+  async function makeEpochs(at: Node, count: number): Promise<void> {
+    let height = await readHeight(at)
+    for (const goal = height + count; height < goal; height = await readHeight(at)) {
+      await world.ask(at, `name set ${world.numbered('probe')} ${EMPTY_FILE} --timeout 5s`)
+      if (!(await world.within(20, async () => (await readHeight(at)) > height))) return
+    }
+  }
+
+  async function expectProgress(node: Node, at: Node): Promise<void> {
+    const before = await readHeight(at)
+    await makeEpochs(at, 2)
+    await world.expectWithin(90, 'a node gets no new epoch although enough honest nodes run', async () => {
+      const height = await readHeight(node)
+      return height <= before && `${node.id} is at epoch ${height}, and ${at.id} was at ${before}`
+    })
+  }
+
+  async function copyWhileStopped(node: Node, from: string, to: string): Promise<void> {
+    await world.stop(node)
+    rmSync(to, { recursive: true, force: true })
+    cpSync(from, to, { recursive: true })
+    await world.start(node)
+  }
+
   return {
+    work: { epochs: 1 },
+    actions: {
+      '{node} asks for {1..12} epochs': { kind: 'epochs', lastsMs: 5000, allows: canAsk, run: makeEpochs },
+      // The next steps are only for written stories, whose authors know that an informed honest node can be reached.
+      '{node} must get a new epoch that {node} asks for': { kind: 'epochs', weight: 0, run: expectProgress },
+      '{node} copies its epochs and votes': {
+        kind: 'epochs',
+        weight: 0,
+        run: (node) => copyWhileStopped(node, join(node.path, 'mesh'), locateCopy(node)),
+      },
+      '{node} goes back to its copy of the epochs and votes': {
+        kind: 'epochs',
+        weight: 0,
+        allows: (node) => existsSync(locateCopy(node)),
+        run: (node) => copyWhileStopped(node, locateCopy(node), join(node.path, 'mesh')),
+      },
+      '{node} runs chain recover without the operators that are gone': {
+        kind: 'epochs',
+        weight: 0,
+        run(node) {
+          const gone = world.cells.filter(({ isGone }) => isGone).map(({ name }) => name)
+          return world.type(node, ['chain', 'recover', '--without', ...gone])
+        },
+      },
+    },
     /** A machine may be lost before the next checks, so its newest epoch is noted now. */
     async afterStep() {
       for (const node of followers()) {
